@@ -120,12 +120,8 @@ impl StatsRequests {
     }
 
     fn collect(&mut self, mut job: StatsJob, path: &mut DataPath<'_>, compaction: &Compaction, env: &mut TopicEnv<'_>) {
-        if !job.advance(
-            (path.subs, &path.log.ledger),
-            |cursor| cursor_internals(cursor, path.log),
-            env.now,
-            &mut env.out.work,
-        ) {
+        if !job.advance((path.subs, path.log), |cursor| cursor_internals(cursor, path.log), env.now, &mut env.out.work)
+        {
             return self.pending.collecting.push_front((job, env.now.mono));
         }
         match job.collected {
