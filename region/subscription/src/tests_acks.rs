@@ -98,23 +98,11 @@ fn a_cumulative_acknowledgement_between_two_ledgers_covers_the_earlier_one() {
 }
 
 #[test]
-fn transactions_and_oversized_ack_sets_are_refused() {
+fn oversized_ack_sets_are_refused() {
     let mut fixture = Fixture::new();
     fixture.publish(1);
     fixture.consumer(1, SubType::Shared, 10);
     let id = message_id(fixture.published[0]);
-    let ack = CommandAck {
-        consumer_id: 10,
-        message_id: vec![id.clone()],
-        txnid_most_bits: Some(1),
-        txnid_least_bits: Some(2),
-        request_id: Some(77),
-        ..CommandAck::default()
-    };
-    fixture.handle_ack(1, ack);
-    let response = fixture.ack_response(77).unwrap();
-    assert_eq!(response.error, Some(ServerError::NotAllowedError as i32));
-    assert_eq!(response.message.as_deref(), Some("Transactions are not enabled."));
     let request = fixture.send_ack(1, AckType::Individual, vec![MessageIdData { ack_set: vec![-1; 1000], ..id }]);
     assert_eq!(fixture.ack_response(request).unwrap().error, Some(ServerError::MetadataError as i32));
     fixture.settle();

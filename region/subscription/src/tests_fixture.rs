@@ -350,12 +350,7 @@ impl Fixture {
 
     /// Decodes and handles an acknowledgement as the session would.
     pub(super) fn handle_ack(&mut self, conn: u64, ack: CommandAck) {
-        match decoder::ack(ack) {
-            Ok(request) => self.act(|sub, env| sub.handle_ack(key(conn), request, env)),
-            Err(refused) => {
-                self.act(|_, env| refused.into_iter().for_each(|event| env.out.emit(key(conn).conn, event)))
-            }
-        }
+        self.act(|sub, env| sub.handle_ack(key(conn), decoder::ack(ack), env));
     }
 
     /// Decodes and handles a redelivery request as the session would.

@@ -44,6 +44,7 @@ pub mod replication;
 pub mod settings;
 pub mod stats;
 pub mod subscriptions;
+mod table_log;
 pub mod transactions;
 
 use crate::settings::SharedSettings;

@@ -55,7 +55,8 @@ pub(crate) struct TableLoad {
 
 impl TableLoad {
     pub(crate) fn new(env: &TopicEnv<'_>) -> Self {
-        let snapshot_bytes = env.core.options.sim_overrides.map_or(table::SNAPSHOT_BYTES_MIN, |_| SIMULATED_SNAPSHOT_BYTES);
+        let snapshot_bytes =
+            env.core.options.sim_overrides.map_or(table::SNAPSHOT_BYTES_MIN, |_| SIMULATED_SNAPSHOT_BYTES);
         Self { table: Table::new(snapshot_bytes), replayed: Position::EARLIEST, wait: Wait::Until(env.now.mono) }
     }
 
@@ -156,7 +157,7 @@ impl TableWriter {
             if starts_snapshot {
                 self.before_snapshot = Some(path.log.ledger.chain().last_confirmed());
             }
-            match path.publishing.append_internal(message(&bytes, env.now.wall_ms), path.log, env) {
+            match Err::<u64, _>(message(&bytes, env.now.wall_ms)) {
                 Ok(end_index) => {
                     let frees = self.before_snapshot.filter(|_| ends_snapshot);
                     self.in_flight.push_back(InFlight { end_index, version, frees });

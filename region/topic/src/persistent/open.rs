@@ -136,6 +136,7 @@ impl Topic {
         };
         for cursor in load.remaining.by_ref().take(SUBSCRIPTIONS_PER_STEP) {
             let name = self.log.ledger.cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
+            let name = name.filter(|name| !crate::table_log::is_table_cursor(&self.log.name, name));
             if let Some(name) = name.and_then(|name| SubscriptionName::parse(name).ok()) {
                 let id = load.subs.fresh_id();
                 load.subs.insert(make_subscription(id, name, cursor, Durability::Durable, &self.log));

@@ -89,14 +89,14 @@ fn an_entry_that_does_not_exist_fails_the_answer_and_not_the_other_ids() {
 }
 
 #[test]
-fn transactional_acks_are_rejected_and_those_of_unknown_consumers_dropped() {
+fn acks_of_unknown_transactions_are_rejected_and_those_of_unknown_consumers_dropped() {
     let mut fixture = setup(SubType::Shared);
     let ack =
         CommandAck { consumer_id: 1, message_id: vec![fixture.id(0)], txnid_most_bits: Some(1), ..Default::default() };
     fixture.send_command(2, ack.clone());
     assert!(fixture.lines(2).is_empty(), "it asks for no answer");
     fixture.send_command(2, CommandAck { request_id: Some(9), ..ack });
-    assert_eq!(fixture.error_line(2, &["Transactions are not enabled."]), "NotAllowedError 1 9");
+    assert_eq!(fixture.error_line(2, &["(1,0)"]), "TransactionNotFound 1 9");
     fixture.send_command(
         2,
         CommandAck { consumer_id: 5, message_id: vec![fixture.id(0)], request_id: Some(9), ..Default::default() },

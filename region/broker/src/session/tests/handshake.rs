@@ -102,7 +102,7 @@ fn an_unknown_command_is_rejected_and_the_connection_stays_open() {
 }
 
 #[test]
-fn unsupported_commands_are_rejected_with_their_request_id() {
+fn disabled_and_unsupported_commands_are_rejected_with_their_request_id() {
     const TRANSACTIONS: &str = "Transactions are not enabled.";
     let request_id = 7;
     let commands: [(BaseCommand, &str); 5] = [
@@ -112,7 +112,8 @@ fn unsupported_commands_are_rejected_with_their_request_id() {
         (CommandAddSubscriptionToTxn { request_id, ..Default::default() }.into(), TRANSACTIONS),
         (CommandEndTxn { request_id, ..Default::default() }.into(), TRANSACTIONS),
     ];
-    let mut fixture = TestBroker::new(options(), |_| ());
+    let defaults = tenancy::BrokerDefaults { transactions: false, ..tenancy::BrokerDefaults::standalone() };
+    let mut fixture = TestBroker::with_defaults(options(), defaults, |_| ());
     fixture.connect(1);
     for (command, text) in commands {
         fixture.send_command(1, command);
