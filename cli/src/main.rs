@@ -17,6 +17,7 @@ mod doctor;
 mod explain;
 mod finding;
 mod geo;
+mod get;
 mod identity;
 mod logging;
 mod master_key;
@@ -61,6 +62,8 @@ enum Command {
     Produce(produce::ProduceArgs),
     /// Print messages of a topic
     Consume(consume::ConsumeArgs),
+    /// Print the latest value of a key
+    Get(get::GetArgs),
     /// Back up a region or a tenant to a directory or an S3 bucket; list, verify and prune backups
     Backup(Box<backup_cmd::BackupArgs>),
     /// Restore a backup into the same tenant or another
@@ -119,6 +122,7 @@ fn main() -> ExitCode {
         Command::Playground(args) => playground_cmd::run(args),
         Command::Produce(args) => produce::run(&args),
         Command::Consume(args) => consume::run(&args),
+        Command::Get(args) => get::run(&args),
         Command::Backup(args) => backup_cmd::run(&args),
         Command::Restore(args) => backup_cmd::restore(&args),
         Command::Bench(args) => bench::run(args),

@@ -19,6 +19,7 @@ import { Tenant } from "./views/tenant.js";
 import { Tenants } from "./views/tenants.js";
 import { Topic } from "./views/topic.js";
 import { Topics } from "./views/topics.js";
+import { Transactions } from "./views/transactions.js";
 
 const BUILD_EVERY_MS = 30_000;
 const THEMES = ["auto", "light", "dark"];
@@ -30,6 +31,7 @@ const VIEWS = [
   { view: "topic", under: "topics", title: "Topic", depth: 2, Page: Topic },
   { view: "namespace", under: "topics", title: "Namespace", depth: 2, Page: Namespace },
   { view: "subscriptions", title: "Subscriptions", depth: 2, Page: Backlogs },
+  { view: "transactions", title: "Transactions", depth: 0, Page: Transactions },
   { view: "regions", title: "Regions", depth: 1, Page: Regions },
   { view: "tenants", title: "Tenants", depth: 1, Page: Tenants },
   { view: "tenant", under: "tenants", title: "Tenant", depth: 1, Page: Tenant },

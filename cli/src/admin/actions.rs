@@ -4,11 +4,12 @@ use super::manifest;
 use super::request::merge;
 use super::show::OutputFormat;
 use super::verbs::Action;
-use super::{messages, nodes, show, tenants};
+use super::{listings, messages, nodes, show, tenants};
 use client::admin::api::{Api, strings};
 use client::admin::request::{Request, argument};
 use client::admin::value::scalar;
 use client::admin::{schema, yaml};
+use client::clock::wall_ms;
 use client::http::encode;
 use client::pulsar::full_topic;
 use exit::Failure;
@@ -34,6 +35,8 @@ pub(super) async fn perform(
         Action::Apply => return manifest::apply(api, &request, form).await,
         Action::Peek => return messages::peek(api, &request, form).await,
         Action::Entry => return messages::entry(api, &request, form).await,
+        Action::Transactions => return listings::print_transactions(&api.send(&request).await?, form, wall_ms()),
+        Action::Delayed => return listings::print_delayed(&api.send(&request).await?, form, wall_ms()),
         Action::Usage => return super::usage::print(api, &request, form).await,
         Action::Stats => return super::stats::print(api, &request, form).await,
         Action::Nodes if form == OutputFormat::Table => return show::lines(&nodes::table(&api.send(&request).await?)),

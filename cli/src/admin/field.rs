@@ -116,7 +116,7 @@ impl Field {
             Kind::Numbers => " N,M",
             Kind::Seconds | Kind::Millis | Kind::Minutes | Kind::Ago | Kind::Ahead => " TIME",
             Kind::Bytes | Kind::Mebibytes => " SIZE",
-            Kind::MessageId => " LEDGER:ENTRY",
+            Kind::MessageId | Kind::EntryId => " LEDGER:ENTRY",
         }
     }
 

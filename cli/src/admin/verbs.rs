@@ -31,6 +31,7 @@ mod namespaces;
 mod policies;
 mod region;
 mod topics;
+mod transactions;
 
 use super::field::{Field, Target};
 pub(super) use region::files;
@@ -54,6 +55,7 @@ pub(super) const NOUNS: &[Noun] = &[
     noun("topics|persistent|non-persistent", topics::all, "Topics, subscriptions and messages"),
     noun("topicPolicies|topic-policies", topics::policies, "Topic-level policies"),
     noun("schemas", topics::schemas, "Message schemas of topics"),
+    noun("transactions", transactions::all, "Open transactions and their coordinators"),
     noun("resourcegroups", region::resource_groups, "Rates that several namespaces share"),
     noun("resource-quotas", region::resource_quotas, "Expected load of bundles"),
     noun("ns-isolation-policy", region::isolation, "Which nodes serve which namespaces"),
@@ -79,7 +81,7 @@ fn grouped<const N: usize>(groups: [(&'static str, Vec<Verb>); N]) -> Vec<Verb> 
 
 /// pulsar-admin nouns for features that Meridian does not have.
 pub(super) const UNSUPPORTED_NOUNS: &str =
-    "functions|functions-worker|sinks|sink|sources|source|packages|transactions|proxy-stats";
+    "functions|functions-worker|sinks|sink|sources|source|packages|proxy-stats";
 
 /// One command.
 #[derive(Debug)]
@@ -143,6 +145,8 @@ pub(super) enum Action {
     Stats,
     Peek,
     Entry,
+    Transactions,
+    Delayed,
     Export,
     Apply,
 }

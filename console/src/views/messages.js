@@ -84,13 +84,8 @@ function Filters({ query, subscriptions, restart }) {
     </form>`;
 }
 
-/** @param {{ row: MessageRow, subscriptions: string[], onSeek: (name: string) => void, onClose: () => void }} props */
-function Details({
-  row: { id, partition, publishTime, producer, message, schema, text, note },
-  subscriptions,
-  onSeek,
-  onClose,
-}) {
+/** The metadata, properties and value of a message. @param {{ row: MessageRow }} props */
+export function MessageFields({ row: { partition, publishTime, producer, message, schema, text, note } }) {
   const details = [
     ["Partition", partition?.toString()],
     ["Published", moment(publishTime)],
@@ -104,11 +99,17 @@ function Details({
     html`<dl>${pairs.map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`;
   const properties = Object.entries(message?.properties ?? {});
   return html`
-    <${Dialog} title="Message ${id}" onClose=${onClose}>
-      ${list(details)}
-      ${properties.length > 0 && html`<h3>Properties</h3>${list(properties)}`}
-      ${note && html`<${Notice} tone="idle">${note}<//>`}
-      ${text && html`<pre tabindex="0" aria-label="Value">${indented(text)}</pre>`}
+    ${list(details)}
+    ${properties.length > 0 && html`<h3>Properties</h3>${list(properties)}`}
+    ${note && html`<${Notice} tone="idle">${note}<//>`}
+    ${text && html`<pre tabindex="0" aria-label="Value">${indented(text)}</pre>`}`;
+}
+
+/** @param {{ row: MessageRow, subscriptions: string[], onSeek: (name: string) => void, onClose: () => void }} props */
+function Details({ row, subscriptions, onSeek, onClose }) {
+  return html`
+    <${Dialog} title="Message ${row.id}" onClose=${onClose}>
+      <${MessageFields} row=${row} />
       <footer>
         ${
           subscriptions.length > 0 &&

@@ -13,6 +13,8 @@ import { link } from "../lib/route.js";
 import { Heading, Notice, Tabs, Tile, LoadStatus, state } from "../parts/bits.js";
 import { TrafficCharts } from "../parts/chart.js";
 import { Table } from "../parts/table.js";
+import { DelayedMessages } from "./delayed.js";
+import { KeyLookup } from "./key.js";
 import { Messages } from "./messages.js";
 import { TopicPermissions } from "./permissions.js";
 import { TopicPolicies } from "./policies.js";
@@ -118,6 +120,8 @@ const TABS = [
   { tab: "producers", title: "Producers", Tab: Producers, count: (stats) => stats.publishers.length },
   { tab: "consumers", title: "Consumers", Tab: Consumers, count: (stats) => consumersOf(stats).length },
   { tab: "messages", title: "Messages", Tab: Messages, persistentOnly: true },
+  { tab: "key", title: "Key lookup", Tab: KeyLookup, persistentOnly: true },
+  { tab: "delayed", title: "Delayed", Tab: DelayedMessages, persistentOnly: true },
   { tab: "tail", title: "Live tail", Tab: LiveTail },
   { tab: "schema", title: "Schema", Tab: SchemaTab },
   { tab: "policies", title: "Policies", Tab: TopicPolicies, adminOnly: true },
@@ -188,7 +192,7 @@ export function Topic({ caller, query }) {
   );
   const shown = tabs.find((one) => one.tab === query.get("tab")) ?? tabs[0];
   const { stats, samples = [], all = [], parts = [] } = loaded.data ?? {};
-  const props = { topic, parts, stats, query, reload: loaded.reload };
+  const props = { topic, parts, stats, query, isAdmin, reload: loaded.reload };
   const toPart = withValue((name) => (location.hash = link("topic", { name, tab: shown.tab })));
   const namespace = name && `${name.tenant}/${name.namespace}`;
   return html`

@@ -3,7 +3,7 @@
 use super::flags::{ACTIONS, APPLIED, BUNDLE, DISABLE, ENABLE, FORCE, GLOBAL, ON, ROLE, SUB, SYSTEM};
 use super::{Action, Verb, grouped, policies};
 use crate::admin::field::{Field, Target, body, key, local, path, query};
-use client::admin::value::Kind::{Ago, Bytes, Choice, File, MessageId, Number, Pair, Pairs, Seconds, Text};
+use client::admin::value::Kind::{Ago, Ahead, Bytes, Choice, EntryId, File, MessageId, Number, Pair, Pairs, Seconds, Text};
 
 const DOMAIN: Field = local("--topic-domain -td", "domain", Choice("persistent non-persistent"), "Only this kind");
 const PARTITIONS: Field = body("--partitions -p", Number, "How many partitions it has");
@@ -44,6 +44,7 @@ pub(super) fn all() -> Vec<Verb> {
         ("Permissions and properties", permissions_and_properties()),
         ("Subscriptions", subscriptions()),
         ("Messages", messages()),
+        ("Delayed messages", delayed()),
     ]);
     verbs.extend(policies::of_topics(GLOBAL));
     verbs
@@ -157,7 +158,7 @@ fn messages() -> Vec<Verb> {
         local("--position", "position", Number, "Begin at this entry of the backlog").or("1"),
         local("--details", "details", ON, "With ids, times, keys and properties, as is the default on a terminal"),
         local("--show-server-marker -ssm", "markers", ON, "Include server markers"),
-        local("--transaction-isolation-level -til", "level", levels, "Ignored: there are no transactions"),
+        local("--transaction-isolation-level -til", "level", levels, "Ignored: a peek shows the stored entry"),
     ];
     let examine = [
         query("--initialPosition -i", "initialPosition", Choice("latest earliest"), "From which end").or("latest"),
@@ -177,6 +178,21 @@ fn messages() -> Vec<Verb> {
             "Id of the first message since a time" "--datetime 2021-06-28T16:53:08Z" -> "Ledger and entry";
         "get-message-id-by-index" GET "{topic}/getMessageIdByIndex" [query("--index -i", "index", Number, "Counted from 0").required()] Consumer
             "Id of a message by its number in the topic" "--index 0" -> "Ledger and entry";
+    }
+}
+
+fn delayed() -> Vec<Verb> {
+    let page = [
+        query("--count -n", "limit", Number, "How many messages, at most 1000").or("100"),
+        query("--after", "after", Text, "Continue the list, with the value that the previous page gave"),
+    ];
+    let id = path("--message-id -m", "id", EntryId, "The message id, as the list or a client prints it");
+    let due = key("--time -t", "deliverAt", Ahead, "A duration from now, or a date like 2026-06-28T16:53:08Z");
+    verbs! {
+        "list-delayed" GET "{topic}/delayedMessages" page Consumer "Delayed messages that are not due yet, earliest first" "-n 20"
+            -> "The id and due time of each" => Action::Delayed;
+        "cancel-delayed" DELETE "{topic}/delayedMessages/{id}" [id] Admin "Cancel a delayed message" "-m 12:0";
+        "reschedule-delayed" PUT "{topic}/delayedMessages/{id}" [id, due.required()] Admin "Change the due time of a delayed message" "-m 12:0 --time 2h";
     }
 }
 

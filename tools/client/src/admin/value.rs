@@ -38,10 +38,12 @@ pub enum Kind {
     Mebibytes,
     /// A duration before now, or a date with an offset; sent as Unix milliseconds.
     Ago,
-    /// A duration after now; sent as Unix milliseconds.
+    /// A duration after now, or a date with an offset; sent as Unix milliseconds.
     Ahead,
     /// A message id in any printed form, `earliest` or `latest`.
     MessageId,
+    /// A message id in any printed form; sent as `LEDGER:ENTRY[:PARTITION]`.
+    EntryId,
 }
 
 impl Kind {
@@ -106,13 +108,17 @@ pub fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String> {
             Ok(mebibytes) => Ok(json!(mebibytes)),
             Err(_) => size(text).map(|bytes| json!(bytes.div_ceil(1 << 20))),
         },
-        Kind::Ago => match (chrono::DateTime::parse_from_rfc3339(text), millis(text)) {
+        Kind::Ago | Kind::Ahead => match (chrono::DateTime::parse_from_rfc3339(text), millis(text)) {
             (Ok(date), _) => Ok(json!(date.timestamp_millis())),
+            (_, Ok(ahead)) if kind == Kind::Ahead => Ok(json!(now_ms.saturating_add(ahead))),
             (_, Ok(ago)) => Ok(json!(now_ms.saturating_sub(ago))),
             (_, Err(rule)) => Err(format!("{rule}, or a date like 2026-06-28T16:53:08Z")),
         },
-        Kind::Ahead => Ok(json!(now_ms.saturating_add(millis(text)?))),
         Kind::MessageId => message_id(text),
+        Kind::EntryId => MessageId::parse(text).map(|id| match id.partition {
+            Some(partition) => json!(format!("{}:{partition}", id.position)),
+            None => json!(id.position.to_string()),
+        }),
     }
 }
 
@@ -189,6 +195,9 @@ mod tests {
         assert_eq!(value(Kind::Mebibytes, "1G"), Ok(json!(1024)));
         assert_eq!(value(Kind::Ago, "1h"), Ok(json!(6_400_000)));
         assert_eq!(value(Kind::Ahead, "1h"), Ok(json!(13_600_000)));
+        assert_eq!(value(Kind::Ahead, "1970-01-01T00:00:02Z"), Ok(json!(2000)));
+        assert_eq!(value(Kind::EntryId, "(3,4,2,-1)"), Ok(json!("3:4:2")));
+        assert_eq!(value(Kind::EntryId, "3:4:-1"), Ok(json!("3:4")));
         assert_eq!(value(Kind::MessageId, "3:4"), Ok(json!({ "ledgerId": 3, "entryId": 4, "partitionIndex": -1 })));
     }
 

@@ -1,0 +1,177 @@
+//! Key lookup: the latest value of a key, with the payload as the body and the metadata in headers.
+//!
+//! Clients route keys with different hash functions, and partitions get added, so every partition is asked.
+//!
+//! **Invariants**
+//! - I1  the message with the latest publish time wins, also if it is a tombstone; the higher partition breaks a tie.
+//! - I2  if a partition fails, the lookup fails: it may have a later value.
+//! - I3  a browser never renders or runs a payload.
+//!
+//! **Out of scope**  The latest message within a partition (`keys`).
+//!
+//! **Tests**  `tests/keys.rs`.
+
+use crate::handler::call::Call;
+use crate::handler::commands::{command, unexpected};
+use crate::handler::forwarding::{self, Destination};
+use crate::handler::step::{Context, Next, Step};
+use crate::handler::topic::{require_persistent, stored_parts};
+use crate::http::response::ApiError;
+use crate::topics::entry::{Headers, ascii_json};
+use crate::topics::message_id::id_text;
+use crate::{HttpBody, HttpResponse};
+use api::admin_command::{AdminReply, FailureKind, TopicOp};
+use api::key_lookup::{KEY_BYTES_MAX, KeyValue};
+use api::stats::iso_time;
+use base::TopicName;
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, percent_encode};
+
+/// Distinguishes a 404 for a key from one for a topic; the value is `deleted` or `unknown`.
+const KEY_STATE: &str = "X-Meridian-Key";
+/// I3, and a cached value would not be the latest.
+const PROTECTION: [(&str, &str); 5] = [
+    ("X-Content-Type-Options", "nosniff"),
+    ("Content-Security-Policy", "default-src 'none'; sandbox"),
+    ("Content-Disposition", "attachment"),
+    ("Cross-Origin-Resource-Policy", "same-origin"),
+    ("Cache-Control", "no-store"),
+];
+
+pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
+    find(context, call, |topic, key, found| {
+        let mut response = match found {
+            Some(found) if found.payload.is_some() => render(*found),
+            absent => not_found(topic, key, absent.is_some()),
+        };
+        response.headers.extend(PROTECTION.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        Ok(Step::Reply(response))
+    })
+}
+
+/// Continues with the topic, the key and its latest message. The client is not redirected, which saves it a round trip.
+pub(crate) fn find(
+    context: &Context<'_>,
+    call: Call,
+    then: impl FnOnce(&TopicName, &[u8], Option<Box<KeyValue>>) -> Next + Send + 'static,
+) -> Next {
+    let (topic, key) = (call.topic()?, key_of(&call)?);
+    require_persistent(&topic)?;
+    let parts = stored_parts(context, &call)?;
+    let commands = parts.iter().map(|part| command(part.clone(), TopicOp::GetKey { key: key.clone() })).collect();
+    let step = Step::commands(commands, move |context, replies| {
+        if let [AdminReply::Failed(failure)] = &replies[..]
+            && failure.kind == FailureKind::TooMany
+            && let Some(redirect) = redirect_to_owner(context, &call, &parts[0], &key)
+        {
+            return Ok(Step::Reply(redirect));
+        }
+        let mut latest = latest(replies)?;
+        if let Some((index, found)) = &mut latest {
+            found.id.partition = parts[*index].partition().map_or(-1, u32::cast_signed);
+        }
+        then(&topic, &key, latest.map(|(_, found)| found))
+    })?;
+    Ok(Step::NoRedirect(Box::new(step)))
+}
+
+/// The winner and the index of its reply (I1, I2).
+fn latest(replies: Vec<AdminReply>) -> Result<Option<(usize, Box<KeyValue>)>, ApiError> {
+    let mut found = Vec::new();
+    for (index, reply) in replies.into_iter().enumerate() {
+        match reply {
+            AdminReply::Key(value) => found.extend(value.map(|value| (index, value))),
+            AdminReply::Failed(failure) => return Err(failure.into()),
+            _ => return Err(unexpected()),
+        }
+    }
+    Ok(found.into_iter().max_by_key(|(index, value)| (value.publish_time_ms, *index)))
+}
+
+/// For a value that is too large to be forwarded.
+fn redirect_to_owner(context: &Context<'_>, call: &Call, topic: &TopicName, key: &[u8]) -> Option<HttpResponse> {
+    let lookup = command(topic.clone(), TopicOp::GetKey { key: Vec::new() });
+    let Destination::Node(node) = forwarding::destination(context.core, &lookup) else { return None };
+    let (local, key) = (tenancy::keys::encode(topic.local()), percent_encode(key, NON_ALPHANUMERIC));
+    let target = format!("/topics/persistent/{}/{local}/keys?key={key}", topic.namespace());
+    forwarding::redirect(context.core, node, call.scheme, &target).filter(|_| call.is_data_request())
+}
+
+/// The rest of the path, or else the parameter `key`: clients and proxies rewrite a path that contains `..`.
+fn key_of(call: &Call) -> Result<Vec<u8>, ApiError> {
+    let in_query = || call.query_text.split('&').find_map(|pair| pair.strip_prefix("key="));
+    let encoded = match call.param("key") {
+        "" => in_query().map(|text| text.replace('+', " ")),
+        in_path => Some(in_path.to_owned()),
+    };
+    let encoded = encoded.ok_or_else(|| ApiError::new(400, "the key is missing: use …/keys/KEY or …/keys?key=KEY"))?;
+    let key: Vec<u8> = percent_decode_str(&encoded).collect();
+    // The library keeps an invalid escape as it is. Each valid one makes the key two bytes shorter.
+    if key.len() + 2 * encoded.matches('%').count() != encoded.len() {
+        return Err(ApiError::new(400, "the key has an invalid percent escape: write a percent sign as %25"));
+    }
+    if key.len() > KEY_BYTES_MAX {
+        let reason = format!("the key has {} bytes, and a lookup takes at most {KEY_BYTES_MAX}", key.len());
+        return Err(ApiError::new(414, reason));
+    }
+    Ok(key)
+}
+
+fn not_found(topic: &TopicName, key: &[u8], is_deleted: bool) -> HttpResponse {
+    let key = format!("{:.200}", String::from_utf8_lossy(key));
+    let (state, reason) = match is_deleted {
+        true => ("deleted", format!("key '{key}' of topic {topic} was deleted")),
+        false => ("unknown", format!("topic {topic} has no value for key '{key}'")),
+    };
+    let mut response = HttpResponse::from(ApiError::new(404, reason));
+    response.headers.push((KEY_STATE.to_owned(), state.to_owned()));
+    response
+}
+
+fn render(found: KeyValue) -> HttpResponse {
+    let mut headers = Headers::default();
+    headers.add("Message-ID", [id_text(found.id)]);
+    headers.add("partition", u32::try_from(found.id.partition).ok());
+    headers.add("publish-time", [iso_time(found.publish_time_ms)]);
+    headers.add("event-time", found.event_time_ms.map(iso_time));
+    headers.add("schema-version", found.schema_version);
+    let properties = found.properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    headers.add("PROPERTY", [ascii_json(&properties.collect())]);
+    let body = HttpBody::Whole(found.payload.unwrap_or_default().into());
+    HttpResponse { status: 200, headers: headers.0, content_type: "application/octet-stream", body }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use api::admin_command::{AdminFailure, MessageIdView};
+    use base::Position;
+
+    fn reply(publish_time_ms: u64, payload: Option<&str>) -> AdminReply {
+        AdminReply::Key(Some(Box::new(KeyValue {
+            id: MessageIdView { position: Position::EARLIEST, partition: -1, batch_index: -1 },
+            publish_time_ms,
+            event_time_ms: None,
+            properties: Default::default(),
+            schema_version: None,
+            payload: payload.map(Vec::from),
+        })))
+    }
+
+    fn winner(replies: Vec<AdminReply>) -> Result<Option<usize>, u16> {
+        latest(replies).map(|found| found.map(|(index, _)| index)).map_err(|error| error.status)
+    }
+
+    #[test]
+    fn i1_the_latest_publish_time_wins_and_a_tombstone_counts() {
+        assert_eq!(winner(vec![reply(9, Some("new")), AdminReply::Key(None), reply(5, Some("old"))]), Ok(Some(0)));
+        assert_eq!(winner(vec![reply(9, None), reply(5, Some("old"))]), Ok(Some(0)));
+        assert_eq!(winner(vec![reply(5, Some("a")), reply(5, Some("b"))]), Ok(Some(1)));
+        assert_eq!(winner(vec![AdminReply::Key(None)]), Ok(None));
+    }
+
+    #[test]
+    fn i2_a_failed_partition_fails_the_lookup() {
+        let down = AdminReply::Failed(AdminFailure::new(FailureKind::Unavailable, "down"));
+        assert_eq!(winner(vec![reply(9, Some("stale")), down]), Err(503));
+    }
+}
