@@ -1,9 +1,10 @@
 //! `meridian get`: the latest value of a key, from the HTTP API's key lookup.
 
 use crate::finding::{one_line, print_json};
+use api::key_lookup::KEY_BYTES_MAX;
 use base::TopicName;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use client::http::{HttpResponse, encode};
+use client::http::{HttpResponse, encode_bytes};
 use client::node::{parse_topic, topic_path};
 use client::runtime::block_on;
 use exit::Failure;
@@ -30,9 +31,12 @@ pub(crate) struct GetArgs {
     /// The topic; all partitions of a partitioned topic are searched
     #[arg(value_name = "TOPIC")]
     topic: String,
-    /// The message key; for a binary key, its Base64 form
+    /// The message key
     #[arg(value_name = "KEY")]
     key: String,
+    /// KEY is a binary key, written in Base64
+    #[arg(long)]
+    base64: bool,
     /// Print exactly the bytes of the value, without a newline
     #[arg(long)]
     raw: bool,
@@ -61,9 +65,15 @@ pub(crate) fn run(args: &GetArgs) -> Result<(), Failure> {
 }
 
 async fn fetch(args: &GetArgs, topic: &TopicName) -> Result<HttpResponse, Failure> {
-    api::key_lookup::check_length(args.key.len()).map_err(Failure::usage)?;
+    let key = match args.base64 {
+        true => BASE64_STANDARD.decode(&args.key).map_err(|error| Failure::usage(format!("KEY is not Base64: {error}")))?,
+        false => args.key.clone().into_bytes(),
+    };
+    if key.len() > KEY_BYTES_MAX {
+        return Err(Failure::usage(format!("the key has {} bytes, and a lookup takes at most {KEY_BYTES_MAX}", key.len())));
+    }
     // In the query, a key like `..` is safe from proxies that normalize paths.
-    let path = format!("/topics/{}/keys?key={}", topic_path(topic), encode(&args.key));
+    let path = format!("/topics/{}/keys?key={}", topic_path(topic), encode_bytes(&key));
     match args.region.node()?.request(&path).await? {
         response if response.is_success() => Ok(response),
         response if response.reason().starts_with("no such path") => {

@@ -131,6 +131,8 @@ pub fn route(request: &Request) -> Option<Result<RequestParams, crate::JsonRespo
             Err(WebError::new(403, text))
         }
         "ws" => socket(request, raw),
+        // The admin API serves key lookups: they need no session, and their keys need not be UTF-8.
+        "topics" if raw.clone().nth(4) == Some("keys") => return None,
         "topics" => topics(request, raw),
         _ => return None,
     };
@@ -186,7 +188,8 @@ fn consumer(query: &Query, mut target: Target, subscription: &str) -> Result<Req
 }
 
 const TOPICS: &str = "POST /topics/persistent/TENANT/NAMESPACE/TOPIC publishes, \
-                      GET …/TOPIC/subscription/NAME reads, POST …/TOPIC/subscription/NAME/ack acknowledges";
+                      GET …/TOPIC/subscription/NAME reads, POST …/TOPIC/subscription/NAME/ack acknowledges, \
+                      GET …/TOPIC/keys/KEY looks up a key";
 
 fn topics<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<RequestParams, WebError> {
     let path = decoded(raw)?;

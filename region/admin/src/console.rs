@@ -4,7 +4,7 @@
 //! `lags`). Each node reports only its loaded topics; the browser queries all nodes and sums the results.
 //!
 //! **Invariants**
-//! - I1  only `messages` loads a topic.
+//! - I1  only `messages` and `key` load a topic.
 //! - I2  a response contains nothing outside the [`Scope`] that its path names and `access` has authorized.
 //!
 //! **Out of scope**  The pages, and reaching one node through another (the binary).
@@ -12,6 +12,7 @@
 //! **Tests**  `tests/console.rs`; `chaos/live/python/console.py`.
 
 mod decode;
+pub(crate) mod key;
 pub(crate) mod lags;
 pub(crate) mod messages;
 pub(crate) mod names;

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `state_machine` | pending requests, and requests between nodes |
 //! | `router`, `table` | authentication, route matching, audit events; the routes with their permissions |
-//! | `console`, `monitoring`, `geo`, `tenants`, `namespaces`, `topics`, `policies`, `cluster`, `unsupported` | handlers |
+//! | `console`, `monitoring`, `geo`, `tenants`, `namespaces`, `topics`, `transactions`, `policies`, `cluster`, `unsupported` | handlers |
 //! | `handler` | what handlers build on: the routed request, authorization, continuations, metadata updates |
 //! | `http`, `metrics` | requests and responses as data; metrics snapshots and their rendering |
 //!
@@ -29,6 +29,7 @@ mod tenants;
 #[cfg(test)]
 mod tests;
 mod topics;
+mod transactions;
 mod unsupported;
 
 pub use http::compressed::CompressedPayload;

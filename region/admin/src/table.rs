@@ -30,10 +30,12 @@ mod namespace;
 mod region;
 mod stats;
 mod topic;
+mod transactions;
 mod unsupported;
 
 /// All route groups, in matching order.
 pub(crate) const GROUPS: &[&[Route]] = &[
+    topic::KEYS,
     region::PROBES,
     region::REGION,
     encryption::ENCRYPTION,
@@ -55,6 +57,8 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     topic::TOPICS,
     topic::SUBSCRIPTIONS,
     namespace::TOPIC_POLICIES,
+    topic::DELAYED,
+    transactions::TRANSACTIONS,
     unsupported::UNSUPPORTED,
 ];
 

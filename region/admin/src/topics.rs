@@ -7,7 +7,9 @@
 //!   position, so a disconnected consumer misses nothing.
 
 pub(crate) mod auto_create;
+pub(crate) mod delayed;
 pub(crate) mod entry;
+pub(crate) mod keys;
 pub(crate) mod list;
 pub(crate) mod log;
 pub(crate) mod lookup;

@@ -20,10 +20,6 @@ pub(crate) fn packages(_context: &Context<'_>, _call: Call) -> Next {
     unsupported("store of packages", "keep them in a repository of your own")
 }
 
-pub(crate) fn transactions(_context: &Context<'_>, _call: Call) -> Next {
-    unsupported("transactions", "turn deduplication on, so that a resent message is stored once")
-}
-
 pub(crate) fn scalable_topics(_context: &Context<'_>, _call: Call) -> Next {
     unsupported(
         "scalable topics and no segments of them",

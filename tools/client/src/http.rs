@@ -12,7 +12,7 @@ use http_client::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http_client::http::uri::PathAndQuery;
 use http_client::http::{Request, Response};
 use http_client::{Client, Config, ErrorKind, Proxies, Tls};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
@@ -206,7 +206,11 @@ fn split(url: &str) -> Option<(&str, &str)> {
 
 /// Encodes one segment of a path or a value of a query.
 pub fn encode(text: &str) -> String {
-    utf8_percent_encode(text, RESERVED).to_string()
+    encode_bytes(text.as_bytes())
+}
+
+pub fn encode_bytes(bytes: &[u8]) -> String {
+    percent_encode(bytes, RESERVED).to_string()
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use wire::payload::{BATCH_MESSAGES_MAX, BatchView, PayloadView};
 use wire::pulsar::{MessageMetadata, SingleMessageMetadata};
 
 /// Size of a truncated payload.
-const SHOWN_BYTES_MAX: usize = 64 << 10;
+pub(super) const SHOWN_BYTES_MAX: usize = 64 << 10;
 /// Approximate JSON overhead per message.
 const OVERHEAD_BYTES: usize = 128;
 

@@ -59,6 +59,11 @@ impl Call {
         self.params.get(name).map_or("", String::as_str)
     }
 
+    /// Whether it belongs to the HTTP API for clients, not to the admin API.
+    pub(crate) fn is_data_request(&self) -> bool {
+        self.pattern.starts_with("topics/")
+    }
+
     pub(crate) fn cluster(&self) -> Result<RegionName, ApiError> {
         Ok(RegionName::parse(self.param("cluster"))?)
     }

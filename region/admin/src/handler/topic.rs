@@ -43,6 +43,17 @@ pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, 
     if exists(context, &topic) { Ok(topic) } else { Err(not_found(&topic)) }
 }
 
+/// The topic in the path, or its partitions, without those that were never used; 404 if it does not exist.
+pub(crate) fn stored_parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, ApiError> {
+    let (topic, directory) = (existing(context, call)?, context.directory());
+    let mut parts = match directory.partitions(&topic) {
+        Some(count) if count > 0 => (0..count).map(|index| topic.with_partition(index)).collect(),
+        Some(_) | None => vec![topic],
+    };
+    parts.retain(|part| directory.has_topic(part));
+    Ok(parts)
+}
+
 pub(crate) fn not_found(topic: &TopicName) -> ApiError {
     ApiError::new(404, format!("Topic {topic} not found"))
 }

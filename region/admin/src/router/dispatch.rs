@@ -12,7 +12,7 @@ use crate::http::warnings::Warnings;
 use crate::router::path_names::{AmbiguousName, with_spaces};
 use crate::router::routes::{RouteMatch, find, nearest};
 use crate::router::tenant_limiter::TenantLimiter;
-use crate::router::{audit, non_persistent};
+use crate::router::{audit, key_path, non_persistent};
 use crate::{HttpId, HttpRequest};
 use auth::{AuditEvent, AuthError, AuthMethod, Principal};
 use base::ErrorClass;
@@ -38,15 +38,15 @@ pub(crate) enum KeyFetch {
 /// once, a change when its response is known.
 pub(crate) fn dispatch(
     context: &Context<'_>,
-    request: HttpRequest,
+    mut request: HttpRequest,
     metrics_roles: Option<&BTreeSet<String>>,
     keys: KeyFetch,
     slot: (&mut TenantLimiter, HttpId),
     warnings: Warnings,
     audit_event: &mut Option<Box<AuditEvent>>,
 ) -> Next {
-    let path = segments(&request.path);
-    let found = path.as_deref().map(|path| with_spaces(find(request.method, path), &request.path));
+    key_path::adopt_token(&mut request);
+    let (path, found) = route_of(&request);
     let (open, line) = match &found {
         Ok(RouteMatch::Route(route, params)) => {
             let open = match route.access {
@@ -68,16 +68,16 @@ pub(crate) fn dispatch(
             return Err(error); // I2
         }
     };
-    let (route, params) = match found.map_err(Clone::clone)? {
+    let (route, params) = match found? {
         RouteMatch::Route(route, params) => (route, params),
         RouteMatch::WrongMethod => {
             return Err(ApiError::new(405, format!("{} does not support this method", truncated(&request.path))));
         }
         RouteMatch::NotFound => {
-            return Err(unknown_path(&request.path, path.as_deref().unwrap_or_default()));
+            return Err(unknown_path(&request.path, &path));
         }
     };
-    let ambiguity = AmbiguousName::of(&request, route.pattern, path.as_deref().unwrap_or_default(), &params);
+    let ambiguity = AmbiguousName::of(&request, route.pattern, &path, &params);
     let (scheme, query) = (request.scheme, query(&request.query));
     let (host, pattern) = (request.host, route.pattern);
     let is_strict = context.directory().defaults().fail_on_unknown_properties;
@@ -107,7 +107,25 @@ pub(crate) fn dispatch(
     (route.handler)(context, call)
 }
 
+/// The decoded segments of the path, and their route.
+fn route_of(request: &HttpRequest) -> (Vec<String>, Result<RouteMatch, ApiError>) {
+    let lookup = key_path::split(&request.path);
+    let path = match segments(lookup.map_or(&request.path, |(route, _)| route)) {
+        Ok(path) => path,
+        Err(error) => return (Vec::new(), Err(error)),
+    };
+    let found = match (find(request.method, &path), lookup) {
+        (RouteMatch::Route(route, mut params), Some((_, key))) => {
+            params.insert("key", key.to_owned());
+            RouteMatch::Route(route, params)
+        }
+        (found, _) => with_spaces(found, &request.path),
+    };
+    (path, Ok(found))
+}
+
 /// Charges an authorized request to its tenant's limits. Super users and the tenant record, which holds the rate, are exempt.
+/// Key lookups count as requests in progress, but not against the rate.
 fn charge_tenant(
     context: &Context<'_>,
     slot: (&mut TenantLimiter, HttpId),
@@ -119,7 +137,7 @@ fn charge_tenant(
         || context.core.authorization.is_super_user(Some(identity.caller()));
     let (Ok(tenant), false) = (call.tenant(), is_exempt) else { return Ok(()) };
     let (limiter, id) = slot;
-    limiter.acquire(context, id, tenant)
+    limiter.acquire(context, id, tenant, !call.is_data_request())
 }
 
 /// The only place that authenticates admin requests.

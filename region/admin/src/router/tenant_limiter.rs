@@ -26,7 +26,7 @@ impl TenantLimiter {
 
     /// # Errors
     /// 429 with the limit.
-    pub(crate) fn acquire(&mut self, context: &Context<'_>, id: HttpId, tenant: TenantName) -> Result<(), ApiError> {
+    pub(crate) fn acquire(&mut self, context: &Context<'_>, id: HttpId, tenant: TenantName, is_rated: bool) -> Result<(), ApiError> {
         let too_many = |reason| ApiError { retry_after: Some(Duration::from_secs(1)), ..ApiError::new(429, reason) };
         self.release(id);
         if self.holders.values().filter(|holder| **holder == tenant).count() >= CONCURRENT_MAX {
@@ -34,7 +34,8 @@ impl TenantLimiter {
                 format!("tenant {tenant} has {CONCURRENT_MAX} admin requests in progress: wait for their responses"); // I1
             return Err(too_many(reason));
         }
-        self.rates.try_take(context.now.mono, &tenant, context.directory()).map_err(|rate| {
+        let taken = if is_rated { self.rates.try_take(context.now.mono, &tenant, context.directory()) } else { Ok(()) };
+        taken.map_err(|rate| {
             too_many(format!(
                 "tenant {tenant} has reached its limit adminRate of {rate} requests a second: try again, or have a super \
                  user raise it"

@@ -10,7 +10,7 @@
 //!   any other node responds that the topic has moved, and does nothing.
 //! - I2  a response reaches the requesting process once: it echoes the request's id and incarnation.
 //! - I3  at most [`INCOMING_MAX`] incoming requests are in progress, each for at most [`INCOMING_TIME_MAX`];
-//!   a response has at most [`RESPONSE_BYTES_MAX`].
+//!   a response has at most [`RESPONSE_BYTES_MAX`], or [`VALUE_BYTES_MAX`] for a key lookup.
 //! - I4  an outgoing request completes within [`OUTGOING_TIME_MAX`], by a response or a local timeout.
 //!
 //! **Out of scope**  Authorization: the node that took the HTTP request has checked it, and only nodes can use peer connections
@@ -35,6 +35,9 @@ pub(crate) const INCOMING_TIME_MAX: Duration = Duration::from_secs(10);
 pub(crate) const INCOMING_MAX: usize = 4096;
 /// Maximum response size: enough for the stats of a topic with a few thousand consumers.
 pub(crate) const RESPONSE_BYTES_MAX: usize = 4 << 20;
+
+/// The same for the value of a key: a message of the default maximum size, in Base64, within a peer frame.
+const VALUE_BYTES_MAX: usize = 8 << 20;
 
 /// The sender of a peer request, and the request's id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -236,11 +239,12 @@ fn unavailable(node: NodeId, core: &BrokerContext, what: &str) -> AdminReply {
 }
 
 fn respond(requester: Requester, reply: &AdminReply) -> AdminEffect {
+    let bytes_max = if matches!(reply, AdminReply::Key(_)) { VALUE_BYTES_MAX } else { RESPONSE_BYTES_MAX };
     let content = match serde_json::to_vec(reply) {
-        Ok(content) if content.len() <= RESPONSE_BYTES_MAX => content,
+        Ok(content) if content.len() <= bytes_max => content,
         Ok(content) => {
             let reason = format!(
-                "the response has {} bytes, above the forwarding limit of {RESPONSE_BYTES_MAX}: query this topic \
+                "the response has {} bytes, above the forwarding limit of {bytes_max}: query this topic \
                  separately",
                 content.len()
             );

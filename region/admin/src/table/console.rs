@@ -1,6 +1,6 @@
 //! Routes for the web console.
 
-use crate::console::{lags, messages, names, session, stats, subscriptions};
+use crate::console::{key, lags, messages, names, session, stats, subscriptions};
 use crate::table::Route;
 
 pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
@@ -18,6 +18,7 @@ pub(super) const CONSOLE: &[Route] = rows! { "admin/v2/meridian/console";
     Get "/subscriptions/:tenant/:namespace" (Namespace ListTopics) subscriptions::get;
     Get "/lags" (Broker ReadBroker) lags::get;
     Get "/lags/:tenant" (Tenant ListNamespaces) lags::get;
+    Get "/key/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) key::get;
     Get "/messages/:domain/:tenant/:namespace/:topic" (Topic ReadMessages) messages::of_topic;
     Get "/messages/:domain/:tenant/:namespace/:topic/:subscription" (Subscription Peek) messages::of_subscription;
 };

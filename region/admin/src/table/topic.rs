@@ -3,7 +3,18 @@
 use crate::policies::permissions;
 use crate::table::Route;
 use crate::topics;
-use crate::topics::{entry, list, log, lookup, properties, schemas, state, stats, subscriptions, unsupported};
+use crate::topics::{delayed, entry, keys, list, log, lookup, properties, schemas, state, stats, subscriptions, unsupported};
+
+/// The key follows the pattern (`router::key_path`).
+pub(super) const KEYS: &[Route] = rows! { "topics/:domain/:tenant/:namespace/:topic";
+    Get "/keys" (Topic ReadMessages) keys::get;
+};
+
+/// These follow the policies of subscriptions, whose paths also match them.
+pub(super) const DELAYED: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace/:topic/delayedMessages";
+    Put "/:id" (Topic UpdateTopic) delayed::reschedule;
+    Delete "/:id" (Topic UpdateTopic) delayed::cancel;
+};
 
 pub(super) const LOOKUP: &[Route] = rows! { "lookup/v2/topic/:domain/:tenant/:namespace/:topic";
     Get "" (Topic Lookup) lookup::broker;
@@ -47,6 +58,7 @@ pub(super) const TOPICS: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace
     Get "/:topic/getMessageIdByIndex" (Topic ReadMessages) state::message_id_by_index;
     Get "/:topic/ledger/:ledger/entry/:entry" (Topic ReadMessages) entry::by_id;
     Get "/:topic/examinemessage" (Topic ReadMessages) entry::examine;
+    Get "/:topic/delayedMessages" (Topic ReadMessages) delayed::list;
     Get "/:topic/compaction" (Topic CompactTopic) state::compaction;
     Put "/:topic/compaction" (Topic CompactTopic) state::compact;
     Get "/:topic/offload" (Topic OffloadTopic) unsupported::offload_status;

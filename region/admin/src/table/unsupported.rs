@@ -36,8 +36,6 @@ pub(super) const UNSUPPORTED: &[Route] = rows! { "";
     Put "admin/v3/packages/*" any unsupported::packages;
     Post "admin/v3/packages/*" any unsupported::packages;
     Delete "admin/v3/packages/*" any unsupported::packages;
-    Get "admin/v3/transactions/*" any unsupported::transactions;
-    Post "admin/v3/transactions/*" any unsupported::transactions;
     Get "admin/v2/scalable/*" any unsupported::scalable_topics;
     Put "admin/v2/scalable/*" any unsupported::scalable_topics;
     Post "admin/v2/scalable/*" any unsupported::scalable_topics;

@@ -108,11 +108,11 @@ fn render(context: &Context<'_>, found: &LocatedEntry) -> Result<HttpResponse, A
 }
 
 #[derive(Default)]
-struct Headers(Vec<(String, String)>);
+pub(super) struct Headers(pub Vec<(String, String)>);
 
 impl Headers {
     /// One header for each value.
-    fn add(&mut self, name: &str, values: impl IntoIterator<Item = impl ToString>) {
+    pub(super) fn add(&mut self, name: &str, values: impl IntoIterator<Item = impl ToString>) {
         self.0.extend(values.into_iter().map(|value| (format!("X-Pulsar-{name}"), sanitize(&value.to_string()))));
     }
 
@@ -173,7 +173,7 @@ fn sanitize(text: &str) -> String {
 }
 
 /// JSON with everything outside of ASCII as `\u` escapes.
-fn ascii_json(properties: &BTreeMap<&str, &str>) -> String {
+pub(super) fn ascii_json(properties: &BTreeMap<&str, &str>) -> String {
     let json = serde_json::to_string(properties).unwrap_or_default();
     let mut ascii = String::with_capacity(json.len());
     for c in json.chars() {

@@ -79,6 +79,15 @@ pub(crate) fn position(position: Position) -> Value {
     object!({ "ledgerId": ledger, "entryId": position.entry.0 })
 }
 
+/// `LEDGER:ENTRY[:PARTITION[:INDEX]]`, as the CLI and the HTTP API accept it.
+pub(crate) fn id_text(MessageIdView { position, partition, batch_index }: MessageIdView) -> String {
+    match (partition, batch_index) {
+        (_, 0..) => format!("{position}:{partition}:{batch_index}"),
+        (0.., _) => format!("{position}:{partition}"),
+        _ => position.to_string(),
+    }
+}
+
 pub(crate) fn message_id(view: MessageIdView) -> Value {
     let mut value = position(view.position);
     value["partitionIndex"] = view.partition.into();

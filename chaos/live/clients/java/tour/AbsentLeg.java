@@ -12,7 +12,6 @@ import java.util.Set;
 import org.apache.pulsar.client.admin.Packages;
 import org.apache.pulsar.client.admin.PulsarAdminException;
 import org.apache.pulsar.client.admin.ScalableTopics;
-import org.apache.pulsar.client.api.transaction.TxnID;
 import org.apache.pulsar.common.functions.FunctionConfig;
 import org.apache.pulsar.common.functions.FunctionState;
 import org.apache.pulsar.common.functions.UpdateOptionsImpl;
@@ -33,7 +32,7 @@ final class AbsentLeg extends Leg {
     @Override
     void walk() {
         for (Object api : List.of(admin.functions(), admin.sinks(), admin.sources(), admin.packages(), admin.worker(),
-            admin.transactions(), admin.scalableTopics(), admin.proxyStats(), admin.metadataMigration())) {
+            admin.scalableTopics(), admin.proxyStats(), admin.metadataMigration())) {
             var type = api.getClass().getInterfaces()[0];
             // That no metadata is being moved can be asked: `RegionLeg` does.
             var methods = Calls.methodsOf(type).stream().filter(method -> !method.getName().equals("status")).toList();
@@ -85,7 +84,6 @@ final class AbsentLeg extends Leg {
             case "List" -> List.of(SUB);
             case "Set" -> Set.of(AuthAction.produce);
             case "Map" -> Map.of(KEY, VALUE);
-            case "TxnID" -> new TxnID(1, 1);
             case "UpdateOptions" -> new UpdateOptionsImpl();
             case "FunctionState" -> FunctionState.builder().key(KEY).stringValue(VALUE).build();
             case "FunctionConfig" -> FunctionConfig.builder().tenant(TENANT).namespace(NAMESPACE).name(NAME).build();

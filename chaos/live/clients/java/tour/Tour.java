@@ -26,7 +26,8 @@ public final class Tour {
         var region = new RegionLeg(site);
         tenancy.open();
         for (var leg : List.of(tenancy, new NamespacePoliciesLeg(site), new TopicPoliciesLeg(site), new TopicsLeg(site),
-            new MessagesLeg(site), new SchemasLeg(site), new SpringLeg(site), region, new AbsentLeg(site))) {
+            new MessagesLeg(site), new SchemasLeg(site), new SpringLeg(site), region, new TransactionsLeg(site, words[1]),
+            new AbsentLeg(site))) {
             leg.walk();
         }
         tenancy.close();

@@ -68,7 +68,7 @@ pub(crate) fn topic(stats: &TopicStats, options: StatsOptions) -> Value {
     shown
 }
 
-pub(super) fn internal(stats: &InternalStats) -> Value {
+pub(crate) fn internal(stats: &InternalStats) -> Value {
     let mut shown = json!(stats);
     drop_empty_strings(&mut shown);
     drop_nulls(&mut shown);
