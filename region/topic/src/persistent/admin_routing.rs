@@ -6,7 +6,7 @@ use crate::admin::{
     set_properties,
 };
 use crate::call::reply::{fail, reply};
-use crate::data_path::data_path;
+use crate::data_path::{DataPath, data_path};
 use crate::log::COMPACTION_CURSOR;
 use crate::stats::drain_status::{drain_status, origin_watermarks};
 use crate::{Topic, TopicEnv};
@@ -64,12 +64,8 @@ impl Topic {
             TopicOp::FirstAt { publish_time_ms } => admin_first_at(id, publish_time_ms, path.log, path.subs, env),
             TopicOp::LastMessageId => reply(env.out, id, AdminReply::MessageId(path.log.last_message_id())),
             TopicOp::Log(op) => {
-                admin.handle_log_op(
-                    id,
-                    op,
-                    (path.log, path.subs, compaction, account, path.replication, checkpointing),
-                    env,
-                );
+                let DataPath { log, subs, replication, .. } = path;
+                admin.handle_log_op(id, op, (log, subs, compaction, account, replication, checkpointing), env);
             }
             TopicOp::Digest(request) => admin.admin_digest(id, request, path.log, env),
             TopicOp::Acked(request) => {
@@ -81,6 +77,10 @@ impl Topic {
             }
             TopicOp::Heard => reply(env.out, id, AdminReply::Heard(origin_watermarks(path.log, env))),
             TopicOp::Terminate => admin.admin_terminate(id, path.log, path.publishing, env),
+            TopicOp::GetKey { key } => compaction.get_key(id, key, path.log, env),
+            TopicOp::Delayed(op) => self.delayed.handle_admin(id, op, path, env),
+            TopicOp::Transactions => self.transactions.admin_stats(id, path, env),
+            TopicOp::Coordinator(op) => self.coordinator.handle_admin(id, op, path, env),
             TopicOp::Compact => compaction.admin_compact(id, path.log, env),
             TopicOp::Compaction => reply(env.out, id, AdminReply::Compaction(compaction.status())),
         }
