@@ -23,10 +23,12 @@ const DETAILS: [(&str, &str); 5] = [
 ];
 
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Prints the value as text and a newline. The first lookup on a topic builds its key index, and \
+#[command(
+    after_help = "Prints the value as text and a newline. The first lookup on a topic builds its key index, and \
     takes longer.\nRequires permission to consume from the topic.\nExit code 0: found; 1: the key is unknown or deleted, \
     or the request was refused.\n\nExamples:\n  meridian get acme/orders/status order-17\n  meridian get prices EUR/USD \
-    --json\n  meridian get images logo --raw > logo.png")]
+    --json\n  meridian get images logo --raw > logo.png"
+)]
 pub(crate) struct GetArgs {
     /// The topic; all partitions of a partitioned topic are searched
     #[arg(value_name = "TOPIC")]
@@ -66,11 +68,16 @@ pub(crate) fn run(args: &GetArgs) -> Result<(), Failure> {
 
 async fn fetch(args: &GetArgs, topic: &TopicName) -> Result<HttpResponse, Failure> {
     let key = match args.base64 {
-        true => BASE64_STANDARD.decode(&args.key).map_err(|error| Failure::usage(format!("KEY is not Base64: {error}")))?,
+        true => {
+            BASE64_STANDARD.decode(&args.key).map_err(|error| Failure::usage(format!("KEY is not Base64: {error}")))?
+        }
         false => args.key.clone().into_bytes(),
     };
     if key.len() > KEY_BYTES_MAX {
-        return Err(Failure::usage(format!("the key has {} bytes, and a lookup takes at most {KEY_BYTES_MAX}", key.len())));
+        return Err(Failure::usage(format!(
+            "the key has {} bytes, and a lookup takes at most {KEY_BYTES_MAX}",
+            key.len()
+        )));
     }
     // In the query, a key like `..` is safe from proxies that normalize paths.
     let path = format!("/topics/{}/keys?key={}", topic_path(topic), encode_bytes(&key));

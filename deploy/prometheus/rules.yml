@@ -126,6 +126,12 @@ groups:
           severity: warning
         annotations:
           summary: '{{ or $labels.subscription "a subscription" }} of {{ or $labels.topic $labels.namespace }} is blocked'
+      - alert: MeridianTransactionOpen
+        expr: max by (cluster) (meridian_txn_oldest_age_seconds) > 900
+        labels:
+          severity: warning
+        annotations:
+          summary: 'a transaction in {{ $labels.cluster }} has been open for {{ $value }} s and holds consumers back'
   - name: meridian-regions
     rules:
       - alert: MeridianReplicationDisconnected

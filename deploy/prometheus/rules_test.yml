@@ -222,6 +222,19 @@ tests:
           - exp_labels: {severity: warning, namespace: a/folded}
             exp_annotations: {summary: a subscription of a/folded is blocked}
 
+  - name: a transaction that stays open alerts, a series of short ones does not
+    interval: 1m
+    input_series:
+      - {series: 'meridian_txn_oldest_age_seconds{cluster="east", coordinator_id="0"}', values: 0+60x20}
+      - {series: 'meridian_txn_oldest_age_seconds{cluster="west", coordinator_id="0"}', values: 60x20}
+    alert_rule_test:
+      - {alertname: MeridianTransactionOpen, eval_time: 15m}
+      - alertname: MeridianTransactionOpen
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east}
+            exp_annotations: {summary: a transaction in east has been open for 960 s and holds consumers back}
+
   - name: a region that is cut off gives one alert of each kind, however many topics there are
     interval: 1m
     input_series:

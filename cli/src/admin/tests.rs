@@ -132,7 +132,11 @@ fn flags_choose_the_path_and_build_the_body() {
         ),
         ("topics cancel-delayed t -m (7,41,2,-1)", "/t/delayedMessages/7%3A41%3A2", Value::Null),
         ("topics reschedule-delayed t -m 7:41 -t 1s", "/delayedMessages/7%3A41", json!({ "deliverAt": 10_001_000 })),
-        ("transactions slow-transactions -t 1m -c 2", "/v3/transactions/slowTransactions/60000?coordinatorId=2", Value::Null),
+        (
+            "transactions slow-transactions -t 1m -c 2",
+            "/v3/transactions/slowTransactions/60000?coordinatorId=2",
+            Value::Null,
+        ),
         ("transactions pending-ack-stats -t persistent://a/b/c -s s", "/pendingAckStats/a/b/c/s", Value::Null),
         ("schemas get a/b/c -v 2", "/schemas/a/b/c/schema/2", Value::Null),
     ] {

@@ -80,8 +80,7 @@ fn grouped<const N: usize>(groups: [(&'static str, Vec<Verb>); N]) -> Vec<Verb> 
 }
 
 /// pulsar-admin nouns for features that Meridian does not have.
-pub(super) const UNSUPPORTED_NOUNS: &str =
-    "functions|functions-worker|sinks|sink|sources|source|packages|proxy-stats";
+pub(super) const UNSUPPORTED_NOUNS: &str = "functions|functions-worker|sinks|sink|sources|source|packages|proxy-stats";
 
 /// One command.
 #[derive(Debug)]

@@ -33,7 +33,9 @@ function Reschedule({ path, row, onClose }) {
     await request(`${path}/${row.messageId}`, { method: "PUT", body: { deliverAt } });
     return `The message is due at ${moment(deliverAt)}.`;
   };
-  const current = moment(row.deliverAt).replace(" ", "T").replace(/\.\d+$/, "");
+  const current = moment(row.deliverAt)
+    .replace(" ", "T")
+    .replace(/\.\d+$/, "");
   return html`
     <${FormDialog} title="Reschedule message ${row.messageId}" verb="Reschedule" run=${run} onClose=${onClose}>
       <p>With a time in the past, the message is delivered now.</p>

@@ -9,7 +9,7 @@
 pub(crate) mod auto_create;
 pub(crate) mod delayed;
 pub(crate) mod entry;
-pub(crate) mod keys;
+pub(crate) mod key_lookup;
 pub(crate) mod list;
 pub(crate) mod log;
 pub(crate) mod lookup;

@@ -3,7 +3,9 @@
 use super::flags::{ACTIONS, APPLIED, BUNDLE, DISABLE, ENABLE, FORCE, GLOBAL, ON, ROLE, SUB, SYSTEM};
 use super::{Action, Verb, grouped, policies};
 use crate::admin::field::{Field, Target, body, key, local, path, query};
-use client::admin::value::Kind::{Ago, Ahead, Bytes, Choice, EntryId, File, MessageId, Number, Pair, Pairs, Seconds, Text};
+use client::admin::value::Kind::{
+    Ago, Ahead, Bytes, Choice, EntryId, File, MessageId, Number, Pair, Pairs, Seconds, Text,
+};
 
 const DOMAIN: Field = local("--topic-domain -td", "domain", Choice("persistent non-persistent"), "Only this kind");
 const PARTITIONS: Field = body("--partitions -p", Number, "How many partitions it has");

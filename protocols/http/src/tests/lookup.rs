@@ -247,6 +247,7 @@ fn invalid_paths_and_parameters_are_rejected_without_a_broker_request() {
         |verb, target: &str| route(&request(verb, target)).map(|found| found.map_err(|response| response.status).err());
     let refused = |verb, target: &str| status(verb, target).flatten();
     assert_eq!(status(Verb::Get, "/admin/v2/tenants"), None, "not one of these");
+    assert_eq!(status(Verb::Get, "/topics/persistent/public/default/orders/keys/%FF"), None, "for the admin API");
     assert_eq!(status(Verb::Get, CONSUMER), Some(None));
     for (target, expected) in [
         ("/ws/v2/consumer/persistent/public/default/orders", 404),

@@ -3,14 +3,14 @@
 use super::decode::SHOWN_BYTES_MAX;
 use crate::handler::call::Call;
 use crate::handler::step::{Context, Next, Step};
-use crate::topics::keys;
+use crate::topics::key_lookup;
 use crate::topics::message_id::id_text;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{json, to_vec};
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    keys::find(context, call, |_, _, found| {
+    key_lookup::find(context, call, |_, _, found| {
         Step::report(move |_| {
             let Some((found, payload)) = found.as_ref().and_then(|found| Some((found, found.payload.as_ref()?))) else {
                 return to_vec(&json!({ "isDeleted": found.is_some() }));

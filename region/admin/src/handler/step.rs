@@ -99,6 +99,11 @@ impl Step {
         Ok(Self::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: "application/json", body }))
     }
 
+    /// Forwards the commands of this step and of later ones to their owners, instead of redirecting the client.
+    pub(crate) fn without_redirect(self) -> Self {
+        Self::NoRedirect(Box::new(self))
+    }
+
     /// Sends a metadata request.
     pub(crate) fn meta(
         request: MetaRequest,

@@ -7,6 +7,7 @@ use super::text::{Families, Labels};
 use super::{latency, number};
 use api::admin_command::BrokerStats;
 use api::stats::{BalanceCounts, TopicMetrics};
+use api::txn::CoordinatorStats;
 
 #[rustfmt::skip]
 const BROKER: &[Column<BrokerStats>] = &[
@@ -60,6 +61,16 @@ const ALL_TOPICS: &[Column<TopicMetrics>] = &[
     sum("pulsar_broker_msg_backlog", "Unacknowledged entries, summed over subscriptions.", |own| number(own.backlog())),
 ];
 
+#[rustfmt::skip]
+const COORDINATOR: &[Column<CoordinatorStats>] = &[
+    sum("pulsar_txn_active_count", "Unfinished transactions.", |own| number(own.unfinished)),
+    sum("pulsar_txn_created_total", "Transactions that began.", |own| number(own.created_total)),
+    sum("pulsar_txn_committed_total", "Transactions that were committed.", |own| number(own.committed_total)),
+    sum("pulsar_txn_aborted_total", "Transactions that were aborted, also by a timeout.", |own| number(own.aborted_total)),
+    sum("pulsar_txn_timeout_total", "Transactions that timed out.", |own| number(own.timed_out_total)),
+    sum("meridian_txn_oldest_age_seconds", "Age of the oldest unfinished transaction.", |own| number(own.oldest_age_ms / 1000)),
+];
+
 /// Both suffixes are exported because dashboards differ.
 #[rustfmt::skip]
 const BALANCE: &[Column<BalanceCounts>] = &[
@@ -79,6 +90,9 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
     families.add_row(BROKER, cluster, broker);
     families.add_row(MEMBERS, cluster, &snapshot.members);
     families.add_row(AUDIT, cluster, &broker.audit);
+    for (id, stats) in broker.coordinators.iter().enumerate().filter_map(|(id, stats)| Some((id, stats.as_ref()?))) {
+        families.add_row(COORDINATOR, &cluster.and("coordinator_id", &id.to_string()), stats);
+    }
     for column in ALL_TOPICS {
         families.add(column.name, column.help, cluster, snapshot.topics().map(column.value).sum());
     }

@@ -3,6 +3,7 @@
 use super::MetricsPage;
 use super::snapshot::MetricsSnapshot;
 use api::stats::{MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
+use api::txn::CoordinatorStats;
 use base::{RegionId, RegionName, SubscriptionName, TopicName};
 use context::BrokerOptions;
 use std::collections::BTreeSet;
@@ -38,9 +39,11 @@ fn topic(name: &str) -> TopicMetrics {
 
 fn chunks(topics: Vec<TopicMetrics>, metrics: MetricsOptions) -> Vec<String> {
     let options = BrokerOptions { metrics, ..BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1)) };
+    let mut broker = api::admin_command::BrokerStats::default();
+    broker.coordinators[2] = Some(CoordinatorStats { oldest_age_ms: 7500, ..Default::default() });
     let snapshot = Some(MetricsSnapshot {
         options,
-        broker: Default::default(),
+        broker,
         tenants: Default::default(),
         members: Default::default(),
         batches: vec![topics],
@@ -140,6 +143,13 @@ fn a_long_page_is_split_into_chunks_of_whole_lines() {
     assert!(kinds.is_sorted(), "Families M1");
     assert_eq!(whole.lines().filter(|line| line.starts_with("pulsar_rate_in{")).count(), 2000);
     assert_eq!(kinds.iter().filter(|line| line.contains(" pulsar_rate_in ")).count(), 1, "Families M1");
+}
+
+#[test]
+fn only_the_coordinators_of_this_node_have_series() {
+    let page = page();
+    assert_eq!(values(&page, "pulsar_txn_active_count"), [0.0]);
+    assert!(page.contains(r#"meridian_txn_oldest_age_seconds{cluster="east",coordinator_id="2"} 7"#), "{page}");
 }
 
 #[test]

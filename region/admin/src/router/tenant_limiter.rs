@@ -26,7 +26,13 @@ impl TenantLimiter {
 
     /// # Errors
     /// 429 with the limit.
-    pub(crate) fn acquire(&mut self, context: &Context<'_>, id: HttpId, tenant: TenantName, is_rated: bool) -> Result<(), ApiError> {
+    pub(crate) fn acquire(
+        &mut self,
+        context: &Context<'_>,
+        id: HttpId,
+        tenant: TenantName,
+        is_rated: bool,
+    ) -> Result<(), ApiError> {
         let too_many = |reason| ApiError { retry_after: Some(Duration::from_secs(1)), ..ApiError::new(429, reason) };
         self.release(id);
         if self.holders.values().filter(|holder| **holder == tenant).count() >= CONCURRENT_MAX {

@@ -17,6 +17,7 @@
 //! (`peer`). Choosing the destination (`forwarding`).
 
 use crate::AdminEffect;
+use crate::handler::forwarding::TOO_LARGE;
 use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
 use base::{Mono, NodeId, Now, TopicName, earliest};
@@ -244,7 +245,7 @@ fn respond(requester: Requester, reply: &AdminReply) -> AdminEffect {
         Ok(content) if content.len() <= bytes_max => content,
         Ok(content) => {
             let reason = format!(
-                "the response has {} bytes, above the forwarding limit of {bytes_max}: query this topic \
+                "the response has {} bytes, {TOO_LARGE} of {bytes_max}: query this topic \
                  separately",
                 content.len()
             );

@@ -3,11 +3,13 @@
 use crate::policies::permissions;
 use crate::table::Route;
 use crate::topics;
-use crate::topics::{delayed, entry, keys, list, log, lookup, properties, schemas, state, stats, subscriptions, unsupported};
+use crate::topics::{
+    delayed, entry, key_lookup, list, log, lookup, properties, schemas, state, stats, subscriptions, unsupported,
+};
 
 /// The key follows the pattern (`router::key_path`).
 pub(super) const KEYS: &[Route] = rows! { "topics/:domain/:tenant/:namespace/:topic";
-    Get "/keys" (Topic ReadMessages) keys::get;
+    Get "/keys" (Topic ReadMessages) key_lookup::get;
 };
 
 /// These follow the policies of subscriptions, whose paths also match them.

@@ -44,6 +44,7 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
         let pages = pages.collect::<Result<Vec<_>, ApiError>>()?;
         Step::report(move |_| to_vec(&merge(&pages, limit as usize)))
     })
+    .map(Step::without_redirect)
 }
 
 /// The first `limit` messages of the partitions' pages (I1).
@@ -72,7 +73,7 @@ fn merge(pages: &[(Option<u32>, DelayedPage)], limit: usize) -> Value {
 
 fn parse_token(text: &str) -> Result<DelayedMessage, ApiError> {
     match numbers(text).as_deref() {
-        Some(&[due_ms @ 0.., ledger @ 0.., entry]) => Ok(DelayedMessage {
+        Some(&[due_ms @ (0..), ledger @ (0..), entry]) => Ok(DelayedMessage {
             due_ms: due_ms.unsigned_abs(),
             id: Position::new(LedgerId(ledger.unsigned_abs()), entry),
         }),
@@ -93,6 +94,7 @@ pub(crate) fn reschedule(context: &Context<'_>, call: Call) -> Next {
 
 fn change(topic: TopicName, op: DelayedOp) -> Next {
     Step::command(command(topic, TopicOp::Delayed(op)), |_, _| Ok(Step::Reply(no_content())))
+        .map(Step::without_redirect)
 }
 
 /// The topic or partition that has the message of the path, and its position.
@@ -100,8 +102,8 @@ fn message(context: &Context<'_>, call: &Call) -> Result<(TopicName, Position), 
     require_persistent(&call.topic()?)?;
     let topic = existing(context, call)?;
     let (ledger, entry, partition) = match numbers(call.param("id")).as_deref() {
-        Some(&[ledger @ 0.., entry @ 0..]) => (ledger, entry, None),
-        Some(&[ledger @ 0.., entry @ 0.., partition @ -1..]) => (ledger, entry, u32::try_from(partition).ok()),
+        Some(&[ledger @ (0..), entry @ (0..)]) => (ledger, entry, None),
+        Some(&[ledger @ (0..), entry @ (0..), partition @ (-1..)]) => (ledger, entry, u32::try_from(partition).ok()),
         _ => return Err(ApiError::bad_value("a message id is written LEDGER:ENTRY or LEDGER:ENTRY:PARTITION")),
     };
     let position = Position::new(LedgerId(ledger.unsigned_abs()), entry);
@@ -128,7 +130,8 @@ mod tests {
         for seed in 0..100 {
             let mut rng = Rng::new(seed);
             let mut of_partition = |ledger: u64| {
-                let message = |entry| DelayedMessage { due_ms: rng.below(5), id: Position::new(LedgerId(ledger), entry) };
+                let message =
+                    |entry| DelayedMessage { due_ms: rng.below(5), id: Position::new(LedgerId(ledger), entry) };
                 let mut messages: Vec<_> = (0..ledger.cast_signed() * 4).map(message).collect();
                 messages.sort_unstable();
                 messages
@@ -139,7 +142,11 @@ mod tests {
                 let mut page = |all: &Vec<DelayedMessage>| {
                     let left: Vec<_> = all.iter().copied().filter(|one| Some(*one) > after).collect();
                     let count = left.len().min(1 + rng.below(limit as u64) as usize);
-                    DelayedPage { messages: left[..count].to_vec(), has_more: count < left.len(), total: all.len() as u64 }
+                    DelayedPage {
+                        messages: left[..count].to_vec(),
+                        has_more: count < left.len(),
+                        total: all.len() as u64,
+                    }
                 };
                 let shown = merge(&(0..).map(Some).zip(parts.iter().map(&mut page)).collect::<Vec<_>>(), limit);
                 assert_eq!(shown["total"], 12);

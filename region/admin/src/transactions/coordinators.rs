@@ -5,7 +5,7 @@ use super::{READY, txn_id};
 use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
 use crate::handler::step::{Context, Next, Step};
-use crate::http::response::{ApiError, json, no_content};
+use crate::http::response::{ApiError, json, no_content, without_nulls};
 use crate::topics::stats::render;
 use api::admin_command::{AdminCommand, AdminReply, TopicOp};
 use api::txn::{COORDINATORS, CoordinatorOp, CoordinatorStats, OpenTxn, TxnInfo, TxnStatus, coordinator_topic};
@@ -40,14 +40,14 @@ fn selected(call: &Call) -> Result<Option<TopicName>, ApiError> {
 /// Runs the operation on each coordinator, without redirecting the client.
 fn ask(topics: Vec<TopicName>, op: TopicOp, then: impl FnOnce(Vec<AdminReply>) -> Next + Send + 'static) -> Next {
     let commands = topics.into_iter().map(|topic| command(topic, op.clone())).collect();
-    let step = Step::commands(commands, |_, replies| {
+    Step::commands(commands, |_, replies| {
         let checked = replies.into_iter().map(|reply| match reply {
             AdminReply::Failed(failure) => Err(ApiError::from(failure)),
             reply => Ok(reply),
         });
         then(checked.collect::<Result<_, _>>()?)
-    })?;
-    Ok(Step::NoRedirect(Box::new(step)))
+    })
+    .map(Step::without_redirect)
 }
 
 pub(crate) fn list(_context: &Context<'_>, _call: Call) -> Next {
@@ -159,7 +159,8 @@ fn describe(
 /// As in Pulsar, `timeoutAt` is the length of the timeout.
 fn show(info: &TxnInfo, positions: &Positions) -> Value {
     let open_in = |topic: &TopicName| positions.get(&(topic.clone(), info.txn));
-    let produced: Map<_, _> = info.produced.iter().map(|topic| (topic.to_string(), in_buffer(open_in(topic)))).collect();
+    let produced: Map<_, _> =
+        info.produced.iter().map(|topic| (topic.to_string(), in_buffer(open_in(topic)))).collect();
     let mut acked = object!({});
     for (topic, subscription) in &info.acked {
         acked[topic.to_string()][subscription.as_str()] = in_pending_ack(open_in(topic), subscription);
@@ -171,7 +172,7 @@ fn show(info: &TxnInfo, positions: &Positions) -> Value {
         TxnStatus::Committed => "COMMITTED",
         TxnStatus::Aborted => "ABORTED",
     };
-    object!({
+    without_nulls(object!({
         "txnId": info.txn.to_string(),
         "status": status,
         "owner": info.owner,
@@ -179,5 +180,5 @@ fn show(info: &TxnInfo, positions: &Positions) -> Value {
         "timeoutAt": info.deadline_ms.saturating_sub(info.opened_ms),
         "producedPartitions": produced,
         "ackedPartitions": acked,
-    })
+    }))
 }

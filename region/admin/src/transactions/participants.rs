@@ -5,7 +5,7 @@ use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{existing, single};
-use crate::http::response::{ApiError, json};
+use crate::http::response::{ApiError, json, without_nulls};
 use api::admin_command::{AdminReply, TopicOp};
 use api::log_command::{CursorLayout, LogLayout, LogOp};
 use api::txn::{OpenTxn, ParticipantStats, PendingAcks};
@@ -13,12 +13,17 @@ use base::{LedgerId, Position, SubscriptionName};
 use serde_json::{Value, json as object};
 
 /// Responds with `show` applied to the transactions of the topic in the path.
-fn of_topic(context: &Context<'_>, call: &Call, show: impl FnOnce(&ParticipantStats) -> Value + Send + 'static) -> Next {
+fn of_topic(
+    context: &Context<'_>,
+    call: &Call,
+    show: impl FnOnce(&ParticipantStats) -> Value + Send + 'static,
+) -> Next {
     existing(context, call)?;
     Step::command(command(single(context, call)?, TopicOp::Transactions), |_, reply| match reply {
         AdminReply::Participant(stats) => Ok(Step::Reply(json(&show(&stats)))),
         _ => Err(unexpected()),
     })
+    .map(Step::without_redirect)
 }
 
 /// A subscription with the log and the transactions of its topic.
@@ -67,6 +72,7 @@ fn of_subscription(
         [AdminReply::Failed(failure), _] | [_, AdminReply::Failed(failure)] => Err(failure.clone().into()),
         _ => Err(unexpected()),
     })
+    .map(Step::without_redirect)
 }
 
 fn acks_of<'a>(open: &'a OpenTxn, subscription: &SubscriptionName) -> Option<&'a PendingAcks> {
@@ -76,12 +82,12 @@ fn acks_of<'a>(open: &'a OpenTxn, subscription: &SubscriptionName) -> Option<&'a
 /// A topic knows only its open transactions, so `aborted` is always false.
 pub(super) fn in_buffer(open: Option<&OpenTxn>) -> Value {
     let first = open.and_then(|open| open.first);
-    object!({ "startPosition": first.map(|first| first.to_string()), "aborted": false })
+    without_nulls(object!({ "startPosition": first.map(|first| first.to_string()), "aborted": false }))
 }
 
 pub(super) fn in_pending_ack(open: Option<&OpenTxn>, subscription: &SubscriptionName) -> Value {
     let cumulative = open.and_then(|open| acks_of(open, subscription)?.cumulative);
-    object!({ "cumulativeAckPosition": cumulative.map(|position| position.to_string()) })
+    without_nulls(object!({ "cumulativeAckPosition": cumulative.map(|position| position.to_string()) }))
 }
 
 pub(crate) fn buffer_stats(context: &Context<'_>, call: Call) -> Next {

@@ -40,7 +40,7 @@ final class TransactionsLeg extends Leg {
         gives(text(plain.get(1)), () -> transactions.getTransactionBufferStats(topic).maxReadPosition);
         gives(1L, () -> transactions.getTransactionBufferStats(topic).ongoingTxnSize);
         gives(text(plain.get(0)), () -> transactions.getTransactionInPendingAckStats(id, topic, SUB).cumulativeAckPosition);
-        gives(1L, () -> transactions.getPendingAckStats(topic, SUB).ongoingTxnSize);
+        gives("Ready", () -> transactions.getPendingAckStats(topic, SUB).state);
         gives(State.NotInPendingAck, () -> state(topic, plain.get(1)));
         offers(() -> transactions.getTransactionBufferInternalStats(topic, false));
         offers(() -> transactions.getPendingAckInternalStats(topic, SUB, false));

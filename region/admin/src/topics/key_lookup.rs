@@ -9,11 +9,11 @@
 //!
 //! **Out of scope**  The latest message within a partition (`keys`).
 //!
-//! **Tests**  `tests/keys.rs`.
+//! **Tests**  `tests/key_lookup.rs`.
 
 use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
-use crate::handler::forwarding::{self, Destination};
+use crate::handler::forwarding::{self, Destination, TOO_LARGE};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{require_persistent, stored_parts};
 use crate::http::response::ApiError;
@@ -25,6 +25,7 @@ use api::key_lookup::{KEY_BYTES_MAX, KeyValue};
 use api::stats::iso_time;
 use base::TopicName;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, percent_encode};
+use std::time::Duration;
 
 /// Distinguishes a 404 for a key from one for a topic; the value is `deleted` or `unknown`.
 const KEY_STATE: &str = "X-Meridian-Key";
@@ -58,9 +59,9 @@ pub(crate) fn find(
     require_persistent(&topic)?;
     let parts = stored_parts(context, &call)?;
     let commands = parts.iter().map(|part| command(part.clone(), TopicOp::GetKey { key: key.clone() })).collect();
-    let step = Step::commands(commands, move |context, replies| {
+    Step::commands(commands, move |context, replies| {
         if let [AdminReply::Failed(failure)] = &replies[..]
-            && failure.kind == FailureKind::TooMany
+            && failure.reason.contains(TOO_LARGE)
             && let Some(redirect) = redirect_to_owner(context, &call, &parts[0], &key)
         {
             return Ok(Step::Reply(redirect));
@@ -70,8 +71,8 @@ pub(crate) fn find(
             found.id.partition = parts[*index].partition().map_or(-1, u32::cast_signed);
         }
         then(&topic, &key, latest.map(|(_, found)| found))
-    })?;
-    Ok(Step::NoRedirect(Box::new(step)))
+    })
+    .map(Step::without_redirect)
 }
 
 /// The winner and the index of its reply (I1, I2).
@@ -80,6 +81,14 @@ fn latest(replies: Vec<AdminReply>) -> Result<Option<(usize, Box<KeyValue>)>, Ap
     for (index, reply) in replies.into_iter().enumerate() {
         match reply {
             AdminReply::Key(value) => found.extend(value.map(|value| (index, value))),
+            AdminReply::Failed(failure)
+                if failure.kind == FailureKind::TooMany && !failure.reason.contains(TOO_LARGE) =>
+            {
+                return Err(ApiError {
+                    retry_after: Some(Duration::from_secs(1)),
+                    ..ApiError::new(429, failure.reason)
+                });
+            }
             AdminReply::Failed(failure) => return Err(failure.into()),
             _ => return Err(unexpected()),
         }
@@ -138,40 +147,4 @@ fn render(found: KeyValue) -> HttpResponse {
     headers.add("PROPERTY", [ascii_json(&properties.collect())]);
     let body = HttpBody::Whole(found.payload.unwrap_or_default().into());
     HttpResponse { status: 200, headers: headers.0, content_type: "application/octet-stream", body }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use api::admin_command::{AdminFailure, MessageIdView};
-    use base::Position;
-
-    fn reply(publish_time_ms: u64, payload: Option<&str>) -> AdminReply {
-        AdminReply::Key(Some(Box::new(KeyValue {
-            id: MessageIdView { position: Position::EARLIEST, partition: -1, batch_index: -1 },
-            publish_time_ms,
-            event_time_ms: None,
-            properties: Default::default(),
-            schema_version: None,
-            payload: payload.map(Vec::from),
-        })))
-    }
-
-    fn winner(replies: Vec<AdminReply>) -> Result<Option<usize>, u16> {
-        latest(replies).map(|found| found.map(|(index, _)| index)).map_err(|error| error.status)
-    }
-
-    #[test]
-    fn i1_the_latest_publish_time_wins_and_a_tombstone_counts() {
-        assert_eq!(winner(vec![reply(9, Some("new")), AdminReply::Key(None), reply(5, Some("old"))]), Ok(Some(0)));
-        assert_eq!(winner(vec![reply(9, None), reply(5, Some("old"))]), Ok(Some(0)));
-        assert_eq!(winner(vec![reply(5, Some("a")), reply(5, Some("b"))]), Ok(Some(1)));
-        assert_eq!(winner(vec![AdminReply::Key(None)]), Ok(None));
-    }
-
-    #[test]
-    fn i2_a_failed_partition_fails_the_lookup() {
-        let down = AdminReply::Failed(AdminFailure::new(FailureKind::Unavailable, "down"));
-        assert_eq!(winner(vec![reply(9, Some("stale")), down]), Err(503));
-    }
 }
