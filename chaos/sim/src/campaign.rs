@@ -54,7 +54,8 @@ pub fn simulate(options: Options, bug: Option<Bug>, keep: TraceMode) -> RunResul
         Some(text) => vec![Violation::new(ViolationKind::Server, text.clone())],
         None => check(&outcome.history),
     };
-    let acked = outcome.history.acked.iter().map(|acked| acked.last - acked.first + 1).sum();
+    let of_apps = outcome.history.apps.messages.iter().filter(|message| message.receipt.is_some()).count() as u64;
+    let acked = of_apps + outcome.history.acked.iter().map(|acked| acked.last - acked.first + 1).sum::<u64>();
     // F: no scenario passes when nothing succeeded.
     if acked == 0 && violations.is_empty() {
         violations.push(Violation::new(ViolationKind::Liveness, "nothing was published"));

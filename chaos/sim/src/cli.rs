@@ -3,8 +3,8 @@
 //! `sim run --seed N [--trace] [--bug B] [--true-clocks]`,
 //! `sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J]`,
 //! `sim cluster --seed N [--trace]`, `sim cluster --seeds N [--start S] [--jobs J]`, the same with `takeover` (`--bug B` and
-//! `--true-clocks` there too), `reset`, `tenants`, `resubscribe`, `home`, `recovery` and `geo`, which also takes `--regions R`
-//! and `--shape mesh|ring|chain|star`,
+//! `--true-clocks` there too), `reset`, `tenants`, `resubscribe`, `home`, `recovery`, `transactions`, `compaction`, `delays`
+//! and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
 //! `sim ledger --seeds N [--start S]`,
 //! `sim meta --seeds N`, `sim bugs [--seeds N] [--bug PART_OF_NAME]`
 
@@ -14,7 +14,7 @@ use crate::campaign::{
     detect_in_region, detect_in_takeovers, in_order, median, run, run_cluster, run_geo, run_primary, run_takeovers,
     seeds_to_catch, simulate,
 };
-use crate::options::{Options, Topology};
+use crate::options::{Options, Topology, Workload};
 use crate::trace::TraceMode;
 use ledger::SeededBug;
 use std::cell::RefCell;
@@ -43,6 +43,7 @@ const USAGE: &str = "usage: sim run --seed N [--trace] [--bug B] [--true-clocks]
     sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J] | \
     sim cluster|takeover|reset|geo|home|recovery|recreate --seed N [--trace] [--bug B] [--true-clocks] | \
     sim cluster|takeover|reset|geo|home|recovery|recreate --seeds N [--start S] [--jobs J] | \
+    sim transactions|compaction|delays … (as cluster) | \
     sim geo … [--regions R] [--shape mesh|ring|chain|star] | \
     sim ledger --seeds N [--start S] | sim meta --seeds N | sim bugs [--seeds N] [--bug PART_OF_NAME]";
 
@@ -67,6 +68,7 @@ fn report(result: &RunResult) -> bool {
     }
     if !result.violations.is_empty() {
         let kind = match result.options.cluster.takeovers {
+            _ if let Some(workload) = result.options.workload => workload.name(),
             _ if result.options.geo.recovery.is_some() => "recovery",
             _ if result.options.recreations > 0 => "resubscribe",
             _ if result.options.geo.primary.has_primary() => "home",
@@ -306,6 +308,9 @@ pub fn main(args: &[String], has_time: &mut dyn FnMut() -> bool) -> ExitCode {
         Some("geo") => cluster(args, "geo ", |seed| geo_options(args, seed)),
         Some("home") => cluster(args, "home ", Options::of_primary_seed),
         Some("recovery") => cluster(args, "recovery ", Options::of_recovery_seed),
+        Some(name) if let Some(workload) = Workload::ALL.into_iter().find(|workload| workload.name() == name) => {
+            cluster(args, &format!("{name} "), |seed| Options::of_workload_seed(workload, seed))
+        }
         Some("campaign") => campaign(args, has_time),
         Some("ledger") => {
             let start = number(args, "--seed").or_else(|| number(args, "--start")).unwrap_or(0);

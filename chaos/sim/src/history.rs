@@ -2,6 +2,8 @@
 //!
 //! Plain records. `step` is the global event counter: of two records, the one with the smaller step left its server earlier.
 
+pub mod apps;
+
 use crate::clocks::Drift;
 use crate::queue::Time;
 use api::usage::Usage;
@@ -317,6 +319,7 @@ pub struct History {
     pub usage: Vec<(usize, Usage)>,
     /// Region and topic → trim position at the final usage check; `None` if the run did not get there.
     pub trimmed: Option<BTreeMap<(usize, String), Position>>,
+    pub apps: apps::AppHistory,
     /// Why the run did not finish in time, if it did not.
     pub unfinished: Option<String>,
 }

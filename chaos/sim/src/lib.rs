@@ -7,6 +7,7 @@
 //!
 //! **Out of scope**  Real sockets, disks and processes (`chaos/live`).
 
+mod apps;
 pub mod bugs;
 pub mod campaign;
 pub mod check;

@@ -3,10 +3,12 @@
 mod geo;
 mod primary;
 mod recovery;
+mod workload;
 
 pub use geo::{GeoOptions, REGIONS_MAX, Topology};
 pub use primary::PrimaryOptions;
 pub use recovery::Recovery;
+pub use workload::Workload;
 
 use crate::clocks::{Clocks, Drifting};
 use crate::queue::{MS, SECOND, Time};
@@ -80,6 +82,8 @@ pub struct Options {
     pub recreations: u64,
     /// Some producers publish the plain entry format, and audit subscriptions read the stored format.
     pub plain_format: bool,
+    /// Applications take the place of the producers and consumers.
+    pub workload: Option<Workload>,
     /// Node → its clocks; those of the first region come first.
     pub clocks: Vec<Clocks>,
     /// Faults between the nodes of a region; none for single-node regions.
@@ -164,6 +168,7 @@ impl Options {
             recreations: 0,
             plain_format: false,
             topic_deletions: 0,
+            workload: None,
             clocks: Clocks::of_seed(seed, 2),
             cluster: ClusterOptions::default(),
             geo: GeoOptions::default(),
@@ -368,6 +373,9 @@ impl Options {
         }
         if let Some(recovery) = self.geo.recovery {
             write!(f, " recovery={recovery:?}")?;
+        }
+        if let Some(workload) = self.workload {
+            write!(f, " workload={} keeps-all={}", workload.name(), self.keeps_all())?;
         }
         if self.plain_format {
             write!(f, " plain-format")?;

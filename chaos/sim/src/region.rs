@@ -158,6 +158,13 @@ impl Region {
         })
     }
 
+    /// The ledgers whose id is in no record of a managed ledger.
+    pub(crate) fn unlisted_ledgers(&self) -> Vec<LedgerId> {
+        let records = self.meta.iter_prefix(keys::MANAGED_LEDGERS);
+        let text: String = records.map(|(_, found)| String::from_utf8_lossy(&found.value)).collect();
+        self.ledgers().map(|(ledger, _)| ledger).filter(|ledger| !text.contains(&ledger.0.to_string())).collect()
+    }
+
     /// The usage recorded by all nodes.
     pub(crate) fn usage(&self) -> api::usage::Usage {
         let mut sum = api::usage::Usage::default();

@@ -3,6 +3,7 @@
 //! **Tests**  `tests.rs`: each checker finds a fault injected into a correct history.
 
 mod acks;
+mod apps;
 mod dispatch;
 mod formats;
 mod loads;
@@ -20,6 +21,7 @@ mod tests;
 mod tests_geo;
 mod usage;
 
+pub(crate) use apps::{missing_delivery, missing_due_message, missing_latest_value, unconsumed_input, wrongly_listed};
 pub(crate) use moved::owed_messages;
 pub(crate) use recovery::check_recovery;
 pub(crate) use recreated_topic::recreated_missing;
@@ -60,6 +62,14 @@ pub enum ViolationKind {
     Quota,
     /// Usage decreased, or does not match what was stored and acknowledged.
     Usage,
+    /// A message of an open or aborted transaction was exposed.
+    Isolation,
+    /// Clients were told different outcomes of one transaction.
+    Outcome,
+    /// A lookup or a compacted read did not give a key's latest value.
+    LatestValue,
+    /// A delayed message was early, late or lost, or a cancelled one was delivered.
+    DeliveryTime,
     /// The simulation did not become quiescent in time.
     Liveness,
     /// The server itself failed: a panic-worthy state, a log that does not open.
@@ -120,6 +130,7 @@ pub fn check(history: &History) -> Vec<Violation> {
     }
     formats::check_formats(history, &mut found);
     recreated_topic::check_recreated(history, &mut found);
+    apps::check_apps(&history.apps, &mut found);
     if let Some(text) = &history.unfinished {
         found.push(Violation::new(ViolationKind::Liveness, text.clone()));
     }

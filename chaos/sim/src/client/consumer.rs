@@ -335,7 +335,7 @@ impl Consumer {
         }
         self.recreation.iter_mut().for_each(Recreation::record_ack);
         let PendingAck { positions, parts } = pending;
-        let SendStamp { region, step, at, boot } = io.stamp;
+        let SendStamp { region, step, at, boot, .. } = io.stamp;
         let sub = SubKey { region, ..self.plan.sub.clone() };
         io.history.confirmed_acks.push(AckConfirmed { sub, positions, parts, step, at, boot });
     }

@@ -5,11 +5,13 @@
 mod consumer;
 mod producer;
 mod recreation;
+mod session;
 mod unacked;
 
 pub use consumer::{AckMode, Consumer, ConsumerPlan};
 pub use producer::{Producer, ProducerPace};
 pub use recreation::Recreation;
+pub use session::{Frame, Mailbox, Session};
 
 use crate::history::History;
 use crate::queue::Time;
@@ -47,6 +49,8 @@ pub struct SendStamp {
     pub step: u64,
     pub at: Time,
     pub boot: u64,
+    /// The server's wall clock.
+    pub wall_ms: u64,
 }
 
 impl ClientIo<'_> {
@@ -64,6 +68,7 @@ impl ClientIo<'_> {
 pub enum Client {
     Producer(Producer),
     Consumer(Box<Consumer>),
+    Session(Session),
 }
 
 impl Client {
@@ -71,6 +76,7 @@ impl Client {
         match self {
             Self::Producer(producer) => producer.region,
             Self::Consumer(consumer) => consumer.plan.region,
+            Self::Session(session) => session.region,
         }
     }
 
@@ -79,6 +85,7 @@ impl Client {
         match self {
             Self::Producer(producer) => producer.is_done(),
             Self::Consumer(consumer) => consumer.is_idle(),
+            Self::Session(_) => false,
         }
     }
 
@@ -87,6 +94,7 @@ impl Client {
         match self {
             Self::Producer(_) => true,
             Self::Consumer(consumer) => consumer.plan.replicated,
+            Self::Session(_) => false,
         }
     }
 
@@ -94,6 +102,7 @@ impl Client {
         match self {
             Self::Producer(producer) => producer.topic(),
             Self::Consumer(consumer) => &consumer.plan.sub.topic,
+            Self::Session(session) => &session.topic,
         }
     }
 
@@ -106,6 +115,7 @@ impl Client {
         match self {
             Self::Producer(producer) => producer.on_open(io),
             Self::Consumer(consumer) => consumer.on_open(io),
+            Self::Session(session) => session.on_open(io),
         }
     }
 
@@ -114,6 +124,7 @@ impl Client {
             (Command::Ping(_), _) => io.command(wire::commands::pong()),
             (command, Self::Producer(producer)) => producer.on_command(command, io),
             (command, Self::Consumer(consumer)) => consumer.on_command(command, body, io),
+            (command, Self::Session(session)) => session.on_command(command, body, io),
         }
     }
 
@@ -121,6 +132,7 @@ impl Client {
         match self {
             Self::Producer(producer) => producer.on_closed(io),
             Self::Consumer(consumer) => consumer.on_closed(io),
+            Self::Session(session) => session.on_closed(io),
         }
     }
 
@@ -128,6 +140,7 @@ impl Client {
         match self {
             Self::Producer(producer) => producer.on_wake(io),
             Self::Consumer(consumer) => consumer.on_wake(io),
+            Self::Session(session) => session.on_wake(io),
         }
     }
 }

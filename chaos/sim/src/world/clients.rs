@@ -89,6 +89,7 @@ impl World {
             wake: None,
         };
         act(&mut self.clients[index], &mut io);
+        self.apps.has_input = true;
         let ClientIo { sends, close, dial, wake, .. } = io;
         if let Some(at) = wake {
             self.wake_at(index, at);
@@ -132,7 +133,7 @@ impl World {
             client,
             host,
             boot,
-            is_owner: self.options.nodes == 1 && !self.history.has_primary,
+            is_owner: self.options.nodes == 1 && !self.history.has_primary || self.clients[client].topic().is_empty(),
             server_open: true,
             client_open: true,
             splitter: FrameSplitter::new(FrameLimits::HANDSHAKE),
@@ -236,9 +237,9 @@ impl World {
         let Some(conn) = self.conns.get_mut(&id) else { return };
         conn.to_client_at = conn.to_client_at.max(self.now + delay);
         let at = conn.to_client_at;
-        let region = self.hosts[conn.host].region;
-        let stamp = SendStamp { region, step: self.step, at: self.now, boot: incarnation_id(conn.host, conn.boot) };
         let (host, boot) = (conn.host, conn.boot);
+        let (region, wall_ms) = (self.hosts[host].region, self.hosts[host].clocks(0, self.now).wall_ms);
+        let stamp = SendStamp { region, step: self.step, at: self.now, boot: incarnation_id(host, boot), wall_ms };
         let len = bytes.len() as u64;
         let is_message = matches!(bytes, Outgoing::Two(..));
         let bytes = match bytes {

@@ -12,6 +12,7 @@
 //!
 //! **Tests**  `tests/seeds.rs`.
 
+mod apps;
 mod clients;
 mod geo_faults;
 mod links;
@@ -161,6 +162,8 @@ enum Event {
     RequestTimeout {
         id: HttpId,
     },
+    /// A deadline of an application is due.
+    AppTimer,
     /// Checks whether the world can enter the next phase.
     CheckPhase,
 }
@@ -228,6 +231,7 @@ pub struct World {
     /// When a bundle of topics last went to another node.
     owners_changed_at: Time,
     clients: Vec<Client>,
+    apps: apps::Apps,
     /// Client → its connection.
     conn_of: BTreeMap<usize, ConnId>,
     conns: BTreeMap<ConnId, Conn>,
@@ -262,6 +266,20 @@ struct Rngs {
     peers: Rng,
 }
 
+impl Rngs {
+    fn of(seed: &Rng) -> Self {
+        Self {
+            disk: seed.fork("disk"),
+            meta: seed.fork("meta"),
+            link: seed.fork("link"),
+            net: seed.fork("net"),
+            clients: seed.fork("clients"),
+            nemesis: seed.fork("nemesis"),
+            peers: seed.fork("peers"),
+        }
+    }
+}
+
 /// A unique number for one incarnation of one server.
 fn incarnation_id(host: usize, boot: u64) -> u64 {
     (host as u64) << 32 | boot
@@ -270,15 +288,7 @@ fn incarnation_id(host: usize, boot: u64) -> u64 {
 impl World {
     pub fn new(options: Options, bug: Option<Bug>, keep: TraceMode) -> Self {
         let seed = Rng::new(options.seed);
-        let rng = Rngs {
-            disk: seed.fork("disk"),
-            meta: seed.fork("meta"),
-            link: seed.fork("link"),
-            net: seed.fork("net"),
-            clients: seed.fork("clients"),
-            nemesis: seed.fork("nemesis"),
-            peers: seed.fork("peers"),
-        };
+        let rng = Rngs::of(&seed);
         let regions: Vec<Region> = (0..options.regions).map(|index| Region::new(index, &options, bug)).collect();
         let links =
             options.geo.shape.links(options.regions).into_iter().map(|(a, b)| RegionLink::between(a, b)).collect();
@@ -317,6 +327,7 @@ impl World {
             retry_replication_at: 0,
             owners_changed_at: 0,
             clients: Vec::new(),
+            apps: apps::Apps::new(&options, keep),
             conn_of: BTreeMap::new(),
             conns: BTreeMap::new(),
             targets: BTreeMap::new(),
@@ -365,8 +376,10 @@ impl World {
                 self.broken = Some(format!("{EVENTS_MAX} events without finishing: livelock"));
             }
             self.dispatch(event);
+            apps::drive(&mut self);
         }
-        let Self { history, trace, now, alarms, broken, .. } = self;
+        let Self { mut history, apps, trace, now, alarms, broken, .. } = self;
+        history.apps = apps.into_history();
         Outcome { history, trace, events, time: now, alarms, broken }
     }
 
@@ -395,6 +408,7 @@ impl World {
             Event::Fault(fault) => self.on_fault(fault),
             Event::Drive { index } => self.drive(index),
             Event::RequestTimeout { id } => self.on_request_timeout(id),
+            Event::AppTimer => self.apps.has_input = true,
             Event::CheckPhase => self.check_phase(),
         }
     }
@@ -403,9 +417,11 @@ impl World {
         if self.injector.bug.is_none() {
             self.record_usage();
         }
+        self.apps.has_input = true;
         let is_done = match self.phase {
             Phase::Healed { .. } => {
-                self.is_fully_replicated()
+                self.apps.is_finished()
+                    && self.is_fully_replicated()
                     && self.is_settled()
                     && self.is_quiescent()
                     && self.under_replicated().is_none()
@@ -416,7 +432,7 @@ impl World {
             _ => false,
         };
         match self.phase {
-            Phase::Connecting if self.subscribed() => {
+            Phase::Connecting if self.subscribed() && self.apps.is_ready() => {
                 let until = self.now + self.options.faults_for;
                 self.phase = Phase::Faults { until };
                 self.trace.record(self.now, format_args!("phase faults"));
@@ -433,6 +449,8 @@ impl World {
                 self.trace.record(self.now, format_args!("phase healed"));
                 self.phase = Phase::Healed { since: self.now };
             }
+            // Applications read back by themselves, and their history does not show usage.
+            Phase::Healed { .. } if is_done && self.options.workload.is_some() => self.phase = Phase::Over,
             Phase::Healed { .. } if is_done && self.options.cluster.takeovers.is_some() => self.begin_read_back(),
             Phase::Healed { .. } if is_done && self.late.has_movers() => {
                 self.begin_moving();

@@ -19,7 +19,7 @@ impl World {
     pub(super) fn subscribed(&self) -> bool {
         let mut clients = self.clients.iter().enumerate();
         clients.all(|(index, client)| match client {
-            Client::Producer(_) => true,
+            Client::Producer(_) | Client::Session(_) => true,
             Client::Consumer(consumer) => {
                 consumer.was_ready || self.late.waits(index) || self.recreation.readers.contains(&index)
             }
@@ -31,6 +31,7 @@ impl World {
             _ if self.is_gone(index) => true,
             Client::Producer(producer) => producer.is_done(),
             Client::Consumer(consumer) => consumer.is_quiet(),
+            Client::Session(_) => true,
         });
         if self.history.is_recovery {
             return quiet && check_recovery(&self.history).iter().all(|found| found.kind != ViolationKind::Lost);
@@ -81,7 +82,7 @@ impl World {
 
     pub(super) fn has_read_back(&mut self) -> bool {
         let back = self.clients.iter().all(|client| match client {
-            Client::Producer(_) => true,
+            Client::Producer(_) | Client::Session(_) => true,
             Client::Consumer(consumer) => consumer.has_caught_up(),
         });
         back && self.missing().is_none()
@@ -155,6 +156,7 @@ impl World {
         if let Some(lacking) = self.under_replicated() {
             text.push_str(&format!("; {lacking}"));
         }
+        text.push_str(&self.apps.status());
         self.history.unfinished = Some(text);
         self.phase = Phase::Over;
     }

@@ -168,6 +168,7 @@ impl World {
                 self.trace.record(self.now, format_args!("http {} {}", id.0, response.status));
                 self.on_http_response(id, &response);
                 self.on_status(id, &response);
+                self.apps.on_http_response(id, &response, self.step);
             }
             Output::ConnectRegions { active } => self.set_active(index, active),
             Output::PeerRequest { to, request } => {

@@ -45,7 +45,7 @@ impl World {
         let serves = |host: &usize| {
             self.conns
                 .values()
-                .any(|conn| conn.serves(*host) && matches!(self.clients[conn.client()], Client::Producer(_)))
+                .any(|conn| conn.serves(*host) && !matches!(self.clients[conn.client()], Client::Consumer(_)))
         };
         let serving: Vec<usize> = hosts.iter().copied().filter(serves).collect();
         let rng = &mut self.rng.nemesis;

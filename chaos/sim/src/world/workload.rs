@@ -57,6 +57,9 @@ const KINDS: [SubscriptionKind; 6] = [
 
 impl World {
     pub(super) fn add_clients(&mut self) {
+        if self.options.workload.is_some() {
+            return;
+        }
         self.prepare_recovery();
         let mut rng = self.seed.fork("plan");
         for topic in 0..self.options.topics + u64::from(self.options.late_topic) {
@@ -241,7 +244,7 @@ impl World {
             Client::Consumer(consumer) => {
                 moved.iter().any(|moved| moved.from.region == lost && moved.to == consumer.plan.sub)
             }
-            Client::Producer(_) => false,
+            Client::Producer(_) | Client::Session(_) => false,
         };
         let (successors, others) = self.late.movers.iter().copied().partition(is_successor);
         self.late.movers = others;
@@ -252,7 +255,7 @@ impl World {
     pub(super) fn has_moved(&self, since: Time) -> bool {
         let at_rest = |client: &usize| match &self.clients[*client] {
             Client::Consumer(consumer) => self.is_gone(*client) || consumer.was_ready && consumer.is_quiet(),
-            Client::Producer(_) => true,
+            Client::Producer(_) | Client::Session(_) => true,
         };
         self.now > since + MOVE_AFTER + MOVE_FOR && self.late.movers.iter().all(at_rest)
     }
@@ -269,7 +272,7 @@ impl World {
     pub(super) fn start_late_producers(&mut self) {
         let was_ready = |client: &usize| match &self.clients[*client] {
             Client::Consumer(consumer) => consumer.was_ready,
-            Client::Producer(_) => true,
+            Client::Producer(_) | Client::Session(_) => true,
         };
         if !self.late.producers.is_empty() && self.late.consumers.iter().all(was_ready) {
             for client in std::mem::take(&mut self.late.producers) {

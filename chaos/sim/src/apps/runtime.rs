@@ -1,0 +1,272 @@
+//! A deterministic executor for the applications' tasks, and their view of the world.
+//!
+//! There are no wakers: after any input, the world polls every task in the order of creation. A task acts through [`Effect`]s.
+
+use crate::client::Session;
+use crate::history::apps::AppHistory;
+use crate::host::WALL_START_MS;
+use crate::queue::{MS, Time};
+use admin::{HttpId, HttpResponse, Method};
+use base::{LedgerId, Rng};
+use bytes::Bytes;
+use std::cell::{RefCell, RefMut};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::rc::Rc;
+use std::task::{Context, Poll, Waker};
+
+/// Interval at which [`App::wait_for`] evaluates its condition.
+const CHECK_INTERVAL: Time = 500 * MS;
+
+/// What the applications ask of the world.
+pub(crate) enum Effect {
+    /// Sessions are numbered in the order of this effect, and are the run's only clients.
+    Dial(Session),
+    Send {
+        session: usize,
+        bytes: Vec<Bytes>,
+    },
+    Close {
+        session: usize,
+    },
+    Http {
+        id: HttpId,
+        region: usize,
+        node: u64,
+        method: Method,
+        path: String,
+        query: String,
+        body: Bytes,
+    },
+    /// Breaks one of the open connections.
+    BreakConnection,
+    /// Crashes and restarts every node.
+    RestartAll,
+    AdvanceWallClocks {
+        by_ms: i64,
+    },
+    /// Requests [`Shared::unlisted_ledgers`].
+    FindUnlistedLedgers,
+    Trace(String),
+}
+
+/// How far the run is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stage {
+    Setup,
+    /// The applications are ready for the faults.
+    Ready,
+    Faults,
+    /// No new fault begins.
+    Healed,
+}
+
+/// The state that the tasks share with the world.
+pub(crate) struct Shared {
+    pub(crate) now: Time,
+    pub(crate) step: u64,
+    pub(crate) stage: Stage,
+    pub(crate) effects: Vec<Effect>,
+    pub(crate) history: AppHistory,
+    /// Pending HTTP requests; a response comes with its step.
+    pub(crate) http: BTreeMap<HttpId, Option<(HttpResponse, u64)>>,
+    /// Ledgers in the metadata that no topic lists.
+    pub(crate) unlisted_ledgers: Option<Vec<LedgerId>>,
+    pub(super) sessions: usize,
+    pub(super) http_requests: u64,
+    rng: Rng,
+    is_traced: bool,
+    /// The earliest deadline of any task.
+    deadline: Option<Time>,
+    spawned: Vec<Task>,
+    /// The new status of the task that is being polled.
+    status: Option<String>,
+}
+
+struct Task {
+    name: String,
+    /// Its last problem, for the report of a run that does not finish.
+    status: String,
+    future: Pin<Box<dyn Future<Output = ()>>>,
+}
+
+/// Tells when a task has ended.
+pub(super) struct TaskHandle(Rc<()>);
+
+/// A task's handle to the world.
+#[derive(Clone)]
+pub(crate) struct App(Rc<RefCell<Shared>>);
+
+impl App {
+    pub(crate) fn shared(&self) -> RefMut<'_, Shared> {
+        self.0.borrow_mut()
+    }
+
+    pub(super) fn history(&self) -> RefMut<'_, AppHistory> {
+        RefMut::map(self.shared(), |shared| &mut shared.history)
+    }
+
+    pub(super) fn now(&self) -> Time {
+        self.shared().now
+    }
+
+    pub(super) fn step(&self) -> u64 {
+        self.shared().step
+    }
+
+    /// The true wall clock.
+    pub(super) fn wall_ms(&self) -> u64 {
+        WALL_START_MS + self.now() / MS
+    }
+
+    pub(super) fn is_healed(&self) -> bool {
+        self.shared().stage == Stage::Healed
+    }
+
+    pub(super) fn range(&self, low: u64, high: u64) -> u64 {
+        self.shared().rng.range(low, high)
+    }
+
+    pub(super) fn index(&self, count: usize) -> usize {
+        usize::try_from(self.shared().rng.below(count as u64)).unwrap_or(0)
+    }
+
+    pub(super) fn percent(&self, percent: u64) -> bool {
+        self.shared().rng.percent(percent)
+    }
+
+    pub(super) fn emit(&self, effect: Effect) {
+        self.shared().effects.push(effect);
+    }
+
+    pub(super) fn trace(&self, text: fmt::Arguments<'_>) {
+        if self.shared().is_traced {
+            self.emit(Effect::Trace(text.to_string()));
+        }
+    }
+
+    /// Records why the current task makes no progress.
+    pub(super) fn set_status(&self, status: String) {
+        self.trace(format_args!("{status}"));
+        self.shared().status = Some(status);
+    }
+
+    pub(super) fn spawn(&self, name: impl Into<String>, future: impl Future<Output = ()> + 'static) -> TaskHandle {
+        let handle = Rc::new(());
+        let alive = Rc::clone(&handle);
+        let future = Box::pin(async move {
+            future.await;
+            drop(alive);
+        });
+        self.shared().spawned.push(Task { name: name.into(), status: String::new(), future });
+        TaskHandle(handle)
+    }
+
+    pub(super) async fn join(&self, tasks: Vec<TaskHandle>) {
+        self.until(Time::MAX, || tasks.iter().all(|task| Rc::strong_count(&task.0) == 1).then_some(())).await;
+    }
+
+    /// Waits until `ready`, which must be cheap, returns a value; `None` at the deadline.
+    pub(super) async fn until<T>(&self, deadline: Time, mut ready: impl FnMut() -> Option<T>) -> Option<T> {
+        poll_fn(|_| {
+            let value = ready();
+            let mut shared = self.shared();
+            if value.is_some() || shared.now >= deadline {
+                return Poll::Ready(value);
+            }
+            shared.deadline = Some(shared.deadline.map_or(deadline, |earliest| earliest.min(deadline)));
+            Poll::Pending
+        })
+        .await
+    }
+
+    pub(super) async fn sleep(&self, time: Time) {
+        self.until(self.now() + time, || None::<()>).await;
+    }
+
+    /// Sleeps for a random time.
+    pub(super) async fn pause(&self, longest: Time) {
+        self.sleep(self.range(1, longest)).await;
+    }
+
+    /// Ends the setup, and waits for the faults to begin.
+    pub(super) async fn begin_faults(&self) {
+        self.shared().stage = Stage::Ready;
+        self.until(Time::MAX, || (self.shared().stage > Stage::Ready).then_some(())).await;
+    }
+
+    /// Waits until `missing` finds nothing.
+    pub(super) async fn wait_for(&self, mut missing: impl AsyncFnMut() -> Option<String>) {
+        while let Some(text) = missing().await {
+            self.set_status(text);
+            self.sleep(CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Waits until every ledger belongs to a topic.
+    pub(super) async fn wait_for_no_unlisted_ledger(&self) {
+        let unlisted = async || {
+            self.emit(Effect::FindUnlistedLedgers);
+            let ledgers = self.until(Time::MAX, || self.shared().unlisted_ledgers.take()).await?;
+            (!ledgers.is_empty()).then(|| format!("no topic lists the ledgers {ledgers:?}"))
+        };
+        self.wait_for(unlisted).await;
+    }
+}
+
+/// The tasks of a run.
+pub(crate) struct Runtime {
+    pub(crate) app: App,
+    tasks: Vec<Task>,
+}
+
+impl Runtime {
+    pub(super) fn new(rng: Rng, is_traced: bool) -> Self {
+        let shared = Shared {
+            now: 0,
+            step: 0,
+            stage: Stage::Setup,
+            effects: Vec::new(),
+            history: AppHistory::default(),
+            http: BTreeMap::new(),
+            unlisted_ledgers: None,
+            sessions: 0,
+            http_requests: 0,
+            rng,
+            is_traced,
+            deadline: None,
+            spawned: Vec::new(),
+            status: None,
+        };
+        Self { app: App(Rc::new(RefCell::new(shared))), tasks: Vec::new() }
+    }
+
+    /// Polls every task, and returns the next deadline.
+    pub(crate) fn poll(&mut self) -> Option<Time> {
+        let mut context = Context::from_waker(Waker::noop());
+        self.app.shared().deadline = None;
+        let mut next = 0;
+        loop {
+            self.tasks.append(&mut self.app.shared().spawned);
+            let Some(task) = self.tasks.get_mut(next) else { break };
+            let is_done = task.future.as_mut().poll(&mut context).is_ready();
+            if let Some(status) = self.app.shared().status.take() {
+                task.status = status;
+            }
+            if is_done {
+                self.tasks.remove(next);
+            } else {
+                next += 1;
+            }
+        }
+        self.app.shared().deadline.filter(|deadline| *deadline != Time::MAX)
+    }
+
+    /// The last problem of each task that has had one.
+    pub(crate) fn status(&self) -> String {
+        let troubled = self.tasks.iter().filter(|task| !task.status.is_empty());
+        troubled.map(|task| format!("\n    {}: {}", task.name, task.status)).collect()
+    }
+}

@@ -1,0 +1,41 @@
+//! Checks of the applications' history (`history::apps`).
+//!
+//! The functions that return what is still missing also tell a workload when it can end.
+//!
+//! **Tests**  `apps/tests.rs`: each rule fails on a history that breaks it.
+
+mod delays;
+mod deliveries;
+mod keys;
+#[cfg(test)]
+mod tests;
+mod transactions;
+
+pub(crate) use delays::{missing_due_message, wrongly_listed};
+pub(crate) use deliveries::missing_delivery;
+pub(crate) use keys::missing_latest_value;
+pub(crate) use transactions::unconsumed_input;
+
+use super::{PER_CHECK_MAX, Violation, ViolationKind};
+use crate::history::apps::AppHistory;
+
+pub(super) fn check_apps(history: &AppHistory, found: &mut Vec<Violation>) {
+    type Check = fn(&AppHistory) -> Vec<String>;
+    let checks: [(ViolationKind, Check); _] = [
+        (ViolationKind::Phantom, |history| history.invalid.clone()),
+        (ViolationKind::Position, deliveries::check_positions),
+        (ViolationKind::DeliveryOrder, deliveries::check_order),
+        (ViolationKind::Lost, |history| Vec::from_iter(missing_delivery(history).filter(|_| history.is_finished))),
+        (ViolationKind::Isolation, transactions::check_isolation),
+        (ViolationKind::Isolation, transactions::check_last_ids),
+        (ViolationKind::Outcome, transactions::check_outcomes),
+        (ViolationKind::Duplicate, transactions::check_exactly_once),
+        (ViolationKind::LatestValue, keys::check_lookups),
+        (ViolationKind::LatestValue, keys::check_tables),
+        (ViolationKind::DeliveryTime, delays::check_times),
+        (ViolationKind::DeliveryTime, delays::check_refusals),
+    ];
+    for (kind, check) in checks {
+        found.extend(check(history).into_iter().take(PER_CHECK_MAX).map(|text| Violation::new(kind, text)));
+    }
+}

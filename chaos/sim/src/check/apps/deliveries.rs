@@ -1,0 +1,47 @@
+//! Checks of deliveries that apply to every workload.
+//!
+//! **Invariants** checked
+//! - M1  a subscription in any region gets every visible message of its topic. For transactions this is half of atomicity.
+//! - M2  a message has one position in a region, and it is the one in its receipt.
+//! - M3  an ordered subscription first gets the messages of a producer in the order in which they were published.
+
+use crate::history::SubKey;
+use crate::history::apps::{AppHistory, MessageNumber, Received};
+use std::collections::BTreeMap;
+
+/// The first delivery of each message to each subscription.
+pub(super) fn first_deliveries(history: &AppHistory) -> BTreeMap<(MessageNumber, &SubKey), &Received> {
+    history.received.iter().rev().map(|one| ((one.message, &one.sub), one)).collect()
+}
+
+pub(crate) fn missing_delivery(history: &AppHistory) -> Option<String> {
+    let first = first_deliveries(history);
+    history.complete.iter().find_map(|sub| {
+        let mut visible = history.of_topic(&sub.topic).filter(|(_, message)| history.is_visible(message));
+        let (number, message) = visible.find(|(number, _)| !first.contains_key(&(*number, sub)))?;
+        Some(format!("M1: {sub:?} lacks message {number}: {message:?}"))
+    })
+}
+
+pub(super) fn check_positions(history: &AppHistory) -> Vec<String> {
+    let receipts = history.messages.iter().enumerate();
+    let mut positions: BTreeMap<_, _> =
+        receipts.filter_map(|(number, sent)| Some(((number, sent.region), sent.receipt?.position?))).collect();
+    let moved = history.received.iter().filter_map(|one| {
+        let known = *positions.entry((one.message, one.sub.region)).or_insert(one.position);
+        (known != one.position).then(|| format!("M2: a message is also at {known}: {one:?}"))
+    });
+    moved.collect()
+}
+
+pub(super) fn check_order(history: &AppHistory) -> Vec<String> {
+    let first = first_deliveries(history);
+    let is_first = |one: &&Received| std::ptr::eq(first[&(one.message, &one.sub)], *one);
+    let mut newest = BTreeMap::new();
+    let ordered = history.received.iter().filter(|one| history.ordered.contains(&one.sub)).filter(is_first);
+    let overtaken = ordered.filter_map(|one| {
+        let before = newest.insert((&one.sub, &history.messages[one.message].producer), one.message)?;
+        (before > one.message).then(|| format!("M3: message {before} came before {one:?}"))
+    });
+    overtaken.collect()
+}

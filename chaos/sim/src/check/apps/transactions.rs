@@ -1,0 +1,76 @@
+//! Checks of transactions. That a committed one is delivered whole is M1 of `deliveries`.
+//!
+//! **Invariants** checked
+//! - T1  no consumer in any region gets a message of a transaction before its commit is requested, or of one that is aborted.
+//! - T2  all responses to END_TXN of one transaction imply the same outcome, and a commit only if one was requested.
+//! - T3  a region gives out each transaction id once.
+//! - T4  exactly one committed transaction consumes each visible input message.
+//! - T5  the last message id names no entry, or one that consumers could get at that moment.
+//! - T6  the last message id is not before a message that the subscription had already got.
+
+use crate::history::apps::{AppHistory, LastId, MessageNumber, Outcome, TxnNumber};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Why consumers must not see a message in this step.
+pub(super) fn why_hidden(history: &AppHistory, message: MessageNumber, step: u64) -> Option<String> {
+    let number = history.messages[message].txn?;
+    let txn = &history.txns[number];
+    let is_hidden = txn.outcome() == Some(Outcome::Aborted) || txn.commit_step.is_none_or(|commit| step < commit);
+    is_hidden.then(|| format!("it belongs to transaction {number}: {txn:?}"))
+}
+
+pub(super) fn check_isolation(history: &AppHistory) -> Vec<String> {
+    let exposed = history.received.iter().filter_map(|one| Some((one, why_hidden(history, one.message, one.step)?)));
+    exposed.map(|(one, reason)| format!("T1: {one:?}, but {reason}")).collect()
+}
+
+pub(super) fn check_outcomes(history: &AppHistory) -> Vec<String> {
+    let (mut found, mut ids) = (Vec::new(), BTreeSet::new());
+    for (number, txn) in history.txns.iter().enumerate() {
+        if txn.reports.iter().any(|report| Some(report.outcome) != txn.outcome()) {
+            found.push(format!("T2: contradictory outcomes of transaction {number}: {txn:?}"));
+        }
+        if !ids.insert((txn.region, txn.id)) {
+            found.push(format!("T3: transaction {number} has the id of an earlier one: {txn:?}"));
+        }
+    }
+    found
+}
+
+/// The committed transactions that consumed each message.
+fn consumers(history: &AppHistory) -> BTreeMap<MessageNumber, Vec<TxnNumber>> {
+    let mut consumers: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (number, txn) in history.txns.iter().enumerate().filter(|(_, txn)| txn.outcome() == Some(Outcome::Committed)) {
+        txn.consumed.iter().for_each(|message| consumers.entry(*message).or_default().push(number));
+    }
+    consumers
+}
+
+pub(crate) fn unconsumed_input(history: &AppHistory) -> Option<String> {
+    let (input, consumers) = (history.input.as_ref()?, consumers(history));
+    let mut visible = history.of_topic(&input.topic).filter(|(_, message)| history.is_visible(message));
+    let (number, message) = visible.find(|(number, _)| !consumers.contains_key(number))?;
+    Some(format!("T4: no committed transaction has consumed message {number}: {message:?}"))
+}
+
+pub(super) fn check_exactly_once(history: &AppHistory) -> Vec<String> {
+    let repeated = consumers(history).into_iter().filter(|(_, txns)| txns.len() > 1);
+    let repeated = repeated.map(|(message, txns)| format!("T4: transactions {txns:?} all consumed message {message}"));
+    repeated.chain(unconsumed_input(history).filter(|_| history.is_finished)).collect()
+}
+
+pub(super) fn check_last_ids(history: &AppHistory) -> Vec<String> {
+    let wrong = |last: &LastId| {
+        let mut own = history.received.iter().filter(|one| one.sub == last.sub);
+        if let Some(later) = own.clone().find(|one| one.position > last.position && one.step < last.request_step) {
+            return Some(format!("T6: {last:?} is before {later:?}"));
+        }
+        let reason = match own.find(|one| one.position == last.position) {
+            Some(named) => why_hidden(history, named.message, last.step)?,
+            None if history.is_finished => "the subscription never got that entry".to_owned(),
+            None => return None,
+        };
+        Some(format!("T5: {last:?}, but {reason}"))
+    };
+    history.last_ids.iter().filter(|last| last.position.entry.0 >= 0).filter_map(wrong).collect()
+}

@@ -1,0 +1,64 @@
+//! Options of runs whose clients are applications (`apps`).
+
+use super::{GeoOptions, Options};
+use crate::queue::SECOND;
+use base::Rng;
+
+/// What the applications of a run do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Workload {
+    Transactions,
+    /// Compaction and key lookup.
+    Compaction,
+    /// Delayed delivery.
+    Delays,
+}
+
+impl Workload {
+    pub const ALL: [Self; 3] = [Self::Transactions, Self::Compaction, Self::Delays];
+
+    /// The command that runs it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Transactions => "transactions",
+            Self::Compaction => "compaction",
+            Self::Delays => "delays",
+        }
+    }
+}
+
+impl Options {
+    /// The options of a seed for a workload, with the regions and faults of one of the other kinds of run. No region is lost.
+    pub fn of_workload_seed(workload: Workload, seed: u64) -> Self {
+        let mut rng = Rng::new(seed).fork("workload options");
+        let base = match rng.below(10) {
+            0..3 => Self::of_seed(seed),
+            3..5 => Self::of_geo_seed(seed),
+            5..7 => Self::of_cluster_seed(seed),
+            7..9 => Self::of_takeover_seed(seed),
+            _ => Self::of_reset_seed(seed),
+        };
+        let options = Self {
+            workload: Some(workload),
+            topics: if workload == Workload::Transactions { rng.range(2, 3) } else { 1 },
+            faults_for: base.faults_for.min(12 * SECOND),
+            quota: None,
+            late_topic: false,
+            ledger_entries: *rng.pick(&[5, 20, 1000]).unwrap_or(&20),
+            // A clock that goes back by a day would postpone delayed messages beyond the end of the run.
+            clock_jumps: if workload == Workload::Delays { 0 } else { base.clock_jumps },
+            geo: GeoOptions { loses_region: false, departures: 0, ..base.geo },
+            ..base
+        };
+        if workload != Workload::Delays {
+            return options;
+        }
+        if options.nodes == 1 && rng.percent(25) {
+            let geo = GeoOptions { fault_free: true, skew_ms: Vec::new(), ..options.geo };
+            return Self { geo, ..options }.without_faults().with_true_clocks();
+        }
+        // Regions differ by seconds instead of hours, so that near messages are near everywhere.
+        let skew_ms = options.geo.skew_ms.iter().map(|skew| skew % 5_000).collect();
+        Self { geo: GeoOptions { skew_ms, ..options.geo }, ..options }
+    }
+}

@@ -1,0 +1,114 @@
+//! Runs the applications (`apps`) in the world: polls their tasks and executes their effects.
+
+use super::nemesis::one_of;
+use super::{Event, Fault, Phase, World};
+use crate::apps::{Effect, Runtime, Stage};
+use crate::client::{Client, SendStamp};
+use crate::history::apps::AppHistory;
+use crate::options::Options;
+use crate::queue::{MS, SECOND, Time};
+use crate::trace::TraceMode;
+use admin::{HttpId, HttpResponse};
+use base::NodeId;
+
+/// The applications of a run; most runs have none.
+pub(super) struct Apps {
+    runtime: Option<Runtime>,
+    /// A task may be able to continue.
+    pub(super) has_input: bool,
+    /// The earliest timer that is scheduled.
+    timer: Option<Time>,
+}
+
+impl Apps {
+    pub(super) fn new(options: &Options, keep: TraceMode) -> Self {
+        Self { runtime: crate::apps::start(options, keep != TraceMode::Nothing), has_input: true, timer: None }
+    }
+
+    pub(super) fn is_ready(&self) -> bool {
+        self.runtime.as_ref().is_none_or(|runtime| runtime.app.shared().stage > Stage::Setup)
+    }
+
+    pub(super) fn is_finished(&self) -> bool {
+        self.runtime.as_ref().is_none_or(|runtime| runtime.app.shared().history.is_finished)
+    }
+
+    pub(super) fn status(&self) -> String {
+        self.runtime.as_ref().map(Runtime::status).unwrap_or_default()
+    }
+
+    pub(super) fn into_history(self) -> AppHistory {
+        self.runtime.map(|runtime| std::mem::take(&mut runtime.app.shared().history)).unwrap_or_default()
+    }
+
+    pub(super) fn on_http_response(&mut self, id: HttpId, response: &HttpResponse, step: u64) {
+        if let Some(runtime) = &self.runtime
+            && let Some(pending) = runtime.app.shared().http.get_mut(&id)
+        {
+            *pending = Some((response.clone(), step));
+            self.has_input = true;
+        }
+    }
+}
+
+/// Lets the applications continue after an event.
+pub(super) fn drive(world: &mut World) {
+    while let Some(runtime) = &mut world.apps.runtime
+        && std::mem::take(&mut world.apps.has_input)
+    {
+        let mut shared = runtime.app.shared();
+        (shared.now, shared.step) = (world.now, world.step);
+        shared.stage = match world.phase {
+            Phase::Connecting => shared.stage,
+            Phase::Faults { .. } => Stage::Faults,
+            _ => Stage::Healed,
+        };
+        drop(shared);
+        let timer = world.apps.timer.filter(|timer| *timer > world.now);
+        if let Some(deadline) = runtime.poll().filter(|deadline| timer.is_none_or(|timer| *deadline < timer)) {
+            world.apps.timer = Some(deadline);
+            world.queue.schedule(deadline, Event::AppTimer);
+        }
+        let effects = std::mem::take(&mut runtime.app.shared().effects);
+        effects.into_iter().for_each(|effect| execute(world, effect));
+    }
+}
+
+fn execute(world: &mut World, effect: Effect) {
+    match effect {
+        Effect::Dial(session) => {
+            world.clients.push(Client::Session(session));
+            world.dial(world.clients.len() - 1);
+        }
+        Effect::Send { session, bytes } => world.with_client(session, SendStamp::default(), |_, io| io.sends = bytes),
+        Effect::Close { session } => world.with_client(session, SendStamp::default(), |_, io| io.close = true),
+        Effect::Http { id, region, node, method, path, query, body } => {
+            let host = world.hosts.iter().position(|host| (host.region, host.node) == (region, NodeId(node)));
+            if let Some(host) = host {
+                world.send_http(host, id, method, path, query, body);
+            }
+        }
+        Effect::BreakConnection => {
+            let index = one_of(world.conn_of.len(), &mut world.rng.nemesis);
+            if let Some(client) = world.conn_of.keys().nth(index).copied() {
+                world.on_fault(Fault::Kill { client });
+            }
+        }
+        Effect::RestartAll => {
+            for host in 0..world.hosts.len() {
+                let down_for = world.rng.nemesis.range(10 * MS, SECOND);
+                world.on_fault(Fault::Crash { host, down_for });
+            }
+        }
+        Effect::AdvanceWallClocks { by_ms } => {
+            (0..world.hosts.len()).for_each(|host| world.on_fault(Fault::ClockJump { host, by_ms }));
+        }
+        Effect::FindUnlistedLedgers => {
+            if let Some(runtime) = &world.apps.runtime {
+                let unlisted = world.regions.iter().flat_map(|region| region.unlisted_ledgers());
+                runtime.app.shared().unlisted_ledgers = Some(unlisted.collect());
+            }
+        }
+        Effect::Trace(text) => world.trace.record(world.now, format_args!("app, step {}: {text}", world.step)),
+    }
+}
