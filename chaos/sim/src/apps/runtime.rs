@@ -69,7 +69,6 @@ pub(crate) struct Shared {
     pub(crate) step: u64,
     pub(crate) stage: Stage,
     pub(crate) effects: Vec<Effect>,
-    pub(crate) history: AppHistory,
     /// Pending HTTP requests; a response comes with its step.
     pub(crate) http: BTreeMap<HttpId, Option<(HttpResponse, u64)>>,
     /// Ledgers in the metadata that no topic lists.
@@ -97,15 +96,18 @@ pub(super) struct TaskHandle(Rc<()>);
 
 /// A task's handle to the world.
 #[derive(Clone)]
-pub(crate) struct App(Rc<RefCell<Shared>>);
+pub(crate) struct App {
+    shared: Rc<RefCell<Shared>>,
+    history: Rc<RefCell<AppHistory>>,
+}
 
 impl App {
     pub(crate) fn shared(&self) -> RefMut<'_, Shared> {
-        self.0.borrow_mut()
+        self.shared.borrow_mut()
     }
 
-    pub(super) fn history(&self) -> RefMut<'_, AppHistory> {
-        RefMut::map(self.shared(), |shared| &mut shared.history)
+    pub(crate) fn history(&self) -> RefMut<'_, AppHistory> {
+        self.history.borrow_mut()
     }
 
     pub(super) fn now(&self) -> Time {
@@ -229,7 +231,6 @@ impl Runtime {
             step: 0,
             stage: Stage::Setup,
             effects: Vec::new(),
-            history: AppHistory::default(),
             http: BTreeMap::new(),
             unlisted_ledgers: None,
             sessions: 0,
@@ -240,7 +241,7 @@ impl Runtime {
             spawned: Vec::new(),
             status: None,
         };
-        Self { app: App(Rc::new(RefCell::new(shared))), tasks: Vec::new() }
+        Self { app: App { shared: Rc::new(RefCell::new(shared)), history: Rc::default() }, tasks: Vec::new() }
     }
 
     /// Polls every task, and returns the next deadline.

@@ -30,7 +30,7 @@ impl Apps {
     }
 
     pub(super) fn is_finished(&self) -> bool {
-        self.runtime.as_ref().is_none_or(|runtime| runtime.app.shared().history.is_finished)
+        self.runtime.as_ref().is_none_or(|runtime| runtime.app.history().is_finished)
     }
 
     pub(super) fn status(&self) -> String {
@@ -38,7 +38,7 @@ impl Apps {
     }
 
     pub(super) fn into_history(self) -> AppHistory {
-        self.runtime.map(|runtime| std::mem::take(&mut runtime.app.shared().history)).unwrap_or_default()
+        self.runtime.map(|runtime| std::mem::take(&mut *runtime.app.history())).unwrap_or_default()
     }
 
     pub(super) fn on_http_response(&mut self, id: HttpId, response: &HttpResponse, step: u64) {

@@ -20,6 +20,8 @@ use wire::region::RegionFrame;
 
 /// Longest time that a slow disk takes for one thing.
 const SLOW_DISK: Time = 2 * SECOND;
+/// Longest time that the pool takes for a job.
+const JOB_TIME: Time = 20 * MS;
 /// How long it takes an operator to put the right disk back.
 const OLD_DISK_FOR: Time = SECOND;
 /// Retry interval of a starting process that cannot reach the metadata store.
@@ -195,7 +197,8 @@ impl World {
             }
             Output::Job(job) => {
                 let input = Box::new(Input::JobDone(job.run()));
-                self.queue.schedule(self.now, Event::Input { host: index, boot, input });
+                let at = self.now + self.rng.disk.below(JOB_TIME);
+                self.queue.schedule(at, Event::Input { host: index, boot, input });
             }
             // No issuer is configured here.
             Output::FetchKeys { issuer } => {
