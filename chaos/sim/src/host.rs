@@ -227,6 +227,7 @@ impl Host {
                 ledger_entries_max: options.ledger_entries,
                 cursor_log_bytes_max: options.cursor_log_bytes,
                 checkpoint_entries: options.checkpoint_entries,
+                index_records: options.index_records,
                 managed: bug.map_or(managed::Seeded::NONE, Bug::managed),
                 link: bug.and_then(Bug::link),
             }),

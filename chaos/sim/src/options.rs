@@ -84,6 +84,8 @@ pub struct Options {
     pub plain_format: bool,
     /// Applications take the place of the producers and consumers.
     pub workload: Option<Workload>,
+    /// Records that an index of keys or delayed messages keeps in memory; `None`: as in production.
+    pub index_records: Option<usize>,
     /// Node → its clocks; those of the first region come first.
     pub clocks: Vec<Clocks>,
     /// Faults between the nodes of a region; none for single-node regions.
@@ -169,6 +171,7 @@ impl Options {
             plain_format: false,
             topic_deletions: 0,
             workload: None,
+            index_records: None,
             clocks: Clocks::of_seed(seed, 2),
             cluster: ClusterOptions::default(),
             geo: GeoOptions::default(),
@@ -375,7 +378,7 @@ impl Options {
             write!(f, " recovery={recovery:?}")?;
         }
         if let Some(workload) = self.workload {
-            write!(f, " workload={} keeps-all={}", workload.name(), self.keeps_all())?;
+            write!(f, " workload={} keeps-all={} index={:?}", workload.name(), self.keeps_all(), self.index_records)?;
         }
         if self.plain_format {
             write!(f, " plain-format")?;

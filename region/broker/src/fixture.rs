@@ -93,6 +93,7 @@ pub(crate) const SMALL_LEDGERS: SimOverrides = SimOverrides {
     ledger_entries_max: 3,
     cursor_log_bytes_max: 1 << 20,
     checkpoint_entries: 1_000,
+    index_records: None,
     managed: managed::Seeded::NONE,
     #[cfg(feature = "seeded-bugs")]
     link: None,

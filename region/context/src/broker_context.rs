@@ -108,6 +108,8 @@ pub struct SimOverrides {
     pub cursor_log_bytes_max: u64,
     /// Entries after which the state derived from the log is saved.
     pub checkpoint_entries: u64,
+    /// Records that an index of keys or delayed messages keeps in memory before it writes a run; `None`: as in production.
+    pub index_records: Option<usize>,
     /// A seeded bug in the managed ledger.
     pub managed: managed::Seeded,
     /// A seeded bug in replication links.

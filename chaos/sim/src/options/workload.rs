@@ -42,6 +42,7 @@ impl Options {
             workload: Some(workload),
             topics: if workload == Workload::Transactions { rng.range(2, 3) } else { 1 },
             faults_for: base.faults_for.min(12 * SECOND),
+            index_records: rng.pick(&[None, Some(2), Some(4), Some(12)]).copied().flatten(),
             quota: None,
             late_topic: false,
             ledger_entries: *rng.pick(&[5, 20, 1000]).unwrap_or(&20),
