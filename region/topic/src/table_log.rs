@@ -157,7 +157,7 @@ impl TableWriter {
             if starts_snapshot {
                 self.before_snapshot = Some(path.log.ledger.chain().last_confirmed());
             }
-            match Err::<u64, _>(message(&bytes, env.now.wall_ms)) {
+            match path.publishing.append_internal(message(&bytes, env.now.wall_ms), path.log, env) {
                 Ok(end_index) => {
                     let frees = self.before_snapshot.filter(|_| ends_snapshot);
                     self.in_flight.push_back(InFlight { end_index, version, frees });

@@ -131,8 +131,8 @@ impl State {
         log.txns.write(env.now, &mut log.ledger, || log.requests.context(SubId(0)), &mut log.ledger_fx);
         self.report(path, env);
         let log = &mut *path.log;
-        let queue = &path.publishing.queue;
-        for (txn, _) in self.replicating.extract_if(.., |_, position| queue.is_replicated(*position, env.now)) {
+        let (queue, now) = (&path.publishing.queue, env.now);
+        for (txn, _) in self.replicating.extract_if(.., |_, position| queue.is_replicated(*position, now)) {
             send(txn, Signal::Ended, log, env);
         }
         let hold = log.txns.oldest_entry().map(Position::previous);

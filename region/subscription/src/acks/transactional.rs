@@ -113,7 +113,7 @@ fn hold(
     role: Option<&str>,
     env: &mut Env<'_>,
 ) -> Result<usize, BrokerError> {
-    env.txns.check(txn, Access::Acknowledge, role).map_err(|(_, text)| (ErrorCode::InvalidTxnStatus, text))?;
+    env.txns.check(txn, Access::Acknowledge, role).map_err(|(_, text)| (ErrorCode::TxnNotFound, text))?;
     let (ids, is_cumulative) = match &ack.acked {
         AckedIds::Individual(ids) => (ids.as_slice(), false),
         AckedIds::Cumulative(id) => (std::slice::from_ref(id), true),

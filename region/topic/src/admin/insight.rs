@@ -107,7 +107,7 @@ pub(crate) fn respond_trace(
     let regions = replication_states(entry, &publication, log, links);
     let ids = subs.by_id.values();
     let subscriptions =
-        ids.map(|sub| (sub.name().to_string(), sub.entry_status(position, index, &log.ledger))).collect();
+        ids.map(|sub| (sub.name().to_string(), sub.entry_status(position, index, &log.ledger, &log.txns))).collect();
     let journey = MessageTrace { position, publication, regions, subscriptions };
     reply(env.out, id, AdminReply::Journey(Box::new(journey)));
 }

@@ -97,7 +97,7 @@ impl TopicLog {
                 self.ledger.chain().next(self.state.observed()) // I1
             }
             ReplayMode::All => self.replay_start_without_checkpoint(),
-            ReplayMode::LastOnly => until,
+            ReplayMode::LastOnly | ReplayMode::Transactions => until,
         };
         // The checkpoint may cover everything, but it never describes the last entry.
         let (next, mode) = if next > until { (until, ReplayMode::LastOnly) } else { (next, mode) };

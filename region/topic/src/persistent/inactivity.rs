@@ -28,6 +28,7 @@ impl Topic {
             && self.publishing.producers.waiting() == 0
             && self.publishing.awaiting_epoch.is_empty()
             && self.log.ledger.appender().pending() == 0
+            && self.log.txns.open().len() == 0
             && self.subs.creating.is_empty()
             && self.clients.waiters.is_empty()
             && self.subs.searches.is_empty()

@@ -47,7 +47,7 @@ impl Topic {
         name: &SubscriptionName,
         env: &mut TopicEnv<'_>,
     ) {
-        if matches!(self.log.phase, Phase::Opening(_)) {
+        if matches!(self.log.phase, Phase::Opening(_)) || self.log.txns.as_used().is_some() {
             let subscription = name.clone();
             return self.handle_call(TopicCall::LastMessage { key, request_id, subscription }, env);
         }
@@ -151,6 +151,7 @@ impl Topic {
         if !self.log.is_ready() || self.publishing.queue.is_closing() {
             return self.clients.queue_or_reject(call, &self.log, env);
         }
+        let Some(call) = self.transactions.admit(call, &mut self.log, env) else { return };
         match call {
             TopicCall::Produce(spec) => {
                 self.clients.handle_produce(*spec, &ConnSet::new(), &mut data_path!(self), &self.backlog, env)
