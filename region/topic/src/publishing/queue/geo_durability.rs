@@ -157,7 +157,9 @@ impl PublishQueue {
         }
         let position = match response.kind {
             // A previously stored message is at or before the last entry.
-            ResponseKind::Stored { position, is_transactional: false, .. } => position.unwrap_or(log.last_position()),
+            ResponseKind::Stored { position, is_transactional: false, .. } => {
+                position.unwrap_or_else(|| log.last_position())
+            }
             ResponseKind::Stored { .. } | ResponseKind::Rejected(_) | ResponseKind::Ready(_) => {
                 log.last_position().min(log.last_stable_entry()) // R3
             }
