@@ -91,11 +91,10 @@ impl Work {
     fn copy_entry(&mut self, position: Position, indexes: &[u32]) {
         while self.entries.pop_front_if(|entry| entry.position < position).is_some() {}
         let Some(entry) = self.entries.pop_front_if(|entry| entry.position == position) else { return };
-        let (mut entry, decompressed) = retain(entry, indexes);
+        let mut entry = retain(entry, indexes, &mut self.decompressed_bytes);
         // The entry may wait for many more reads, and must not keep the buffer of this one alive.
         entry.data.head = Bytes::copy_from_slice(&entry.data.head);
         entry.data.body = Bytes::copy_from_slice(&entry.data.body);
-        self.decompressed_bytes += decompressed;
         self.live_bytes += entry.data.len();
         self.live.push(entry);
     }

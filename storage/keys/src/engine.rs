@@ -28,8 +28,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// An index with more memory than this checks its allowance at every [`MEMORY_CHECK`], even if nothing happens.
 const UNCHECKED_BYTES: usize = 256 << 10;
 const MEMORY_CHECK: Duration = Duration::from_secs(10);
-/// Locations that a run sorts in memory: 12 MiB.
-const SORT_ROWS: usize = 512 << 10;
+/// Locations that a run sorts in memory: 6 MiB.
+const SORT_ROWS: usize = 256 << 10;
 
 /// An outcome for the topic.
 #[derive(Debug)]

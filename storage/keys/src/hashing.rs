@@ -8,7 +8,6 @@ use crate::row::{Domain, EntryInfo, KeyHash, KeyRow, Kind, Row, Seed, hash};
 use crate::stored::Coverage;
 use base::{Position, RegionId};
 use compacted::LiveEntry;
-use entry::compression::DECOMPRESSED_BYTES_MAX;
 use wire::stored::StoredHead;
 
 /// A job ends early at this cost, in decompressed bytes: a compressed batch can be a thousand times its stored size.
@@ -71,8 +70,7 @@ impl Hashing {
             return Ok(());
         }
         if decoded.is_batch() {
-            self.bytes += decoded.plain_bytes().min(DECOMPRESSED_BYTES_MAX).saturating_sub(entry.data.len());
-            for (message, index) in decoded.batch()?.zip(0..) {
+            for (message, index) in decoded.batch(&mut self.bytes)?.zip(0..) {
                 let message = message?;
                 let single = &message.metadata;
                 let is_live = !single.compacted_out() && entry.live.as_ref().is_none_or(|live| live.is_unacked(index));

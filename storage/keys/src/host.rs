@@ -38,6 +38,8 @@ pub trait Host {
     fn roll_over(&mut self);
     fn submit(&mut self, request: AttachmentRequest) -> u64;
     fn read_log(&mut self, from: Position, entries_max: u32, bytes_max: u64) -> Read;
+    /// Reads one entry, without reading ahead.
+    fn get_log(&mut self, position: Position) -> Read;
     fn scan_compacted(&mut self, from: Position) -> (u64, CompactedRead);
     fn get_compacted(&mut self, position: Position) -> (u64, CompactedRead);
     /// Runs work in the pool.
@@ -259,7 +261,7 @@ impl Io<'_> {
             let read = self.host.get_compacted(position);
             return Some(self.track_compacted(task, read));
         }
-        let read = self.host.read_log(position, 1, SCAN_BYTES);
+        let read = self.host.get_log(position);
         self.track_read(task, read)
     }
 

@@ -225,7 +225,7 @@ impl Index {
         let pruning = Pruning {
             first,
             first_opaque: self.coverage.opaque.map(|(first, _)| first),
-            is_replicated: io.host.is_replicated(),
+            is_replicated: io.host.is_replicated() || self.coverage.has_several_origins(),
             now_ms: io.host.now().wall_ms,
         };
         self.frozen.append(&mut self.active);

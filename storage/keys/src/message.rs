@@ -73,27 +73,31 @@ impl Decoded {
         metadata.null_value() || self.payload.is_empty() || (is_encoded && metadata.uncompressed_size == Some(0))
     }
 
-    /// The decompressed size of the payload, as declared.
-    pub(crate) fn plain_bytes(&self) -> usize {
-        let is_compressed = self.metadata.compression() != CompressionType::None;
-        if is_compressed { self.metadata.uncompressed_size() as usize } else { self.payload.len() }
-    }
-
-    fn plain(&self) -> Result<Bytes, Unreadable> {
+    /// Adds the bytes that were decompressed to `cost`.
+    fn plain(&self, cost: &mut usize) -> Result<Bytes, Unreadable> {
+        let (codec, size) = (self.metadata.compression(), self.metadata.uncompressed_size());
         if !self.metadata.encryption_keys.is_empty() {
             return Err(Unreadable::Encrypted);
         }
-        if self.plain_bytes() > DECOMPRESSED_BYTES_MAX {
+        if codec == CompressionType::None {
+            return Ok(self.payload.clone());
+        }
+        if size as usize > DECOMPRESSED_BYTES_MAX {
             return Err(Unreadable::TooLarge);
         }
-        let (codec, size) = (self.metadata.compression(), self.metadata.uncompressed_size());
-        decompress(codec, &self.payload, size).map_err(|_| Unreadable::Malformed)
+        let plain = decompress(codec, &self.payload, size).map_err(|_| Unreadable::Malformed);
+        // The declared size may be false, and a failed decompression may have run up to the limit.
+        *cost += plain.as_ref().map_or(DECOMPRESSED_BYTES_MAX, |plain| plain.len().max(size as usize));
+        plain
     }
 
-    pub(crate) fn batch(&self) -> Result<impl Iterator<Item = Result<BatchMessage, Unreadable>> + use<>, Unreadable> {
+    pub(crate) fn batch(
+        &self,
+        cost: &mut usize,
+    ) -> Result<impl Iterator<Item = Result<BatchMessage, Unreadable>> + use<>, Unreadable> {
         let count = u32::try_from(self.metadata.num_messages_in_batch()).ok();
         let count = count.filter(|count| (1..=BATCH_MESSAGES_MAX).contains(count)).ok_or(Unreadable::Malformed)?;
-        Ok(BatchView::new(self.plain()?, count).map(|message| message.map_err(|_| Unreadable::Malformed)))
+        Ok(BatchView::new(self.plain(cost)?, count).map(|message| message.map_err(|_| Unreadable::Malformed)))
     }
 }
 
@@ -122,13 +126,13 @@ pub(crate) fn extract(entries: &[LiveEntry], batch_index: Option<u32>) -> Result
     };
     let Some(index) = batch_index else {
         let is_binary = metadata.partition_key_b64_encoded();
-        return Ok(Some(value(&metadata.properties, metadata.event_time(), is_binary, &decoded.plain()?)));
+        return Ok(Some(value(&metadata.properties, metadata.event_time(), is_binary, &decoded.plain(&mut 0)?)));
     };
     if last.live.as_ref().is_some_and(|live| !live.is_unacked(index)) {
         return Ok(None);
     }
     let BatchMessage { metadata: single, payload } =
-        decoded.batch()?.nth(index as usize).ok_or(Unreadable::Malformed)??;
+        decoded.batch(&mut 0)?.nth(index as usize).ok_or(Unreadable::Malformed)??;
     Ok(Some(value(&single.properties, single.event_time(), single.partition_key_b64_encoded(), &payload)))
 }
 
@@ -143,26 +147,25 @@ fn join_chunks(entries: &[LiveEntry], count: i32) -> Result<Option<Bytes>, Unrea
     Ok(is_complete.then(|| chunks.into_values().collect::<Vec<_>>().concat().into()))
 }
 
-/// Reduces a batch to the messages with the given ascending indexes. Returns the entry and the bytes that were decompressed.
-pub(crate) fn retain(mut entry: LiveEntry, indexes: &[u32]) -> (LiveEntry, usize) {
-    let Some(last) = indexes.last().filter(|_| indexes.len() < entry.messages() as usize) else { return (entry, 0) };
+/// Reduces a batch to the messages with the given ascending indexes. Adds the bytes that were decompressed to `cost`.
+pub(crate) fn retain(mut entry: LiveEntry, indexes: &[u32], cost: &mut usize) -> LiveEntry {
+    let Some(last) = indexes.last().filter(|_| indexes.len() < entry.messages() as usize) else { return entry };
     let mut words = vec![0_i64; *last as usize / 64 + 1];
     indexes.iter().for_each(|index| words[*index as usize / 64] |= 1 << (index % 64));
     let live = AckSet::from_wire(&words);
     // If the batch cannot be rewritten, the live set alone hides the other messages.
-    let (body, cost) = rewrite(&entry.data, &live, *last).unwrap_or((None, 0));
-    if let Some(body) = body {
+    if let Ok(Some(body)) = rewrite(&entry.data, &live, *last, cost) {
         entry.data = EntryData::new(entry::with_format(&entry.data.head, EntryFormat::Pulsar), body);
     }
     entry.live = Some(live);
-    (entry, cost)
+    entry
 }
 
 /// Replaces every dead message by a placeholder, so that the others keep their batch indexes. Those after `last` are cut off,
 /// because a client completes a cumulative acknowledgement only with the last index of a batch.
-fn rewrite(data: &EntryData, live: &AckSet, last: u32) -> Result<(Option<Bytes>, usize), Unreadable> {
+fn rewrite(data: &EntryData, live: &AckSet, last: u32, cost: &mut usize) -> Result<Option<Bytes>, Unreadable> {
     let (decoded, mut batch) = (Decoded::of(data)?, BatchBuilder::default());
-    for (message, index) in decoded.batch()?.zip(0..=last) {
+    for (message, index) in decoded.batch(cost)?.zip(0..=last) {
         let BatchMessage { metadata, payload } = message?;
         if live.is_unacked(index) {
             batch.push(metadata, &payload);
@@ -171,10 +174,10 @@ fn rewrite(data: &EntryData, live: &AckSet, last: u32) -> Result<(Option<Bytes>,
         }
     }
     let num_messages_in_batch = Some(batch.messages().cast_signed());
-    let (plain, cost) = (batch.finish(), decoded.plain_bytes());
+    let plain = batch.finish();
     let uncompressed_size = u32::try_from(plain.len()).ok();
     let metadata = MessageMetadata { num_messages_in_batch, uncompressed_size, ..decoded.metadata };
     let payload = compress(metadata.compression(), plain);
     let payload = payload.filter(|payload| payload.len() <= decoded.payload.len() + GROWTH_BYTES_MAX);
-    Ok((payload.map(|payload| build_body(&metadata, &payload)), cost))
+    Ok(payload.map(|payload| build_body(&metadata, &payload)))
 }

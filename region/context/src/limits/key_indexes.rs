@@ -18,7 +18,7 @@ const BURST: Duration = Duration::from_millis(100);
 /// For all memtables and lookup caches.
 const MEMORY_BYTES: usize = 128 << 20;
 const ALLOWANCE_MIN: usize = 256 << 10;
-const ALLOWANCE_MAX: usize = 24 << 20;
+const ALLOWANCE_MAX: usize = 16 << 20;
 
 /// The node-wide limits of key indexes and compaction.
 #[derive(Debug, Default)]

@@ -90,6 +90,10 @@ impl Host for Topic {
         self.fixture.log.read(self.fixture.now, from, entries_max, bytes_max, &mut self.fixture.fx)
     }
 
+    fn get_log(&mut self, position: Position) -> Read {
+        self.fixture.log.read_sparse(self.fixture.now, position, 1, 1, &mut self.fixture.fx)
+    }
+
     fn scan_compacted(&mut self, from: Position) -> (u64, CompactedRead) {
         let ticket = self.context();
         (ticket, self.with_compacted(|compacted, submit| compacted.scan(from, ticket, submit)))
