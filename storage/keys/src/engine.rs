@@ -12,7 +12,7 @@ use crate::compaction::Run;
 use crate::host::{Completion, Error, Host, Io, Requests, Task, Ticket};
 use crate::index::{Demand, Index};
 use crate::lookup::{Found, Lookup, LookupError};
-use crate::row::Seed;
+use crate::row::{ROW_BYTES, Seed};
 use crate::stored;
 use base::{Mono, Position};
 use managed::{AttachmentRequest, ManagedLedger, SetName};
@@ -68,7 +68,8 @@ pub struct Engine {
     serves_until: Mono,
     run: Option<Run>,
     reset: Option<Reset>,
-    pub(crate) sort_rows: usize,
+    sort_rows: usize,
+    allowance_max: usize,
 }
 
 impl Engine {
@@ -83,7 +84,13 @@ impl Engine {
             run: None,
             reset: None,
             sort_rows: SORT_ROWS,
+            allowance_max: usize::MAX,
         }
+    }
+
+    /// Limits the memtable and the sort buffer, so that tests with few keys flush, merge and spill.
+    pub fn limit_rows(&mut self, rows: usize) {
+        (self.sort_rows, self.allowance_max) = (rows.max(1), 2 * rows.max(1) * ROW_BYTES);
     }
 
     /// Starts a lookup. `id` is unique among the pending ones.
@@ -145,7 +152,7 @@ impl Engine {
         let (mut requests, mut events) = (std::mem::take(&mut self.requests), Vec::new());
         requests.deadline = None;
         let io = &mut Io { host, requests: &mut requests };
-        let allowance = io.host.memory_allowance(self.memory_bytes());
+        let allowance = io.host.memory_allowance(self.memory_bytes()).min(self.allowance_max);
         self.poll_reset(io, &mut events);
         if !matches!(self.reset, Some(Reset::Committing(_))) {
             self.poll_index(allowance / 2, io, &mut events);

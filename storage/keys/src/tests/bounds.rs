@@ -41,8 +41,8 @@ fn a_lookup_takes_two_reads_cold_and_none_from_the_cache() {
     world.compact().unwrap();
     fill(&mut world, 2_000..4_000);
     assert!(runs(&world) > 3);
-    world.crash();
     world.topic.allowance = 1 << 20;
+    world.crash();
     world.get("key-0"); // Loads the sparse indexes.
     for key in (1..4_000).step_by(331) {
         for reads_max in [2, 0] {

@@ -157,7 +157,7 @@ impl World {
     fn start(&mut self) {
         self.topic.adopt_compacted();
         self.engine = Engine::new(self.topic.log(), [self.rng.next_u64(), self.rng.next_u64()]);
-        self.engine.sort_rows = self.topic.allowance / 200;
+        self.engine.limit_rows(self.topic.allowance / (2 * crate::row::ROW_BYTES));
     }
 
     pub(super) fn crash(&mut self) {
