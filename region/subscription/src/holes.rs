@@ -1,7 +1,8 @@
 //! Limits on acknowledgement holes, and the warnings about them.
 //!
 //! At `cursor_ranges_max` holes, dispatch pauses for entries after the last acknowledged one. Consumers may still hold messages
-//! then, so acknowledgements are accepted up to [`REJECT_FACTOR`] times as many holes.
+//! then, so acknowledgements are accepted up to [`REJECT_FACTOR`] times as many holes. Delayed messages leave holes by design, so
+//! on their topics the limits apply to the memory that the holes take ([`Cursor::weight`]).
 //!
 //! **Invariants**
 //! - I1  entries before the last acknowledged one are always dispatched, so that the holes can be filled.
@@ -22,7 +23,8 @@ pub(crate) const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// The cursor, if it has reached `factor` times the limit.
 fn at_limit(ledger: &ManagedLedger, id: CursorId, factor: usize) -> Option<&Cursor> {
-    ledger.cursor(id).filter(|cursor| cursor.holes() >= ledger.options().cursor_ranges_max * factor)
+    let size = |cursor: &Cursor| if ledger.options().has_dense_holes { cursor.weight() } else { cursor.holes() };
+    ledger.cursor(id).filter(|cursor| size(cursor) >= ledger.options().cursor_ranges_max * factor)
 }
 
 /// Whether dispatch of new entries is paused.

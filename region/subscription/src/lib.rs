@@ -43,6 +43,7 @@ mod draining;
 mod due;
 mod elect;
 pub mod env;
+pub mod expiry;
 mod filter;
 mod holes;
 mod key_shared;

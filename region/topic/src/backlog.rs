@@ -1,7 +1,8 @@
 //! Enforcement of backlog quotas and message TTL.
 //!
 //! The backlog is everything that the slowest durable subscription has not acknowledged. Its size is always known. Its age is the
-//! broker timestamp of its oldest entry, which is read when that position changes. Producer clocks are not used.
+//! broker timestamp of its oldest entry, which is read when that position changes. Producer clocks are not used. A topic with
+//! delayed messages is measured differently: `delayed`.
 //!
 //! **Invariants**
 //! - I1  while the log grows and a quota or TTL is set, the backlog is checked every [`CHECK_INTERVAL`], so it exceeds its
@@ -9,7 +10,10 @@
 //! - I2  an unchanged backlog is next checked when its oldest entry becomes too old, or after [`IDLE_CHECK_INTERVAL`]; and within
 //!   [`CHECK_INTERVAL`] when its slowest subscription moves.
 
+mod delayed;
+
 use crate::TopicEnv;
+use crate::backlog::delayed::DelayedBacklog;
 use crate::call::reply::respond_move;
 use crate::call::spec::send_close_producer;
 use crate::call::takeover::PendingTakeovers;
@@ -21,6 +25,7 @@ use api::client::Durability;
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, earliest, untouched};
 use context::work::SUBSCRIPTION_UNITS;
+use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -53,6 +58,8 @@ struct BacklogState {
     /// The slowest mark-delete position, while `due` assumes that it does not move (I2).
     idle_at: Option<Position>,
     expiries: VecDeque<ExpireAll>,
+    /// Replaces `oldest` once the topic has had a delayed message.
+    delayed: Option<Box<DelayedBacklog>>,
 }
 
 untouched!(BacklogState);
@@ -73,6 +80,9 @@ impl BacklogGuard {
 
     /// Age of the oldest unacknowledged message in seconds; 0 when there is none.
     pub(crate) fn oldest_age_s(&self, wall_ms: u64) -> u64 {
+        if let Some(delayed) = &self.state.delayed {
+            return delayed.age_s;
+        }
         self.state.oldest.map_or(0, |(_, broker_ms)| wall_ms.saturating_sub(broker_ms) / 1000)
     }
 
@@ -113,7 +123,12 @@ impl BacklogGuard {
             return;
         }
         (self.state.due, self.state.idle_at) = (None, None);
-        self.refresh_oldest(log, subs, env);
+        if !self.has_delayed(log) {
+            self.refresh_oldest(log, subs, env);
+        }
+        if self.has_delayed(log) {
+            return self.check_delayed(log, subs, producers, takeovers, env);
+        }
         match self.check_backlog_quota(log, subs, env) {
             BacklogAction::Within => (),
             BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => {
@@ -141,6 +156,37 @@ impl BacklogGuard {
         match self.time_within_limits(mark_delete, log, subs, env) {
             Some(time) => (self.state.due, self.state.idle_at) = (Some(env.now.mono + time), Some(mark_delete)),
             None => self.arm_backlog(log, subs, env),
+        }
+    }
+
+    fn has_delayed(&self, log: &TopicLog) -> bool {
+        self.state.delayed.is_some() || log.delays.as_used().is_some()
+    }
+
+    /// The check of a topic with delayed messages.
+    fn check_delayed(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        producers: &mut Producers,
+        takeovers: &mut PendingTakeovers,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let (action, mut excess) = (self.check_backlog_quota(log, subs, env), None);
+        match action {
+            BacklogAction::Within => (),
+            BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => {
+                close_producers_over_quota(producers, takeovers, env)
+            }
+            BacklogAction::Evict { down_to_bytes, .. } => excess = down_to_bytes,
+        }
+        let wait = self.state.delayed.get_or_insert_default().advance(excess, log, subs, env);
+        let slowest = subs.slowest_mark(log).map(|(position, _)| position);
+        if has_backlog_limit(log) && slowest.is_some_and(|position| log.ledger.chain().entries_after(position) > 0) {
+            self.state.due = Some(env.now.mono + wait.min(IDLE_CHECK_INTERVAL));
+            self.state.idle_at = slowest.filter(|_| wait > CHECK_INTERVAL);
+        } else {
+            self.state.delayed = None;
         }
     }
 
@@ -174,6 +220,9 @@ impl BacklogGuard {
         {
             self.arm_backlog(log, subs, env);
         }
+        if self.state.idle_at.is_some() && self.state.delayed.as_ref().is_some_and(|delayed| delayed.is_outdated(log)) {
+            self.arm_backlog(log, subs, env);
+        }
         if self.state.idle_at.is_some_and(|still| subs.slowest_mark(log).is_none_or(|(position, _)| position != still))
         {
             (self.state.due, self.state.idle_at) = (Some(env.now.mono + CHECK_INTERVAL), None);
@@ -204,6 +253,14 @@ impl BacklogGuard {
         read: ReadId,
         result: &mut Option<Result<Vec<Entry>, ReadError>>,
     ) -> bool {
+        if let Some(BacklogState { delayed: Some(delayed), due, idle_at, .. }) = self.state.if_used()
+            && delayed.handle_read(read, result)
+        {
+            (*due, *idle_at) = (Some(Mono(0)), None);
+        }
+        if result.is_none() {
+            return true;
+        }
         if self.state.reading != Some(read) {
             return false;
         }
@@ -219,6 +276,9 @@ impl BacklogGuard {
             && let Some(taken_ms) = broker_ms(entry)
         {
             self.state.oldest = Some((entry.position, taken_ms));
+            if EntryView::of(&entry.data).is_ok_and(|view| view.deliver_at_ms.is_some()) {
+                self.state.delayed.get_or_insert_default();
+            }
         }
     }
 
@@ -258,6 +318,9 @@ impl BacklogGuard {
     ) {
         if expire.reply == MoveReply::Ignore {
             self.state.expiring = false;
+        }
+        if expire.reply == MoveReply::Ignore && expire.sub.is_none() && self.has_delayed(log) {
+            return; // The first delayed message arrived during the search.
         }
         let up_to = match outcome {
             Ok(Some(position)) => log.ledger.chain().previous(position),
@@ -317,7 +380,8 @@ impl BacklogGuard {
         env: &TopicEnv<'_>,
     ) -> BacklogAction {
         let policies = &log.settings.policies;
-        let backlog = Backlog { bytes: subs.backlog_bytes(log), oldest_age_s: self.oldest_age_s(env.now.wall_ms) };
+        let bytes = if self.has_delayed(log) { delayed::backlog_bytes(log, subs) } else { subs.backlog_bytes(log) };
+        let backlog = Backlog { bytes, oldest_age_s: self.oldest_age_s(env.now.wall_ms) };
         tenancy::check_backlog(&policies.backlog_by_bytes, &policies.backlog_by_age, backlog)
     }
 }

@@ -73,6 +73,7 @@ impl Delayed {
     pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         if path.log.delays.as_used().is_some() && path.log.is_ready() {
             self.activate(path.log, env).settle(path, env);
+            path.replication.replicated.settle_freeing(path.log, path.subs, &path.replication.links, env);
         }
     }
 

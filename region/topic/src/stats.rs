@@ -20,8 +20,8 @@ use api::stats::{
     CursorInternals, InternalStats, LedgerInternals, PublisherStats, ReplicatorStats, SubscriptionStats, TopicMetrics,
     TopicStats, TopicStorage, TopicTraffic, iso_time,
 };
-use base::Now;
-use managed::Cursor;
+use base::{LedgerId, Now};
+use managed::{AttachedLedger, Cursor, SetName};
 use std::collections::BTreeMap;
 
 /// Acknowledged ranges of one cursor that internal stats list; their count is always complete.
@@ -120,7 +120,7 @@ fn metrics_with(traffic: TopicTraffic, now: Now, log: &TopicLog, links: &Links) 
 fn storage_stats(log: &TopicLog, subs: &Subscriptions) -> TopicStorage {
     let limit = |limit: Option<u64>| limit.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
     TopicStorage {
-        storage_size: log.ledger.chain().bytes(),
+        storage_size: log.ledger.chain().bytes() + log.ledger.store().record().attached_bytes(),
         backlog_size: subs.backlog_bytes(log),
         backlog_quota_limit_size: limit(log.settings.policies.backlog_by_bytes.limit_bytes),
         backlog_quota_limit_time: limit(log.settings.policies.backlog_by_age.limit_s),
@@ -160,15 +160,16 @@ pub(crate) fn internal_stats(cursors: BTreeMap<String, CursorInternals>, log: &T
         stats.current_ledger_entries = current.entries;
         stats.current_ledger_size = current.bytes;
     }
-    stats.ledgers = ledgers
-        .iter()
-        .map(|ledger| LedgerInternals {
-            ledger_id: signed(ledger.ledger.0),
-            entries: signed(ledger.entries),
-            size: signed(ledger.bytes),
-            ..LedgerInternals::default()
-        })
-        .collect();
+    stats.ledgers = ledgers.iter().map(|info| ledger_internals(info.ledger, info.entries, info.bytes)).collect();
+    for name in SetName::ALL {
+        let Some(set) = log.ledger.store().attached(name) else { continue };
+        let shown = |ledger: &AttachedLedger| ledger_internals(ledger.id, ledger.entries, ledger.bytes);
+        stats.attached_ledgers.insert(name.to_string(), set.ledgers.iter().map(shown).collect());
+        if let Some(first) = set.ledgers.first().filter(|_| name == SetName::Compacted) {
+            let entries = set.ledgers.iter().map(|ledger| ledger.entries).sum();
+            stats.compacted_ledger = ledger_internals(first.id, entries, set.bytes());
+        }
+    }
     stats.waiting_cursors_count = cursors.values().map(|one| u64::from(one.waiting_read_op)).sum();
     stats.cursors = cursors;
     stats
@@ -196,6 +197,11 @@ pub(crate) fn cursor_internals(cursor: &Cursor, log: &TopicLog) -> CursorInterna
         properties: cursor.properties().iter().filter_map(|(k, v)| Some((k.clone(), v.parse().ok()?))).collect(),
         ..CursorInternals::default()
     }
+}
+
+fn ledger_internals(ledger: LedgerId, entries: u64, bytes: u64) -> LedgerInternals {
+    let (ledger_id, entries, size) = (signed(ledger.0), signed(entries), signed(bytes));
+    LedgerInternals { ledger_id, entries, size, ..LedgerInternals::default() }
 }
 
 fn signed(number: u64) -> i64 {

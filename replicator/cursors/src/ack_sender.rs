@@ -56,8 +56,10 @@ pub(crate) struct AckSender {
     /// With the sequence number of the last frame that needs a reply first.
     catch_up: Option<(CatchUp, u64)>,
     seq: u64,
-    /// Sequence number → reply deadline.
-    in_flight: BTreeMap<u64, Mono>,
+    /// Sequence number → reply deadline, and `pending_since` when it was sent.
+    in_flight: BTreeMap<u64, (Mono, Mono)>,
+    /// When `pending` last stopped being empty.
+    pending_since: Mono,
     /// When pending acks may be sent next.
     send_at: Mono,
     /// The number of the last frame of the initial catch-up, once that has been sent.
@@ -67,7 +69,16 @@ pub(crate) struct AckSender {
 impl Default for AckSender {
     fn default() -> Self {
         let (phase, pending, in_flight) = (Phase::Offline, AckedSet::default(), BTreeMap::new());
-        Self { phase, pending, catch_up: None, seq: 0, in_flight, send_at: Mono(0), sync_end: None }
+        Self {
+            phase,
+            pending,
+            catch_up: None,
+            seq: 0,
+            in_flight,
+            pending_since: Mono(0),
+            send_at: Mono(0),
+            sync_end: None,
+        }
     }
 }
 
@@ -124,10 +135,19 @@ impl AckSender {
         self.is_confirmed() || self.sync_end.is_some_and(|end| self.in_flight.keys().all(|number| *number > end))
     }
 
+    /// Whether the other region has confirmed all acks that were added at or before `at`.
+    pub(crate) fn has_confirmed_until(&self, at: Mono) -> bool {
+        let is_sent = self.pending.is_empty() || self.pending_since > at;
+        self.is_synced() && is_sent && self.in_flight.values().all(|(_, since)| *since > at)
+    }
+
     /// Queues new acks.
     pub(crate) fn add(&mut self, now: Mono, acked: &AckedSet) {
         if !self.is_streaming() {
             return;
+        }
+        if self.pending.is_empty() {
+            self.pending_since = now;
         }
         self.pending.merge(acked);
         if self.pending.weight() > PENDING_WEIGHT_MAX {
@@ -159,7 +179,7 @@ impl AckSender {
             Phase::Offline => None,
             Phase::Probing(at) => Some(at),
             Phase::Streaming => {
-                let late = self.in_flight.values().min().copied();
+                let late = self.in_flight.values().map(|(until, _)| *until).min();
                 let has_more = !self.pending.is_empty() || self.is_ready_for_page();
                 let tell = (has_more && self.in_flight.len() < IN_FLIGHT_MAX).then_some(self.send_at);
                 base::earliest(late, tell)
@@ -169,7 +189,7 @@ impl AckSender {
 
     /// The next frame to send; call until it returns `None`.
     pub(crate) fn step(&mut self, now: Mono) -> Option<OutgoingSync> {
-        if self.in_flight.values().any(|until| *until <= now) && self.is_streaming() {
+        if self.in_flight.values().any(|(until, _)| *until <= now) && self.is_streaming() {
             self.probe_at(now); // I2
         }
         let wants_floors = match self.phase {
@@ -188,7 +208,7 @@ impl AckSender {
         };
         let acked = self.pending.take_chunk(FRAME_WEIGHT_MAX);
         self.seq += 1;
-        self.in_flight.insert(self.seq, now + REPLY_TIMEOUT);
+        self.in_flight.insert(self.seq, (now + REPLY_TIMEOUT, self.pending_since));
         if !wants_floors && self.pending.is_empty() {
             self.send_at = now + ACK_SYNC_INTERVAL; // I1
             self.sync_end = self.sync_end.or_else(|| self.catch_up.is_none().then_some(self.seq));
@@ -231,7 +251,8 @@ mod tests {
         let second = sender.step(START + ACK_SYNC_INTERVAL).unwrap();
         assert_eq!(second.acked, one(2));
         assert!(!sender.is_confirmed());
-        assert!(!sender.handle_reply(first.seq, false) && !sender.handle_reply(second.seq, false));
+        assert!(!sender.handle_reply(first.seq, false) && !sender.has_confirmed_until(START));
+        assert!(sender.has_confirmed_until(Mono(START.0 - 1)) && !sender.handle_reply(second.seq, false));
         assert!(sender.is_confirmed() && sender.next_deadline().is_none(), "an idle sender has no deadline");
     }
 

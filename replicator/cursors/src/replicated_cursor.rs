@@ -104,6 +104,11 @@ impl<R: Ord + Clone> ReplicatedCursor<R> {
         self.senders.get(region).is_some_and(AckSender::is_confirmed)
     }
 
+    /// Whether this region has confirmed all acks that were added at or before `at`.
+    pub fn has_confirmed_until(&self, region: &R, at: Mono) -> bool {
+        self.senders.get(region).is_some_and(|sender| sender.has_confirmed_until(at))
+    }
+
     /// Whether this region has everything that was acknowledged when its link opened.
     pub fn is_synced_with(&self, region: &R) -> bool {
         self.senders.get(region).is_some_and(AckSender::is_synced)

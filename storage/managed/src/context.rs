@@ -38,8 +38,6 @@ pub struct Context {
     /// `None`: new ledgers are not encrypted.
     pub(crate) keys: Option<Arc<LogKeys>>,
     pub(crate) free_rule: FreeRule,
-    /// Whether the owner expects millions of holes, and snapshots may use bitmaps.
-    pub(crate) has_dense_holes: bool,
     owner: OwnerId,
     /// Ids for requests that do not come from a ledger state machine; machine number 0.
     ids: RequestIds,
@@ -59,7 +57,6 @@ impl Context {
             zones: Zones::default(),
             keys: None,
             free_rule: FreeRule::Never,
-            has_dense_holes: false,
             owner,
             ids,
             machines: 0,
@@ -96,9 +93,9 @@ impl Context {
         std::mem::replace(&mut self.free_rule, rule) != rule
     }
 
-    /// Lets snapshots store cursors with very many holes as bitmaps, which versions before data format 6 cannot read.
+    /// Sets [`ManagedOptions::has_dense_holes`].
     pub fn allow_dense_holes(&mut self) {
-        self.has_dense_holes = true;
+        self.set_options(|options| options.has_dense_holes = true);
     }
 
     /// Lets a test reach the limit of holes with few entries.

@@ -134,6 +134,16 @@ impl Cursor {
         before + self.acked.get(&last.ledger).map_or(0, |set| set.count_up_to(last.entry.0))
     }
 
+    /// How many entries of one ledger are acknowledged; `u64::MAX` for a ledger before the mark-delete.
+    pub fn acked_in(&self, ledger: LedgerId) -> u64 {
+        let passed = if ledger == self.mark_delete.ledger { self.mark_delete.entry.count() } else { 0 };
+        if ledger < self.mark_delete.ledger {
+            u64::MAX
+        } else {
+            passed + self.acked.get(&ledger).map_or(0, RangeSet::entry_count)
+        }
+    }
+
     /// Where a page that starts at `from` ends, exclusive, if it is to list about `size` ranges and as many words of batches;
     /// [`Position::LATEST`] if the rest fits. Always after `from`.
     pub fn page_end(&self, from: Position, size: usize) -> Position {

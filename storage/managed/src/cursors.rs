@@ -56,11 +56,18 @@ pub struct Cursors {
     /// Cursor records are held back until the owner supplies its annotation.
     holds_records: bool,
     pub(crate) barrier: Barrier,
+    rewinds: u32,
 }
 
 impl Cursors {
     pub(crate) fn new() -> Self {
-        Self { set: CursorSet::new(), log: CursorLog::absent(), holds_records: false, barrier: Barrier::Idle }
+        Self {
+            set: CursorSet::new(),
+            log: CursorLog::absent(),
+            holds_records: false,
+            barrier: Barrier::Idle,
+            rewinds: 0,
+        }
     }
 
     /// Adopts the state that the open has recovered.
@@ -101,6 +108,11 @@ impl Cursors {
     /// Whether ledgers wait only for [`crate::FreeRule::Paused`] to end. They stay the same until then.
     pub fn has_freeable_ledgers(&self) -> bool {
         self.barrier == Barrier::Passed
+    }
+
+    /// Changes whenever a durable cursor is created or reset.
+    pub fn rewinds(&self) -> u32 {
+        self.rewinds
     }
 
     /// The cursor ledger, if it is closed.
@@ -269,6 +281,7 @@ impl Cursors {
         }
         if ops.iter().any(|op| matches!(op, CursorOp::Create { .. } | CursorOp::Reset { .. })) {
             self.barrier.invalidate();
+            self.rewinds = self.rewinds.wrapping_add(1);
         }
         if !ops.is_empty() {
             self.log.submit(id, ops, Waiter::Cursor(ctx));

@@ -102,6 +102,9 @@ pub struct ManagedOptions {
     pub cursor_ranges_max: usize,
     /// A cursor with more ranges and partly acknowledged batches is stored in the packed form, which older versions cannot read.
     pub cursor_plain_max: usize,
+    /// The owner limits the [weight](crate::Cursor::weight) of a cursor instead of its holes, and snapshots may store very many
+    /// holes as bitmaps, which versions before data format 6 cannot read.
+    pub has_dense_holes: bool,
     /// Cursors (durable and volatile) of one managed ledger.
     pub cursors_max: usize,
     /// Adds accepted but not yet persisted.
@@ -148,6 +151,7 @@ impl ManagedOptions {
             summary_every: 32,
             cursor_ranges_max: 2_000_000,
             cursor_plain_max: 100_000,
+            has_dense_holes: false,
             cursors_max: 50_000,
             pending_adds_max: 1_000_000,
             pending_bytes_max: 256 << 20,

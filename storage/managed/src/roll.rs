@@ -222,7 +222,8 @@ fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, cx: &Context) 
         }
     }
     for (id, cursor) in cursors.larger_than(cx.options.cursor_plain_max) {
-        let uses_bitmaps = cx.has_dense_holes && cursor.range_count() > BITMAP_FACTOR * cx.options.cursor_plain_max;
+        let uses_bitmaps =
+            cx.options.has_dense_holes && cursor.range_count() > BITMAP_FACTOR * cx.options.cursor_plain_max;
         pack(id.0, cursor, uses_bitmaps, |op| {
             record.push_encoded(op);
             if record.len() >= PACKED_RECORD_BYTES {

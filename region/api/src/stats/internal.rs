@@ -29,6 +29,9 @@ pub struct InternalStats {
     pub properties: BTreeMap<String, String>,
     pub schema_ledgers: Vec<LedgerInternals>,
     pub compacted_ledger: LedgerInternals,
+    /// The ledgers of compacted data and indexes, by set. Not in Pulsar.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub attached_ledgers: BTreeMap<String, Vec<LedgerInternals>>,
 }
 
 /// One ledger of the chain. `ledger_id` −1 stands for none.

@@ -7,6 +7,7 @@ mod backlog;
 mod compaction;
 mod debug_log;
 mod deduplication;
+mod delayed_backlog;
 mod delete;
 mod dispatch;
 mod divergence;

@@ -34,9 +34,13 @@ pub(super) struct Regions {
 
 impl Regions {
     pub(super) fn new() -> Self {
+        Self::with_options(&options())
+    }
+
+    pub(super) fn with_options(options: &BrokerOptions) -> Self {
         let broker = |index: usize| {
             let number = RegionId(u8::try_from(index).unwrap() + 1);
-            let own = BrokerOptions { region_name: region(index), region: number, ..options() };
+            let own = BrokerOptions { region_name: region(index), region: number, ..options.clone() };
             let mut broker = TestBroker::new(own, |_| ());
             for (name, number) in [(region(EAST), 1), (region(WEST), 2)] {
                 let data = ClusterData { number: Some(RegionId(number)), ..ClusterData::default() };

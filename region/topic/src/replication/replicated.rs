@@ -15,6 +15,7 @@
 
 mod ack_barrier;
 pub(crate) mod forward;
+mod freeing;
 mod id_claims;
 mod lifecycle;
 pub mod redirects;
@@ -82,6 +83,8 @@ struct SyncState {
     /// The regions that have deleted a subscription which exists here. They report it again on every new link.
     deleted_in: BTreeMap<SubId, BTreeSet<RegionName>>,
     barriers: AckBarriers,
+    /// When the senders had all acks of the ledgers that wait to be freed.
+    freeable_at: Option<Mono>,
     /// During a switchover, when the remaining consumers are redirected.
     drain_until: Option<Mono>,
     forwarder: Forwarder<SubscribeSpec>,

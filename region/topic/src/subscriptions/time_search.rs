@@ -26,7 +26,7 @@ use api::client::ConsumerKey;
 use base::{EntryData, Position};
 use compacted::{CompactedRead, LiveEntry};
 use entry::EntryView;
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Chain, Entry, Read, ReadError, ReadId};
 use subscription::MoveReply;
 use subscription::env::SubId;
 use wire::stored::StoredHead;
@@ -64,6 +64,8 @@ struct Search {
     /// Remaining reads of the linear scan; 0 for searches by broker timestamp only.
     scans: u32,
     reading: Option<ReadId>,
+    /// The entries at `low` and `high` when that read began.
+    bounds: [Option<Position>; 2],
     /// The ticket of the pending read of the compacted log.
     ticket: Option<u64>,
     purpose: SearchPurpose,
@@ -120,7 +122,7 @@ impl Subscriptions {
             log.ledger.store().record(),
             target_ms.saturating_sub(skew_ms),
         );
-        let search = Search { target_ms, first, low, high, scans, reading: None, ticket: None, purpose };
+        let search = Search { target_ms, first, low, high, scans, reading: None, bounds: [None; 2], ticket: None, purpose };
         self.advance_search(search, log, env)
     }
 
@@ -134,6 +136,7 @@ impl Subscriptions {
                 Read::Ready(entries) => search.narrow(&entries),
                 Read::Pending(id) => {
                     search.reading = Some(id);
+                    search.bounds = [search.low, search.high].map(|n| log.ledger.chain().position_at(search.first, n));
                     self.searches.list.push(search);
                     return None;
                 }
@@ -214,7 +217,9 @@ impl Subscriptions {
         search.reading = None;
         match result.take()? {
             Ok(entries) => {
-                search.narrow(&entries);
+                if !search.follow_removed(log.ledger.chain()) {
+                    search.narrow(&entries);
+                }
                 self.advance_search(search, log, env)
             }
             Err(error) => Some((Err(error.to_string()), search.purpose)),
@@ -245,6 +250,15 @@ impl Search {
             true => Some((1, 1)),
             false => (self.scans > 0).then_some((SCAN_ENTRIES, SCAN_BYTES)),
         }
+    }
+
+    /// Recounts the bounds in case ledgers were trimmed or freed during a read. Returns whether they have changed.
+    fn follow_removed(&mut self, chain: &Chain) -> bool {
+        let from = |position: Position| chain.entries_after(position.previous());
+        let (all, before) = (from(self.first), [self.low, self.high]);
+        let recount = |index: usize| self.bounds[index].map_or(before[index].min(all), |at| all - from(at));
+        (self.low, self.high) = (recount(0), recount(1));
+        before != [self.low, self.high]
     }
 
     fn probe(&self) -> u64 {

@@ -13,6 +13,7 @@ use ledger::LedgerMetadata;
 use meta_api::{Compare, Write};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::BTreeMap;
+use std::fmt;
 
 /// The name of a set of attached ledgers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -31,6 +32,17 @@ impl SetName {
     /// Whether its loss would lose or expose messages, so that older versions must refuse the log.
     pub(crate) fn is_required(self) -> bool {
         matches!(self, Self::Compacted | Self::DelayEdits)
+    }
+}
+
+impl fmt::Display for SetName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Compacted => "compacted",
+            Self::Keys => "keys",
+            Self::Delay => "delay",
+            Self::DelayEdits => "delay_edits",
+        })
     }
 }
 

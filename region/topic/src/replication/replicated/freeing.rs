@@ -1,0 +1,45 @@
+//! Decides when a topic with delayed messages may free ledgers in the middle of its log.
+//!
+//! **Invariants**
+//! - I1  a ledger is freed only after every other region has confirmed its acknowledgements of replicated subscriptions, because
+//!   the cursors forget them with the ledger.
+//!
+//! **Tests**  `region/broker/src/topic_tests/delayed_backlog.rs`.
+
+use super::ReplicatedSubs;
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::replication::links::Links;
+use crate::subscriptions::Subscriptions;
+use managed::FreeRule;
+
+impl ReplicatedSubs {
+    /// Runs after every input of a ready topic with delayed messages.
+    pub(crate) fn settle_freeing(&mut self, log: &mut TopicLog, subs: &Subscriptions, links: &Links, env: &TopicEnv<'_>) {
+        if !log.ledger.options().has_dense_holes && env.core.is_format_6_enabled() {
+            log.ledger.context_mut().allow_dense_holes();
+        }
+        if self.state.by_sub.is_empty() {
+            return set_rule(FreeRule::Acknowledged, log, env);
+        }
+        let has_new_acks = |id| subs.by_id.get(id).is_some_and(|sub| sub.merger.has_new_acks());
+        if !log.ledger.cursors().has_freeable_ledgers() {
+            self.state.freeable_at = None;
+        } else if self.state.freeable_at.is_none() && !self.state.by_sub.keys().any(has_new_acks) {
+            self.state.freeable_at = Some(env.now.mono);
+        }
+        let mut regions = log.settings.remote_regions.iter().filter(|region| !links.declined.contains(region));
+        let is_confirmed = |at| regions.all(|to| self.state.by_sub.values().all(|sub| sub.has_confirmed_until(to, at)));
+        if self.state.freeable_at.is_some_and(is_confirmed) {
+            self.state.freeable_at = None;
+            set_rule(FreeRule::Acknowledged, log, env); // I1
+        }
+        set_rule(FreeRule::Paused, log, env);
+    }
+}
+
+fn set_rule(rule: FreeRule, log: &mut TopicLog, env: &TopicEnv<'_>) {
+    if log.ledger.context_mut().set_free_rule(rule) {
+        log.ledger.trim_now(env.now, &mut log.ledger_fx);
+    }
+}
