@@ -76,7 +76,7 @@ fn backlog(broker: &mut TestBroker) -> u64 {
 
 fn stored_entries(broker: &mut TestBroker) -> u64 {
     let replies = broker.topic_op(TopicOp::InternalStats);
-    let [AdminReply::InternalStats(stats)] = &replies[..] else { panic!("{replies:?}") };
+    let [AdminReply::Internal(stats)] = &replies[..] else { panic!("{replies:?}") };
     stats.number_of_entries
 }
 
@@ -94,7 +94,8 @@ fn a_distant_message_pins_only_its_own_ledger_and_is_delivered_after_a_restart()
     assert_eq!((ids.len(), stored_entries(&mut broker), backlog(&mut broker)), (30, 4, 1));
     ack(&mut broker, vec![ids[10].clone()], Some(9));
     assert_eq!(broker.lines(2), ["acked 9"], "a repeated acknowledgement is no error");
-    let replies = broker.topic_op(TopicOp::Digest(Box::<DigestRequest>::default()));
+    let request = DigestRequest { among: Vec::new(), from: None, open: Vec::new(), block_entries: 1, only: None };
+    let replies = broker.topic_op(TopicOp::Digest(Box::new(request)));
     let [AdminReply::Digest(page)] = &replies[..] else { panic!("{replies:?}") };
     assert_eq!(page.trimmed.map(|last| last.ledger.0), Some(ids[28].ledger_id), "a comparison starts after the gap");
     broker.restart();
@@ -139,7 +140,7 @@ fn eviction_spares_messages_that_are_not_due() {
 
 #[test]
 fn the_ttl_of_a_delayed_message_starts_when_it_is_due() {
-    let mut broker = fixture(|policies| policies.message_ttl_in_seconds = Some(10));
+    let mut broker = fixture(|policies| policies.message_ttl_s = Some(10));
     publish_delayed(&mut broker, 0, 60);
     publish(&mut broker, 1..8);
     broker.advance(9 * SECOND);

@@ -123,7 +123,8 @@ impl DelayedBacklog {
             Progress::Done(rest_ms) => {
                 let pause = PAUSE.max(PAUSE_FACTOR * now.mono.since(sweep.started)); // I2
                 self.age_s = now.wall_ms.saturating_sub(sweep.oldest_ms) / 1000;
-                (self.oldest_ms, self.paused_until, self.sweep) = (sweep.oldest_ms.min(rest_ms), now.mono + pause, None);
+                (self.oldest_ms, self.paused_until, self.sweep) =
+                    (sweep.oldest_ms.min(rest_ms), now.mono + pause, None);
                 PAUSE
             }
         }
@@ -143,7 +144,13 @@ impl DelayedBacklog {
 }
 
 impl Sweep {
-    fn step(&mut self, limits: AgeLimits, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) -> Progress {
+    fn step(
+        &mut self,
+        limits: AgeLimits,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &mut TopicEnv<'_>,
+    ) -> Progress {
         if self.reading.is_some() {
             return Progress::Waits;
         }
@@ -157,7 +164,8 @@ impl Sweep {
             return Progress::Done(u64::MAX);
         }
         let entries_max = u32::try_from((CHECKS_MAX / cursors.len().max(1)).clamp(1, READ_ENTRIES)).unwrap_or(1);
-        match is_found.then(|| log.ledger.read_sparse(env.now, self.next, entries_max, READ_BYTES, &mut log.ledger_fx)) {
+        match is_found.then(|| log.ledger.read_sparse(env.now, self.next, entries_max, READ_BYTES, &mut log.ledger_fx))
+        {
             None => return Progress::Continues,
             Some(Read::Ready(entries)) => self.entries = entries,
             Some(Read::Pending(read)) => self.reading = Some(read),
@@ -175,7 +183,8 @@ impl Sweep {
         env: &mut TopicEnv<'_>,
     ) -> Progress {
         let (now_ms, entries) = (env.now.wall_ms, std::mem::take(&mut self.entries));
-        let is_due = |entry: &&Entry| log.ledger.chain().contains(entry.position) && !log.delays.held().contains(entry.position);
+        let is_due =
+            |entry: &&Entry| log.ledger.chain().contains(entry.position) && !log.delays.held().contains(entry.position);
         let starts = entries.iter().filter(is_due).map(|entry| (entry.position, start_ms(entry, log)));
         let starts: Vec<_> = starts.filter(|(_, start_ms)| *start_ms <= now_ms).collect(); // I1
         let mut expired: Vec<(SubId, Vec<Position>)> = Vec::new();
@@ -224,12 +233,14 @@ fn skip_settled(mut at: Position, cursors: &[&Cursor], log: &TopicLog) -> (Posit
     for _ in 0..(CHECKS_MAX / cursors.len().max(1)).max(2) {
         let Some(from) = chain.position_at(at, 0) else { return (Position::LATEST, false) };
         let info = chain.ledgers_from(from.ledger).next().filter(|_| checked.replace(from.ledger) != Some(from.ledger));
-        if let Some(info) = info.filter(|info| cursors.iter().all(|cursor| unacked_in(*info, cursor, false, log) == 0)) {
+        if let Some(info) = info.filter(|info| cursors.iter().all(|cursor| unacked_in(*info, cursor, false, log) == 0))
+        {
             at = Position::new(info.ledger, info.entries.cast_signed());
             continue;
         }
         let due = log.delays.held().next_absent(from);
-        let first_unacked = |cursor: &&Cursor| cursor.acked_through(due).map_or(due, Position::next).max(cursor.mark_delete().next());
+        let first_unacked =
+            |cursor: &&Cursor| cursor.acked_through(due).map_or(due, Position::next).max(cursor.mark_delete().next());
         at = cursors.iter().map(first_unacked).min().unwrap_or(Position::LATEST);
         if at == from {
             return (at, true);
@@ -282,7 +293,8 @@ fn plan_eviction(bytes: u64, log: &TopicLog, subs: &Subscriptions) -> Option<Evi
         }
         let fitting = room / info.bytes.div_ceil(info.entries.max(1)).max(1);
         let entries = (0..info.entries.cast_signed()).rev().map(|entry| Position::new(info.ledger, entry));
-        let up_to = entries.filter(|at| !cursor.is_acked(*at) && !held.contains(*at)).nth(usize::try_from(fitting).ok()?)?;
+        let up_to =
+            entries.filter(|at| !cursor.is_acked(*at) && !held.contains(*at)).nth(usize::try_from(fitting).ok()?)?;
         return Some(Eviction { up_to, entries_min: kept + fitting + held.count_after(cursor.mark_delete()) + 1 });
     }
     None

@@ -122,7 +122,8 @@ impl Subscriptions {
             log.ledger.store().record(),
             target_ms.saturating_sub(skew_ms),
         );
-        let search = Search { target_ms, first, low, high, scans, reading: None, bounds: [None; 2], ticket: None, purpose };
+        let search =
+            Search { target_ms, first, low, high, scans, reading: None, bounds: [None; 2], ticket: None, purpose };
         self.advance_search(search, log, env)
     }
 
@@ -256,7 +257,7 @@ impl Search {
     fn follow_removed(&mut self, chain: &Chain) -> bool {
         let from = |position: Position| chain.entries_after(position.previous());
         let (all, before) = (from(self.first), [self.low, self.high]);
-        let recount = |index: usize| self.bounds[index].map_or(before[index].min(all), |at| all - from(at));
+        let recount = |index: usize| self.bounds[index].map_or_else(|| before[index].min(all), |at| all - from(at));
         (self.low, self.high) = (recount(0), recount(1));
         before != [self.low, self.high]
     }

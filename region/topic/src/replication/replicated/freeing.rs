@@ -15,7 +15,13 @@ use managed::FreeRule;
 
 impl ReplicatedSubs {
     /// Runs after every input of a ready topic with delayed messages.
-    pub(crate) fn settle_freeing(&mut self, log: &mut TopicLog, subs: &Subscriptions, links: &Links, env: &TopicEnv<'_>) {
+    pub(crate) fn settle_freeing(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        links: &Links,
+        env: &TopicEnv<'_>,
+    ) {
         if !log.ledger.options().has_dense_holes && env.core.is_format_6_enabled() {
             log.ledger.context_mut().allow_dense_holes();
         }
