@@ -166,5 +166,6 @@ pub fn intersect(one: Option<AckSet>, other: Option<AckSet>) -> Option<AckSet> {
 fn overlap(one: Option<&AckSet>, other: Option<&AckSet>) -> bool {
     let (Some(one), Some(other)) = (one, other) else { return true };
     let either = one.unacked() + other.unacked() - one.intersect(other).unacked();
-    (0..either).any(|index| !one.is_unacked(index) && !other.is_unacked(index))
+    let messages_min = either.max(one.unacked() + 1).max(other.unacked() + 1); // Each acknowledges at least one.
+    (0..messages_min).any(|index| !one.is_unacked(index) && !other.is_unacked(index))
 }
