@@ -12,9 +12,10 @@ use tenancy::keys::tenant_key;
 use wire::pulsar::base_command::{Command, Type};
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{
-    BaseCommand, CommandConnect, CommandGetOrCreateSchema, CommandGetSchema, CommandGetTopicsOfNamespace,
-    CommandLookupTopic, CommandPartitionedTopicMetadata, CommandProducer, CommandScalableTopicLookup, CommandSeek,
-    CommandSubscribe, CommandUnsubscribe, CommandWatchTopicList, Schema, ServerError,
+    BaseCommand, CommandAddPartitionToTxn, CommandAddSubscriptionToTxn, CommandConnect, CommandGetOrCreateSchema,
+    CommandGetSchema, CommandGetTopicsOfNamespace, CommandLookupTopic, CommandPartitionedTopicMetadata,
+    CommandProducer, CommandScalableTopicLookup, CommandSeek, CommandSubscribe, CommandUnsubscribe,
+    CommandWatchTopicList, Schema, ServerError,
 };
 
 const CONN: u64 = 1;
@@ -45,6 +46,8 @@ enum Target {
     Handles,
     /// The connection itself.
     Connection,
+    /// The caller's own transactions (`tests/transactions.rs`).
+    Transaction,
     /// Served to no caller: unsupported, or sent only by brokers.
     Nothing,
 }
@@ -62,6 +65,8 @@ fn about(kind: Type) -> Target {
         | Type::GetTopicsOfNamespace
         | Type::WatchTopicList
         | Type::GetSchema
+        | Type::AddPartitionToTxn
+        | Type::AddSubscriptionToTxn
         | Type::GetOrCreateSchema => Target::Names,
         Type::Send
         | Type::Ack
@@ -75,13 +80,9 @@ fn about(kind: Type) -> Target {
         | Type::ScalableTopicClose
         | Type::GetLastMessageId => Target::Handles,
         Type::Connect | Type::AuthResponse | Type::Ping | Type::Pong => Target::Connection,
-        Type::NewTxn
-        | Type::AddPartitionToTxn
-        | Type::AddSubscriptionToTxn
-        | Type::EndTxn
-        | Type::EndTxnOnPartition
+        Type::TcClientConnectRequest | Type::NewTxn | Type::EndTxn => Target::Transaction,
+        Type::EndTxnOnPartition
         | Type::EndTxnOnSubscription
-        | Type::TcClientConnectRequest
         | Type::WatchScalableTopicsClose
         | Type::WatchTcAssignments
         | Type::WatchTcAssignmentsClose => Target::Nothing,
@@ -158,6 +159,11 @@ fn subscribe(subscription: &str) -> CommandSubscribe {
     }
 }
 
+fn add_subscription(name: &str) -> CommandAddSubscriptionToTxn {
+    let subscription = vec![wire::pulsar::Subscription { topic: TOPIC.to_owned(), subscription: name.to_owned() }];
+    CommandAddSubscriptionToTxn { request_id: 9, subscription, ..Default::default() }
+}
+
 fn cases() -> Vec<Case> {
     const READS_OR_WRITES: &[&str] =
         &["producer", "consumer", "unlisted", "boss", "super", "proxy/boss", "proxy/producer"];
@@ -199,12 +205,16 @@ fn cases() -> Vec<Case> {
             "a topic",
             WRITES,
         ),
+        case(CommandAddPartitionToTxn { partitions: vec![topic()], ..Default::default() }, "a topic", WRITES),
+        case(add_subscription("free"), "a subscription", READS),
+        case(add_subscription("listed"), LISTED, READS_LISTED),
     ]
 }
 
 /// The region with a connected caller, which joined subscription `on` while it was open to all.
 fn setup(caller: &str, on: Option<&str>) -> TestBroker {
     let mut fixture = TestBroker::with_proxies(false);
+    super::tests::transactions::create_system_namespace(&mut fixture);
     let other = TenantInfo { admin_roles: BTreeSet::from(["other-boss".to_owned()]), ..TenantInfo::default() };
     fixture.put(tenant_key(&TenantName::parse("globex").unwrap()), &other);
     grant(&mut fixture, &CALLERS.map(|caller| (caller.split('/').next().unwrap(), Action::Consume)), None);
@@ -258,6 +268,8 @@ fn is_rejected(fixture: &TestBroker, responses: &[Command]) -> bool {
         Command::LookupTopicResponse(response) => response.error,
         Command::PartitionMetadataResponse(response) => response.error,
         Command::ScalableTopicUpdate(response) => response.error,
+        Command::AddPartitionToTxnResponse(response) => response.error,
+        Command::AddSubscriptionToTxnResponse(response) => response.error,
         Command::GetSchemaResponse(response) => response.error_code,
         Command::GetOrCreateSchemaResponse(response) => response.error_code,
         _ => None,

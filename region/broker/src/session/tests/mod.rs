@@ -28,4 +28,5 @@ mod send;
 mod shares;
 mod storms;
 mod throttled;
+pub(super) mod transactions;
 mod watchers;
