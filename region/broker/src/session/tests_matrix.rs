@@ -287,6 +287,7 @@ fn every_command_is_allowed_for_exactly_the_permitted_callers() {
             let mut fixture = setup(caller, case.on);
             let before = audited_denials(&fixture);
             fixture.send_command(CONN, case.command.clone());
+            fixture.advance(std::time::Duration::ZERO);
             let responses = fixture.take_commands(CONN);
             let context = format!("{kind:?} on {:?} as {caller}: {responses:?}", case.on);
             assert!(!fixture.closed.is_empty() || !responses.is_empty(), "no answer: {context}");

@@ -128,14 +128,14 @@ fn snapshots_keep_the_replay_short_and_the_table_has_no_subscription() {
     let (mut fixture, conn) = setup();
     let open = ask(&mut fixture, conn, begin()).unwrap();
     let mut last = 0;
-    for _ in 0..2_600 {
+    for _ in 0..3_000 {
         last = ask(&mut fixture, conn, begin()).unwrap();
         ask(&mut fixture, conn, end(last, TxnAction::Commit)).unwrap();
     }
     let topic = coordinator_topic(1).unwrap();
     let log = &fixture.broker.topics.by_slot[&fixture.broker.topics.slot_of(&topic).unwrap()].log.ledger;
     let (_, cursor) = log.cursors().iter().next().unwrap();
-    assert!(log.chain().entries_after(cursor.mark_delete()) < 2_600, "of three entries per transaction");
+    assert!(log.chain().entries_after(cursor.mark_delete()) < 3_000, "of three entries per transaction");
     fixture.restart();
     let conn = fixture.log_in("alice");
     for txn in [open, open + 1, last] {
