@@ -9,7 +9,7 @@
 //! | `log` | `TopicLog` | phase, metadata record, managed ledger, state derived from the log, meters |
 //! | `accounting` | `Account` | usage for billing |
 //! | `subscriptions` | `Subscriptions` | their creation, consumer requests, searches by time |
-//! | `compaction` | `Compaction` | hides superseded values |
+//! | `compaction` | `Compaction` | compaction runs and lookups by key |
 //! | `replication` | `Links`, `ReplicatedSubs` | links to other regions, replicated subscriptions, redirects |
 //! | `checkpoint` | `Checkpointing` | saves the derived state |
 //! | `publishing` | `Producers`, `PublishQueue` | the path from a send command to its receipt |

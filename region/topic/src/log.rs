@@ -53,7 +53,7 @@ pub struct TopicLog {
     pub(crate) is_terminating: bool,
     /// When deduplication next expires idle producer names.
     pub(crate) dedup_expiry: Option<Mono>,
-    /// The cursor that hides superseded messages from consumers with `readCompacted`.
+    /// The cursor with which an earlier version has hidden superseded messages, until a compacted log replaces it.
     pub compaction_cursor: Option<CursorId>,
     pub compacted: LazyBox<::compacted::CompactedLog>,
     pub delays: LazyBox<delay::DelayIndex>,
@@ -130,15 +130,19 @@ impl TopicLog {
         self.terminated.is_some() && !self.is_terminating
     }
 
-    /// Called when the policies change and when the compaction cursor comes or goes.
+    pub fn is_compacted(&self) -> bool {
+        self.compaction_cursor.is_some() || self.compacted.horizon().is_some()
+    }
+
+    /// Called when the policies change and when [`Self::is_compacted`] does.
     pub(crate) fn apply_retention(&mut self, env: &TopicEnv<'_>) {
-        let retention = log_retention(&self.settings, self.compaction_cursor);
+        let retention = log_retention(&self.settings, self.is_compacted());
         self.ledger.set_retention(env.now, retention, &mut self.ledger_fx);
     }
 
     /// Whether the topic is a table of latest values, which is never deleted as inactive.
     pub(crate) fn keeps_latest_values(&self) -> bool {
-        self.compaction_cursor.is_some() || self.settings.policies.storage.compaction_threshold_bytes.is_some()
+        self.is_compacted() || self.settings.policies.storage.compaction_threshold_bytes.is_some()
     }
 
     pub(crate) fn is_dedup_enabled(&self) -> bool {

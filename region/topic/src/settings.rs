@@ -4,7 +4,7 @@ use api::event::{BrokerError, ErrorCode};
 use base::{NamespaceName, RegionName, TopicName};
 use context::BrokerContext;
 use ledger::ReplicationConfig;
-use managed::{CheckpointRule, CursorId, ManagedOptions, Retention};
+use managed::{CheckpointRule, ManagedOptions, Retention};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -124,7 +124,7 @@ impl TopicSettings {
         let mut options = ManagedOptions::new(core.options.region, self.replication(core));
         options.debug_log = core.options.debug_log;
         options.guard = core.guard_of(name);
-        options.retention = log_retention(self, None);
+        options.retention = log_retention(self, false);
         options.local_bookie = Some(core.options.node);
         options.cache_bytes_max = core.options.topic_cache_bytes;
         set_rollover(&mut options, core.directory.defaults().rollover);
@@ -168,10 +168,8 @@ pub fn replication_of(persistence: &tenancy::Persistence, core: &BrokerContext) 
     ReplicationConfig::new(ensemble, write_quorum, ack_quorum).unwrap_or(ReplicationConfig::SINGLE)
 }
 
-/// The retention of a topic's log. With a threshold and no compaction cursor yet, everything is kept for the first run (`compaction` I3).
-pub(crate) fn log_retention(settings: &TopicSettings, cursor: Option<CursorId>) -> Retention {
-    match (settings.policies.storage.compaction_threshold_bytes, cursor) {
-        (Some(_), None) => Retention::FOREVER,
-        (Some(_), Some(_)) | (None, _) => settings.retention(),
-    }
+/// The retention of a topic's log. With a threshold, everything is kept for the first run (`compaction` I3).
+pub(crate) fn log_retention(settings: &TopicSettings, is_compacted: bool) -> Retention {
+    let awaits_first_run = settings.policies.storage.compaction_threshold_bytes.is_some() && !is_compacted;
+    if awaits_first_run { Retention::FOREVER } else { settings.retention() }
 }

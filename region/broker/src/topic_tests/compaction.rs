@@ -91,36 +91,6 @@ fn a_batch_is_hidden_message_by_message() {
     assert_eq!(lines[1..], ["1 2"]);
 }
 
-/// Sends a batch with one message of key `a` that is `bytes` large when decompressed.
-fn put_compressed(broker: &mut TestBroker, sequence: u64, bytes: usize) {
-    let mut batch = BatchBuilder::default();
-    batch.push(SingleMessageMetadata { partition_key: Some("a".to_owned()), ..Default::default() }, &vec![0; bytes]);
-    let plain = batch.finish();
-    let (compression, uncompressed_size) = (Some(CompressionType::Lz4 as i32), u32::try_from(plain.len()).ok());
-    let metadata =
-        MessageMetadata { num_messages_in_batch: Some(1), compression, uncompressed_size, ..Default::default() };
-    broker.send(1, sequence, metadata, &lz4_flex::block::compress(&plain));
-}
-
-#[test]
-fn highly_compressed_batches_are_opened_a_few_per_step_and_an_oversized_one_stays() {
-    let mut broker = fixture();
-    put_compressed(&mut broker, 0, 7 << 20);
-    (1..=6).for_each(|sequence| put_compressed(&mut broker, sequence, 2 << 20));
-    broker.topic_op(TopicOp::Compact);
-    let mut reads = 0;
-    while status(&mut broker) == CompactionStatus::Running {
-        broker.broker.on_deadline(broker.now);
-        let topic = broker.broker.topics.by_slot.values().next().unwrap();
-        reads += usize::from(topic.compaction.next_deadline() == Some(broker.now.mono));
-        broker.now.mono = broker.now.mono + Duration::from_secs(1);
-    }
-    assert_eq!(reads, 4, "the oversized batch, then two batches per step");
-    let entries: Vec<char> =
-        read(&mut broker, 2, read_compacted(2)).iter().filter_map(|line| line.chars().next()).collect();
-    assert_eq!(entries, ['0', '6']);
-}
-
 #[test]
 fn the_last_message_id_is_one_that_the_consumer_can_get() {
     let mut broker = fixture();

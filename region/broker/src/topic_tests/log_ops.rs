@@ -60,7 +60,7 @@ fn truncation_passes_retention_and_compaction_for_good_and_duplicates_are_still_
     broker.topic_op(TopicOp::Compact);
     broker.advance(Duration::from_secs(1));
     broker.topic_op(TopicOp::Log(LogOp::Trim));
-    assert_eq!((entries(&mut broker), shape(&mut broker).cursors.len()), (1, 2));
+    assert_eq!((entries(&mut broker), shape(&mut broker).cursors.len()), (1, 1));
     truncate(&mut broker);
     broker.restart();
     assert_eq!(entries(&mut broker), 0, "truncation I2");

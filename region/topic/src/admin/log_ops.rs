@@ -33,7 +33,7 @@ impl Admin {
         (log, subs, compaction, account, replication, checkpointing): (
             &mut TopicLog,
             &mut Subscriptions,
-            &Compaction,
+            &mut Compaction,
             &mut Account,
             &mut Replication,
             &mut Checkpointing,

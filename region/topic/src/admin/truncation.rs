@@ -17,7 +17,7 @@ use crate::log::TopicLog;
 use crate::replication::Replication;
 use crate::replication::links::CURSOR_PREFIX;
 use crate::subscriptions::Subscriptions;
-use api::admin_command::{AdminReply, CompactionStatus, FailureKind};
+use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{Mono, Position, RegionName};
 use std::time::Duration;
@@ -38,22 +38,25 @@ pub(crate) struct Truncation {
     until: Mono,
 }
 
+/// The components that a truncation advances.
+type Parts<'a> = (
+    &'a mut TopicLog,
+    &'a mut Subscriptions,
+    &'a mut Compaction,
+    &'a mut Account,
+    &'a Replication,
+    &'a mut Checkpointing,
+);
+
 impl Admin {
     pub(crate) fn truncate(
         &mut self,
         id: AdminId,
-        (log, subs, compaction, account, replication, checkpointing): (
-            &mut TopicLog,
-            &mut Subscriptions,
-            &Compaction,
-            &mut Account,
-            &Replication,
-            &mut Checkpointing,
-        ),
+        (log, subs, compaction, account, replication, checkpointing): Parts<'_>,
         env: &mut TopicEnv<'_>,
     ) {
         let last = log.ledger.chain().last_confirmed();
-        if self.pending.truncation.is_some() || compaction.status() == CompactionStatus::Running {
+        if self.pending.truncation.is_some() || compaction.is_running() {
             let reason = format!("topic {} is being truncated or compacted; try again when that is done", log.name);
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
@@ -72,48 +75,39 @@ impl Admin {
             );
             return fail(env.out, id, FailureKind::Precondition, reason); // I1
         }
+        compaction.set_truncating(true, env.now.mono);
         log.ledger.roll_over(env.now, &mut log.ledger_fx);
         self.advance_truncation(
             Truncation { id, last, due: env.now.mono, until: env.now.mono + TIMEOUT },
-            (log, subs, account, replication, checkpointing),
+            (log, subs, compaction, account, replication, checkpointing),
             env,
         );
     }
 
-    pub(crate) fn on_truncation_deadline(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        account: &mut Account,
-        replication: &Replication,
-        checkpointing: &mut Checkpointing,
-        env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn on_truncation_deadline(&mut self, parts: Parts<'_>, env: &mut TopicEnv<'_>) {
         let due = self.pending.if_used().and_then(|admin| admin.truncation.take_if(|one| one.due <= env.now.mono));
         if let Some(truncation) = due {
-            self.advance_truncation(truncation, (log, subs, account, replication, checkpointing), env);
+            self.advance_truncation(truncation, parts, env);
         }
     }
 
     fn advance_truncation(
         &mut self,
         truncation: Truncation,
-        (log, subs, account, replication, checkpointing): (
-            &mut TopicLog,
-            &mut Subscriptions,
-            &mut Account,
-            &Replication,
-            &mut Checkpointing,
-        ),
+        (log, subs, compaction, account, replication, checkpointing): Parts<'_>,
         env: &mut TopicEnv<'_>,
     ) {
         let Truncation { id, last, until, .. } = truncation;
-        if log.ledger.store().trimmed_up_to() >= last {
+        let is_trimmed = log.ledger.store().trimmed_up_to() >= last;
+        let end = log.ledger.chain().end_of_closed(last.ledger);
+        let is_empty = end.or_else(|| is_trimmed.then_some(last)).is_some_and(|end| compaction.truncate(end, log, env));
+        if is_trimmed && is_empty {
+            compaction.set_truncating(false, env.now.mono);
             account.request_flush();
             return reply(env.out, id, AdminReply::Done); // I2
         }
-        let end = log.ledger.chain().end_of_closed(last.ledger);
         if env.now.mono >= until {
+            compaction.set_truncating(false, env.now.mono);
             let cause = match regions_behind(end.unwrap_or(last), log).next() {
                 Some(region) => format!("region {region} still lacks them"),
                 None => "the storage is slow".to_owned(),

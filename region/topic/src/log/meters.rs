@@ -32,7 +32,7 @@ pub struct TopicMeters {
 /// Counters that most topics never use.
 #[derive(Debug, Default)]
 struct RareMeters {
-    /// Traffic sent to subscriptions that no longer exist.
+    /// Traffic sent to subscriptions that no longer exist, and by lookups.
     messages_out: u64,
     bytes_out: u64,
     has_chunks: bool,
@@ -103,6 +103,11 @@ impl TopicMeters {
             self.rare.messages_out += sent.msg_out_counter;
             self.rare.bytes_out += sent.bytes_out_counter;
         }
+    }
+
+    pub(crate) fn record_lookup(&mut self, bytes: u64) {
+        self.rare.messages_out += 1;
+        self.rare.bytes_out += bytes;
     }
 
     pub(crate) fn link(&mut self, region: &RegionName) -> &mut LinkMeters {

@@ -33,6 +33,7 @@ impl Topic {
             && self.clients.waiters.is_empty()
             && self.subs.searches.is_empty()
             && !self.log.keeps_latest_values()
+            && !self.compaction.is_running()
             && (self.subs.by_id.is_empty() || are_caught_up())
     }
 }

@@ -155,17 +155,14 @@ impl Topic {
         env.debug(&self.log.name, format_args!("topic loaded"));
         self.log.phase = Phase::Ready;
         self.log.state.next_index = self.log.ledger.resume_index(self.log.state.next_index);
+        self.log.adopt_compacted(env.now);
+        self.compaction.open(&mut self.log, env);
         self.account.open_account(&mut self.log, env);
         self.publishing.queue = PublishQueue::after(self.log.state.next_index, self.log.state.last);
         self.subs = load.subs;
-        self.log.adopt_compacted(env.now);
-        let internal = self.log.ledger.cursors().iter().filter(|(_, cursor)| is_internal_cursor(cursor.name()));
-        let cursors: Vec<(CursorId, String)> = internal.map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
-        for (cursor, name) in cursors {
-            if let Some(region) = name.strip_prefix(CURSOR_PREFIX) {
-                self.replication.links.recovered(region, cursor);
-            } else {
-                self.compaction.adopt_compaction(cursor, &mut self.log, env);
+        for (id, cursor) in self.log.ledger.cursors().iter() {
+            if let Some(region) = cursor.name().strip_prefix(CURSOR_PREFIX) {
+                self.replication.links.recovered(region, id);
             }
         }
         if load.options != self.log.settings.subscription_options() {

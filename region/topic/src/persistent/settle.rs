@@ -181,9 +181,7 @@ impl Topic {
         {
             return;
         }
-        if self.admin.handle_digest_read(read, &mut result, &self.log, env)
-            || self.compaction.handle_compaction_read(read, &mut result, &self.log, env)
-        {
+        if self.admin.handle_digest_read(read, &mut result, &self.log, env) {
             return;
         }
         if self.admin.handle_query_read(read, &mut result, &mut self.log, &mut self.subs, &mut self.replication, env)
@@ -225,7 +223,6 @@ impl Topic {
         if id != SubId(0) {
             self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.handle_cursor_done(ctx, result, sub_env));
         } else if !self.log.cursor_replies.complete(ctx, &result, env.out)
-            && !self.compaction.handle_compaction_done(ctx, &result, &mut self.log, env)
             && let Some(Completion::Cursor { result, .. }) =
                 self.complete_feature(Completion::Cursor { ctx, result }, env)
         {
@@ -304,14 +301,8 @@ impl Topic {
         self.publishing.on_dedup_deadline(&mut self.log, env);
         self.on_features_deadline(env);
         self.compaction.on_compaction_deadline(&mut self.log, env);
-        self.admin.on_truncation_deadline(
-            &mut self.log,
-            &mut self.subs,
-            &mut self.account,
-            &self.replication,
-            &mut self.checkpointing,
-            env,
-        );
+        let Self { log, subs, compaction, account, replication, checkpointing, .. } = self;
+        self.admin.on_truncation_deadline((log, subs, compaction, account, replication, checkpointing), env);
         if let Some(reason) = self.log.rollover_error() {
             self.fail_overdue(&reason, env);
         }

@@ -113,7 +113,7 @@ fn needed_up_to(last: Option<Position>, log: &TopicLog, subs: &Subscriptions) ->
     let last = last.unwrap_or_else(|| ledger.chain().last_confirmed());
     let durable = subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
     let oldest = durable.filter_map(|sub| ledger.cursor(sub.cursor())).map(managed::Cursor::mark_delete).min();
-    let keeps_all = retention.minutes != 0 || retention.megabytes != 0 || log.compaction_cursor.is_some();
+    let keeps_all = retention.minutes != 0 || retention.megabytes != 0 || log.is_compacted();
     let after = if keeps_all { Position::EARLIEST } else { oldest.unwrap_or(last) };
     match ledger.chain().entries_after(after).saturating_sub(ledger.chain().entries_after(last)) {
         0 => Lag::default(),

@@ -69,7 +69,7 @@ pub(super) fn topic_is_deleted(broker: &mut TestBroker) -> bool {
 
 pub(super) fn topic_is_compacted(broker: &mut TestBroker) -> bool {
     publish(broker, 10);
-    loaded(broker).log.compaction_cursor.is_some()
+    loaded(broker).log.is_compacted()
 }
 
 pub(super) fn duplicate_is_dropped(broker: &mut TestBroker) -> bool {

@@ -78,7 +78,7 @@ fn retention_and_compaction_set_while_a_topic_opens_apply() {
         broker.release_meta();
         broker.advance(SECOND);
         let topic = broker.broker.topics.by_slot.values().next().unwrap();
-        assert_eq!((topic.log.ledger.chain().entries(), topic.log.compaction_cursor.is_some()), (1, is_compacted));
+        assert_eq!((topic.log.ledger.chain().entries(), topic.log.is_compacted()), (1, is_compacted));
     }
 }
 

@@ -1,0 +1,115 @@
+//! Connects the key index's engine to the topic's logs, the pool and the node's limits.
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::log::completion::Completion;
+use api::io::BrokerEffect;
+use api::job::Job;
+use base::{Mono, Now, Position, RegionId};
+use compacted::{CompactedRead, Summary};
+use keys::{Engine, Ticket};
+use managed::{AttachmentRequest, ManagedLedger, Read};
+use subscription::env::SubId;
+
+pub(super) struct TopicHost<'a, 'b> {
+    pub log: &'a mut TopicLog,
+    pub env: &'a mut TopicEnv<'b>,
+}
+
+impl keys::Host for TopicHost<'_, '_> {
+    fn now(&self) -> Now {
+        self.env.now
+    }
+
+    fn region(&self) -> RegionId {
+        self.env.core.options.region
+    }
+
+    fn is_replicated(&self) -> bool {
+        !self.log.settings.remote_regions.is_empty()
+    }
+
+    fn log(&self) -> &ManagedLedger {
+        &self.log.ledger
+    }
+
+    fn stable(&self) -> Position {
+        self.log.stable_position().min(self.log.ledger.chain().last_confirmed())
+    }
+
+    fn is_aborted(&self, position: Position) -> bool {
+        self.log.is_aborted(position)
+    }
+
+    fn compacted(&self) -> Option<Summary> {
+        self.log.compacted.summary().copied()
+    }
+
+    fn adopt_compacted(&mut self) {
+        self.log.adopt_compacted(self.env.now);
+    }
+
+    fn roll_over(&mut self) {
+        self.log.ledger.roll_over(self.env.now, &mut self.log.ledger_fx);
+    }
+
+    fn submit(&mut self, request: AttachmentRequest) -> u64 {
+        let ctx = self.log.requests.context(SubId(0));
+        self.log.ledger.attachment(self.env.now, ctx, request, &mut self.log.ledger_fx);
+        ctx
+    }
+
+    fn read_log(&mut self, from: Position, entries_max: u32, bytes_max: u64) -> Read {
+        self.log.ledger.read(self.env.now, from, entries_max, bytes_max, &mut self.log.ledger_fx)
+    }
+
+    fn get_log(&mut self, position: Position) -> Read {
+        self.log.ledger.read_sparse(self.env.now, position, 1, 1, &mut self.log.ledger_fx)
+    }
+
+    fn scan_compacted(&mut self, from: Position) -> (u64, CompactedRead) {
+        self.log.scan_compacted(self.env.now, from)
+    }
+
+    fn get_compacted(&mut self, position: Position) -> (u64, CompactedRead) {
+        self.log.get_compacted(self.env.now, position)
+    }
+
+    fn spawn(&mut self, work: keys::Work) -> u64 {
+        let ctx = self.log.requests.context(SubId(0));
+        self.env.out.effect(BrokerEffect::Job(Job::new(self.log.slot, ctx, work)));
+        ctx
+    }
+
+    fn charge(&mut self, bytes: u64) -> Mono {
+        self.env.limits.key_indexes.charge(self.env.now.mono, bytes)
+    }
+
+    fn memory_allowance(&mut self, used: usize) -> usize {
+        self.env.limits.key_indexes.allowance(self.log.slot, used)
+    }
+
+    fn admit_run(&mut self) -> Result<(), Mono> {
+        self.env.limits.key_indexes.admit_run(self.env.now.mono, self.log.slot)
+    }
+}
+
+/// Takes a completion that the engine waits for.
+pub(super) fn take_completion(done: &mut Option<Completion>, engine: &Engine) -> Option<(Ticket, keys::Completion)> {
+    let ticket = match done.as_ref()? {
+        Completion::Read { read, .. } => Ticket::Read(*read),
+        Completion::Attachment { ctx, .. } | Completion::Compacted { ticket: ctx, .. } => Ticket::Context(*ctx),
+        Completion::Job(job) => Ticket::Context(job.ctx),
+        Completion::Cursor { .. } => return None,
+    };
+    let completion = match done.take_if(|_| engine.owns(ticket))? {
+        Completion::Read { result, .. } => {
+            keys::Completion::Entries(result.map(keys::whole_entries).map_err(|error| error.to_string()))
+        }
+        Completion::Compacted { result, .. } => keys::Completion::Entries(result.map_err(|error| error.to_string())),
+        Completion::Attachment { result, .. } => keys::Completion::Attachment(result),
+        Completion::Job(job) => keys::Completion::Job(*job.output.downcast::<keys::Output>().ok()?),
+        Completion::Cursor { .. } => return None,
+    };
+    Some((ticket, completion))
+}
