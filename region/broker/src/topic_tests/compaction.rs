@@ -7,9 +7,7 @@ use base::SubscriptionName;
 use std::time::Duration;
 use wire::payload::BatchBuilder;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{
-    CommandGetLastMessageId, CommandSubscribe, CompressionType, MessageMetadata, SingleMessageMetadata,
-};
+use wire::pulsar::{CommandGetLastMessageId, CommandSubscribe, MessageMetadata, SingleMessageMetadata};
 
 fn fixture() -> TestBroker {
     let mut broker = TestBroker::new(options(), |_| ());

@@ -5,7 +5,6 @@ mod admin;
 mod backfill;
 mod backlog;
 mod compaction;
-mod compaction_runs;
 mod debug_log;
 mod deduplication;
 mod delayed_backlog;
