@@ -61,6 +61,7 @@ pub(crate) fn stats_with(
     stats.traffic = log.meters.traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
     stats.traffic.waiting_publishers = publishing.producers.waiting() as u64;
     stats.replication = replicator_stats(now, log, links).into_iter().collect();
+    stats.transactions = transaction_counts(log);
     stats.pending_adds = log.ledger.appender().pending();
     stats.compaction = compaction.stats();
     let home = env.core.primary_record(log.name.namespace()).and_then(|record| record.home.as_ref());
@@ -74,6 +75,12 @@ pub(crate) fn stats_with(
     stats.topic_creation_time_stamp = log.record.value.created_ms;
     stats.last_publish_time_stamp = log.meters.last_publish_ms.max(log.state.last.map_or(0, |last| last.broker_ms));
     stats
+}
+
+/// The open transactions, and those that have ended since the topic was loaded.
+fn transaction_counts(log: &TopicLog) -> api::stats::TransactionCounts {
+    let (open, totals) = (log.txns.open().len() as u64, log.txns.totals());
+    api::stats::TransactionCounts { ongoing_txn_count: open, aborted_txn_count: totals.aborted, committed_txn_count: totals.committed }
 }
 
 pub(crate) fn metrics(

@@ -44,10 +44,7 @@ impl TxnRequests {
             Ok(checked) => checked,
             Err(error) => return respond(requester, txn, Err(error), env.router.out),
         };
-        let caller = env.sessions.get(&conn).and_then(Session::caller);
-        let caller = caller.filter(|_| env.router.core.authorization != Authorization::Off);
-        let role = caller.map(|caller| caller.original.unwrap_or(caller.principal).role.to_string());
-        let call = Call { requester, role, is_super_user: env.is_super_user(conn) };
+        let call = Call { requester, role: env.txn_role(conn), is_super_user: env.is_super_user(conn) };
         self.pass_on(env.now.mono + WAIT_MAX, topic, Box::new(CoordinatorCall { call, txn, action }), env);
     }
 
