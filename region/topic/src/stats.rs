@@ -80,7 +80,11 @@ pub(crate) fn stats_with(
 /// The open transactions, and those that have ended since the topic was loaded.
 fn transaction_counts(log: &TopicLog) -> api::stats::TransactionCounts {
     let (open, totals) = (log.txns.open().len() as u64, log.txns.totals());
-    api::stats::TransactionCounts { ongoing_txn_count: open, aborted_txn_count: totals.aborted, committed_txn_count: totals.committed }
+    api::stats::TransactionCounts {
+        ongoing_txn_count: open,
+        aborted_txn_count: totals.aborted,
+        committed_txn_count: totals.committed,
+    }
 }
 
 pub(crate) fn metrics(

@@ -4,7 +4,6 @@
 //! The Go client does not retry, so such a request waits for the metadata, for at most [`WAIT_MAX`].
 
 use crate::session::env::SessionEnv;
-use crate::session::table::Session;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use api::txn::{COORDINATORS, TxnAction, TxnRequest, coordinator_topic};
@@ -12,7 +11,7 @@ use base::{Mono, TopicName};
 use context::primary::Routing;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
-use tenancy::{Authorization, Operation};
+use tenancy::Operation;
 use topic::call::TopicCall;
 use topic::call::txn::{Action, Call, CoordinatorCall, Member, Requester, respond};
 use topic::log::replay::CreateTopic;

@@ -1,8 +1,8 @@
 //! Tests of acknowledgements within transactions.
 
-use super::txn_fixture::{KINDS, Txn, backlog, consume, fixture, received, restart};
+use super::txn_fixture::{admin, KINDS, Txn, backlog, consume, fixture, received, restart};
 use crate::fixture::TestBroker;
-use api::admin_command::{AdminReply, Force, StartAt, TopicOp};
+use api::admin_command::{Force, StartAt, TopicOp};
 use base::SubscriptionName;
 use tenancy::Policies;
 use wire::pulsar::base_command::Command;
@@ -108,10 +108,10 @@ fn a_commit_applies_after_a_reset_but_not_to_a_new_subscription_of_the_same_name
     let mut broker = consumed(SubType::Shared, |_| ());
     let (one, two) = (Txn::begin(&mut broker), Txn::begin(&mut broker));
     assert_eq!([one.ack(&mut broker, 2, 1), two.ack(&mut broker, 2, 2)], ["acked", "acked"]);
-    assert_eq!(broker.topic_op(TopicOp::Reset { name: name.clone(), to: StartAt::Earliest }), [AdminReply::Done]);
+    admin(&mut broker, TopicOp::Reset { name: name.clone(), to: StartAt::Earliest });
     one.commit(&mut broker);
     assert_eq!(consume(&mut broker, 3, SubType::Shared), ["a"]);
-    assert_eq!(broker.topic_op(TopicOp::DeleteSubscription { name, force: Force::Yes }), [AdminReply::Done]);
+    admin(&mut broker, TopicOp::DeleteSubscription { name, force: Force::Yes });
     for _ in 0..2 {
         restart(&mut broker);
     }

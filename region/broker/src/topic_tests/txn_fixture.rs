@@ -64,13 +64,19 @@ pub(super) fn received(broker: &mut TestBroker, conn: u64) -> Vec<String> {
     messages.map(|line| line.split(' ').nth(4).unwrap().to_owned()).collect()
 }
 
+#[track_caller]
+pub(super) fn admin(broker: &mut TestBroker, op: TopicOp) {
+    let replies = broker.topic_op(op);
+    assert!(matches!(replies[..], [AdminReply::Done]), "{replies:?}");
+}
+
 pub(super) fn stats(broker: &mut TestBroker) -> TopicStats {
     let Some(AdminReply::Stats(stats)) = broker.topic_op(TopicOp::Stats).pop() else { panic!("no stats") };
     *stats
 }
 
 pub(super) fn backlog(broker: &mut TestBroker) -> u64 {
-    stats(broker).subscriptions["s"].msg_backlog
+    stats(broker).subscriptions["s"].backlog.msg_backlog
 }
 
 /// Sends a request to the coordinator; returns the sequence number in its response, if it has come.

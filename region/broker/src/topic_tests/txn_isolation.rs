@@ -1,7 +1,7 @@
 //! Tests of transactional publishing: what consumers, operators and other regions see of open and aborted messages.
 
 use super::regions::{self, from_west, to_west, west};
-use super::txn_fixture::{CONTROL, KINDS, TIMEOUT, Txn, backlog, consume, enable, fixture, received, restart, stats};
+use super::txn_fixture::{admin, CONTROL, KINDS, TIMEOUT, Txn, backlog, consume, enable, fixture, received, restart, stats};
 use crate::fixture::TestBroker;
 use crate::fixture::clients::{earliest, named};
 use api::admin_command::{AdminReply, FailureKind, StartAt, TopicOp};
@@ -24,7 +24,7 @@ fn name() -> SubscriptionName {
 
 fn create_subscription(broker: &mut TestBroker) {
     let op = TopicOp::CreateSubscription { name: name(), start: StartAt::Earliest, properties: Default::default() };
-    assert_eq!(broker.topic_op(op), [AdminReply::Done]);
+    admin(broker, op);
 }
 
 /// Publishes `a`, then `x`, `b`, `y`, `z` with `x` and `z` in the first transaction and `y` in the second.
@@ -163,10 +163,10 @@ fn a_transaction_ends_after_its_topic_was_unloaded_or_deleted() {
     let mut broker = fixture(|_| ());
     create_subscription(&mut broker);
     let (one, two) = interleave(&mut broker);
-    assert_eq!(broker.topic_op(TopicOp::Unload), [AdminReply::Done]);
+    admin(&mut broker, TopicOp::Unload);
     one.commit(&mut broker);
     assert_eq!(consume(&mut broker, 2, SubType::Exclusive), ["a", "x", "b"]);
-    assert_eq!(broker.topic_op(TopicOp::Delete { force: api::admin_command::Force::Yes }), [AdminReply::Done]);
+    admin(&mut broker, TopicOp::Delete { force: api::admin_command::Force::Yes });
     two.commit(&mut broker);
 }
 
