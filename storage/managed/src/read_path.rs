@@ -12,6 +12,7 @@ use crate::cursor_set::CursorSet;
 use crate::reads::{ReadLimits, ReadScope, Reads};
 use crate::record::ManagedRecord;
 use crate::{Entry, Read, ReadCounts};
+use base::lazy_box::LazyBox;
 use base::{Mono, NodeId, Now, Position, RequestId};
 use meta_api::MetaResponse;
 use wire::bookie::BookieResponse;
@@ -37,7 +38,7 @@ impl<'a> ReadEnv<'a> {
 #[derive(Debug, Default)]
 pub struct ReadPath {
     cache: EntryCache,
-    reads: Reads,
+    reads: LazyBox<Reads>,
     /// Entries and bytes served from memory since the last `take_counts`.
     hits: (u64, u64),
 }
@@ -70,18 +71,24 @@ impl ReadPath {
     /// Handles a bookie's response to a read.
     pub(crate) fn handle_bookie(&mut self, from: NodeId, response: BookieResponse, env: ReadEnv<'_>) {
         let budget = env.cx.options.cache_bytes_max;
-        self.reads.handle_bookie(from, response, &mut env.with_cache(&self.cache));
+        if let Some(reads) = self.reads.if_used() {
+            reads.handle_bookie(from, response, &mut env.with_cache(&self.cache));
+        }
         self.fit(budget);
     }
 
     /// Handles the response to a read of ledger metadata; others are ignored.
     pub(crate) fn handle_meta(&mut self, id: RequestId, response: &MetaResponse, env: ReadEnv<'_>) {
-        self.reads.handle_meta(id, response, &mut env.with_cache(&self.cache));
+        if let Some(reads) = self.reads.if_used() {
+            reads.handle_meta(id, response, &mut env.with_cache(&self.cache));
+        }
     }
 
     /// Called after the oldest ledgers were trimmed.
     pub(crate) fn handle_trimmed(&mut self, env: ReadEnv<'_>) {
-        self.reads.handle_trimmed(&mut env.with_cache(&self.cache));
+        if let Some(reads) = self.reads.if_used() {
+            reads.handle_trimmed(&mut env.with_cache(&self.cache));
+        }
     }
 
     /// The positions of the pending reads, for [`Self::handle_freed`].
@@ -92,22 +99,28 @@ impl ReadPath {
     /// Called after ledgers were freed, which has renumbered the ranks before `kept_from`.
     pub(crate) fn handle_freed(&mut self, kept_from: u64, pending: &[Position], env: ReadEnv<'_>) {
         self.cache.evict_before(kept_from, 0);
-        self.reads.handle_freed(kept_from, pending, &mut env.with_cache(&self.cache));
+        if let Some(reads) = self.reads.if_used() {
+            reads.handle_freed(kept_from, pending, &mut env.with_cache(&self.cache));
+        }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.reads.next_deadline()
+        self.reads.as_used()?.next_deadline()
     }
 
     pub(crate) fn on_deadline(&mut self, env: ReadEnv<'_>) {
         let budget = env.cx.options.cache_bytes_max;
-        self.reads.on_deadline(&mut env.with_cache(&self.cache));
+        if let Some(reads) = self.reads.if_used() {
+            reads.on_deadline(&mut env.with_cache(&self.cache));
+        }
         self.fit(budget);
     }
 
     /// Fails every pending read.
     pub(crate) fn stop(&mut self, chain: &Chain, fx: &mut Fx) {
-        self.reads.stop(chain, fx);
+        if let Some(reads) = self.reads.if_used() {
+            reads.stop(chain, fx);
+        }
     }
 
     // ---- memory ----
@@ -115,32 +128,41 @@ impl ReadPath {
     /// Read statistics since the last call.
     pub fn take_counts(&mut self) -> ReadCounts {
         let (hit_entries, hit_bytes) = std::mem::take(&mut self.hits);
-        let (miss_entries, miss_bytes) = self.reads.take_fetched();
-        let evicted_entries = self.cache.take_evicted() + self.reads.blocks_mut().take_evicted();
+        let (miss_entries, miss_bytes) = self.reads.if_used().map_or((0, 0), Reads::take_fetched);
+        let evicted_entries =
+            self.cache.take_evicted() + self.reads.if_used().map_or(0, |reads| reads.blocks_mut().take_evicted());
         ReadCounts { hit_entries, hit_bytes, miss_entries, miss_bytes, evicted_entries }
     }
 
     /// Bytes of entries held in memory.
     pub fn cache_bytes(&self) -> u64 {
-        self.cache.bytes() + self.reads.blocks().bytes()
+        self.cache.bytes() + self.block_bytes()
+    }
+
+    fn block_bytes(&self) -> u64 {
+        self.reads.as_used().map_or(0, |reads| reads.blocks().bytes())
     }
 
     /// Evicts until at most `bytes` are held: read-ahead blocks first, then the oldest entries.
     pub fn evict_to(&mut self, bytes: u64) {
         let blocks = bytes.saturating_sub(self.cache.bytes());
-        self.reads.blocks_mut().evict_under_pressure(blocks);
+        if let Some(reads) = self.reads.if_used() {
+            reads.blocks_mut().evict_under_pressure(blocks);
+        }
         self.cache.evict_to(bytes);
     }
 
     /// The tail cache's limit: the budget minus the blocks, which may take up to half of it.
     fn ring_bytes_max(&self, budget: u64) -> u64 {
-        budget - self.reads.blocks().bytes().min(budget / 2)
+        budget - self.block_bytes().min(budget / 2)
     }
 
     /// Evicts until ring and blocks fit the budget.
     pub(crate) fn fit(&mut self, budget: u64) {
         self.cache.evict_to(self.ring_bytes_max(budget));
-        self.reads.blocks_mut().evict_to(budget - self.cache.bytes());
+        if let Some(reads) = self.reads.if_used() {
+            reads.blocks_mut().evict_to(budget - self.cache.bytes());
+        }
     }
 
     /// Evicts tail entries that every cursor has acknowledged, keeping `kept_bytes` for new readers.
@@ -153,14 +175,16 @@ impl ReadPath {
 
     /// Evicts the blocks that every cursor has acknowledged, so that they do not displace what is read ahead for other logs.
     pub(crate) fn evict_consumed_blocks(&mut self, cursors: &CursorSet, chain: &Chain) {
-        if let Some(slowest) = cursors.slowest() {
-            self.reads.blocks_mut().evict_read_before(chain.rank_after(slowest));
+        if let (Some(slowest), Some(reads)) = (cursors.slowest(), self.reads.if_used()) {
+            reads.blocks_mut().evict_read_before(chain.rank_after(slowest));
         }
     }
 
     /// Frees unused capacity and idle readers.
     pub(crate) fn shrink(&mut self) {
-        self.reads.shrink();
+        if let Some(reads) = self.reads.if_used() {
+            reads.shrink();
+        }
         self.cache.shrink();
     }
 }

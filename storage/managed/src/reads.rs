@@ -132,6 +132,8 @@ pub(crate) struct Reads {
     entry_bytes: u64,
 }
 
+base::untouched!(Reads);
+
 impl Reads {
     /// Reads from this rank on; it is in the log and not in the tail ring.
     pub(crate) fn read(&mut self, rank: u64, limits: ReadLimits, scope: &mut ReadScope<'_>) -> Read {

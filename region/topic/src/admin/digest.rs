@@ -50,7 +50,9 @@ impl Admin {
         if rest_ms > 0 {
             return respond_throttled(id, *request, rest_ms, log, env);
         }
-        let from = request.from.unwrap_or_else(|| log.ledger.chain().first());
+        // Ledgers before a freed one are left out, like trimmed ones: the comparison needs a log without gaps.
+        let complete_from = log.ledger.chain().next(log.ledger.chain().dropped_up_to());
+        let from = request.from.map_or(complete_from, |from| from.max(complete_from));
         // I1
         match log.ledger.read(env.now, from, PAGE_ENTRIES, PAGE_BYTES, &mut log.ledger_fx) {
             Read::Ready(entries) => respond_digest(id, *request, &entries, log, env),

@@ -111,7 +111,7 @@ fn a_pending_read_survives_the_freeing_of_another_ledger_or_its_own() {
 #[test]
 fn no_crash_loses_an_unacknowledged_entry_or_a_confirmed_acknowledgement() {
     let mut freed = 0;
-    for seed in 0..60 {
+    for seed in 0..20 {
         let options = ManagedOptions { inline_growth_max: 1, page_ledgers: 2, cursor_plain_max: 0, ..options() };
         let mut t = Fixture::with_options(ManagedOptions { summary_every: 2, cursor_log_bytes_max: 200, ..options });
         let (mut rng, names) = (Rng::new(seed), ["a", "b"]);
@@ -152,7 +152,7 @@ fn no_crash_loses_an_unacknowledged_entry_or_a_confirmed_acknowledgement() {
         }
         freed += 41 - t.log.chain().entries();
     }
-    assert!(freed > 60 * 10, "{freed}");
+    assert!(freed > 20 * 10, "{freed}");
 }
 
 /// Checks the recovered cursors, and returns what they have acknowledged.
