@@ -87,6 +87,16 @@ pub struct LogLayout {
     /// Where the next page of acknowledgements starts, if there is one.
     #[serde(default)]
     pub next_page: Option<Position>,
+    #[serde(default)]
+    pub compacted: Option<CompactedLayout>,
+}
+
+/// A topic's compacted log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CompactedLayout {
+    pub horizon: Position,
+    pub last_entry: Option<Position>,
+    pub entries: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,6 +111,9 @@ pub struct LedgerLayout {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CursorLayout {
     pub mark_delete: Position,
+    /// The position of a consumer with `read_compacted`, while it lies before the first ledger.
+    #[serde(default)]
+    pub compacted_mark_delete: Option<Position>,
     /// Entries.
     pub backlog: u64,
     /// The first ranges that are acknowledged beyond the mark-delete: ledger, first and last entry.

@@ -11,6 +11,9 @@ pub const EPOCH_START: &str = "meridian.replicated.since";
 /// The regions that have not yet confirmed a subscription that was created here, separated by commas.
 pub const UNCONFIRMED: &str = "meridian.replicated.unconfirmed";
 
+/// Cursor property: what the subscription has acknowledged of the entries that only the compacted log still has.
+pub const COMPACTED_POSITION: &str = "meridian.compacted.position";
+
 /// Whether the broker manages this subscription property, as opposed to a user property.
 pub fn is_own_property(name: &str) -> bool {
     name == REPLICATED || is_internal_property(name)
@@ -18,7 +21,7 @@ pub fn is_own_property(name: &str) -> bool {
 
 /// Whether this is a broker property that no client or operator may set.
 pub fn is_internal_property(name: &str) -> bool {
-    name == EPOCH_START || name == UNCONFIRMED || name == FOLLOWS_CLAIM
+    [EPOCH_START, UNCONFIRMED, FOLLOWS_CLAIM, COMPACTED_POSITION].contains(&name)
 }
 
 /// Marks the properties of a new subscription as replicated.

@@ -51,6 +51,12 @@ impl Acknowledger {
     /// Checks an individual acknowledgement (I1) and queues it.
     pub(crate) fn queue_one(&mut self, id: &AckedId, env: &Env<'_>) -> Result<AckOutcome, BrokerError> {
         let position = id.position;
+        if let Some(compacted) = self.ops.compacted.if_used()
+            && compacted.ack_one(position, ack_set(id)?, env.compacted)?
+            && !env.ledger.chain().contains(position)
+        {
+            return Ok(AckOutcome::Queued { entries: 1 });
+        }
         if position <= mark_delete(env, self.target.cursor) || position < env.ledger.chain().first() {
             return Ok(AckOutcome::AlreadyAcked);
         }
@@ -68,6 +74,11 @@ impl Acknowledger {
     pub(crate) fn queue_up_to(&mut self, id: &AckedId, env: &Env<'_>) -> Result<AckOutcome, BrokerError> {
         let position = id.position;
         let before = mark_delete(env, self.target.cursor);
+        if let Some(compacted) = self.ops.compacted.if_used()
+            && position <= env.ledger.chain().last_confirmed()
+        {
+            compacted.ack_up_to(position, ack_set(id)?);
+        }
         let (up_to, left) = if position <= before {
             return Ok(AckOutcome::AlreadyAcked);
         } else if env.ledger.chain().contains(position) {

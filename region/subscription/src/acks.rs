@@ -128,7 +128,8 @@ impl Subscription {
                 self.merger.record_merged(None, self.cursor(), env);
                 self.settle(&acks, env);
             }
-            Some((Op::MergeUpTo(_), Ok(()))) => {
+            Some((Op::MergeUpTo(up_to), Ok(()))) => {
+                self.acks.ops.compacted.if_used().into_iter().for_each(|acks| acks.ack_up_to(up_to, None));
                 self.merger.record_merged(None, self.cursor(), env);
                 self.handle_advanced(0, env);
             }
@@ -147,6 +148,7 @@ impl Subscription {
                 ResetProgress::Done => self.end_reset(env),
             },
             Some((Op::Reset { .. }, Err(_)) | (Op::SetProperties(_), _)) => self.end_reset(env),
+            Some((Op::StoreCompacted, _)) => {}
             Some((Op::AckUpTo(..), Ok(())) | (Op::AckEach(_) | Op::AckUpTo(..) | Op::Advance { .. }, Err(_)))
             | None => {}
         }
@@ -184,7 +186,9 @@ impl Subscription {
         let Some(cursor) = cursor(env, self.cursor()).filter(|_| self.terminated && !self.consumers.is_empty()) else {
             return;
         };
-        if cursor.backlog_entries(env.ledger) > 0 {
+        if cursor.backlog_entries(env.ledger) > 0
+            || self.acks.ops.compacted.is_behind(cursor.mark_delete(), env.compacted)
+        {
             return;
         }
         for ConsumerKey { conn, consumer_id } in self.consumers.take_unaware_of_end() {

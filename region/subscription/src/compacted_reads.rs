@@ -1,18 +1,154 @@
-//! What a consumer with `read_compacted` gets.
+//! What a consumer with `read_compacted` gets: the compacted log up to its horizon, and then the topic's log.
+//!
+//! A consumer that is already past the horizon when a later run moves it stays in the topic's log for as long as that has its next
+//! entry. Otherwise a table view that lags by a few messages would miss their tombstones and keep the deleted keys for ever.
+//!
+//! A topic that an older version has compacted has no compacted log until its next run. A cursor hides its superseded messages.
+//!
+//! **Tests**  `region/broker/src/topic_tests/compacted_reads.rs`.
 
-use crate::deliver::Unacked;
-use crate::env::{Env, cursor};
+use crate::compacted_acks::read_compacted;
+use crate::deliver::{DispatchCtx, Unacked};
+use crate::env::{Env, cursor, mark_delete};
 use base::Position;
-use managed::AckSet;
+use compacted::{CompactedRead, LiveEntry};
+use managed::{AckSet, Entry};
+use std::collections::VecDeque;
 
-impl Unacked {
-    /// The part that compaction has left; `None` if it hides the whole entry.
-    pub(super) fn compacted(self, position: Position, env: &Env<'_>) -> Option<Self> {
-        let Some(hidden) = env.compaction_cursor.and_then(|id| cursor(env, id)) else { return Some(self) };
-        if hidden.is_acked(position) {
+/// Where a dispatcher gets its next entry from.
+#[derive(Debug)]
+pub(crate) enum Source {
+    Compacted(LiveEntry),
+    /// A read of the compacted log is pending.
+    Pending,
+    Log,
+}
+
+/// A dispatcher's reads of the compacted log since its last rewind.
+#[derive(Debug)]
+pub(crate) struct CompactedReader {
+    /// The rest of the last block that was read.
+    ahead: VecDeque<LiveEntry>,
+    /// The horizon of the log that `ahead` is from.
+    horizon: Option<Position>,
+    /// The ticket of the pending read.
+    reading: Option<u64>,
+    /// The consumer has been sent something.
+    has_sent: bool,
+}
+
+impl CompactedReader {
+    /// Starts at the first unacknowledged entry, whose position it returns too.
+    pub(crate) fn new(members: &mut DispatchCtx<'_>, env: &Env<'_>) -> (Self, Position) {
+        members.ops.compacted.set_read(true);
+        let from = members.ops.compacted.mark(mark_delete(env, members.cursor)).next();
+        (Self { ahead: VecDeque::new(), horizon: None, reading: None, has_sent: false }, from)
+    }
+
+    /// Finds the next entry at or after `from`, and moves `from` past what compaction has removed.
+    pub(crate) fn next(&mut self, from: &mut Position, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Source {
+        let Some(view) = self.update_view(*from, members, env) else { return Source::Log };
+        *from = members.ops.compacted.mark(mark_delete(env, members.cursor)).next().max(*from);
+        while *from <= view {
+            match self.ahead.pop_front() {
+                Some(entry) if entry.position < *from => (),
+                Some(entry) if entry.position <= view => return Source::Compacted(entry),
+                Some(_) => *from = view.next(),
+                None if self.reading.is_some() => return Source::Pending,
+                None => match read_compacted(env, members.id, *from) {
+                    (_, CompactedRead::Ready(entries)) => self.ahead = entries.into(),
+                    (ticket, CompactedRead::Pending) => self.reading = Some(ticket),
+                    (_, CompactedRead::End) => *from = view.next(),
+                },
+            }
+        }
+        self.ahead = VecDeque::new();
+        Source::Log
+    }
+
+    /// The position up to which the consumer reads the compacted log.
+    fn update_view(&mut self, from: Position, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Option<Position> {
+        let (horizon, before) = (env.compacted.horizon(), members.ops.compacted.view());
+        if std::mem::replace(&mut self.horizon, horizon) != horizon {
+            (self.ahead, self.reading) = (VecDeque::new(), None);
+        }
+        let stays = self.has_sent && before < Some(from) && env.ledger.chain().dropped_up_to() < from;
+        let view = if stays { before.min(horizon) } else { horizon };
+        members.ops.compacted.set_view(view);
+        if view != before {
+            members.submit_acks(env); // Starts the sweep.
+        }
+        view
+    }
+
+    /// Whether a run has replaced the compacted log since the last call of [`Self::next`].
+    pub(crate) fn is_outdated(&self, env: &Env<'_>) -> bool {
+        self.horizon != env.compacted.horizon()
+    }
+
+    pub(crate) fn record_sent(&mut self, env: &Env<'_>) {
+        // A consumer that depends on the hiding cursor has to switch to the compacted log that replaces it.
+        self.has_sent = env.compaction_cursor.is_none() || self.horizon.is_some();
+    }
+
+    /// Takes the entries of a read if this reader has started it.
+    pub(crate) fn handle_read(&mut self, ticket: u64, entries: Vec<LiveEntry>) {
+        if self.reading.take_if(|reading| *reading == ticket).is_some() {
+            self.ahead = entries.into();
+        }
+    }
+
+    pub(crate) fn awaits(&self, ticket: u64) -> bool {
+        self.reading == Some(ticket)
+    }
+}
+
+impl DispatchCtx<'_> {
+    /// The live and unacknowledged part of an entry of the compacted log, unless the filter rejects it.
+    pub(crate) fn unacked_live(&mut self, env: &mut Env<'_>, live: LiveEntry) -> Option<(Entry, Unacked)> {
+        let all =
+            Unacked { messages: live.messages(), left: live.live.as_ref().map(AckSet::to_wire).unwrap_or_default() };
+        let entry = Entry { position: live.position, data: live.data };
+        if env.ledger.chain().contains(entry.position) {
+            let unacked = self.unacked(env, &entry)?.within(live.live.as_ref())?;
+            return Some((entry, unacked));
+        }
+        let unacked = match self.ops.compacted.left_of_freed(entry.position) {
+            Some(left) => all.within(Some(left?))?,
+            None => all,
+        };
+        if self.filter.is_out_of_range(&entry) {
             return None;
         }
-        let Some(shown) = hidden.batch_ack(position) else { return Some(self) };
+        if !self.filter.accepts(&entry) {
+            self.filter.record_dropped(unacked.messages);
+            // If there is no room for it, the entry is filtered again after the next rewind.
+            let _ = self.ops.compacted.ack_one(entry.position, None, env.compacted);
+            return None;
+        }
+        Some((entry, unacked))
+    }
+
+    fn submit_acks(&mut self, env: &mut Env<'_>) {
+        self.ops.submit(crate::cursor_ops::OpTarget { sub: self.id, cursor: self.cursor }, env);
+    }
+}
+
+/// The cursor that hides superseded messages, while there is no compacted log.
+pub(crate) fn hiding_cursor(env: &Env<'_>) -> Option<managed::CursorId> {
+    env.compaction_cursor.filter(|_| env.compacted.horizon().is_none())
+}
+
+impl Unacked {
+    /// The part that the hiding cursor has left; `None` if it hides the whole entry.
+    pub(super) fn compacted(self, position: Position, env: &Env<'_>) -> Option<Self> {
+        let Some(hidden) = hiding_cursor(env).and_then(|id| cursor(env, id)) else { return Some(self) };
+        if hidden.is_acked(position) { None } else { self.within(hidden.batch_ack(position)) }
+    }
+
+    /// The part that is also in `shown`, where `None` stands for the whole entry.
+    fn within(self, shown: Option<&AckSet>) -> Option<Self> {
+        let Some(shown) = shown else { return Some(self) };
         let both = if self.left.is_empty() { shown.clone() } else { shown.intersect(&AckSet::from_wire(&self.left)) };
         (!both.is_empty()).then(|| Self { messages: both.unacked(), left: both.to_wire() })
     }

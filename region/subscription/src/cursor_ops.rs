@@ -16,12 +16,14 @@ mod transactional;
 
 pub(crate) use transactional::Slots;
 
+use crate::compacted_acks::{CompactedAcks, CursorWrite};
 use crate::env::{Env, SubId, cursor, mark_delete};
 use crate::outflow::LogAccess;
 use crate::reply::MoveReply;
 use api::admin_command::FailureKind;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
+use base::lazy_box::LazyBox;
 use base::{ErrorClass, Mono, Position, SubscriptionName};
 use managed::{AckSet, CursorError, CursorId};
 use std::collections::BTreeMap;
@@ -86,6 +88,8 @@ pub(crate) enum Op {
     },
     /// The last step of a reset that other regions follow: stores its cursor properties.
     SetProperties(BTreeMap<String, String>),
+    /// Stores the position in the compacted log.
+    StoreCompacted,
     /// Individual acknowledgements from other regions.
     Merge(Vec<(Position, Option<AckSet>)>),
     /// A cumulative acknowledgement from other regions.
@@ -131,6 +135,7 @@ pub(crate) struct CursorOps {
     retry_at: Option<Mono>,
     /// Queued entries that no consumer received; they do not count as usage.
     dropped: Vec<Position>,
+    pub(crate) compacted: LazyBox<CompactedAcks>,
     txn: Option<Box<transactional::TxnState>>,
 }
 
@@ -265,7 +270,11 @@ impl CursorOps {
             Op::Advance { up_to, .. } => log.ack_up_to(now, cursor, *up_to, None, ctx, fx),
             Op::Reset { to, .. } => log.reset_cursor(now, cursor, *to, ctx, fx),
             Op::ResetPartial { next, left } => log.ack_each(now, cursor, &[(*next, left.clone())], ctx, fx),
-            Op::SetProperties(properties) => log.set_cursor_properties(now, cursor, properties.clone(), ctx, fx),
+            Op::SetProperties(all) => log.set_cursor_properties(now, cursor, self.compacted.added_to(all), ctx, fx),
+            Op::StoreCompacted => {
+                let all = log.cursor(cursor).map(|cursor| self.compacted.added_to(cursor.properties()));
+                log.set_cursor_properties(now, cursor, all.unwrap_or_default(), ctx, fx);
+            }
             Op::Merge(acks) => log.ack_each(now, cursor, acks, ctx, fx),
             Op::MergeUpTo(position) => log.ack_up_to(now, cursor, *position, None, ctx, fx),
         }
@@ -293,6 +302,15 @@ impl CursorOps {
         self.retry_at = None;
         for (op, waiters) in std::mem::take(&mut self.deferred) {
             self.start(at, op, waiters, env);
+        }
+        if self.compacted.as_used().is_some() && self.unfinished() < ACK_OPS_MAX {
+            for write in self.compacted.settle(at.sub, at.cursor, env).into_iter().flatten() {
+                let op = match write {
+                    CursorWrite::Property => Op::StoreCompacted,
+                    CursorWrite::Advance(up_to) => Op::Advance { up_to, expired: 0 },
+                };
+                self.start(at, op, Vec::new(), env);
+            }
         }
         if !self.queued.up_to_is_empty() && self.unfinished() < ACK_OPS_MAX {
             self.submit_up_to(at, env);
@@ -428,7 +446,9 @@ impl CursorOps {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        base::earliest(self.retry_at, self.txn.as_ref().and_then(|txn| txn.sweep_at))
+        let compacted = self.compacted.as_used().and_then(CompactedAcks::next_deadline);
+        let compacted = compacted.filter(|_| self.unfinished() < ACK_OPS_MAX);
+        base::earliest(self.retry_at.or(compacted), self.txn.as_ref().and_then(|txn| txn.sweep_at))
     }
 
     /// Frees the node that an emptied `BTreeMap` retains.

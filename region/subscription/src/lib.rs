@@ -32,6 +32,8 @@ mod analysis;
 pub mod backlog;
 mod capacity;
 mod chunks;
+mod compacted_acks;
+mod compacted_position;
 mod compacted_reads;
 mod consumer;
 mod cursor_ops;
@@ -112,6 +114,8 @@ use api::event::ErrorCode;
 use api::request::{OrderedNackRequest, RedeliverRequest};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, SubscriptionName, earliest};
+pub use compacted_acks::FreedAcks;
+pub use compacted_position::handle_compacted_read;
 pub use consumer::Consumers;
 use consumer::PERMITS_MAX;
 #[cfg(feature = "testing")]
@@ -229,6 +233,7 @@ impl Subscription {
         self.reload_filter(env);
         let (key, kind) = (spec.key, spec.sub_type);
         if self.consumers.is_empty() {
+            self.acks.ops.compacted.if_used().into_iter().for_each(|acks| acks.set_read(spec.read_compacted));
             let (dispatcher, members) = self.split();
             *dispatcher = Dispatcher::new(&spec, &members, env);
         }

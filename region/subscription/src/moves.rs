@@ -8,18 +8,19 @@
 //! **Out of scope**  The cursor operations of a reset (`reset`), and of a skip or expiry (`acknowledger`).
 
 use super::Subscription;
+use crate::compacted_acks::FreedAcks;
 use crate::env::{Env, mark_delete};
 use crate::reply::MoveReply;
 use api::admin_command::FailureKind;
 use api::client::Durability;
 use base::{Mono, Position};
 use cursors::IdMapping;
-use managed::AckSet;
+use managed::{AckSet, CursorKind};
 
 impl Subscription {
     /// Disconnects every consumer, moves the mark-delete to `to` in either direction, then responds. With `partial`, only those
     /// messages of the entry after `to` remain unacknowledged. Consumers that connect meanwhile are served once the cursor has
-    /// moved.
+    /// moved. `to` may lie before the first ledger, in the compacted log.
     pub fn begin_reset(&mut self, to: Position, partial: Option<AckSet>, reply: MoveReply, env: &mut Env<'_>) {
         if self.reset.is_running() {
             // I2
@@ -30,7 +31,24 @@ impl Subscription {
         self.acks.ops.reject_queued(env);
         self.redeliveries.clear();
         self.ids.if_used().into_iter().for_each(IdMapping::forget_start);
+        let partial = self.reset_freed(to, partial, env);
         self.reset.start(to, partial, reply, &mut self.acks, env);
+    }
+
+    /// Moves the position in the compacted log. Returns `partial` if it is for an entry that the cursor tracks.
+    fn reset_freed(&mut self, to: Position, mut partial: Option<AckSet>, env: &mut Env<'_>) -> Option<AckSet> {
+        let is_used = self.acks.ops.compacted.as_used().is_some();
+        let is_freed = to < env.ledger.chain().dropped_up_to() && !env.ledger.chain().contains(to.next());
+        let of_freed = partial.take_if(|_| is_freed && env.compacted.horizon() > Some(to));
+        let freed = match self.durability {
+            Durability::Durable => FreedAcks::after(to, CursorKind::Durable, env.compacted),
+            Durability::NonDurable => FreedAcks::after(to, CursorKind::Volatile, env.compacted).filter(|_| is_used),
+        };
+        if is_used || freed.is_some() {
+            self.acks.ops.compacted.reset(freed.map(|freed| freed.with_partial(to.next(), of_freed)));
+            self.acks.submit(env);
+        }
+        partial
     }
 
     /// Holds back delivery while the generation of its ids is being stored, or resumes it.

@@ -8,7 +8,7 @@
 //!
 //! **Invariants**
 //! - I1  entries are sent in log order: the next is the first at or after `read_from` that is neither acknowledged nor,
-//!   for a consumer that reads compacted, hidden by compaction.
+//!   for a consumer that reads compacted, removed by compaction (`compacted_reads`).
 //! - I2  only the active consumer is sent anything, and it is connected.
 //! - I3  the result of a read that a rewind invalidated is ignored.
 //!
@@ -20,10 +20,12 @@ use super::consumer::Consumer;
 use super::deliver::{DispatchCtx, skip_acked};
 use super::elect::{Candidates, record_change};
 use super::pace::{CALL_ENTRIES_MAX, Pace, window};
+use crate::compacted_reads::{CompactedReader, Source, hiding_cursor};
 use crate::env::{Env, mark_delete};
 use api::client::{ConsumerKey, SubType};
 use api::event::ClientEvent;
 use base::{Mono, Position, earliest};
+use compacted::LiveEntry;
 use managed::{Entry, Read, ReadError, ReadId};
 use std::time::Duration;
 
@@ -38,6 +40,8 @@ pub(crate) struct SingleActive {
     active: Option<ConsumerKey>,
     read_from: Position,
     pub reading: Option<ReadId>,
+    /// Set at the first dispatch after a rewind, if the active consumer reads compacted.
+    compacted: Option<Box<CompactedReader>>,
     pace: Pace,
     handover: Option<Handover>,
     /// Consumers still to be notified of the active consumer.
@@ -62,6 +66,7 @@ impl SingleActive {
             active,
             read_from,
             reading,
+            compacted: None,
             pace: Pace::new(),
             handover,
             unannounced,
@@ -101,7 +106,7 @@ impl SingleActive {
 
     /// Starts again after the mark-delete.
     pub(super) fn rewind(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
-        self.reading = None;
+        (self.reading, self.compacted) = (None, None);
         self.read_from = mark_delete(env, members.cursor).next();
     }
 
@@ -148,8 +153,17 @@ impl SingleActive {
             if members.is_filter_busy() {
                 return; // Until storage has caught up.
             }
+            match self.next_source(members, env) {
+                Source::Compacted(entry) => {
+                    self.send_live(active, entry, members, env);
+                    left -= 1;
+                    continue;
+                }
+                Source::Pending => return,
+                Source::Log => (),
+            }
             self.read_from = skip_acked(self.read_from, members.cursor, env);
-            if let Some(hidden) = env.compaction_cursor.filter(|_| self.reads_compacted(members)) {
+            if let Some(hidden) = hiding_cursor(env).filter(|_| self.compacted.is_some()) {
                 self.read_from = skip_acked(self.read_from, hidden, env);
             }
             if members.waits_for_holes(env, self.read_from) {
@@ -170,6 +184,47 @@ impl SingleActive {
         }
     }
 
+    fn next_source(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Source {
+        if !self.reads_compacted(members) {
+            members.ops.compacted.if_used().into_iter().for_each(|compacted| compacted.set_read(false));
+            return Source::Log;
+        }
+        let reader = self.compacted.get_or_insert_with(|| {
+            let (reader, from) = CompactedReader::new(members, env);
+            self.read_from = from;
+            Box::new(reader)
+        });
+        reader.next(&mut self.read_from, members, env)
+    }
+
+    /// Sends what is left of an entry of the compacted log.
+    fn send_live(&mut self, active: ConsumerKey, entry: LiveEntry, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        self.read_from = entry.position.next();
+        if let Some((entry, unacked)) = members.unacked_live(env, entry) {
+            members.send(env, active, &entry, unacked);
+            self.compacted.iter_mut().for_each(|reader| reader.record_sent(env));
+        }
+    }
+
+    pub(super) fn awaits_compacted(&self, ticket: u64) -> bool {
+        self.compacted.as_ref().is_some_and(|reader| reader.awaits(ticket))
+    }
+
+    /// The outcome of a read of the compacted log.
+    pub(super) fn handle_compacted_read(
+        &mut self,
+        ticket: u64,
+        result: Result<Vec<LiveEntry>, compacted::ReadError>,
+        now: Mono,
+    ) {
+        if result.is_err() {
+            self.pace.wait_for_log(now);
+        }
+        if let Some(reader) = &mut self.compacted {
+            reader.handle_read(ticket, result.unwrap_or_default());
+        }
+    }
+
     /// The outcome of a read.
     pub(super) fn handle_read(
         &mut self,
@@ -183,6 +238,7 @@ impl SingleActive {
         }
         self.reading = None;
         match result {
+            Ok(_) if self.compacted.as_ref().is_some_and(|reader| reader.is_outdated(env)) => (),
             Ok(entries) => self.send_all(&entries, members, env),
             Err(error) => self.pace.wait_after(&error, env.now.mono),
         }
@@ -210,12 +266,13 @@ impl SingleActive {
                 break;
             }
             let mut unacked = members.unacked(env, entry);
-            if self.reads_compacted(members) {
+            if self.compacted.is_some() {
                 unacked = unacked.and_then(|unacked| unacked.compacted(entry.position, env));
             }
             if let Some(unacked) = unacked {
                 let Some(active) = self.ready(members, env) else { break };
                 members.send(env, active, entry, unacked);
+                self.compacted.iter_mut().for_each(|reader| reader.record_sent(env));
             }
             self.read_from = entry.position.next();
             used += 1;

@@ -20,14 +20,11 @@ use crate::call::reply::{fail, reply};
 use crate::compaction::key_index::KeyIndex;
 use crate::log::completion::Completion;
 use crate::log::{COMPACTION_CURSOR, TopicLog};
-use crate::subscriptions::Subscriptions;
-use api::admin_command::{AdminReply, CompactionStatus, FailureKind, MessageIdView};
-use api::client::ConsumerKey;
-use api::event::ClientEvent;
+use api::admin_command::{AdminReply, CompactionStatus, FailureKind};
 use api::io::AdminId;
 use api::stats::CompactionStats;
 use base::lazy_box::LazyBox;
-use base::{EntryId, LedgerId, Mono, Position, SubscriptionName, untouched};
+use base::{EntryId, LedgerId, Mono, Position, untouched};
 use managed::{CursorError, CursorId, Entry, Read, ReadError, ReadId};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -317,49 +314,6 @@ impl Compaction {
         let ctx = log.requests.context(SubId(0));
         log.cursor_replies.expect(ctx, MoveReply::Admin(id));
         log.ledger.delete_cursor(env.now, cursor, ctx, &mut log.ledger_fx);
-    }
-
-    /// The last message that this consumer can get.
-    fn last_message_id_for(
-        &self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        log: &TopicLog,
-        subs: &Subscriptions,
-    ) -> MessageIdView {
-        let last = log.last_message_id();
-        if log.ledger.chain().entries() == 0 {
-            // Otherwise a reader would wait for ever for a trimmed message.
-            return MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last };
-        }
-        let sub = subs.by_name.get(name).and_then(|id| subs.by_id.get(id));
-        let compacted = self.state.outcome.filter(|outcome| last.position <= outcome.until);
-        match compacted.filter(|_| sub.is_some_and(|sub| sub.consumers.reads_compacted(key))) {
-            None => last,
-            Some(CompactionResult { last: Some((position, batch_index)), .. }) => {
-                MessageIdView { position, batch_index, ..last }
-            }
-            Some(CompactionResult { last: None, .. }) => {
-                MessageIdView { position: Position::EARLIEST, batch_index: -1, ..last }
-            }
-        }
-    }
-
-    pub(crate) fn send_last_message(
-        &self,
-        key: ConsumerKey,
-        request_id: u64,
-        name: &SubscriptionName,
-        log: &TopicLog,
-        subs: &Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let (mut last, acknowledged) = (self.last_message_id_for(name, key, log, subs), subs.mark_delete_of(name, log));
-        let mut acknowledged = acknowledged.unwrap_or(Position::EARLIEST);
-        if let Some(sub) = subs.by_name.get(name).and_then(|id| subs.by_id.get(id)) {
-            (last.position, acknowledged) = (sub.ids.id_of(last.position), sub.ids.id_of(acknowledged));
-        }
-        env.out.emit(key.conn, ClientEvent::LastMessage { request_id, last, acknowledged });
     }
 }
 

@@ -3,6 +3,7 @@
 pub mod consume;
 pub(crate) mod creation;
 mod index;
+mod last_message;
 pub mod time_search;
 
 use crate::TopicEnv;

@@ -40,7 +40,13 @@ fn owner(topic: &str, op: TopicOp) -> AdminReply {
             AdminReply::Participant(Box::new(ParticipantStats { stable: at(4), open, aborted: 2 }))
         }
         TopicOp::Log(_) => {
-            let cursor = CursorLayout { mark_delete: at(0), backlog: 5, acked: Vec::new(), batches: Vec::new() };
+            let cursor = CursorLayout {
+                compacted_mark_delete: None,
+                mark_delete: at(0),
+                backlog: 5,
+                acked: Vec::new(),
+                batches: Vec::new(),
+            };
             let mut log = json!({ "created_ms": 0, "properties": {}, "cursors": { "s": cursor } });
             log["ledgers"] = json!([LedgerLayout { id: LedgerId(7), entries: 6, bytes: 0, closed_ms: None }]);
             AdminReply::Shape(Box::new(serde_json::from_value::<LogLayout>(log).unwrap()))

@@ -89,6 +89,10 @@ fn info(shape: &LogLayout) -> Value {
 fn whole_info(shape: &LogLayout) -> Value {
     let mut info = outline(shape);
     info["trimmedPosition"] = shape.trimmed.map(position).into();
+    if let Some(log) = shape.compacted {
+        let (horizon, last) = (position(log.horizon), log.last_entry.map(position));
+        info["compactedLog"] = object!({ "horizon": horizon, "lastEntry": last, "entries": log.entries });
+    }
     if let Some(next) = shape.next_page {
         info["nextPage"] = format!("{}:{}", next.ledger.0, next.entry.0).into();
     }
@@ -96,6 +100,9 @@ fn whole_info(shape: &LogLayout) -> Value {
         let batches = cursor.batches.iter().map(|(at, left)| object!([at.ledger, at.entry, left]));
         info["cursors"][name]["acknowledgedRanges"] = object!(cursor.acked);
         info["cursors"][name]["partlyAcknowledged"] = batches.collect();
+        if let Some(mark) = cursor.compacted_mark_delete {
+            info["cursors"][name]["compactedMarkDelete"] = position(mark);
+        }
     }
     info
 }

@@ -14,7 +14,7 @@ use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind, StartAt};
 use api::io::{AdminId, BrokerEffect};
-use api::log_command::{CursorLayout, LedgerLayout, LogEnd, LogLayout, LogOp, PropertyChange};
+use api::log_command::{CompactedLayout, CursorLayout, LedgerLayout, LogEnd, LogLayout, LogOp, PropertyChange};
 use base::{Position, SubscriptionName};
 use managed::{Cursor, CursorKind};
 use std::ops::Range;
@@ -125,6 +125,8 @@ fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: 
     });
     let shape_of = |cursor: &Cursor| CursorLayout {
         mark_delete: cursor.mark_delete(),
+        compacted_mark_delete: subscription::FreedAcks::mark_of(cursor.properties())
+            .filter(|mark| *mark < log.ledger.chain().dropped_up_to()),
         backlog: cursor.backlog_entries(&log.ledger),
         acked: cursor.acked_within(page.clone()).take(ranges_max).collect(),
         batches: cursor
@@ -143,6 +145,11 @@ fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: 
         cursor_ledger: log.ledger.store().cursor_ledger(),
         cursors: durable.map(|(_, cursor)| (cursor.name().to_owned(), shape_of(cursor))).collect(),
         next_page: (page.end < ALL.end).then_some(page.end),
+        compacted: log.compacted.summary().map(|summary| CompactedLayout {
+            horizon: summary.horizon,
+            last_entry: summary.last.map(|(position, _)| position),
+            entries: summary.entries,
+        }),
     }
 }
 

@@ -55,7 +55,8 @@ pub(crate) fn reset_subscription(
         }
         start => {
             let to = log.mark_delete_for(start);
-            let partial = partial.filter(|_| log.named_start(start, to).is_some());
+            let is_freed = to < log.ledger.chain().dropped_up_to() && start == StartAt::Position(to.next());
+            let partial = partial.filter(|_| is_freed || log.named_start(start, to).is_some());
             replicated.record_reset(sub, to, log, subs);
             subs.with_sub(sub, log, env, |sub, sub_env| sub.begin_reset(to, partial, reply, sub_env));
         }

@@ -29,7 +29,8 @@ use api::properties::mark_replicated;
 use api::request::ONLY_EXISTING;
 use base::{ErrorClass, Position};
 use context::work::{HANDLE_UNITS, SUBSCRIPTION_UNITS};
-use managed::CursorError;
+use managed::{CursorError, CursorKind};
+use subscription::FreedAcks;
 use subscription::env::SubId;
 
 impl Clients {
@@ -188,7 +189,10 @@ impl Clients {
         let id = subs.fresh_id();
         let properties = spec.properties.clone();
         let cursor = log.ledger.create_volatile_cursor(spec.name.as_str(), mark_delete, properties);
-        let sub = make_subscription(id, spec.name.clone(), cursor, Durability::NonDurable, log);
+        let mut sub = make_subscription(id, spec.name.clone(), cursor, Durability::NonDurable, log);
+        if spec.consumer.read_compacted {
+            sub.acks.restore_freed(FreedAcks::after(mark_delete, CursorKind::Volatile, &log.compacted));
+        }
         subs.insert(sub);
         replicated.continue_ids_above(id, spec.start, log, subs, env);
         subs.keep_start_id(id, spec.start, mark_delete, log);

@@ -42,8 +42,7 @@ impl Topic {
                 admin_unsubscribe(id, &name, force, (path.log, path.subs, path.replication, checkpointing), env);
             }
             TopicOp::SkipAll { name } => {
-                let last = path.log.ledger.chain().last_confirmed();
-                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.mark_delete_to(last, reply, e));
+                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.clear_backlog(reply, e));
             }
             TopicOp::Skip { name, entries } => {
                 on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.skip(entries, reply, e));

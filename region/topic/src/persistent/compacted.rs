@@ -5,6 +5,7 @@ use crate::{Topic, TopicEnv};
 use api::event::ErrorCode;
 use compacted::CompactedLog;
 use managed::SetName;
+use subscription::env::{StorageRequests, SubId};
 
 impl Topic {
     /// A topic is not served if this version cannot read its compacted log.
@@ -28,7 +29,12 @@ impl Topic {
 
     pub(super) fn settle_compacted(&mut self, env: &mut TopicEnv<'_>) {
         while let Some((ticket, result)) = self.log.compacted.if_used().and_then(CompactedLog::take_completed) {
-            if !self.subs.searches.awaits_compacted(ticket) {
+            let id = StorageRequests::owner(ticket);
+            if id != SubId(0) {
+                self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| {
+                    subscription::handle_compacted_read(sub, ticket, result, sub_env);
+                });
+            } else if !self.subs.searches.awaits_compacted(ticket) {
                 self.complete_feature(Completion::Compacted { ticket, result }, env);
             } else if let Some((outcome, purpose)) =
                 self.subs.handle_compacted_search(ticket, result, &mut self.log, env)

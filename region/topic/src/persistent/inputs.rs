@@ -51,7 +51,7 @@ impl Topic {
             let subscription = name.clone();
             return self.handle_call(TopicCall::LastMessage { key, request_id, subscription }, env);
         }
-        self.compaction.send_last_message(key, request_id, name, &self.log, &self.subs, env);
+        self.subs.send_last_message(key, request_id, name, &self.log, env);
     }
 
     /// Handles an entry from a remote region.
@@ -161,7 +161,7 @@ impl Topic {
                 self.subs.handle_ack_for((conn, request_id), &subscription, &ids, &mut self.log, env);
             }
             TopicCall::LastMessage { key, request_id, subscription } => {
-                self.compaction.send_last_message(key, request_id, &subscription, &self.log, &self.subs, env);
+                self.subs.send_last_message(key, request_id, &subscription, &self.log, env);
             }
             TopicCall::Txn(message) if message.is_for_coordinator() => {
                 self.coordinator.handle(CoordinatorInput::Message(*message), env)

@@ -78,6 +78,8 @@ struct SyncState {
     deferred: DeferredSyncs,
     /// Subscriptions whose cursors are being reset.
     resetting: BTreeSet<SubId>,
+    /// Subscriptions that have not acknowledged all entries that only the compacted log has.
+    in_compacted: BTreeSet<SubId>,
     /// Replies that wait until the merged acks are durable.
     pending_replies: BTreeMap<SubId, Vec<(RegionName, u64, AckSyncReply)>>,
     /// The regions that have deleted a subscription which exists here. They report it again on every new link.
@@ -357,6 +359,7 @@ impl ReplicatedSubs {
         let Some(sub) = subs.by_id.get_mut(&id) else {
             self.state.by_sub.remove(&id);
             self.state.pending_replies.remove(&id);
+            self.state.in_compacted.remove(&id);
             return true;
         };
         if sub.reset.is_running() {
@@ -364,6 +367,7 @@ impl ReplicatedSubs {
         }
         let now = env.now.mono;
         let (new_acks, can_merge) = (sub.take_new_acks(&log.ledger), sub.can_merge(now));
+        self.resend_after_compacted(id, sub.cursor(), now, log);
         let moved = self.state.resetting.remove(&id);
         let kept = moved.then(|| epoch_start_of(id, log, subs));
         let ready = self.with_shared(id, log, subs, |shared, view| {
@@ -396,6 +400,16 @@ impl ReplicatedSubs {
         self.send_pending_replies(id, subs, env);
         self.send_acks(id, log, subs, env);
         !is_behind
+    }
+
+    /// Acks of freed entries are not streamed, so all acks are sent again once a subscription has passed those entries.
+    fn resend_after_compacted(&mut self, id: SubId, cursor: managed::CursorId, now: Mono, log: &TopicLog) {
+        let SyncState { in_compacted, by_sub, links, .. } = &mut *self.state;
+        if cursor_view(Some(cursor), log).freed_mark().is_some() {
+            in_compacted.insert(id);
+        } else if let Some(shared) = by_sub.get_mut(&id).filter(|_| in_compacted.remove(&id)) {
+            links.keys().for_each(|region| shared.link_up(now, region.clone()));
+        }
     }
 
     /// Sends new acks to other regions if they are due.

@@ -38,6 +38,9 @@ pub(crate) struct StatsJob {
 
 pub(super) fn sub_stats(sub: &Subscription, log: &TopicLog, now: Now) -> SubscriptionStats {
     let mut stats = sub.stats(&log.ledger, now);
+    let compacted = sub.acks.compacted_backlog(&log.ledger, &log.compacted);
+    stats.backlog.msg_backlog += compacted;
+    stats.backlog.msg_backlog_no_delayed += compacted;
     sub.count_delayed(&log.ledger, &log.delays, &mut stats.backlog);
     stats
 }

@@ -14,14 +14,14 @@ use api::admin_command::{AdminFailure, AdminReply, FailureKind, StartAt};
 use api::client::{ConsumerKey, Durability};
 use api::event::{BrokerError, ErrorCode};
 use api::io::{AdminId, BrokerEffect};
-use api::properties::{EPOCH_START, REPLICATED, UNCONFIRMED, is_internal_property};
+use api::properties::{COMPACTED_POSITION, EPOCH_START, REPLICATED, UNCONFIRMED, is_internal_property};
 use base::{Position, RegionName, SubscriptionName, untouched};
 use context::outbox::Outbox;
 use cursors::{Epoch, EpochState};
-use managed::CursorId;
+use managed::{CursorId, CursorKind};
 use std::collections::BTreeMap;
-use subscription::Subscription;
 use subscription::env::SubId;
+use subscription::{FreedAcks, Subscription};
 
 /// Subscriptions that are being created, by id and by name.
 #[derive(Debug, Default)]
@@ -195,6 +195,9 @@ impl Subscriptions {
         let Some(mut creating) = self.creating.remove(id) else { return };
         let (name, mut properties) = (creating.name.as_str(), std::mem::take(&mut creating.properties));
         init_cursor_properties(name, mark_delete, &mut properties, log);
+        if let Some(freed) = FreedAcks::after(mark_delete, CursorKind::Durable, &log.compacted) {
+            properties.insert(COMPACTED_POSITION.to_owned(), freed.to_text());
+        }
         let cursor = log.ledger.create_cursor(env.now, name, mark_delete, properties, ctx, &mut log.ledger_fx);
         self.creating.insert(id, PendingSubscription { ctx, cursor: Some(cursor), ..creating });
     }
@@ -283,6 +286,7 @@ pub(crate) fn make_subscription(
     log: &TopicLog,
 ) -> Subscription {
     let mut sub = Subscription::new(id, name, cursor, durability, log.settings.subscription_options());
+    sub.acks.restore_freed(log.ledger.cursor(cursor).and_then(|cursor| FreedAcks::of(cursor.properties())));
     if log.is_terminated_durably() {
         sub.mark_terminated();
     }

@@ -147,7 +147,7 @@ impl ReplicatedSubs {
             }
             first = first_after(&standing.base, &view);
         }
-        let to = mark_delete_before(first, log);
+        let to = start_of_epoch(&standing, first, log);
         self.store_epoch_start(id, &standing.started_at(to, &log.state.origin_index), log, subs);
         subs.with_sub(id, log, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
     }
@@ -192,6 +192,12 @@ pub(crate) fn epoch_start_of(id: SubId, log: &TopicLog, subs: &Subscriptions) ->
     subs.cursor_property(id, EPOCH_START, log).and_then(EpochState::parse).unwrap_or_default()
 }
 
+/// The mark-delete at which an epoch starts here. One that starts before every entry includes the compacted log.
+fn start_of_epoch(epoch: &EpochState, first: Option<Position>, log: &TopicLog) -> Position {
+    let is_earliest = epoch.base.is_empty() && log.compacted.horizon().is_some();
+    if is_earliest { Position::EARLIEST } else { mark_delete_before(first, log) }
+}
+
 /// Creates a subscription that so far exists only in another region.
 fn create_from_sync(
     name: &SubscriptionName,
@@ -200,7 +206,7 @@ fn create_from_sync(
     subs: &mut Subscriptions,
     env: &mut TopicEnv<'_>,
 ) {
-    let to = mark_delete_before(first_after(&sync.epoch_state.base, &cursor_view(None, log)), log);
+    let to = start_of_epoch(&sync.epoch_state, first_after(&sync.epoch_state.base, &cursor_view(None, log)), log);
     let standing = sync.epoch_state.clone().started_at(to, &log.state.origin_index);
     let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), standing.to_text())]);
     mark_replicated(&mut properties);

@@ -12,6 +12,14 @@ pub(crate) struct LocalCursor<'a> {
     pub(crate) cursor: Option<&'a Cursor>,
 }
 
+impl LocalCursor<'_> {
+    /// The subscription's position while it lies among the entries that only the compacted log has.
+    pub(crate) fn freed_mark(&self) -> Option<Position> {
+        let mark = subscription::FreedAcks::mark_of(self.cursor?.properties())?;
+        (mark < self.ledger.chain().dropped_up_to()).then_some(mark)
+    }
+}
+
 impl CursorView for LocalCursor<'_> {
     fn index(&self) -> &OriginIndex {
         self.names
@@ -22,7 +30,7 @@ impl CursorView for LocalCursor<'_> {
     }
 
     fn mark_delete(&self) -> Position {
-        self.cursor.map_or(Position::EARLIEST, Cursor::mark_delete)
+        self.freed_mark().or_else(|| self.cursor.map(Cursor::mark_delete)).unwrap_or(Position::EARLIEST)
     }
 
     fn page_end(&self, from: Position, pieces: usize) -> Position {

@@ -1,0 +1,66 @@
+//! The last message id, which clients compare with their position to learn whether a message is available.
+//!
+//! **Invariants**
+//! - I1  it never names a message that the consumer cannot get, or a reader would wait for it for ever.
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::subscriptions::Subscriptions;
+use api::admin_command::MessageIdView;
+use api::client::ConsumerKey;
+use api::event::ClientEvent;
+use base::{LedgerId, Position, SubscriptionName};
+use std::collections::BTreeMap;
+
+/// Properties of the hiding cursor of older versions: the end of their last run, and the last message that it kept.
+const HIDDEN_UNTIL: &str = "compacted-until";
+const HIDDEN_LAST: &str = "last-message";
+
+/// The horizon of a compaction, and the position and batch index of the last message that it has kept.
+type Compacted = (Position, Option<(Position, i32)>);
+
+impl Subscriptions {
+    pub(crate) fn send_last_message(
+        &self,
+        key: ConsumerKey,
+        request_id: u64,
+        name: &SubscriptionName,
+        log: &TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let sub = self.by_name.get(name).and_then(|id| self.by_id.get(id));
+        let reader = sub.filter(|sub| sub.consumers.reads_compacted(key));
+        let mut last = last_message(reader.is_some(), log);
+        let acknowledged = reader.map(|sub| sub.acks.compacted_mark(&log.ledger));
+        let mut acknowledged = acknowledged.or_else(|| self.mark_delete_of(name, log)).unwrap_or(Position::EARLIEST);
+        if let Some(sub) = sub {
+            (last.position, acknowledged) = (sub.ids.id_of(last.position), sub.ids.id_of(acknowledged));
+        }
+        env.out.emit(key.conn, ClientEvent::LastMessage { request_id, last, acknowledged });
+    }
+}
+
+/// I1
+fn last_message(reads_compacted: bool, log: &TopicLog) -> MessageIdView {
+    let last = log.last_message_id();
+    let is_stored = log.ledger.chain().contains(last.position);
+    let hidden = || hidden_by(log.ledger.cursor(log.compaction_cursor?)?.properties()).filter(|_| is_stored);
+    let compacted = log.compacted.summary().map(|summary| (summary.horizon, summary.last)).or_else(hidden);
+    let found = match compacted.filter(|_| reads_compacted) {
+        Some((horizon, kept)) if last.position <= horizon || !is_stored => kept,
+        _ => is_stored.then_some((last.position, last.batch_index)),
+    };
+    let (position, batch_index) = found.unwrap_or((Position::EARLIEST, -1));
+    MessageIdView { position, batch_index, ..last }
+}
+
+fn hidden_by(properties: &BTreeMap<String, String>) -> Option<Compacted> {
+    let numbers = |text: &str| text.split(':').map(|part| part.parse::<i64>().ok()).collect::<Option<Vec<_>>>();
+    let position = |ledger: i64, entry| Some(Position::new(LedgerId(u64::try_from(ledger).ok()?), entry));
+    let &[ledger, entry] = &numbers(properties.get(HIDDEN_UNTIL)?)?[..] else { return None };
+    let last = match numbers(properties.get(HIDDEN_LAST)?).as_deref() {
+        Some(&[ledger, entry, index]) => Some((position(ledger, entry)?, i32::try_from(index).ok()?)),
+        _ => None,
+    };
+    Some((position(ledger, entry)?, last))
+}
