@@ -8,18 +8,20 @@
 //! **Tests**  `region/broker/src/topic_tests/delayed.rs`.
 
 mod admin;
+mod regions;
 mod scan;
 
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::delayed::admin::AdminRequests;
+use crate::delayed::regions::EditExchange;
 use crate::delayed::scan::Scanner;
 use crate::log::TopicLog;
 use crate::log::completion::Completion;
 use api::delayed::DelayedOp;
 use api::io::{AdminId, BrokerEffect};
-use base::{Mono, earliest};
-use delay::{DelayStore, StoreEvent, Token};
+use base::{Mono, RegionName, earliest};
+use delay::{DelayStore, EditFrame, StoreEvent, Token};
 use managed::SetName;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -38,10 +40,13 @@ struct Active {
     store: DelayStore,
     scanner: Scanner,
     admin: AdminRequests,
+    regions: EditExchange,
     /// The store's requests, by context.
     tokens: BTreeMap<u64, Token>,
     /// The index's count of changes at the last poll; `None` if a poll is needed anyway.
     polled: Option<u64>,
+    /// The releases for which the subscriptions were woken.
+    releases: u64,
     /// When to try again to load the stored index.
     reload_at: Option<Mono>,
     quiet_until: Mono,
@@ -61,8 +66,10 @@ impl Delayed {
                 store: open_store(log, env),
                 scanner: Scanner::default(),
                 admin: AdminRequests::default(),
+                regions: EditExchange::default(),
                 tokens: BTreeMap::new(),
                 polled: None,
+                releases: 0,
                 reload_at: None,
                 quiet_until: env.now.mono,
             })
@@ -107,7 +114,7 @@ impl Delayed {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let active = self.0.as_ref()?;
-        earliest(earliest(active.store.next_deadline(), active.scanner.next_deadline()), active.reload_at)
+        [active.store.next_deadline(), active.scanner.next_deadline(), active.regions.next_deadline(), active.reload_at].into_iter().flatten().min()
     }
 
     pub(crate) fn on_deadline(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
@@ -125,6 +132,30 @@ impl Delayed {
         active.admin.accept(id, op, path.log, env);
         active.polled = None;
     }
+
+    /// Handles a sync frame or its reply on a link with another region; false if it is not about delayed messages.
+    pub(crate) fn handle_sync(
+        &mut self,
+        (from, link): (&RegionName, u64),
+        payload: &[u8],
+        path: &mut DataPath<'_>,
+        env: &mut TopicEnv<'_>,
+    ) -> bool {
+        let Some(frame) = EditFrame::decode(payload).filter(|_| path.log.is_ready()) else { return false };
+        let links = &path.replication.links;
+        let is_open = match frame {
+            EditFrame::Edits { .. } => links.incoming_key(from, link).is_some(),
+            EditFrame::Confirmed { .. } => {
+                links.out.get(from).and_then(|out| out.sender.as_ref()?.streaming_link()) == Some(link)
+            }
+        };
+        if is_open {
+            let active = self.activate(path.log, env);
+            active.regions.handle_frame((from, link), frame, &mut active.store, path, env);
+            active.polled = None;
+        }
+        is_open
+    }
 }
 
 fn open_store(log: &mut TopicLog, env: &TopicEnv<'_>) -> DelayStore {
@@ -133,17 +164,23 @@ fn open_store(log: &mut TopicLog, env: &TopicEnv<'_>) -> DelayStore {
 
 impl Active {
     fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let has_scanned = self.scanner.advance(&mut self.store, path, env);
-        if !has_scanned && self.polled == Some(path.log.delays.changes()) {
-            return;
+        if self.scanner.advance(&mut self.store, path, env) || self.polled != Some(path.log.delays.changes()) {
+            self.poll(path, env);
         }
+        self.regions.settle(path, env);
+        if std::mem::take(&mut self.regions.unmapped) > 0 {
+            let problem = "has a cancellation or reschedule that cannot be matched between regions; repeat it in each region";
+            self.warn(problem, path.log, env);
+        }
+    }
+
+    fn poll(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         let log = &mut *path.log;
-        let releases = log.delays.releases();
         self.admin.start(&mut self.store, log, env);
         let records = self.store.poll(&mut log.delays, &log.ledger, env.now, || env.core.is_format_6_enabled());
         env.out.work.add(records / 4);
         self.polled = Some(log.delays.changes());
-        log.has_grown |= log.delays.releases() != releases;
+        log.has_grown |= std::mem::replace(&mut self.releases, log.delays.releases()) != self.releases;
         for (token, request) in self.store.take_requests() {
             let ctx = log.requests.context(SubId(0));
             self.tokens.insert(ctx, token);
@@ -156,10 +193,13 @@ impl Active {
 
     fn handle_event(&mut self, event: StoreEvent, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         let problem = match event {
-            StoreEvent::Listed { id, result } => return self.admin.handle_listed(id, result, path.log, env),
+            StoreEvent::Listed { id, result } => {
+                self.admin.handle_listed(id, result, path.log, env);
+                return self.store.poll_at(env.now.mono); // Other listings may wait for this one.
+            }
             StoreEvent::Saved { changes, result } => {
                 self.admin.handle_saved(changes, &result, path, env);
-                let Err(reason) = result else { return };
+                let Err(reason) = result else { return self.regions.handle_saved(changes, env) };
                 format!("cannot be saved, so a restart would read more of the log: {reason}")
             }
             StoreEvent::WriteFailed { reason } => format!("cannot be written, and stays in memory meanwhile: {reason}"),
@@ -173,9 +213,13 @@ impl Active {
                 format!("cannot be read, and Shared and Key_Shared subscriptions wait until it can: {reason}")
             }
         };
+        self.warn(&problem, path.log, env);
+    }
+
+    fn warn(&mut self, problem: &str, log: &TopicLog, env: &mut TopicEnv<'_>) {
         if env.now.mono >= self.quiet_until {
             self.quiet_until = env.now.mono + WARN_EVERY;
-            let text = format!("the index of delayed messages of topic {} {problem}", path.log.name);
+            let text = format!("the index of delayed messages of topic {} {problem}", log.name);
             env.out.effect(BrokerEffect::Alarm { text });
         }
     }

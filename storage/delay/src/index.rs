@@ -19,14 +19,21 @@ const LEDGER_RELEASE_MS: u64 = 5_000;
 /// Memory of one record in a B-tree.
 const RECORD_BYTES: u64 = 40;
 
-/// The times of a rescheduled entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Reschedule {
+/// The times of a rescheduled entry. Of two reschedules, the greater wins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Reschedule {
+    /// When it was rescheduled.
+    pub(crate) changed_ms: u64,
     pub(crate) due_ms: u64,
     /// The time in the entry's metadata.
     pub(crate) original_ms: u64,
-    /// When it was rescheduled; the latest reschedule wins between regions.
-    pub(crate) changed_ms: u64,
+}
+
+/// What an operator has done to an entry. Of two edits, the greater wins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Edit {
+    Rescheduled(Reschedule),
+    Cancelled,
 }
 
 /// The result of [`DelayIndex::released`].
@@ -53,6 +60,9 @@ pub struct DelayIndex {
     forgotten: u64,
     /// Counts the changes that a snapshot would record.
     pub(crate) changes: u64,
+    /// The count of changes at the last edit, until a save covers it.
+    pub(crate) unsaved_edit: Option<u64>,
+    edited: Vec<Position>,
     pub(crate) is_loading: bool,
     /// There is no memory for more records.
     pub(crate) is_full: bool,
@@ -127,26 +137,58 @@ impl DelayIndex {
 
     /// Marks an entry that is never to be delivered. It is released, so that dispatchers acknowledge it.
     pub fn cancel(&mut self, position: Position) {
-        self.cancelled.insert(position);
-        self.rescheduled.remove(&position);
-        self.changes += 1;
-        if self.held.remove(position) {
-            self.released.push_back(position); // I2, I3
-        }
+        self.merge(position, Edit::Cancelled);
     }
 
-    /// Gives an entry that is not cancelled a new delivery time; false at [`RESCHEDULED_MAX`].
+    /// Gives an entry a new delivery time; false if it is cancelled, or at [`RESCHEDULED_MAX`].
     pub fn reschedule(&mut self, position: Position, original_ms: u64, due_ms: u64, now_ms: u64) -> bool {
-        if self.rescheduled.len() >= RESCHEDULED_MAX && !self.rescheduled.contains_key(&position) {
+        let before = self.rescheduled.get(&position);
+        let has_room = before.is_some() || self.rescheduled.len() < RESCHEDULED_MAX;
+        let changed_ms = before.map_or(0, |before| before.changed_ms.saturating_add(1)).max(now_ms);
+        has_room && self.merge(position, Edit::Rescheduled(Reschedule { changed_ms, due_ms, original_ms }))
+    }
+
+    /// Applies an edit; false if the entry has that one or a greater one.
+    pub fn merge(&mut self, position: Position, edit: Edit) -> bool {
+        if self.edit_of(position) >= Some(edit) {
             return false;
         }
-        assert!(!self.is_cancelled(position), "DelayIndex I3: {position} is cancelled");
-        let changed_ms = self.rescheduled.get(&position).map_or(0, |before| before.changed_ms + 1).max(now_ms);
-        self.rescheduled.insert(position, Reschedule { due_ms, original_ms, changed_ms });
-        self.held.insert(position);
-        self.recent.insert(Record { due_ms, position });
+        match edit {
+            Edit::Rescheduled(moved) => {
+                self.rescheduled.insert(position, moved);
+                self.held.insert(position);
+                self.recent.insert(Record { due_ms: moved.due_ms, position }); // I1
+            }
+            Edit::Cancelled => {
+                self.cancelled.insert(position);
+                self.rescheduled.remove(&position);
+                self.released.extend(self.held.remove(position).then_some(position)); // I2, I3
+            }
+        }
         self.changes += 1;
+        self.unsaved_edit = Some(self.changes);
+        self.edited.push(position);
         true
+    }
+
+    /// The entries that were edited since the last call.
+    pub fn take_edited(&mut self) -> Vec<Position> {
+        std::mem::take(&mut self.edited)
+    }
+
+    pub fn has_unsaved_edits(&self) -> bool {
+        self.unsaved_edit.is_some()
+    }
+
+    pub(crate) fn edit_of(&self, position: Position) -> Option<Edit> {
+        let moved = || self.rescheduled.get(&position).copied().map(Edit::Rescheduled);
+        self.is_cancelled(position).then_some(Edit::Cancelled).or_else(moved)
+    }
+
+    /// The first entry at or after `from` that has an edit.
+    pub(crate) fn next_edited(&self, from: Position) -> Option<Position> {
+        let moved = self.rescheduled.range(from..).next().map(|(position, _)| *position);
+        moved.into_iter().chain(self.cancelled.next_member(from)).min()
     }
 
     /// The number of the next release.
@@ -184,7 +226,7 @@ impl DelayIndex {
         self.recent.len() + self.released.len()
     }
 
-    pub(crate) fn has_edits(&self) -> bool {
+    pub fn has_edits(&self) -> bool {
         !self.cancelled.is_empty() || !self.rescheduled.is_empty()
     }
 

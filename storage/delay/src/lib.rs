@@ -23,13 +23,15 @@ mod save;
 mod snapshot;
 mod source;
 mod store;
+mod sync;
 #[cfg(test)]
 mod tests;
 
 pub use budget::MemoryBudget;
-pub use index::{DelayIndex, RESCHEDULED_MAX, Released};
+pub use index::{DelayIndex, Edit, RESCHEDULED_MAX, Released, Reschedule};
 pub use io::Token;
 pub use listing::Page;
 pub use positions::PositionSet;
 pub use record::Record;
 pub use store::{DelayStore, StoreEvent};
+pub use sync::{EditFrame, EditSender};

@@ -92,16 +92,16 @@ pub(crate) fn restore(entries: &[Bytes], index: &mut DelayIndex) -> Option<Vec<S
     Some(runs)
 }
 
-fn list<T, C: FromIterator<T>>(input: &mut &[u8], item: impl Fn(&mut &[u8]) -> Option<T>) -> Option<C> {
+pub(crate) fn list<T, C: FromIterator<T>>(input: &mut &[u8], item: impl Fn(&mut &[u8]) -> Option<T>) -> Option<C> {
     (0..input.try_get_u64().ok()?).map(|_| item(input)).collect()
 }
 
-fn put_position(out: &mut Vec<u8>, position: Position) {
+pub(crate) fn put_position(out: &mut Vec<u8>, position: Position) {
     out.put_u64(position.ledger.0);
     out.put_i64(position.entry.0);
 }
 
-fn position(input: &mut &[u8]) -> Option<Position> {
+pub(crate) fn position(input: &mut &[u8]) -> Option<Position> {
     Some(Position::new(LedgerId(input.try_get_u64().ok()?), input.try_get_i64().ok()?))
 }
 

@@ -112,6 +112,11 @@ impl DelayStore {
         self.deadline
     }
 
+    /// Asks for another poll by this time.
+    pub fn poll_at(&mut self, at: Mono) {
+        self.deadline = earliest(self.deadline, Some(at));
+    }
+
     pub fn take_requests(&mut self) -> Vec<(Token, AttachmentRequest)> {
         std::mem::take(&mut self.requests.queue)
     }
@@ -211,6 +216,7 @@ impl DelayStore {
             self.continue_load(load, result, index, log);
         } else if self.saver.token() == Some(token) {
             if let Some((changes, result)) = self.saver.handle(result, &mut self.requests) {
+                index.unsaved_edit.take_if(|edit| result.is_ok() && *edit <= changes);
                 self.events.push(StoreEvent::Saved { changes, result: result.map_err(|error| error.to_string()) });
             }
         } else if self.runs.expects(token) {
