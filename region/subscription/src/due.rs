@@ -78,13 +78,14 @@ pub(super) fn withhold(
     is_early
 }
 
-/// The first position at or after `from` that is neither acknowledged nor held, as far as the budget `left` reaches.
+/// The first position at or after `from` that is neither acknowledged nor held, as far as the budget `left` and the stable
+/// position allow.
 pub(super) fn skip_held(mut from: Position, members: &DispatchCtx<'_>, env: &Env<'_>, left: &mut u32) -> Position {
     while *left > 0 {
         let first = env.ledger.chain().next(from.previous()).max(from);
         from = skip_acked(first, members.cursor, env);
         if members.options.delayed_delivery {
-            from = env.delays.held().next_absent(from);
+            from = env.delays.held().next_absent(from).min(first_unstable(env).max(from));
         }
         if from == first {
             break;
@@ -97,13 +98,19 @@ pub(super) fn skip_held(mut from: Position, members: &DispatchCtx<'_>, env: &Env
 /// The number of entries from `from` to the next held one, if so many are held there that reading ahead would be wasted.
 pub(super) fn sparse_run(from: Position, members: &DispatchCtx<'_>, env: &Env<'_>) -> Option<u32> {
     let held = env.delays.as_used().filter(|_| members.options.delayed_delivery)?.held();
-    let run = held.next_member(from).filter(|next| next.ledger == from.ledger && *next > from)?;
+    let run = held
+        .next_member(from)
+        .filter(|next| next.ledger == from.ledger && *next > from && *next <= first_unstable(env))?;
     let (entries, skipped) = (run.entry.0 - from.entry.0, held.next_absent(run).entry.0 - run.entry.0);
     let is_sparse = entries < i64::from(DENSE_ENTRIES_MIN) && skipped >= i64::from(READ_ENTRIES_MAX);
     u32::try_from(entries).ok().filter(|_| is_sparse)
 }
 
-/// Reads entries that precede a held or delivered one, and so are stable, without reading ahead.
+fn first_unstable(env: &Env<'_>) -> Position {
+    env.txns.as_used().and_then(|txns| txns.first_unstable()).unwrap_or(Position::LATEST)
+}
+
+/// Reads stable entries without reading ahead.
 pub(super) fn read_sparse(from: Position, entries: u32, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Read {
     let read = env.ledger.read_sparse(env.now, from, entries, READ_BYTES_MAX, env.ledger_fx);
     if let Read::Pending(id) = &read {

@@ -5,7 +5,7 @@
 //!
 //! **Out of scope**  The index itself (`delay`), dispatch from it (`subscription`).
 //!
-//! **Tests**  `region/broker/src/topic_tests/delayed.rs`.
+//! **Tests**  `region/broker/src/topic_tests/dispatch/delayed.rs`.
 
 mod admin;
 mod regions;
@@ -115,7 +115,10 @@ impl Delayed {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let active = self.0.as_ref()?;
-        [active.store.next_deadline(), active.scanner.next_deadline(), active.regions.next_deadline(), active.reload_at].into_iter().flatten().min()
+        [active.store.next_deadline(), active.scanner.next_deadline(), active.regions.next_deadline(), active.reload_at]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     pub(crate) fn on_deadline(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
@@ -160,7 +163,9 @@ impl Delayed {
 }
 
 fn open_store(log: &mut TopicLog, env: &TopicEnv<'_>) -> DelayStore {
-    DelayStore::open(&mut log.delays, &log.ledger, &env.settings.delay_budget, env.now.mono)
+    let simulated = env.core.options.sim_overrides.and_then(|overrides| overrides.index_records);
+    let small = simulated.map(|records| env.settings.delay_budget.with_target(16 * records));
+    DelayStore::open(&mut log.delays, &log.ledger, small.as_ref().unwrap_or(&env.settings.delay_budget), env.now.mono)
 }
 
 impl Active {
@@ -170,7 +175,8 @@ impl Active {
         }
         self.regions.settle(path, env);
         if std::mem::take(&mut self.regions.unmapped) > 0 {
-            let problem = "has a cancellation or reschedule that cannot be matched between regions; repeat it in each region";
+            let problem =
+                "has a cancellation or reschedule that cannot be matched between regions; repeat it in each region";
             self.warn(problem, path.log, env);
         }
     }

@@ -35,9 +35,19 @@ impl MemoryBudget {
         Self { target, totals: Arc::default() }
     }
 
+    /// The same budget with another target, for simulations.
+    pub fn with_target(&self, target: usize) -> Self {
+        Self { target, totals: Arc::clone(&self.totals) }
+    }
+
     /// The records in memory now.
     pub fn records(&self) -> usize {
         self.totals.records.load(Relaxed)
+    }
+
+    /// The most recent records that one index buffers.
+    pub(crate) fn buffer_max(&self) -> usize {
+        (self.target / 16).max(1)
     }
 
     pub(crate) fn share(&self) -> Share {
@@ -61,7 +71,7 @@ impl Share {
 
     /// The size at which the index writes its newest records to a run.
     pub(crate) fn buffer_max(&self) -> usize {
-        let own = (self.budget.target / 16).max(1);
+        let own = self.budget.buffer_max();
         if self.budget.records() < self.budget.target { own } else { own.min(self.equal_share()) }
     }
 

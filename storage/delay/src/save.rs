@@ -50,6 +50,7 @@ impl Save {
 pub(crate) struct Saver {
     /// The index's count of changes and the scanned position at the last save.
     saved: (u64, Position),
+    many: u64,
     unsaved_since: Option<Mono>,
     running: Option<Save>,
     /// A client waits for the next save.
@@ -57,8 +58,9 @@ pub(crate) struct Saver {
 }
 
 impl Saver {
-    pub(crate) fn new(scanned: Position) -> Self {
-        Self { saved: (0, scanned), unsaved_since: None, running: None, is_requested: false }
+    pub(crate) fn new(scanned: Position, buffer_max: usize) -> Self {
+        let many = UNSAVED_MANY.min(buffer_max as u64);
+        Self { many, saved: (0, scanned), unsaved_since: None, running: None, is_requested: false }
     }
 
     pub(crate) fn token(&self) -> Option<Token> {
@@ -85,7 +87,7 @@ impl Saver {
         }
         let entries = chain.entries_after(self.saved.1).saturating_sub(chain.entries_after(scanned));
         let bytes = chain.bytes_after(self.saved.1).saturating_sub(chain.bytes_after(scanned));
-        let is_much = entries.max(index.changes - self.saved.0) >= UNSAVED_MANY || bytes >= UNSAVED_BYTES_MANY;
+        let is_much = entries.max(index.changes - self.saved.0) >= self.many || bytes >= UNSAVED_BYTES_MANY;
         // Without any stored index, the next owner would not know that the topic has delayed messages.
         let lasts = index.recent.last().is_some_and(|last| last.due_ms > now.wall_ms + LASTING_MS);
         let is_urgent = is_much || (stored.is_none() && lasts);

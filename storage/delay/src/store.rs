@@ -87,7 +87,7 @@ impl DelayStore {
             load: None,
             load_attempts: 0,
             runs: RunSet::default(),
-            saver: Saver::new(scanned),
+            saver: Saver::new(scanned, budget.buffer_max()),
             listings: Vec::new(),
             share: budget.share(),
             is_writable: false,

@@ -32,9 +32,15 @@ const IGNORED_MAX: u32 = 12;
 /// A frame about edits. Positions are those in the region where the entry was published.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EditFrame {
-    Edits { request: u64, edits: Vec<(Position, Edit)> },
+    Edits {
+        request: u64,
+        edits: Vec<(Position, Edit)>,
+    },
     /// The edits are durable, except those of the `missing` entries (I2).
-    Confirmed { request: u64, missing: Vec<Position> },
+    Confirmed {
+        request: u64,
+        missing: Vec<Position>,
+    },
 }
 
 impl EditFrame {
@@ -66,7 +72,9 @@ impl EditFrame {
         let input = &mut frame.strip_prefix(&PREFIX[..])?;
         let (kind, request) = (input.try_get_u8().ok()?, input.try_get_u64().ok()?);
         match kind {
-            KIND_EDITS => Some(Self::Edits { request, edits: list(input, |input| Some((position(input)?, edit(input)?)))? }),
+            KIND_EDITS => {
+                Some(Self::Edits { request, edits: list(input, |input| Some((position(input)?, edit(input)?)))? })
+            }
             KIND_CONFIRMED => Some(Self::Confirmed { request, missing: list(input, position)? }),
             _ => None,
         }

@@ -1,5 +1,7 @@
 //! Tests of delayed delivery, dispatch rates and selectors.
 
+mod delayed;
+
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::{AdminReply, TopicOp};

@@ -245,7 +245,7 @@ fn check_request(edit: Edit, log: &TopicLog, env: &TopicEnv<'_>) -> Result<(), F
 fn check_entry(edit: Edit, entries: &[Entry], log: &TopicLog, now_ms: u64) -> Result<u64, Failure> {
     let position = edit.position;
     let is_visible =
-        |entry: &&Entry| entry.position == position && position <= scan_end(log) && !log.txns.is_aborted(entry);
+        |entry: &&Entry| entry.position == position && position <= scan_end(log) && !log.is_aborted(position);
     let Some(entry) = entries.first().filter(is_visible) else {
         return Err((
             FailureKind::NotFound,

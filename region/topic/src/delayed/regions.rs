@@ -38,7 +38,8 @@ impl EditExchange {
         let (log, links) = (&mut *path.log, &path.replication.links);
         let edited = log.delays.take_edited();
         let is_loading = log.delays.is_loading();
-        let has_edits = log.delays.has_edits() || (is_loading && log.ledger.store().attached(SetName::DelayEdits).is_some());
+        let has_edits =
+            log.delays.has_edits() || (is_loading && log.ledger.store().attached(SetName::DelayEdits).is_some());
         let is_served = |region: &RegionName| has_edits && !links.declined.contains(region);
         self.senders.retain(|region, _| is_served(region) && log.settings.remote_regions.contains(region));
         for region in log.settings.remote_regions.iter().filter(|region| is_served(region)) {
@@ -50,7 +51,9 @@ impl EditExchange {
                 self.unmapped += u64::from(origin.is_none());
                 origin
             };
-            if let Some((frame, link)) = sender.poll(link.filter(|_| !is_loading), &log.delays, origin_of, env.now.mono).zip(link) {
+            if let Some((frame, link)) =
+                sender.poll(link.filter(|_| !is_loading), &log.delays, origin_of, env.now.mono).zip(link)
+            {
                 send_sync(env.out, region, link, frame.encode());
             }
         }
@@ -90,7 +93,12 @@ impl EditExchange {
     }
 
     /// Applies edits, and returns the origin positions of those whose entries may still arrive.
-    fn apply(&mut self, edits: Vec<(Position, Edit)>, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> Vec<Position> {
+    fn apply(
+        &mut self,
+        edits: Vec<(Position, Edit)>,
+        path: &mut DataPath<'_>,
+        env: &mut TopicEnv<'_>,
+    ) -> Vec<Position> {
         let (log, mut missing, mut cancelled) = (&mut *path.log, Vec::new(), Vec::new());
         env.out.work.add(edits.len() as u64);
         for (origin, edit) in edits {

@@ -88,7 +88,7 @@ impl Scanner {
             }
             let deliver_at_ms = EntryView::of(&entry.data).ok().and_then(|view| view.deliver_at_ms);
             let due_ms = log.delays.due_ms(entry.position, deliver_at_ms);
-            if due_ms > now_ms && !log.txns.is_aborted(entry) {
+            if due_ms > now_ms && !log.is_aborted(entry.position) {
                 log.delays.hold(entry.position, due_ms, now_ms);
             }
         }

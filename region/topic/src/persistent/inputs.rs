@@ -272,12 +272,16 @@ impl Topic {
 
     /// Handles a sync frame (acks, positions, id claims or control requests) on another region's link to this topic.
     pub fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        data_path!(self).handle_sync(from, link, payload, env);
+        if !self.delayed.handle_sync((from, link), payload, &mut data_path!(self), env) {
+            data_path!(self).handle_sync(from, link, payload, env);
+        }
     }
 
     /// Handles a region's reply to a sync frame on our link.
     pub fn handle_sync_reply(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        self.replication.handle_sync_reply(from, link, payload, &mut self.log, &mut self.subs, env);
+        if !self.delayed.handle_sync((from, link), payload, &mut data_path!(self), env) {
+            self.replication.handle_sync_reply(from, link, payload, &mut self.log, &mut self.subs, env);
+        }
     }
 
     /// Runs the check immediately, for an admin request.

@@ -1,8 +1,8 @@
 //! Tests of the index of delayed messages: restarts, listing, cancelling and rescheduling, in one region and in two.
 
-use super::replicated::{EAST, Regions, WEST};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TestBroker, options};
+use crate::topic_tests::replicated::{EAST, Regions, WEST};
 use api::admin_command::{AdminReply, FailureKind, TopicOp};
 use api::delayed::{DelayedMessage, DelayedOp, DelayedPage};
 use base::Position;
@@ -141,7 +141,8 @@ fn only_a_waiting_message_can_be_changed() {
     cancel(&mut broker, cancelled);
     broker.advance(SECOND);
     let plain = cancelled.next();
-    let refused = [(due, "due since"), (cancelled, "is cancelled"), (plain, "no delivery time"), (plain.next(), "no such")];
+    let refused =
+        [(due, "due since"), (cancelled, "is cancelled"), (plain, "no delivery time"), (plain.next(), "no such")];
     for (id, reason) in refused {
         let op = TopicOp::Delayed(DelayedOp::Reschedule { id, due_ms: u64::MAX });
         assert_eq!(broker.failure(op, &[reason, "acme/orders/t"]), FailureKind::NotFound);
@@ -161,7 +162,10 @@ fn a_full_disk_fails_a_change_and_delays_no_delivery() {
     assert_eq!(texts(&mut broker, 2), ["soon"]);
     broker.advance(60 * SECOND);
     replies.extend(broker.replies());
-    assert!(matches!(&replies[..], [AdminReply::Failed(failure)] if failure.kind == FailureKind::Unavailable), "{replies:?}");
+    assert!(
+        matches!(&replies[..], [AdminReply::Failed(failure)] if failure.kind == FailureKind::Unavailable),
+        "{replies:?}"
+    );
     broker.set_disk_full(false);
     cancel(&mut broker, id);
 }
@@ -177,7 +181,10 @@ fn changes_reach_the_other_region_in_both_directions_also_after_an_outage() {
     let (east, west) = (ids(&mut regions.brokers[EAST]), ids(&mut regions.brokers[WEST]));
     reschedule(&mut regions.brokers[WEST], west[1], 40);
     regions.settle();
-    assert_eq!(page(&mut regions.brokers[EAST], None, 9).messages[1].due_ms, page(&mut regions.brokers[WEST], None, 9).messages[1].due_ms);
+    assert_eq!(
+        page(&mut regions.brokers[EAST], None, 9).messages[1].due_ms,
+        page(&mut regions.brokers[WEST], None, 9).messages[1].due_ms
+    );
     regions.cut();
     publish_after(&mut regions.brokers[EAST], 2, 22, "unsent");
     let unsent = ids(&mut regions.brokers[EAST])[1];
