@@ -20,7 +20,7 @@ use crate::log::TopicLog;
 use crate::log::completion::Completion;
 use api::delayed::DelayedOp;
 use api::io::{AdminId, BrokerEffect};
-use base::{Mono, RegionName, earliest};
+use base::{Mono, RegionName};
 use delay::{DelayStore, EditFrame, StoreEvent, Token};
 use managed::SetName;
 use std::collections::BTreeMap;
