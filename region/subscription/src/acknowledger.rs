@@ -57,7 +57,7 @@ impl Acknowledger {
         {
             return Ok(AckOutcome::Queued { entries: 1 });
         }
-        if position <= mark_delete(env, self.target.cursor) || position < env.ledger.chain().first() {
+        if position <= mark_delete(env, self.target.cursor) || env.ledger.chain().is_dropped(position) {
             return Ok(AckOutcome::AlreadyAcked);
         }
         if !env.ledger.chain().contains(position) {
