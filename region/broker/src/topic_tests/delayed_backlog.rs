@@ -93,7 +93,7 @@ fn a_distant_message_pins_only_its_own_ledger_and_is_delivered_after_a_restart()
     broker.advance(70 * SECOND);
     assert_eq!((ids.len(), stored_entries(&mut broker), backlog(&mut broker)), (30, 4, 1));
     ack(&mut broker, vec![ids[10].clone()], Some(9));
-    assert_eq!(broker.lines(2), ["acked 9"], "a repeated acknowledgement is no error");
+    assert_eq!(broker.lines(2), ["acked 1 9"], "a repeated acknowledgement is no error");
     let request = DigestRequest { among: Vec::new(), from: None, open: Vec::new(), block_entries: 1, only: None };
     let replies = broker.topic_op(TopicOp::Digest(Box::new(request)));
     let [AdminReply::Digest(page)] = &replies[..] else { panic!("{replies:?}") };

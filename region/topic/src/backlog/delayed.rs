@@ -227,7 +227,8 @@ fn cursors<'a>(log: &'a TopicLog, subs: &'a Subscriptions) -> impl Iterator<Item
     subs.slowest(&log.ledger).filter_map(|(_, id)| Some((id, log.ledger.cursor(subs.by_id.get(&id)?.cursor())?)))
 }
 
-/// Skips the entries that are held or acknowledged by all cursors (I2). Returns where it stopped, and whether that is an entry to read.
+/// Skips the entries that are held or acknowledged by all cursors (I2). Returns where it stopped, and whether that is an
+/// entry to read.
 fn skip_settled(mut at: Position, cursors: &[&Cursor], log: &TopicLog) -> (Position, bool) {
     let (chain, mut checked) = (log.ledger.chain(), None);
     for _ in 0..(CHECKS_MAX / cursors.len().max(1)).max(2) {
