@@ -1,5 +1,7 @@
 //! Tests of compaction: what consumers read, and the status that the admin API reports.
 
+mod runs;
+
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::{AdminReply, CompactionStatus, FailureKind, Force, TopicOp};
