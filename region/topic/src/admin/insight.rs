@@ -91,7 +91,7 @@ pub(crate) fn respond_trace(
     (log, subs, links): (&TopicLog, &Subscriptions, &Links),
     env: &mut TopicEnv<'_>,
 ) {
-    let Some((entry, publication)) = entry.and_then(|entry| Some((entry, publication(entry, env)?))) else {
+    let Some((entry, publication)) = entry.and_then(|entry| Some((entry, publication(entry, log, env)?))) else {
         return fail(
             env.out,
             id,
@@ -136,7 +136,7 @@ fn is_confirmed_by(region: &RegionName, position: Position, log: &TopicLog, link
         || log.ledger.cursors().iter().any(|(_, cursor)| is_link_cursor(cursor.name()) && cursor.is_acked(position))
 }
 
-fn publication(entry: &Entry, env: &TopicEnv<'_>) -> Option<PublishInfo> {
+fn publication(entry: &Entry, log: &TopicLog, env: &TopicEnv<'_>) -> Option<PublishInfo> {
     let head = StoredHead::decode(&entry.data.head).ok()?;
     let hints = EntryView::of(&entry.data).unwrap_or_default();
     let region = head.origin.and_then(|origin| env.core.region_names.get(&origin.region));
@@ -145,7 +145,7 @@ fn publication(entry: &Entry, env: &TopicEnv<'_>) -> Option<PublishInfo> {
         sequence_id: hints.sequence_id,
         published_at: hints.publish_time_ms,
         stored_at: head.broker_timestamp_ms,
-        deliver_at: hints.deliver_at_ms.and_then(|at| u64::try_from(at).ok()),
+        deliver_at: hints.deliver_at_ms.filter(|at| *at >= 0).map(|at| log.delays.due_ms(entry.position, Some(at))),
         messages: head.messages,
         bytes: entry.data.body.len() as u64,
         origin_position: head.origin.map(|origin| origin.position),
