@@ -144,7 +144,7 @@ impl EditSender {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        self.link.and(base::earliest(self.resend.until, self.undefer.until))
+        base::earliest(self.resend.until, self.undefer.until).filter(|_| self.link.is_some())
     }
 
     /// The frame to send on the open `link`, if any is due. Edits for which `origin_of` gives nothing are skipped.
