@@ -122,8 +122,11 @@ impl Trimmer {
         opened: Option<Mono>,
     ) -> TrimPlan {
         let retentions = [options.retention, options.unsubscribed];
-        // Without a durable cursor, both retention policies apply.
-        let applicable = if cursors.set().floor().is_some() { &retentions[..1] } else { &retentions[..] };
+        // Without a durable cursor, both retention policies apply. Compaction counts as one: a first subscription gets its result.
+        let mut holds = self.rare.iter().flat_map(|rare| &rare.holds);
+        let is_compacted = holds.any(|(holder, held)| *holder == TrimHolder::Compaction && *held != Position::LATEST);
+        let applicable =
+            if is_compacted || cursors.set().floor().is_some() { &retentions[..1] } else { &retentions[..] };
         let plan = plan(chain, self.floor(cursors, options), applicable, options, now, opened);
         (self.recheck, self.due) = (false, plan.due);
         plan

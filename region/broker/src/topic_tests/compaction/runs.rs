@@ -6,7 +6,7 @@ use api::admin_command::{AdminReply, CompactionStatus, FailureKind, Force, Topic
 use api::key_lookup::KEY_BYTES_MAX;
 use api::log_command::LogOp;
 use api::usage::{Amount, Meter, Usage};
-use base::{Position, SubscriptionName};
+use base::{OwnerId, Position, SubscriptionName};
 use context::BrokerOptions;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -88,6 +88,8 @@ fn a_run_frees_the_log_and_what_follows_is_kept_for_the_next() {
     let mut broker = fixture(threshold);
     put(&mut broker, "still=1 a=1 a=2 b=1 a=3 b= a=4");
     assert_eq!(compact(&mut broker), CompactionStatus::Done);
+    broker.advance(5 * SECOND);
+    assert_eq!(log_entries(&mut broker), 1, "closed ledgers are freed at once, also without a subscription");
     broker.advance(HOUR);
     assert_eq!((log_entries(&mut broker), loaded(&mut broker).compaction.totals().removed_messages), (0, 5));
     broker.set_policies(|_| ());
@@ -198,11 +200,12 @@ fn a_topic_with_the_cursor_of_an_earlier_version_migrates() {
     log.ledger.create_cursor(now, "__compaction", first, properties, u64::from(u32::MAX), &mut log.ledger_fx);
     put(&mut broker, "b=1 b=2");
     broker.restart();
-    broker.set_disk_full(true);
-    loaded(&mut broker);
+    let (others, now) = ([OwnerId(9_001), OwnerId(9_002)], broker.now.mono);
+    others.into_iter().for_each(|other| broker.broker.limits.key_indexes.admit_run(now, other).unwrap());
+    assert_eq!(status(&mut broker), CompactionStatus::Running);
     broker.advance(60 * SECOND);
     assert_eq!(read_compacted(&mut broker, 2), 3, "Compaction I4");
-    broker.set_disk_full(false);
+    broker.broker.limits.key_indexes.end_run(others[0]);
     broker.advance(HOUR);
     broker.restart();
     assert_eq!((status(&mut broker), read_compacted(&mut broker, 3)), (CompactionStatus::Done, 2));
