@@ -12,7 +12,6 @@
 //! - I4  the old cursor is deleted only after the compacted log is committed, so readers always have one of the two.
 
 mod host;
-mod last_message;
 mod lookup;
 mod trigger;
 

@@ -51,7 +51,7 @@ impl Topic {
             let subscription = name.clone();
             return self.handle_call(TopicCall::LastMessage { key, request_id, subscription }, env);
         }
-        self.compaction.send_last_message(key, request_id, name, &self.log, &self.subs, env);
+        self.subs.send_last_message(key, request_id, name, &self.log, env);
     }
 
     /// Handles an entry from a remote region.
@@ -161,7 +161,7 @@ impl Topic {
                 self.subs.handle_ack_for((conn, request_id), &subscription, &ids, &mut self.log, env);
             }
             TopicCall::LastMessage { key, request_id, subscription } => {
-                self.compaction.send_last_message(key, request_id, &subscription, &self.log, &self.subs, env);
+                self.subs.send_last_message(key, request_id, &subscription, &self.log, env);
             }
             TopicCall::Txn(message) if message.is_for_coordinator() => {
                 self.coordinator.handle(CoordinatorInput::Message(*message), env)
@@ -272,12 +272,16 @@ impl Topic {
 
     /// Handles a sync frame (acks, positions, id claims or control requests) on another region's link to this topic.
     pub fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        data_path!(self).handle_sync(from, link, payload, env);
+        if !self.delayed.handle_sync((from, link), payload, &mut data_path!(self), env) {
+            data_path!(self).handle_sync(from, link, payload, env);
+        }
     }
 
     /// Handles a region's reply to a sync frame on our link.
     pub fn handle_sync_reply(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        self.replication.handle_sync_reply(from, link, payload, &mut self.log, &mut self.subs, env);
+        if !self.delayed.handle_sync((from, link), payload, &mut data_path!(self), env) {
+            self.replication.handle_sync_reply(from, link, payload, &mut self.log, &mut self.subs, env);
+        }
     }
 
     /// Runs the check immediately, for an admin request.
