@@ -6,7 +6,7 @@ use super::names::BackupId;
 use super::progress::Progress;
 use super::store::{Listing, ObjectStore, Unreadable};
 use super::{first_lines, note, segment};
-use base::TopicName;
+use base::{Position, TopicName};
 use bytes::Bytes;
 use client::clock;
 use exit::Failure;
@@ -65,7 +65,7 @@ impl Catalog {
         self.store.put(&format!("backups/{}", manifest.id), manifest.encode().into()).await
     }
 
-    pub(super) async fn entries(&self, topic: &TopicName, segment: &Segment) -> Checked<Vec<Bytes>> {
+    pub(super) async fn entries(&self, topic: &TopicName, segment: &Segment) -> Checked<Vec<(Position, Bytes)>> {
         let file = self.store.get(&segment.key()).await?.map_err(|unreadable| unreadable.to_string());
         Ok(file
             .and_then(|file| segment::entries(segment, file))

@@ -5,6 +5,7 @@
 //! recorded in a checkpoint (`progress`), from which the next backup resumes if this one fails.
 
 use super::catalog::{Catalog, is_present, tier};
+use super::compacted::{self, CompactedReader};
 use super::cut::{Cut, LogSnapshot, Span};
 use super::manifest::{Contents, Log, Manifest, Schema, Segment, Subscription};
 use super::meter::{Meter, OnProgress};
@@ -12,14 +13,14 @@ use super::names::BackupId;
 use super::note;
 use super::progress::Progress;
 use super::reader::{Entry, Reader};
-use super::region::{COMPACTION, REQUESTS_MAX, Region, in_topic};
+use super::region::{REQUESTS_MAX, Region, in_topic};
 use super::segment::SegmentBuilder;
 use super::settings::topic_of;
 use super::store::{Listing, ObjectStore};
 use crate::manifest::Summary;
 use crate::options::CreateOptions;
 use crate::options::{RegionOptions, Repository};
-use base::TopicName;
+use base::{Position, TopicName};
 use bytes::Bytes;
 use client::admin::api::entries;
 use client::clock;
@@ -284,13 +285,15 @@ impl BackupJob<'_> {
             let acknowledged = snapshot.cursors.get(name.as_str())?.clone();
             Some((name, Subscription { properties, replicated, acknowledged }))
         });
-        let mut segments =
-            cut.reusable(before, |segment| is_present(segment, stored) && tier(segment, stored) != Tier::Archive);
+        let is_usable = |segment: &Segment| is_present(segment, stored) && tier(segment, stored) != Tier::Archive;
+        let mut segments = cut.reusable(before, is_usable);
+        let reused = segments.len();
         if let Some(last) = segments.last()
             && !self.continues_after(name, snapshot, last).await?
         {
             segments.clear();
         }
+        let before = before.filter(|log| log.created_ms == snapshot.created_ms && segments.len() == reused);
         let wanted = snapshot.spans_after(segments.last().map(Segment::end));
         let to_copy: u64 = wanted.iter().map(|span| span.last.entry.count() - span.next.entry.previous().count()).sum();
         self.meter.advance(snapshot.entries().saturating_sub(to_copy));
@@ -299,14 +302,59 @@ impl BackupJob<'_> {
             self.progress.borrow_mut().record(name, snapshot.created_ms, earlier, segment);
         };
         self.copy_entries(&mut reader, &mut segments, record).await?;
+        let horizon = Box::pin(self.add_compacted(name, snapshot, before, &mut segments, is_usable)).await?;
         Ok(Log {
             created_ms: snapshot.created_ms,
             properties: snapshot.properties.clone(),
             terminated: snapshot.terminated,
-            compacted: snapshot.cursors.contains_key(COMPACTION),
+            compacted: snapshot.is_compacted() || horizon.is_some(),
+            horizon,
             pieces: segments,
             subscriptions: subscriptions.collect(),
         })
+    }
+
+    /// Adds the values that only the compacted log has, and returns its horizon.
+    async fn add_compacted(
+        &self,
+        name: &TopicName,
+        cut: &LogSnapshot,
+        before: Option<&Log>,
+        segments: &mut Vec<Segment>,
+        is_usable: impl Fn(&Segment) -> bool,
+    ) -> Result<Option<Position>, Failure> {
+        let copied: u64 = segments.iter().map(|segment| u64::from(segment.entries)).sum();
+        if cut.compaction.is_none() && copied == cut.entries() {
+            return Ok(None);
+        }
+        let now = self.region.snapshot(name).await.map_err(unreadable)?.filter(|now| now.created_ms == cut.created_ms);
+        let Some((compaction, trimmed)) = now.and_then(|now| Some((now.compaction?, now.trimmed))) else { return Ok(None) };
+        compacted::drop_before_loss(segments, cut, trimmed);
+        if let Some(all) = before.and_then(|log| compacted::reuse(log, segments, compaction.horizon, is_usable)) {
+            *segments = all;
+            return Ok(Some(compaction.horizon));
+        }
+        let mut reader = CompactedReader::new(&self.region, name, (cut.created_ms, compaction), segments);
+        let (mut next, mut sparse) = (reader.next().await.map_err(unreadable)?, Vec::new());
+        while let Some(start) = next.as_ref().map(|entry| entry.position) {
+            let mut builder = self.start_segment(start, None).sparse();
+            while let Some(entry) = next
+                .take_if(|entry| builder.accepts(entry.position) && compacted::is_same_gap(segments, start, entry.position))
+            {
+                builder.push(entry.position, &entry.body, &entry.summary);
+                next = reader.next().await.map_err(unreadable)?;
+            }
+            let (segment, file) = builder.finish();
+            self.catalog.store.put(&segment.key(), file).await?;
+            sparse.push(segment);
+        }
+        let horizon = reader.compaction.horizon;
+        *segments = compacted::merge(segments, sparse);
+        Ok(Some(horizon))
+    }
+
+    fn start_segment(&self, start: Position, spare: Option<Bytes>) -> SegmentBuilder {
+        SegmentBuilder::new(self.id.clone(), self.next_segment.replace(self.next_segment.get() + 1), start, spare)
     }
 
     /// Whether the log still continues from this segment: a server restored from a disk copy reuses positions for other entries.
@@ -356,12 +404,11 @@ impl BackupJob<'_> {
         spare: Option<Bytes>,
     ) -> Result<Option<(Segment, Bytes)>, Failure> {
         let Some(start) = next.as_ref().map(|entry| entry.position) else { return Ok(None) };
-        let mut builder =
-            SegmentBuilder::new(self.id.clone(), self.next_segment.replace(self.next_segment.get() + 1), start, spare);
+        let mut builder = self.start_segment(start, spare);
         // Drop each entry before reading the next, so that the socket buffer is reused.
         while next
             .take_if(|entry| builder.accepts(entry.position))
-            .map(|entry| builder.push(&entry.body, &entry.summary))
+            .map(|entry| builder.push(entry.position, &entry.body, &entry.summary))
             .is_some()
         {
             self.meter.advance(1);

@@ -11,6 +11,9 @@ use super::manifest::{Acks, Log, Segment};
 use base::{LedgerId, Position};
 use std::collections::{BTreeMap, VecDeque};
 
+/// The name of the cursor with which earlier versions compact a topic.
+pub(super) const COMPACTION: &str = "__compaction";
+
 /// A log at one instant.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct LogSnapshot {
@@ -25,6 +28,16 @@ pub(super) struct LogSnapshot {
     pub(super) cursors: BTreeMap<String, Acks>,
     /// The server also reported acknowledgements past the first hole.
     pub(super) has_all_acks: bool,
+    pub(super) compaction: Option<Compaction>,
+}
+
+/// A topic's compacted log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Compaction {
+    pub(super) horizon: Position,
+    /// Its last entry.
+    pub(super) last: Option<Position>,
+    pub(super) entries: u64,
 }
 
 /// Entries of one ledger, from `next` to `last`.
@@ -47,6 +60,10 @@ impl LogSnapshot {
     pub(super) fn end(&self) -> Option<Position> {
         let last = self.ledgers.last_key_value().map(|(ledger, entries)| Position::new(*ledger, entries - 1));
         last.or(self.trimmed)
+    }
+
+    pub(super) fn is_compacted(&self) -> bool {
+        self.compaction.is_some() || self.cursors.contains_key(COMPACTION)
     }
 
     pub(super) fn entries(&self) -> u64 {
@@ -87,7 +104,7 @@ impl Cut {
             before.filter(|log| log.created_ms == self.shape.created_ms).into_iter().flat_map(|log| &log.pieces);
         let mut wanted = self.shape.spans_after(None);
         let mut kept = Vec::new();
-        for segment in segments.filter(|segment| self.shape.ledgers.contains_key(&segment.ledger)) {
+        for segment in segments.filter(|segment| !segment.is_sparse() && self.shape.ledgers.contains_key(&segment.ledger)) {
             // A trimmed ledger cannot be read again, so segments after it are still reusable.
             while wanted
                 .front()
@@ -116,7 +133,7 @@ impl Cut {
     pub(super) fn lost_backlog(&self, log: &Log) -> bool {
         let Some(passed) = log.subscriptions.values().map(|one| one.acknowledged.up_to).min() else { return false };
         let mut copied = BTreeMap::new();
-        copied.extend(log.pieces.iter().map(|segment| (segment.ledger, segment.end())));
+        copied.extend(log.pieces.iter().filter(|segment| !segment.is_sparse()).map(|segment| (segment.ledger, segment.end())));
         let is_missing = |span: &Span| copied.get(&span.last.ledger) != Some(&span.last);
         self.missed_ledgers || self.shape.spans_after(passed).iter().any(is_missing)
     }

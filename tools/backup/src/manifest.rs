@@ -14,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const MAGIC: &str = "meridian-backup";
 const FORMAT: u32 = 1;
+/// The format of a manifest with sparse segments, which earlier versions must not read.
+const FORMAT_SPARSE: u32 = 2;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -62,12 +64,15 @@ pub(super) struct Log {
     pub(super) properties: BTreeMap<String, String>,
     pub(super) terminated: bool,
     pub(super) compacted: bool,
+    /// The horizon of the compacted log that its sparse segments are from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) horizon: Option<Position>,
     /// In the order of the log.
     pub(super) pieces: Vec<Segment>,
     pub(super) subscriptions: BTreeMap<SubscriptionName, Subscription>,
 }
 
-/// A file with consecutive entries of one ledger.
+/// A file with consecutive entries of one ledger or, if it is sparse, of a compacted log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Segment {
@@ -76,6 +81,9 @@ pub(super) struct Segment {
     pub(super) number: u64,
     pub(super) ledger: LedgerId,
     pub(super) first: i64,
+    /// The last entry of a sparse segment.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) last: Option<Position>,
     pub(super) entries: u32,
     pub(super) messages: u32,
     pub(super) bytes: u32,
@@ -117,9 +125,13 @@ pub struct Size {
 
 /// A line with `magic`, the format and a checksum, then `value` as JSON.
 pub(super) fn seal(magic: &str, value: &impl Serialize) -> Vec<u8> {
+    seal_as(magic, FORMAT, value)
+}
+
+fn seal_as(magic: &str, format: u32, value: &impl Serialize) -> Vec<u8> {
     // Strings, numbers and maps with string keys always serialize.
     let json = serde_json::to_vec(value).unwrap_or_default();
-    let mut file = format!("{magic} {FORMAT} {:08x}\n", crc32c::crc32c(&json)).into_bytes();
+    let mut file = format!("{magic} {format} {:08x}\n", crc32c::crc32c(&json)).into_bytes();
     file.extend(json);
     file
 }
@@ -133,8 +145,8 @@ pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T,
         [first, format, checksum, ..] if first == magic => (format, checksum),
         _ => return Err("has no manifest header".to_owned()),
     };
-    if format != FORMAT.to_string() {
-        return Err(format!("has format {format:.10}, and this binary reads {FORMAT}: use a newer one"));
+    if ![FORMAT, FORMAT_SPARSE].iter().any(|known| format == known.to_string()) {
+        return Err(format!("has format {format:.10}, and this binary reads up to {FORMAT_SPARSE}: use a newer one"));
     }
     if checksum != format!("{:08x}", crc32c::crc32c(json)) {
         return Err("is damaged: its checksum is wrong".to_owned());
@@ -145,7 +157,7 @@ pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T,
 impl Log {
     /// Checks that the segments are in order.
     pub(super) fn check(&self, topic: &TopicName) -> Result<(), String> {
-        let is_valid = |segment: &Segment| segment.entries > 0 && (0..1 << 48).contains(&segment.first);
+        let is_valid = |segment: &Segment| segment.entries > 0 && (0..1 << 48).contains(&segment.first) && segment.start() <= segment.end();
         if !self.pieces.iter().all(is_valid) || !self.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
             return Err(format!("has the segments of {topic} out of order"));
         }
@@ -178,7 +190,8 @@ impl Manifest {
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        seal(MAGIC, self)
+        let is_sparse = self.contents.pieces().any(|(_, segment)| segment.is_sparse());
+        seal_as(MAGIC, if is_sparse { FORMAT_SPARSE } else { FORMAT }, self)
     }
 
     /// # Errors
@@ -244,7 +257,11 @@ impl Segment {
 
     /// Position of the last entry.
     pub(super) fn end(&self) -> Position {
-        Position::new(self.ledger, self.first + i64::from(self.entries) - 1)
+        self.last.unwrap_or_else(|| Position::new(self.ledger, self.first + i64::from(self.entries) - 1))
+    }
+
+    pub(super) fn is_sparse(&self) -> bool {
+        self.last.is_some()
     }
 }
 
@@ -281,7 +298,7 @@ mod tests {
             changed[at] ^= 4;
             assert!(Manifest::decode(&changed).is_err() && Manifest::decode(&file[..at]).is_err(), "{at}");
         }
-        assert!(Manifest::decode(b"meridian-backup 2 0\n{}").unwrap_err().contains("use a newer one"));
+        assert!(Manifest::decode(b"meridian-backup 3 0\n{}").unwrap_err().contains("use a newer one"));
     }
 
     #[test]

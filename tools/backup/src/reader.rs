@@ -95,7 +95,7 @@ impl<'a> Reader<'a> {
             Some(connection) => connection,
             None => {
                 self.spent = PERMITS;
-                self.connection.insert(Box::pin(subscribe(self.region, self.topic, next)).await?)
+                self.connection.insert(Box::pin(subscribe(self.region, self.topic, next, false)).await?)
             }
         };
         if self.spent >= PERMITS / 2 {
@@ -127,14 +127,16 @@ impl<'a> Reader<'a> {
     }
 }
 
-async fn subscribe(region: &Region, topic: &TopicName, from: Position) -> Result<Connection, Failure> {
+pub(super) async fn subscribe(region: &Region, topic: &TopicName, from: Position, compacted: bool) -> Result<Connection, Failure> {
     let mut connection = region.connect(topic).await?;
-    let keys = [STORED_FORMAT].into_iter().chain((!region.apply_tenant_limits).then_some(BACKUP_READER));
+    // Batches of the compacted log are reduced to their live messages, for which they need Pulsar's format.
+    let keys = (!compacted).then_some(STORED_FORMAT).into_iter().chain((!region.apply_tenant_limits).then_some(BACKUP_READER));
     let command = CommandSubscribe {
         metadata: keys.map(|key| KeyValue { key: key.to_owned(), value: "true".to_owned() }).collect(),
         topic: topic.to_string(),
         subscription: format!("meridian-backup-{}-{}", std::process::id(), clock::wall_us()),
         durable: Some(false),
+        read_compacted: Some(compacted),
         start_message_id: Some(commands::message_id(from)),
         ..CommandSubscribe::default()
     };

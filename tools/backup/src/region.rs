@@ -1,6 +1,6 @@
 //! Region client for backup and restore. Uses the caller's permissions and retries when a node is lost.
 
-use super::cut::LogSnapshot;
+use super::cut::{COMPACTION, Compaction, LogSnapshot};
 use super::manifest::{Acks, Schema};
 use super::settings::{Keys, Settings};
 use super::time;
@@ -201,9 +201,6 @@ impl Region {
     }
 }
 
-/// The name of the compaction cursor.
-pub(super) const COMPACTION: &str = "__compaction";
-
 pub(super) type SubscriptionInfo = (BTreeMap<String, String>, bool);
 
 /// Retries while the region is unreachable or not ready.
@@ -289,7 +286,12 @@ fn parse_snapshot(info: &Value) -> Option<LogSnapshot> {
     }
     let cursor = |(name, one): (&String, &Value)| {
         let (ranges, batches) = (or_none(&one["acknowledgedRanges"])?, or_none(&one["partlyAcknowledged"])?);
-        Some((name.clone(), Acks { up_to: position(&one["markDelete"]), ranges, batches }))
+        let up_to = position(&one["compactedMarkDelete"]).or_else(|| position(&one["markDelete"]));
+        Some((name.clone(), Acks { up_to, ranges, batches }))
+    };
+    let compaction = |log: &Value| {
+        let (horizon, last) = (position(&log["horizon"])?, position(&log["lastEntry"]));
+        Some(Compaction { horizon, last, entries: log["entries"].as_u64()? })
     };
     Some(LogSnapshot {
         created_ms: time::date(info["creationDate"].as_str()?)?,
@@ -299,5 +301,6 @@ fn parse_snapshot(info: &Value) -> Option<LogSnapshot> {
         trimmed: position(&info["trimmedPosition"]),
         cursors: entries(&info["cursors"]).map(cursor).collect::<Option<_>>()?,
         has_all_acks: !info["trimmedPosition"].is_null(),
+        compaction: compaction(&info["compactedLog"]),
     })
 }

@@ -18,6 +18,7 @@ pub(super) fn segment(ledger: u64, first: i64, entries: u32) -> Segment {
         number: first.cast_unsigned(),
         ledger: LedgerId(ledger),
         first,
+        last: None,
         entries,
         messages: entries,
         bytes: 0,

@@ -1,13 +1,16 @@
 //! Segment files: [`MAGIC`], then each entry as its length and the bytes that a consumer receives. An entry of another format
 //! than Pulsar's is kept as it is stored, behind a tag (`entry::tagged`).
+//!
+//! A sparse segment starts with [`MAGIC_SPARSE`], and has each entry's ledger and entry id before its length.
 
 use super::manifest::Segment;
 use super::names::BackupId;
-use base::Position;
+use base::{LedgerId, Position};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 
 const MAGIC: &[u8; 8] = b"MRDNPC1\n";
+const MAGIC_SPARSE: &[u8; 8] = b"MRDNPC2\n";
 /// A segment ends with the entry that reaches this size.
 const SEGMENT_BYTES: usize = 8 << 20;
 /// Buffer alignment for direct I/O.
@@ -69,6 +72,7 @@ impl SegmentBuilder {
             number,
             ledger: start.ledger,
             first: start.entry.0,
+            last: None,
             entries: 0,
             messages: 0,
             bytes: 0,
@@ -81,12 +85,24 @@ impl SegmentBuilder {
         Self { segment, file, last: 0 }
     }
 
-    /// Whether this entry is the next one, and there is room.
-    pub(super) fn accepts(&self, position: Position) -> bool {
-        self.file.len() < SEGMENT_BYTES && position == self.segment.end().next()
+    /// Makes a new segment a sparse one.
+    pub(super) fn sparse(mut self) -> Self {
+        self.file.copy_from_slice(MAGIC_SPARSE);
+        self.segment.last = Some(self.segment.start());
+        self
     }
 
-    pub(super) fn push(&mut self, body: &[u8], glance: &EntrySummary) {
+    /// Whether this entry may be the next one, and there is room.
+    pub(super) fn accepts(&self, position: Position) -> bool {
+        self.file.len() < SEGMENT_BYTES && (self.segment.is_sparse() || position == self.segment.end().next())
+    }
+
+    pub(super) fn push(&mut self, position: Position, body: &[u8], glance: &EntrySummary) {
+        if let Some(last) = &mut self.segment.last {
+            *last = position;
+            self.file.put_u64(position.ledger.0);
+            self.file.put_i64(position.entry.0);
+        }
         self.file.put_u32(u32::try_from(body.len()).expect("a frame is below 4 GiB"));
         self.last = self.file.len();
         self.file.put_slice(body);
@@ -103,25 +119,31 @@ impl SegmentBuilder {
     }
 }
 
-/// Splits a segment file into entries.
+/// Splits a segment file into entries, with their positions.
 ///
 /// # Errors
 /// How the file differs from the manifest, phrased to follow the file's name.
-pub(super) fn entries(segment: &Segment, mut file: Bytes) -> Result<Vec<Bytes>, String> {
+pub(super) fn entries(segment: &Segment, mut file: Bytes) -> Result<Vec<(Position, Bytes)>, String> {
     if file.len() != segment.bytes as usize {
         return Err(format!("has {} bytes instead of {}", file.len(), segment.bytes));
     }
     if crc32c::crc32c(&file) != segment.crc32c {
         return Err("is damaged: its checksum is wrong".to_owned());
     }
-    if !file.starts_with(MAGIC) {
+    if !file.starts_with(if segment.is_sparse() { MAGIC_SPARSE } else { MAGIC }) {
         return Err("has no segment header".to_owned());
     }
     file.advance(MAGIC.len());
     let mut entries = Vec::new();
+    let mut position = segment.start();
     while file.has_remaining() {
+        if segment.is_sparse() {
+            let (ledger, entry) = file.try_get_u64().ok().zip(file.try_get_i64().ok()).ok_or("ends inside an entry")?;
+            position = Position::new(LedgerId(ledger), entry);
+        }
         let size = file.try_get_u32().ok().map(|size| size as usize).filter(|size| *size <= file.len());
-        entries.push(file.split_to(size.ok_or("ends inside an entry")?));
+        entries.push((position, file.split_to(size.ok_or("ends inside an entry")?)));
+        position = position.next();
     }
     if entries.len() != segment.entries as usize {
         return Err(format!("has {} entries instead of {}", entries.len(), segment.entries));
@@ -132,7 +154,6 @@ pub(super) fn entries(segment: &Segment, mut file: Bytes) -> Result<Vec<Bytes>, 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use base::LedgerId;
     use wire::payload::build_body;
     use wire::pulsar::MessageMetadata;
 
@@ -149,6 +170,20 @@ mod tests {
     }
 
     #[test]
+    fn a_sparse_segment_keeps_the_positions_of_its_entries() {
+        let wanted = [(at(3, 4), Bytes::from("a")), (at(3, 90), Bytes::new()), (at(8, 1), Bytes::from("c"))];
+        let mut filling = SegmentBuilder::new(BackupId::new(0, 0), 0, at(3, 4), None).sparse();
+        for (position, body) in &wanted {
+            assert!(filling.accepts(*position));
+            filling.push(*position, body, &EntrySummary::of(body));
+        }
+        let (segment, file) = filling.finish();
+        assert_eq!((segment.start(), segment.end()), (at(3, 4), at(8, 1)));
+        assert_eq!(entries(&segment, file.clone()).unwrap(), wanted);
+        assert!(entries(&Segment { last: None, ..segment }, file).unwrap_err().contains("header"));
+    }
+
+    #[test]
     fn entries_round_trip_and_corruption_is_detected() {
         let batch = MessageMetadata {
             publish_time: 20,
@@ -159,7 +194,8 @@ mod tests {
         let bodies =
             [build_body(&batch, b"a"), build_body(&MessageMetadata { publish_time: 9, ..Default::default() }, b"")];
         let mut filling = SegmentBuilder::new(BackupId::new(0, 0), 0, at(7, 4), None);
-        bodies.iter().for_each(|body| filling.push(body, &EntrySummary::of(body)));
+        let bodies: Vec<_> = [at(7, 4), at(7, 5)].into_iter().zip(bodies).collect();
+        bodies.iter().for_each(|(at, body)| filling.push(*at, body, &EntrySummary::of(body)));
         assert!(filling.accepts(at(7, 6)) && !filling.accepts(at(7, 7)) && !filling.accepts(at(8, 0)));
         let (segment, file) = filling.finish();
         assert_eq!((segment.end(), segment.messages, segment.earliest_ms), (at(7, 5), 6, 9));

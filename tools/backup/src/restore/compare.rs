@@ -10,7 +10,7 @@ use crate::cut::LogSnapshot;
 use crate::manifest::Log;
 use crate::options::Existing;
 use crate::reader::Reader;
-use crate::region::{COMPACTION, Region, in_topic};
+use crate::region::{Region, in_topic};
 use crate::settings::Settings;
 use crate::{first_lines, note};
 use base::TopicName;
@@ -144,7 +144,7 @@ async fn compare_log(
     if log.terminated != snapshot.terminated {
         comparison.differences.push(format!("it is {}terminated", if snapshot.terminated { "" } else { "not " }));
     }
-    if log.compacted && !positions.ordinals.is_empty() && !snapshot.cursors.contains_key(COMPACTION) {
+    if log.compacted && !positions.ordinals.is_empty() && !snapshot.is_compacted() {
         comparison.differences.push("it is not compacted".to_owned());
     }
     Ok(comparison)

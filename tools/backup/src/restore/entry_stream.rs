@@ -22,9 +22,8 @@ pub(super) struct EntryStream<'a> {
     topic: &'a TopicName,
     versions: Option<&'a Versions>,
     segments: std::slice::Iter<'a, Segment>,
-    /// The remaining entries of the current segment; `next` is the position of the first.
-    bodies: std::vec::IntoIter<Bytes>,
-    next: Position,
+    /// The remaining entries of the current segment.
+    bodies: std::vec::IntoIter<(Position, Bytes)>,
     until_ms: Option<u64>,
 }
 
@@ -45,7 +44,6 @@ impl<'a> EntryStream<'a> {
             versions,
             segments,
             bodies,
-            next: Position::EARLIEST,
             until_ms: None,
         }
     }
@@ -54,17 +52,16 @@ impl<'a> EntryStream<'a> {
     /// A damaged segment, before any of its entries is returned.
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, Failure> {
         loop {
-            let Some(body) = self.bodies.next() else {
+            let Some((position, body)) = self.bodies.next() else {
                 let Some(segment) = self.segments.next() else { return Ok(None) };
                 let bodies = Box::pin(self.catalog.entries(self.topic, segment)).await?;
                 let bodies = bodies.map_err(|problem| {
                     Failure::refused(problem).hint("`meridian backup verify` shows which backups are intact")
                 })?;
-                (self.bodies, self.next, self.until_ms) = (bodies.into_iter(), segment.start(), segment.until_ms);
+                (self.bodies, self.until_ms) = (bodies.into_iter(), segment.until_ms);
                 continue;
             };
-            let (position, summary) = (self.next, EntrySummary::of(&body));
-            self.next = position.next();
+            let summary = EntrySummary::of(&body);
             // Segments of two backups may overlap.
             if self.positions.is_before(position) && self.until_ms.is_none_or(|until_ms| summary.publish_ms <= until_ms)
             {

@@ -1,0 +1,228 @@
+//! Copies the values that only a topic's compacted log still has, because compaction has freed their ledgers.
+//!
+//! They go to sparse segments, which fill the gaps between the segments of the topic's log. A restore publishes both in position
+//! order and compacts the topic again.
+//!
+//! **Invariants**
+//! - I1  the compacted log is read after the topic's log, and up to the horizon of the last run that overlaps the copy. So a value
+//!   that a run has replaced meanwhile is in the backup in its newer version.
+//! - I2  no segment of the topic's log precedes an entry that was trimmed before it was copied: that may have been a tombstone.
+//!
+//! **Tests**  `chaos/live/python/compaction/backup.py`.
+
+use super::cut::{Compaction, LogSnapshot};
+use super::manifest::{Log, Segment};
+use super::reader::{Entry, subscribe};
+use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region};
+use super::segment::EntrySummary;
+use base::{LedgerId, Position, TopicName};
+use bytes::Bytes;
+use client::clock;
+use client::error::ClientError;
+use client::pulsar::{Connection, Incoming};
+use entry::compression::{compress, decompress};
+use exit::Failure;
+use std::collections::BTreeSet;
+use std::time::Duration;
+use wire::commands;
+use wire::payload::{BatchBuilder, BatchView, PayloadView, build_body};
+use wire::pulsar::{CommandFlow, MessageMetadata};
+
+/// Flow permits, in messages; the socket bounds the bytes in flight.
+const PERMITS: u32 = 200_000;
+/// After this long without an entry, check whether a run has removed the one that is awaited.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Reads the live entries that lie outside the segments of the topic's log.
+#[derive(Debug)]
+pub(super) struct CompactedReader<'a> {
+    region: &'a Region,
+    topic: &'a TopicName,
+    created_ms: u64,
+    copied: &'a [Segment],
+    /// The compacted log that is being read.
+    pub(super) compaction: Compaction,
+    next: Position,
+    /// Entries received; `None` once a run has replaced the log.
+    received: Option<u64>,
+    /// With the permits used since its last flow command.
+    connection: Option<(Connection, u32)>,
+}
+
+impl<'a> CompactedReader<'a> {
+    pub(super) fn new(
+        region: &'a Region,
+        topic: &'a TopicName,
+        (created_ms, compaction): (u64, Compaction),
+        copied: &'a [Segment],
+    ) -> Self {
+        Self { region, topic, created_ms, copied, compaction, next: Position::EARLIEST, received: Some(0), connection: None }
+    }
+
+    pub(super) async fn next(&mut self) -> Result<Option<Entry>, Failure> {
+        let mut stuck_since = None;
+        loop {
+            let problem = match self.compaction.last.filter(|last| self.next <= *last) {
+                None => None,
+                Some(last) => match self.receive().await {
+                    Ok(Some((position, body, live))) if position <= last => {
+                        (self.next, self.received, stuck_since) = (position.next(), self.received.map(|n| n + 1), None);
+                        if covers(self.copied, position) {
+                            continue;
+                        }
+                        let body = live_part(body, &live).map_err(|how| Failure::refused(format!("entry {position}: {how}")))?;
+                        return Ok(Some(Entry { position, summary: EntrySummary::of(&body), body }));
+                    }
+                    Ok(_) => Some(Failure::unreachable(format!("entry {last} of the compacted log was not delivered"))),
+                    Err(failure) => Some(failure),
+                },
+            };
+            self.connection = None;
+            let snapshot = Box::pin(self.region.snapshot(self.topic)).await?;
+            let Some(now) = snapshot.filter(|now| now.created_ms == self.created_ms).and_then(|now| now.compaction) else {
+                return Ok(None);
+            };
+            if now != self.compaction {
+                (self.compaction, self.received) = (now, None); // I1
+                continue;
+            }
+            let Some(problem) = problem else {
+                let is_whole = self.received.is_none_or(|received| received == now.entries);
+                return if is_whole { Ok(None) } else { Err(Failure::unreachable("its reader's backlog was cleared")) };
+            };
+            if !problem.is_unreachable() || clock::now() - *stuck_since.get_or_insert_with(clock::now) >= RETRY_TIMEOUT {
+                return Err(problem);
+            }
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+    }
+
+    /// The next entry with its live set; `None` on an idle timeout.
+    async fn receive(&mut self) -> Result<Option<(Position, Bytes, Vec<i64>)>, Failure> {
+        let (connection, spent) = match &mut self.connection {
+            Some(connection) => connection,
+            None => self.connection.insert((Box::pin(subscribe(self.region, self.topic, self.next, true)).await?, PERMITS)),
+        };
+        if *spent >= PERMITS / 2 {
+            connection.send(&CommandFlow { consumer_id: 1, message_permits: std::mem::take(spent) }.into()).await?;
+        }
+        loop {
+            let Ok(incoming) = tokio::time::timeout(IDLE_TIMEOUT, connection.next()).await else { return Ok(None) };
+            match incoming? {
+                Incoming::Message { id, body, ack_set, .. } => {
+                    let live: u32 = ack_set.iter().map(|word| word.count_ones()).sum();
+                    *spent += if ack_set.is_empty() { EntrySummary::of(&body).messages() } else { live };
+                    return Ok(Some((commands::position(&id), body, ack_set)));
+                }
+                Incoming::Closed(_) => return Err(ClientError::Closed.into()),
+                Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
+            }
+        }
+    }
+}
+
+/// Whether one of these ordered segments spans `position`.
+fn covers(segments: &[Segment], position: Position) -> bool {
+    segments.get(segments.partition_point(|one| one.end() < position)).is_some_and(|one| one.start() <= position)
+}
+
+/// Whether none of these ordered segments starts between two positions.
+pub(super) fn is_same_gap(segments: &[Segment], one: Position, other: Position) -> bool {
+    let gap = |position| segments.partition_point(|segment| segment.start() < position);
+    gap(one) == gap(other)
+}
+
+/// A batch with only the messages whose bit is set in `live`; an empty set stands for all.
+fn live_part(body: Bytes, live: &[i64]) -> Result<Bytes, String> {
+    if live.is_empty() {
+        return Ok(body);
+    }
+    let PayloadView { metadata, payload, .. } = PayloadView::parse(&body).map_err(|error| error.to_string())?;
+    let plain = decompress(metadata.compression(), &payload, metadata.uncompressed_size())?;
+    let mut batch = BatchBuilder::default();
+    for (index, message) in BatchView::new(plain, metadata.num_messages_in_batch().cast_unsigned()).enumerate() {
+        let message = message.map_err(|error| error.to_string())?;
+        if live.get(index / 64).is_some_and(|word| word >> (index % 64) & 1 == 1) {
+            batch.push(message.metadata, &message.payload);
+        }
+    }
+    let (num_messages_in_batch, plain) = (Some(batch.messages().cast_signed()), batch.finish());
+    let metadata = MessageMetadata { num_messages_in_batch, uncompressed_size: plain.len().try_into().ok(), ..metadata };
+    Ok(build_body(&metadata, &compress(metadata.compression(), plain).ok_or("it cannot be compressed")?))
+}
+
+/// Drops the segments before the last part of `cut` that was trimmed before it was copied (I2).
+pub(super) fn drop_before_loss(segments: &mut Vec<Segment>, cut: &LogSnapshot, trimmed: Option<Position>) {
+    let ends = cut.spans_after(None).into_iter().map(|span| span.last);
+    let lost = ends.filter(|last| Some(*last) <= trimmed && !covers(segments, *last)).next_back();
+    segments.retain(|segment| Some(segment.start()) > lost);
+}
+
+/// `copied` merged with the sparse segments of an earlier backup, if those still fill exactly its gaps.
+pub(super) fn reuse(
+    before: &Log,
+    copied: &[Segment],
+    horizon: Position,
+    is_present: impl Fn(&Segment) -> bool,
+) -> Option<Vec<Segment>> {
+    let (sparse, dense): (Vec<Segment>, Vec<Segment>) = before.pieces.iter().cloned().partition(Segment::is_sparse);
+    let ledgers = |segments: &[Segment]| -> BTreeSet<LedgerId> {
+        segments.iter().map(|segment| segment.ledger).filter(|ledger| *ledger <= horizon.ledger).collect()
+    };
+    let is_same = before.horizon == Some(horizon) && ledgers(&dense) == ledgers(copied) && sparse.iter().all(is_present);
+    is_same.then(|| merge(copied, sparse)).filter(|all| all.is_sorted_by(|one, next| one.end() < next.start()))
+}
+
+pub(super) fn merge(copied: &[Segment], mut sparse: Vec<Segment>) -> Vec<Segment> {
+    sparse.extend_from_slice(copied);
+    sparse.sort_by_key(Segment::start);
+    sparse
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::samples::{log, segment};
+    use wire::pulsar::{CompressionType, SingleMessageMetadata};
+
+    fn at(ledger: u64, entry: i64) -> Position {
+        Position::new(LedgerId(ledger), entry)
+    }
+
+    #[test]
+    fn a_batch_keeps_its_live_messages_and_its_codec() {
+        let body = |payloads: &[&str]| {
+            let mut batch = BatchBuilder::default();
+            payloads.iter().for_each(|text| batch.push(SingleMessageMetadata::default(), text.as_bytes()));
+            let (num_messages_in_batch, plain) = (Some(batch.messages().cast_signed()), batch.finish());
+            let (compression, uncompressed_size) = (Some(CompressionType::Lz4 as i32), plain.len().try_into().ok());
+            let metadata = MessageMetadata { num_messages_in_batch, compression, uncompressed_size, ..Default::default() };
+            build_body(&metadata, &compress(CompressionType::Lz4, plain).unwrap())
+        };
+        assert_eq!(live_part(body(&["a", "b", "c", "d"]), &[0b0110]), Ok(body(&["b", "c"])));
+        assert_eq!(live_part(body(&["a", "b"]), &[]), Ok(body(&["a", "b"])));
+    }
+
+    #[test]
+    fn segments_before_a_trimmed_gap_are_dropped() {
+        let cut = LogSnapshot { ledgers: [6, 7, 8].map(|id| (LedgerId(id), 4)).into(), ..LogSnapshot::default() };
+        let kept = |mut segments: Vec<Segment>, trimmed| {
+            drop_before_loss(&mut segments, &cut, Some(trimmed));
+            segments.iter().map(|segment| segment.ledger.0).collect::<Vec<_>>()
+        };
+        assert_eq!(kept(vec![segment(6, 0, 4), segment(7, 0, 4), segment(8, 0, 4)], at(7, 3)), [6, 7, 8]);
+        assert_eq!(kept(vec![segment(6, 0, 4), segment(7, 0, 2), segment(8, 0, 4)], at(7, 3)), [8]);
+        assert_eq!(kept(vec![segment(6, 0, 4), segment(8, 0, 4)], at(5, 3)), [6, 8], "ledger 6 is still a backlog");
+    }
+
+    #[test]
+    fn sparse_segments_are_reused_until_a_run_or_a_trim() {
+        let sparse = Segment { last: Some(at(5, 9)), ..segment(2, 1, 3) };
+        let before = Log { horizon: Some(at(7, 1)), ..log(5, [sparse.clone(), segment(6, 0, 4), segment(7, 0, 2)]) };
+        let grown = [segment(6, 0, 4), segment(7, 0, 2), segment(8, 0, 1)];
+        assert_eq!(reuse(&before, &grown, at(7, 1), |_| true), Some([&[sparse], &grown[..]].concat()));
+        assert_eq!(reuse(&before, &grown, at(7, 1), |_| false), None);
+        assert_eq!(reuse(&before, &grown, at(8, 0), |_| true), None);
+        assert_eq!(reuse(&before, &grown[1..], at(7, 1), |_| true), None);
+    }
+}
