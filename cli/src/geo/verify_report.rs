@@ -31,9 +31,10 @@ pub(super) fn print_result(
         Some((what, _)) => format!("{}  {what}", paint("31", "differs")),
         None => {
             format!(
-                "{}    {topic}  {}{}",
+                "{}    {topic}  {}{}{}",
                 paint("32", "equal"),
                 digests(verdict, &names),
+                compacted(verdict, &names),
                 subscriptions(acked.as_ref())
             )
         }
@@ -48,6 +49,16 @@ fn subscriptions(acked: Option<&AckCheckResult>) -> String {
     let alone = acked.missing_subscriptions.iter().map(|(name, region)| format!(", {name} not replicated in {region}"));
     let extra = in_flight.chain(alone).collect::<String>();
     format!("; {} with matching acknowledgements{extra}", pluralize(acked.subscriptions, "subscription"))
+}
+
+/// `; compacted logs are not compared or replicated: 84 values in east, 0 values in west`.
+fn compacted(verdict: &LogCheckResult, names: &RegionNames<'_>) -> String {
+    let each =
+        verdict.compacted.iter().map(|(at, count)| format!("{} in {}", pluralize(*count, "value"), names.of(*at)));
+    match each.collect::<Vec<_>>().join(", ") {
+        counts if counts.is_empty() => counts,
+        counts => format!("; compacted logs are not compared or replicated: {counts}"),
+    }
 }
 
 /// `east: 84 messages in 42 entries up to 7:41, sha256 …, 3 entries in flight to west; west: …`.
@@ -125,6 +136,7 @@ fn to_json(
     json!({
         "topic": topic,
         "isEqual": difference.is_none(),
+        "compacted": names.counts(&verdict.compacted),
         "origins": origins.collect::<serde_json::Map<_, _>>(),
         "leftOut": verdict.excluded,
         "subscriptions": acked.as_ref().map(|acked| json!({
@@ -156,7 +168,7 @@ mod tests {
         let difference =
             difference.map(|mismatch| Difference { mismatch, region: west, other: east, origin: east, position: last });
         let numbers = [(name("east"), east), (name("west"), west)].into();
-        LogCheckResult { origins: [(east, proof)].into(), numbers, excluded: 0, difference }
+        LogCheckResult { origins: [(east, proof)].into(), numbers, difference, ..LogCheckResult::default() }
     }
 
     #[test]
@@ -171,6 +183,16 @@ mod tests {
                 assert!(first.contains(part), "{first} lacks {part}");
             }
         }
+    }
+
+    #[test]
+    fn the_sizes_of_compacted_logs_are_reported() {
+        let mut verdict = verdict(None);
+        assert_eq!(compacted(&verdict, &RegionNames::of_verdict(&verdict)), "");
+        verdict.compacted = [(RegionId(1), 84), (RegionId(2), 0)].into();
+        assert!(
+            compacted(&verdict, &RegionNames::of_verdict(&verdict)).ends_with(": 84 values in east, 0 values in west")
+        );
     }
 
     #[test]

@@ -23,11 +23,12 @@ use compacted::{CompactedLog, CompactedRead, LiveEntry, ReadError};
 use managed::{AckSet, CursorId, CursorKind};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
+use txn::participant::TxnAck;
 
 const ACKS_MAX: usize = 100_000;
 const PROPERTY_BYTES: usize = 16 << 10;
 /// How long to wait after a failed read of the compacted log.
-pub(crate) const READ_RETRY: Duration = Duration::from_millis(200);
+const READ_RETRY: Duration = Duration::from_millis(200);
 
 /// What remains of a batch after two acknowledgements; `None` for nothing.
 fn intersect(one: Option<&AckSet>, other: Option<&AckSet>) -> Option<AckSet> {
@@ -230,8 +231,7 @@ impl CompactedAcks {
                 return Err((ErrorCode::TooMany, text));
             }
         };
-        freed.acked.insert(position, left);
-        self.is_dirty |= freed.is_durable();
+        self.is_dirty |= freed.acked.insert(position, left.clone()) != Some(left) && freed.is_durable();
         Ok(true)
     }
 
@@ -252,6 +252,14 @@ impl CompactedAcks {
         }
         if freed.mark >= freed.until {
             self.freed = None;
+        }
+    }
+
+    /// Records an acknowledgement of a committed transaction. One that exceeds the limit (I3) is redelivered.
+    pub(crate) fn commit(&mut self, ack: &TxnAck, log: &CompactedLog) {
+        match ack.is_cumulative {
+            true => self.ack_up_to(ack.position, ack.left.clone()),
+            false => drop(self.ack_one(ack.position, ack.left.clone(), log)),
         }
     }
 

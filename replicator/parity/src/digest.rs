@@ -122,6 +122,9 @@ pub struct DigestPage {
     pub end: Option<Position>,
     /// The last entry of this log that retention has removed.
     pub trimmed: Option<Position>,
+    /// The messages of its compacted log, which have no digests.
+    #[serde(default)]
+    pub compacted: u64,
     /// Entries of this page that were restricted to some regions.
     pub left_out: u64,
     /// The delay that the region asks for before the next request, milliseconds.

@@ -49,6 +49,8 @@ pub struct LogCheckResult {
     pub numbers: BTreeMap<RegionName, RegionId>,
     /// Entries that their producers restricted to some regions, counted in the log that has the most.
     pub excluded: u64,
+    /// The messages in each region's compacted log, which are not compared; empty if no region has trimmed a compacted topic.
+    pub compacted: BTreeMap<RegionId, u64>,
     /// The first difference; the check stops there.
     pub difference: Option<Difference>,
 }
@@ -66,6 +68,7 @@ struct RegionLog {
     /// Up to here nothing of this log is compared.
     trimmed: Option<Position>,
     excluded: u64,
+    compacted: u64,
     is_read: bool,
 }
 
@@ -271,6 +274,9 @@ impl LogCheck {
     fn finish(&mut self, difference: Option<Difference>) {
         let mut result = LogCheckResult { difference, numbers: self.numbers.clone(), ..LogCheckResult::default() };
         result.excluded = self.logs.iter().map(|log| log.excluded).max().unwrap_or(0);
+        if self.logs.iter().any(|log| log.compacted > 0 && log.trimmed.is_some()) {
+            result.compacted = self.logs.iter().filter_map(|log| Some((log.number?, log.compacted))).collect();
+        }
         for origin in self.origins() {
             let views = self.views(origin);
             let found = self.found.remove(&origin).unwrap_or_default();
@@ -310,7 +316,7 @@ impl RegionLog {
             self.is_read = true;
             return;
         };
-        self.number = Some(page.region);
+        (self.number, self.compacted) = (Some(page.region), page.compacted);
         // If retention advanced meanwhile, there may be a hole after the blocks read earlier.
         let is_kept = |block: &Block| Some(block.at) > page.trimmed;
         let own_lost = page.blocks.iter().chain(&page.open).chain(&self.blocks);

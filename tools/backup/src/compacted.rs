@@ -56,7 +56,16 @@ impl<'a> CompactedReader<'a> {
         (created_ms, compaction): (u64, Compaction),
         copied: &'a [Segment],
     ) -> Self {
-        Self { region, topic, created_ms, copied, compaction, next: Position::EARLIEST, received: Some(0), connection: None }
+        Self {
+            region,
+            topic,
+            created_ms,
+            copied,
+            compaction,
+            next: Position::EARLIEST,
+            received: Some(0),
+            connection: None,
+        }
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<Entry>, Failure> {
@@ -70,7 +79,8 @@ impl<'a> CompactedReader<'a> {
                         if covers(self.copied, position) {
                             continue;
                         }
-                        let body = live_part(body, &live).map_err(|how| Failure::refused(format!("entry {position}: {how}")))?;
+                        let body = live_part(body, &live)
+                            .map_err(|how| Failure::refused(format!("entry {position}: {how}")))?;
                         return Ok(Some(Entry { position, summary: EntrySummary::of(&body), body }));
                     }
                     Ok(_) => Some(Failure::unreachable(format!("entry {last} of the compacted log was not delivered"))),
@@ -79,7 +89,8 @@ impl<'a> CompactedReader<'a> {
             };
             self.connection = None;
             let snapshot = Box::pin(self.region.snapshot(self.topic)).await?;
-            let Some(now) = snapshot.filter(|now| now.created_ms == self.created_ms).and_then(|now| now.compaction) else {
+            let Some(now) = snapshot.filter(|now| now.created_ms == self.created_ms).and_then(|now| now.compaction)
+            else {
                 return Ok(None);
             };
             if now != self.compaction {
@@ -90,7 +101,8 @@ impl<'a> CompactedReader<'a> {
                 let is_whole = self.received.is_none_or(|received| received == now.entries);
                 return if is_whole { Ok(None) } else { Err(Failure::unreachable("its reader's backlog was cleared")) };
             };
-            if !problem.is_unreachable() || clock::now() - *stuck_since.get_or_insert_with(clock::now) >= RETRY_TIMEOUT {
+            if !problem.is_unreachable() || clock::now() - *stuck_since.get_or_insert_with(clock::now) >= RETRY_TIMEOUT
+            {
                 return Err(problem);
             }
             tokio::time::sleep(RETRY_DELAY).await;
@@ -101,7 +113,9 @@ impl<'a> CompactedReader<'a> {
     async fn receive(&mut self) -> Result<Option<(Position, Bytes, Vec<i64>)>, Failure> {
         let (connection, spent) = match &mut self.connection {
             Some(connection) => connection,
-            None => self.connection.insert((Box::pin(subscribe(self.region, self.topic, self.next, true)).await?, PERMITS)),
+            None => {
+                self.connection.insert((Box::pin(subscribe(self.region, self.topic, self.next, true)).await?, PERMITS))
+            }
         };
         if *spent >= PERMITS / 2 {
             connection.send(&CommandFlow { consumer_id: 1, message_permits: std::mem::take(spent) }.into()).await?;
@@ -147,7 +161,8 @@ fn live_part(body: Bytes, live: &[i64]) -> Result<Bytes, String> {
         }
     }
     let (num_messages_in_batch, plain) = (Some(batch.messages().cast_signed()), batch.finish());
-    let metadata = MessageMetadata { num_messages_in_batch, uncompressed_size: plain.len().try_into().ok(), ..metadata };
+    let metadata =
+        MessageMetadata { num_messages_in_batch, uncompressed_size: plain.len().try_into().ok(), ..metadata };
     Ok(build_body(&metadata, &compress(metadata.compression(), plain).ok_or("it cannot be compressed")?))
 }
 
@@ -169,7 +184,8 @@ pub(super) fn reuse(
     let ledgers = |segments: &[Segment]| -> BTreeSet<LedgerId> {
         segments.iter().map(|segment| segment.ledger).filter(|ledger| *ledger <= horizon.ledger).collect()
     };
-    let is_same = before.horizon == Some(horizon) && ledgers(&dense) == ledgers(copied) && sparse.iter().all(is_present);
+    let is_same =
+        before.horizon == Some(horizon) && ledgers(&dense) == ledgers(copied) && sparse.iter().all(is_present);
     is_same.then(|| merge(copied, sparse)).filter(|all| all.is_sorted_by(|one, next| one.end() < next.start()))
 }
 
@@ -196,7 +212,8 @@ mod tests {
             payloads.iter().for_each(|text| batch.push(SingleMessageMetadata::default(), text.as_bytes()));
             let (num_messages_in_batch, plain) = (Some(batch.messages().cast_signed()), batch.finish());
             let (compression, uncompressed_size) = (Some(CompressionType::Lz4 as i32), plain.len().try_into().ok());
-            let metadata = MessageMetadata { num_messages_in_batch, compression, uncompressed_size, ..Default::default() };
+            let metadata =
+                MessageMetadata { num_messages_in_batch, compression, uncompressed_size, ..Default::default() };
             build_body(&metadata, &compress(CompressionType::Lz4, plain).unwrap())
         };
         assert_eq!(live_part(body(&["a", "b", "c", "d"]), &[0b0110]), Ok(body(&["b", "c"])));

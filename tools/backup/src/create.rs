@@ -328,7 +328,9 @@ impl BackupJob<'_> {
             return Ok(None);
         }
         let now = self.region.snapshot(name).await.map_err(unreadable)?.filter(|now| now.created_ms == cut.created_ms);
-        let Some((compaction, trimmed)) = now.and_then(|now| Some((now.compaction?, now.trimmed))) else { return Ok(None) };
+        let Some((compaction, trimmed)) = now.and_then(|now| Some((now.compaction?, now.trimmed))) else {
+            return Ok(None);
+        };
         compacted::drop_before_loss(segments, cut, trimmed);
         if let Some(all) = before.and_then(|log| compacted::reuse(log, segments, compaction.horizon, is_usable)) {
             *segments = all;
@@ -338,9 +340,9 @@ impl BackupJob<'_> {
         let (mut next, mut sparse) = (reader.next().await.map_err(unreadable)?, Vec::new());
         while let Some(start) = next.as_ref().map(|entry| entry.position) {
             let mut builder = self.start_segment(start, None).sparse();
-            while let Some(entry) = next
-                .take_if(|entry| builder.accepts(entry.position) && compacted::is_same_gap(segments, start, entry.position))
-            {
+            while let Some(entry) = next.take_if(|entry| {
+                builder.accepts(entry.position) && compacted::is_same_gap(segments, start, entry.position)
+            }) {
                 builder.push(entry.position, &entry.body, &entry.summary);
                 next = reader.next().await.map_err(unreadable)?;
             }

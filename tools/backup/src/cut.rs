@@ -104,7 +104,9 @@ impl Cut {
             before.filter(|log| log.created_ms == self.shape.created_ms).into_iter().flat_map(|log| &log.pieces);
         let mut wanted = self.shape.spans_after(None);
         let mut kept = Vec::new();
-        for segment in segments.filter(|segment| !segment.is_sparse() && self.shape.ledgers.contains_key(&segment.ledger)) {
+        for segment in
+            segments.filter(|segment| !segment.is_sparse() && self.shape.ledgers.contains_key(&segment.ledger))
+        {
             // A trimmed ledger cannot be read again, so segments after it are still reusable.
             while wanted
                 .front()
@@ -133,7 +135,9 @@ impl Cut {
     pub(super) fn lost_backlog(&self, log: &Log) -> bool {
         let Some(passed) = log.subscriptions.values().map(|one| one.acknowledged.up_to).min() else { return false };
         let mut copied = BTreeMap::new();
-        copied.extend(log.pieces.iter().filter(|segment| !segment.is_sparse()).map(|segment| (segment.ledger, segment.end())));
+        copied.extend(
+            log.pieces.iter().filter(|segment| !segment.is_sparse()).map(|segment| (segment.ledger, segment.end())),
+        );
         let is_missing = |span: &Span| copied.get(&span.last.ledger) != Some(&span.last);
         self.missed_ledgers || self.shape.spans_after(passed).iter().any(is_missing)
     }

@@ -129,7 +129,7 @@ pub async fn verify(
 async fn verify_segment(catalog: &Catalog, topic: &TopicName, segment: &Segment) -> Result<Option<String>, Failure> {
     Ok(match catalog.entries(topic, segment).await? {
         Ok(bodies) => {
-            let error = bodies.iter().find_map(|body| wire::payload::verify_checksum(body).err());
+            let error = bodies.iter().find_map(|(_, body)| wire::payload::verify_checksum(body).err());
             error.map(|error| catalog.describe_problem(topic, segment, &format!("holds a damaged message: {error}")))
         }
         Err(problem) => Some(problem),

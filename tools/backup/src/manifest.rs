@@ -157,7 +157,9 @@ pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T,
 impl Log {
     /// Checks that the segments are in order.
     pub(super) fn check(&self, topic: &TopicName) -> Result<(), String> {
-        let is_valid = |segment: &Segment| segment.entries > 0 && (0..1 << 48).contains(&segment.first) && segment.start() <= segment.end();
+        let is_valid = |segment: &Segment| {
+            segment.entries > 0 && (0..1 << 48).contains(&segment.first) && segment.start() <= segment.end()
+        };
         if !self.pieces.iter().all(is_valid) || !self.pieces.is_sorted_by(|one, next| one.end() < next.start()) {
             return Err(format!("has the segments of {topic} out of order"));
         }

@@ -4,6 +4,7 @@ mod accounts;
 mod admin;
 mod backfill;
 mod backlog;
+mod compacted_reads;
 mod compaction;
 mod debug_log;
 mod deduplication;

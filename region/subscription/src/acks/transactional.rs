@@ -52,6 +52,9 @@ impl TxnAcks<'_> {
         }
         let id = sub.cursor();
         let is_missing = |ack: &&TxnAck, env: &Env<'_>| cursor(env, id).is_some_and(|own| !has(own, ack, env.ledger));
+        if let Some(compacted) = sub.acks.ops.compacted.if_used() {
+            acks.iter().for_each(|ack| compacted.commit(ack, env.compacted));
+        }
         for ack in acks.iter().filter(|ack| is_missing(ack, env)) {
             if ack.is_cumulative {
                 sub.acks.ops.add_up_to(ack.position, ack.left.clone());
@@ -132,7 +135,10 @@ fn hold(
         }
         acks.push(TxnAck { position: id.position, left: crate::acknowledger::ack_set(id)?, is_cumulative });
     }
-    let acked = |position| sub.acks.ops.left(own, position);
+    let acked = |position| match env.ledger.chain().contains(position) {
+        true => sub.acks.ops.left(own, position),
+        false => sub.acks.ops.compacted.left_of_freed(position).map(Option::<&_>::cloned),
+    };
     env.txns.acknowledge(txn, sub.cursor(), acks, acked, ack.request_id.map(|id| (key, id)))?;
     Ok(ids.len())
 }

@@ -35,17 +35,7 @@ impl<'a> EntryStream<'a> {
         versions: Option<&'a Versions>,
     ) -> Self {
         let (positions, segments, bodies) = (PositionMap::default(), log.pieces.iter(), Vec::new().into_iter());
-        Self {
-            positions,
-            messages: 0,
-            catalog,
-            meter,
-            topic,
-            versions,
-            segments,
-            bodies,
-            until_ms: None,
-        }
+        Self { positions, messages: 0, catalog, meter, topic, versions, segments, bodies, until_ms: None }
     }
 
     /// # Errors
