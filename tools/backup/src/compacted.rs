@@ -168,8 +168,8 @@ fn live_part(body: Bytes, live: &[i64]) -> Result<Bytes, String> {
 
 /// Drops the segments before the last part of `cut` that was trimmed before it was copied (I2).
 pub(super) fn drop_before_loss(segments: &mut Vec<Segment>, cut: &LogSnapshot, trimmed: Option<Position>) {
-    let ends = cut.spans_after(None).into_iter().map(|span| span.last);
-    let lost = ends.filter(|last| Some(*last) <= trimmed && !covers(segments, *last)).next_back();
+    let mut ends = cut.spans_after(None).into_iter().map(|span| span.last);
+    let lost = ends.rfind(|last| Some(*last) <= trimmed && !covers(segments, *last));
     segments.retain(|segment| Some(segment.start()) > lost);
 }
 

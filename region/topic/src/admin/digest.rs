@@ -117,5 +117,6 @@ fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> Di
     let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
     let trimmed = Some(log.ledger.chain().dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
     let end = Some(log.stable_position()).filter(|end| end.entry > EntryId::NONE);
-    DigestPage { numbers, region: env.core.options.region, trimmed, end, ..DigestPage::default() }
+    let compacted = log.compacted.summary().map_or(0, |summary| summary.messages);
+    DigestPage { numbers, region: env.core.options.region, compacted, trimmed, end, ..DigestPage::default() }
 }
