@@ -116,6 +116,7 @@ pub(super) fn find(evidence: &Evidence<'_>) -> Vec<Finding> {
             if !own.consumers.is_empty() && !evidence.is(|state| state.dispatch.paused) {
                 found.extend(held::find(evidence, own));
             }
+            found.extend(open_transaction(evidence, own));
             found.extend(discarded(evidence, own));
             if own.backlog.msg_backlog == 0 {
                 found.extend(idle_causes(evidence));
@@ -209,6 +210,26 @@ fn availability(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Option<Find
              authorized (--role ROLE; the audit log has failed authentications)",
         )
     })
+}
+
+/// The transaction at whose first message delivery stops. One that holds back a busy subscription only briefly is normal.
+fn open_transaction(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Option<Finding> {
+    let dispatch = &evidence.state?.dispatch;
+    let open = dispatch.open_transaction.as_ref()?;
+    let is_stalled = evidence.now_ms.saturating_sub(own.times.last_consumed_timestamp) >= held::RECENT_MS;
+    let level = if is_stalled && dispatch.unread == 0 { Problem } else { Note };
+    let owner = open.owner.as_ref().map(|role| format!(" of role {role}")).unwrap_or_default();
+    let first = open.first.map(|first| format!(" from {first} on")).unwrap_or_default();
+    let end = match open.deadline_ms.checked_sub(evidence.now_ms) {
+        Some(left) => format!("it times out in {}", format_duration(left)),
+        None => "it has timed out, and its coordinator has not ended it yet".to_owned(),
+    };
+    let held = if dispatch.unstable == 1 { "1 entry".to_owned() } else { format!("{} entries", dispatch.unstable) };
+    let cause = format!("the open transaction {}{owner} holds back {held}{first}; {end}", open.txn);
+    Some(level.of("open-transaction", cause).remedy(format!(
+        "have its client commit or abort it, or a super user: meridian admin transactions abort-transaction -m {} -l {}",
+        open.txn.coordinator, open.txn.sequence
+    )))
 }
 
 /// Messages that were filtered, expired or dropped without delivery.

@@ -124,6 +124,7 @@ fn stage(topic: &str, name: &str, delivery: &DeliveryStatus) -> String {
         text.push_str(&format!("; came back {}", pluralize(delivery.redeliveries, "time")));
     }
     text.extend(delivery.unacked_in_batch.map(|left| format!("; of its batch {left} are not acknowledged")));
+    text.extend(delivery.acknowledged_in.map(|txn| format!("; acknowledged in the open transaction {txn}")));
     text
 }
 

@@ -86,13 +86,14 @@ export async function redrive({ topic, subscription, backlog, target }, tally, g
   const [own, theirs] = await Promise.all([schemasOf(topic), schemasOf(target)]);
   const ack = `topics/${topicPath(topic)}/subscription/${encodeURIComponent(subscription)}/ack`;
   for (let [seen, skip] = [0, 0]; seen < backlog && goesOn();) {
-    const { entries } = await readEntries(
+    const { entries, covered = entries.length } = await readEntries(
       topic,
       subscription,
       `whole&skip=${skip}&limit=${Math.min(100, backlog - seen)}`,
     );
-    if (!entries.length) break;
-    seen += entries.length;
+    if (!covered) break;
+    seen += covered;
+    skip += covered - entries.length;
     /** Entries that follow each other and have one schema. @type {{ version?: number, entries: Entry[] }[]} */
     const runs = [];
     for (const entry of entries) {

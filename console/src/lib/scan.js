@@ -103,16 +103,17 @@ class Cursor {
     const [after, end, { source }] = [first || "0:-1", this.#lastId || before, this.filter];
     const start = { newest: end && `before=${end}`, oldest: `after=${this.#lastId || after}` }[source];
     const subscription = start === undefined ? source.slice("of:".length) : null;
-    const { entries, hasMore } = await readEntries(
-      this.topic,
-      subscription,
-      `limit=${limit}&${start ?? `skip=${this.fetched}`}`,
-    );
+    const {
+      entries,
+      covered = entries.length,
+      lastId,
+      hasMore,
+    } = await readEntries(this.topic, subscription, `limit=${limit}&${start ?? `skip=${this.fetched}`}`);
     this.buffer = entries;
-    this.fetched += entries.length;
-    this.#lastId = entries.at(-1)?.id ?? this.#lastId;
+    this.fetched += covered;
+    this.#lastId = lastId ?? entries.at(-1)?.id ?? this.#lastId;
     const isPast = source === "newest" ? !isBefore(after, this.#lastId) : before && !isBefore(this.#lastId, before);
-    this.hasMore = hasMore && entries.length > 0 && !isPast;
+    this.hasMore = hasMore && covered > 0 && !isPast;
   }
 }
 
@@ -168,11 +169,17 @@ export class Scan {
     const scannedMax = this.scanned + Math.min(ENTRIES_PER_STEP_MAX, ENTRIES_PER_PARTITION * cursors.length);
     /** @param {Cursor} cursor */
     const rank = ({ buffer: [head] }) => (!head ? Infinity : isNewestFirst ? -head.publishTime : head.publishTime);
-    while (this.hasMore && !this.isCancelled && this.rows.length < rowsMax && this.scanned < scannedMax) {
+    let hiddenPages = 0;
+    const hasBudget = () => this.rows.length < rowsMax && this.scanned + hiddenPages * PAGE_MAX < scannedMax;
+    while (this.hasMore && !this.isCancelled && hasBudget()) {
       await this.#refill();
       const next = cursors.reduce((best, cursor) => (rank(cursor) < rank(best) ? cursor : best));
       const entry = next.buffer.shift();
-      if (!entry) break;
+      if (!entry) {
+        // The pages held only entries that transactions hide.
+        hiddenPages++;
+        continue;
+      }
       const partition = cursors.length > 1 ? cursors.indexOf(next) : undefined;
       const rows = rowsOf(entry, schemas, partition).filter((row) => matches(this.filter, row));
       this.rows.push(...(isNewestFirst ? rows.reverse() : rows));

@@ -288,5 +288,8 @@ export interface Entry {
 
 export interface Stretch {
   entries: Entry[];
+  /** The number of positions in the page and the last of them, with those that transactions hide. Older nodes omit both. */
+  covered?: number;
+  lastId?: string | null;
   hasMore: boolean;
 }

@@ -14,6 +14,7 @@ import { MessageFields } from "./messages.js";
 
 /** @param {string} topic @param {string} key @returns {Promise<{ row?: MessageRow, isDeleted?: boolean }>} */
 async function lookUp(topic, key) {
+  if (!key) return {};
   const [found, schemas] = await Promise.all([
     request(`${CONSOLE}/key/${topicPath(topic)}?key=${encodeURIComponent(key)}`),
     schemasOf(topic),
@@ -28,7 +29,7 @@ async function lookUp(topic, key) {
 /** @param {TabProps} props */
 export function KeyLookup({ topic, query }) {
   const key = query.get("key") ?? "";
-  const found = useLoad(async () => (key ? lookUp(topic, key) : {}), [topic, key]);
+  const found = useLoad(() => lookUp(topic, key), [topic, key]);
   const submit = withFields((fields) => {
     const typed = String(fields.get("key"));
     if (typed === key) found.reload();

@@ -8,7 +8,7 @@ use api::stats::{ConsumerStats, SubscriptionStats};
 use parity::{format_duration, pluralize};
 
 /// A consumer that was active within this time is slow, not stuck.
-const RECENT_MS: u64 = 10_000;
+pub(super) const RECENT_MS: u64 = 10_000;
 /// Size of the Key_Shared hash range.
 const HASHES: u64 = 1 << 16;
 
@@ -22,7 +22,7 @@ struct Held<'a> {
     dispatchable: u64,
 }
 
-/// With a backlog there is always a finding.
+/// With a backlog there is always a finding, unless an open transaction holds all of it back.
 pub(super) fn find(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Finding> {
     let active = own.active_consumer_name.as_ref();
     let place = evidence.state.and_then(|state| state.dispatch.active_address.as_deref());
@@ -47,8 +47,10 @@ pub(super) fn find(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Find
     if held.dispatchable > 0 && (!is_explained || !own.is_durable) {
         found.push(held.behind(found.is_empty()));
     }
-    if own.backlog.msg_backlog > own.backlog.msg_delayed && held.dispatchable == 0 {
-        found.push(held.all_delivered());
+    let unstable = evidence.state.filter(|state| state.dispatch.open_transaction.is_some()).map_or(0, |state| state.dispatch.unstable);
+    let delivered = own.backlog.msg_backlog.saturating_sub(own.backlog.msg_delayed + unstable);
+    if delivered > 0 && held.dispatchable == 0 {
+        found.push(held.all_delivered(delivered));
     }
     if let Some(active) = active.filter(|_| !standby.is_empty()) {
         let cause =
@@ -249,7 +251,7 @@ impl Held<'_> {
         Warning.of("behind", cause).remedy(remedy)
     }
 
-    fn all_delivered(&self) -> Finding {
+    fn all_delivered(&self, entries: u64) -> Finding {
         let dispatch = self.evidence.state.map(|state| &state.dispatch);
         if dispatch.is_some_and(|dispatch| dispatch.some_keys_only) {
             return Note
@@ -263,7 +265,6 @@ impl Held<'_> {
         let oldest = oldest
             .and_then(|(id, place)| Some(format!("; the oldest, {id}, was delivered to {}", place.consumer.as_ref()?)));
         let acked = self.own.times.last_acked_timestamp;
-        let entries = self.own.backlog.msg_backlog - self.own.backlog.msg_delayed;
         let cause = format!(
             "everything was delivered, and the backlog of {entries} is not acknowledged{}; last acknowledgement: {}",
             oldest.unwrap_or_default(),

@@ -58,6 +58,22 @@ fn check(rows: &[(Value, Level, &str, &str)]) {
 }
 
 #[test]
+fn an_open_transaction_is_named_with_the_command_that_aborts_it() {
+    let held = |deadline_ms: u64, last_delivery: u64| {
+        let txn = json!({ "coordinator": 1, "sequence": 17 });
+        let open = json!({ "txn": txn, "owner": "app", "deadline_ms": deadline_ms, "acks": [] });
+        let inside = json!({ "unread": 0, "unstable": 10, "openTransaction": open });
+        json!({ "inside": inside, "sub": { "lastConsumedTimestamp": last_delivery } })
+    };
+    check(&[
+        (held(NOW + 5000, 0), Problem, "open-transaction", "(1,17) of role app holds back 10 entries"),
+        (held(NOW - 1, 0), Problem, "open-transaction", "has timed out"),
+        (held(NOW + 5000, NOW - 100), Note, "open-transaction", "abort-transaction -m 1 -l 17"),
+    ]);
+    assert_eq!(diagnose(&held(NOW, 0)).len(), 1, "the entries were not delivered");
+}
+
+#[test]
 #[rustfmt::skip]
 fn causes_of_missing_consumers_are_reported() {
     check(&[

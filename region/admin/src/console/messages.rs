@@ -87,7 +87,7 @@ fn read(
     Step::command(command(topic.clone(), TopicOp::Log(LogOp::Shape)), move |_, reply| {
         let AdminReply::Shape(shape) = reply else { return Err(unexpected()) };
         // The extra entry is never read; it only signals that there are more.
-        PageReader { topic, remaining: plan(&shape, limit + 1)?, limit, payloads, found: Vec::new() }.advance()
+        PageReader { topic, remaining: plan(&shape, limit + 1)?, limit, payloads, read: Vec::new() }.advance()
     })
 }
 
@@ -96,19 +96,21 @@ struct PageReader {
     remaining: VecDeque<TopicOp>,
     limit: usize,
     payloads: Payloads,
-    found: Vec<LocatedEntry>,
+    /// Each position that was read, if it is known, and its entry. An open or aborted transaction hides its entries.
+    read: Vec<(Option<Position>, Option<LocatedEntry>)>,
 }
 
 impl PageReader {
     fn advance(mut self) -> Next {
-        let bytes: usize = self.found.iter().map(|entry| entry.body.len()).sum();
-        let has_room = self.found.len() < self.limit && bytes < BYTES_MAX; // I1
+        let bytes: usize = self.read.iter().flat_map(|(_, entry)| entry).map(|entry| entry.body.len()).sum();
+        let has_room = self.read.len() < self.limit && bytes < BYTES_MAX; // I1
         let Some(op) = has_room.then(|| self.remaining.pop_front()).flatten() else { return self.respond() };
+        let position = if let TopicOp::Entry { position } = op { Some(position) } else { None };
         Step::commands(vec![command(self.topic.clone(), op)], move |_, mut replies| {
             match replies.pop() {
-                Some(AdminReply::Entry(entry)) => self.found.push(*entry),
-                // It was trimmed or acknowledged meanwhile.
-                Some(AdminReply::Failed(failure)) if failure.kind == FailureKind::NotFound => (),
+                Some(AdminReply::Entry(entry)) => self.read.push((Some(entry.position), Some(*entry))),
+                // It is hidden, or was trimmed or acknowledged meanwhile.
+                Some(AdminReply::Failed(failure)) if failure.kind == FailureKind::NotFound => self.read.push((position, None)),
                 Some(AdminReply::Failed(failure)) => return Err(failure.into()),
                 _ => return Err(unexpected()),
             }
@@ -118,17 +120,21 @@ impl PageReader {
 
     fn respond(self) -> Next {
         Step::report(move |_| {
-            let (mut entries, mut bytes) = (Vec::new(), 0);
-            for found in &self.found {
+            let (mut entries, mut bytes, mut covered, mut last) = (Vec::new(), 0, 0, None);
+            for (position, found) in &self.read {
                 if bytes >= BYTES_MAX {
                     break;
                 }
-                let entry = decode::decode_entry(found, self.payloads);
-                bytes += entry.bytes();
-                entries.push(entry);
+                (covered, last) = (covered + 1, position.or(last));
+                if let Some(found) = found {
+                    let entry = decode::decode_entry(found, self.payloads);
+                    bytes += entry.bytes();
+                    entries.push(entry);
+                }
             }
-            let has_more = !self.remaining.is_empty() || entries.len() < self.found.len();
-            to_vec(&json!({ "entries": entries, "hasMore": has_more }))
+            let has_more = !self.remaining.is_empty() || covered < self.read.len();
+            let last = last.map(|last| last.to_string());
+            to_vec(&json!({ "entries": entries, "covered": covered, "lastId": last, "hasMore": has_more }))
         })
     }
 }
