@@ -13,6 +13,7 @@ pub mod record;
 pub mod replay;
 pub mod state;
 mod tombstones;
+mod visibility;
 
 use crate::TopicEnv;
 use crate::log::cursor_replies::CursorReplies;
@@ -52,7 +53,7 @@ pub struct TopicLog {
     pub(crate) is_terminating: bool,
     /// When deduplication next expires idle producer names.
     pub(crate) dedup_expiry: Option<Mono>,
-    /// The cursor that hides superseded messages from consumers with `readCompacted`.
+    /// The cursor with which an earlier version has hidden superseded messages, until a compacted log replaces it.
     pub compaction_cursor: Option<CursorId>,
     pub compacted: LazyBox<::compacted::CompactedLog>,
     pub delays: LazyBox<delay::DelayIndex>,
@@ -113,11 +114,8 @@ impl TopicLog {
     }
 
     pub(crate) fn last_message_id(&self) -> MessageIdView {
-        let partition = self.partition();
-        match self.state.last {
-            Some(last) => MessageIdView { position: last.position, partition, batch_index: last.batch_index },
-            None => MessageIdView { position: Position::EARLIEST, partition, batch_index: -1 },
-        }
+        let (position, batch_index) = self.last_visible().unwrap_or((Position::EARLIEST, None));
+        MessageIdView { position, partition: self.partition(), batch_index: batch_index.unwrap_or(-1) }
     }
 
     /// The last entry that may be read: no transaction is open at or before it.
@@ -132,15 +130,19 @@ impl TopicLog {
         self.terminated.is_some() && !self.is_terminating
     }
 
-    /// Called when the policies change and when the compaction cursor comes or goes.
+    pub fn is_compacted(&self) -> bool {
+        self.compaction_cursor.is_some() || self.compacted.horizon().is_some()
+    }
+
+    /// Called when the policies change and when [`Self::is_compacted`] does.
     pub(crate) fn apply_retention(&mut self, env: &TopicEnv<'_>) {
-        let retention = log_retention(&self.settings, self.compaction_cursor);
+        let retention = log_retention(&self.settings, self.is_compacted());
         self.ledger.set_retention(env.now, retention, &mut self.ledger_fx);
     }
 
     /// Whether the topic is a table of latest values, which is never deleted as inactive.
     pub(crate) fn keeps_latest_values(&self) -> bool {
-        self.compaction_cursor.is_some() || self.settings.policies.storage.compaction_threshold_bytes.is_some()
+        self.is_compacted() || self.settings.policies.storage.compaction_threshold_bytes.is_some()
     }
 
     pub(crate) fn is_dedup_enabled(&self) -> bool {

@@ -39,6 +39,12 @@ impl Admin {
     ) {
         let (first, last) = (log.ledger.chain().first(), log.ledger.chain().last_confirmed());
         let hint = match log.find_by_id(message_id) {
+            OriginLookup::At(position)
+                if let Some(reason) = log.hidden_reason(position)
+                    && position <= last =>
+            {
+                return fail(env.out, id, FailureKind::NotFound, reason);
+            }
             OriginLookup::At(position) if log.ledger.chain().contains(position) => {
                 return self.start_query(
                     id,
@@ -101,7 +107,7 @@ pub(crate) fn respond_trace(
     let regions = replication_states(entry, &publication, log, links);
     let ids = subs.by_id.values();
     let subscriptions =
-        ids.map(|sub| (sub.name().to_string(), sub.entry_status(position, index, &log.ledger))).collect();
+        ids.map(|sub| (sub.name().to_string(), sub.entry_status(position, index, &log.ledger, &log.txns))).collect();
     let journey = MessageTrace { position, publication, regions, subscriptions };
     reply(env.out, id, AdminReply::Journey(Box::new(journey)));
 }

@@ -23,14 +23,17 @@ impl Topic {
                     .all(|(mark, _)| self.log.ledger.chain().entries_after(mark) == 0)
         };
         policy.delete_while_inactive
+            && !self.coordinator.is_hosted()
             && self.publishing.producers.is_empty()
             && self.publishing.producers.waiting() == 0
             && self.publishing.awaiting_epoch.is_empty()
             && self.log.ledger.appender().pending() == 0
+            && self.log.txns.open().len() == 0
             && self.subs.creating.is_empty()
             && self.clients.waiters.is_empty()
             && self.subs.searches.is_empty()
             && !self.log.keeps_latest_values()
+            && !self.compaction.is_running()
             && (self.subs.by_id.is_empty() || are_caught_up())
     }
 }

@@ -5,6 +5,7 @@ use crate::call::TopicCall;
 use crate::call::takeover::ConnSet;
 use crate::clients::seek::seek;
 use crate::clients::unsubscribe::{expire_subscription, unsubscribe};
+use crate::coordinator::CoordinatorInput;
 use crate::data_path::data_path;
 use crate::log::Phase;
 use crate::replication::links::{RegionState, send_all};
@@ -46,7 +47,7 @@ impl Topic {
         name: &SubscriptionName,
         env: &mut TopicEnv<'_>,
     ) {
-        if matches!(self.log.phase, Phase::Opening(_)) {
+        if matches!(self.log.phase, Phase::Opening(_)) || self.log.txns.as_used().is_some() {
             let subscription = name.clone();
             return self.handle_call(TopicCall::LastMessage { key, request_id, subscription }, env);
         }
@@ -150,6 +151,7 @@ impl Topic {
         if !self.log.is_ready() || self.publishing.queue.is_closing() {
             return self.clients.queue_or_reject(call, &self.log, env);
         }
+        let Some(call) = self.transactions.admit(call, &mut self.log, env) else { return };
         match call {
             TopicCall::Produce(spec) => {
                 self.clients.handle_produce(*spec, &ConnSet::new(), &mut data_path!(self), &self.backlog, env)
@@ -162,9 +164,10 @@ impl Topic {
                 self.compaction.send_last_message(key, request_id, &subscription, &self.log, &self.subs, env);
             }
             TopicCall::Txn(message) if message.is_for_coordinator() => {
-                self.coordinator.handle_message(*message, &mut data_path!(self), env)
+                self.coordinator.handle(CoordinatorInput::Message(*message), env)
             }
             TopicCall::Txn(message) => self.transactions.handle_message(*message, &mut data_path!(self), env),
+            TopicCall::Coordinator(call) => self.coordinator.handle(CoordinatorInput::Call(call), env),
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, origin } => {
                 self.replication.handle_link_open(from, link, origin, &mut self.log, &mut self.subs, env)
