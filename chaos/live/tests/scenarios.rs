@@ -172,6 +172,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("ui/views.py", 25),
     // The console creates, publishes, tails, and edits schemas, policies and permissions.
     busy("ui/console_actions.py", 40),
+    // Key lookup, delayed messages and transactions work through HTTP, the CLI and the console on three nodes.
+    busy("ui/keys_delays_transactions.py", 25),
     // The console asks other nodes only with the permissions of its visitor.
     waiting("console_doors.py", 4),
     // Metrics are Prometheus text with the names of dashboards.

@@ -241,6 +241,11 @@ pub(crate) fn partitions(context: &Context<'_>, call: Call) -> Next {
         return Ok(Step::Reply(json(&metadata(record))));
     }
     let nothing = PartitionedRecord::default();
+    // The coordinators have no record: their topics are created at their first use.
+    if topic.is_coordinator() && directory.defaults().transactions {
+        let partitions = if topic.partition().is_none() { api::txn::COORDINATORS } else { 0 };
+        return Ok(Step::Reply(json(&object!({ "partitions": partitions, "deleted": false }))));
+    }
     if directory.has_topic(&topic) || is_partition(context, &topic) {
         return Ok(Step::Reply(json(&metadata(&nothing))));
     }

@@ -197,6 +197,8 @@ def check_transactions(page, setup):
     assert f"open transaction ({most},{least}) of role app holds back 121 entries" in explained, explained
     metrics = "".join(node.http("GET", "/metrics") for node in setup.nodes)
     assert f'pulsar_txn_active_count{{cluster="east",coordinator_id="{most}"}} 2' in metrics
+    for name, value in (("pulsar_txn_tb_active_total", 2), ("meridian_delayed_messages", 1)):
+        assert sum(float(line.split()[-1]) for line in metrics.splitlines() if line.startswith(name + "{")) == value, name
     setup.cli("admin", "transactions", "abort-transaction", "-m", str(most), "-l", str(least))
 
     go(page, "topic", name=ORDERS, tab="messages")

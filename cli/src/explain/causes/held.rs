@@ -47,7 +47,10 @@ pub(super) fn find(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Vec<Find
     if held.dispatchable > 0 && (!is_explained || !own.is_durable) {
         found.push(held.behind(found.is_empty()));
     }
-    let unstable = evidence.state.filter(|state| state.dispatch.open_transaction.is_some()).map_or(0, |state| state.dispatch.unstable);
+    let unstable = evidence
+        .state
+        .filter(|state| state.dispatch.open_transaction.is_some())
+        .map_or(0, |state| state.dispatch.unstable);
     let delivered = own.backlog.msg_backlog.saturating_sub(own.backlog.msg_delayed + unstable);
     if delivered > 0 && held.dispatchable == 0 {
         found.push(held.all_delivered(delivered));

@@ -110,7 +110,9 @@ impl PageReader {
             match replies.pop() {
                 Some(AdminReply::Entry(entry)) => self.read.push((Some(entry.position), Some(*entry))),
                 // It is hidden, or was trimmed or acknowledged meanwhile.
-                Some(AdminReply::Failed(failure)) if failure.kind == FailureKind::NotFound => self.read.push((position, None)),
+                Some(AdminReply::Failed(failure)) if failure.kind == FailureKind::NotFound => {
+                    self.read.push((position, None))
+                }
                 Some(AdminReply::Failed(failure)) => return Err(failure.into()),
                 _ => return Err(unexpected()),
             }

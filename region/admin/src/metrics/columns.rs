@@ -3,7 +3,9 @@
 //! **Tests**  `tests.rs`.
 
 use super::number;
-use api::stats::{Counters, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
+use api::stats::{
+    CompactionMetrics, Counters, DelayMetrics, ReplicatorStats, SubscriptionMetrics, TopicMetrics, TransactionCounts,
+};
 
 /// One metric family; its series differ only in labels and values.
 pub(super) struct Column<T> {
@@ -83,6 +85,30 @@ pub(super) const COUNTERS: &[Column<Counters>] = &[
     sum("pulsar_out_messages_total", "Messages to consumers.", |own| number(own.messages_out)),
     sum("pulsar_out_bytes_total", "Bytes to consumers.", |own| number(own.bytes_out)),
     sum("pulsar_publish_rate_limit_times", "Publishes that had to wait for a rate limit.", |own| number(own.rate_limited)),
+];
+
+#[rustfmt::skip]
+pub(super) const TRANSACTIONS: &[Column<TransactionCounts>] = &[
+    sum("pulsar_txn_tb_active_total", "Open transactions.", |own| number(own.ongoing_txn_count)),
+    sum("pulsar_txn_tb_committed_total", "Committed transactions.", |own| number(own.committed_txn_count)),
+    sum("pulsar_txn_tb_aborted_total", "Aborted transactions.", |own| number(own.aborted_txn_count)),
+];
+
+#[rustfmt::skip]
+pub(super) const COMPACTION: &[Column<CompactionMetrics>] = &[
+    sum("pulsar_compaction_succeed_count", "Compactions that succeeded.", |own| number(own.succeeded)),
+    sum("pulsar_compaction_failed_count", "Compactions that failed.", |own| number(own.failed)),
+    sum("pulsar_compaction_removed_event_count", "Messages that compactions removed.", |own| number(own.removed_messages)),
+    max("pulsar_compaction_duration_time_in_mills", "Duration of the last compaction.", |own| number(own.last_duration_ms)),
+    sum("pulsar_compaction_compacted_entries_count", "Entries of the compacted log.", |own| number(own.entries)),
+    sum("pulsar_compaction_compacted_entries_size", "Bytes of the compacted log.", |own| number(own.bytes)),
+    sum("meridian_key_index_memory_bytes", "Memory of the key index.", |own| number(own.index_memory_bytes)),
+];
+
+#[rustfmt::skip]
+pub(super) const DELAYS: &[Column<DelayMetrics>] = &[
+    sum("meridian_delayed_messages", "Messages that are not due yet.", |own| number(own.pending)),
+    sum("pulsar_delayed_message_index_size_bytes", "Memory of the index of delayed messages.", |own| number(own.index_memory_bytes)),
 ];
 
 #[rustfmt::skip]

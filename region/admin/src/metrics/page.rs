@@ -9,13 +9,19 @@
 //!
 //! **Out of scope**  The metric definitions (`columns`, `node`), the text format (`text`).
 
-use super::columns::{BACKLOG, CONSUMER, COUNTERS, DROPS, LAG, REPAIRS, REPLICATION, SUBSCRIPTION, TOPIC};
+use super::columns::{
+    BACKLOG, COMPACTION, CONSUMER, COUNTERS, DELAYS, DROPS, LAG, REPAIRS, REPLICATION, SUBSCRIPTION, TOPIC,
+    TRANSACTIONS,
+};
 use super::node;
 use super::process::ProcessUsage;
 use super::snapshot::MetricsSnapshot;
 use super::text::{Families, Labels, Table};
 use api::stats::drops::DropReason;
-use api::stats::{Counters, MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
+use api::stats::{
+    CompactionMetrics, Counters, DelayMetrics, FeatureMetrics, MetricsOptions, ReplicatorStats, SubscriptionMetrics,
+    TopicMetrics, TransactionCounts,
+};
 use base::NamespaceName;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,18 +122,26 @@ fn choose_folded<'a>(
 fn series_of_topic(topic: &TopicMetrics) -> usize {
     let subs = topic.subscriptions.iter().map(|sub| SUBSCRIPTION.len() + sub.consumers.len() * CONSUMER.len());
     let links = topic.replication.len() * (REPLICATION.len() + LAG.len() + REPAIRS.len());
-    series_of_common(&topic.counters) + subs.sum::<usize>() + links
+    series_of_common(&[topic], &topic.counters) + subs.sum::<usize>() + links
 }
 
 fn series_of_folded(topics: &[&TopicMetrics], regions: usize) -> usize {
     let subs = usize::from(topics.iter().any(|topic| !topic.subscriptions.is_empty())) * SUBSCRIPTION.len();
     let consumers = usize::from(topics.iter().any(|topic| topic.consumers() > 0)) * CONSUMER.len();
     let links = regions * REPLICATION.len() + regions.min(1) * REPAIRS.len();
-    series_of_common(&counters_of(topics)) + subs + consumers + links
+    series_of_common(topics, &counters_of(topics)) + subs + consumers + links
 }
 
-fn series_of_common(counters: &Counters) -> usize {
-    TOPIC.len() + BACKLOG.len() + COUNTERS.len() + counters.drops.iter().filter(|count| **count > 0).count()
+fn features_of<'a>(topics: &[&'a TopicMetrics]) -> impl Iterator<Item = &'a FeatureMetrics> {
+    topics.iter().filter_map(|topic| topic.features.as_deref())
+}
+
+fn series_of_common(topics: &[&TopicMetrics], counters: &Counters) -> usize {
+    let if_used = |is_used: fn(&FeatureMetrics) -> bool, series| usize::from(features_of(topics).any(is_used)) * series;
+    let features = if_used(|own| own.transactions.is_some(), TRANSACTIONS.len())
+        + if_used(|own| own.compaction.is_some(), COMPACTION.len())
+        + if_used(|own| own.delays.is_some(), DELAYS.len());
+    features + TOPIC.len() + BACKLOG.len() + COUNTERS.len() + counters.drops.iter().filter(|count| **count > 0).count()
 }
 
 /// The topic collected last has the newest namespace counters (M3).
@@ -151,6 +165,9 @@ struct Tables {
     backlogs: Table<TopicMetrics>,
     counters: Table<Counters>,
     drops: Table<u64>,
+    transactions: Table<TransactionCounts>,
+    compaction: Table<CompactionMetrics>,
+    delays: Table<DelayMetrics>,
     subscriptions: Table<SubscriptionMetrics>,
     consumers: Table<f64>,
     replication: Table<ReplicatorStats>,
@@ -165,6 +182,9 @@ impl Tables {
             backlogs: Table::new(BACKLOG),
             counters: Table::new(COUNTERS),
             drops: Table::new(DROPS),
+            transactions: Table::new(TRANSACTIONS),
+            compaction: Table::new(COMPACTION),
+            delays: Table::new(DELAYS),
             subscriptions: Table::new(SUBSCRIPTION),
             consumers: Table::new(CONSUMER),
             replication: Table::new(REPLICATION),
@@ -210,6 +230,9 @@ impl Tables {
         self.topics.add(labels, topics.iter().copied());
         self.backlogs.add(&labels.and("remote_cluster", "local"), topics.iter().copied());
         self.counters.add(labels, [counters]);
+        self.transactions.add(labels, features_of(topics).flat_map(|own| &own.transactions));
+        self.compaction.add(labels, features_of(topics).flat_map(|own| &own.compaction));
+        self.delays.add(labels, features_of(topics).flat_map(|own| &own.delays));
         for (reason, count) in DropReason::ALL.iter().zip(&counters.drops).filter(|(_, count)| **count > 0) {
             self.drops.add(&labels.and("reason", reason.name()), [count]);
         }
@@ -220,6 +243,9 @@ impl Tables {
         families.add_table(self.backlogs);
         families.add_table(self.counters);
         families.add_table(self.drops);
+        families.add_table(self.transactions);
+        families.add_table(self.compaction);
+        families.add_table(self.delays);
         families.add_table(self.subscriptions);
         families.add_table(self.consumers);
         families.add_table(self.replication);

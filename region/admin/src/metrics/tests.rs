@@ -2,7 +2,7 @@
 
 use super::MetricsPage;
 use super::snapshot::MetricsSnapshot;
-use api::stats::{MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
+use api::stats::{DelayMetrics, FeatureMetrics, MetricsOptions, ReplicatorStats, SubscriptionMetrics, TopicMetrics};
 use api::txn::CoordinatorStats;
 use base::{RegionId, RegionName, SubscriptionName, TopicName};
 use context::BrokerOptions;
@@ -143,6 +143,20 @@ fn a_long_page_is_split_into_chunks_of_whole_lines() {
     assert!(kinds.is_sorted(), "Families M1");
     assert_eq!(whole.lines().filter(|line| line.starts_with("pulsar_rate_in{")).count(), 2000);
     assert_eq!(kinds.iter().filter(|line| line.contains(" pulsar_rate_in ")).count(), 1, "Families M1");
+}
+
+#[test]
+fn only_topics_that_use_a_feature_have_its_series_and_m2_folding_sums_them() {
+    let delayed = |name, pending| {
+        let delays = Some(DelayMetrics { pending, index_memory_bytes: 0 });
+        TopicMetrics { features: Some(Box::new(FeatureMetrics { delays, ..Default::default() })), ..topic(name) }
+    };
+    for (topic_level, expected) in [(true, &[2.0, 3.0][..]), (false, &[5.0])] {
+        let topics = vec![delayed("orders/a", 2), topic("orders/b"), delayed("orders/c", 3)];
+        let page = chunks(topics, MetricsOptions { topic_level, series_max: 0 }).concat();
+        assert_eq!(values(&page, "meridian_delayed_messages"), expected);
+        assert!(!page.contains("pulsar_compaction_") && !page.contains("pulsar_txn_tb_"));
+    }
 }
 
 #[test]

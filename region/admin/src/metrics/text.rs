@@ -149,7 +149,9 @@ impl Family {
 /// Prometheus keeps `_total` for counters and `_count` for summaries. Names of Pulsar and BookKeeper that break this rule are
 /// declared without a type, which changes nothing for queries.
 fn kind_of(name: &str) -> &'static str {
-    if name.ends_with("_total") {
+    if name == "pulsar_txn_tb_active_total" {
+        "untyped" // A gauge, despite Pulsar's name for it.
+    } else if name.ends_with("_total") {
         "counter"
     } else if name.ends_with("_count") || name.ends_with("_times") || name.starts_with("replication_worker_") {
         "untyped"

@@ -189,7 +189,6 @@ fn unsupported_features_are_named() {
         (Get, "/admin/v3/sink/builtinsinks", "sinks"),
         (Delete, "/admin/v3/sources/a/b/s", "sources"),
         (Put, "/admin/v3/packages/function/a/b/p/1/metadata", "packages"),
-        (Post, "/admin/v3/transactions/abortTransaction/1/2", "transactions"),
         (Get, "/proxy-stats/topics", "proxy"),
     ] {
         let (status, reason) = fixture.rejected(method, path, "");

@@ -4,7 +4,10 @@ use super::scripted::{exec, get, remote_topics};
 use crate::Method::{Get, Post};
 use api::admin_command::{AdminFailure, AdminReply, FailureKind, TopicOp};
 use api::log_command::{CursorLayout, LedgerLayout, LogLayout};
-use api::txn::{CoordinatorOp, CoordinatorStats, OpenTxn, ParticipantStats, PendingAcks, TxnInfo, TxnStatus};
+use api::txn::{
+    COORDINATOR_TOPIC, COORDINATORS, CoordinatorOp, CoordinatorStats, OpenTxn, ParticipantStats, PendingAcks, TxnInfo,
+    TxnStatus,
+};
 use base::{LedgerId, Position, SubscriptionName, TopicName, TxnId};
 use serde_json::{Value, json};
 
@@ -75,6 +78,15 @@ fn coordinators_are_shown_by_id() {
     let all = read("coordinatorStats");
     assert_eq!([&all["0"]["ongoingTxnSize"], &all["1"]["ongoingTxnSize"]], [0, 1]);
     assert_eq!(read("coordinatorStats?coordinatorId=1"), all["1"]);
+}
+
+#[test]
+fn any_role_finds_the_coordinators_over_http_before_their_first_use() {
+    let (mut fixture, path) = (remote_topics(), COORDINATOR_TOPIC.replace("://", "/"));
+    fixture.ok(Post, "/admin/v2/namespaces/pulsar/system/autoTopicCreation", r#"{"allowAutoTopicCreation":false}"#);
+    fixture.set_role(Some("stranger"));
+    assert_eq!(fixture.get(&format!("/admin/v2/{path}/partitions"))["partitions"], COORDINATORS);
+    assert_eq!(fixture.get(&format!("/lookup/v2/topic/{path}-partition-3"))["httpUrl"], "http://10.0.0.2:8080");
 }
 
 #[test]

@@ -11,6 +11,7 @@ use crate::http::response::{ApiError, json, text};
 use crate::topics::auto_create;
 use crate::{HttpResponse, Scheme};
 use api::admin_command::AdminCommand;
+use api::txn::coordinator_of;
 use base::{RegionName, TopicName};
 use context::BrokerContext;
 use context::primary::HttpLookup;
@@ -30,6 +31,7 @@ pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
     // A client that reads the local replica is not redirected to the primary region.
     let target = if call.flag("local") { HttpLookup::Local } else { context.core.http_lookup(&topic) };
     match target {
+        HttpLookup::Local if coordinator_of(&topic).is_some() => lookup_local(context, call),
         HttpLookup::Local if topic.is_persistent() && auto_create::rule(context, &topic).is_none() => {
             auto_create::catch_up(context, topic, |context| {
                 existing(context, &call).and_then(|_| lookup_local(context, call))

@@ -2,6 +2,7 @@
 
 use super::{
     EntryStats, ReplicatorStats, RetryingStats, SubscriptionBacklog, SubscriptionTraffic, TopicStorage, TopicTraffic,
+    TransactionCounts,
 };
 use crate::stats::drops::DropReason;
 use base::{SubscriptionName, TopicName};
@@ -33,6 +34,8 @@ pub struct TopicMetrics {
     pub is_publishing_held: bool,
     pub cache_bytes: u64,
     pub ledger_work: LedgerActivity,
+    /// `None` if it uses none of them.
+    pub features: Option<Box<FeatureMetrics>>,
     pub subscriptions: Vec<SubscriptionMetrics>,
     /// By remote region.
     pub replication: Vec<(String, ReplicatorStats)>,
@@ -40,6 +43,34 @@ pub struct TopicMetrics {
     pub counters: Counters,
     /// Totals of all topics that its namespace has had on this node, as of their last collection.
     pub namespace_counters: Counters,
+}
+
+/// The features that most topics do not use; each is `None` while unused. Totals count since the topic was loaded.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FeatureMetrics {
+    pub transactions: Option<TransactionCounts>,
+    pub compaction: Option<CompactionMetrics>,
+    pub delays: Option<DelayMetrics>,
+}
+
+/// Compaction runs, the compacted log and the key index.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CompactionMetrics {
+    pub succeeded: u64,
+    pub failed: u64,
+    pub removed_messages: u64,
+    pub last_duration_ms: u64,
+    pub entries: u64,
+    pub bytes: u64,
+    pub index_memory_bytes: u64,
+}
+
+/// The index of delayed messages.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DelayMetrics {
+    /// Messages that are not due yet.
+    pub pending: u64,
+    pub index_memory_bytes: u64,
 }
 
 /// One subscription.
@@ -87,6 +118,7 @@ impl TopicMetrics {
             is_publishing_held: false,
             cache_bytes: 0,
             ledger_work: LedgerActivity::default(),
+            features: None,
             subscriptions: Vec::new(),
             replication: Vec::new(),
             counters,

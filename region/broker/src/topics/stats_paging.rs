@@ -8,6 +8,7 @@
 
 use crate::topics::Topics;
 use api::admin_command::AdminReply;
+use api::stats::TopicMetrics;
 use base::{Mono, OwnerId};
 use std::ops::Bound;
 use topic::TopicEnv;
@@ -53,7 +54,8 @@ impl Topics {
         let (slots, last) = self.slots_after(after, env.now.mono);
         let mut list = Vec::with_capacity(slots.len());
         for slot in slots {
-            let stored = self.by_slot.get(&slot).map(|topic| topic.metrics(env));
+            let stored = self.by_slot.get(&slot);
+            let stored = stored.map(|topic| TopicMetrics { features: topic.feature_metrics(), ..topic.metrics(env) });
             if let Some(mut one) = stored.or_else(|| self.non_persistent.get(&slot).map(|topic| topic.metrics(env))) {
                 one.namespace_counters = self.namespace_counters.add(slot, &one);
                 list.push(one);

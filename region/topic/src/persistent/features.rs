@@ -4,6 +4,7 @@ use crate::data_path::data_path;
 use crate::log::completion::Completion;
 use crate::{Topic, TopicEnv};
 use api::job::JobDone;
+use api::stats::{CompactionMetrics, DelayMetrics, FeatureMetrics, TransactionCounts};
 use base::{Mono, earliest};
 
 impl Topic {
@@ -34,6 +35,32 @@ impl Topic {
         self.coordinator.complete(&mut done, path, env);
         self.compaction.complete(&mut done, path.log, env);
         done
+    }
+
+    /// `None` for a topic that uses none of the features.
+    pub fn feature_metrics(&self) -> Option<Box<FeatureMetrics>> {
+        let (runs, compacted) = (self.compaction.totals(), self.log.compacted.summary());
+        let compaction = CompactionMetrics {
+            succeeded: runs.succeeded,
+            failed: runs.failed,
+            removed_messages: runs.removed_messages,
+            last_duration_ms: self.compaction.stats().last_compaction_duration_time_in_mills,
+            entries: compacted.map_or(0, |summary| summary.entries),
+            bytes: compacted.map_or(0, |summary| summary.bytes),
+            index_memory_bytes: runs.index_memory_bytes,
+        };
+        let (txns, delays) = (&self.log.txns, self.log.delays.as_used());
+        let transactions = TransactionCounts {
+            ongoing_txn_count: txns.open().len() as u64,
+            aborted_txn_count: txns.totals().aborted,
+            committed_txn_count: txns.totals().committed,
+        };
+        let features = FeatureMetrics {
+            transactions: Some(transactions).filter(|counts| *counts != TransactionCounts::default()),
+            compaction: Some(compaction).filter(|metrics| *metrics != CompactionMetrics::default()),
+            delays: delays.map(|index| DelayMetrics { pending: index.held().len(), index_memory_bytes: index.bytes() }),
+        };
+        (features != FeatureMetrics::default()).then(|| Box::new(features))
     }
 
     pub fn handle_job_done(&mut self, done: JobDone, env: &mut TopicEnv<'_>) {
