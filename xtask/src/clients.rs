@@ -96,6 +96,8 @@ fn go(sources: &Path, examples: &Path, dir: &Path) -> Result<(), NotBuilt> {
     compiled(go(&["build", "-o"]).arg(dir.join("go")).arg("."))?;
     compiled(go(&["build", "-o"]).arg(dir.join("go-gaps")).arg("./gaps"))?;
     compiled(go(&["test", "-c", "-vet=off", "-o"]).arg(dir.join("go-admin")).arg("./admin"))?;
+    compiled(go(&["test", "-c", "-vet=off", "-o"]).arg(dir.join("go-transactions")).arg("./transactions"))?;
+    compiled(go(&["build", "-o"]).arg(dir.join("go-bulk")).arg("./bulk"))?;
     let examples = examples.join("go");
     fetched(go(&["mod", "download"]).current_dir(&examples))?;
     compiled(go(&["vet", "./..."]).current_dir(&examples))?;

@@ -7,6 +7,7 @@ import tarfile
 
 import pulsar
 from cluster import Cluster
+from compaction.compacted_topic import CompactedTopic
 from kept import ABROAD, COPIED, PLANS, Loopback, alone_in, encryption_in
 from region import until
 
@@ -28,6 +29,11 @@ def check(what, server, held):
     assert backlog == len(held["unread"][f"{COPIED} here"]), (what, backlog)
     for subscription, texts in held["unread"].items():
         check_unread(what, client, *subscription.split(), texts)
+    for name, values in held.get("compacted", {}).items():
+        topic = CompactedTopic(name)
+        topic.expected = values
+        topic.assert_current(client)
+        topic.assert_lookups(server, values)
     client.close()
 
 

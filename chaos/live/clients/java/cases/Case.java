@@ -51,10 +51,15 @@ abstract class Case {
         return others.get(others.size() - 1);
     }
 
-    private static PulsarClient connect() {
+    /** Whether this case's clients connect to the transaction coordinators. */
+    boolean usesTransactions() {
+        return false;
+    }
+
+    private PulsarClient connect() {
         try {
             return PulsarClient.builder().serviceUrl(System.getenv("CONFORMANCE_BROKER")).sharedResources(THREADS)
-                .operationTimeout(PATIENCE_S, TimeUnit.SECONDS).build();
+                .enableTransaction(usesTransactions()).operationTimeout(PATIENCE_S, TimeUnit.SECONDS).build();
         } catch (PulsarClientException error) {
             throw new IllegalStateException(error);
         }

@@ -11,27 +11,14 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.apache.pulsar.client.api.BatchReceivePolicy;
 import org.apache.pulsar.client.api.Message;
-import org.apache.pulsar.client.api.PulsarClient;
 import org.apache.pulsar.client.api.PulsarClientException;
 import org.apache.pulsar.client.api.Schema;
 import org.apache.pulsar.client.api.SubscriptionMode;
 import org.apache.pulsar.client.api.SubscriptionType;
 import org.junit.jupiter.api.Test;
 
-/** What fits nowhere else: transactions that are switched off, numbers about consumers, and ways to receive. */
+/** What fits nowhere else: numbers about consumers, and ways to receive. */
 class Odds extends Case {
-    @Test
-    void transactionsAreRefusedWithTheirReason() {
-        var builder = PulsarClient.builder().serviceUrl(System.getenv("CONFORMANCE_BROKER"))
-            .operationTimeout(3, TimeUnit.SECONDS).lookupTimeout(3, TimeUnit.SECONDS).enableTransaction(true);
-        var error = assertThrows(Exception.class, () -> {
-            try (var other = builder.build()) {
-                other.newTransaction().withTransactionTimeout(3, TimeUnit.SECONDS).build().get(PATIENCE_S, TimeUnit.SECONDS);
-            }
-        });
-        assertTrue(error.toString().contains("transaction coordinator"), error::toString);
-    }
-
     @Test
     void statsTellOfAConsumerWhatItIsAndHolds() throws Exception {
         var consumer = consumer(topic).subscriptionType(SubscriptionType.Shared).consumerName("me").receiverQueueSize(10)
