@@ -73,6 +73,7 @@ impl Region {
                 let record = NodeRecord {
                     cookie: node.0,
                     data_format: options.data_format(),
+                    newest_format: Some(entry::DATA_FORMAT_NEWEST),
                     pulsar_url: url_of(&region.name, node),
                     http_url: format!("http://{}-{}:8080", region.name, node.0),
                     ..NodeRecord::default()
@@ -155,6 +156,13 @@ impl Region {
             Some(Key::Ledger(ledger)) => Some((ledger, serde_json::from_slice(&found.value).ok()?)),
             _ => None,
         })
+    }
+
+    /// The ledgers whose id is in no record of a managed ledger.
+    pub(crate) fn unlisted_ledgers(&self) -> Vec<LedgerId> {
+        let records = self.meta.iter_prefix(keys::MANAGED_LEDGERS);
+        let text: String = records.map(|(_, found)| String::from_utf8_lossy(&found.value)).collect();
+        self.ledgers().map(|(ledger, _)| ledger).filter(|ledger| !text.contains(&ledger.0.to_string())).collect()
     }
 
     /// The usage recorded by all nodes.

@@ -93,6 +93,7 @@ pub(crate) const SMALL_LEDGERS: SimOverrides = SimOverrides {
     ledger_entries_max: 3,
     cursor_log_bytes_max: 1 << 20,
     checkpoint_entries: 1_000,
+    index_records: None,
     managed: managed::Seeded::NONE,
     #[cfg(feature = "seeded-bugs")]
     link: None,
@@ -289,6 +290,8 @@ impl TestBroker {
             BrokerEffect::Admin { reply, .. } => self.replies.push(reply),
             BrokerEffect::Region { to, frame, .. } => self.sent.push((to, frame)),
             BrokerEffect::Alarm { text } => self.alarms.push(text),
+            BrokerEffect::Job(job) => self.inbox.push_back(BrokerInput::JobDone(job.run())),
+            BrokerEffect::TxnMessages { to, .. } => panic!("there is no node {to}"),
             BrokerEffect::FetchKeys { issuer } => self.fetches.push(issuer),
             BrokerEffect::Log(record) => self.debug_log.push(*record),
             BrokerEffect::Spans(spans) => panic!("spans I1: tracing is off, but got {spans:?}"),

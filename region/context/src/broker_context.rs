@@ -108,6 +108,8 @@ pub struct SimOverrides {
     pub cursor_log_bytes_max: u64,
     /// Entries after which the state derived from the log is saved.
     pub checkpoint_entries: u64,
+    /// Records that an index of keys or delayed messages keeps in memory before it writes a run; `None`: as in production.
+    pub index_records: Option<usize>,
     /// A seeded bug in the managed ledger.
     pub managed: managed::Seeded,
     /// A seeded bug in replication links.
@@ -259,6 +261,11 @@ impl BrokerContext {
         let nodes = self.cluster.view().into_iter().flat_map(View::nodes);
         let versions = nodes.map(|(_, record, _)| record.data_format.unwrap_or(entry::DATA_FORMAT_DEFAULT));
         FormatSet::of_data_format(versions.fold(self.options.data_format, u32::min))
+    }
+
+    /// Whether every node of the region can read transactions, compacted logs and indexes.
+    pub fn is_format_6_enabled(&self) -> bool {
+        self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(6))
     }
 
     /// # Errors

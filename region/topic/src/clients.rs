@@ -168,6 +168,8 @@ impl Clients {
                 TopicCall::AckFor { .. }
                 | TopicCall::LastMessage { .. }
                 | TopicCall::Admin { .. }
+                | TopicCall::Txn(_)
+                | TopicCall::Coordinator(_)
                 | TopicCall::LinkOpen { .. } => (),
             }
         }

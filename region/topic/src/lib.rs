@@ -33,7 +33,9 @@ pub mod call;
 pub mod checkpoint;
 pub mod clients;
 pub mod compaction;
+pub mod coordinator;
 pub mod data_path;
+pub mod delayed;
 pub mod log;
 pub mod non_persistent;
 mod persistent;
@@ -42,6 +44,8 @@ pub mod replication;
 pub mod settings;
 pub mod stats;
 pub mod subscriptions;
+mod table_log;
+pub mod transactions;
 
 use crate::settings::SharedSettings;
 use base::Now;

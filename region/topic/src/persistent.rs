@@ -11,7 +11,9 @@
 
 mod admin_routing;
 mod close;
+mod compacted;
 mod encryption;
+mod features;
 mod inactivity;
 mod inputs;
 mod open;
@@ -36,6 +38,9 @@ pub struct Topic {
     pub log: TopicLog,
     pub subs: Subscriptions,
     pub compaction: Compaction,
+    pub transactions: crate::transactions::Transactions,
+    pub delayed: crate::delayed::Delayed,
+    pub coordinator: crate::coordinator::CoordinatorHost,
     pub account: Box<Account>,
     pub replication: Replication,
     checkpointing: Checkpointing,

@@ -4,10 +4,10 @@
 //!
 //! **Out of scope**  The state of any procedure.
 
-use crate::{ManagedEffect, ManagedOptions};
-use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng};
+use crate::{FreeRule, ManagedEffect, ManagedOptions};
+use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, Rng};
 use bytes::Bytes;
-use crypt::LogKeys;
+use crypt::{KeyParams, LedgerCipher, LogKeys};
 use ledger::{
     LedgerEffect, LedgerMetadata, LedgerWriter, MetadataOutcome, Placement, ReaderOptions, RecoveryOptions,
     ReplicationConfig, RequestIds, VersionedMetadata, WriterOptions, Zones,
@@ -37,6 +37,9 @@ pub struct Context {
     pub(crate) zones: Zones,
     /// `None`: new ledgers are not encrypted.
     pub(crate) keys: Option<Arc<LogKeys>>,
+    pub(crate) free_rule: FreeRule,
+    /// Whether the owner expects millions of holes, and snapshots may use bitmaps.
+    pub(crate) has_dense_holes: bool,
     owner: OwnerId,
     /// Ids for requests that do not come from a ledger state machine; machine number 0.
     ids: RequestIds,
@@ -49,7 +52,19 @@ impl Context {
         key.shrink_to_fit();
         let rng = Rng::new(owner.0).fork(&key);
         let ids = RequestIds::new(owner, 0);
-        Self { key, options, bookies, zones: Zones::default(), keys: None, owner, ids, machines: 0, rng }
+        Self {
+            key,
+            options,
+            bookies,
+            zones: Zones::default(),
+            keys: None,
+            free_rule: FreeRule::Never,
+            has_dense_holes: false,
+            owner,
+            ids,
+            machines: 0,
+            rng,
+        }
     }
 
     /// Changes the options. They stay shared with other logs when that changes nothing.
@@ -69,6 +84,21 @@ impl Context {
     /// Sets the bookies' zones, which apply to placement from the next [`crate::ManagedLedger::set_bookies`] on.
     pub fn set_zones(&mut self, zones: Zones) {
         self.zones = zones;
+    }
+
+    /// Sets the age at which a fully consumed current ledger is rolled over, from the next [`crate::ManagedLedger::trim_now`] on.
+    pub fn set_consumed_age(&mut self, age: Duration) {
+        self.set_options(|options| options.consumed_age_min = age);
+    }
+
+    /// Sets the rule from the next [`crate::ManagedLedger::trim_now`] on. Returns whether that is a change.
+    pub fn set_free_rule(&mut self, rule: FreeRule) -> bool {
+        std::mem::replace(&mut self.free_rule, rule) != rule
+    }
+
+    /// Lets snapshots store cursors with very many holes as bitmaps, which versions before data format 6 cannot read.
+    pub fn allow_dense_holes(&mut self) {
+        self.has_dense_holes = true;
     }
 
     /// Lets a test reach the limit of holes with few entries.
@@ -109,6 +139,26 @@ impl Context {
             seeded: self.options.seeded.ledger,
         };
         LedgerWriter::new(self.machine_ids(), ledger, metadata, options, self.placement())
+    }
+
+    /// The cipher of a new ledger; `None` if the log has no keys or they have no version.
+    pub(crate) fn new_cipher(&self, ledger: LedgerId) -> Option<LedgerCipher> {
+        self.keys.as_ref().and_then(|keys| keys.cipher(&self.key, ledger, keys.current_params()?))
+    }
+
+    /// Decrypts entries of a ledger, if it has a key.
+    pub(crate) fn decrypt(
+        &self,
+        ledger: LedgerId,
+        key: Option<KeyParams>,
+        stored: Vec<(EntryId, EntryData)>,
+    ) -> Result<Vec<(EntryId, EntryData)>, String> {
+        let Some(params) = key else { return Ok(stored) };
+        let cipher = self.keys.as_ref().and_then(|keys| keys.cipher(&self.key, ledger, params));
+        let cipher = cipher
+            .ok_or_else(|| format!("it is encrypted under key version {}, which is not there", params.version))?;
+        let plain = stored.into_iter().map(|(entry, data)| cipher.decrypt(entry, &data).map(|data| (entry, data)));
+        plain.collect::<Result<_, _>>().map_err(|error| error.to_string())
     }
 
     pub(crate) fn reader_options(&self) -> ReaderOptions {

@@ -2,7 +2,7 @@
 //!
 //! One entry holds one record: version (1 byte), CRC32C of the rest (4 bytes, little-endian), operations. An operation is a tag
 //! byte and its fields; numbers are LEB128, entry ids are stored plus one (−1 becomes 0), and strings are length-prefixed.
-//! Snapshots of large cursors use one more operation: `packed`.
+//! Snapshots of large cursors use two more operations: `packed` and `bitmap`.
 //!
 //! **Invariants**
 //! - I1  a record with any corrupt byte is rejected, never partly applied.
@@ -11,11 +11,12 @@
 //!
 //! **Tests**  golden bytes, and property tests of round trips and corruption, below.
 
+mod bitmap;
 mod packed;
 
 pub(crate) use packed::pack;
 
-use crate::{AckSet, Checkpoint};
+use crate::{AckSet, Checkpoint, RecordChange};
 use base::{EntryId, LedgerId, Position};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -45,6 +46,13 @@ pub(crate) enum CursorOp {
         start: i64,
         end: i64,
     },
+    /// The entries with a bit in `words` are acknowledged; bit 0 of the first word is entry `64 * first`. Only in snapshots.
+    Bitmap {
+        id: u64,
+        ledger: LedgerId,
+        first: usize,
+        words: Vec<u64>,
+    },
     /// At most these messages of the entry are still unacknowledged.
     Partial {
         id: u64,
@@ -63,6 +71,7 @@ pub(crate) enum CursorOp {
         id: u64,
     },
     Checkpoint(Checkpoint),
+    Owner(RecordChange),
 }
 
 const CREATE: u8 = 1;
@@ -74,6 +83,9 @@ const PROPERTIES: u8 = 6;
 const DELETE: u8 = 7;
 const CHECKPOINT: u8 = 8;
 const PACKED: u8 = 9;
+const OWNER_PUT: u8 = 10;
+const OWNER_REMOVE: u8 = 11;
+const BITMAP: u8 = 12;
 
 /// An error decoding a record.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -169,6 +181,7 @@ fn put_op(out: &mut Vec<u8>, op: &CursorOp) {
             put_entry(out, *start);
             put_varint(out, end.abs_diff(*start));
         }
+        CursorOp::Bitmap { id, ledger, first, words } => bitmap::put(out, *id, *ledger, *first, words),
         CursorOp::Partial { id, position, left } => {
             put_head(out, PARTIAL, *id);
             put_position(out, *position);
@@ -188,6 +201,15 @@ fn put_op(out: &mut Vec<u8>, op: &CursorOp) {
             out.push(CHECKPOINT);
             put_position(out, checkpoint.position);
             put_bytes(out, &checkpoint.bytes);
+        }
+        CursorOp::Owner(RecordChange::Put { key, value }) => {
+            out.push(OWNER_PUT);
+            put_bytes(out, key);
+            put_bytes(out, value);
+        }
+        CursorOp::Owner(RecordChange::Remove { prefix }) => {
+            out.push(OWNER_REMOVE);
+            put_bytes(out, prefix);
         }
     }
 }
@@ -229,9 +251,14 @@ fn put_properties(out: &mut Vec<u8>, properties: &BTreeMap<String, String>) {
 
 fn take_op(rest: &mut &[u8]) -> Result<CursorOp, RecordError> {
     let tag = take(rest, 1, "tag")?[0];
-    if tag == CHECKPOINT {
-        let position = take_position(rest)?;
-        return Ok(CursorOp::Checkpoint(Checkpoint { position, bytes: Bytes::copy_from_slice(take_bytes(rest)?) }));
+    let copy = |rest: &mut &[u8]| take_bytes(rest).map(Bytes::copy_from_slice);
+    match tag {
+        CHECKPOINT => {
+            return Ok(CursorOp::Checkpoint(Checkpoint { position: take_position(rest)?, bytes: copy(rest)? }));
+        }
+        OWNER_PUT => return Ok(CursorOp::Owner(RecordChange::Put { key: copy(rest)?, value: copy(rest)? })),
+        OWNER_REMOVE => return Ok(CursorOp::Owner(RecordChange::Remove { prefix: copy(rest)? })),
+        _ => (),
     }
     let id = take_varint(rest)?;
     Ok(match tag {
@@ -246,6 +273,7 @@ fn take_op(rest: &mut &[u8]) -> Result<CursorOp, RecordError> {
             let length = i64::try_from(take_varint(rest)?).map_err(|_| RecordError::Field("range"))?;
             CursorOp::Ack { id, ledger, start, end: start.checked_add(length).ok_or(RecordError::Field("range"))? }
         }
+        BITMAP => bitmap::take(id, rest)?,
         PARTIAL => {
             let position = take_position(rest)?;
             let words = take_length(rest, 8)?;
@@ -334,6 +362,8 @@ mod tests {
             (any::<u64>(), position()).prop_map(|(id, to)| CursorOp::Reset { id, to }),
             (any::<u64>(), properties).prop_map(|(id, properties)| CursorOp::Properties { id, properties }),
             any::<u64>().prop_map(|id| CursorOp::Delete { id }),
+            (".{0,4}", ".{0,4}")
+                .prop_map(|(key, value)| CursorOp::Owner(RecordChange::Put { key: key.into(), value: value.into() })),
             (position(), Just(Bytes::from_static(b"state")))
                 .prop_map(|(position, bytes)| CursorOp::Checkpoint(Checkpoint { position, bytes })),
         ]
@@ -365,7 +395,7 @@ mod tests {
 
         #[test]
         fn garbage_behind_a_valid_checksum_neither_panics_nor_takes_memory(
-            tag in 0..=PACKED, fields in proptest::collection::vec(prop_oneof![any::<u8>(), 0..16_u8], 0..64),
+            tag in 0..=BITMAP, fields in proptest::collection::vec(prop_oneof![any::<u8>(), 0..16_u8], 0..64),
         ) {
             let body = [&[tag][..], &fields].concat();
             let mut bytes = vec![VERSION];

@@ -7,6 +7,7 @@
 //! **Tests**  `machine/tests/cursors.rs`, `machine/tests/annotations.rs`.
 
 use crate::annotation::{ANNOTATION_CURSOR, Annotation};
+use crate::barrier::Barrier;
 use crate::chain::Chain;
 use crate::context::{Context, Fx};
 use crate::cursor_log::{CursorLog, LogOutcome};
@@ -16,14 +17,18 @@ use crate::pending_ops::{CommitGroup, Waiter};
 use crate::store::RecordStore;
 use crate::{
     ACK_SET_WORDS_MAX, AckSet, Cursor, CursorError, CursorId, CursorKind, ManagedEffect, ManagedEvent, ManagedOptions,
+    RecordChange,
 };
 use base::{EntryId, LedgerId, Now, Position};
+use bytes::Bytes;
 use std::collections::BTreeMap;
 
 /// Longest cursor name, in bytes.
 const NAME_BYTES_MAX: usize = 4 << 10;
 /// Operations are rejected once this many bytes are queued, so that the next record fits in one entry.
 const RECORD_BYTES_MAX: usize = 1 << 20;
+/// One write of owner records, in bytes.
+const OWNER_WRITE_BYTES_MAX: usize = 2 << 20;
 /// All properties of one cursor, in bytes.
 const PROPERTIES_BYTES_MAX: usize = 64 << 10;
 /// The number of a cursor's ranges that are encoded to estimate the size of all of them.
@@ -50,11 +55,12 @@ pub struct Cursors {
     pub(crate) log: CursorLog,
     /// Cursor records are held back until the owner supplies its annotation.
     holds_records: bool,
+    pub(crate) barrier: Barrier,
 }
 
 impl Cursors {
     pub(crate) fn new() -> Self {
-        Self { set: CursorSet::new(), log: CursorLog::absent(), holds_records: false }
+        Self { set: CursorSet::new(), log: CursorLog::absent(), holds_records: false, barrier: Barrier::Idle }
     }
 
     /// Adopts the state that the open has recovered.
@@ -87,6 +93,16 @@ impl Cursors {
         self.set.annotation().map(Annotation::durable).filter(|text| !text.is_empty())
     }
 
+    /// The owner records whose keys start with `prefix`, in key order, including changes that are not durable yet.
+    pub fn owner_records<'a>(&'a self, prefix: &'a [u8]) -> impl Iterator<Item = (&'a Bytes, &'a Bytes)> {
+        self.set.owner_records(prefix)
+    }
+
+    /// Whether ledgers wait only for [`crate::FreeRule::Paused`] to end. They stay the same until then.
+    pub fn has_freeable_ledgers(&self) -> bool {
+        self.barrier == Barrier::Passed
+    }
+
     /// The cursor ledger, if it is closed.
     pub fn sealed_ledger(&self) -> Option<LedgerId> {
         self.log.sealed_ledger()
@@ -101,7 +117,7 @@ impl Cursors {
     pub fn range_bytes(&self, id: CursorId, options: &ManagedOptions) -> u64 {
         let Some(cursor) = self.get(id).filter(|cursor| cursor.range_count() > 0) else { return 0 };
         if cursor.item_count() > options.cursor_plain_max {
-            return PACKED_RANGE_BYTES * cursor.range_count() as u64;
+            return (PACKED_RANGE_BYTES * cursor.range_count() as u64).min(16 * cursor.weight() as u64);
         }
         let mut record = RecordWriter::default();
         for (ledger, start, end) in cursor.individually_acked().take(RANGES_SAMPLED_MAX) {
@@ -251,6 +267,9 @@ impl Cursors {
         if volatile {
             return Applied::Done;
         }
+        if ops.iter().any(|op| matches!(op, CursorOp::Create { .. } | CursorOp::Reset { .. })) {
+            self.barrier.invalidate();
+        }
         if !ops.is_empty() {
             self.log.submit(id, ops, Waiter::Cursor(ctx));
         } else if !self.log.attach(Waiter::Cursor(ctx)) {
@@ -260,12 +279,39 @@ impl Cursors {
         Applied::Queued
     }
 
+    /// Validates changes of owner records, applies them in memory, and queues them for the next record.
+    pub(crate) fn write_owner_records(
+        &mut self,
+        changes: Vec<RecordChange>,
+        ctx: u64,
+        chain: &Chain,
+        options: &ManagedOptions,
+    ) -> Result<(), CursorError> {
+        assert!(!changes.is_empty(), "a write of owner records changes something");
+        self.check_room(options)?;
+        check_size("a write of owner records", changes.iter().map(RecordChange::bytes).sum(), OWNER_WRITE_BYTES_MAX)?;
+        let ops: Vec<CursorOp> = changes.into_iter().map(CursorOp::Owner).collect();
+        ops.iter().for_each(|op| self.set.apply(chain, op));
+        self.log.submit_owner(&ops, Waiter::Cursor(ctx));
+        Ok(())
+    }
+
     /// Advances all cursors past trimmed ledgers.
     pub(crate) fn skip_trimmed(&mut self, chain: &Chain) {
         self.set.skip_trimmed(chain);
     }
 
+    /// Drops the acknowledgements of freed ledgers.
+    pub(crate) fn forget_ledgers(&mut self, ledgers: &[LedgerId], chain: &Chain) {
+        self.set.forget_ledgers(ledgers, chain);
+    }
+
     // ---- persistence ----
+
+    /// Places the barrier after all operations so far.
+    pub(crate) fn raise_barrier(&mut self) {
+        self.barrier = if self.log.attach(Waiter::Barrier) { Barrier::Pending } else { Barrier::Passed };
+    }
 
     pub(crate) fn hold_records(&mut self) {
         self.holds_records = true;
@@ -293,6 +339,7 @@ impl Cursors {
                 Waiter::Cursor(ctx) => fx.push(cursor_done(ctx, Ok(()))),
                 Waiter::Checkpoint(ctx) => fx.push(ManagedEffect::Event(ManagedEvent::Checkpointed { ctx })),
                 Waiter::Annotation => (),
+                Waiter::Barrier => self.barrier.handle_durable(),
             }
         }
     }

@@ -20,6 +20,7 @@ pub(crate) enum Waiter {
     Checkpoint(u64),
     /// An annotation, which needs no completion event.
     Annotation,
+    Barrier,
 }
 
 /// The operations that one durable record completes.
@@ -65,6 +66,12 @@ impl PendingOps {
         if self.touched.last() != Some(&cursor) {
             self.touched.push(cursor);
         }
+        self.waiters.push(waiter);
+    }
+
+    /// Adds changes of owner records. Coalesced operations may follow them, but in the same atomic record.
+    pub(crate) fn push_owner(&mut self, ops: &[CursorOp], waiter: Waiter) {
+        ops.iter().for_each(|op| self.record.push(op));
         self.waiters.push(waiter);
     }
 

@@ -35,10 +35,12 @@ impl Removal {
                 Vec::new()
             }
             Change::Remove => std::mem::take(&mut self.to_delete),
-            Change::Trim { .. } => trimmer.finish(),
-            Change::TakeOver | Change::EndLedger { .. } | Change::SwitchCursorLedger | Change::DropNextCursorLedger => {
-                Vec::new()
-            }
+            Change::Trim { .. } | Change::Free { .. } => trimmer.finish(),
+            Change::TakeOver
+            | Change::Attached(_)
+            | Change::EndLedger { .. }
+            | Change::SwitchCursorLedger
+            | Change::DropNextCursorLedger => Vec::new(),
         }
     }
 

@@ -156,10 +156,12 @@ impl Replay {
                     CursorOp::Create { .. }
                     | CursorOp::MarkDelete { .. }
                     | CursorOp::Ack { .. }
+                    | CursorOp::Bitmap { .. }
                     | CursorOp::Partial { .. }
                     | CursorOp::Reset { .. }
                     | CursorOp::Properties { .. }
-                    | CursorOp::Delete { .. } => (),
+                    | CursorOp::Delete { .. }
+                    | CursorOp::Owner(_) => (),
                 }
                 self.cursors.apply(&self.chain, &op);
             }

@@ -64,6 +64,8 @@ impl PendingTakeovers {
             | TopicCall::AckFor { .. }
             | TopicCall::LastMessage { .. }
             | TopicCall::Admin { .. }
+            | TopicCall::Txn(_)
+            | TopicCall::Coordinator(_)
             | TopicCall::LinkOpen { .. } => None,
         })
     }

@@ -24,6 +24,7 @@ impl Topic {
         self.log.ledger.shrink();
         self.publishing.queue.shrink();
         self.log.outflow.if_used().into_iter().for_each(|outflow| outflow.prune(&self.log.ledger));
+        self.log.compacted.if_used().into_iter().for_each(compacted::CompactedLog::shrink);
         self.subs.shrink();
     }
 
@@ -44,6 +45,7 @@ impl Topic {
             call.reject(code, &reason, env.out);
         }
         self.admin.fail_all(&reason, env.out);
+        self.end_features(&reason, env);
         self.log.cursor_replies.fail_all(&reason, env.out);
         for creating in
             std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(PendingSubscriptions::iter_mut)

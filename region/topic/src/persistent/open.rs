@@ -45,6 +45,9 @@ impl Topic {
             log: TopicLog::open(slot, name, create, rng, env),
             subs: Subscriptions::default(),
             compaction: Compaction::default(),
+            transactions: Default::default(),
+            delayed: Default::default(),
+            coordinator: Default::default(),
             account: Box::default(),
             replication: Replication::default(),
             checkpointing: Checkpointing::default(),
@@ -114,6 +117,7 @@ impl Topic {
     pub(crate) fn handle_replay(&mut self, progress: ReplayProgress, env: &mut TopicEnv<'_>) {
         match progress {
             ReplayProgress::Waiting => (),
+            ReplayProgress::Done if self.end_if_compacted_is_unreadable(env) => (),
             ReplayProgress::Done => {
                 let remaining = self.log.ledger.cursors().iter().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
                 let options = self.log.settings.subscription_options();
@@ -132,6 +136,7 @@ impl Topic {
         };
         for cursor in load.remaining.by_ref().take(SUBSCRIPTIONS_PER_STEP) {
             let name = self.log.ledger.cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
+            let name = name.filter(|name| !crate::table_log::is_table_cursor(&self.log.name, name));
             if let Some(name) = name.and_then(|name| SubscriptionName::parse(name).ok()) {
                 let id = load.subs.fresh_id();
                 load.subs.insert(make_subscription(id, name, cursor, Durability::Durable, &self.log));
@@ -153,6 +158,7 @@ impl Topic {
         self.account.open_account(&mut self.log, env);
         self.publishing.queue = PublishQueue::after(self.log.state.next_index, self.log.state.last);
         self.subs = load.subs;
+        self.log.adopt_compacted(env.now);
         let internal = self.log.ledger.cursors().iter().filter(|(_, cursor)| is_internal_cursor(cursor.name()));
         let cursors: Vec<(CursorId, String)> = internal.map(|(id, cursor)| (id, cursor.name().to_owned())).collect();
         for (cursor, name) in cursors {
@@ -165,6 +171,7 @@ impl Topic {
         if load.options != self.log.settings.subscription_options() {
             self.subs.apply_subscription_options(&mut self.log, env);
         }
+        self.open_features(env);
         self.publishing.queue.apply_durability(&self.log, env);
         self.checkpointing.init_dedup(&mut self.log, &self.subs, &self.replication, env);
         self.replication.replicated.refresh_all_replicated(&self.log, &mut self.subs, env);

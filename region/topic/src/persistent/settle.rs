@@ -9,8 +9,9 @@ use crate::admin::respond_found;
 use crate::call::takeover::ConnSet;
 use crate::data_path::data_path;
 use crate::log::Phase;
+use crate::log::completion::Completion;
 use crate::log::replay::Opening;
-use crate::subscriptions::time_search::SearchPurpose;
+use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose};
 use crate::{Topic, TopicEnv};
 use api::event::ErrorCode;
 use api::io::BrokerEffect;
@@ -60,6 +61,7 @@ impl Topic {
                     continue;
                 }
                 if self.log.is_ready() {
+                    self.settle_features(env);
                     self.replication.replicated.settle_id_claims(
                         &mut self.log,
                         &mut self.subs,
@@ -138,6 +140,9 @@ impl Topic {
             ManagedEvent::Fenced { reason } => self.abort(format!("the log was taken over: {reason}"), env),
             ManagedEvent::ReadDone { read, result } => self.handle_read(read, result, env),
             ManagedEvent::CursorDone { ctx, result } => self.handle_cursor_done(ctx, result, env),
+            ManagedEvent::Attachment { ctx, result } => {
+                self.complete_feature(Completion::Attachment { ctx, result }, env);
+            }
             ManagedEvent::Checkpointed { ctx } => self.checkpointing.handle_done(ctx),
             ManagedEvent::Trimmed { .. } => {
                 self.replication.replicated.trim_origin_index(&mut self.log, &self.subs, &self.replication.links)
@@ -166,15 +171,7 @@ impl Topic {
             return self.handle_replay(progress, env);
         }
         if let Some((outcome, purpose)) = self.subs.handle_search_read(read, &mut result, &mut self.log, env) {
-            return match purpose {
-                SearchPurpose::Start(start) => {
-                    self.clients.handle_start_found(outcome, start, &mut data_path!(self), env)
-                }
-                SearchPurpose::Expire(expire) => {
-                    self.backlog.handle_expire_found(outcome, expire, &mut self.log, &mut self.subs, env)
-                }
-                SearchPurpose::Report(id) => respond_found(outcome, id, &self.log, env),
-            };
+            return self.handle_found(outcome, purpose, env);
         }
         if result.is_none() || self.backlog.handle_oldest_read(read, &mut result) {
             return;
@@ -194,8 +191,22 @@ impl Topic {
         {
             return;
         }
-        if let (Some(id), Some(result)) = (self.log.requests.take_read(read), result) {
+        let Some(result) = result else { return };
+        if let Some(id) = self.log.requests.take_read(read) {
             self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.handle_read_done(read, result, sub_env));
+        } else {
+            self.complete_feature(Completion::Read { read, result }, env);
+        }
+    }
+
+    /// Continues the request that has waited for a search by time.
+    pub(super) fn handle_found(&mut self, outcome: SearchOutcome, purpose: SearchPurpose, env: &mut TopicEnv<'_>) {
+        match purpose {
+            SearchPurpose::Start(start) => self.clients.handle_start_found(outcome, start, &mut data_path!(self), env),
+            SearchPurpose::Expire(expire) => {
+                self.backlog.handle_expire_found(outcome, expire, &mut self.log, &mut self.subs, env)
+            }
+            SearchPurpose::Report(id) => respond_found(outcome, id, &self.log, env),
         }
     }
 
@@ -214,6 +225,8 @@ impl Topic {
             self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.handle_cursor_done(ctx, result, sub_env));
         } else if !self.log.cursor_replies.complete(ctx, &result, env.out)
             && !self.compaction.handle_compaction_done(ctx, &result, &mut self.log, env)
+            && let Some(Completion::Cursor { result, .. }) =
+                self.complete_feature(Completion::Cursor { ctx, result }, env)
         {
             self.replication.handle_link_cursor_done(ctx, &result, &mut self.log, &mut self.subs, env);
         }
@@ -249,7 +262,7 @@ impl Topic {
             next,
             earliest(self.replication.links.next_deadline(), self.replication.replicated.drain_deadline(&self.subs)),
         );
-        next = earliest(next, self.admin.next_deadline());
+        next = earliest(next, earliest(self.admin.next_deadline(), self.features_deadline()));
         next = earliest(next, earliest(self.publishing.queue.next_deadline(), self.stats_requests.next_deadline()));
 
         next =
@@ -288,6 +301,7 @@ impl Topic {
         self.stats_requests.continue_collecting(&mut data_path!(self), &self.compaction, env);
         self.stats_requests.expire_age_requests(now, &self.log, env);
         self.publishing.on_dedup_deadline(&mut self.log, env);
+        self.on_features_deadline(env);
         self.compaction.on_compaction_deadline(&mut self.log, env);
         self.admin.on_truncation_deadline(
             &mut self.log,

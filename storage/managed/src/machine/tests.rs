@@ -1,17 +1,20 @@
 //! Managed ledger tests. `log` and `cursors` test one behaviour each; `crash` runs the seeded `world` against `model`.
 
 mod annotations;
+mod attachments;
 mod capacity;
 mod checks;
 mod crash;
 mod cursors;
 mod fixture;
+mod freeing;
 mod holes;
 mod keys;
 mod log;
 mod memory;
 mod model;
 mod offsets;
+mod owner_records;
 mod paging;
 mod users;
 mod world;
