@@ -73,6 +73,9 @@ COMMANDS = {
     "add_subscription_to_txn": (54, {**TXN, "subscription": (4, {"topic": (1, BYTES), "subscription": (2, BYTES)})}),
     "end_txn": (56, {**TXN, "action": (4, NUMBER)}),
     "tc_connect": (62, {**REQUEST, "tc_id": (2, NUMBER)}),
+    "tc_connect_response": (63, {**REQUEST, **FAILED}),
+    **{f"{name}_response": (number, {**TXN, "error": (4, NUMBER), "message": (5, BYTES)})
+       for name, number in (("new_txn", 51), ("add_partition_to_txn", 53), ("add_subscription_to_txn", 55), ("end_txn", 57))},
     "watch_topics": (64, {**REQUEST, "watcher_id": (2, NUMBER), "namespace": (3, BYTES), "pattern": (4, BYTES)}),
     "watch_topics_success": (65, {**REQUEST, "watcher_id": (2, NUMBER), "topics": (3, LIST), "hash": (4, BYTES)}),
     "watch_topics_update": (66, {"watcher_id": (1, NUMBER), "new": (2, LIST), "deleted": (3, LIST), "hash": (4, BYTES)}),
@@ -94,7 +97,7 @@ UNSOLICITED = (1 << 64) - 1
 # Codes of ServerError that the scenarios expect.
 UNKNOWN_ERROR, METADATA_ERROR, PERSISTENCE_ERROR, AUTHENTICATION_ERROR, AUTHORIZATION_ERROR = 0, 1, 2, 3, 4
 SERVICE_NOT_READY, CHECKSUM_ERROR, TOPIC_NOT_FOUND, CONSUMER_NOT_FOUND = 6, 9, 11, 13
-PRODUCER_BUSY, INVALID_TOPIC_NAME, NOT_ALLOWED = 16, 17, 22
+PRODUCER_BUSY, INVALID_TOPIC_NAME, NOT_ALLOWED, TRANSACTION_NOT_FOUND = 16, 17, 22, 24
 
 
 def varint(number):

@@ -7,8 +7,8 @@ import sys
 import pulsar
 from region import Region
 from tokens import Keys
-from wire import (AUTHENTICATION_ERROR, AUTHORIZATION_ERROR, CONSUMER_NOT_FOUND, METADATA_ERROR, NOT_ALLOWED, UNSOLICITED,
-                  command, frame, payload)
+from wire import (AUTHENTICATION_ERROR, AUTHORIZATION_ERROR, CONSUMER_NOT_FOUND, METADATA_ERROR, NOT_ALLOWED,
+                  TRANSACTION_NOT_FOUND, UNSOLICITED, command, frame, payload)
 
 TOPIC = "persistent://acme/orders/known"
 MISSING = "persistent://acme/orders/absent"
@@ -39,12 +39,18 @@ NAMED = {
     "get schema": (lambda t: ("get_schema", {"topic": t}), NO, OK, OK),
     "put schema": (lambda t: ("put_schema", {"topic": t, "schema": SCHEMA}), NO, OK, NO),
 }
+# Requests to a transaction coordinator, with the same three columns. The transaction does not exist.
+UNKNOWN_TXN = {"least": 1 << 40, "most": 1}
+TRANSACTIONAL = {
+    "tc_connect": ({"tc_id": 0}, OK, OK, OK),
+    "new_txn": ({}, OK, OK, OK),
+    "add_partition_to_txn": ({**UNKNOWN_TXN, "partitions": TOPIC}, NO, TRANSACTION_NOT_FOUND, NO),
+    "add_subscription_to_txn": (
+        {**UNKNOWN_TXN, "subscription": {"topic": TOPIC, "subscription": "s"}}, NO, NO, TRANSACTION_NOT_FOUND),
+    "end_txn": ({**UNKNOWN_TXN, "action": 0}, TRANSACTION_NOT_FOUND, TRANSACTION_NOT_FOUND, TRANSACTION_NOT_FOUND),
+}
 # Requests that Meridian does not have: the same honest no for everybody.
 UNBUILT = {
-    "new_txn": {}, "tc_connect": {"tc_id": 0},
-    "add_partition_to_txn": {"least": 1, "most": 1, "partitions": TOPIC},
-    "add_subscription_to_txn": {"least": 1, "most": 1, "subscription": {"topic": TOPIC, "subscription": "s"}},
-    "end_txn": {"least": 1, "most": 1, "action": 0},
     "scalable_subscribe": {"topic": TOPIC, "subscription": "s", "consumer_name": "c", "consumer_id": 1, "type": 0},
     "watch_scalable": {"namespace": "acme/orders"},
 }
@@ -96,7 +102,7 @@ def every_command():
     for name, (build, *_) in NAMED.items():
         kind, values = build(TOPIC)
         yield name, frame(command(kind, request_id=1, **values))
-    for name, values in [*UNBUILT.items(), *((name, row[0]) for name, row in HANDLES.items())]:
+    for name, values in [*UNBUILT.items(), *((name, row[0]) for name, row in (HANDLES | TRANSACTIONAL).items())]:
         yield name, frame(command(name, request_id=1, **values))
     for name, values in SILENT.items():
         yield name, frame(command(name, **values))
@@ -106,7 +112,7 @@ def check_no_command_is_forgotten():
     source = (pathlib.Path(__file__).parents[3] / "protocols/pulsar/src/dispatch.rs").read_text()
     arms = set(re.findall(r"Command::(\w+)\(", source))
     assert arms == set(COVERED), f"without a row: {arms - set(COVERED)}; gone: {set(COVERED) - arms}"
-    rows = set(NAMED) | set(UNBUILT) | set(HANDLES) | set(SILENT)
+    rows = set(NAMED) | set(UNBUILT) | set(TRANSACTIONAL) | set(HANDLES) | set(SILENT)
     missing = {row for row in COVERED.values() if row not in rows}
     assert missing == {"log in", "token_expiry.py", "is_alive", "receive", "a send without its producer"}, missing
 
@@ -151,6 +157,9 @@ def check_role(region, token, column):
                 assert connection.is_alive(), (name, topic)
     with region.raw() as connection:
         connection.log_in(token)
+        for name, (values, *expected) in TRANSACTIONAL.items():
+            answer = connection.ask(name, **values)
+            assert outcome(answer) == expected[column], (name, answer)
         for name, values in UNBUILT.items():
             answer = connection.ask(name, **values)
             assert outcome(answer) == NOT_ALLOWED, (name, answer)

@@ -85,10 +85,11 @@ public final class TransactionWorkers {
                 return commit ? "committed" : "aborted";
             } catch (ExecutionException error) {
                 if (error.getCause() instanceof InvalidTxnStatusException) {
-                    return commit ? "aborted" : "committed";
+                    return "unknown";
                 }
                 if (error.getCause() instanceof TransactionNotFoundException) {
-                    return "unknown";
+                    // Meridian reports an aborted transaction like this, and Pulsar any finished one. An abort tells them apart.
+                    return commit ? end(id, false) : "unknown";
                 }
                 Thread.sleep(100);
             }

@@ -47,7 +47,7 @@ def outcomes_survive_a_kill(shell, east, west):
 
     shell.connect("second", east)
     shell.ok("second", "commit", committed)
-    assert shell.fails("second", "commit", aborted).startswith("InvalidTxnStatusException")
+    assert shell.fails("second", "commit", aborted).startswith("TransactionNotFoundException")
     east_client, west_client = east.client(), west.client()
     east_client.create_producer(TOPIC).send(b"plain")
     until("west has the committed message", lambda: read_all(west_client, TOPIC) == ["committed"])
@@ -85,14 +85,13 @@ def tenants(shell, directory):
         shell.connect(tenant, server, keys.token(f"{tenant}-app"))
     server.http("PUT", "/admin/v2/persistent/acme/orders/placed/subscription/keep")
     txn = shell.write("acme", "mine")
-    shell.fails("rival", "commit", txn)
-    shell.fails("rival", "abort", txn)
+    for end in ("commit", "abort"):
+        assert shell.fails("rival", end, txn).startswith("TransactionNotFoundException")
     # The transaction's own client registers the topic, for which its role has no permission.
     shell.fails("rival", "send", txn, "persistent://rival/orders/placed", "k", "foreign")
     route = "/admin/v3/transactions/abortTransaction/" + txn.strip("()").replace(",", "/")
     assert server.ask("POST", route, token=keys.token("rival-app"))[0] in (401, 403)
     shell.ok("acme", "commit", txn)
-    shell.fails("rival", "commit", txn)
     client = server.client(authentication=pulsar.AuthenticationToken(server.token))
     assert read_all(client, TOPIC) == ["mine"]
     assert read_all(client, "persistent://rival/orders/placed") == []

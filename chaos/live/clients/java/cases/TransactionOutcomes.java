@@ -61,7 +61,7 @@ class TransactionOutcomes extends TransactionCase {
         var txn = begin();
         send(txn, producer(topic), "a");
         await(txn.abort());
-        assertFails(InvalidTxnStatusException.class, coordinator(client).commitAsync(txn.getTxnID()));
+        assertFails(TransactionNotFoundException.class, coordinator(client).commitAsync(txn.getTxnID()));
         assertEquals(List.of(), readAll(topic));
     }
 
