@@ -35,6 +35,9 @@ class Reminders:
             producer.send(text.encode(), deliver_at=due + index)
         producer.close()
 
+    def stats(self, server):
+        return server.http("GET", f"{self.admin}/stats")["subscriptions"]["workers"]
+
     def earliest(self, server, count):
         return [message["messageId"] for message in server.http("GET", f"{self.route}?limit={count}")["messages"]]
 
@@ -84,18 +87,20 @@ def many_messages(cluster, client):
     cancelled, *waiting = reminders.earliest(cluster, 3)
     cluster.http("DELETE", f"{reminders.route}/{cancelled}")
     for text, message_id in zip(("first", "second"), waiting, strict=True):
-        # Closing flushes the acknowledgements, and an unload makes them durable.
+        delayed = COUNT + (3 if text == "first" else 2)
+        until("only delayed messages are unacknowledged", lambda delayed=delayed: reminders.stats(cluster)["msgBacklog"] == delayed)
         consumer.close()
+        # An unload makes the acknowledgements durable.
         cluster.http("PUT", f"{reminders.admin}/unload")
         victims = [cluster.owner(reminders.topic)] if text == "first" else cluster.nodes
         for step in ("kill", "launch", "ready"):
             for node in victims:
                 getattr(node, step)()
-        reminders.await_total(cluster.any(), COUNT + (3 if text == "first" else 2))
+        reminders.await_total(cluster.any(), delayed)
         consumer = reminders.subscribe(client)
         assert reminders.earliest(cluster, 1) == [message_id]
         deliver_soon(reminders, cluster, consumer, message_id, text)
-    assert cluster.any().stats(reminders.topic)["subscriptions"]["workers"]["msgDelayed"] == COUNT + 1
+    assert reminders.stats(cluster)["msgDelayed"] == COUNT + 1
 
 
 def far_off_message(cluster, client):
