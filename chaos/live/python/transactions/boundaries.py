@@ -53,13 +53,14 @@ def outcomes_survive_a_kill(shell, east, west):
     until("west has the committed message", lambda: read_all(west_client, TOPIC) == ["committed"])
     assert read_all(east_client, TOPIC) == ["committed"]
     assert east.http("GET", KEY) == west.http("GET", KEY) == "committed"
+    consumer = east_client.subscribe(TOPIC, "s")
     _, explanation, _ = run("explain", "subscription", TOPIC, "s", "--admin-url", f"http://127.0.0.1:{east.ports['http']}")
     assert pending in explanation, explanation
 
     shell.ok("second", "commit", pending)
     until("west has the rest", lambda: read_all(west_client, TOPIC) == ["committed", "pending", "plain"])
     assert east.http("GET", KEY) == west.http("GET", KEY) == "pending"
-    assert east_client.subscribe(TOPIC, "s").receive(30_000).data() == b"pending"
+    assert consumer.receive(30_000).data() == b"pending"
     shell.ok("second", "close")
     east_client.close()
     west_client.close()
