@@ -14,6 +14,8 @@
 //! | `checkpoint` | `Checkpointing` | saves the derived state |
 //! | `publishing` | `Producers`, `PublishQueue` | the path from a send command to its receipt |
 //! | `data_path` | | procedures that need the log, subscriptions, replication and publishing at once |
+//! | `transactions`, `compacted_log`, `delayed` | `Transactions`, `CompactedReads`, `Delayed` | what only some topics use |
+//! | `coordinator`, `table_log` | `CoordinatorHost` | a transaction coordinator and its table, in a system topic |
 //! | `backlog` | `BacklogGuard` | backlog quotas and message TTL |
 //! | `clients` | `Clients` | admits and removes producers and consumers |
 //! | `stats`, `admin` | `StatsRequests`, `Admin` | stats and admin operations |
