@@ -7,6 +7,7 @@
 //!
 //! **Out of scope**  Decoding client commands (`decoder`).
 
+use crate::errors::server_error;
 use crate::{client_library, scalable};
 use api::admin_command::MessageIdView;
 use api::client_library::ClientLibrary;
@@ -33,37 +34,6 @@ const END_OF_TOPIC_VERSION: i32 = 9;
 const FRAME_STARTS_BYTES: usize = 4096;
 /// The longest header of a MESSAGE frame without an ack set.
 const FRAME_START_BYTES_MAX: usize = 96;
-
-/// Maps an error code to Pulsar's.
-pub(crate) fn server_error(code: ErrorCode) -> ServerError {
-    match code {
-        ErrorCode::NotReady | ErrorCode::NodeUnavailable => ServerError::ServiceNotReady,
-        ErrorCode::Storage => ServerError::PersistenceError,
-        ErrorCode::NotAllowed => ServerError::NotAllowedError,
-        ErrorCode::Invalid => ServerError::MetadataError,
-        ErrorCode::InvalidName => ServerError::InvalidTopicName,
-        ErrorCode::Checksum => ServerError::ChecksumError,
-        ErrorCode::Unauthenticated => ServerError::AuthenticationError,
-        ErrorCode::Unauthorized => ServerError::AuthorizationError,
-        ErrorCode::TopicNotFound => ServerError::TopicNotFound,
-        ErrorCode::SubscriptionNotFound => ServerError::SubscriptionNotFound,
-        ErrorCode::ConsumerNotFound => ServerError::ConsumerNotFound,
-        ErrorCode::ProducerBusy => ServerError::ProducerBusy,
-        ErrorCode::ProducerFenced => ServerError::ProducerFenced,
-        ErrorCode::BacklogQuotaHold => ServerError::ProducerBlockedQuotaExceededError,
-        ErrorCode::BacklogQuotaExceeded => ServerError::ProducerBlockedQuotaExceededException,
-        ErrorCode::ConsumerBusy => ServerError::ConsumerBusy,
-        ErrorCode::HashRangeConflict => ServerError::ConsumerAssignError,
-        ErrorCode::Terminated => ServerError::TopicTerminatedError,
-        ErrorCode::TooMany => ServerError::TooManyRequests,
-        ErrorCode::IncompatibleSchema => ServerError::IncompatibleSchema,
-        ErrorCode::CoordinatorNotFound => ServerError::TransactionCoordinatorNotFound,
-        ErrorCode::TxnNotFound => ServerError::TransactionNotFound,
-        ErrorCode::InvalidTxnStatus => ServerError::InvalidTxnStatus,
-        ErrorCode::TxnConflict => ServerError::TransactionConflict,
-        ErrorCode::Failed => ServerError::UnknownError,
-    }
-}
 
 fn last_message(request_id: u64, last: MessageIdView, acknowledged: Position) -> BaseCommand {
     let partition = u32::try_from(last.partition).ok();

@@ -10,6 +10,7 @@ mod client_library;
 pub mod decoder;
 mod dispatch;
 mod encoder;
+mod errors;
 mod scalable;
 mod transactions;
 

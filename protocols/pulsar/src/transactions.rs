@@ -1,8 +1,9 @@
 //! Pulsar's commands for transaction coordinators, and their responses.
 
-use crate::encoder::server_error;
+use crate::errors::server_error;
+use api::event::TxnResponse;
 use api::request::ClientRequest;
-use api::txn::{Outcome, TxnAction, TxnActionKind, TxnRequest, TxnResponse};
+use api::txn::{Outcome, TxnAction, TxnActionKind, TxnRequest};
 use base::TxnId;
 use wire::pulsar::{
     BaseCommand, CommandAddPartitionToTxn, CommandAddPartitionToTxnResponse, CommandAddSubscriptionToTxn,

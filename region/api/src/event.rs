@@ -7,7 +7,8 @@
 
 use crate::position::MessageIdView;
 use crate::stats::ConsumerStats;
-use base::{NodeId, Position, RegionName, TopicName};
+use crate::txn::TxnActionKind;
+use base::{NodeId, Position, RegionName, TopicName, TxnId};
 use bytes::Bytes;
 use managed::Entry;
 use std::num::NonZeroU32;
@@ -222,7 +223,17 @@ pub enum ClientEvent {
         request_id: u64,
         outcome: Result<u64, BrokerError>,
     },
-    Txn(Box<crate::txn::TxnResponse>),
+    Txn(Box<TxnResponse>),
+}
+
+/// The response to a [`crate::txn::TxnRequest`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TxnResponse {
+    pub request_id: u64,
+    pub kind: TxnActionKind,
+    /// After `Begin`, the new transaction.
+    pub txn: TxnId,
+    pub result: Result<(), BrokerError>,
 }
 
 /// How a topic is divided.

@@ -1,6 +1,5 @@
 //! Transactions: requests of clients, messages between coordinators and topics, and admin operations.
 
-use crate::event::BrokerError;
 use base::{Position, SubscriptionName, TopicName, TxnId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -82,16 +81,6 @@ impl TxnAction {
             Self::End(_) => TxnActionKind::End,
         }
     }
-}
-
-/// The response to a [`TxnRequest`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TxnResponse {
-    pub request_id: u64,
-    pub kind: TxnActionKind,
-    /// After `Begin`, the new transaction.
-    pub txn: TxnId,
-    pub result: Result<(), BrokerError>,
 }
 
 /// A one-way message between a transaction's coordinator and one of its topics. It may be lost, repeated or reordered.

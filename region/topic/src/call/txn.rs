@@ -5,9 +5,9 @@ use crate::call::reply::{fail, reply};
 pub use ::txn::coordinator::{Call, Member, Requester};
 use api::admin_command::{AdminReply, FailureKind};
 use api::client_library::ClientLibrary;
-use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::event::{BrokerError, ClientEvent, ErrorCode, TxnResponse};
 use api::io::{BrokerEffect, ClientEffect};
-use api::txn::{Outcome, TxnActionKind, TxnResponse};
+use api::txn::{Outcome, TxnActionKind};
 use base::TxnId;
 use context::outbox::Outbox;
 

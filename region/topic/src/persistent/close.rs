@@ -2,6 +2,7 @@
 
 use crate::data_path::data_path;
 use crate::log::Phase;
+use crate::persistent::features;
 use crate::subscriptions::creation::PendingSubscriptions;
 use crate::{Topic, TopicEnv};
 use api::event::ErrorCode;
@@ -45,7 +46,7 @@ impl Topic {
             call.reject(code, &reason, env.out);
         }
         self.admin.fail_all(&reason, env.out);
-        self.end_features(&reason, env);
+        features::end(self, &reason, env);
         self.log.cursor_replies.fail_all(&reason, env.out);
         for creating in
             std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(PendingSubscriptions::iter_mut)

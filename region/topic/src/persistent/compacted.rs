@@ -1,6 +1,7 @@
 //! Routes the reads of the compacted log to the subscriptions, searches and runs that wait for them.
 
 use crate::log::completion::Completion;
+use crate::persistent::features;
 use crate::{Topic, TopicEnv};
 use api::event::ErrorCode;
 use compacted::CompactedLog;
@@ -35,7 +36,7 @@ impl Topic {
                     subscription::handle_compacted_read(sub, ticket, result, sub_env);
                 });
             } else if !self.subs.searches.awaits_compacted(ticket) {
-                self.complete_feature(Completion::Compacted { ticket, result }, env);
+                features::complete(self, Completion::Compacted { ticket, result }, env);
             } else if let Some((outcome, purpose)) =
                 self.subs.handle_compacted_search(ticket, result, &mut self.log, env)
             {

@@ -8,35 +8,6 @@ use api::stats::{CompactionMetrics, DelayMetrics, FeatureMetrics, TransactionCou
 use base::{Mono, earliest};
 
 impl Topic {
-    pub(super) fn open_features(&mut self, env: &mut TopicEnv<'_>) {
-        let path = &mut data_path!(self);
-        self.delayed.open(path, env);
-        self.coordinator.open(path, env);
-    }
-
-    pub(super) fn settle_features(&mut self, env: &mut TopicEnv<'_>) {
-        for call in self.transactions.take_resumed() {
-            self.handle_call(call, env);
-        }
-        self.settle_compacted(env);
-        let path = &mut data_path!(self);
-        self.transactions.settle(path, env);
-        self.delayed.settle(path, env);
-        self.coordinator.settle(path, env);
-    }
-
-    /// Offers a completion to each component until one takes it.
-    pub(super) fn complete_feature(&mut self, done: Completion, env: &mut TopicEnv<'_>) -> Option<Completion> {
-        let mut done = Some(done);
-        self.complete_compacted(&mut done, env);
-        let path = &mut data_path!(self);
-        self.transactions.complete(&mut done, path, env);
-        self.delayed.complete(&mut done, path, env);
-        self.coordinator.complete(&mut done, path, env);
-        self.compaction.complete(&mut done, path.log, env);
-        done
-    }
-
     /// `None` for a topic that uses none of the features.
     pub fn feature_metrics(&self) -> Option<Box<FeatureMetrics>> {
         let (runs, compacted) = (self.compaction.totals(), self.log.compacted.summary());
@@ -65,25 +36,54 @@ impl Topic {
 
     pub fn handle_job_done(&mut self, done: JobDone, env: &mut TopicEnv<'_>) {
         if self.log.is_ready() {
-            self.complete_feature(Completion::Job(done), env);
+            complete(self, Completion::Job(done), env);
         }
     }
+}
 
-    pub(super) fn end_features(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        self.transactions.end(reason, &mut self.log, env);
-        self.delayed.end(reason, env);
-        self.coordinator.end(reason, env);
-        self.compaction.end(reason, env);
-    }
+pub(super) fn open(topic: &mut Topic, env: &mut TopicEnv<'_>) {
+    let path = &mut data_path!(topic);
+    topic.delayed.open(path, env);
+    topic.coordinator.open(path, env);
+}
 
-    pub(super) fn features_deadline(&self) -> Option<Mono> {
-        let transactions = earliest(self.transactions.next_deadline(), self.coordinator.next_deadline());
-        earliest(transactions, self.delayed.next_deadline())
+pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
+    for call in topic.transactions.take_resumed() {
+        topic.handle_call(call, env);
     }
+    topic.settle_compacted(env);
+    let path = &mut data_path!(topic);
+    topic.transactions.settle(path, env);
+    topic.delayed.settle(path, env);
+    topic.coordinator.settle(path, env);
+}
 
-    pub(super) fn on_features_deadline(&mut self, env: &mut TopicEnv<'_>) {
-        let path = &mut data_path!(self);
-        self.delayed.on_deadline(path, env);
-        self.coordinator.on_deadline(path, env);
-    }
+/// Offers a completion to each component until one takes it.
+pub(super) fn complete(topic: &mut Topic, done: Completion, env: &mut TopicEnv<'_>) -> Option<Completion> {
+    let mut done = Some(done);
+    topic.complete_compacted(&mut done, env);
+    let path = &mut data_path!(topic);
+    topic.transactions.complete(&mut done, path, env);
+    topic.delayed.complete(&mut done, path, env);
+    topic.coordinator.complete(&mut done, path, env);
+    topic.compaction.complete(&mut done, path.log, env);
+    done
+}
+
+pub(super) fn end(topic: &mut Topic, reason: &str, env: &mut TopicEnv<'_>) {
+    topic.transactions.end(reason, &mut topic.log, env);
+    topic.delayed.end(reason, env);
+    topic.coordinator.end(reason, env);
+    topic.compaction.end(reason, env);
+}
+
+pub(super) fn next_deadline(topic: &Topic) -> Option<Mono> {
+    let transactions = earliest(topic.transactions.next_deadline(), topic.coordinator.next_deadline());
+    earliest(transactions, topic.delayed.next_deadline())
+}
+
+pub(super) fn on_deadline(topic: &mut Topic, env: &mut TopicEnv<'_>) {
+    let path = &mut data_path!(topic);
+    topic.delayed.on_deadline(path, env);
+    topic.coordinator.on_deadline(path, env);
 }

@@ -12,6 +12,7 @@ use crate::compaction::Compaction;
 use crate::log::record::RecordEvent;
 use crate::log::replay::{CreateTopic, Opening, ReplayProgress};
 use crate::log::{COMPACTION_CURSOR, Phase, TopicLog};
+use crate::persistent::features;
 use crate::publishing::Publishing;
 use crate::publishing::queue::PublishQueue;
 use crate::replication::Replication;
@@ -168,7 +169,7 @@ impl Topic {
         if load.options != self.log.settings.subscription_options() {
             self.subs.apply_subscription_options(&mut self.log, env);
         }
-        self.open_features(env);
+        features::open(self, env);
         self.publishing.queue.apply_durability(&self.log, env);
         self.checkpointing.init_dedup(&mut self.log, &self.subs, &self.replication, env);
         self.replication.replicated.refresh_all_replicated(&self.log, &mut self.subs, env);

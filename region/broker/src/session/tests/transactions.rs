@@ -38,7 +38,7 @@ fn ask(fixture: &mut TestBroker, conn: u64, command: impl Into<BaseCommand>) -> 
         other => panic!("{other:?}"),
     };
     assert_eq!(most, Some(1), "the Java client finds its request by the coordinator");
-    error.map_or(Ok(least.unwrap()), |error| Err((error.try_into().unwrap(), message.unwrap())))
+    error.map_or_else(|| Ok(least.unwrap()), |error| Err((error.try_into().unwrap(), message.unwrap())))
 }
 
 fn begin() -> CommandNewTxn {
