@@ -24,7 +24,9 @@ class CompactedTopic:
         return {key: value for key, value in self.expected.items() if value}
 
     def compact(self, server):
-        server.http("PUT", f"{self.admin}/compaction")
+        """`server` must own the topic: a redirect is not followed."""
+        response = server.ask("PUT", f"{self.admin}/compaction")
+        assert response[0] == 204, response
         until("compaction ends", lambda: server.http("GET", f"{self.admin}/compaction")["status"] != "RUNNING", 120)
         status = server.http("GET", f"{self.admin}/compaction")
         assert status["status"] == "SUCCESS", status

@@ -88,10 +88,10 @@ def many_messages(cluster, client):
     cluster.http("DELETE", f"{reminders.route}/{cancelled}")
     for text, message_id in zip(("first", "second"), waiting, strict=True):
         delayed = COUNT + (3 if text == "first" else 2)
-        until("only delayed messages are unacknowledged", lambda delayed=delayed: reminders.stats(cluster)["msgBacklog"] == delayed)
+        until("the rest is acknowledged", lambda delayed=delayed: reminders.stats(cluster)["msgBacklog"] == delayed)
         consumer.close()
         # An unload makes the acknowledgements durable.
-        cluster.http("PUT", f"{reminders.admin}/unload")
+        until("the owner unloads", lambda: cluster.owner(reminders.topic).ask("PUT", f"{reminders.admin}/unload")[0] == 204)
         victims = [cluster.owner(reminders.topic)] if text == "first" else cluster.nodes
         for step in ("kill", "launch", "ready"):
             for node in victims:
