@@ -2,11 +2,11 @@
 //!
 //! The work itself is the [`keys::Engine`]'s, which exists only while the topic is being compacted or has had recent lookups.
 //! Earlier versions compacted with the cursor `__compaction`, which acknowledged superseded messages. A topic that has this cursor
-//! is compacted when it is loaded, and the cursor is deleted afterwards.
+//! is compacted when it is loaded, and the cursor is deleted afterwards. So the cursor also records a request for the first run.
 //!
 //! **Invariants**
 //! - I1  at most one run is active, and none starts during a truncation or before every node supports format 6.
-//! - I2  nothing after the horizon is trimmed, and nothing at all while the first run is pending.
+//! - I2  nothing after the horizon is trimmed, and nothing at all while the first run is pending, also after a crash or a failed run.
 //! - I3  while a topic has a compaction threshold, either compaction or an unlimited retention keeps the latest value of every
 //!   key.
 //! - I4  the old cursor is deleted only after the compacted log is committed, so readers always have one of the two.
@@ -126,7 +126,11 @@ impl Compaction {
             let reason = format!("topic {} is being compacted already", log.name);
             return fail(env.out, id, FailureKind::AlreadyExists, reason); // I1
         }
-        reply(env.out, id, AdminReply::Done);
+        if log.is_compacted() {
+            reply(env.out, id, AdminReply::Done);
+        } else {
+            create_cursor(id, log, env); // I2
+        }
         state.request_run(log, env);
         state.advance(log, env);
     }
@@ -288,6 +292,11 @@ impl State {
                 self.check_at = Some(due);
                 return;
             }
+            // A pending run would block truncation for the whole upgrade.
+            if !env.core.is_format_6_enabled() {
+                self.check_at = Some(env.now.mono + FORMAT_CHECK);
+                return;
+            }
             self.request_run(log, env);
         }
         if log.compacted.horizon().is_some_and(|horizon| horizon >= log.stable_position()) {
@@ -340,7 +349,16 @@ impl State {
     }
 }
 
-/// Deletes the cursor of an earlier version, if there is one.
+/// Creates the cursor before the first entry, and replies once it is durable.
+fn create_cursor(requester: AdminId, log: &mut TopicLog, env: &TopicEnv<'_>) {
+    let (ctx, properties) = (log.requests.context(SubId(0)), std::collections::BTreeMap::new());
+    log.cursor_replies.expect(ctx, MoveReply::Admin(requester));
+    let start = Position::EARLIEST;
+    log.compaction_cursor =
+        Some(log.ledger.create_cursor(env.now, COMPACTION_CURSOR, start, properties, ctx, &mut log.ledger_fx));
+}
+
+/// Deletes the cursor, if there is one.
 fn delete_cursor(requester: Option<AdminId>, log: &mut TopicLog, env: &TopicEnv<'_>) {
     let Some(cursor) = log.compaction_cursor.take() else { return };
     log.apply_retention(env); // I3

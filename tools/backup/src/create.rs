@@ -332,6 +332,8 @@ impl BackupJob<'_> {
             return Ok(None);
         };
         compacted::drop_before_loss(segments, cut, trimmed);
+        // Truncation empties the compacted log without moving its horizon.
+        let before = before.filter(|_| compaction.entries > 0);
         if let Some(all) = before.and_then(|log| compacted::reuse(log, segments, compaction.horizon, is_usable)) {
             *segments = all;
             return Ok(Some(compaction.horizon));

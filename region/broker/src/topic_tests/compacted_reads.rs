@@ -282,6 +282,8 @@ fn a_replicated_subscription_loses_no_value_in_a_failover() {
     let [_, a, b] = put_each(&mut regions.brokers[EAST], ["a", "a", "b"]);
     regions.settle();
     compact(&mut regions.brokers[WEST]);
+    // A replicated log is trimmed only up to its checkpoint, which follows the other region's positions.
+    (0..80).for_each(|_| regions.settle());
     regions.cut();
     compact_and_free(&mut regions.brokers[EAST]);
     regions.connect();

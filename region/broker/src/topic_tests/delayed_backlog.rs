@@ -173,3 +173,14 @@ fn ledgers_stay_until_the_other_region_has_their_acknowledgements() {
     assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (1, 1));
     assert_eq!(regions.brokers.each_mut().map(stored_entries), [4, 4]);
 }
+
+#[test]
+fn a_compacted_topic_frees_only_its_oldest_ledgers() {
+    let mut broker = fixture(|_| ());
+    publish_delayed(&mut broker, 0, 100);
+    publish(&mut broker, 1..31);
+    broker.topic_op(TopicOp::Compact);
+    consume(&mut broker);
+    broker.advance(70 * SECOND);
+    assert_eq!(stored_entries(&mut broker), 31, "freeing I2");
+}

@@ -212,3 +212,28 @@ fn a_topic_with_the_cursor_of_an_earlier_version_migrates() {
     let log = &loaded(&mut broker).log;
     assert_eq!((log.compaction_cursor, log.ledger.chain().entries_after(Position::EARLIEST)), (None, 0));
 }
+
+#[test]
+fn i2_a_request_for_the_first_run_survives_a_crash() {
+    let mut broker = fixture(|_| ());
+    put(&mut broker, "a=1 a=2 b=1 c=1 c=2");
+    let now = broker.now.mono;
+    for other in [OwnerId(9_001), OwnerId(9_002)] {
+        broker.broker.limits.key_indexes.admit_run(now, other).unwrap();
+    }
+    assert_eq!(compact(&mut broker), CompactionStatus::Running);
+    broker.restart();
+    loaded(&mut broker);
+    broker.advance(HOUR);
+    assert_eq!((status(&mut broker), log_entries(&mut broker)), (CompactionStatus::Done, 0));
+    assert_eq!(read_compacted(&mut broker, 2), 3);
+}
+
+#[test]
+fn an_empty_topic_is_compacted_once_and_keeps_later_values() {
+    let mut broker = fixture(|_| ());
+    assert_eq!(compact(&mut broker), CompactionStatus::Done);
+    put(&mut broker, "a=1 b=1 c=1 d=1 e=1");
+    broker.advance(HOUR);
+    assert_eq!((loaded(&mut broker).compaction.totals().succeeded, read_compacted(&mut broker, 2)), (1, 5));
+}

@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - I1  a ledger is freed only after every other region has confirmed its acknowledgements of replicated subscriptions, because
 //!   the cursors forget them with the ledger.
+//! - I2  a compacted topic frees only its oldest ledgers. Otherwise a value could outlast its tombstone, and return in a restore.
 //!
 //! **Tests**  `region/broker/src/topic_tests/delayed_backlog.rs`.
 
@@ -24,6 +25,9 @@ impl ReplicatedSubs {
     ) {
         if !log.ledger.options().has_dense_holes && env.core.is_format_6_enabled() {
             log.ledger.context_mut().allow_dense_holes();
+        }
+        if log.keeps_latest_values() {
+            return set_rule(FreeRule::Never, log, env); // I2
         }
         if self.state.by_sub.is_empty() {
             return set_rule(FreeRule::Acknowledged, log, env);
