@@ -174,7 +174,10 @@ impl DueQueue {
                 (None, Released::NotYet) => return,
             };
             *left -= 1;
-            if position < read_from && !is_taken(position) && !members.is_acked(env, position) {
+            // An entry that a transaction has acknowledged must be offered, so that an abort redelivers it.
+            let is_in_txn =
+                || env.txns.as_used().is_some_and(|txns| txns.acks().left(members.cursor, position).is_some());
+            if position < read_from && !is_taken(position) && (!members.is_acked(env, position) || is_in_txn()) {
                 self.queue.push_back((position, Fetch::Unread));
             }
         }

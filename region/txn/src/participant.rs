@@ -315,6 +315,8 @@ impl Participant {
         if self.open.contains_key(&txn) {
             self.ending.entry(txn).or_insert(outcome);
         } else if self.journal.waiting() < WAITING_MAX {
+            // An owner that was replaced without noticing does not know its successor's transactions, and cannot write.
+            self.journal.push(vec![records::remove_txn(txn)]);
             self.journal.notify(Notice::Ended { txn, outcome, first: None });
         }
     }

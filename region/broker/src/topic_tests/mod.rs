@@ -43,4 +43,7 @@ mod storage_quota;
 mod terminate;
 mod time_search;
 mod two_regions;
+mod txn_acks;
+mod txn_fixture;
+mod txn_isolation;
 mod unload;

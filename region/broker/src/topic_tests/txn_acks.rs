@@ -1,6 +1,6 @@
 //! Tests of acknowledgements within transactions.
 
-use super::txn_fixture::{admin, KINDS, Txn, backlog, consume, fixture, received, restart};
+use super::txn_fixture::{KINDS, Txn, admin, backlog, consume, fixture, received, restart};
 use crate::fixture::TestBroker;
 use api::admin_command::{Force, StartAt, TopicOp};
 use base::SubscriptionName;
@@ -118,4 +118,27 @@ fn a_commit_applies_after_a_reset_but_not_to_a_new_subscription_of_the_same_name
     assert_eq!(consume(&mut broker, 2, SubType::Shared), ["a", "b", "c"]);
     two.commit(&mut broker);
     assert_eq!((received(&mut broker, 2), backlog(&mut broker)), (NOTHING.map(String::from).to_vec(), 3));
+}
+
+#[test]
+fn an_abort_redelivers_a_delayed_message_that_a_restart_released_again() {
+    const COUNT: u64 = 1_500;
+    let (mut broker, second) = (fixture(|_| ()), std::time::Duration::from_secs(1));
+    consume(&mut broker, 2, SubType::Shared);
+    broker.flow(2, 1_000);
+    let deliver_at_time = i64::try_from(broker.now.wall_ms + 10_000).ok();
+    for sequence_id in 0..COUNT {
+        broker.send(1, sequence_id, MessageMetadata { deliver_at_time, ..Default::default() }, b"m");
+    }
+    broker.advance(10 * second);
+    assert_eq!(received(&mut broker, 2).len() as u64, COUNT);
+    broker.ack(2, &(0..COUNT - 1).collect::<Vec<_>>(), None);
+    let txn = Txn::begin(&mut broker);
+    assert_eq!(txn.ack(&mut broker, 2, COUNT - 1), "acked");
+    restart(&mut broker);
+    assert_eq!(consume(&mut broker, 2, SubType::Shared), NOTHING);
+    broker.advance(second);
+    txn.abort(&mut broker);
+    broker.advance(second);
+    assert_eq!(received(&mut broker, 2), ["m"]);
 }

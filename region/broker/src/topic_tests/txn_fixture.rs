@@ -107,7 +107,13 @@ impl Txn {
         let add = CommandAddPartitionToTxn { txnid_most_bits, txnid_least_bits, partitions, ..Default::default() };
         assert_eq!(request(broker, add), id);
         let subscription = vec![Subscription { topic: TOPIC.to_owned(), subscription: "s".to_owned() }];
-        let add = CommandAddSubscriptionToTxn { request_id, txnid_most_bits, txnid_least_bits, subscription, ..Default::default() };
+        let add = CommandAddSubscriptionToTxn {
+            request_id,
+            txnid_most_bits,
+            txnid_least_bits,
+            subscription,
+            ..Default::default()
+        };
         assert_eq!(request(broker, add), id);
         Self(id.unwrap())
     }

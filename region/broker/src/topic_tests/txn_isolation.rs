@@ -1,7 +1,9 @@
 //! Tests of transactional publishing: what consumers, operators and other regions see of open and aborted messages.
 
 use super::regions::{self, from_west, to_west, west};
-use super::txn_fixture::{admin, CONTROL, KINDS, TIMEOUT, Txn, backlog, consume, enable, fixture, received, restart, stats};
+use super::txn_fixture::{
+    CONTROL, KINDS, TIMEOUT, Txn, admin, backlog, consume, enable, fixture, received, restart, stats,
+};
 use crate::fixture::TestBroker;
 use crate::fixture::clients::{earliest, named};
 use api::admin_command::{AdminReply, FailureKind, StartAt, TopicOp};
@@ -10,9 +12,7 @@ use base::{Position, RegionName, SubscriptionName};
 use std::time::Duration;
 use tenancy::GeoDurability;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{
-    CommandConnect, CommandGetLastMessageId, CommandSubscribe, MessageMetadata, TxnAction,
-};
+use wire::pulsar::{CommandConnect, CommandGetLastMessageId, CommandSubscribe, MessageMetadata, TxnAction};
 use wire::region::RegionFrame;
 use wire::stored::StoredHead;
 

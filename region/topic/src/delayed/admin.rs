@@ -215,14 +215,15 @@ impl AdminRequests {
     }
 }
 
-/// Removes cancelled messages from the backlogs, also of subscriptions without consumers.
+/// Removes cancelled messages from the backlogs, also of subscriptions without consumers. The type of a subscription is unknown
+/// until its first consumer since the topic was loaded; a Shared dispatcher then drops the messages itself.
 pub(super) fn acknowledge(cancelled: &[Position], path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
     if cancelled.is_empty() {
         return;
     }
     let ids: Vec<AckedId> = cancelled.iter().map(|&position| AckedId { position, ack_set: Vec::new() }).collect();
     let waiting = path.subs.by_id.values().filter(|sub| {
-        sub.durability() == Durability::Durable && !matches!(sub.kind(), Some(SubType::Exclusive | SubType::Failover))
+        sub.durability() == Durability::Durable && matches!(sub.kind(), Some(SubType::Shared | SubType::KeyShared))
     });
     for id in waiting.map(|sub| sub.id()).collect::<Vec<_>>() {
         path.subs.with_sub(id, path.log, env, |sub, sub_env| sub.handle_ack_for(&ids, MoveReply::Ignore, sub_env));

@@ -251,7 +251,8 @@ impl RecordStore {
                 self.version = Some(found.version);
                 RecordEvent::Loaded
             }
-            Err(error) => RecordEvent::Lost { reason: format!("its metadata record is damaged: {error}") },
+            // Not `Lost`: a coordinator would take the topic for deleted, and forget a commit.
+            Err(error) => RecordEvent::Retry { reason: format!("its metadata record is damaged: {error}") },
         }
     }
 }

@@ -361,3 +361,10 @@ fn no_record_is_left_once_the_entries_of_transactions_are_trimmed() {
     });
     assert_eq!((counts, rig.own.aborted().last()), ([2, 0], None));
 }
+
+#[test]
+fn the_end_of_an_unknown_transaction_waits_for_a_write() {
+    let mut participant = Participant::default();
+    participant.end(TxnId::default(), Outcome::Commit);
+    assert!(participant.pop_notice().is_none());
+}

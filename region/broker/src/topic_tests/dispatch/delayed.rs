@@ -197,3 +197,24 @@ fn changes_reach_the_other_region_in_both_directions_also_after_an_outage() {
     assert_eq!([regions.texts(EAST, 2), regions.texts(WEST, 2)], [["moved"], ["moved"]]);
     assert!(regions.brokers.iter().all(|broker| broker.alarms.is_empty()));
 }
+
+#[test]
+fn a_cancellation_after_a_restart_spares_an_exclusive_subscription() {
+    let mut broker = fixture();
+    let exclusive = || CommandSubscribe { subscription: "audit".to_owned(), ..earliest(2, SubType::Exclusive) };
+    broker.connect(2);
+    broker.subscribe(2, exclusive());
+    publish_after(&mut broker, 0, 20, "cancelled");
+    broker.advance(6 * SECOND);
+    broker.restart();
+    let id = ids(&mut broker)[0];
+    cancel(&mut broker, id);
+    broker.connect(2);
+    broker.subscribe(2, exclusive());
+    broker.take_commands(2);
+    broker.flow(2, 10);
+    consume(&mut broker, 3, "s");
+    broker.advance(20 * SECOND);
+    assert_eq!((texts(&mut broker, 2), texts(&mut broker, 3)), (vec!["cancelled".to_owned()], vec![]));
+    assert_eq!(backlog(&mut broker), (0, 0, 0));
+}
