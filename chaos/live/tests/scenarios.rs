@@ -18,6 +18,22 @@ const SCENARIOS: &[Scenario] = &[
     busy("java_cases.py", 56),
     // The v5 Java client produces and consumes on ordinary and partitioned topics.
     busy("delivery/v5_client.py", 30),
+    // Java workers copy each message to four topics exactly once while nodes are killed.
+    busy("transactions/atomicity.py", 25),
+    // Transactions keep their outcomes after a kill, and stay within their role and region.
+    busy("transactions/boundaries.py", 15),
+    // The Go client's transactions work on three nodes.
+    waiting("transactions/go_client.py", 10),
+    // Compaction frees storage and survives kills, on three nodes with encryption.
+    busy("compaction/space_and_kills.py", 20),
+    // Two regions agree on the latest value of a key after a failover.
+    waiting("compaction/after_failover.py", 5),
+    // A topic that an older version compacted reads the same, and its next compaction frees storage.
+    waiting("compaction/migration.py", 3),
+    // Backups restore the values of a compacted topic whose ledgers are freed.
+    waiting("compaction/backup.py", 5),
+    // Many delayed messages hold back nothing, and their changes survive kills and the loss of a region.
+    busy("delayed/reminders.py", 20),
     // Every route of the Java admin client answers as the table of routes says.
     busy("admin_routes.py", 65),
     // Policies without effect are reported and survive restart export and backup.
