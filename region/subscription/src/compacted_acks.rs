@@ -291,7 +291,7 @@ impl CompactedAcks {
         let passed = self.sweep.passed.filter(|passed| Some(*passed) != before);
         let up_to = passed.filter(|passed| *passed > cursor_mark || Some(*passed) == self.view);
         let advance = up_to.map(|up_to| CursorWrite::Advance(env.ledger.chain().clamp(up_to)));
-        [std::mem::take(&mut self.is_dirty).then_some(CursorWrite::Property), advance]
+        [std::mem::take(&mut self.is_dirty).then_some(CursorWrite::Property), advance] // I2
     }
 
     /// I1

@@ -10,14 +10,11 @@ use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::completion::Completion;
 use base::{Mono, Position, TopicName};
-use bytes::Bytes;
 use managed::{CursorId, Entry, Read, ReadId};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use subscription::env::SubId;
 use table::{CorruptEntry, LogEntry, Table, Version};
-use wire::payload::{PayloadView, build_body};
-use wire::pulsar::MessageMetadata;
 
 const CURSOR: &str = "__table";
 const PRODUCER: &str = "meridian.table";
@@ -105,10 +102,8 @@ impl TableLoad {
     fn replay(&mut self, entries: &[Entry]) -> Result<(), CorruptEntry> {
         for entry in entries {
             self.replayed = entry.position;
-            if let Ok(message) = PayloadView::parse(&entry.data.body)
-                && message.metadata.producer_name == PRODUCER
-            {
-                self.table.replay(&message.payload)?;
+            if let Some(payload) = entry::internal::decode(PRODUCER, &entry.data.body) {
+                self.table.replay(&payload)?;
             }
         }
         Ok(())
@@ -157,7 +152,11 @@ impl TableWriter {
             if starts_snapshot {
                 self.before_snapshot = Some(path.log.ledger.chain().last_confirmed());
             }
-            match path.publishing.append_internal(message(&bytes, env.now.wall_ms), path.log, env) {
+            match path.publishing.append_internal(
+                entry::internal::encode(PRODUCER, env.now.wall_ms, &bytes),
+                path.log,
+                env,
+            ) {
                 Ok(end_index) => {
                     let frees = self.before_snapshot.filter(|_| ends_snapshot);
                     self.in_flight.push_back(InFlight { end_index, version, frees });
@@ -167,9 +166,4 @@ impl TableWriter {
             }
         }
     }
-}
-
-fn message(payload: &[u8], publish_time: u64) -> Bytes {
-    let (producer_name, replicate_to) = (PRODUCER.to_owned(), vec!["__local__".to_owned()]);
-    build_body(&MessageMetadata { producer_name, publish_time, replicate_to, ..MessageMetadata::default() }, payload)
 }

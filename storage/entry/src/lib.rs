@@ -12,6 +12,7 @@
 pub mod compression;
 mod convert;
 mod formats;
+pub mod internal;
 pub mod plain;
 pub mod tagged;
 #[cfg(test)]

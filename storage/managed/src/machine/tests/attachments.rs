@@ -65,6 +65,7 @@ fn stored_record(t: &mut Fixture) -> Bytes {
 
 #[test]
 fn a_crash_at_any_point_leaves_the_old_or_the_new_sets_and_no_orphan() {
+    // Attachments I1, I2
     for steps in 0.. {
         let mut t = Fixture::with_options(options());
         let (kept, old) = (write(&mut t, SetName::Keys, 0..2), write(&mut t, SetName::Compacted, 0..3));

@@ -110,6 +110,7 @@ fn a_pending_read_survives_the_freeing_of_another_ledger_or_its_own() {
 /// Random acknowledgements and seeks of two cursors, with crashes between any two effects.
 #[test]
 fn no_crash_loses_an_unacknowledged_entry_or_a_confirmed_acknowledgement() {
+    // Freeing I3
     let mut freed = 0;
     for seed in 0..20 {
         let options = ManagedOptions { inline_growth_max: 1, page_ledgers: 2, cursor_plain_max: 0, ..options() };
