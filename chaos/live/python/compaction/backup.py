@@ -1,5 +1,5 @@
-"""Full and incremental backups carry the values of a topic whose ledgers compaction has freed. The restored topic has every latest
-value, is compacted, and its subscription resumes where it was. Values that were truncated are not restored."""
+"""Full and incremental backups carry the values of a topic whose ledgers compaction has freed. The restored topic has every
+latest value, is compacted, and its subscription resumes where it was. Values that were truncated are not restored."""
 
 import sys
 from contextlib import ExitStack
@@ -35,6 +35,10 @@ def backlog(region, topic):
 
 
 def check_truncation(source, target, operator, topic):
+    """Nothing follows the horizon, so the truncation does not move it."""
+    source.http("DELETE", f"{topic.admin}/subscription/table")
+    compact_and_free(source, topic)
+    operator.backup()
     source.http("DELETE", f"{topic.admin}/truncate")
     operator.backup()
     Operator([target], operator.place).restore()

@@ -12,19 +12,19 @@ from java_client import JavaProgram
 from kept import PLANS, Loopback, fill, pack
 from region import Region, until
 
-DELAYED, TRANSACTIONAL = "public/default/delayed", "public/default/transactional"
+COMPACTED, DELAYED, TRANSACTIONAL = (f"public/default/{name}" for name in ("compacted", "delayed", "transactional"))
 CENTURY_MS = 100 * 365 * 86_400_000
 
 
 def write_compacted(server, client, held):
-    topic = CompactedTopic("public/default/compacted")
+    topic = CompactedTopic(COMPACTED)
     server.http("PUT", f"{topic.admin}/subscription/temporary")
     topic.write(client, ((f"key-{n % 15}", f"value {n}") for n in range(20)), batching_enabled=True, batching_max_messages=10)
     topic.write(client, [("key-7", "")])
     topic.compact(server)
     server.http("DELETE", f"{topic.admin}/subscription/temporary")
     topic.write(client, [("key-0", "after compaction")])
-    held["compacted"] = {"public/default/compacted": topic.expected}
+    held["compacted"] = {COMPACTED: topic.expected}
 
 
 def write_delayed(server, client, held):
@@ -61,22 +61,22 @@ def write_transactions(server, held):
     held["unread"][f"{topic} all"] = ["commit"]
 
 
-def fill_all(server):
+def fill_all(server, owner):
     held, client = fill(server), server.client()
-    write_compacted(server, client, held)
-    write_delayed(server, client, held)
+    write_compacted(owner(f"persistent://{COMPACTED}"), client, held)
+    write_delayed(owner(f"persistent://{DELAYED}"), client, held)
     client.close()
-    write_transactions(server, held)
+    write_transactions(owner(f"persistent://{TRANSACTIONAL}"), held)
     return held
 
 
 def main(out, folder):
     alone = Region(folder)
-    held = fill_all(alone)
+    held = fill_all(alone, lambda _: alone)
     alone.stop()
     pack(out, "alone", {"data": alone.folder}, held)
     region = Cluster(folder, net=Loopback(), plans=PLANS)
-    held = fill_all(region.nodes[0])
+    held = fill_all(region.nodes[0], region.owner)
     region.stop()
     folders = {f"data-{node.index}": os.path.join(node.folder, "data") for node in region.nodes}
     pack(out, "three", folders | {"identity": region.identity}, held)
