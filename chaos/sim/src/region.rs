@@ -125,6 +125,15 @@ impl Region {
             self.put(keys::namespace_key(&other), &record);
             self.put(keys::dynamic_config_key("tenantSharedWindowInBytes"), &bytes);
         }
+        if let (Some(_), Ok(system)) = (options.workload, NamespaceName::new("pulsar", "system")) {
+            // The namespace of the transaction coordinators, which a server creates at its first start.
+            let own = BTreeSet::from([self.name.clone()]);
+            let info = TenantInfo { allowed_clusters: own.clone(), ..TenantInfo::default() };
+            self.put(keys::tenant_key(system.tenant()), &info);
+            let policies = Policies { replication_clusters: own, ..Policies::default() };
+            let record = PolicyRecord { policies, writer: Some(self.name.clone()), ..record };
+            self.put(keys::namespace_key(&system), &record);
+        }
         if options.geo.primary.has_primary() {
             let first = usize::try_from(options.seed).unwrap_or(0) % options.regions;
             let (home, writer) = (Some(parse_region(first)), Some(parse_region(first)));
@@ -158,9 +167,9 @@ impl Region {
         })
     }
 
-    /// The ledgers whose id is in no record of a managed ledger.
+    /// The ledgers whose id is in no record or page of a managed ledger.
     pub(crate) fn unlisted_ledgers(&self) -> Vec<LedgerId> {
-        let records = self.meta.iter_prefix(keys::MANAGED_LEDGERS);
+        let records = self.meta.iter_prefix(keys::MANAGED_LEDGERS).chain(self.meta.iter_prefix(managed::PAGES_PREFIX));
         let text: String = records.map(|(_, found)| String::from_utf8_lossy(&found.value)).collect();
         self.ledgers().map(|(ledger, _)| ledger).filter(|ledger| !text.contains(&ledger.0.to_string())).collect()
     }

@@ -50,9 +50,9 @@ impl Subscription {
         Self { key, sub_type, ack_type: AckType::Individual, is_durable: true, reads_compacted: false }
     }
 
-    /// A reader from the earliest message.
+    /// A reader from the earliest message. Like Java's, it acknowledges cumulatively.
     pub(super) fn reader(region: usize, topic: &str, name: &str) -> Self {
-        Self { is_durable: false, ..Self::new(region, topic, name, SubType::Exclusive) }
+        Self { is_durable: false, ack_type: AckType::Cumulative, ..Self::new(region, topic, name, SubType::Exclusive) }
     }
 
     pub(super) async fn subscribe(&self, app: &App) -> Result<Consumer, Failure> {
@@ -86,7 +86,7 @@ impl Subscription {
                 };
                 loop {
                     let deliveries = consumer.receive(app.now() + app.range(1, 4 * SECOND)).await?;
-                    if self.is_durable && !deliveries.is_empty() {
+                    if !deliveries.is_empty() {
                         consumer.acknowledge_entries(&deliveries).await?;
                     }
                     if asks_last_id && app.percent(if deliveries.is_empty() { 100 } else { 20 }) {

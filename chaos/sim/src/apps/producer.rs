@@ -109,6 +109,8 @@ impl Producer {
         }
         while let Some(oldest) = self.pending.front() {
             let (frame, sequence_id) = (connection.response().await?, oldest.command.sequence_id);
+            // The Java client matches an error to the highest sequence id of a batch.
+            let highest = oldest.command.highest_sequence_id.unwrap_or(sequence_id);
             match &frame.command {
                 Command::SendReceipt(receipt) if receipt.sequence_id == sequence_id => {
                     let id = receipt.message_id.as_ref().filter(|id| id.entry_id != u64::MAX);
@@ -118,7 +120,7 @@ impl Producer {
                     }
                 }
                 Command::SendError(error)
-                    if error.sequence_id == sequence_id && error.error() == ServerError::NotAllowedError =>
+                    if error.sequence_id == highest && error.error() == ServerError::NotAllowedError =>
                 {
                     if oldest.command.txnid_most_bits.is_none() {
                         self.app.history().invalid.push(format!("an ordinary message was refused: {error:?}"));

@@ -3,7 +3,7 @@
 use super::connection::{Failure, retry};
 use super::runtime::{App, Effect};
 use crate::queue::{SECOND, Time};
-use admin::{HttpId, Method};
+use admin::{HttpBody, HttpId, Method, ProcessUsage};
 use bytes::Bytes;
 use serde_json::Value;
 
@@ -50,7 +50,7 @@ impl TopicAdmin {
             let response = app.until(app.now() + TIMEOUT, || app.shared().http.get_mut(&id)?.take()).await;
             app.shared().http.remove(&id);
             let (response, step) = response.ok_or_else(|| format!("{target} in region {region}: no response"))?;
-            let (status, body) = (response.status, Bytes::copy_from_slice(response.body.whole()));
+            let (status, body) = (response.status, render(response.body));
             app.trace(format_args!("{method:?} {target} in region {region}, node {node}: {status} {body:?}"));
             let location = response.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("location"));
             match location.and_then(|(_, url)| node_of(url)) {
@@ -66,7 +66,10 @@ impl TopicAdmin {
     pub(super) async fn call(&self, method: Method, resource: &str) -> Value {
         let path = self.path("/admin/v2", resource);
         let attempt = async || match self.request(method, &path, "").await? {
-            Response { status: 200..300, body, .. } => Ok(serde_json::from_slice(&body).unwrap_or_default()),
+            Response { status: 204, .. } => Ok(Value::Null),
+            Response { status: 200, body, .. } => {
+                serde_json::from_slice(&body).map_err(|error| format!("{path}: {error}"))
+            }
             response => Err(format!("{path}: {response:?}")),
         };
         retry(&self.app, attempt).await
@@ -94,6 +97,15 @@ impl TopicAdmin {
             (!is_trimmed).then(|| format!("{} in region {} keeps {ledgers}", self.topic, self.region))
         };
         self.app.wait_for(untrimmed).await;
+    }
+}
+
+/// The bytes that the server's HTTP listener would send.
+fn render(body: HttpBody) -> Bytes {
+    match body {
+        HttpBody::Whole(bytes) => bytes,
+        HttpBody::Report(report) => report.write(&ProcessUsage::default).into(),
+        HttpBody::Compressed(_) | HttpBody::Metrics(_) => unreachable!("sim: no application requests such a body"),
     }
 }
 

@@ -26,7 +26,8 @@ fn is_far_off(message: &Published, due_ms: u64) -> bool {
 fn due_times(history: &AppHistory, number: MessageNumber, region: usize, step: u64) -> (u64, u64) {
     let message = &history.messages[number];
     let original = message.deliver_at_ms.unwrap_or(0);
-    let change = history.changes.iter().find(|change| change.message == number && change.request_step < step);
+    // An HTTP request reaches its node in the step in which it is sent.
+    let change = history.changes.iter().find(|change| change.message == number && change.request_step <= step);
     let Some(change) = change else { return (original, original) };
     let new = change.deliver_at_ms.unwrap_or(NEVER);
     match change.result {
