@@ -2,9 +2,11 @@
 
 use crate::handler::call::Call;
 use crate::handler::record::require_namespace;
-use crate::handler::step::Context;
+use crate::handler::step::{Context, Next, Step};
 use crate::http::response::ApiError;
 use base::{Domain, TopicName};
+use meta_api::{MetaRequest, MetaResponse};
+use tenancy::keys;
 
 /// Rejects non-persistent topics, which have no log.
 pub(crate) fn require_persistent(topic: &TopicName) -> Result<(), ApiError> {
@@ -62,6 +64,21 @@ pub(crate) fn not_found(topic: &TopicName) -> ApiError {
 pub(crate) fn exists(context: &Context<'_>, topic: &TopicName) -> bool {
     let directory = context.directory();
     directory.has_topic(topic) || directory.partitions(topic).is_some() || is_partition(context, topic)
+}
+
+/// Continues once this node sees a topic that its owner has just created, or knows that it does not exist.
+pub(crate) fn when_visible(
+    context: &Context<'_>,
+    topic: TopicName,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
+    if exists(context, &topic) {
+        return then(context);
+    }
+    Step::meta(MetaRequest::Get { key: keys::topic_key(&topic) }, move |context, response| match response {
+        MetaResponse::Value(Some(_)) => Step::wait(move |core| core.directory.has_topic(&topic), then),
+        _ => then(context),
+    })
 }
 
 /// Whether the name is a partition of a partitioned topic.

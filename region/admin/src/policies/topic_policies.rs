@@ -4,7 +4,7 @@ use crate::handler::call::Call;
 use crate::handler::record;
 use crate::handler::record::{Edit, decode, edit_record, put_json, require_namespace};
 use crate::handler::step::{Context, Next, Step};
-use crate::handler::topic::exists;
+use crate::handler::topic::{exists, when_visible};
 use crate::http::response::{ApiError, fields, json, no_content, unset};
 use crate::policies::applied::{Inherited, Source};
 use crate::policies::backlog_quota::check_retention;
@@ -14,7 +14,7 @@ use crate::policies::replication::check_replication;
 use crate::policies::rules::warn_of_negatives;
 use crate::policies::scope::Scope;
 use base::TopicName;
-use meta_api::{Compare, MetaRequest, MetaResponse};
+use meta_api::Compare;
 use serde_json::{Map, Value};
 use tenancy::{DispatchRate, TopicPolicies, TopicPolicyRecord, keys};
 
@@ -73,21 +73,6 @@ fn find(call: &Call) -> Result<&'static TopicPolicy, ApiError> {
     let word = call.param("policy");
     let found = TABLE.iter().find(|own| own.policy.path.eq_ignore_ascii_case(word));
     found.ok_or_else(|| unknown("a topic", word, TABLE.iter().map(|own| own.policy.path)))
-}
-
-/// Continues once this node sees a topic that its owner has just created, or knows that it does not exist.
-fn when_visible(
-    context: &Context<'_>,
-    topic: TopicName,
-    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
-) -> Next {
-    if exists(context, &topic) {
-        return then(context);
-    }
-    Step::meta(MetaRequest::Get { key: keys::topic_key(&topic) }, move |context, response| match response {
-        MetaResponse::Value(Some(_)) => Step::wait(move |core| core.directory.has_topic(&topic), then),
-        _ => then(context),
-    })
 }
 
 /// Returns the topic if it exists; only existing topics have policies.

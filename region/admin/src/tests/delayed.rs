@@ -1,10 +1,11 @@
 //! Tests of the routes for delayed messages.
 
 use super::scripted::{exec, get, remote_topics};
+use crate::AdminEffect;
 use crate::Method::{Delete, Get, Put};
 use api::admin_command::{AdminReply, TopicOp};
 use api::delayed::{DelayedMessage, DelayedOp, DelayedPage};
-use base::{EntryId, LedgerId, Position};
+use base::{EntryId, LedgerId, Position, TopicName};
 use serde_json::json;
 
 const DELAYED: &str = "/admin/v2/persistent/acme/orders/p/delayedMessages";
@@ -37,6 +38,23 @@ fn a_change_goes_to_the_partition_in_the_id_and_is_audited_with_it() {
         assert_eq!(done.status, 204);
         assert!(fixture.audited.pop().unwrap().request.ends_with(&path));
     }
+}
+
+#[test]
+fn requests_for_a_topic_that_was_just_created_wait_until_this_node_sees_it() {
+    let (mut fixture, topic) = (remote_topics(), TopicName::parse("persistent://acme/orders/new").unwrap());
+    let writes = vec![meta_api::Write::Put { key: tenancy::keys::topic_key(&topic), value: "{}".into() }];
+    let (_, events) = fixture.meta.apply(&meta_api::MetaRequest::Txn { compare: Vec::new(), writes });
+    let list = "/admin/v2/persistent/acme/orders/new/delayedMessages";
+    let (message, lookup) = (format!("{list}/7:3"), "/topics/persistent/acme/orders/new/keys/k");
+    for (method, path, body) in
+        [(Get, list, ""), (Delete, &message, ""), (Put, &message, r#"{"deliverAt":9}"#), (Get, lookup, "")]
+    {
+        fixture.start(method, path, body);
+    }
+    fixture.apply_events(events);
+    let forwarded = fixture.out.iter().filter(|effect| matches!(effect, AdminEffect::PeerRequest { .. }));
+    assert_eq!(forwarded.count(), 4);
 }
 
 #[test]

@@ -9,7 +9,7 @@
 use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
 use crate::handler::step::{Context, Next, Step};
-use crate::handler::topic::{existing, require_persistent, stored_parts};
+use crate::handler::topic::{existing, require_persistent, stored_parts, when_visible};
 use crate::http::response::{ApiError, no_content};
 use crate::topics::message_id::id_text;
 use api::admin_command::{AdminReply, MessageIdView, TopicOp};
@@ -33,7 +33,10 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     let limit = limit.filter(|limit| (1..=PAGE_MAX).contains(limit));
     let limit = limit.ok_or_else(|| ApiError::bad_value(format!("limit must be a number from 1 to {PAGE_MAX}")))?;
     let after = call.query_param("after").filter(|text| !text.is_empty()).map(parse_token).transpose()?;
-    let parts = stored_parts(context, &call)?;
+    when_visible(context, call.topic()?, move |context| list_parts(stored_parts(context, &call)?, after, limit))
+}
+
+fn list_parts(parts: Vec<TopicName>, after: Option<DelayedMessage>, limit: u32) -> Next {
     let op = TopicOp::Delayed(DelayedOp::List { after, limit });
     Step::commands(parts.iter().map(|part| command(part.clone(), op.clone())).collect(), move |_, replies| {
         let pages = parts.iter().zip(replies).map(|(part, reply)| match reply {
@@ -82,14 +85,18 @@ fn parse_token(text: &str) -> Result<DelayedMessage, ApiError> {
 }
 
 pub(crate) fn cancel(context: &Context<'_>, call: Call) -> Next {
-    let (topic, id) = message(context, &call)?;
-    change(topic, DelayedOp::Cancel { id })
+    when_visible(context, call.topic()?, move |context| {
+        let (topic, id) = message(context, &call)?;
+        change(topic, DelayedOp::Cancel { id })
+    })
 }
 
 pub(crate) fn reschedule(context: &Context<'_>, call: Call) -> Next {
-    let (topic, id) = message(context, &call)?;
-    let Schedule { deliver_at } = call.required("due time {\"deliverAt\": UNIX_MILLISECONDS}")?;
-    change(topic, DelayedOp::Reschedule { id, due_ms: deliver_at })
+    when_visible(context, call.topic()?, move |context| {
+        let (topic, id) = message(context, &call)?;
+        let Schedule { deliver_at } = call.required("due time {\"deliverAt\": UNIX_MILLISECONDS}")?;
+        change(topic, DelayedOp::Reschedule { id, due_ms: deliver_at })
+    })
 }
 
 fn change(topic: TopicName, op: DelayedOp) -> Next {

@@ -15,7 +15,7 @@ use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
 use crate::handler::forwarding::{self, Destination, TOO_LARGE};
 use crate::handler::step::{Context, Next, Step};
-use crate::handler::topic::{require_persistent, stored_parts};
+use crate::handler::topic::{require_persistent, stored_parts, when_visible};
 use crate::http::response::ApiError;
 use crate::topics::entry::{Headers, ascii_json};
 use crate::topics::message_id::id_text;
@@ -57,6 +57,16 @@ pub(crate) fn find(
 ) -> Next {
     let (topic, key) = (call.topic()?, key_of(&call)?);
     require_persistent(&topic)?;
+    when_visible(context, topic.clone(), move |context| find_in_parts(context, call, topic, key, then))
+}
+
+fn find_in_parts(
+    context: &Context<'_>,
+    call: Call,
+    topic: TopicName,
+    key: Vec<u8>,
+    then: impl FnOnce(&TopicName, &[u8], Option<Box<KeyValue>>) -> Next + Send + 'static,
+) -> Next {
     let parts = stored_parts(context, &call)?;
     let commands = parts.iter().map(|part| command(part.clone(), TopicOp::GetKey { key: key.clone() })).collect();
     Step::commands(commands, move |context, replies| {
