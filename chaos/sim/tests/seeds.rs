@@ -5,7 +5,7 @@ use sim::campaign::{
     catches, check_determinism, detect_in_geo, detect_in_primary, detect_in_recovery, detect_in_takeovers, run,
     run_cluster, run_geo, run_takeovers, seeds_to_catch, simulate,
 };
-use sim::options::Options;
+use sim::options::{Options, Workload};
 use sim::trace::TraceMode;
 
 /// The options of each listed seed, both with clock drift and without it (as when the seed was found).
@@ -191,6 +191,35 @@ fn reused_sequence_ids_and_reused_ledger_ids_are_caught_as_loss() {
         let caught =
             seeds_to_catch(0, 40, |seed| detect_in_recovery(seed, bug).is_some_and(|text| text.contains("R1")));
         assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
+    }
+}
+
+fn assert_workload_passes(workload: Workload, seeds: std::ops::Range<u64>) {
+    seeds.for_each(|seed| assert_passes(Options::of_workload_seed(workload, seed), workload.name()));
+}
+
+#[test]
+fn transaction_seeds_pass() {
+    assert_workload_passes(Workload::Transactions, 0..24);
+}
+
+#[test]
+fn compaction_and_key_lookup_seeds_pass() {
+    assert_workload_passes(Workload::Compaction, 0..24);
+}
+
+#[test]
+fn delayed_delivery_seeds_pass() {
+    assert_workload_passes(Workload::Delays, 0..30);
+}
+
+#[test]
+fn the_same_seed_of_a_workload_leaves_the_same_trace() {
+    for workload in Workload::ALL {
+        let run = |seed, keep| simulate(Options::of_workload_seed(workload, seed), None, keep);
+        if let Err(difference) = check_determinism(3, run) {
+            panic!("{workload:?}: {difference}");
+        }
     }
 }
 
