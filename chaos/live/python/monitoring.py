@@ -80,6 +80,8 @@ def main() -> None:
         for client in clients.values():
             stack.callback(client.close)
         clients["east"].subscribe(KEPT, "nobody reads").close()
+        for region in regions.values():
+            region.http("GET", "/admin/v3/transactions/coordinatorStats")  # A coordinator has metrics once it is loaded.
         for name in {name for rule in rules for name in re.findall(r"\b(?:meridian|pulsar)_\w+", rule["expr"])}:
             prometheus.expect(f"count(count by (cluster) ({name}))", 2)
         boards = sorted((ROOT / "deploy/grafana").glob("*.json"))
