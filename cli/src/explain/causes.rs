@@ -226,10 +226,14 @@ fn open_transaction(evidence: &Evidence<'_>, own: &SubscriptionStats) -> Option<
     };
     let held = if dispatch.unstable == 1 { "1 entry".to_owned() } else { format!("{} entries", dispatch.unstable) };
     let cause = format!("the open transaction {}{owner} holds back {held}{first}; {end}", open.txn);
-    Some(level.of("open-transaction", cause).remedy(format!(
-        "have its client commit or abort it, or a super user: meridian admin transactions abort-transaction -m {} -l {}",
-        open.txn.coordinator, open.txn.sequence
-    )))
+    Some(level.of("open-transaction", cause).remedy(end_transaction(open.txn)))
+}
+
+fn end_transaction(base::TxnId { coordinator, sequence }: base::TxnId) -> String {
+    format!(
+        "have its client commit or abort it, or a super user: meridian admin transactions abort-transaction \
+         -m {coordinator} -l {sequence}"
+    )
 }
 
 /// Messages that were filtered, expired or dropped without delivery.

@@ -117,6 +117,13 @@ pub(crate) fn delete_all(
         );
         return Err(ApiError::new(405, reason));
     }
+    if has_coordinators(context, &namespace) {
+        let reason = format!(
+            "Namespace {namespace} has the transaction coordinators, without which open transactions never end; to \
+             delete it, first set transactionCoordinatorEnabled=false"
+        );
+        return Err(ApiError::new(412, reason));
+    }
     let then: Box<dyn FnOnce(&Context<'_>) -> Next + Send> = Box::new(then);
     if context.core.cluster.view().is_some_and(|view| view.gather(&namespace).is_some()) {
         // Only a topic's owner can delete it, so this node first takes ownership of all of them.
@@ -128,6 +135,13 @@ pub(crate) fn delete_all(
             delete_with_topics(context, namespace, move |context| delete_all(context, namespaces, then))
         })
     })
+}
+
+fn has_coordinators(context: &Context<'_>, namespace: &NamespaceName) -> bool {
+    let directory = context.directory();
+    let mut topics = (0..api::txn::COORDINATORS as u64).filter_map(api::txn::coordinator_topic);
+    directory.defaults().transactions
+        && topics.any(|topic| topic.namespace() == namespace && directory.has_topic(&topic))
 }
 
 /// Continues when the directory shows every topic that this node is creating in the namespace, or at `deadline`. Asks the broker

@@ -22,6 +22,11 @@ pub fn coordinator_of(topic: &TopicName) -> Option<u64> {
     (coordinator_topic(index)? == *topic).then_some(index)
 }
 
+/// Why a coordinator's topic takes no producer, consumer or change.
+pub fn reserved_for_coordinator(topic: &TopicName) -> String {
+    format!("{topic} is the log of a transaction coordinator, which alone uses it; see `meridian admin transactions`")
+}
+
 /// How a transaction ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {

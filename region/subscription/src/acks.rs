@@ -164,10 +164,7 @@ impl Subscription {
         let (Dispatcher::Shared(shared), mut members) = self.split() else { return };
         for (position, _) in acks {
             if let Some((key, messages)) = shared.settle(*position, &mut members, env) {
-                members.meters.traffic.record_acked(env.now, messages);
-                if let Some(consumer) = members.consumers.get_mut(key) {
-                    consumer.meters.record_acked(env.now, messages);
-                }
+                members.record_acked(env.now, key, messages);
             }
         }
     }

@@ -1,7 +1,7 @@
 //! What a consumer with `read_compacted` gets: the compacted log up to its horizon, and then the topic's log.
 //!
-//! A consumer that is already past the horizon when a later run moves it stays in the topic's log for as long as that has its next
-//! entry. Otherwise a table view that lags by a few messages would miss their tombstones and keep the deleted keys for ever.
+//! A consumer that has been sent something keeps its horizon when a later run moves the topic's, for as long as the topic's log has
+//! everything after it. Otherwise a table view that lags would miss tombstones and keep the deleted keys for ever.
 //!
 //! A topic that an older version has compacted has no compacted log until its next run. A cursor hides its superseded messages.
 //!
@@ -10,9 +10,10 @@
 use crate::compacted_acks::read_compacted;
 use crate::deliver::{DispatchCtx, Unacked};
 use crate::env::{Env, cursor, mark_delete};
+use crate::{Dispatcher, Subscription};
 use base::Position;
 use compacted::{CompactedRead, LiveEntry};
-use managed::{AckSet, Entry};
+use managed::{AckSet, Chain, Entry};
 use std::collections::VecDeque;
 
 /// Where a dispatcher gets its next entry from.
@@ -72,13 +73,19 @@ impl CompactedReader {
         if std::mem::replace(&mut self.horizon, horizon) != horizon {
             (self.ahead, self.reading) = (VecDeque::new(), None);
         }
-        let stays = self.has_sent && before < Some(from) && env.ledger.chain().dropped_up_to() < from;
+        let stays = self.log_needed_after(from, before, env.ledger.chain()).is_some();
         let view = if stays { before.min(horizon) } else { horizon };
         members.ops.compacted.set_view(view);
         if view != before {
             members.submit_acks(env); // Starts the sweep.
         }
         view
+    }
+
+    /// See [`log_needed_after`]. `from` is the next position to read, and `view` the consumer's horizon.
+    pub(crate) fn log_needed_after(&self, from: Position, view: Option<Position>, chain: &Chain) -> Option<Position> {
+        let after = view.unwrap_or(Position::EARLIEST).max(from.previous());
+        (self.has_sent && chain.dropped_up_to() <= after).then_some(after)
     }
 
     /// Whether a run has replaced the compacted log since the last call of [`Self::next`].
@@ -132,6 +139,13 @@ impl DispatchCtx<'_> {
     fn submit_acks(&mut self, env: &mut Env<'_>) {
         self.ops.submit(crate::cursor_ops::OpTarget { sub: self.id, cursor: self.cursor }, env);
     }
+}
+
+/// The position after which a consumer with `read_compacted` continues in the topic's log, whatever later runs remove. `None` if
+/// there is no such consumer, or it follows the compacted log.
+pub fn log_needed_after(sub: &Subscription, chain: &Chain) -> Option<Position> {
+    let Dispatcher::Single(single) = &sub.dispatcher else { return None };
+    single.compacted.as_ref()?.log_needed_after(single.read_from(), sub.acks.ops.compacted.view(), chain)
 }
 
 /// The cursor that hides superseded messages, while there is no compacted log.

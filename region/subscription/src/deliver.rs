@@ -142,6 +142,15 @@ impl DispatchCtx<'_> {
         self.left(env, position) == Remaining::Nothing
     }
 
+    /// An upper bound of the unacknowledged messages of an entry.
+    pub(super) fn messages_left(&self, env: &Env<'_>, position: Position) -> u32 {
+        match self.left(env, position) {
+            Remaining::All => u32::MAX,
+            Remaining::Some(left) => left.unacked(),
+            Remaining::Nothing => 0,
+        }
+    }
+
     fn left(&self, env: &Env<'_>, position: Position) -> Remaining {
         let Some(cursor) = cursor(env, self.cursor) else { return Remaining::Nothing };
         let in_txns = env.txns.as_used().and_then(|txns| txns.acks().left(self.cursor, position));
@@ -149,6 +158,13 @@ impl DispatchCtx<'_> {
             None => Remaining::All,
             Some(None) => Remaining::Nothing,
             Some(Some(left)) => Remaining::Some(left),
+        }
+    }
+
+    pub(super) fn record_acked(&mut self, now: Now, key: ConsumerKey, messages: u64) {
+        self.meters.traffic.record_acked(now, messages);
+        if let Some(consumer) = self.consumers.get_mut(key) {
+            consumer.meters.record_acked(now, messages);
         }
     }
 

@@ -116,6 +116,7 @@ use base::lazy_box::LazyBox;
 use base::{Mono, Position, SubscriptionName, earliest};
 pub use compacted_acks::FreedAcks;
 pub use compacted_position::handle_compacted_read;
+pub use compacted_reads::log_needed_after;
 pub use consumer::Consumers;
 use consumer::PERMITS_MAX;
 #[cfg(feature = "testing")]

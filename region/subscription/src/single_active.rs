@@ -41,7 +41,7 @@ pub(crate) struct SingleActive {
     read_from: Position,
     pub reading: Option<ReadId>,
     /// Set at the first dispatch after a rewind, if the active consumer reads compacted.
-    compacted: Option<Box<CompactedReader>>,
+    pub(super) compacted: Option<Box<CompactedReader>>,
     pace: Pace,
     handover: Option<Handover>,
     /// Consumers still to be notified of the active consumer.

@@ -13,14 +13,17 @@
 
 mod host;
 mod lookup;
+mod readers;
 mod trigger;
 
 use crate::TopicEnv;
 use crate::call::reply::{fail, reply};
 use crate::compaction::host::TopicHost;
+use crate::compaction::readers::LaggingReaders;
 use crate::compaction::trigger::Trigger;
 use crate::log::completion::Completion;
 use crate::log::{COMPACTION_CURSOR, TopicLog};
+use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, CompactionStatus, FailureKind};
 use api::io::AdminId;
 use api::stats::CompactionStats;
@@ -54,6 +57,7 @@ struct State {
     /// When the pending or active run was requested, in Unix milliseconds.
     requested_ms: Option<u64>,
     trigger: Trigger,
+    readers: LaggingReaders,
     /// When to consider a run again.
     check_at: Option<Mono>,
     has_compacted_log: bool,
@@ -72,7 +76,8 @@ impl Compaction {
 
     pub fn next_deadline(&self) -> Option<Mono> {
         let state = self.state.as_ref()?;
-        earliest(state.check_at, state.engine.as_ref().and_then(|engine| engine.next_deadline()))
+        let engine = state.engine.as_ref().and_then(|engine| engine.next_deadline());
+        earliest(earliest(state.check_at, state.readers.next_deadline()), engine)
     }
 
     pub(crate) fn is_running(&self) -> bool {
@@ -103,7 +108,9 @@ impl Compaction {
         let cursor = log.ledger.cursors().iter().find(|(_, cursor)| cursor.name() == COMPACTION_CURSOR);
         log.compaction_cursor = cursor.map(|(id, _)| id);
         if log.is_compacted() {
-            self.state(env.now.mono).protect(log, env);
+            let state = self.state(env.now.mono);
+            state.readers = LaggingReaders::at(log.compacted.horizon());
+            state.protect(log, env);
         }
     }
 
@@ -114,9 +121,13 @@ impl Compaction {
         }
     }
 
-    pub(crate) fn on_compaction_deadline(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+    pub(crate) fn on_compaction_deadline(&mut self, log: &mut TopicLog, subs: &Subscriptions, env: &mut TopicEnv<'_>) {
         if self.next_deadline().is_some_and(|due| due <= env.now.mono) {
-            self.state(env.now.mono).advance(log, env);
+            let state = self.state(env.now.mono);
+            if state.readers.check(log, subs, env.now.mono) && log.is_ready() {
+                state.protect(log, env);
+            }
+            state.advance(log, env);
         }
     }
 
@@ -211,6 +222,7 @@ impl State {
             engine: None,
             requested_ms: None,
             trigger: Trigger::new(now),
+            readers: LaggingReaders::at(None),
             check_at: None,
             has_compacted_log: false,
             is_truncating: false,
@@ -240,7 +252,7 @@ impl State {
         let horizon = log.compacted.horizon();
         self.has_compacted_log = horizon.is_some();
         let before_first_run = if self.requested_ms.is_some() { Position::EARLIEST } else { Position::LATEST };
-        let hold = horizon.unwrap_or(before_first_run);
+        let hold = horizon.map_or(before_first_run, |horizon| horizon.min(self.readers.hold()));
         // Each call may trim, so what keeps more comes first.
         if horizon.is_none() {
             log.apply_retention(env);
@@ -327,6 +339,7 @@ impl State {
         }
         self.check_at = Some(env.now.mono);
         env.limits.key_indexes.end_run(log.slot);
+        self.readers.handle_run_ended(env.now.mono);
         self.protect(log, env);
     }
 
@@ -344,7 +357,7 @@ impl State {
                 }
             }
         }
-        self.check_at = Some(env.now.mono);
+        (self.check_at, self.readers) = (Some(env.now.mono), LaggingReaders::at(log.compacted.horizon()));
         self.protect(log, env);
     }
 }

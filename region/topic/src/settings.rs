@@ -66,7 +66,12 @@ impl SharedSettings {
 impl TopicSettings {
     /// The current settings. A deleted namespace yields the broker's defaults; its topics are closing anyway.
     fn resolve(name: &TopicName, core: &BrokerContext) -> Self {
-        let policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
+        let mut policies = core.directory.effective(name).unwrap_or_else(|| core.default_policies());
+        if name.is_coordinator() {
+            // Its log holds a table of this region, and no messages.
+            policies.replication_clusters.clear();
+            policies.storage.compaction_threshold_bytes = None;
+        }
         let own = core.directory.cluster_name();
         let all = &policies.replication_clusters;
         // A region that was removed from the replication clusters keeps its data and exchanges nothing.

@@ -61,7 +61,8 @@ impl Transactions {
             Signal::Register(wanted) => {
                 let (access, last) = (wanted.access, log.ledger.chain().last_confirmed());
                 if let Err(reason) = log.txns.register(txn, wanted, last, env.now) {
-                    send(txn, Signal::Registered { access, refusal: Some(reason) }, log, env);
+                    let refusal = Some(format!("topic {} refuses the transaction: {reason}", log.name));
+                    send(txn, Signal::Registered { access, refusal }, log, env);
                 }
             }
             Signal::End(outcome) => log.txns.end(txn, outcome),

@@ -216,7 +216,7 @@ impl Participant {
         }
         let text = format!(
             "transaction {txn} is not open on this topic: it has ended or timed out, belongs to another role, or has not added \
-             the topic; use a new transaction"
+             the topic since that was created; use a new transaction"
         );
         Err((ErrorCode::NotAllowed, text))
     }

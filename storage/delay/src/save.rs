@@ -20,7 +20,7 @@ const SAVE_LATE: Duration = Duration::from_secs(300);
 /// Unsaved changes or scanned entries, or bytes of those, that count as much.
 const UNSAVED_MANY: u64 = 1_000;
 const UNSAVED_BYTES_MANY: u64 = 16 << 20;
-/// An index with a message that is due later than this is worth its first save.
+/// An index with a message that is due later than this is saved at once if it was never saved.
 const LASTING_MS: u64 = 60_000;
 
 #[derive(Debug)]
@@ -53,6 +53,8 @@ pub(crate) struct Saver {
     many: u64,
     unsaved_since: Option<Mono>,
     running: Option<Save>,
+    /// The last save failed.
+    has_failed: bool,
     /// A client waits for the next save.
     pub(crate) is_requested: bool,
 }
@@ -60,7 +62,7 @@ pub(crate) struct Saver {
 impl Saver {
     pub(crate) fn new(scanned: Position, buffer_max: usize) -> Self {
         let many = UNSAVED_MANY.min(buffer_max as u64);
-        Self { many, saved: (0, scanned), unsaved_since: None, running: None, is_requested: false }
+        Self { many, saved: (0, scanned), unsaved_since: None, running: None, has_failed: false, is_requested: false }
     }
 
     pub(crate) fn token(&self) -> Option<Token> {
@@ -90,8 +92,13 @@ impl Saver {
         let is_much = entries.max(index.changes - self.saved.0) >= self.many || bytes >= UNSAVED_BYTES_MANY;
         // Without any stored index, the next owner would not know that the topic has delayed messages.
         let lasts = index.recent.last().is_some_and(|last| last.due_ms > now.wall_ms + LASTING_MS);
-        let is_urgent = is_much || (stored.is_none() && lasts);
-        let due = *self.unsaved_since.get_or_insert(now.mono) + if is_urgent { SAVE_SOON } else { SAVE_LATE };
+        let wait = match stored.is_none() && lasts {
+            true if self.has_failed => SAVE_SOON,
+            true => Duration::ZERO,
+            false if is_much => SAVE_SOON,
+            false => SAVE_LATE,
+        };
+        let due = *self.unsaved_since.get_or_insert(now.mono) + wait;
         if now.mono < due && !self.is_requested {
             return Some(due);
         }
@@ -133,6 +140,7 @@ impl Saver {
             return None;
         }
         let save = self.running.take()?;
+        self.has_failed = result.is_err();
         if result.is_ok() {
             self.saved = (save.changes, save.scanned);
         } else {

@@ -137,7 +137,7 @@ impl DelayStore {
     }
 
     /// Forgets the entries of ledgers that the log no longer has.
-    fn prune(index: &mut DelayIndex, log: &ManagedLedger, now_ms: u64) {
+    pub fn prune(index: &mut DelayIndex, log: &ManagedLedger, now_ms: u64) {
         let has_ledger = |ledger| log.chain().contains(Position::new(ledger, 0));
         index.prune(has_ledger, now_ms);
     }

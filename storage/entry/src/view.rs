@@ -57,6 +57,13 @@ pub enum EntryError {
     UnknownFormat(u8),
 }
 
+impl EntryError {
+    /// Whether the entry is well formed, but exceeds a limit.
+    pub fn is_over_limit(&self) -> bool {
+        matches!(self, Self::Malformed(PayloadError::TooManyProperties { .. } | PayloadError::TooManyRegions { .. }))
+    }
+}
+
 /// Verifies the producer's checksum of a body.
 ///
 /// # Errors

@@ -1,10 +1,13 @@
-//! The newest rows of the index, in memory: immutable sorted arrays, each less than half as long as the one before.
+//! The newest rows of the index, in memory: immutable sorted arrays, of which short ones are merged.
 //!
 //! A clone shares the arrays, so the pool adds rows to a clone while lookups read the original.
 
 use crate::resolve::Resolver;
 use crate::row::{KeyHash, KeyRow, ROW_BYTES, Row};
 use std::sync::Arc;
+
+/// Longer arrays are not merged. The allocator keeps freed memory for a second, so copying them would raise the peak severalfold.
+const MERGED_ROWS_MAX: usize = 4_096;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Memtable {
@@ -20,9 +23,9 @@ impl Memtable {
         self.rows() * ROW_BYTES
     }
 
-    /// Adds rows in any order. May sort the whole table, so it runs in the pool.
+    /// Adds rows in any order. Runs in the pool.
     pub(crate) fn add(&mut self, mut rows: Vec<Row>) {
-        while let Some(level) = self.levels.pop_if(|level| level.len() <= 2 * rows.len()) {
+        while let Some(level) = self.levels.pop_if(|level| level.len() <= MERGED_ROWS_MAX.min(2 * rows.len())) {
             rows.reserve_exact(level.len());
             rows.extend_from_slice(&level);
         }
@@ -46,7 +49,7 @@ impl Memtable {
     pub(crate) fn to_sorted(&self) -> Vec<Row> {
         let mut rows = Vec::with_capacity(self.rows());
         self.levels.iter().for_each(|level| rows.extend_from_slice(level));
-        rows.sort();
+        rows.sort_unstable();
         rows
     }
 }

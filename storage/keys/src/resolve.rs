@@ -66,7 +66,7 @@ impl Resolver {
 
     /// Sorts and reduces rows as a partial merge does.
     pub(crate) fn reduce(mut rows: Vec<Row>) -> Vec<Row> {
-        rows.sort();
+        rows.sort_unstable();
         let (mut resolver, mut kept) = (Self::new(None), Vec::with_capacity(rows.len()));
         let mut keep = |row: KeyRow| kept.push(row.0);
         rows.into_iter().for_each(|row| resolver.push(KeyRow(row), &mut keep));

@@ -265,15 +265,19 @@ impl Held<'_> {
                 .remedy("consume it without key ranges");
         }
         let oldest = dispatch.and_then(|dispatch| dispatch.oldest.as_ref());
+        let acked = self.own.times.last_acked_timestamp;
+        let level = if self.is_recent(acked) || !self.own.is_durable { Note } else { Warning };
+        if let Some((id, txn)) = oldest.and_then(|(id, place)| Some((id, place.acknowledged_in?))) {
+            let cause = format!("the oldest entry of the backlog, {id}, is acknowledged in the open transaction {txn}");
+            return level.of("open-transaction", cause).remedy(super::end_transaction(txn));
+        }
         let oldest = oldest
             .and_then(|(id, place)| Some(format!("; the oldest, {id}, was delivered to {}", place.consumer.as_ref()?)));
-        let acked = self.own.times.last_acked_timestamp;
         let cause = format!(
             "everything was delivered, and the backlog of {entries} is not acknowledged{}; last acknowledgement: {}",
             oldest.unwrap_or_default(),
             self.evidence.ago(acked)
         );
-        let level = if self.is_recent(acked) || !self.own.is_durable { Note } else { Warning };
         level
             .of("unacked", cause)
             .remedy("they are redelivered only if their consumer negatively acknowledges them or closes")

@@ -71,6 +71,9 @@ fn an_open_transaction_is_named_with_the_command_that_aborts_it() {
         (held(NOW + 5000, NOW - 100), Note, "open-transaction", "abort-transaction -m 1 -l 17"),
     ]);
     assert_eq!(diagnose(&held(NOW, 0)).len(), 1, "the entries were not delivered");
+    let oldest = json!([{ "ledger": 7, "entry": 1 }, { "acknowledgedIn": { "coordinator": 1, "sequence": 17 } }]);
+    let acked = json!({ "inside": { "unread": 0, "oldest": oldest } });
+    check(&[(acked, Warning, "open-transaction", "7:1, is acknowledged in the open transaction (1,17)")]);
 }
 
 #[test]

@@ -27,6 +27,19 @@ fn namespaces_are_created_listed_read_and_deleted() {
 }
 
 #[test]
+fn the_namespace_of_the_transaction_coordinators_is_not_deleted_once_they_are_used() {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, "/admin/v2/tenants/pulsar", r#"{"allowedClusters": ["east"]}"#);
+    fixture.ok(Put, "/admin/v2/namespaces/pulsar/system", "");
+    fixture.ok(Put, "/admin/v2/persistent/pulsar/system/other", "");
+    fixture.ok(Delete, "/admin/v2/namespaces/pulsar/system?force=true", "");
+    fixture.ok(Put, "/admin/v2/namespaces/pulsar/system", "");
+    fixture.get("/admin/v3/transactions/coordinatorStats");
+    let (status, reason) = fixture.rejected(Delete, "/admin/v2/namespaces/pulsar/system?force=true", "");
+    assert_eq!((status, reason.contains("transactionCoordinatorEnabled")), (412, true), "{reason}");
+}
+
+#[test]
 fn a_namespace_with_topics_is_deleted_only_by_force() {
     let mut fixture = Fixture::seeded();
     fixture.ok(Put, "/admin/v2/persistent/acme/orders/t", "");

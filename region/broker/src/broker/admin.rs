@@ -10,6 +10,7 @@ use crate::router::TopicRouter;
 use crate::topics::DUE_AT_ONCE_MAX;
 use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
+use api::log_command::LogOp;
 use base::{Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
 use topic::call::TopicCall;
@@ -92,6 +93,20 @@ impl Broker {
     }
 }
 
+/// Whether the operation would end, delete, rewrite or index a log, or hold back its trimming.
+fn is_for_messages(op: &TopicOp) -> bool {
+    matches!(
+        op,
+        TopicOp::Terminate
+            | TopicOp::Delete { .. }
+            | TopicOp::Compact
+            | TopicOp::Log(LogOp::Truncate)
+            | TopicOp::CreateSubscription { .. }
+            | TopicOp::GetKey { .. }
+            | TopicOp::Delayed(_)
+    )
+}
+
 /// Passes an operation to its topic, loading the topic if it exists and this node owns it.
 fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut TopicRouter<'_>) {
     if let (TopicOp::Create { .. }, Some(_), Err(_)) =
@@ -99,6 +114,9 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
     {
         // A partition exists as soon as its topic's record does; its owner creates the rest on first use.
         return reply::reply(router.out, id, AdminReply::Done);
+    }
+    if topic.is_coordinator() && router.core.directory.defaults().transactions && is_for_messages(&op) {
+        return reply::fail(router.out, id, FailureKind::NotAllowed, api::txn::reserved_for_coordinator(topic));
     }
     let exists = router.core.directory.has_topic(topic) || router.topics.has(topic);
     let create = match (&op, exists) {

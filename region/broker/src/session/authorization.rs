@@ -76,7 +76,7 @@ impl SessionEnv<'_> {
     /// Parses a topic name and authorizes the operation.
     ///
     /// # Errors
-    /// `InvalidName`, `Unauthorized`.
+    /// `InvalidName`, `Unauthorized`, or `NotAllowed` for the topic of a transaction coordinator.
     pub(crate) fn authorize_topic(
         &mut self,
         conn: ConnId,
@@ -88,6 +88,8 @@ impl SessionEnv<'_> {
         self.authorize(conn, operation, Object::Topic(&name))?;
         if !name.is_coordinator() {
             self.set_class(conn, name.tenant());
+        } else if operation == Operation::Produce {
+            return Err((ErrorCode::NotAllowed, api::txn::reserved_for_coordinator(&name)));
         }
         Ok(name)
     }
@@ -107,6 +109,9 @@ impl SessionEnv<'_> {
         let subscription =
             SubscriptionName::parse(subscription).map_err(|error| (ErrorCode::ProducerBusy, error.to_string()))?;
         self.authorize(conn, operation, Object::Subscription(&name, &subscription))?;
+        if name.is_coordinator() {
+            return Err((ErrorCode::NotAllowed, api::txn::reserved_for_coordinator(&name)));
+        }
         self.set_class(conn, name.tenant());
         Ok((name, subscription))
     }

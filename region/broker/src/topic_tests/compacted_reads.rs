@@ -262,7 +262,39 @@ fn a_reader_that_lags_behind_a_run_still_gets_the_tombstones_in_the_log() {
 }
 
 #[test]
-fn a_reader_that_trimming_overtakes_continues_in_the_compacted_log() {
+fn a_connected_reader_keeps_the_ledgers_until_it_has_their_tombstones() {
+    for permits in [1, 3] {
+        let mut broker = fixture();
+        let [a, b, c] = put_each(&mut broker, ["a", "b", "c"]);
+        compact_and_free(&mut broker);
+        join(&mut broker, 2, reader("table", None), permits);
+        let mut got = received(&mut broker, 2);
+        let (large, tombstone) = (put(&mut broker, "d", 300_000), put(&mut broker, "a", 0));
+        compact(&mut broker);
+        broker.advance(120 * SECOND);
+        assert_eq!(last_message(&mut broker, 2), Some((tombstone, -1)));
+        broker.flow(2, 10);
+        got.extend(received(&mut broker, 2));
+        assert_eq!(got, [a, b, c, large, tombstone]);
+        broker.advance(120 * SECOND);
+        assert_eq!(stored_entries(&mut broker), 0);
+    }
+}
+
+#[test]
+fn a_reader_of_the_latest_message_is_told_of_the_last_one_that_was_kept() {
+    let mut broker = fixture();
+    let [a, _] = put_each(&mut broker, ["a", "b"]);
+    put(&mut broker, "b", 0);
+    compact(&mut broker);
+    assert_eq!(read(&mut broker, 2, reader("latest", Some(Position::LATEST))), []);
+    broker.send_command(2, CommandGetLastMessageId { consumer_id: 1, request_id: 9 });
+    let Some(Command::GetLastMessageIdResponse(found)) = broker.take_commands(2).pop() else { panic!("no response") };
+    assert_eq!([position(&found.last_message_id), position(&found.consumer_mark_delete_position.unwrap())], [a, a]);
+}
+
+#[test]
+fn a_reader_that_lags_for_an_hour_continues_in_the_compacted_log() {
     let mut broker = fixture();
     join(&mut broker, 9, CommandSubscribe { read_compacted: None, ..consumer() }, 1);
     let [a, _, b, c] = put_each(&mut broker, ["a", "b", "b", "c"]);
@@ -270,7 +302,9 @@ fn a_reader_that_trimming_overtakes_continues_in_the_compacted_log() {
     join(&mut broker, 2, reader("slow", None), 1);
     compact(&mut broker);
     broker.topic_op(TopicOp::SkipAll { name: SubscriptionName::parse("s").unwrap() });
-    broker.advance(120 * SECOND);
+    broker.advance(1_700 * SECOND);
+    assert_eq!(stored_entries(&mut broker), 4);
+    broker.advance(2_000 * SECOND);
     assert_eq!(stored_entries(&mut broker), 0);
     broker.flow(2, 10);
     assert_eq!(received(&mut broker, 2), [a, b, c]);

@@ -139,6 +139,18 @@ fn eviction_spares_messages_that_are_not_due() {
 }
 
 #[test]
+fn eviction_spares_a_first_delayed_message_after_an_immediate_restart() {
+    let mut broker = with_quota(BacklogQuotaType::DestinationStorage, 500, BacklogPolicy::ConsumerBacklogEviction);
+    publish(&mut broker, 0..1);
+    publish_delayed(&mut broker, 1, YEAR_S);
+    publish(&mut broker, 2..30);
+    broker.restart();
+    stats(&mut broker);
+    broker.advance(2 * SECOND);
+    assert_eq!(stats(&mut broker).subscriptions["s"].backlog.msg_delayed, 1);
+}
+
+#[test]
 fn the_ttl_of_a_delayed_message_starts_when_it_is_due() {
     let mut broker = fixture(|policies| policies.message_ttl_s = Some(10));
     publish_delayed(&mut broker, 0, 60);

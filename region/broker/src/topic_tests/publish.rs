@@ -57,3 +57,15 @@ fn one_byte_more_is_refused_with_the_limit_and_its_setting() {
     assert!(error.message.contains("maxMessageSize") && error.message.contains("5242880"), "{}", error.message);
     assert!(broker.closed.is_empty(), "the connection stays open");
 }
+
+/// The Java client fails only that message on this code, and resends it for ever on any other.
+#[test]
+fn a_message_with_too_many_properties_is_not_allowed() {
+    let mut broker = TestBroker::new(options(), |_| ());
+    broker.connect(1);
+    broker.produce(1, crate::fixture::clients::named(1, "p"));
+    broker.lines(1);
+    let properties = vec![wire::pulsar::KeyValue { key: "k".to_owned(), value: "v".repeat(70_000) }];
+    broker.send(1, 0, MessageMetadata { properties, ..Default::default() }, b"x");
+    assert_eq!(broker.error_line(1, &["65536 bytes"]), "refused 1:0 NotAllowedError");
+}

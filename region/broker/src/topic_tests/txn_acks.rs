@@ -48,22 +48,26 @@ fn the_response_waits_for_storage() {
     let mut broker = consumed(SubType::Shared, |_| ());
     let txn = Txn::begin(&mut broker);
     broker.hold_storage = true;
-    assert_eq!([txn.ack(&mut broker, 2, 0), txn.ack(&mut broker, 2, 0)], ["", ""]);
+    assert_eq!([txn.ack(&mut broker, 2, 0), txn.ack(&mut broker, 2, 1)], ["", ""]);
     broker.release_storage();
     assert_eq!(broker.lines(2), ["acked 1 7", "acked 1 7"]);
 }
 
 #[test]
-fn a_message_counts_as_unacknowledged_until_the_commit_and_an_abort_counts_as_a_redelivery() {
-    let mut broker = consumed(SubType::Shared, |policies| policies.max_unacked_messages_per_consumer = Some(1));
-    let one = Txn::begin(&mut broker);
-    assert_eq!(one.ack(&mut broker, 2, 0), "acked");
-    one.abort(&mut broker);
-    assert_eq!(broker.lines(2), ["message 1 at 0 a again 1"]);
-    let two = Txn::begin(&mut broker);
-    assert_eq!(two.ack(&mut broker, 2, 0), "acked");
-    two.commit(&mut broker);
-    assert_eq!(received(&mut broker, 2), ["b"]);
+fn a_transaction_may_exceed_the_unacked_limit_and_an_abort_counts_as_a_redelivery() {
+    for kind in [SubType::Shared, SubType::KeyShared] {
+        let mut broker = consumed(kind, |policies| policies.max_unacked_messages_per_consumer = Some(1));
+        let one = Txn::begin(&mut broker);
+        assert_eq!(one.ack(&mut broker, 2, 0), "message 1 at 1 b; acked");
+        assert_eq!(one.ack(&mut broker, 2, 1), "message 1 at 2 c; acked");
+        assert_eq!(one.ack(&mut broker, 2, 2), "acked");
+        one.abort(&mut broker);
+        assert_eq!(broker.lines(2), ["message 1 at 0 a again 1"]);
+        let two = Txn::begin(&mut broker);
+        assert_eq!(two.ack(&mut broker, 2, 0), "message 1 at 1 b again 1; acked");
+        two.commit(&mut broker);
+        assert_eq!((broker.lines(2), backlog(&mut broker)), (Vec::new(), 2));
+    }
 }
 
 #[test]

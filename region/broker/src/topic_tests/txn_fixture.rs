@@ -137,7 +137,7 @@ impl Txn {
             ..Default::default()
         };
         broker.send_command(conn, ack);
-        broker.lines(conn).concat().trim_end_matches(" 1 7").to_owned()
+        broker.lines(conn).join("; ").trim_end_matches(" 1 7").to_owned()
     }
 
     pub(super) fn ack(self, broker: &mut TestBroker, conn: u64, entry: u64) -> String {

@@ -170,6 +170,45 @@ fn a_transaction_ends_after_its_topic_was_unloaded_or_deleted() {
     two.commit(&mut broker);
 }
 
+#[test]
+fn only_a_forced_deletion_drops_an_open_transaction() {
+    let mut broker = fixture(|_| ());
+    let (one, two) = interleave(&mut broker);
+    broker.close(1);
+    one.commit(&mut broker);
+    let delete = || TopicOp::Delete { force: api::admin_command::Force::No };
+    assert_eq!(broker.failure(delete(), &[&format!("transaction (0,{})", two.0)]), FailureKind::Precondition);
+    two.abort(&mut broker);
+    admin(&mut broker, delete());
+}
+
+#[test]
+fn a_subscription_from_the_latest_message_gets_all_of_an_open_transaction() {
+    let mut broker = fixture(|_| ());
+    let txn = Txn::begin(&mut broker);
+    broker.publish(1, 0, "a");
+    txn.publish(&mut broker, 1, 1, "x");
+    admin(&mut broker, TopicOp::CreateSubscription { name: name(), start: StartAt::Latest, properties: [].into() });
+    txn.publish(&mut broker, 1, 2, "y");
+    txn.commit(&mut broker);
+    assert_eq!(consume(&mut broker, 2, SubType::Exclusive), ["x", "y"]);
+}
+
+/// Java's reader of the latest message has one available only if the acknowledged position is not beyond it.
+#[test]
+fn the_acknowledged_position_that_is_reported_does_not_pass_the_last_committed_message() {
+    let mut broker = fixture(|_| ());
+    let txn = Txn::begin(&mut broker);
+    create_subscription(&mut broker);
+    broker.publish(1, 0, "a");
+    txn.publish(&mut broker, 1, 1, "x");
+    txn.abort(&mut broker);
+    assert_eq!(consume(&mut broker, 2, SubType::Exclusive), ["a"]);
+    broker.ack(2, &[0], None);
+    broker.send_command(2, CommandGetLastMessageId { consumer_id: 1, request_id: 2 });
+    assert_eq!(broker.lines(2), ["last 2 0 batch -1 acked 0"]);
+}
+
 /// A replicated topic with an open link.
 fn replicated(durability: GeoDurability) -> (TestBroker, u64) {
     let mut broker = regions::fixture();

@@ -1,7 +1,8 @@
 //! Acknowledgements of transactions, and the acknowledgement of aborted entries.
 //!
 //! The topic's participant holds a transaction's acknowledgements until it ends. Dispatch treats them as acknowledged (`deliver`),
-//! but an entry stays pending with its consumer, and so counts towards the limits and blocks its key as before.
+//! and they no longer count towards the limits on unacknowledged messages. But an entry stays pending with its consumer, and so
+//! blocks its key as before.
 //!
 //! **Invariants**
 //! - I1  a commit goes through the same operations as a plain acknowledgement.
@@ -14,7 +15,7 @@ use crate::env::{Env, cursor};
 use crate::{Dispatcher, MoveReply, Subscription};
 use api::client::{ConsumerKey, SubType};
 use api::event::{BrokerError, ErrorCode};
-use api::request::{AckRequest, AckedIds};
+use api::request::{AckRequest, AckedId, AckedIds};
 use api::txn::Access;
 use base::{Position, TxnId};
 use managed::{Cursor, CursorKind, ManagedLedger};
@@ -37,9 +38,20 @@ impl TxnAcks<'_> {
         env: &mut Env<'_>,
     ) -> Result<(), BrokerError> {
         let Self(sub) = self;
-        let entries = hold(sub, key, ack.txn.unwrap_or_default(), ack, role, env)?;
+        let ids = hold(sub, key, ack.txn.unwrap_or_default(), ack, role, env)?;
         sub.meters.traffic.last_acked_ms = env.now.wall_ms;
-        sub.credit_entries(key, entries as u64, env);
+        sub.credit_entries(key, ids.len() as u64, env);
+        if let (Dispatcher::Shared(shared), mut members) = sub.split() {
+            for id in ids {
+                let left = members.messages_left(env, id.position);
+                if let Some((holder, less)) = shared.pending.shrink(id.position, left) {
+                    members.record_acked(env.now, holder, less.into());
+                    shared.resume(holder);
+                }
+            }
+            shared.dispatch(&mut members, env);
+            sub.acknowledge_dropped(env);
+        }
         Ok(())
     }
 
@@ -107,15 +119,15 @@ impl TxnAcks<'_> {
     }
 }
 
-/// Passes the acknowledgement to the participant, and returns how many entries it names.
-fn hold(
+/// Passes the acknowledgement to the participant, and returns the entries that it names.
+fn hold<'a>(
     sub: &Subscription,
     key: ConsumerKey,
     txn: TxnId,
-    ack: &AckRequest,
+    ack: &'a AckRequest,
     role: Option<&str>,
     env: &mut Env<'_>,
-) -> Result<usize, BrokerError> {
+) -> Result<&'a [AckedId], BrokerError> {
     env.txns.check(txn, Access::Acknowledge, role).map_err(|(_, text)| (ErrorCode::TxnNotFound, text))?;
     let (ids, is_cumulative) = match &ack.acked {
         AckedIds::Individual(ids) => (ids.as_slice(), false),
@@ -140,7 +152,7 @@ fn hold(
         false => sub.acks.ops.compacted.left_of_freed(position).map(Option::<&_>::cloned),
     };
     env.txns.acknowledge(txn, sub.cursor(), acks, acked, ack.request_id.map(|id| (key, id)))?;
-    Ok(ids.len())
+    Ok(ids)
 }
 
 /// Whether the acknowledgement would not change the cursor.

@@ -28,6 +28,11 @@ impl Admin {
             let reason = format!("Topic {} has active producers/subscriptions; close them or use force", path.log.name);
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
+        if let Some((open, _)) = path.log.txns.oldest().filter(|_| force == Force::No) {
+            let (topic, txn) = (&path.log.name, open.txn);
+            let reason = format!("Topic {topic} has messages of the open transaction {txn}; wait for it or use force");
+            return fail(env.out, id, FailureKind::Precondition, reason);
+        }
         if force == Force::No
             && let Some(link) = lags(env.now, path.log, &path.replication.links, &path.publishing.queue)
                 .into_iter()

@@ -78,6 +78,7 @@ impl AdminRequests {
                     let after = after.map(|last| Record { due_ms: last.due_ms, position: last.id });
                     self.last_listing += 1;
                     self.listing.insert(self.last_listing, id);
+                    DelayStore::prune(&mut log.delays, &log.ledger, env.now.wall_ms);
                     store.list(self.last_listing, after, limit.min(PAGE_MAX) as usize);
                     continue;
                 }

@@ -301,7 +301,7 @@ impl Topic {
         self.stats_requests.expire_age_requests(now, &self.log, env);
         self.publishing.on_dedup_deadline(&mut self.log, env);
         features::on_deadline(self, env);
-        self.compaction.on_compaction_deadline(&mut self.log, env);
+        self.compaction.on_compaction_deadline(&mut self.log, &self.subs, env);
         let Self { log, subs, compaction, account, replication, checkpointing, .. } = self;
         self.admin.on_truncation_deadline((log, subs, compaction, account, replication, checkpointing), env);
         if let Some(reason) = self.log.rollover_error() {

@@ -30,9 +30,16 @@ impl Subscriptions {
     ) {
         let sub = self.by_name.get(name).and_then(|id| self.by_id.get(id));
         let reader = sub.filter(|sub| sub.consumers.reads_compacted(key));
-        let mut last = last_message(reader.is_some(), log);
+        // A reader that lags behind a run gets the log's last message, also if that was removed.
+        let in_log_after = reader.and_then(|sub| subscription::log_needed_after(sub, log.ledger.chain()));
+        let lags = in_log_after.is_some_and(|after| after < log.last_message_id().position);
+        let mut last = last_message(reader.is_some() && !lags, log);
         let acknowledged = reader.map(|sub| sub.acks.compacted_mark(&log.ledger));
         let mut acknowledged = acknowledged.or_else(|| self.mark_delete_of(name, log)).unwrap_or(Position::EARLIEST);
+        // Clients compare the two, and aborted or removed entries that follow the last message are acknowledged.
+        if last.position != Position::EARLIEST && (reader.is_some() || log.is_aborted(acknowledged)) {
+            acknowledged = acknowledged.min(last.position);
+        }
         if let Some(sub) = sub {
             (last.position, acknowledged) = (sub.ids.id_of(last.position), sub.ids.id_of(acknowledged));
         }

@@ -99,7 +99,9 @@ impl PendingAcks {
             }
         }
         if !ack.is_cumulative {
-            return Ok(());
+            // The consumer has the message twice, as after the redelivery of its batch, and would process it twice.
+            let own = self.each.get(&(cursor, ack.position, txn));
+            return if own.is_some_and(adds_nothing) { Err(Conflict::Acknowledged) } else { Ok(()) };
         }
         let earlier = self.each.range((cursor, Position::EARLIEST, TXN_MIN)..(cursor, ack.position, TXN_MIN));
         let mut holders = self.up_to.get(&cursor).map(|(txn, _)| *txn).into_iter().chain(earlier.map(|(key, _)| key.2));

@@ -313,13 +313,13 @@ fn acknowledgements_conflict_with_other_transactions_and_with_finished_ones() {
     let (one, two, conflict) = (id(1), id(2), Err(ErrorCode::TxnConflict));
     [one, two].into_iter().for_each(|txn| rig.begin(txn));
     let at: Vec<Position> = rig.entries(Position::EARLIEST).iter().map(|entry| entry.position).collect();
-    assert_eq!([one, one, two].map(|txn| rig.ack(txn, at[2], None, false)), [Ok(()), Ok(()), conflict]);
+    assert_eq!([one, one, two].map(|txn| rig.ack(txn, at[2], None, false)), [Ok(()), conflict, conflict]);
     assert_eq!(rig.ack(two, at[3], None, true), conflict);
     assert_eq!(rig.ack(two, at[0], None, true), Ok(()));
     assert_eq!((rig.ack(one, at[0], None, false), rig.ack(one, at[1], None, true)), (conflict, conflict));
     // A batch of four messages.
     assert_eq!((rig.ack(one, at[3], Some(0b0111), false), rig.ack(two, at[3], Some(0b1110), false)), (Ok(()), Ok(())));
-    for left in [None, Some(0b0111), Some(0b0110)] {
+    for left in [None, Some(0b0111), Some(0b0110), Some(0b1110)] {
         assert_eq!(rig.ack(two, at[3], left, false), conflict, "{left:?}");
     }
     assert_eq!(rig.ack(one, at[3], Some(0b1100), false), conflict);

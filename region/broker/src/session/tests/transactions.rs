@@ -1,16 +1,20 @@
 //! Requests to transaction coordinators: discovery, permissions, restarts and the size of their log.
 
+use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, authn};
-use api::admin_command::{AdminCommand, TopicOp};
+use api::admin_command::{AdminCommand, AdminReply, FailureKind, Force, TopicOp};
+use api::log_command::LogOp;
 use api::txn::{COORDINATOR_TOPIC, coordinator_topic};
-use base::NamespaceName;
+use base::{NamespaceName, RegionName};
 use std::time::Duration;
 use tenancy::keys::{namespace_key, tenant_key};
 use tenancy::{PolicyRecord, TenantInfo};
 use wire::pulsar::base_command::Command;
+use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{
     BaseCommand, CommandAddPartitionToTxn, CommandConnect, CommandEndTxn, CommandLookupTopic, CommandNewTxn,
-    CommandPartitionedTopicMetadata, CommandTcClientConnectRequest, ServerError, TxnAction,
+    CommandPartitionedTopicMetadata, CommandProducer, CommandSubscribe, CommandTcClientConnectRequest, ServerError,
+    TxnAction,
 };
 
 pub(crate) fn create_system_namespace(fixture: &mut TestBroker) {
@@ -143,4 +147,44 @@ fn snapshots_keep_the_replay_short_and_the_table_has_no_subscription() {
     }
     let replies = fixture.command(AdminCommand::Topic { topic, op: TopicOp::Subscriptions });
     assert_eq!(format!("{replies:?}"), "[Names([])]");
+}
+
+#[test]
+fn only_the_coordinator_writes_to_its_topic() {
+    let mut fixture = TestBroker::new(crate::fixture::options(), |_| ());
+    create_system_namespace(&mut fixture);
+    fixture.connect(1);
+    let sequence = ask(&mut fixture, 1, begin()).unwrap();
+    let topic = coordinator_topic(1).unwrap();
+    fixture.send_command(1, CommandProducer { topic: topic.to_string(), ..named(1, "p") });
+    assert!(fixture.error_line(1, &["transaction coordinator"]).contains("NotAllowedError"));
+    fixture.send_command(
+        1,
+        CommandSubscribe { topic: topic.to_string(), subscription: "s".to_owned(), ..earliest(2, SubType::Shared) },
+    );
+    assert!(fixture.error_line(1, &["transaction coordinator"]).contains("NotAllowedError"));
+    for op in
+        [TopicOp::Terminate, TopicOp::Compact, TopicOp::Log(LogOp::Truncate), TopicOp::Delete { force: Force::Yes }]
+    {
+        let replies = fixture.command(AdminCommand::Topic { topic: topic.clone(), op });
+        assert!(matches!(&replies[..], [AdminReply::Failed(failure)] if failure.kind == FailureKind::NotAllowed));
+    }
+    assert_eq!(ask(&mut fixture, 1, end(sequence, TxnAction::Commit)), Ok(sequence));
+}
+
+#[test]
+fn policies_neither_replicate_nor_compact_the_log_of_a_coordinator() {
+    let mut fixture = TestBroker::new(crate::fixture::options(), |_| ());
+    create_system_namespace(&mut fixture);
+    let mut record = PolicyRecord::default();
+    record.policies.replication_clusters = ["east", "west"].map(|name| RegionName::parse(name).unwrap()).into();
+    record.policies.compaction_threshold_bytes = Some(1);
+    fixture.put(namespace_key(&NamespaceName::parse("pulsar/system").unwrap()), &record);
+    fixture.connect(1);
+    ask(&mut fixture, 1, begin()).unwrap();
+    fixture.advance(Duration::from_secs(10));
+    let topic = coordinator_topic(1).unwrap();
+    let replies = fixture.command(AdminCommand::Topic { topic, op: TopicOp::Stats });
+    let [AdminReply::Stats(stats)] = &replies[..] else { panic!("{replies:?}") };
+    assert_eq!((stats.replication.len(), stats.compaction.last_compaction_succeed_timestamp), (0, 0));
 }

@@ -97,7 +97,7 @@ fn a_restart_reads_the_index_and_not_the_log() {
 #[test]
 fn a_backlog_without_a_stored_index_is_listed_in_pages() {
     let mut broker = fixture();
-    (0..5).for_each(|n| publish_after(&mut broker, n, 100 - n, "later"));
+    (0..5).for_each(|n| publish_after(&mut broker, n, 50 - n, "later"));
     broker.publish(1, 5, "now");
     broker.restart();
     let first = page(&mut broker, None, 3);
@@ -217,4 +217,14 @@ fn a_cancellation_after_a_restart_spares_an_exclusive_subscription() {
     broker.advance(20 * SECOND);
     assert_eq!((texts(&mut broker, 2), texts(&mut broker, 3)), (vec!["cancelled".to_owned()], vec![]));
     assert_eq!(backlog(&mut broker), (0, 0, 0));
+}
+
+#[test]
+fn truncated_messages_are_not_listed() {
+    let mut broker = fixture();
+    publish_after(&mut broker, 0, 3_600, "later");
+    broker.topic_op(TopicOp::Log(api::log_command::LogOp::Truncate));
+    broker.advance(2 * SECOND);
+    assert!(matches!(broker.replies()[..], [] | [AdminReply::Done]));
+    assert_eq!((ids(&mut broker), backlog(&mut broker)), (Vec::new(), (0, 0, 0)));
 }
