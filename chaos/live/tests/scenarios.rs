@@ -22,6 +22,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("transactions/atomicity.py", 25),
     // Transactions keep their outcomes after a kill, and stay within their role and region.
     busy("transactions/boundaries.py", 15),
+    // Backups skip aborted messages and wait for open transactions.
+    busy("transactions/backup.py", 8),
     // The Go client's transactions work on three nodes.
     waiting("transactions/go_client.py", 10),
     // Compaction frees storage and survives kills, on three nodes with encryption.

@@ -89,6 +89,12 @@ pub struct LogLayout {
     pub next_page: Option<Position>,
     #[serde(default)]
     pub compacted: Option<CompactedLayout>,
+    /// The last entry that consumers can get, while a transaction holds later ones back.
+    #[serde(default)]
+    pub stable: Option<Position>,
+    /// The ranges of aborted entries that start in this page: ledger, first and last entry.
+    #[serde(default)]
+    pub aborted: Vec<(LedgerId, i64, i64)>,
 }
 
 /// A topic's compacted log.

@@ -84,6 +84,8 @@ pub struct LogView {
     /// trimmed entry is unknown: the first readable position's predecessor. Entries after the link cursor are always assumed to
     /// be retained, so this matters only when the remote requests older entries.
     pub trimmed_up_to: Position,
+    /// The last entry that was freed in the middle of the log, or any position up to `trimmed_up_to`.
+    pub freed_up_to: Position,
     /// The last confirmed entry; anything before the first entry while there is none.
     pub last_confirmed: Position,
     /// Messages of the topic up to and including `last_confirmed`.

@@ -83,7 +83,12 @@ impl Pair {
 
     fn view(entries: i64) -> LogView {
         let trimmed_up_to = Position::EARLIEST;
-        LogView { trimmed_up_to, last_confirmed: at(entries - 1), messages_end: entries.unsigned_abs() }
+        LogView {
+            trimmed_up_to,
+            freed_up_to: trimmed_up_to,
+            last_confirmed: at(entries - 1),
+            messages_end: entries.unsigned_abs(),
+        }
     }
 
     fn take_effects(&mut self) {

@@ -17,6 +17,7 @@ use super::region::{REQUESTS_MAX, Region, in_topic};
 use super::segment::SegmentBuilder;
 use super::settings::topic_of;
 use super::store::{Listing, ObjectStore};
+use super::transactions::await_outcomes;
 use crate::manifest::Summary;
 use crate::options::CreateOptions;
 use crate::options::{RegionOptions, Repository};
@@ -232,11 +233,11 @@ impl BackupJob<'_> {
             return Err(Failure::refused(format!("Tenant does not exist: {tenant}")));
         }
         names.retain(|name| settings.namespaces.contains_key(name.namespace()));
-        let second = self.snapshots(names).await?;
+        let mut second = self.snapshots(names).await?;
         let cut_ms = clock::wall_ms();
 
-        let mut notes: Vec<String> =
-            self.options.without.iter().map(|part| format!("of {part} only the settings are kept")).collect();
+        let mut notes = Box::pin(await_outcomes(&self.region, &mut second)).await.map_err(unreadable)?;
+        notes.extend(self.options.without.iter().map(|part| format!("of {part} only the settings are kept")));
         if second.values().any(|snapshot| !snapshot.has_all_acks) {
             notes.push(
                 "a server of an earlier version reported no acknowledgements after a hole: those messages are \
@@ -297,7 +298,7 @@ impl BackupJob<'_> {
         let wanted = snapshot.spans_after(segments.last().map(Segment::end));
         let to_copy: u64 = wanted.iter().map(|span| span.last.entry.count() - span.next.entry.previous().count()).sum();
         self.meter.advance(snapshot.entries().saturating_sub(to_copy));
-        let mut reader = Reader::new(&self.region, name, snapshot.created_ms, wanted);
+        let mut reader = Reader::new(&self.region, name, snapshot, wanted);
         let record = |earlier: &[Segment], segment: &Segment| {
             self.progress.borrow_mut().record(name, snapshot.created_ms, earlier, segment);
         };
@@ -373,7 +374,7 @@ impl BackupJob<'_> {
             return Ok(true);
         }
         let wanted = [Span { next: segment.end(), last: segment.end() }].into();
-        let entry = Reader::new(&self.region, name, snapshot.created_ms, wanted).next().await.map_err(unreadable)?;
+        let entry = Reader::new(&self.region, name, snapshot, wanted).next().await.map_err(unreadable)?;
         Ok(entry.is_none_or(|entry| crc32c::crc32c(&entry.body) == segment.last_crc32c))
     }
 

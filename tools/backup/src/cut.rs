@@ -4,7 +4,7 @@
 //! before an acknowledgement in the backup, in any topic, lies before the end of its own log.
 //!
 //! **Invariants**
-//! - I1  no acknowledgement comes from the second snapshot, so none is past the end.
+//! - I1  no acknowledgement comes from the second snapshot, so none is past its end.
 //! - I2  a segment of an earlier backup is reused only for the same topic, and only while the region has its ledger.
 
 use super::manifest::{Acks, Log, Segment};
@@ -29,6 +29,10 @@ pub(super) struct LogSnapshot {
     /// The server also reported acknowledgements past the first hole.
     pub(super) has_all_acks: bool,
     pub(super) compaction: Option<Compaction>,
+    /// The last entry that can be read, while a transaction holds later ones back.
+    pub(super) stable: Option<Position>,
+    /// The last entry of each range of aborted entries, by its start.
+    pub(super) aborted: BTreeMap<Position, i64>,
 }
 
 /// A topic's compacted log.
@@ -70,6 +74,24 @@ impl LogSnapshot {
         self.ledgers.values().map(|entries| entries.cast_unsigned()).sum()
     }
 
+    pub(super) fn is_aborted(&self, position: Position) -> bool {
+        let range = self.aborted.range(..=position).next_back();
+        range.is_some_and(|(start, last)| start.ledger == position.ledger && position.entry.0 <= *last)
+    }
+
+    /// Whether a transaction with an entry in this snapshot is still open.
+    pub(super) fn has_open_transaction(&self) -> bool {
+        self.stable.is_some_and(|stable| !self.spans_after(Some(stable)).is_empty())
+    }
+
+    /// Drops the entries that a transaction holds back, and returns their count.
+    pub(super) fn end_at_stable(&mut self) -> u64 {
+        let (Some(stable), before) = (self.stable, self.entries()) else { return 0 };
+        self.ledgers.entry(stable.ledger).and_modify(|entries| *entries = (*entries).min(stable.entry.0 + 1));
+        self.ledgers.retain(|ledger, entries| *ledger <= stable.ledger && *entries > 0);
+        before - self.entries()
+    }
+
     /// The entries after a position; all entries for `None`.
     pub(super) fn spans_after(&self, after: Option<Position>) -> VecDeque<Span> {
         let spans = self.ledgers.iter().map(|(ledger, entries)| Span {
@@ -95,6 +117,7 @@ impl Cut {
         for (ledger, entries) in first.ledgers {
             shape.ledgers.entry(ledger).or_insert(entries);
         }
+        shape.end_at_stable();
         Self { shape, missed_ledgers }
     }
 
@@ -181,6 +204,22 @@ mod tests {
         assert_eq!(cut.shape, shape(&[(7, 9), (8, 2)], &[("old", up_to(7, 1)), ("new", up_to(7, 3))]));
         let made_again = Cut::of(Some(LogSnapshot { created_ms: 4, ..first }), second);
         assert!(made_again.shape.cursors.values().all(|acks| *acks == Acks::default()));
+    }
+
+    #[test]
+    fn a_snapshot_ends_before_an_open_transaction() {
+        let all = LogSnapshot { aborted: [(at(7, 1), 2)].into(), ..shape(&[(7, 4), (8, 2)], &[]) };
+        assert_eq!([at(7, 0), at(7, 2), at(7, 3), at(8, 1)].map(|at| all.is_aborted(at)), [false, true, false, false]);
+        for (stable, end, dropped) in [
+            (at(7, -1), None, 6),
+            (at(7, 2), Some(at(7, 2)), 3),
+            (at(8, -1), Some(at(7, 3)), 2),
+            (at(9, 0), all.end(), 0),
+        ] {
+            let mut snapshot = LogSnapshot { stable: Some(stable), ..all.clone() };
+            assert_eq!(snapshot.has_open_transaction(), dropped > 0);
+            assert_eq!((snapshot.end_at_stable(), snapshot.end()), (dropped, end));
+        }
     }
 
     #[test]

@@ -29,6 +29,7 @@ mod segment;
 mod settings;
 mod store;
 mod time;
+mod transactions;
 
 pub use create::create;
 pub use maintenance::{BackupList, BackupState, PruneReport, list, prune, verify};

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const MAGIC: &str = "meridian-backup";
 const FORMAT: u32 = 1;
-/// The format of a manifest with sparse segments, which earlier versions must not read.
+/// The format of a manifest with sparse segments or aborted entries, which earlier versions must not read.
 const FORMAT_SPARSE: u32 = 2;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -85,6 +85,9 @@ pub(super) struct Segment {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) last: Option<Position>,
     pub(super) entries: u32,
+    /// Those of them that are empty, because their transaction was aborted.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(super) aborted: u32,
     pub(super) messages: u32,
     pub(super) bytes: u32,
     pub(super) crc32c: u32,
@@ -121,6 +124,11 @@ pub(super) struct Acks {
 pub struct Size {
     pub(super) messages: u64,
     pub(super) bytes: u64,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(count: &u32) -> bool {
+    *count == 0
 }
 
 /// A line with `magic`, the format and a checksum, then `value` as JSON.
@@ -192,7 +200,7 @@ impl Manifest {
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        let is_sparse = self.contents.pieces().any(|(_, segment)| segment.is_sparse());
+        let is_sparse = self.contents.pieces().any(|(_, segment)| segment.is_sparse() || segment.aborted > 0);
         seal_as(MAGIC, if is_sparse { FORMAT_SPARSE } else { FORMAT }, self)
     }
 

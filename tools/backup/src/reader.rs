@@ -3,8 +3,9 @@
 //! **Invariants**
 //! - I1  entries are returned in order and exactly once, also across reconnects.
 //! - I2  an entry is skipped only if the region reports that its ledger or the topic was deleted.
+//! - I3  an aborted entry is returned with an empty body, without reading it.
 
-use super::cut::Span;
+use super::cut::{LogSnapshot, Span};
 use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region, classify_error};
 use super::segment::EntrySummary;
 use api::request::{BACKUP_READER, STORED_FORMAT};
@@ -29,7 +30,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct Reader<'a> {
     region: &'a Region,
     topic: &'a TopicName,
-    created_ms: u64,
+    snapshot: &'a LogSnapshot,
     wanted: VecDeque<Span>,
     connection: Option<Connection>,
     /// Permits used since the last flow command.
@@ -45,14 +46,23 @@ pub(super) struct Entry {
 
 impl<'a> Reader<'a> {
     /// Connects lazily, on the first read.
-    pub(super) fn new(region: &'a Region, topic: &'a TopicName, created_ms: u64, wanted: VecDeque<Span>) -> Self {
-        Self { region, topic, created_ms, wanted, connection: None, spent: 0 }
+    pub(super) fn new(
+        region: &'a Region,
+        topic: &'a TopicName,
+        snapshot: &'a LogSnapshot,
+        wanted: VecDeque<Span>,
+    ) -> Self {
+        Self { region, topic, snapshot, wanted, connection: None, spent: 0 }
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<Entry>, Failure> {
         let mut stuck_since = None;
         while let Some(span) = self.wanted.front().copied() {
-            let problem = match self.receive(span.next).await {
+            let received = match self.snapshot.is_aborted(span.next) {
+                true => Ok(Some(Entry { position: span.next, body: Bytes::new(), summary: EntrySummary::default() })), // I3
+                false => self.receive(span.next).await,
+            };
+            let problem = match received {
                 // I1
                 Ok(Some(entry)) if entry.position == span.next => {
                     self.wanted.pop_front();
@@ -118,8 +128,7 @@ impl<'a> Reader<'a> {
 
     /// I2. Returns whether any entries were skipped.
     async fn skip_deleted(&mut self) -> Result<bool, Failure> {
-        let snapshot =
-            self.region.snapshot(self.topic).await?.filter(|snapshot| snapshot.created_ms == self.created_ms);
+        let snapshot = self.region.snapshot(self.topic).await?.filter(|now| now.created_ms == self.snapshot.created_ms);
         let before = self.wanted.len();
         self.wanted
             .retain(|span| snapshot.as_ref().is_some_and(|snapshot| snapshot.ledgers.contains_key(&span.next.ledger)));

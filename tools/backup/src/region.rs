@@ -119,7 +119,10 @@ impl Region {
             let part = parse_snapshot(&info).ok_or_else(unexpected)?;
             match &mut shape {
                 // A topic that was deleted and created again meanwhile has other acknowledgements.
-                Some(shape) if shape.created_ms == part.created_ms => add_page(&mut shape.cursors, part.cursors),
+                Some(shape) if shape.created_ms == part.created_ms => {
+                    add_page(&mut shape.cursors, part.cursors);
+                    shape.aborted.extend(part.aborted);
+                }
                 Some(_) => return Ok(None),
                 None => shape = Some(part),
             }
@@ -293,6 +296,7 @@ fn parse_snapshot(info: &Value) -> Option<LogSnapshot> {
         let (horizon, last) = (position(&log["horizon"])?, position(&log["lastEntry"]));
         Some(Compaction { horizon, last, entries: log["entries"].as_u64()? })
     };
+    let aborted: Vec<(LedgerId, i64, i64)> = or_none(&info["abortedRanges"])?;
     Some(LogSnapshot {
         created_ms: time::date(info["creationDate"].as_str()?)?,
         properties: or_none(&info["properties"])?,
@@ -302,5 +306,7 @@ fn parse_snapshot(info: &Value) -> Option<LogSnapshot> {
         cursors: entries(&info["cursors"]).map(cursor).collect::<Option<_>>()?,
         has_all_acks: !info["trimmedPosition"].is_null(),
         compaction: compaction(&info["compactedLog"]),
+        stable: position(&info["stablePosition"]),
+        aborted: aborted.into_iter().map(|(ledger, first, last)| (Position::new(ledger, first), last)).collect(),
     })
 }

@@ -20,6 +20,7 @@ pub(super) fn segment(ledger: u64, first: i64, entries: u32) -> Segment {
         first,
         last: None,
         entries,
+        aborted: 0,
         messages: entries,
         bytes: 0,
         crc32c: 0,

@@ -1,5 +1,5 @@
 //! Segment files: [`MAGIC`], then each entry as its length and the bytes that a consumer receives. An entry of another format
-//! than Pulsar's is kept as it is stored, behind a tag (`entry::tagged`).
+//! than Pulsar's is kept as it is stored, behind a tag (`entry::tagged`). An entry of an aborted transaction is empty.
 //!
 //! A sparse segment starts with [`MAGIC_SPARSE`], and has each entry's ledger and entry id before its length.
 
@@ -74,6 +74,7 @@ impl SegmentBuilder {
             first: start.entry.0,
             last: None,
             entries: 0,
+            aborted: 0,
             messages: 0,
             bytes: 0,
             crc32c: 0,
@@ -107,6 +108,10 @@ impl SegmentBuilder {
         self.last = self.file.len();
         self.file.put_slice(body);
         self.segment.entries += 1;
+        if body.is_empty() {
+            self.segment.aborted += 1;
+            return;
+        }
         self.segment.messages = self.segment.messages.saturating_add(glance.messages());
         self.segment.earliest_ms = self.segment.earliest_ms.min(glance.publish_ms);
         self.segment.schema_versions.extend(glance.schema_version());

@@ -5,34 +5,13 @@ import sys
 from pathlib import Path
 
 import pulsar
-from java_client import JavaProgram, exit_unless_built
+from java_client import exit_unless_built
 from region import Region, joined, run, until
+from shell import TOPIC, Shell
 from target import read_all
 from tokens import Keys
 
-TOPIC = "persistent://acme/orders/placed"
 KEY = "/topics/persistent/acme/orders/placed/keys/k"
-
-
-class Shell(JavaProgram):
-    def ok(self, *words):
-        outcome, _, result = self.request(*words).partition(" ")
-        assert outcome == "ok", (words, outcome, result)
-        return result
-
-    def fails(self, *words):
-        response = self.request(*words)
-        assert not response.startswith(("ok", "Timeout")), (words, response)
-        return response
-
-    def connect(self, name, server, *token):
-        self.ok(name, "connect", f"pulsar://127.0.0.1:{server.ports['pulsar']}", *token)
-
-    def write(self, name, value):
-        """Returns a new transaction that has published the value under the key `k`."""
-        txn = self.ok(name, "begin", 600)
-        self.ok(name, "send", txn, TOPIC, "k", value)
-        return txn
 
 
 def outcomes_survive_a_kill(shell, east, west):

@@ -379,3 +379,15 @@ fn the_properties_of_a_subscription_are_read_and_replaced_and_a_rule_among_them_
         assert_eq!(fixture.rejected(method, &format!("{TP}/subscription/none/properties"), "{}").0, 404);
     }
 }
+
+#[test]
+fn compacting_a_partitioned_topic_covers_its_unused_partitions() {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/p/partitions", "2");
+    fixture.ok(Post, "/admin/v2/persistent/acme/orders/p/partitions", "3");
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/p/compaction", "");
+    for index in 0..3 {
+        let status = fixture.get(&format!("/admin/v2/persistent/acme/orders/p-partition-{index}/compaction"));
+        assert_ne!(status["status"], "NOT_RUN", "{index}");
+    }
+}

@@ -93,6 +93,12 @@ fn whole_info(shape: &LogLayout) -> Value {
         let (horizon, last) = (position(log.horizon), log.last_entry.map(position));
         info["compactedLog"] = object!({ "horizon": horizon, "lastEntry": last, "entries": log.entries });
     }
+    if let Some(stable) = shape.stable {
+        info["stablePosition"] = position(stable);
+    }
+    if !shape.aborted.is_empty() {
+        info["abortedRanges"] = object!(shape.aborted);
+    }
     if let Some(next) = shape.next_page {
         info["nextPage"] = format!("{}:{}", next.ledger.0, next.entry.0).into();
     }

@@ -7,8 +7,8 @@ use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{single, unpartitioned};
 use crate::http::response::{ApiError, json, no_content};
+use crate::topics::create_missing;
 use crate::topics::message_id::message_id;
-use crate::topics::{create_missing, existing_partitions};
 use api::admin_command::{AdminReply, CompactionStatus, FailureKind, TopicOp};
 use api::log_command::LogOp;
 use base::TopicName;
@@ -89,11 +89,12 @@ pub(crate) fn terminate_partitions(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-/// Begins to compact a topic, or each of its partitions that exists.
+/// Begins to compact a topic, or each of its partitions.
 pub(crate) fn compact(context: &Context<'_>, call: Call) -> Next {
     let topic = topic_in_namespace(context, &call)?;
     let topics = match context.directory().partitions(&topic) {
-        Some(count) => existing_partitions(context, &topic, count),
+        // Also those that were never used, which must keep their values from now on.
+        Some(_) => crate::topics::subscriptions::parts(context, &call)?,
         None => return Step::command(command(topic, TopicOp::Compact), |_, _| Ok(Step::Reply(no_content()))),
     };
     query_each(topics, TopicOp::Compact, |_| Ok(no_content()))

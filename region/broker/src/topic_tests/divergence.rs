@@ -192,6 +192,28 @@ fn a_topic_deleted_in_one_region_is_reported_while_the_other_has_messages_in_it(
 }
 
 #[test]
+fn a_topic_deleted_in_one_region_is_reported_while_the_other_has_only_compacted_values() {
+    let mut regions = Regions::new();
+    let east = &mut regions.brokers[EAST];
+    east.connect(5);
+    east.produce(5, named(1, "keys"));
+    east.send(5, 0, wire::pulsar::MessageMetadata { partition_key: Some("k".to_owned()), ..Default::default() }, b"v");
+    east.close(5);
+    east.topic_op(TopicOp::Compact);
+    (0..80).for_each(|_| regions.settle());
+    regions.brokers[EAST].topic_op(TopicOp::Unload);
+    for _ in 0..3 {
+        retry(&mut regions);
+        regions.brokers[EAST].topic_op(TopicOp::Log(api::log_command::LogOp::Trim));
+    }
+    let replies = regions.brokers[EAST].topic_op(TopicOp::InternalStats);
+    assert!(matches!(&replies[..], [AdminReply::Internal(stats)] if stats.number_of_entries == 0), "{replies:?}");
+    delete(&mut regions.brokers[WEST], "t");
+    retry(&mut regions);
+    assert_reported(&mut regions, EAST, "t", "deleted in region west and still has messages in region east");
+}
+
+#[test]
 fn a_topic_deleted_everywhere_and_created_again_in_one_region_is_reported() {
     let mut regions = Regions::new();
     regions.brokers.iter_mut().for_each(|broker| delete(broker, "t"));

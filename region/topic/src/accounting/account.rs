@@ -273,8 +273,9 @@ impl Account {
     /// Counts `entries`, which cover the pending range up to `through`.
     fn count_read(&mut self, entries: &[Entry], through: Position, log: &mut TopicLog, env: &TopicEnv<'_>) {
         let Some(gap) = self.work.as_mut().map(|work| &mut work.gap).filter(|gap| gap.is_some()) else {
+            let sent: Vec<Entry> = entries.iter().filter(|entry| !log.is_aborted(entry.position)).cloned().collect();
             let access = LogAccess { now: env.now, ledger: &mut log.ledger, fx: &mut log.ledger_fx };
-            return log.outflow.count_owed(access, entries, through);
+            return log.outflow.count_owed(access, &sent, through);
         };
         *gap = gap.filter(|(_, last)| through < *last).map(|(_, last)| (through.next(), last));
         if gap.is_none() {

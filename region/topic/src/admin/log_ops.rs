@@ -18,6 +18,7 @@ use api::log_command::{CompactedLayout, CursorLayout, LedgerLayout, LogEnd, LogL
 use base::{Position, SubscriptionName};
 use managed::{Cursor, CursorKind};
 use std::ops::Range;
+use txn::participant::Run;
 
 /// Maximum acknowledged ranges shown, over all cursors.
 const RANGES_SHOWN_MAX: usize = 1_000;
@@ -53,7 +54,9 @@ impl Admin {
                     log.ledger.cursors().iter().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from)
                 };
                 let size = PAGE_RANGES / listed().count().max(1);
-                let end = listed().map(|(_, cursor)| cursor.page_end(from, size)).min().unwrap_or(ALL.end);
+                let aborted_end = aborted_from(from, log).nth(PAGE_RANGES).map(Run::start);
+                let ends = listed().map(|(_, cursor)| cursor.page_end(from, size)).chain(aborted_end);
+                let end = ends.min().unwrap_or(ALL.end);
                 reply(env.out, id, AdminReply::Shape(Box::new(log_shape(from..end, usize::MAX, usize::MAX, log))));
             }
             LogOp::BytesFrom(start) => {
@@ -115,6 +118,10 @@ impl Admin {
     }
 }
 
+fn aborted_from(from: Position, log: &TopicLog) -> impl Iterator<Item = Run> {
+    log.txns.aborted().runs_from(from).filter(move |run| run.start() >= from)
+}
+
 /// The limits apply per cursor.
 fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: &TopicLog) -> LogLayout {
     let ledgers = log.ledger.chain().ledgers().map(|info| LedgerLayout {
@@ -136,7 +143,10 @@ fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: 
             .collect(),
     };
     let durable = log.ledger.cursors().iter().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
+    let aborted = aborted_from(page.start, log).take_while(|run| run.start() < page.end).take(ranges_max);
     LogLayout {
+        stable: Some(log.stable_position()).filter(|stable| log.ledger.chain().entries_after(*stable) > 0),
+        aborted: aborted.map(|run| (run.ledger, run.first, run.last)).collect(),
         created_ms: log.record.value.created_ms,
         properties: log.record.value.properties.clone(),
         terminated: log.terminated,

@@ -44,7 +44,9 @@ impl LaggingReaders {
 
     /// Moves the hold to the slowest reader if a check is due; false if none is.
     pub(super) fn check(&mut self, log: &TopicLog, subs: &Subscriptions, now: Mono) -> bool {
-        let Some(horizon) = self.due.take_if(|due| *due <= now).and(log.compacted.horizon()) else { return false };
+        let (Some(_), Some(horizon)) = (self.due.take_if(|due| *due <= now), log.compacted.horizon()) else {
+            return false;
+        };
         if let Some((_, reached)) = self.expiry.take_if(|(at, _)| *at <= now) {
             self.hold = self.hold.max(reached);
         }

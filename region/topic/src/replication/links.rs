@@ -235,7 +235,8 @@ pub fn send_all(out: &mut Outbox, to: &RegionName, mut fx: Effects<ReceiverEffec
 /// The log as a sender sees it (I4).
 pub(crate) fn log_view(log: &TopicLog) -> LogView {
     let trimmed_up_to = log.ledger.store().trimmed_up_to();
-    LogView { trimmed_up_to, last_confirmed: log.stable_position(), messages_end: log.state.next_index }
+    let freed_up_to = log.ledger.chain().dropped_up_to();
+    LogView { trimmed_up_to, freed_up_to, last_confirmed: log.stable_position(), messages_end: log.state.next_index }
 }
 
 /// Whether a region is connected.

@@ -8,7 +8,7 @@
 //! | first contact (nothing acknowledged yet) | | max(W, M) | alarm and the earliest retained, if that is trimmed |
 //! | same | W ≥ L | max(W, M) | |
 //! | same | W < L, all after W retained | W | alarm: it lost acknowledged entries; cursor rewinds |
-//! | same | W < L, trimmed beyond W | – | halt: never skip silently |
+//! | same | W < L, trimmed or freed beyond W | – | halt: never skip silently |
 //! | new | all after W retained | W | alarm; cursor rewinds |
 //! | new | trimmed beyond W | the earliest retained | alarms; the new replica starts with what is retained |
 //! | any | W is no entry of this log | M; the earliest retained if new or W < L | alarm; entries up to W get aliases |
@@ -125,6 +125,9 @@ fn same_incarnation(local: LocalState, acked: Position, remote: RemoteReplica) -
     }
     if kept {
         return resume_forward(local, remote, after, Vec::new());
+    }
+    if after < local.cursor_high.min(local.log.freed_up_to) {
+        return ResumeDecision::Halt(LinkAlarm::Halted { acked, watermark, trimmed_up_to: local.log.freed_up_to });
     }
     resume_rewound(local, remote, after, vec![LinkAlarm::RemoteLostAcked { acked, watermark }])
 }

@@ -16,6 +16,7 @@ fn local_state(acked: Option<i64>, mark_delete: i64, trimmed_up_to: Option<i64>)
             ..LinkResume::starting_after(at(mark_delete), 5)
         },
         log: LogView {
+            freed_up_to: Position::EARLIEST,
             trimmed_up_to: trimmed_up_to.map_or(Position::EARLIEST, at),
             last_confirmed: at(100),
             messages_end: 101,
@@ -79,6 +80,16 @@ fn a_replica_that_lost_entries_which_are_trimmed_here_halts_the_link() {
         let alarm = LinkAlarm::Halted { acked: at(8), watermark: watermark.map(at), trimmed_up_to: at(3) };
         assert_eq!(decide(local_state(Some(8), 10, Some(3)), remote(7, watermark)), ResumeDecision::Halt(alarm));
     }
+}
+
+#[test]
+fn freed_entries_halt_the_link_only_if_the_replica_has_lost_them() {
+    let mut local = local_state(Some(8), 10, None);
+    local.log.freed_up_to = at(5);
+    let alarm = LinkAlarm::Halted { acked: at(8), watermark: Some(at(4)), trimmed_up_to: at(5) };
+    assert_eq!(decide(local, remote(7, Some(4))), ResumeDecision::Halt(alarm));
+    assert_eq!(resumption(local, remote(7, Some(5))).after, at(5));
+    assert_eq!(resumption(local, remote(9, None)).after, Position::EARLIEST);
 }
 
 #[test]

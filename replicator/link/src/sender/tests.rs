@@ -30,7 +30,12 @@ fn entry(number: i64, forward: Forward) -> LinkEntry {
 }
 
 fn view(last: i64) -> LogView {
-    LogView { trimmed_up_to: Position::EARLIEST, last_confirmed: at(last), messages_end: (last + 1) as u64 }
+    LogView {
+        trimmed_up_to: Position::EARLIEST,
+        freed_up_to: Position::EARLIEST,
+        last_confirmed: at(last),
+        messages_end: (last + 1) as u64,
+    }
 }
 
 struct Fixture {

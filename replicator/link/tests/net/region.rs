@@ -87,7 +87,12 @@ impl TestRegion {
 
     fn view(&self) -> LogView {
         let last_confirmed = self.log.last().map_or(Position::EARLIEST, |entry| entry.position);
-        LogView { trimmed_up_to: Position::EARLIEST, last_confirmed, messages_end: self.log.len() as u64 }
+        LogView {
+            trimmed_up_to: Position::EARLIEST,
+            freed_up_to: Position::EARLIEST,
+            last_confirmed,
+            messages_end: self.log.len() as u64,
+        }
     }
 
     pub(super) fn publish(&mut self, now: Now, bytes: usize, to: Option<BTreeSet<usize>>) {

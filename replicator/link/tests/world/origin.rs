@@ -66,6 +66,7 @@ impl Origin {
 
     pub(crate) fn view(&self) -> LogView {
         LogView {
+            freed_up_to: Position::EARLIEST,
             trimmed_up_to: self.trimmed.checked_sub(1).map_or(Position::EARLIEST, |i| self.log[i].position),
             last_confirmed: self.log.last().map_or(Position::EARLIEST, |e| e.position),
             messages_end: self.log.len() as u64,

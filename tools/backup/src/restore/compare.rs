@@ -159,9 +159,12 @@ pub(super) async fn read_back(
     walk: &mut EntryStream<'_>,
     mut seen: impl FnMut(&Bytes, u32),
 ) -> Result<Result<PositionMap, String>, Failure> {
-    let mut reader = Reader::new(region, topic, snapshot.created_ms, snapshot.spans_after(None));
+    let mut reader = Reader::new(region, topic, snapshot, snapshot.spans_after(None));
     let mut positions: Option<PositionMap> = None;
     while let Some(entry) = reader.next().await? {
+        if snapshot.is_aborted(entry.position) {
+            continue;
+        }
         let mut own = walk.next().await?;
         while positions.is_none() && snapshot.trimmed.is_some() && own.as_ref().is_some_and(|own| *own != entry.body) {
             own = walk.next().await?;

@@ -52,9 +52,9 @@ impl<'a> EntryStream<'a> {
                 continue;
             };
             let summary = EntrySummary::of(&body);
+            let is_wanted = !body.is_empty() && self.until_ms.is_none_or(|until_ms| summary.publish_ms <= until_ms);
             // Segments of two backups may overlap.
-            if self.positions.is_before(position) && self.until_ms.is_none_or(|until_ms| summary.publish_ms <= until_ms)
-            {
+            if is_wanted && self.positions.is_before(position) {
                 self.positions.push(position);
                 self.messages = summary.messages();
                 self.meter.advance(self.messages.into());

@@ -282,7 +282,7 @@ impl Links {
 fn origin_view(origin: RegionId, log: &TopicLog) -> LogView {
     let trimmed_up_to = log.state.origin_index.trimmed_up_to(origin, log.ledger.store().trimmed_up_to());
     let last_confirmed = log.state.origins.durable(origin).unwrap_or(Position::EARLIEST);
-    LogView { trimmed_up_to, last_confirmed, messages_end: log.state.next_index }
+    LogView { trimmed_up_to, freed_up_to: trimmed_up_to, last_confirmed, messages_end: log.state.next_index }
 }
 
 /// The entries that `origin` published, starting at `from`, under their origin positions.
