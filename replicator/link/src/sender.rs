@@ -41,6 +41,7 @@ use entry::{EntryFormat, FormatSet};
 pub use health::{LinkHealth, LinkTimes};
 use plan::RemoteReplica;
 use reader::Reader;
+use std::num::NonZeroU64;
 use window::Window;
 use wire::region::RegionFrame;
 
@@ -95,11 +96,11 @@ pub struct LinkSender {
     /// Rewinds since something was last acknowledged.
     rewinds_in_row: u32,
     /// Since when entries with an unknown publish time have been waiting, Unix milliseconds.
-    behind_since_ms: Option<u64>,
+    behind_since_ms: Option<NonZeroU64>,
     stats: LinkStats,
     times: LinkTimes,
     /// Why the last attempt ended, until there is progress.
-    last_error: Option<String>,
+    last_error: Option<Box<str>>,
 }
 
 impl LinkSender {
@@ -292,7 +293,7 @@ impl LinkSender {
     pub fn handle_log(&mut self, now: Now, log: LogView, fx: &mut Fx) {
         self.start_stall_clock(now);
         if !self.is_behind() && log.last_confirmed > self.reader.after() {
-            self.behind_since_ms = Some(now.wall_ms);
+            self.behind_since_ms = NonZeroU64::new(now.wall_ms);
         }
         // A read may have seen the end of the log before this call.
         self.log = LogView { last_confirmed: log.last_confirmed.max(self.log.last_confirmed), ..log };
@@ -426,7 +427,7 @@ impl LinkSender {
 
     /// The publish time of the oldest waiting entry, if known, Unix milliseconds.
     pub fn waiting_since_ms(&self) -> Option<u64> {
-        let known = [self.window.oldest_ms(), self.reader.blocked_ms(), self.behind_since_ms];
+        let known = [self.window.oldest_ms(), self.reader.blocked_ms(), self.behind_since_ms.map(NonZeroU64::get)];
         known.into_iter().flatten().next()
     }
 

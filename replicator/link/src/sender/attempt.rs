@@ -65,7 +65,7 @@ impl LinkSender {
     pub(super) fn handle_refused(&mut self, now: Now, retry: bool, reason: &str, fx: &mut Fx) {
         let refused = LinkAlarm::Refused { reason: reason.to_owned() };
         if retry {
-            self.last_error = Some(refused.to_string());
+            self.last_error = Some(refused.to_string().into());
             return self.back_off(now);
         }
         self.raise(refused, fx);
@@ -104,7 +104,7 @@ impl LinkSender {
 
     /// Discards the state of this attempt; unacknowledged entries keep their age.
     pub(super) fn drop_attempt(&mut self) {
-        self.behind_since_ms = self.waiting_since_ms();
+        self.behind_since_ms = self.waiting_since_ms().and_then(std::num::NonZeroU64::new);
         self.window.clear();
         self.reader.seek(self.durable.mark_delete);
         self.rewinds_in_row = 0;

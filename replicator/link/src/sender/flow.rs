@@ -144,7 +144,8 @@ impl LinkSender {
         );
         self.durable.mark_delete = self.durable.mark_delete.max(last.position);
         self.durable.messages_done = last.messages_end;
-        self.behind_since_ms = self.behind_since_ms.map(|ms| ms.max(last.published_ms));
+        self.behind_since_ms =
+            self.behind_since_ms.map(|ms| ms.saturating_add(last.published_ms.saturating_sub(ms.get())));
         self.backoff.restart_clock(now.mono);
         if let (Some(last_sent), Some((incarnation, _))) = (settled.last_sent, acked) {
             self.durable.last_forwarded = Some(last_sent);

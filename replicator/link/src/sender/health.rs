@@ -35,7 +35,7 @@ impl LinkSender {
 
     pub fn health(&self, now: Now) -> LinkHealth {
         if let (Phase::Halted { .. } | Phase::Closed, Some(error)) = (self.phase, &self.last_error) {
-            return LinkHealth::Unhealthy(error.clone());
+            return LinkHealth::Unhealthy(error.to_string());
         }
         if !self.is_behind() || self.phase == Phase::Closed || (self.reader.is_throttled() && !self.window.has_sent()) {
             return LinkHealth::Healthy;
@@ -55,7 +55,7 @@ impl LinkSender {
         }
         LinkHealth::Unhealthy(match (self.phase, &self.last_error) {
             (Phase::Offline, _) => "there is no connection to the region".to_owned(),
-            (_, Some(error)) => error.clone(),
+            (_, Some(error)) => error.to_string(),
             _ => format!(
                 "the region has confirmed nothing for {} s: check that it is running, its log, and the network",
                 waited_ms / 1000
@@ -67,7 +67,7 @@ impl LinkSender {
     pub(super) fn raise(&mut self, alarm: LinkAlarm, fx: &mut Fx) {
         // For a stall, `health` reports the current duration instead.
         if !matches!(alarm, LinkAlarm::Stalled { .. }) {
-            self.last_error = Some(alarm.to_string());
+            self.last_error = Some(alarm.to_string().into());
         }
         fx.push(LinkEffect::Alarm(alarm));
     }
