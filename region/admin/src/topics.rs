@@ -336,6 +336,13 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
             let reason = format!("Topic {topic} has active producers/subscriptions; close them or use force");
             return Err(ApiError::bad_value(reason));
         }
+        if replies
+            .iter()
+            .any(|reply| matches!(reply, AdminReply::Stats(stats) if stats.transactions.ongoing_txn_count > 0))
+        {
+            let reason = format!("Topic {topic} takes part in an open transaction; wait for it or use force");
+            return Err(ApiError::bad_value(reason));
+        }
         for reply in &replies {
             if let AdminReply::Stats(stats) = reply
                 && let Some((region, link)) = stats.replication.iter().find(|(_, link)| link.replication_backlog > 0)

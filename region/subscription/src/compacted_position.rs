@@ -21,6 +21,11 @@ impl Acknowledger {
         self.ops.compacted.mark(self.cursor_mark(ledger))
     }
 
+    /// The position up to which the consumer with `read_compacted` reads the compacted log.
+    pub fn compacted_view(&self) -> Option<Position> {
+        self.ops.compacted.view()
+    }
+
     /// The entries of the compacted log that are not acknowledged, and that the cursor's backlog does not count.
     pub fn compacted_backlog(&self, ledger: &ManagedLedger, log: &CompactedLog) -> u64 {
         self.ops.compacted.backlog(self.cursor_mark(ledger), log)

@@ -194,6 +194,9 @@ impl Compaction {
         if !is_done {
             state.engine(log, env).reset(horizon);
             state.advance(log, env);
+        } else if horizon.is_some() {
+            state.readers = LaggingReaders::at(log.compacted.horizon());
+            state.protect(log, env);
         }
         is_done
     }

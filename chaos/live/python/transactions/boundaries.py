@@ -45,11 +45,23 @@ def outcomes_survive_a_kill(shell, east, west):
     west_client.close()
 
 
+def deletion_needs_force(shell, server):
+    partitions = "/admin/v2/persistent/acme/orders/split/partitions"
+    server.http("PUT", partitions, 2)
+    shell.connect("gone", server)
+    txn = shell.ok("gone", "begin", 600)
+    shell.ok("gone", "send", txn, "persistent://acme/orders/split", "k", "open")
+    shell.ok("gone", "close")
+    until("the open transaction is named", lambda: "open transaction" in str(server.ask("DELETE", partitions)))
+    server.http("DELETE", f"{partitions}?force=true")
+
+
 def regions(shell, directory):
     east, west = joined(directory).values()
     east.http("PUT", "/admin/v2/persistent/acme/orders/placed/subscription/keep")
     west.http("PUT", "/admin/v2/persistent/acme/orders/placed/subscription/keep")
     outcomes_survive_a_kill(shell, east, west)
+    deletion_needs_force(shell, east)
     east.stop()
     west.stop()
 

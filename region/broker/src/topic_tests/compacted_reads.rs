@@ -281,6 +281,32 @@ fn a_connected_reader_keeps_the_ledgers_until_it_has_their_tombstones() {
     }
 }
 
+/// A table view's `refresh` must wait for the tombstones in its receiver queue.
+#[test]
+fn a_run_does_not_move_the_last_message_id_before_what_a_reader_was_sent() {
+    let mut broker = fixture();
+    put(&mut broker, "a", 300_000);
+    let tombstone = put(&mut broker, "a", 0);
+    assert_eq!(read(&mut broker, 2, reader("table", None)).len(), 2);
+    compact(&mut broker);
+    broker.advance(120 * SECOND);
+    assert_eq!((stored_entries(&mut broker), last_message(&mut broker, 2)), (0, Some((tombstone, -1))));
+}
+
+#[test]
+fn truncation_does_not_wait_for_a_lagging_reader() {
+    let mut broker = fixture();
+    put(&mut broker, "a", 1);
+    put(&mut broker, "a", 0);
+    join(&mut broker, 2, reader("table", None), 1);
+    compact(&mut broker);
+    let mut replies = broker.topic_op(TopicOp::Log(api::log_command::LogOp::Truncate));
+    broker.advance(60 * SECOND);
+    replies.extend(broker.replies());
+    assert!(matches!(replies[..], [AdminReply::Done]), "{replies:?}");
+    assert_eq!(stored_entries(&mut broker), 0);
+}
+
 #[test]
 fn a_reader_of_the_latest_message_is_told_of_the_last_one_that_was_kept() {
     let mut broker = fixture();

@@ -107,9 +107,12 @@ fn the_last_message_id_is_one_that_the_consumer_can_get() {
     assert_eq!(broker.lines(3), ["last 9 2 batch -1 acked -1"]);
     put(&mut broker, 3, "a=");
     compact(&mut broker);
-    broker.take_commands(2);
+    assert!(broker.lines(2)[0].starts_with("message 1 at 3"), "it is sent the tombstone");
+    assert!(read(&mut broker, 4, read_compacted(4)).is_empty());
     broker.send_command(2, request);
-    assert_eq!(broker.lines(2), ["last 9 -1 batch -1 acked -1"]);
+    broker.send_command(4, request);
+    assert_eq!(broker.lines(2), ["last 9 3 batch -1 acked -1"]);
+    assert!(broker.lines(4)[0].starts_with("last 9 -1 batch -1"));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The last message id, which clients compare with their position to learn whether a message is available.
 //!
 //! **Invariants**
-//! - I1  it never names a message that the consumer cannot get, or a reader would wait for it for ever.
+//! - I1  it never names a message that the connected consumer cannot get, or a reader would wait for it for ever.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
@@ -30,10 +30,13 @@ impl Subscriptions {
     ) {
         let sub = self.by_name.get(name).and_then(|id| self.by_id.get(id));
         let reader = sub.filter(|sub| sub.consumers.reads_compacted(key));
-        // A reader that lags behind a run gets the log's last message, also if that was removed.
-        let in_log_after = reader.and_then(|sub| subscription::log_needed_after(sub, log.ledger.chain()));
-        let lags = in_log_after.is_some_and(|after| after < log.last_message_id().position);
-        let mut last = last_message(reader.is_some() && !lags, log);
+        // A reader that was connected before a run gets the log's last message, or has it queued, also if that was removed.
+        let newest = log.last_message_id();
+        let reads_log = reader.is_some_and(|sub| {
+            sub.acks.compacted_view() < Some(newest.position)
+                && subscription::log_needed_after(sub, log.ledger.chain()).is_some()
+        });
+        let mut last = if reads_log { newest } else { last_message(reader.is_some(), log) };
         let acknowledged = reader.map(|sub| sub.acks.compacted_mark(&log.ledger));
         let mut acknowledged = acknowledged.or_else(|| self.mark_delete_of(name, log)).unwrap_or(Position::EARLIEST);
         // Clients compare the two, and aborted or removed entries that follow the last message are acknowledged.
