@@ -243,6 +243,9 @@ pub(crate) fn partitions(context: &Context<'_>, call: Call) -> Next {
     let nothing = PartitionedRecord::default();
     // The coordinators have no record: their topics are created at their first use.
     if topic.is_coordinator() && directory.defaults().transactions {
+        if !context.core.is_format_6_enabled() {
+            return Err(ApiError::new(412, api::txn::NEEDS_UPGRADE));
+        }
         let partitions = if topic.partition().is_none() { api::txn::COORDINATORS } else { 0 };
         return Ok(Step::Reply(json(&object!({ "partitions": partitions, "deleted": false }))));
     }

@@ -22,6 +22,10 @@ pub fn coordinator_of(topic: &TopicName) -> Option<u64> {
     (coordinator_topic(index)? == *topic).then_some(index)
 }
 
+/// Why transactions are refused while a region runs several versions.
+pub const NEEDS_UPGRADE: &str =
+    "transactions need a version that has them on every node of the region: finish the upgrade";
+
 /// Why a coordinator's topic takes no producer, consumer or change.
 pub fn reserved_for_coordinator(topic: &TopicName) -> String {
     format!("{topic} is the log of a transaction coordinator, which alone uses it; see `meridian admin transactions`")

@@ -166,8 +166,7 @@ fn handle_call(
         Action::Connect => Ok(()),
         Action::Begin { .. } if env.core.is_log_full() => Err((ErrorCode::Storage, LOG_FULL.to_owned())),
         Action::Begin { .. } if !env.core.is_format_6_enabled() => {
-            let text = "transactions need a version that has them on every node of the region: finish the upgrade";
-            Err((ErrorCode::NotAllowed, text.to_owned()))
+            Err((ErrorCode::NotAllowed, api::txn::NEEDS_UPGRADE.to_owned()))
         }
         Action::Begin { timeout_ms } => return coordinator.begin(call, timeout_ms, env.now),
         Action::Add(members) => return coordinator.add(&call, txn, members, env.now),

@@ -120,6 +120,7 @@ impl Fixture {
         for node in (1..=count).map(NodeId) {
             let record = NodeRecord {
                 incarnation: 1,
+                newest_format: Some(6),
                 http_url: format!("http://10.0.0.{}:8080", node.0),
                 zone: Some(format!("z{}", node.0)),
                 ..NodeRecord::default()

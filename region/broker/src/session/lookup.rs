@@ -112,6 +112,9 @@ impl Lookups {
         match (name.partition(), directory.partitions(name)) {
             (Some(_), _) => return Ok(Partitions::Known(0)),
             _ if name.is_coordinator() && directory.defaults().transactions => {
+                if !env.router.core.is_format_6_enabled() {
+                    return Err((ErrorCode::NotAllowed, api::txn::NEEDS_UPGRADE.to_owned()));
+                }
                 return Ok(Partitions::Known(u32::try_from(api::txn::COORDINATORS).unwrap_or(0)));
             }
             (None, Some(count)) => return Ok(Partitions::Known(count)),

@@ -35,3 +35,14 @@ fn a_lookup_that_fails_for_one_topic_leaves_the_connection_alone() {
     fixture.frame(lookup());
     assert_eq!(code(&mut fixture), ServerError::ServiceNotReady, "this node serves nothing: clients are to leave it");
 }
+
+/// An older node that owned a coordinator would leave the client waiting for ever.
+#[test]
+fn coordinators_are_not_announced_until_every_node_is_upgraded() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.connect();
+    let topic = api::txn::COORDINATOR_TOPIC.to_owned();
+    fixture.frame(wire::pulsar::CommandPartitionedTopicMetadata { topic, ..Default::default() });
+    let [Command::PartitionMetadataResponse(response)] = &fixture.responses[..] else { panic!("no response") };
+    assert_eq!((response.error(), response.message()), (ServerError::NotAllowedError, api::txn::NEEDS_UPGRADE));
+}
