@@ -27,6 +27,9 @@ pub(super) async fn await_outcomes(
     let (started, mut pause) = (clock::now(), FIRST_PAUSE);
     while clock::now() - started < WAIT && snapshots.values().any(LogSnapshot::has_open_transaction) {
         tokio::time::sleep(pause).await;
+        if pause < PAUSE_MAX && pause * 2 >= PAUSE_MAX {
+            super::note(&format!("waiting up to {} s for open transactions", WAIT.as_secs()));
+        }
         pause = PAUSE_MAX.min(pause * 2);
         let open = snapshots.iter_mut().filter(|(_, snapshot)| snapshot.has_open_transaction());
         let updates = stream::iter(open).map(async |(name, snapshot)| {
