@@ -35,6 +35,7 @@ ROLES = {
 FIRST = ["clusters create", "resourcegroups create", "tenants create", "namespaces create", "topics create"]
 LAST = ["tenants delete-key", "topics delete", "namespaces delete", "tenants delete", "resourcegroups delete", "clusters delete"]
 LAST += ["brokers shutdown"]
+DELAYED = ["topics reschedule-delayed", "topics cancel-delayed"]
 UNDOES = re.compile(r" (remove|delete|clear|revoke-|unsubscribe|truncate|skip|reset-namespace)")
 # The examples that this region refuses, and a word of the reason.
 REFUSALS = {
@@ -96,6 +97,13 @@ def run_examples(cli, examples, names, real):
         if done.returncode != (REFUSED if name in REFUSALS else code) or REFUSALS.get(name, "") not in done.stderr:
             wrong.append(f"{line}, as {role}: exit {done.returncode}: {done.stderr}")
     assert not wrong, "\n".join(wrong)
+
+
+def check_delayed(cli, examples):
+    cli.region.http("POST", f"/topics/{NEW.replace('://', '/')}", {"messages": [{"payload": "later", "deliverAfterMs": 600_000}]})
+    [message] = re.findall(r"^(\d+:\d+)\s", cli(f"topics list-delayed {NEW}"), re.M)
+    run_examples(cli, examples, DELAYED, {"-m 12:0": f"-m {message}"})
+    assert message not in cli(f"topics list-delayed {NEW}")
 
 
 def check_messages(cli):
@@ -244,7 +252,8 @@ def main(folder, namespaces=20, topics=2):
             "-e 3 -w 3 -a 2": "-e 1 -w 1 -a 1",
             "app,audit": "reader,audit",
         }
-        rest = [name for name in examples if name not in FIRST + LAST]
+        check_delayed(one, examples)
+        rest = [name for name in examples if name not in FIRST + DELAYED + LAST]
         run_examples(one, examples, [name for name in rest if not UNDOES.search(name)], real)
         check_round_trip(one, other, examples)
         check_changes(other)

@@ -28,6 +28,9 @@ use std::time::Duration;
 use subscription::env::SubId;
 
 const LOAD_RETRY: Duration = Duration::from_secs(5);
+/// A timer that is this late shows that the process was suspended. The topic may have a new owner by now, which may have cancelled
+/// messages, so nothing is released for as long again: the time to learn of that.
+const SUSPENSION: Duration = Duration::from_millis(250);
 /// The shortest time between two warnings of one topic.
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
@@ -49,6 +52,8 @@ struct Active {
     releases: u64,
     /// When to try again to load the stored index.
     reload_at: Option<Mono>,
+    /// The end of the pause after a [`SUSPENSION`].
+    resume_at: Option<Mono>,
     quiet_until: Mono,
 }
 
@@ -71,6 +76,7 @@ impl Delayed {
                 polled: None,
                 releases: 0,
                 reload_at: None,
+                resume_at: None,
                 quiet_until: env.now.mono,
             })
         })
@@ -115,6 +121,9 @@ impl Delayed {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let active = self.0.as_ref()?;
+        if active.resume_at.is_some() {
+            return active.resume_at;
+        }
         [active.store.next_deadline(), active.scanner.next_deadline(), active.regions.next_deadline(), active.reload_at]
             .into_iter()
             .flatten()
@@ -170,6 +179,15 @@ fn open_store(log: &mut TopicLog, env: &TopicEnv<'_>) -> DelayStore {
 
 impl Active {
     fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let now = env.now.mono;
+        if self.resume_at.is_none() && self.store.next_deadline().is_some_and(|due| due + SUSPENSION < now) {
+            self.resume_at = Some(now + SUSPENSION);
+        }
+        if self.resume_at.take_if(|at| *at <= now).is_some() {
+            self.polled = None;
+        } else if self.resume_at.is_some() {
+            return;
+        }
         if self.scanner.advance(&mut self.store, path, env) || self.polled != Some(path.log.delays.changes()) {
             self.poll(path, env);
         }

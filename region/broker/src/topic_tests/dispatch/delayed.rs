@@ -228,3 +228,16 @@ fn truncated_messages_are_not_listed() {
     assert!(matches!(broker.replies()[..], [] | [AdminReply::Done]));
     assert_eq!((ids(&mut broker), backlog(&mut broker)), (Vec::new(), (0, 0, 0)));
 }
+
+/// Another node may have taken over meanwhile, and cancelled the message.
+#[test]
+fn a_node_that_was_suspended_waits_briefly_before_it_releases_messages() {
+    let mut broker = fixture();
+    consume(&mut broker, 2, "s");
+    publish_after(&mut broker, 0, 5, "due");
+    (broker.now.mono, broker.now.wall_ms) = (broker.now.mono + 8 * SECOND, broker.now.wall_ms + 8_000);
+    broker.advance(SECOND / 10);
+    assert!(broker.lines(2).is_empty());
+    broker.advance(SECOND / 5);
+    assert_eq!(texts(&mut broker, 2), ["due"]);
+}
