@@ -1,7 +1,7 @@
 //! Read-only diagnostics: the delivery state of an entry, and what the dispatcher is waiting for.
 
-use super::Subscription;
 use super::consumer::Consumer;
+use super::{Dispatcher, Subscription};
 use crate::backlog;
 use crate::env::Env;
 use api::insight::{DeliveryStage, DeliveryStatus, DispatchStatus};
@@ -16,7 +16,9 @@ impl Subscription {
         let backlog = self.backlog(ledger);
         let unread = self.read_position().map(|next| ledger.chain().entries_after(ledger.chain().previous(next)));
         let full = self.consumers.iter().filter(|consumer| !env.out.writable(consumer.spec.key.conn));
-        let unread = unread.unwrap_or(backlog).min(backlog - delayed);
+        let waits =
+            matches!(&self.dispatcher, Dispatcher::Single(single) if single.awaits_transaction(self.cursor(), env));
+        let unread = if waits { 0 } else { unread.unwrap_or(backlog).min(backlog - delayed) };
         let unstable =
             env.txns.oldest_entry().map_or(0, |first| ledger.chain().entries_after(first.previous())).min(unread);
         DispatchStatus {

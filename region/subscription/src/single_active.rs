@@ -11,6 +11,8 @@
 //!   for a consumer that reads compacted, removed by compaction (`compacted_reads`).
 //! - I2  only the active consumer is sent anything, and it is connected.
 //! - I3  the result of a read that a rewind invalidated is ignored.
+//! - I4  after a rewind, nothing is sent while a transaction holds a cumulative acknowledgement. If it aborted, the consumer's next
+//!   one would cover messages that it never got.
 //!
 //! **Out of scope**  Redelivery of single entries: these types rewind instead. The election (`elect`).
 //!
@@ -26,7 +28,7 @@ use api::client::{ConsumerKey, SubType};
 use api::event::ClientEvent;
 use base::{Mono, Position, earliest};
 use compacted::LiveEntry;
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{CursorId, Entry, Read, ReadError, ReadId};
 use std::time::Duration;
 
 /// How long a new active consumer waits for the acknowledgements of the former one that is still connected.
@@ -248,8 +250,13 @@ impl SingleActive {
     /// The active consumer, if a read may be started for it now.
     fn ready(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
         let active = self.active.filter(|active| members.can_take(env, *active))?; // I2
-        let free = self.reading.is_none() && self.handover.is_none();
+        let free = self.reading.is_none() && self.handover.is_none() && !self.awaits_transaction(members.cursor, env);
         (free && self.pace.may_continue(env)).then_some(active)
+    }
+
+    /// I4
+    pub(super) fn awaits_transaction(&self, cursor: CursorId, env: &Env<'_>) -> bool {
+        env.txns.as_used().is_some_and(|txns| txns.acks().up_to(cursor) >= Some(self.read_from))
     }
 
     /// Sends entries in order until one cannot be sent; the rest is read again later.

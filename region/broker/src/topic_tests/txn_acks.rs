@@ -77,7 +77,7 @@ fn a_cumulative_acknowledgement_is_held_by_one_transaction_at_a_time() {
     let mut ack = |txn: Txn| txn.ack_id(&mut broker, 2, AckType::Cumulative, id.clone());
     assert_eq!([ack(one), ack(two)], ["acked", "TransactionConflict"]);
     restart(&mut broker);
-    assert_eq!(consume(&mut broker, 2, SubType::Failover), ["c"]);
+    assert_eq!(consume(&mut broker, 2, SubType::Failover), NOTHING);
     one.abort(&mut broker);
     assert_eq!(received(&mut broker, 2), ["a", "b", "c"]);
     assert_eq!(two.ack_id(&mut broker, 2, AckType::Cumulative, id), "acked");
@@ -145,4 +145,22 @@ fn an_abort_redelivers_a_delayed_message_that_a_restart_released_again() {
     txn.abort(&mut broker);
     broker.advance(second);
     assert_eq!(received(&mut broker, 2), ["m"]);
+}
+
+/// If it got later messages, its cumulative acknowledgement of those would cover the aborted ones.
+#[test]
+fn a_new_consumer_waits_for_the_outcome_of_a_pending_cumulative_acknowledgement() {
+    for (commits, expected) in [(true, &["c"][..]), (false, &["a", "b", "c"])] {
+        let mut broker = consumed(SubType::Exclusive, |_| ());
+        let (txn, id) = (Txn::begin(&mut broker), broker.id(1));
+        assert_eq!(txn.ack_id(&mut broker, 2, AckType::Cumulative, id), "acked");
+        broker.close(2);
+        assert_eq!(consume(&mut broker, 3, SubType::Exclusive), NOTHING);
+        if commits {
+            txn.commit(&mut broker)
+        } else {
+            txn.abort(&mut broker)
+        }
+        assert_eq!(received(&mut broker, 3), expected);
+    }
 }

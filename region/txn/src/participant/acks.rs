@@ -64,6 +64,11 @@ impl PendingAcks {
         each.map(|((_, _, txn), left)| (*txn, left.as_ref())).chain(up_to)
     }
 
+    /// The position of a cursor's pending cumulative acknowledgement.
+    pub fn up_to(&self, cursor: CursorId) -> Option<Position> {
+        self.up_to.get(&cursor).map(|(_, ack)| ack.position)
+    }
+
     /// The cursors of a transaction, each with its cumulative and its individual acknowledgements.
     pub fn of(&self, txn: TxnId) -> impl Iterator<Item = (CursorId, Option<&TxnAck>, &[Position])> {
         self.by_txn.range((txn, CursorId(0))..=(txn, CursorId(u64::MAX))).map(move |((_, cursor), each)| {
