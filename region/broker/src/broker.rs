@@ -303,6 +303,7 @@ impl Broker {
                     });
                 }
             }
+            Some(Component::Confirmations) => admin::handle_confirmation(id, &response, &mut self.router(now)),
             Some(Component::Accounting) if id.seq & SWEEP_REQUEST != 0 => {
                 self.sweeper.handle_page(now.mono, id.seq, response, &mut self.topics, &self.core);
             }

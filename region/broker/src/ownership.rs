@@ -25,6 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 mod actions;
 pub(crate) mod check;
+pub(crate) mod confirm;
 pub(crate) mod load;
 mod lookups;
 pub(crate) mod placement;
@@ -68,6 +69,7 @@ pub(crate) struct Bundles {
     pending: PendingMeta<BundleRequest>,
     /// Ownership checks for client commands that may have reached the wrong node.
     checks: PendingMeta<check::PendingCheck>,
+    confirmations: confirm::Confirmations,
     /// Detects bundles that grow too large.
     watch: load::OverloadTracker,
     pub(crate) counts: api::stats::BalanceCounts,
@@ -85,6 +87,7 @@ impl Default for Bundles {
             stopping: None,
             pending: PendingMeta::new(Component::Bundles.id(), REQUESTS_MAX),
             checks: check::pending_checks(),
+            confirmations: confirm::confirmations(),
             watch: load::OverloadTracker::default(),
         }
     }

@@ -38,6 +38,8 @@ components! {
     Bundles,
     /// Ownership checks for client commands that may have reached the wrong node.
     OwnershipChecks,
+    /// Confirmations of ownership before lookups by key.
+    Confirmations,
     /// Usage records and per-topic accounting positions.
     Accounting,
     /// The health check.

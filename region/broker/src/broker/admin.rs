@@ -5,13 +5,15 @@
 //! **Out of scope**  HTTP and permissions (`admin`), the topic's handling (`topic::admin`).
 
 use crate::broker::Broker;
+use crate::ownership::confirm;
 use crate::registrar::{SchemaSubmission, SchemaWait};
 use crate::router::TopicRouter;
 use crate::topics::DUE_AT_ONCE_MAX;
 use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
 use api::log_command::LogOp;
-use base::{Now, OwnerId, TopicName};
+use base::{Now, OwnerId, RequestId, TopicName};
+use meta_api::MetaResponse;
 use std::collections::BTreeMap;
 use topic::call::TopicCall;
 use topic::call::reply;
@@ -20,6 +22,11 @@ use topic::log::replay::CreateTopic;
 impl Broker {
     pub(super) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
         match command {
+            AdminCommand::Topic { topic, op: op @ TopicOp::GetKey { .. } } => {
+                let router = &mut self.router(now);
+                let request = router.with_bundles(|bundles, env| confirm::begin(bundles, (id, topic, op), env));
+                request.into_iter().for_each(|(id, topic, op)| route_to_topic(id, &topic, op, router));
+            }
             AdminCommand::Topic { topic, op } => route_to_topic(id, &topic, op, &mut self.router(now)),
             AdminCommand::UnloadNamespace { namespace } => {
                 self.router(now).unload_namespace(&namespace);
@@ -90,6 +97,13 @@ impl Broker {
 
     fn reply_to_admin(&mut self, id: AdminId, reply: AdminReply) {
         reply::reply(&mut self.out, id, reply);
+    }
+}
+
+/// Routes the request whose ownership was read.
+pub(super) fn handle_confirmation(read: RequestId, response: &MetaResponse, router: &mut TopicRouter<'_>) {
+    if let Some((id, topic, op)) = router.with_bundles(|bundles, env| confirm::finish(bundles, read, response, env)) {
+        route_to_topic(id, &topic, op, router);
     }
 }
 

@@ -100,3 +100,14 @@ fn bundles_that_are_assigned_at_once_go_to_several_nodes() {
     let theirs = by_bundle.values().filter(|topic| fixture.broker.core().owner_of(topic) == Owner::Remote(NodeId(2)));
     assert_eq!((theirs.count(), by_bundle.len()), (2, 4));
 }
+
+#[test]
+fn a_replaced_owner_does_not_answer_a_lookup_by_key() {
+    let mut fixture = TwoNodeBroker::new(true);
+    fixture.assign_to(1);
+    fixture.admin(create());
+    fixture.assign_unnotified(2);
+    let replies = fixture.admin(AdminCommand::Topic { topic: topic(), op: TopicOp::GetKey { key: b"k".to_vec() } });
+    let Some(AdminReply::Failed(failure)) = replies.last() else { panic!("{replies:?}") };
+    assert!(matches!(failure.kind, api::admin_command::FailureKind::Moved { .. }), "{failure:?}");
+}
