@@ -22,12 +22,7 @@ use topic::log::replay::CreateTopic;
 impl Broker {
     pub(super) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
         match command {
-            AdminCommand::Topic { topic, op: op @ TopicOp::GetKey { .. } } => {
-                let router = &mut self.router(now);
-                let request = router.with_bundles(|bundles, env| confirm::begin(bundles, (id, topic, op), env));
-                request.into_iter().for_each(|(id, topic, op)| route_to_topic(id, &topic, op, router));
-            }
-            AdminCommand::Topic { topic, op } => route_to_topic(id, &topic, op, &mut self.router(now)),
+            AdminCommand::Topic { topic, op } => handle_topic_command(id, topic, op, &mut self.router(now)),
             AdminCommand::UnloadNamespace { namespace } => {
                 self.router(now).unload_namespace(&namespace);
                 reply::reply(&mut self.out, id, AdminReply::Done);
@@ -97,6 +92,16 @@ impl Broker {
 
     fn reply_to_admin(&mut self, id: AdminId, reply: AdminReply) {
         reply::reply(&mut self.out, id, reply);
+    }
+}
+
+fn handle_topic_command(id: AdminId, topic: TopicName, op: TopicOp, router: &mut TopicRouter<'_>) {
+    let ready = match op {
+        TopicOp::GetKey { .. } => router.with_bundles(|bundles, env| confirm::begin(bundles, (id, topic, op), env)),
+        _ => Some((id, topic, op)),
+    };
+    if let Some((id, topic, op)) = ready {
+        route_to_topic(id, &topic, op, router);
     }
 }
 
