@@ -111,3 +111,25 @@ fn a_replaced_owner_does_not_answer_a_lookup_by_key() {
     let Some(AdminReply::Failed(failure)) = replies.last() else { panic!("{replies:?}") };
     assert!(matches!(failure.kind, api::admin_command::FailureKind::Moved { .. }), "{failure:?}");
 }
+
+#[test]
+fn only_a_confirmed_owner_accepts_a_compacted_reader() {
+    for owner in [1, 2] {
+        let mut fixture = TwoNodeBroker::new(true);
+        fixture.assign_to(1);
+        fixture.admin(create());
+        fixture.connect();
+        if owner == 2 {
+            fixture.assign_unnotified(2);
+        }
+        fixture.frame(CommandSubscribe {
+            topic: topic().to_string(),
+            subscription: "s".to_owned(),
+            durable: Some(false),
+            read_compacted: Some(true),
+            ..CommandSubscribe::default()
+        });
+        let is_accepted = fixture.responses.iter().any(|response| matches!(response, Command::Success(_)));
+        assert_eq!((is_accepted, fixture.responses.len()), (owner == 1, 1), "{:?}", fixture.responses);
+    }
+}
