@@ -27,6 +27,14 @@ class CompactedTopic:
         """`server` must own the topic: a redirect is not followed."""
         response = server.ask("PUT", f"{self.admin}/compaction")
         assert response[0] == 204, response
+        self.await_success(server)
+
+    def compact_after_current_run(self, server):
+        """For a topic that may have started a run by itself, which makes a request fail with 409."""
+        until("compaction starts", lambda: server.ask("PUT", f"{self.admin}/compaction")[0] == 204, 120)
+        self.await_success(server)
+
+    def await_success(self, server):
         until("compaction ends", lambda: server.http("GET", f"{self.admin}/compaction")["status"] != "RUNNING", 120)
         status = server.http("GET", f"{self.admin}/compaction")
         assert status["status"] == "SUCCESS", status

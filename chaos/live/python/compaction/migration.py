@@ -42,7 +42,7 @@ def check(directory, topic):
     client = server.client()
     assert topic.read(client) == [tuple(pair) for pair in manifest["read"]]
     topic.assert_lookups(server, topic.expected)
-    topic.compact(server)
+    topic.compact_after_current_run(server)
     until("the old ledgers are freed", lambda: server.stats(topic.name)["storageSize"] < 10 * len(FILLER), 60)
     server.kill()
     server.start()
