@@ -65,6 +65,10 @@ pub enum ErrorCode {
     InvalidTxnStatus,
     /// Another transaction has acknowledged the message.
     TxnConflict,
+    /// An idempotent producer has skipped sequence numbers.
+    OutOfOrderSequence,
+    /// The message is larger than the topic allows.
+    TooLarge,
     /// None of the above.
     Failed,
 }
@@ -224,6 +228,17 @@ pub enum ClientEvent {
         outcome: Result<u64, BrokerError>,
     },
     Txn(Box<TxnResponse>),
+
+    Nodes(Box<crate::nodes::NodeList>),
+    Offsets(Box<crate::offsets::OffsetsResponse>),
+    /// In place of `SendReceipt` for a message in Kafka's format from an API client. `offset` is that of its first record; `None`
+    /// for a duplicate.
+    OffsetReceipt {
+        producer_id: u64,
+        offset: Option<u64>,
+    },
+    Stored(Box<crate::offsets::StoredDelivery>),
+    Group(Box<crate::group::GroupResponse>),
 }
 
 /// The response to a [`crate::txn::TxnRequest`].
@@ -345,6 +360,7 @@ impl ClientEvent {
     pub fn bytes(&self) -> u64 {
         match self {
             Self::Entry(entry) => EVENT_OVERHEAD_BYTES + entry.body.len() as u64,
+            Self::Stored(entry) => EVENT_OVERHEAD_BYTES + entry.data.body.len() as u64,
             _ => EVENT_OVERHEAD_BYTES,
         }
     }

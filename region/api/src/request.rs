@@ -100,6 +100,11 @@ pub enum ClientRequest {
         schema: Box<Schema>,
     },
     Txn(Box<crate::txn::TxnRequest>),
+    ListNodes {
+        request_id: u64,
+    },
+    Offsets(Box<crate::offsets::OffsetsRequest>),
+    Group(Box<crate::group::GroupRequest>),
 }
 
 /// Authenticates a connection and negotiates its protocol version.

@@ -23,7 +23,7 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["cursors", "link", "parity", "managed", "membership", "schemas", "selector", "offloader"]),
     (Kind::Pure, &["runs"]),
     (Kind::Pure, &["api"]),
-    (Kind::Pure, &["pulsar-protocol", "http-protocol", "compacted", "delay", "txn"]),
+    (Kind::Pure, &["pulsar-protocol", "http-protocol", "kafka", "compacted", "delay", "txn", "groups"]),
     (Kind::Pure, &["keys"]),
     (Kind::Pure, &["context"]),
     (Kind::Pure, &["subscription"]),
@@ -43,8 +43,8 @@ const LEVELS: &[(Kind, &[&str])] = &[
 /// Dependencies that the levels allow but only tests may have.
 const ONLY_IN_TESTS: [(&str, &[&str]); 3] = [
     ("admin", &["broker", "topic"]),
-    ("broker", &["pulsar-protocol", "http-protocol"]),
-    ("context", &["pulsar-protocol", "http-protocol"]),
+    ("broker", &["pulsar-protocol", "http-protocol", "kafka"]),
+    ("context", &["pulsar-protocol", "http-protocol", "kafka"]),
 ];
 
 fn level_of(name: &str) -> Option<(usize, Kind)> {

@@ -1,0 +1,1 @@
+//! Kafka's protocol, as a state machine on the internal client API.

@@ -1,0 +1,177 @@
+//! Consumer groups: members that divide partitions among themselves, and their committed offsets.
+//!
+//! Each namespace has one coordinator, which runs on the owner of its [`coordinator_topic`]. A group and its topics have names
+//! that are local to the namespace. The members choose the assignment; its bytes mean nothing to the coordinator.
+
+use base::{NamespaceName, TopicName};
+use bytes::Bytes;
+
+/// The local name of the system topic that stores a namespace's groups.
+pub const COORDINATOR_TOPIC: &str = "__consumer_offsets";
+
+pub fn coordinator_topic(namespace: &NamespaceName) -> Option<TopicName> {
+    TopicName::parse(&format!("persistent://{namespace}/{COORDINATOR_TOPIC}")).ok()
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupRequest {
+    pub request_id: u64,
+    pub namespace: NamespaceName,
+    /// Ignored by `List`.
+    pub group: String,
+    pub op: GroupOp,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum GroupOp {
+    /// The response waits until the rebalance has all members.
+    Join(Join),
+    /// The response waits for the leader's assignments. Only the leader sends any, by member id.
+    Sync { member: Member, generation: i32, assignments: Vec<(String, Bytes)> },
+    Heartbeat { member: Member, generation: i32 },
+    Leave(Vec<Member>),
+    /// A negative generation commits for a group without members. The response waits until the offsets are durable.
+    Commit { member: Member, generation: i32, offsets: Vec<(Partition, CommittedOffset)> },
+    /// `None`: all of the group's offsets.
+    FetchOffsets(Option<Vec<Partition>>),
+    DeleteOffsets(Vec<Partition>),
+    Describe,
+    List,
+    Delete,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Member {
+    /// Empty until the coordinator has given it one.
+    pub id: String,
+    /// Set for a static member, which keeps its assignment over a restart.
+    pub instance_id: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Join {
+    pub member: Member,
+    /// The client repeats a first join with the id from [`GroupError::MemberIdRequired`].
+    pub can_rejoin_with_id: bool,
+    pub client_id: String,
+    pub client_host: String,
+    pub session_timeout_ms: i32,
+    pub rebalance_timeout_ms: i32,
+    /// `consumer`, `connect` and so on.
+    pub protocol_type: String,
+    /// The assignors that the member supports, best first, each with the member's metadata.
+    pub protocols: Vec<(String, Bytes)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Partition {
+    pub topic: String,
+    pub index: i32,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CommittedOffset {
+    /// Of the next message to read.
+    pub offset: i64,
+    pub metadata: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupResponse {
+    pub request_id: u64,
+    pub outcome: Result<GroupReply, GroupError>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum GroupReply {
+    /// To `Heartbeat` and `Delete`.
+    Done,
+    Joined(Joined),
+    Synced { protocol_type: String, protocol: String, assignment: Bytes },
+    /// To `Leave`, `Commit` and `DeleteOffsets`: the outcome for each item, in the request's order.
+    Each(Vec<Result<(), GroupError>>),
+    /// Without the partitions that have no offset.
+    Offsets(Vec<(Partition, CommittedOffset)>),
+    /// A group that does not exist is [`GroupState::Dead`].
+    Described(GroupDescription),
+    /// Without members.
+    Listed(Vec<GroupDescription>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Joined {
+    pub generation: i32,
+    pub protocol_type: String,
+    pub protocol: String,
+    pub leader_id: String,
+    pub member_id: String,
+    /// For the leader: every member with its metadata for `protocol`.
+    pub members: Vec<(Member, Bytes)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupDescription {
+    pub name: String,
+    pub state: GroupState,
+    pub protocol_type: String,
+    pub protocol: String,
+    pub members: Vec<MemberDescription>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MemberDescription {
+    pub member: Member,
+    pub client_id: String,
+    pub client_host: String,
+    pub metadata: Bytes,
+    pub assignment: Bytes,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GroupState {
+    Empty,
+    PreparingRebalance,
+    CompletingRebalance,
+    Stable,
+    Dead,
+}
+
+impl GroupState {
+    /// Kafka's name for it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Empty => "Empty",
+            Self::PreparingRebalance => "PreparingRebalance",
+            Self::CompletingRebalance => "CompletingRebalance",
+            Self::Stable => "Stable",
+            Self::Dead => "Dead",
+        }
+    }
+}
+
+/// Why a group request failed. Each has the meaning of Kafka's error of a similar name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum GroupError {
+    /// Retriable: the client finds the coordinator again.
+    NotCoordinator,
+    /// Retriable: the coordinator is loading, or cannot write now.
+    Unavailable,
+    GroupUnauthorized,
+    TopicUnauthorized,
+    UnknownPartition,
+    InvalidGroupId,
+    InvalidSessionTimeout,
+    InconsistentProtocol,
+    MemberIdRequired(String),
+    UnknownMember,
+    FencedInstance,
+    IllegalGeneration,
+    RebalanceInProgress,
+    /// The group has its maximum of members, or the namespace its maximum of state.
+    Full,
+    MetadataTooLarge,
+    NotEmpty,
+    NotFound,
+    /// The group's members read the topic.
+    Subscribed,
+}

@@ -1,0 +1,80 @@
+//! Access to a topic by offset, for protocols whose clients keep their own position.
+//!
+//! An offset is a message's index in its topic: dense, local to the region, and never reused. Such a client finds the position of
+//! an offset with an [`OffsetsRequest`], and reads from there as a non-durable consumer with [`BY_OFFSET`] in its metadata.
+
+use crate::event::BrokerError;
+use base::{EntryData, Position};
+
+/// Consumer metadata key: the consumer gets [`crate::event::ClientEvent::Stored`] in place of `Entry`.
+pub const BY_OFFSET: &str = "meridian.by-offset";
+
+/// Property of a topic, or of its partitioned topic, that was created through Kafka's protocol. Such a topic is never deleted
+/// for inactivity, and has [`KAFKA_RETENTION_MINUTES`] of retention unless a policy of the topic or namespace sets one.
+pub const KAFKA_TOPIC: &str = "meridian.kafka";
+/// Kafka's default: seven days.
+pub const KAFKA_RETENTION_MINUTES: i32 = 7 * 24 * 60;
+
+/// Gets a persistent topic's offsets from its owner.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OffsetsRequest {
+    pub request_id: u64,
+    pub topic: String,
+    pub query: OffsetQuery,
+    /// Create a missing topic with [`KAFKA_TOPIC`], if the namespace allows it.
+    pub create: bool,
+}
+
+/// What to find besides the bounds of the log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OffsetQuery {
+    /// Nothing. Needs the permission to look the topic up; the others need `consume`.
+    Bounds,
+    /// The entry that holds this offset.
+    Offset(u64),
+    /// The first entry published at or after this time, in Unix milliseconds.
+    Time(u64),
+}
+
+/// The offsets of a log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LogBounds {
+    /// No message has a lower offset, neither in the log nor in its compacted log.
+    pub start: u64,
+    /// The offset after the last durable message.
+    pub end: u64,
+}
+
+/// The response to an [`OffsetsRequest`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OffsetsResponse {
+    pub request_id: u64,
+    pub outcome: Result<Offsets, BrokerError>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Offsets {
+    pub bounds: LogBounds,
+    /// For `Offset` from `start` to `end`: a consumer that starts after this position gets every readable message from that offset
+    /// on, and few before it.
+    pub start_after: Option<Position>,
+    /// For `Time`; `None` if no entry is that late.
+    pub found: Option<TimedOffset>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TimedOffset {
+    pub offset: u64,
+    /// Unix milliseconds.
+    pub time_ms: u64,
+}
+
+/// An entry with its head, which has its format and offsets.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredDelivery {
+    pub consumer_id: u64,
+    pub position: Position,
+    pub data: EntryData,
+    /// Permits that the consumer was charged.
+    pub permits: u32,
+}
