@@ -106,8 +106,10 @@ fn status_of(code: ErrorCode) -> u16 {
         | ErrorCode::IncompatibleSchema
         | ErrorCode::InvalidTxnStatus
         | ErrorCode::TxnConflict
+        | ErrorCode::OutOfOrderSequence
         | ErrorCode::Terminated => 409,
         ErrorCode::NotAllowed | ErrorCode::InvalidName => 412,
+        ErrorCode::TooLarge => 413,
         ErrorCode::TooMany => 429,
         ErrorCode::Failed => 500,
         ErrorCode::NotReady

@@ -89,6 +89,9 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         | ClientRequest::CloseLayout { .. }
         | ClientRequest::GetSchema(_)
         | ClientRequest::Txn(_)
+        | ClientRequest::ListNodes { .. }
+        | ClientRequest::Offsets(_)
+        | ClientRequest::Group(_)
         | ClientRequest::RegisterSchema { .. } => None,
     }
 }

@@ -8,7 +8,7 @@ pub(crate) fn server_error(code: ErrorCode) -> ServerError {
     match code {
         ErrorCode::NotReady | ErrorCode::NodeUnavailable => ServerError::ServiceNotReady,
         ErrorCode::Storage => ServerError::PersistenceError,
-        ErrorCode::NotAllowed => ServerError::NotAllowedError,
+        ErrorCode::NotAllowed | ErrorCode::OutOfOrderSequence | ErrorCode::TooLarge => ServerError::NotAllowedError,
         ErrorCode::Invalid => ServerError::MetadataError,
         ErrorCode::InvalidName => ServerError::InvalidTopicName,
         ErrorCode::Checksum => ServerError::ChecksumError,

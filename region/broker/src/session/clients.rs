@@ -214,6 +214,9 @@ impl Clients {
             }
 
             Request::Txn(request) => self.transactions.handle(conn, *request, env),
+            Request::ListNodes { request_id } => crate::session::nodes::list(conn, request_id, env),
+            Request::Offsets(request) => crate::session::offsets::handle(conn, *request, env),
+            Request::Group(request) => crate::session::groups::handle(conn, *request, env),
             Request::RenewCredentials(credentials) => auth.on_auth_response(conn, credentials, rechecks, env),
             Request::Ping => env.router.out.emit(conn, ClientEvent::Pong),
             Request::Pong => (),

@@ -28,9 +28,12 @@ mod authorization;
 pub(crate) mod clients;
 pub(crate) mod env;
 mod error_pacing;
+mod groups;
 pub(crate) mod handles;
 pub(crate) mod listing;
 pub(crate) mod lookup;
+mod nodes;
+mod offsets;
 pub(crate) mod schema;
 pub(crate) mod table;
 #[cfg(test)]

@@ -1,0 +1,10 @@
+//! Requests of consumer groups.
+
+use crate::session::env::SessionEnv;
+use api::event::ErrorCode;
+use api::io::ConnId;
+use api::group::GroupRequest;
+
+pub(crate) fn handle(conn: ConnId, request: GroupRequest, env: &mut SessionEnv<'_>) {
+    env.router.out.reject(conn, request.request_id, (ErrorCode::NotAllowed, "this request is not supported".to_owned()));
+}
