@@ -12,6 +12,8 @@
 //!
 //! **Out of scope**  Reading or writing the store; authorization (`authorize`).
 
+mod groups;
+pub(crate) mod kafka;
 mod region;
 
 use crate::cluster::ClusterData;
@@ -76,24 +78,26 @@ pub enum DirectoryChange {
     },
 }
 
-/// What a namespace holds besides its policies.
+/// What a namespace holds besides its policies. Each topic has its [`Directory::incarnation`].
 #[derive(Debug, Default)]
 struct NamespaceTopics {
-    persistent: BTreeSet<Box<str>>,
-    non_persistent: BTreeSet<Box<str>>,
+    persistent: BTreeMap<Box<str>, u64>,
+    non_persistent: BTreeMap<Box<str>, u64>,
+    /// The topics and partitioned topics whose own record has [`kafka::KAFKA_TOPIC`].
+    kafka: BTreeSet<(Box<str>, kafka::Record)>,
     partitioned: BTreeMap<(Domain, Box<str>), PartitionedRecord>,
     policies: BTreeMap<(Domain, Box<str>), Box<TopicPolicyRecord>>,
 }
 
 impl NamespaceTopics {
-    fn of(&self, domain: Domain) -> &BTreeSet<Box<str>> {
+    fn of(&self, domain: Domain) -> &BTreeMap<Box<str>, u64> {
         match domain {
             Domain::Persistent => &self.persistent,
             Domain::NonPersistent => &self.non_persistent,
         }
     }
 
-    fn of_mut(&mut self, domain: Domain) -> &mut BTreeSet<Box<str>> {
+    fn of_mut(&mut self, domain: Domain) -> &mut BTreeMap<Box<str>, u64> {
         match domain {
             Domain::Persistent => &mut self.persistent,
             Domain::NonPersistent => &mut self.non_persistent,
@@ -105,6 +109,7 @@ impl NamespaceTopics {
             && self.non_persistent.is_empty()
             && self.partitioned.is_empty()
             && self.policies.is_empty()
+            && self.kafka.is_empty()
     }
 }
 
@@ -221,6 +226,7 @@ impl Directory {
             }
             self.deleted_partitioned.push_back((topic.clone(), count));
         }
+        self.apply_kafka_property(&topic, kafka::Record::Partitioned, value);
         let result = self.in_namespace(&topic, |topics, key| set(&mut topics.partitioned, key, value));
         result.map(|()| DirectoryChange::Partitioned(topic))
     }
@@ -234,12 +240,10 @@ impl Directory {
     }
 
     fn apply_topic(&mut self, topic: TopicName, value: Option<&[u8]>) -> DirectoryChange {
-        self.in_namespace(&topic, |topics, (domain, local)| {
-            if value.is_some() {
-                topics.of_mut(domain).insert(local)
-            } else {
-                topics.of_mut(domain).remove(&local)
-            };
+        self.apply_kafka_property(&topic, kafka::Record::Topic, value);
+        self.in_namespace(&topic, |topics, (domain, local)| match value {
+            Some(record) => topics.of_mut(domain).insert(local, groups::incarnation_of(record)),
+            None => topics.of_mut(domain).remove(&local),
         });
         DirectoryChange::Topic(topic)
     }
@@ -328,7 +332,7 @@ impl Directory {
 
     /// Whether the topic, or this partition, exists.
     pub fn has_topic(&self, topic: &TopicName) -> bool {
-        self.topics.get(topic.namespace()).is_some_and(|topics| topics.of(topic.domain()).contains(topic.local()))
+        self.topics.get(topic.namespace()).is_some_and(|topics| topics.of(topic.domain()).contains_key(topic.local()))
     }
 
     /// Whether the other domain has a topic of this name, with which it shares its schemas.
@@ -350,17 +354,17 @@ impl Directory {
         let Some(topics) = self.topics.get(namespace) else { return Vec::new() };
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let locals = topics.of(domain).range::<str, _>((from, Bound::Unbounded)).take(limit);
-        locals.filter_map(|local| TopicName::new(domain, namespace.clone(), local).ok()).collect()
+        locals.filter_map(|(local, _)| TopicName::new(domain, namespace.clone(), local).ok()).collect()
     }
 
     /// How many topics (partitions one by one) the namespace has in both domains.
     pub fn topic_count(&self, namespace: &NamespaceName) -> usize {
-        self.topics.get(namespace).map_or(0, |topics| topics.persistent.len() + topics.non_persistent.len())
+        self.topics.get(namespace).map_or(0, NamespaceTopics::count)
     }
 
     /// How many topics the tenant has in all its namespaces.
     pub fn topic_count_of_tenant(&self, tenant: &TenantName) -> usize {
-        self.topics_in(tenant).map(|topics| topics.persistent.len() + topics.non_persistent.len()).sum()
+        self.topics_in(tenant).map(NamespaceTopics::count).sum()
     }
 
     /// How many partitioned topics it has, whether or not their partitions were made.
@@ -426,7 +430,8 @@ impl Directory {
     /// The effective policies of a topic; `None` if its namespace does not exist.
     pub fn effective(&self, topic: &TopicName) -> Option<EffectivePolicies> {
         let own = self.topic_policies(topic).map(TopicPolicyRecord::effective).unwrap_or_default();
-        self.resolve(topic.namespace(), &own)
+        let policies = self.with_kafka_defaults(topic, &own, self.resolve(topic.namespace(), &own)?);
+        Some(if topic.is_group_coordinator() { groups::without_message_policies(policies) } else { policies })
     }
 
     /// The effective policies of a topic in this namespace that has no policies of its own.

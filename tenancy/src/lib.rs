@@ -45,9 +45,10 @@ pub use backlog::{
     Backlog, BacklogAction, BacklogExcess, BacklogPolicy, BacklogQuota, BacklogQuotaType, BacklogQuotas, check_backlog,
 };
 pub use bundle::{BUNDLES_DEFAULT, BUNDLES_MAX, BundleRange, Bundles, SplitError, topic_hash};
-pub use caller::{Authorization, Caller, CallerError, Interface, ProxyRules, admit};
+pub use caller::{Authorization, Caller, CallerError, Interface, OwnedCaller, ProxyRules, admit};
 pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
+pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
 pub use directory::{Directory, DirectoryChange, PartitionedRecord, TopicRecord};
 pub use effective::{EffectiveLimits, EffectivePolicies, EffectiveRates, EffectiveStorage, PolicySources};
 pub use field_merge::{FieldVersion, FieldVersions};

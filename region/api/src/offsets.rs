@@ -5,15 +5,10 @@
 
 use crate::event::BrokerError;
 use base::{EntryData, Position};
+pub use tenancy::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
 
 /// Consumer metadata key: the consumer gets [`crate::event::ClientEvent::Stored`] in place of `Entry`.
 pub const BY_OFFSET: &str = "meridian.by-offset";
-
-/// Property of a topic, or of its partitioned topic, that was created through Kafka's protocol. Such a topic is never deleted
-/// for inactivity, and has [`KAFKA_RETENTION_MINUTES`] of retention unless a policy of the topic or namespace sets one.
-pub const KAFKA_TOPIC: &str = "meridian.kafka";
-/// Kafka's default: seven days.
-pub const KAFKA_RETENTION_MINUTES: i32 = 7 * 24 * 60;
 
 /// Gets a persistent topic's offsets from its owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,7 +36,7 @@ pub enum OffsetQuery {
 pub struct LogBounds {
     /// No message has a lower offset, neither in the log nor in its compacted log.
     pub start: u64,
-    /// The offset after the last durable message.
+    /// The offset after the last durable message, or the first offset of the oldest open transaction.
     pub end: u64,
 }
 
@@ -77,4 +72,6 @@ pub struct StoredDelivery {
     pub data: EntryData,
     /// Permits that the consumer was charged.
     pub permits: u32,
+    /// Bitset of the batch's messages that compaction has kept, 64 per word; empty for all. The others must not be delivered.
+    pub live: Vec<i64>,
 }

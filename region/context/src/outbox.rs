@@ -17,6 +17,7 @@ use api::client::HANDLES_MAX;
 use api::client_library::ClientLibrary;
 use api::event::{BrokerError, BrokerUrls, ClientEvent, Delivery, OwnedDelivery, Redirected};
 use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
+use api::offsets::StoredDelivery;
 use api::protocol::{ClientProfile, Receipt, WireProtocol};
 use base::{FixedMap, OwnerId, RegionName, RequestId, TopicName};
 use bytes::BytesMut;
@@ -272,6 +273,14 @@ impl Outbox {
             Protocol::Events => window.emit(conn, ClientEvent::Entry(Box::new(OwnedDelivery::from(delivery))), effects),
         }
         window.update_memory(unsent);
+    }
+
+    /// Sends an entry with its head to a consumer of an API client.
+    pub fn deliver_stored(&mut self, conn: ConnId, delivery: StoredDelivery) {
+        self.work.add(1);
+        let Some(window) = self.windows.get_mut(&conn) else { return };
+        window.emit(conn, ClientEvent::Stored(Box::new(delivery)), &mut self.effects);
+        window.update_memory(&mut self.unsent);
     }
 
     /// Sends encoded bytes; dropped when the connection is gone.

@@ -19,6 +19,7 @@ use crate::env::{Env, SubId, cursor};
 use api::client::ConsumerSpec;
 use api::client::{ConsumerKey, SubType};
 use api::event::Delivery;
+use api::offsets::{BY_OFFSET, StoredDelivery};
 use api::request::STORED_FORMAT;
 use base::EntryData;
 use base::lazy_box::LazyBox;
@@ -197,6 +198,12 @@ impl DispatchCtx<'_> {
             env.outflow.count_delivery(env.ledger, self.cursor, consumer.spec.sub_type, entry, sent.messages);
         }
         crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);
+        // A wire protocol has no frame for an entry's head.
+        if consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none() {
+            let (Entry { position, data }, Unacked { messages: permits, left: live }) = (entry.clone(), unacked);
+            let delivery = StoredDelivery { consumer_id: key.consumer_id, position, data, permits, live };
+            return env.out.deliver_stored(key.conn, delivery);
+        }
         let converted = converted_for(&consumer.spec, entry);
         let delivery = Delivery {
             consumer_id: key.consumer_id,

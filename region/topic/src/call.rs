@@ -1,5 +1,7 @@
 //! Requests to a topic that may have to wait until it is open.
 
+pub mod group;
+pub mod offsets;
 pub mod reply;
 pub mod spec;
 pub mod takeover;
@@ -49,6 +51,7 @@ pub enum TopicCall {
         request_id: u64,
         subscription: SubscriptionName,
     },
+    Offsets(offsets::OffsetsCall),
     Admin {
         id: AdminId,
         op: TopicOp,
@@ -56,6 +59,7 @@ pub enum TopicCall {
     /// A message from a transaction's coordinator, or for it.
     Txn(Box<api::txn::TxnMessage>),
     Coordinator(Box<txn::CoordinatorCall>),
+    Group(Box<group::GroupCall>),
     /// A remote region opens a replication link for this topic.
     LinkOpen {
         from: RegionName,
@@ -73,9 +77,11 @@ impl TopicCall {
             Self::Subscribe(spec) => Some(ClientHandle::Consumer(spec.consumer.key)),
             Self::AckFor { .. }
             | Self::LastMessage { .. }
+            | Self::Offsets(_)
             | Self::Admin { .. }
             | Self::Txn(_)
             | Self::Coordinator(_)
+            | Self::Group(_)
             | Self::LinkOpen { .. } => None,
         }
     }
@@ -97,11 +103,13 @@ impl TopicCall {
             | Self::LastMessage { key: ConsumerKey { conn, .. }, request_id, .. } => {
                 out.reject(conn, request_id, (code, reason.to_owned()));
             }
+            Self::Offsets(call) => call.respond(Err((code, reason.to_owned())), out),
             Self::Admin { id, .. } => {
                 let reply = AdminReply::Failed(AdminFailure::new(failure_kind(code), reason));
                 out.effect(BrokerEffect::Admin { id, reply });
             }
             Self::Coordinator(request) => txn::respond_moved(request.call.requester, request.txn, reason, out),
+            Self::Group(call) => call.fail(api::group::GroupError::NotCoordinator, out),
             // After any other error the sender repeats the message.
             Self::Txn(message) => {
                 if let Some(reply) = message.refused(reason).filter(|_| code == ErrorCode::TopicNotFound) {

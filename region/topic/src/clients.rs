@@ -167,9 +167,11 @@ impl Clients {
                 // These calls never conflict.
                 TopicCall::AckFor { .. }
                 | TopicCall::LastMessage { .. }
+                | TopicCall::Offsets(_)
                 | TopicCall::Admin { .. }
                 | TopicCall::Txn(_)
                 | TopicCall::Coordinator(_)
+                | TopicCall::Group(_)
                 | TopicCall::LinkOpen { .. } => (),
             }
         }

@@ -16,6 +16,7 @@
 //! | `data_path` | | procedures that need the log, subscriptions, replication and publishing at once |
 //! | `transactions`, `compacted_log`, `delayed` | `Transactions`, `CompactedReads`, `Delayed` | what only some topics use |
 //! | `coordinator`, `table_log` | `CoordinatorHost` | a transaction coordinator and its table, in a system topic |
+//! | `group_host` | `GroupHost` | a namespace's coordinator of consumer groups, in a system topic |
 //! | `backlog` | `BacklogGuard` | backlog quotas and message TTL |
 //! | `clients` | `Clients` | admits and removes producers and consumers |
 //! | `stats`, `admin` | `StatsRequests`, `Admin` | stats and admin operations |
@@ -38,8 +39,10 @@ pub mod compaction;
 pub mod coordinator;
 pub mod data_path;
 pub mod delayed;
+pub mod group_host;
 pub mod log;
 pub mod non_persistent;
+mod offsets;
 mod persistent;
 pub mod publishing;
 pub mod replication;

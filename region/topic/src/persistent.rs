@@ -41,6 +41,8 @@ pub struct Topic {
     pub transactions: crate::transactions::Transactions,
     pub delayed: crate::delayed::Delayed,
     pub coordinator: crate::coordinator::CoordinatorHost,
+    groups: crate::group_host::GroupHost,
+    offsets: crate::offsets::OffsetQueries,
     pub account: Box<Account>,
     pub replication: Replication,
     checkpointing: Checkpointing,

@@ -74,7 +74,7 @@ pub use machine::ManagedLedger;
 pub use machine::internal_stats::LedgerActivity;
 pub use machine::offload::{OffloadInput, offload_progress, read_at_time};
 pub use offloading::{OffloadProgress, OffloadRule};
-pub use offsets::{IndexSearch, IndexStep, entries_around_time};
+pub use offsets::{IndexSearch, IndexStep, entries_around_time, first_index};
 pub use options::{CheckpointRule, FreeRule, ManagedOptions, OpenMode, Retention};
 pub use owner_records::RecordChange;
 pub use read_path::ReadPath;

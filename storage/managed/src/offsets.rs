@@ -81,9 +81,19 @@ pub fn entries_around_time(chain: &Chain, record: &ManagedRecord, time_ms: u64) 
     low.rank - chain.start_rank()..high.rank - chain.start_rank()
 }
 
+/// The index of the first readable message, without a read; `None` if the log is empty or an older version wrote its first ledger.
+pub fn first_index(chain: &Chain, record: &ManagedRecord) -> Option<u64> {
+    Some(record.ledger(chain.at(chain.start_rank())?.ledger)?.start?.index())
+}
+
 impl IndexSearch {
     pub fn new(index: u64) -> Self {
         Self { index, bounds: None, high_at: None, reads: 0 }
+    }
+
+    /// The last readable entry that is known to precede the message.
+    pub fn last_before(&self, chain: &Chain) -> Option<Position> {
+        chain.at(self.bounds?.0.rank.checked_sub(1)?)
     }
 
     /// Advances the search with the entries that its last step asked for; none at first.

@@ -6,7 +6,7 @@ use crate::handler::record::{no_namespace, policies};
 use crate::handler::step::Context;
 use crate::http::response::{ApiError, fields};
 use crate::policies::namespace_policies::TABLE;
-use base::NamespaceName;
+use base::{NamespaceName, TopicName};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use tenancy::{
@@ -28,13 +28,20 @@ pub(crate) struct Inherited<'a> {
     policies: &'a Policies,
     fields: Map<String, Value>,
     effective: EffectivePolicies,
+    default_retention: tenancy::Retention,
 }
 
 impl<'a> Inherited<'a> {
     pub(crate) fn of(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<Self, ApiError> {
         let (directory, policies) = (context.directory(), policies(context, namespace)?);
         let effective = directory.effective_of_namespace(namespace).ok_or_else(|| no_namespace(context, namespace))?;
-        Ok(Self { directory, policies, fields: fields(policies)?, effective })
+        let default_retention = directory.defaults().retention;
+        Ok(Self { directory, policies, fields: fields(policies)?, effective, default_retention })
+    }
+
+    pub(crate) fn of_topic(context: &'a Context<'_>, topic: &TopicName) -> Result<Self, ApiError> {
+        let default_retention = context.directory().default_retention(topic);
+        Ok(Self { default_retention, ..Self::of(context, topic.namespace())? })
     }
 
     /// The inherited value of the namespace policy at `path`.
@@ -92,7 +99,7 @@ impl<'a> Inherited<'a> {
         Some(match path {
             "messageTTL" => json!(defaults.message_ttl_s),
             "subscriptionExpirationTime" => json!(defaults.subscription_expiration_minutes),
-            "retention" => json!(defaults.retention),
+            "retention" => json!(self.default_retention),
             "persistence" => json!(defaults.persistence),
             "delayedDelivery" => json!(defaults.delayed_delivery),
             "dispatchRate" => rate(&defaults.topic_dispatch_rate),

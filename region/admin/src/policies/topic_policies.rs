@@ -102,7 +102,7 @@ pub(crate) fn requested<'a>(
     let (topic, scope, nothing) = (existing(context, call.topic()?)?, Scope::of(call)?, TopicPolicyRecord::default());
     let record = context.directory().topic_policies(&topic).unwrap_or(&nothing);
     if call.flag("applied") {
-        return Ok((scope.applied(record), Some(Inherited::of(context, topic.namespace())?)));
+        return Ok((scope.applied(record), Some(Inherited::of_topic(context, &topic)?)));
     }
     Ok((scope.shown(record)?, None))
 }

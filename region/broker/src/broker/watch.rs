@@ -48,6 +48,7 @@ impl Broker {
             }
             let clusters = clusters_at(&event.key, &self.core);
             let (gone, permissions) = (event.value.is_none(), Permissions::at(&event.key, &self.core, &self.sessions));
+            let generation = self.core.directory.generation();
             let change = self.core.directory.apply(&event.key, event.value.as_deref());
             revoked.record(&event.key, &permissions, &self.core, &self.sessions);
             self.core.record_version(&event.key, (!gone).then_some(event.revision));
@@ -56,6 +57,13 @@ impl Broker {
                 policy_sync::notify_removed_regions(&key, clusters, &self.core, &mut self.out);
             }
             self.handle_directory_change(now, &change, gone);
+            // A topic's properties select its default policies. The partitions of a deleted topic keep theirs until they close.
+            if let DirectoryChange::Topic(topic) | DirectoryChange::Partitioned(topic) = &change
+                && generation != self.core.directory.generation()
+                && !gone
+            {
+                self.maintenance.handle_policy_change(Scope::Topic(topic.partitioned()), &mut router!(self, now));
+            }
             if let DirectoryChange::Namespace(namespace) = change {
                 if clusters != clusters_at(&event.key, &self.core) {
                     let scope = TransferScope::Namespace(namespace.clone());

@@ -65,6 +65,7 @@ pub(crate) fn has_work(policies: &EffectivePolicies, core: &BrokerContext) -> bo
 
 fn may_have_work(namespace: &NamespaceName, core: &BrokerContext) -> bool {
     core.directory.has_topic_policies(namespace)
+        || core.directory.has_kafka_topics(namespace)
         || core.directory.effective_of_namespace(namespace).is_some_and(|policies| has_work(&policies, core))
 }
 

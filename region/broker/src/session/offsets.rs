@@ -1,10 +1,53 @@
-//! Requests for offsets.
+//! Requests for offsets: authorizes them and passes them to their topic.
 
+use crate::ownership::check::OwnershipCheck;
 use crate::session::env::SessionEnv;
-use api::event::ErrorCode;
+use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
-use api::offsets::OffsetsRequest;
+use api::offsets::{KAFKA_TOPIC, OffsetQuery, OffsetsRequest};
+use base::{SubscriptionName, TopicName};
+use tenancy::Operation;
+use topic::call::TopicCall;
+use topic::call::offsets::OffsetsCall;
+use topic::log::replay::CreateTopic;
 
 pub(crate) fn handle(conn: ConnId, request: OffsetsRequest, env: &mut SessionEnv<'_>) {
-    env.router.out.reject(conn, request.request_id, (ErrorCode::NotAllowed, "this request is not supported".to_owned()));
+    let OffsetsRequest { request_id, topic, query, create } = request;
+    let call = OffsetsCall { conn, request_id, query };
+    let name = match query {
+        OffsetQuery::Bounds => env.authorize_topic(conn, &topic, Operation::Lookup),
+        OffsetQuery::Offset(_) | OffsetQuery::Time(_) => {
+            let reader = reader_name(conn, env);
+            let name = env.authorize_subscription(conn, &topic, &reader, Operation::Consume).map(|(name, _)| name);
+            if let Err(error) = env.take_lookup(conn, &name) {
+                return env.reject_paced(conn, call.response(Err(error)));
+            }
+            name
+        }
+    };
+    match name.and_then(|name| Ok((creation_rule(&name, create, env)?, name))) {
+        Ok((create, name)) => env.router.call(&name, create, TopicCall::Offsets(call)),
+        Err(error) => call.respond(Err(error), env.router.out),
+    }
+}
+
+/// The subscription that a search is authorized for. It starts with the role, as the prefix mode of a namespace requires.
+fn reader_name(conn: ConnId, env: &SessionEnv<'_>) -> String {
+    let own = env.txn_role(conn).map(|role| format!("{role}-reader"));
+    own.filter(|name| SubscriptionName::parse(name).is_ok()).unwrap_or_else(|| "reader".to_owned())
+}
+
+/// Every role that may look a topic up may produce or consume, so it may create the topic too.
+fn creation_rule(name: &TopicName, create: bool, env: &SessionEnv<'_>) -> Result<CreateTopic, BrokerError> {
+    if name.is_coordinator() || name.is_group_coordinator() || !name.is_persistent() {
+        return Err((
+            ErrorCode::NotAllowed,
+            format!("topic {name} has no offsets; use a persistent topic of your own"),
+        ));
+    }
+    let mut rule = env.creation_rule(name, create, OwnershipCheck::NotDone)?;
+    if let (CreateTopic::IfAbsent { properties }, true) = (&mut rule, create) {
+        properties.insert(KAFKA_TOPIC.to_owned(), "true".to_owned());
+    }
+    Ok(rule)
 }

@@ -27,6 +27,7 @@ mod metadata_size;
 mod non_persistent;
 mod non_persistent_links;
 mod offload_policies;
+mod offsets;
 mod outgoing;
 mod policies;
 mod primary;

@@ -63,9 +63,11 @@ impl PendingTakeovers {
             TopicCall::Subscribe(_)
             | TopicCall::AckFor { .. }
             | TopicCall::LastMessage { .. }
+            | TopicCall::Offsets(_)
             | TopicCall::Admin { .. }
             | TopicCall::Txn(_)
             | TopicCall::Coordinator(_)
+            | TopicCall::Group(_)
             | TopicCall::LinkOpen { .. } => None,
         })
     }

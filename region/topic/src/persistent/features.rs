@@ -53,6 +53,7 @@ pub(super) fn open(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     let path = &mut data_path!(topic);
     topic.delayed.open(path, env);
     topic.coordinator.open(path, env);
+    topic.groups.open(path, env);
 }
 
 pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
@@ -65,6 +66,7 @@ pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     path.log.apply_offload(env);
     topic.delayed.settle(path, env);
     topic.coordinator.settle(path, env);
+    topic.groups.settle(path, env);
 }
 
 /// Offers a completion to each component until one takes it.
@@ -75,6 +77,8 @@ pub(super) fn complete(topic: &mut Topic, done: Completion, env: &mut TopicEnv<'
     topic.transactions.complete(&mut done, path, env);
     topic.delayed.complete(&mut done, path, env);
     topic.coordinator.complete(&mut done, path, env);
+    topic.groups.complete(&mut done, path, env);
+    topic.offsets.complete(&mut done, path.log, path.subs, env);
     topic.compaction.complete(&mut done, path.log, env);
     done
 }
@@ -83,16 +87,19 @@ pub(super) fn end(topic: &mut Topic, reason: &str, env: &mut TopicEnv<'_>) {
     topic.transactions.end(reason, &mut topic.log, env);
     topic.delayed.end(reason, env);
     topic.coordinator.end(reason, env);
+    topic.groups.end(env);
+    topic.offsets.end(reason, env);
     topic.compaction.end(reason, env);
 }
 
 pub(super) fn next_deadline(topic: &Topic) -> Option<Mono> {
     let transactions = earliest(topic.transactions.next_deadline(), topic.coordinator.next_deadline());
-    earliest(transactions, topic.delayed.next_deadline())
+    earliest(transactions, earliest(topic.delayed.next_deadline(), topic.groups.next_deadline()))
 }
 
 pub(super) fn on_deadline(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     let path = &mut data_path!(topic);
     topic.delayed.on_deadline(path, env);
     topic.coordinator.on_deadline(path, env);
+    topic.groups.on_deadline(path, env);
 }

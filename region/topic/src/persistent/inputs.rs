@@ -163,11 +163,13 @@ impl Topic {
             TopicCall::LastMessage { key, request_id, subscription } => {
                 self.subs.send_last_message(key, request_id, &subscription, &self.log, env);
             }
+            TopicCall::Offsets(call) => self.offsets.handle(call, &mut self.log, &mut self.subs, env),
             TopicCall::Txn(message) if message.is_for_coordinator() => {
                 self.coordinator.handle(CoordinatorInput::Message(*message), env)
             }
             TopicCall::Txn(message) => self.transactions.handle_message(*message, &mut data_path!(self), env),
             TopicCall::Coordinator(call) => self.coordinator.handle(CoordinatorInput::Call(call), env),
+            TopicCall::Group(call) => self.groups.handle(*call, env),
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, origin } => {
                 self.replication.handle_link_open(from, link, origin, &mut self.log, &mut self.subs, env)
