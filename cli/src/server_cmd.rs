@@ -47,6 +47,9 @@ pub(crate) struct ServerArgs {
     /// Port for HTTP, 0 = any free one [default: 8080]
     #[arg(long, value_name = "PORT")]
     http_port: Option<String>,
+    /// Port for Kafka clients, usually 9092, 0 = any free one [default: none]
+    #[arg(long, value_name = "PORT")]
+    kafka_port: Option<String>,
     /// UDP port for other regions, 0 = any free one [default: 6660]
     #[arg(long, value_name = "PORT")]
     quic_port: Option<String>,
@@ -60,6 +63,9 @@ pub(crate) struct ServerArgs {
     /// Port for HTTPS, 0 = any free one [default: none, 8443 with --tls, or with --tls-cert unless --pulsar-tls-port is given]
     #[arg(long, value_name = "PORT")]
     https_port: Option<String>,
+    /// TLS port for Kafka clients, 0 = any free one; needs --tls or --tls-cert [default: none]
+    #[arg(long, value_name = "PORT")]
+    kafka_tls_port: Option<String>,
     /// Certificate with its intermediates, PEM or DER; reloaded when the file changes
     #[arg(long, value_name = "FILE")]
     pub(crate) tls_cert: Option<String>,
@@ -215,10 +221,12 @@ impl ServerArgs {
             ("--advertised", "server", "advertised", self.advertised.clone()),
             ("--pulsar-port", "server", "pulsar_port", self.pulsar_port.clone()),
             ("--http-port", "server", "http_port", self.http_port.clone()),
+            ("--kafka-port", "server", "kafka_port", self.kafka_port.clone()),
             ("--quic-port", "server", "quic_port", self.quic_port.clone()),
             ("--insecure", "server", "insecure", switch(self.insecure)),
             ("--pulsar-tls-port", "tls", "pulsar_port", self.pulsar_tls_port.clone()),
             ("--https-port", "tls", "https_port", self.https_port.clone()),
+            ("--kafka-tls-port", "tls", "kafka_port", self.kafka_tls_port.clone()),
             ("--tls-cert", "tls", "certificate_file", self.tls_cert.clone()),
             ("--tls-key", "tls", "key_file", self.tls_key.clone()),
             ("--tls-client-ca", "tls", "trust_certs_file", self.tls_client_ca.clone()),

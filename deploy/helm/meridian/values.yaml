@@ -90,6 +90,9 @@ broker:
     https: 8443
     pulsar: 6650
     pulsarssl: 6651
+    # For Kafka clients, usually 9092 and 9093; 0 is off. kafkassl needs TLS.
+    kafka: 0
+    kafkassl: 0
     peer: 6655
     quic: 6660
   probe:

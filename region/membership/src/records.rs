@@ -31,6 +31,12 @@ pub struct NodeRecord {
     /// `https://host:port`, as above.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub https_url: Option<String>,
+    /// `host:port` for Kafka clients, where that port is open. Older versions ignore it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kafka_address: Option<String>,
+    /// The same for Kafka over TLS.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kafka_tls_address: Option<String>,
     /// `quic://host:port` for other regions.
     pub quic_url: String,
     /// The node's failure zone: a rack, a room or a data centre.

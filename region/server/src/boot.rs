@@ -347,6 +347,8 @@ fn broker_options(
         urls: urls.broker(),
         http_url: urls.web_url(),
         https_url: urls.https_url(),
+        kafka_address: urls.kafka_address(),
+        kafka_tls_address: urls.kafka_tls_address(),
         server_version: format!("Pulsar Server 4.2.0 (Meridian {})", env!("CARGO_PKG_VERSION")),
         message_bytes_max: config.message_bytes_max,
         keep_alive: Duration::from_secs(config.keep_alive_s),

@@ -23,8 +23,13 @@ impl Urls {
         Self { host: config.host(), ports, quic }
     }
 
+    /// `host:port`.
+    fn address(&self, ready_key: &str) -> Option<String> {
+        self.ports.get(ready_key).map(|address| format!("{}:{}", self.host, address.port()))
+    }
+
     fn url(&self, port: &PortSpec) -> Option<String> {
-        self.ports.get(port.ready_key).map(|address| format!("{}://{}:{}", port.scheme, self.host, address.port()))
+        self.address(port.ready_key).map(|address| format!("{}://{address}", port.scheme))
     }
 
     /// The URLs of the binary protocol.
@@ -43,6 +48,14 @@ impl Urls {
     /// The URL that identifies this node: plaintext, unless that port is disabled.
     pub(crate) fn web_url(&self) -> String {
         self.http_url().or_else(|| self.https_url()).unwrap_or_default()
+    }
+
+    pub(crate) fn kafka_address(&self) -> Option<String> {
+        self.address("kafka")
+    }
+
+    pub(crate) fn kafka_tls_address(&self) -> Option<String> {
+        self.address("kafka_tls")
     }
 
     pub(crate) fn quic_url(&self) -> String {
@@ -65,13 +78,19 @@ mod tests {
         let port = |port| SocketAddr::from(([0, 0, 0, 0], port));
         let urls = Urls {
             host: crate::config::url_host("2001:db8::7"),
-            ports: Ports(vec![("pulsar", port(6650)), ("pulsar_tls", port(6651)), ("https", port(8443))]),
+            ports: Ports(vec![
+                ("pulsar", port(6650)),
+                ("pulsar_tls", port(6651)),
+                ("https", port(8443)),
+                ("kafka_tls", port(9093)),
+            ]),
             quic: SocketAddr::from(([0, 0, 0, 0], 6660)),
         };
         let BrokerUrls { plain, tls } = urls.broker();
         assert_eq!(plain.as_deref(), Some("pulsar://[2001:db8::7]:6650"));
         assert_eq!(tls.as_deref(), Some("pulsar+ssl://[2001:db8::7]:6651"));
         assert_eq!((urls.http_url(), urls.web_url()), (None, "https://[2001:db8::7]:8443".to_owned()));
+        assert_eq!((urls.kafka_address(), urls.kafka_tls_address().as_deref()), (None, Some("[2001:db8::7]:9093")));
         assert_eq!(urls.quic_url(), "quic://[2001:db8::7]:6660");
         assert!(urls.is_ours("https://a:1,[2001:db8::7]:8443") && !urls.is_ours("https://a:8443"));
     }

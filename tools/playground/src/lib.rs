@@ -86,7 +86,13 @@ fn node_configs(options: &Options, data: &Path, ports: &Ports) -> Vec<NodeSpec> 
             number: k + 1,
             pulsar_port: ports.pulsar + step,
             http_port: ports.http + step,
-            tls_ports: options.tls.then(|| TlsPorts { pulsar: ports.pulsar + step + 1, https: ports.https + step }),
+            // Not 9092, which a local Kafka server may hold.
+            kafka_port: ports.pulsar + step + 2,
+            tls_ports: options.tls.then(|| TlsPorts {
+                pulsar: ports.pulsar + step + 1,
+                https: ports.https + step,
+                kafka: ports.pulsar + step + 3,
+            }),
             quic_port: ports.quic + step,
             peer_port: ports.pulsar + step + 5,
             dir: data.join(format!("{region}-{n}")),

@@ -54,6 +54,7 @@ pub(super) struct NodeSpec {
     pub(super) number: u8,
     pub(super) pulsar_port: u16,
     pub(super) http_port: u16,
+    pub(super) kafka_port: u16,
     /// With `--tls`.
     pub(super) tls_ports: Option<TlsPorts>,
     pub(super) quic_port: u16,
@@ -68,6 +69,7 @@ pub(super) struct NodeSpec {
 pub(super) struct TlsPorts {
     pub(super) pulsar: u16,
     pub(super) https: u16,
+    pub(super) kafka: u16,
 }
 
 impl NodeSpec {

@@ -85,7 +85,8 @@ fn certificates(data: &Path) -> Result<GeneratedCertificates, Failure> {
 fn tls_toml(spec: &NodeSpec, own: Option<&GeneratedCertificates>) -> String {
     let (Some(ports), Some(own)) = (spec.tls_ports, own) else { return String::new() };
     let file = Value::from(own.server.display().to_string());
-    format!("\n[tls]\npulsar_port = {}\nhttps_port = {}\ncertificate_file = {file}\n", ports.pulsar, ports.https)
+    let (pulsar, https, kafka) = (ports.pulsar, ports.https, ports.kafka);
+    format!("\n[tls]\npulsar_port = {pulsar}\nhttps_port = {https}\nkafka_port = {kafka}\ncertificate_file = {file}\n")
 }
 
 /// The `[node]` section in a multi-node region: all nodes are seed nodes and share one identity. The watchdog is off, because
@@ -113,13 +114,14 @@ fn node_toml(spec: &NodeSpec, secret: &Path) -> String {
     let (data, secret) = (text(&spec.dir.join("data")), text(secret));
     format!(
         "# Written by `meridian playground`.\n[server]\ndata = {data}\nregion = \"{region}\"\nregion_number = {number}\n\
-         bind = \"127.0.0.1\"\npulsar_port = {pulsar}\nhttp_port = {http}\nquic_port = {quic}\n\n\
+         bind = \"127.0.0.1\"\npulsar_port = {pulsar}\nhttp_port = {http}\nkafka_port = {kafka}\nquic_port = {quic}\n\n\
          [auth]\nauthentication_enabled = true\nauthorization_enabled = true\n\
          super_user_roles = [\"admin\"]\ntoken_secret_key = {secret}\n",
         region = spec.region,
         number = spec.number,
         pulsar = spec.pulsar_port,
         http = spec.http_port,
+        kafka = spec.kafka_port,
         quic = spec.quic_port,
     )
 }

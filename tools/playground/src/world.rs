@@ -32,6 +32,8 @@ pub(super) struct NodeStatus {
     pub(super) state: NodeState,
     pub(super) pulsar: String,
     pub(super) http: String,
+    /// `host:port`.
+    pub(super) kafka: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pulsar_tls: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -274,6 +276,7 @@ impl World {
                 state,
                 pulsar: spec.pulsar_url(),
                 http: spec.http_url(),
+                kafka: format!("127.0.0.1:{}", spec.kafka_port),
                 pulsar_tls: spec.tls_ports.map(|_| spec.client_url()),
                 https: spec.tls_ports.map(|_| spec.admin_url()),
             }
@@ -309,6 +312,7 @@ mod tests {
             number,
             pulsar_port: 1,
             http_port: 2,
+            kafka_port: 5,
             tls_ports: None,
             quic_port: 3,
             peer_port: 4,

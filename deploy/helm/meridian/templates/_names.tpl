@@ -52,6 +52,8 @@ component: {{ .Values.broker.component | quote }}
 {{- define "meridian.ports" -}}
 {{- $names := list "pulsar" "http" -}}
 {{- if include "meridian.tls" . }}{{ $names = concat $names (list "pulsarssl" "https") }}{{ end -}}
+{{- if int .Values.broker.ports.kafka }}{{ $names = append $names "kafka" }}{{ end -}}
+{{- if int .Values.broker.ports.kafkassl }}{{ $names = append $names "kafkassl" }}{{ end -}}
 {{ join " " $names }}
 {{- end }}
 

@@ -205,6 +205,7 @@ impl ClusterStartup {
         let record = joining::take_incarnation(meta, &config.data, &mut self.membership, |record| {
             record.set_broker_urls(urls.broker());
             (record.http_url, record.https_url) = (urls.web_url(), urls.https_url());
+            (record.kafka_address, record.kafka_tls_address) = (urls.kafka_address(), urls.kafka_tls_address());
             record.quic_url = urls.quic_url();
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);

@@ -54,6 +54,8 @@ pub struct ServerConfig {
     pub pulsar_port: Option<u16>,
     /// `None`: no plaintext HTTP port.
     pub http_port: Option<u16>,
+    /// `None`: no plaintext Kafka port.
+    pub kafka_port: Option<u16>,
     pub quic_port: u16,
     /// Allow a non-loopback address without authentication.
     pub insecure: bool,
@@ -131,6 +133,7 @@ impl ServerConfig {
             advertised: None,
             pulsar_port: Some(6650),
             http_port: Some(8080),
+            kafka_port: None,
             quic_port: 6660,
             insecure: false,
             create_defaults: true,

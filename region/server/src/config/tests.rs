@@ -370,3 +370,24 @@ fn founders_on_ipv6_are_found_with_and_without_brackets() {
     assert_eq!(config.node.seed_nodes, ["[::1]:6655", "[::1]:6665"]);
     assert_eq!(config.peer_address(), "[::1]:6655");
 }
+
+#[test]
+fn kafka_ports_are_off_unless_set_and_do_not_affect_other_ports() {
+    let ports = |config: ServerConfig| (config.kafka_port, config.tls.kafka_port, config.tls.pulsar_port);
+    let with_certificate = |conf| ports(from_conf(format!("tlsCertificateFilePath=/c.pem\n{conf}")).unwrap());
+    assert_eq!(with_certificate("tlsEnabled=true"), (None, None, Some(6651)));
+    assert_eq!(with_certificate("kafkaPort=0\nkafkaPortTls=9093"), (Some(0), Some(9093), None));
+    assert_eq!(with_certificate("kafkaPortTls=9093\ntlsEnabled=true"), (None, Some(9093), Some(6651)));
+    assert!(from_conf("kafkaPortTls=9093").unwrap_err().contains("a port for TLS needs a certificate"));
+}
+
+#[test]
+fn a_kafka_port_without_tls_beyond_loopback_gets_a_warning() {
+    let mut config = with_seed_nodes(&[]);
+    (config.auth.authentication_enabled, config.tls.automatic) = (true, true);
+    (config.bind, config.kafka_port) = ("0.0.0.0".parse().unwrap(), Some(9092));
+    config.apply_tls_defaults();
+    assert!(config.warnings()[0].starts_with("Kafka clients send their tokens in plaintext to 0.0.0.0: "));
+    config.tls.kafka_port = Some(9093);
+    assert_eq!(config.warnings(), Vec::<String>::new());
+}

@@ -15,6 +15,8 @@ pub struct TlsConfig {
     /// `None`: no such port.
     pub pulsar_port: Option<u16>,
     pub https_port: Option<u16>,
+    /// Never opened by default.
+    pub kafka_port: Option<u16>,
     /// Generate a CA and a certificate in the data directory, and use the default ports unless others are set.
     pub automatic: bool,
     pub certificate: Option<PathBuf>,
@@ -35,6 +37,11 @@ pub struct TlsConfig {
 impl TlsConfig {
     /// Whether any port speaks TLS.
     pub fn is_enabled(&self) -> bool {
+        self.has_pulsar_or_https_port() || self.kafka_port.is_some()
+    }
+
+    /// Whether a port that has a default is set. Adding a Kafka port must not close the default ones.
+    pub(super) fn has_pulsar_or_https_port(&self) -> bool {
         self.pulsar_port.is_some() || self.https_port.is_some()
     }
 
@@ -90,11 +97,19 @@ impl ServerConfig {
             doubts.push(format!("unsupported TLS versions or ciphers are ignored: {}", tls.ignored.join(", ")));
         }
         let is_open = self.pulsar_port.is_some() || self.http_port.is_some();
-        if self.auth.authentication_enabled && is_open && !self.bind.is_loopback() && !tls.is_enabled() {
+        let has_remote_logins = self.auth.authentication_enabled && !self.bind.is_loopback();
+        if has_remote_logins && is_open && !tls.has_pulsar_or_https_port() {
             doubts.push(format!(
                 "tokens and passwords are sent in plaintext to {}: anyone on the network path can read and use \
                  them. Pass --tls, or set brokerServicePortTls, webServicePortTls and tlsCertificateFilePath, let \
                  clients use these ports, and close the plain ones with `brokerServicePort=` and `webServicePort=`",
+                self.bind
+            ));
+        }
+        if has_remote_logins && self.kafka_port.is_some() && tls.kafka_port.is_none() {
+            doubts.push(format!(
+                "Kafka clients send their tokens in plaintext to {}: set kafkaPortTls (--kafka-tls-port) and a \
+                 certificate, let clients use that port, and remove kafkaPort (--kafka-port)",
                 self.bind
             ));
         }

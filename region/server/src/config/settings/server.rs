@@ -22,6 +22,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "pulsar_port" "brokerServicePort" (port config.pulsar_port)
     /// Plaintext HTTP port. 0 picks a free port; an empty value disables it, if the HTTPS port is set.
     "server" "http_port" "webServicePort" (port config.http_port)
+    /// Plaintext Kafka port, usually 9092. 0 picks a free port. [default: none]
+    "server" "kafka_port" "kafkaPort" (port config.kafka_port)
     /// UDP port for other regions; 0 picks a free port.
     "server" "quic_port" "" (number config.quic_port)
     /// Allow a non-loopback address without authentication.

@@ -9,13 +9,19 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// Open the TLS ports 6651 and 8443 unless others are set, and generate a CA and certificate in `DATA/tls` unless
     /// `certificate_file` is set.
     "tls" "automatic" "" (flag config.tls.automatic)
-    /// Pulsar's deprecated switch: open 6651 and 8443 if no TLS port is set.
-    "tls" "enabled" "tlsEnabled" { Boolean, enable_default_ports, |s| s.config.tls.is_enabled().to_string() }
+    /// Pulsar's deprecated switch: open 6651 and 8443 if neither `pulsar_port` nor `https_port` is set.
+    "tls" "enabled" "tlsEnabled" {
+        Boolean,
+        enable_default_ports,
+        |s| s.config.tls.has_pulsar_or_https_port().to_string()
+    }
     /// Port for `pulsar+ssl://`. [default: none]
     "tls" "pulsar_port" "brokerServicePortTls" (port config.tls.pulsar_port)
     /// Port for `https://`. [default: none]
     "tls" "https_port" "webServicePortTls" (port config.tls.https_port)
-    /// Server certificate and its intermediates, PEM or DER. The flag also opens 6651 and 8443 if no TLS port is given.
+    /// TLS port for Kafka clients. `automatic` and `enabled` do not open it. [default: none]
+    "tls" "kafka_port" "kafkaPortTls" (port config.tls.kafka_port)
+    /// Server certificate and its intermediates, PEM or DER. The flag also opens 6651 and 8443, as `enabled` does.
     "tls" "certificate_file" "tlsCertificateFilePath" (path config.tls.certificate)
     /// Private key. [default: the certificate file]
     "tls" "key_file" "tlsKeyFilePath" (path config.tls.key)
@@ -28,7 +34,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "tls" "require_client_certificate" "tlsRequireTrustedClientCertOnConnect" (flag config.tls.client_auth.required)
     /// Accept client certificates from unknown CAs. They grant no role.
     "tls" "allow_insecure_connection" "tlsAllowInsecureConnection" (flag config.tls.client_auth.allow_untrusted)
-    /// Versions for the Pulsar port. Older ones are not supported. [default: `TLSv1.2`, `TLSv1.3`]
+    /// Versions for the Pulsar and Kafka ports. Older ones are not supported. [default: `TLSv1.2`, `TLSv1.3`]
     "tls" "protocols" "tlsProtocols" {
         List,
         |s, v| s.config.tls.pulsar_rules.set_versions(&names(v), &mut s.config.tls.ignored),
@@ -40,7 +46,7 @@ pub(super) const ROWS: &[Setting] = settings! {
         |s, v| s.config.tls.web_rules.set_versions(&names(v), &mut s.config.tls.ignored),
         |_| String::new()
     }
-    /// Cipher suites for the Pulsar port, by Java or OpenSSL name. Unknown ones are logged and ignored.
+    /// Cipher suites for the Pulsar and Kafka ports, by Java or OpenSSL name. Unknown ones are logged and ignored.
     /// [default: all supported]
     "tls" "ciphers" "tlsCiphers" {
         List,
@@ -64,10 +70,10 @@ fn names(value: &str) -> Vec<String> {
     items(value.trim_start_matches('[').trim_end_matches(']')).map(str::to_owned).collect()
 }
 
-/// Pulsar's deprecated switch follows the ports in its files, and applies only if no TLS port is set.
+/// Pulsar's deprecated switch follows the ports in its files, and applies only if neither of them is set.
 fn enable_default_ports(settings: &mut Settings, value: &str) -> Result<(), String> {
     let tls = &mut settings.config.tls;
-    if flag(value)? && !tls.is_enabled() {
+    if flag(value)? && !tls.has_pulsar_or_https_port() {
         (tls.pulsar_port, tls.https_port) = (Some(PULSAR_TLS_PORT), Some(HTTPS_PORT));
     }
     Ok(())
