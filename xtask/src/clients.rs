@@ -54,27 +54,35 @@ fn summarize(builds: [(&str, Result<(), NotBuilt>); 2], skipped: &mut Vec<String
 fn java(sources: &Path, examples: &Path, dir: &Path) -> Result<(), NotBuilt> {
     let (sources, classes) = (sources.join("java"), dir.join("java"));
     needs(&["mvn", "javac"])?;
-    // Remove jars of a previously fetched version.
-    if let Err(error) = std::fs::remove_dir_all(&classes)
+    fetch_jars(&sources, &classes)?;
+    let tests = [java_sources(&sources)?, java_sources(&sources.join(CASES))?, java_sources(&sources.join(TOUR))?];
+    compiled(javac(&classes, &classes).args(tests.concat()))?;
+    // The examples run from source, which `java` refuses if their classes are on the class path.
+    compiled(javac(&classes, &dir.join("java-examples")).args(java_sources(&examples.join("java"))?))?;
+    // A class path of its own keeps its compression libraries away from Pulsar's client.
+    let kafka = dir.join("java-kafka");
+    fetch_jars(&sources.join("driver/kafka"), &kafka)?;
+    compiled(javac(&kafka, &kafka).args(java_sources(&sources.join("kafka"))?))
+}
+
+/// Replaces the contents of `jars` with the dependencies of the Maven project in `project`.
+fn fetch_jars(project: &Path, jars: &Path) -> Result<(), NotBuilt> {
+    if let Err(error) = std::fs::remove_dir_all(jars)
         && error.kind() != ErrorKind::NotFound
     {
-        return Err(NotBuilt::Failed(format!("cannot empty {}: {error}", classes.display())));
+        return Err(NotBuilt::Failed(format!("cannot empty {}: {error}", jars.display())));
     }
     let mut fetch = Command::new("mvn");
-    fetch.args(["-q", "-B", "dependency:copy-dependencies"]).current_dir(&sources);
-    fetch.arg(format!("-DoutputDirectory={}", classes.display()));
-    fetched(&mut fetch)?;
-    let javac = |output: &Path| {
-        let mut command = Command::new("javac");
-        // `classfile` would warn about unused annotations that the client's own jars refer to.
-        command.args(["-proc:none", "-Xlint:all,-classfile", "-Werror"]);
-        command.arg("-cp").arg(classes.join("*")).arg("-d").arg(output);
-        command
-    };
-    let tests = [java_sources(&sources)?, java_sources(&sources.join(CASES))?, java_sources(&sources.join(TOUR))?];
-    compiled(javac(&classes).args(tests.concat()))?;
-    // The examples run from source, which `java` refuses if their classes are on the class path.
-    compiled(javac(&dir.join("java-examples")).args(java_sources(&examples.join("java"))?))
+    fetch.args(["-q", "-B", "dependency:copy-dependencies"]).current_dir(project);
+    fetched(fetch.arg(format!("-DoutputDirectory={}", jars.display())))
+}
+
+fn javac(jars: &Path, output: &Path) -> Command {
+    let mut command = Command::new("javac");
+    // `classfile` would warn about unused annotations that the client's own jars refer to.
+    command.args(["-proc:none", "-Xlint:all,-classfile", "-Werror"]);
+    command.arg("-cp").arg(jars.join("*")).arg("-d").arg(output);
+    command
 }
 
 /// The Java sources in one directory.

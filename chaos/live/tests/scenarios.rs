@@ -28,6 +28,14 @@ const SCENARIOS: &[Scenario] = &[
     busy("transactions/offloaded.py", 10),
     // The Go client's transactions work on three nodes.
     waiting("transactions/go_client.py", 10),
+    // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
+    waiting("kafka/one_node.py", 20),
+    // An idempotent Kafka producer and a consumer group lose and repeat nothing when nodes are killed.
+    timed("kafka/failover.py", 20),
+    // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
+    waiting("kafka/authentication.py", 15),
+    // Kafka's Java producer, consumer and admin client work with default settings.
+    busy("kafka/java_clients.py", 10),
     // Compaction frees storage and survives kills, on three nodes with encryption.
     busy("compaction/space_and_kills.py", 20),
     // Two regions agree on the latest value of a key after a failover.

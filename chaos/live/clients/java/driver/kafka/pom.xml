@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Kafka's Java client, fetched only for a comparison that names a Kafka server. -->
+<!-- Kafka's Java client, for the Kafka live tests and for a comparison that names a Kafka server. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>meridian</groupId>

@@ -1,0 +1,140 @@
+"""SASL PLAIN and OAUTHBEARER, with and without TLS: isolation of tenants, wrong tokens and missing permissions."""
+
+import os
+import struct
+import sys
+import time
+from contextlib import closing
+
+from certificates import SERVER, Authority
+from confluent_kafka import KafkaError, TopicPartition
+from confluent_kafka.admin import NewTopic
+from kafka_clients import Clients, KafkaServer, error_code, poll, run_checks, take, values
+from kafka_wire import METADATA, Connection, request
+from region import until
+from tokens import Keys
+
+ACME, GLOBEX = "acme/orders", "globex/events"
+GRANTS = [
+    (ACME, "alice", ["produce", "consume"]),
+    (ACME, "reader", ["consume"]),
+    (ACME, "writer", ["produce"]),
+    (GLOBEX, "bob", ["produce", "consume"]),
+]
+
+
+class SecuredServer(KafkaServer):
+    def __init__(self, folder):
+        self.keys, self.other_keys = Keys(folder, "secret"), Keys(folder, "secret", "other")
+        self.authority, self.other_authority = Authority(folder), Authority(folder, "other")
+        certificate, key = self.authority.issue("server", SERVER)
+        config = self.keys.config(os.path.join(folder, "server.toml"))
+        with open(config, "a") as file:
+            file.write(f'[tls]\ncertificate_file = "{certificate}"\nkey_file = "{key}"\n')
+        super().__init__(folder, "standalone", "--config", config, "--kafka-tls-port", "0")
+        self.token = self.keys.token("admin")
+        for namespace in (ACME, GLOBEX):
+            self.http("PUT", f"/admin/v2/tenants/{namespace.split('/')[0]}", {"allowedClusters": ["standalone"]})
+            self.http("PUT", f"/admin/v2/namespaces/{namespace}")
+        for namespace, role, actions in GRANTS:
+            self.http("POST", f"/admin/v2/namespaces/{namespace}/permissions/{role}", actions)
+
+    def login(self, namespace, token, mechanism="PLAIN", authority=None, on_error=None):
+        """With an `authority` to trust, the clients use the TLS port."""
+        port, settings = self.ports["kafka"], {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": mechanism}
+        if authority:
+            port = int(self.ready["kafka_tls"].rsplit(":", 1)[1])
+            settings |= {"security.protocol": "SASL_SSL", "ssl.ca.location": authority.certificate}
+        if mechanism == "PLAIN":
+            settings |= {"sasl.username": namespace, "sasl.password": f"token:{token}"}
+        else:
+            settings["oauth_cb"] = lambda _: (token, time.time() + 3600, "unused", {"namespace": namespace})
+        if on_error:
+            settings["error_cb"] = on_error
+        return Clients(port, settings=settings)
+
+    def as_role(self, namespace, role, *arguments):
+        return self.login(namespace, self.keys.token(role), *arguments)
+
+
+def tenants_are_isolated(server):
+    """Both tenants have a topic `shared` and a group `shared`."""
+    tenants = {
+        "acme": (server.as_role(ACME, "alice", "PLAIN", server.authority), 2),
+        "globex": (server.as_role(GLOBEX, "bob", "OAUTHBEARER"), 3),
+    }
+    for name, (clients, count) in tenants.items():
+        assert clients.send("shared", [{"value": name}] * count) == list(range(count))
+        clients.send(f"{name}-only", values(1))
+        for group in ("shared", f"{name}-only"):
+            with clients.consumer(group) as consumer:
+                consumer.subscribe(["shared"])
+                assert {record.value().decode() for record in take(consumer, count)} == {name}
+                consumer.commit(asynchronous=False)
+    for name, (clients, count) in tenants.items():
+        assert clients.topics() == clients.groups() == {"shared", f"{name}-only"}
+        with clients.consumer("shared") as consumer:
+            assert consumer.committed([TopicPartition("shared", 0)], 20)[0].offset == count
+    # The other combinations of mechanism and port reach the same topics.
+    assert len(server.as_role(ACME, "alice", "OAUTHBEARER", server.authority).read("shared")) == 2
+    assert len(server.as_role(GLOBEX, "bob").read("shared")) == 3
+
+
+def each_port_advertises_itself(server):
+    for authority, key in ((None, "kafka"), (server.authority, "kafka_tls")):
+        brokers = server.as_role(ACME, "alice", "PLAIN", authority).admin.list_topics(timeout=20).brokers
+        assert [f"{broker.host}:{broker.port}" for broker in brokers.values()] == [server.ready[key]]
+
+
+def assert_login_fails(server, code, *arguments):
+    errors = []
+    clients = server.login(*arguments, on_error=errors.append)
+    producer = clients.producer()
+
+    def has_failed():
+        producer.poll(0)
+        return any(error.code() == code for error in errors)
+
+    until(f"the login fails with {KafkaError(code).name()}", has_failed, 10)
+
+
+def wrong_credentials(server):
+    for mechanism in ("PLAIN", "OAUTHBEARER"):
+        for token in (server.other_keys.token("admin"), server.keys.token("alice", "--expiry", "0s"), "garbage"):
+            assert_login_fails(server, KafkaError._AUTHENTICATION, ACME, token, mechanism)
+    assert_login_fails(server, KafkaError._SSL, ACME, server.keys.token("alice"), "PLAIN", server.other_authority)
+    with closing(Connection(server.ports["kafka"])) as connection:
+        connection.socket.sendall(request(METADATA, 1, struct.pack(">i", -1)))
+        assert b"127.0.0.1" not in connection.read_until_closed(), "metadata was sent before authentication"
+
+
+def missing_permissions(server):
+    alice, reader, writer = (server.as_role(ACME, role) for role in ("alice", "reader", "writer"))
+    denied = KafkaError.TOPIC_AUTHORIZATION_FAILED
+    assert writer.send("guarded", values(1)) == [0]
+    ((error, _),) = reader.try_send("guarded", values(1))
+    assert error and error.code() == denied, error
+    assert len(reader.read("guarded")) == 1
+    with writer.consumer("writers") as consumer:
+        consumer.subscribe(["guarded"])
+        error = poll(consumer).error()
+        assert error and error.code() == KafkaError.GROUP_AUTHORIZATION_FAILED, error
+    # A valid token gives no access to another tenant's namespace.
+    stranger = server.as_role(ACME, "bob")
+    assert stranger.topics() == set()
+    ((error, _),) = stranger.try_send("guarded", values(1))
+    assert error and error.code() == denied, error
+    for clients in (writer, stranger):
+        with clients.consumer() as consumer:
+            consumer.assign([TopicPartition("guarded", 0, 0)])
+            error = poll(consumer).error()
+            assert error and error.code() in (denied, KafkaError.GROUP_AUTHORIZATION_FAILED), error
+    assert error_code(stranger.admin.create_topics([NewTopic("intruder", 1)])) == denied
+    for clients in (reader, stranger):
+        assert error_code(clients.admin.delete_topics(["guarded"])) == denied
+    assert len(alice.read("guarded")) == 1
+
+
+if __name__ == "__main__":
+    node = SecuredServer(sys.argv[1])
+    run_checks([tenants_are_isolated, each_port_advertises_itself, wrong_credentials, missing_permissions], [node], node)

@@ -1,0 +1,145 @@
+"""An idempotent producer and a group of two consumers continue while a partition's leader and the coordinator are killed."""
+
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+from cluster import Cluster
+from confluent_kafka import TopicPartition
+from kafka_clients import TIMEOUT, Clients, run_checks
+from kafka_wire import FIND_COORDINATOR, Connection, string
+from region import free_ports, until
+
+TOPIC, GROUP, PARTITIONS = "orders", "billing", range(6)
+
+
+class KafkaCluster(Cluster):
+    def config(self, index, ports, founders=None, join=None):
+        ports["kafka"] = free_ports(1)[0]
+        return super().config(index, ports, founders, join).replace("[server]\n", f"[server]\nkafka_port = {ports['kafka']}\n")
+
+
+class Load:
+    """Each partition gets the numbers from 0, so a record's value must equal its offset."""
+
+    def __init__(self, clients):
+        self.clients, self.stop_producing, self.stop_consuming = clients, threading.Event(), threading.Event()
+        self.sent, self.failures = 0, []
+        self.consumed = [set() for _ in PARTITIONS]
+        self.assigned = [set(), set()]
+        pool = ThreadPoolExecutor()
+        self.tasks = [pool.submit(self.produce), pool.submit(self.consume, 0), pool.submit(self.consume, 1)]
+
+    def produce(self):
+        def report(error, message):
+            # The response to a retry may lack the offset.
+            if error or message.offset() not in (int(message.value()), None, -1):
+                self.failures.append((error, message.partition(), message.offset(), message.value()))
+
+        producer = self.clients.producer({"enable.idempotence": True, "message.timeout.ms": 90_000, "linger.ms": 1})
+        while not self.stop_producing.wait(0.005):
+            for partition in PARTITIONS:
+                producer.produce(TOPIC, b"%d" % self.sent, partition=partition, on_delivery=report)
+            self.sent += 1
+            producer.poll(0)
+        assert producer.flush(60) == 0
+
+    def consume(self, member):
+        expected = {}
+
+        def on_assign(_, partitions):
+            self.assigned[member] |= {each.partition for each in partitions}
+
+        def on_revoke(_, partitions):
+            self.assigned[member] -= {each.partition for each in partitions}
+            for each in partitions:
+                expected.pop(each.partition, None)
+
+        settings = {"partition.assignment.strategy": "cooperative-sticky", "session.timeout.ms": 10_000}
+        with self.clients.consumer(GROUP, settings | {"enable.auto.commit": True, "auto.commit.interval.ms": 200}) as consumer:
+            consumer.subscribe([TOPIC], on_assign=on_assign, on_revoke=on_revoke, on_lost=on_revoke)
+            while not self.stop_consuming.is_set():
+                if (message := consumer.poll(0.1)) is None:
+                    continue
+                assert not message.error(), message.error()
+                partition, offset = message.partition(), message.offset()
+                # Only a new assignment may repeat records.
+                assert offset == int(message.value()) == expected.get(partition, offset), (partition, offset, message.value())
+                expected[partition] = offset + 1
+                self.consumed[partition].add(offset)
+
+    def wait(self, what, condition):
+        """Like `until`, but fails as soon as a client does."""
+
+        def holds():
+            assert not self.failures, self.failures[:5]
+            for task in self.tasks:
+                if task.done():
+                    task.result()
+            return condition()
+
+        until(what, holds, 60)
+
+    def await_progress(self, when):
+        target = self.sent + 50
+        self.wait(f"every partition delivers new records {when}", lambda: all(target in seen for seen in self.consumed))
+        self.wait(f"the members share the partitions {when}", self.is_balanced)
+
+    def is_balanced(self):
+        first, second = self.assigned
+        return len(first) == len(second) == len(PARTITIONS) // 2 and not first & second
+
+
+def committed(clients, group):
+    """Asks as a consumer: librdkafka's admin client can crash in group calls after the coordinator has moved."""
+    with clients.consumer(group) as consumer:
+        offsets = consumer.committed([TopicPartition(TOPIC, partition) for partition in PARTITIONS], TIMEOUT)
+    return {each.partition: each.offset for each in offsets if each.offset >= 0}
+
+
+def coordinator_port(node):
+    with closing(Connection(node.ports["kafka"])) as connection:
+        response = connection.call(FIND_COORDINATOR, 0, string(GROUP))
+    assert response[:2] == bytes(2), response
+    return int.from_bytes(response[-4:], "big")
+
+
+def kills(nodes, clients):
+    by_port = {node.ports["kafka"]: node for node in nodes}
+    until("every node is advertised", lambda: len(clients.admin.list_topics(timeout=TIMEOUT).brokers) == len(nodes))
+    clients.create(TOPIC, len(PARTITIONS))
+    load = Load(clients)
+    load.await_progress("at the start")
+    # Nothing commits this group's offset again, so it shows whether commits survive.
+    with clients.consumer("idle") as consumer:
+        consumer.commit(offsets=[TopicPartition(TOPIC, 0, 7)], asynchronous=False)
+
+    for role in ("leader", "coordinator"):
+        port = coordinator_port(nodes[0])
+        if role == "leader":
+            port = min(set(clients.leaders(TOPIC).values()) - {port}, default=port)
+        by_port[port].kill()
+        load.await_progress(f"without the {role}")
+        by_port[port].start()
+        load.await_progress(f"after the former {role} has returned")
+
+    load.stop_producing.set()
+    load.tasks[0].result()
+    everything = set(range(load.sent))
+    load.wait("the group has consumed everything", lambda: all(seen == everything for seen in load.consumed))
+    load.wait("the group has committed everything", lambda: committed(clients, GROUP) == dict.fromkeys(PARTITIONS, load.sent))
+    load.stop_consuming.set()
+    for task in load.tasks:
+        task.result()
+    assert committed(clients, "idle") == {0: 7}
+    for partition in PARTITIONS:
+        log = [(record.offset(), int(record.value())) for record in clients.read(TOPIC, partition)]
+        assert log == [(number, number) for number in range(load.sent)], f"partition {partition} has {len(log)} of {load.sent}"
+
+
+if __name__ == "__main__":
+    cluster = KafkaCluster(sys.argv[1])
+    # Level 2 omits the refused connections.
+    clients = Clients(*(node.ports["kafka"] for node in cluster.nodes), settings={"log_level": 2})
+    run_checks([kills], cluster.nodes, cluster.nodes, clients)

@@ -1,0 +1,71 @@
+"""librdkafka against one node: standard behaviour, topics shared with Pulsar clients, and compaction."""
+
+import sys
+from contextlib import closing
+
+import pulsar
+import standard
+from compaction.compacted_topic import CompactedTopic
+from confluent_kafka.admin import ConfigResource
+from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks
+
+
+def kafka_to_pulsar(server, clients):
+    clients.create("to-pulsar", 2)
+    sent = []
+    for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
+        records = [(f"key-{number}", f"{codec} {number} ".encode() * 100, {"codec": codec}) for number in range(10)]
+        arguments = [{"key": key, "value": value, "headers": headers, "partition": 1} for key, value, headers in records]
+        clients.send("to-pulsar", arguments, {"compression.type": codec, "linger.ms": 100})
+        sent += records
+    with closing(server.client()) as client:
+        consumer = client.subscribe("to-pulsar", "pulsar", initial_position=pulsar.InitialPosition.Earliest)
+        for record in sent:
+            message = consumer.receive(TIMEOUT * 1000)
+            assert (message.partition_key(), message.data(), message.properties()) == record
+            assert message.topic_name() == "persistent://public/default/to-pulsar-partition-1"
+            consumer.acknowledge(message)
+    assert len(clients.read("to-pulsar", 1)) == len(sent), "acknowledged messages remain for Kafka's consumers"
+
+
+def pulsar_to_kafka(server, clients):
+    sent, codecs = [], pulsar.CompressionType
+    with closing(server.client()) as client:
+        # A topic that a Pulsar client creates retains messages only for its subscriptions.
+        client.subscribe("to-kafka", "retaining").close()
+        for codec in (codecs.NONE, codecs.LZ4, codecs.ZLib, codecs.ZSTD, codecs.SNAPPY):
+            for batching in (False, True):
+                producer = client.create_producer(
+                    "to-kafka", compression_type=codec, batching_enabled=batching, batching_max_publish_delay_ms=1000
+                )
+                for number in range(len(sent), len(sent) + 10):
+                    value = b"%d " % number * 100
+                    producer.send_async(value, None, partition_key=f"key-{number}", properties={"n": str(number)})
+                    sent.append((number, b"key-%d" % number, value, [("n", b"%d" % number)]))
+                producer.flush()
+                producer.close()
+    assert list(clients.leaders("to-kafka")) == [0]
+    # 15 is inside a batch.
+    for first in (0, 15):
+        records = clients.read("to-kafka", offset=first)
+        assert [(each.offset(), each.key(), each.value(), each.headers()) for each in records] == sent[first:]
+    assert clients.send("to-kafka", [{"value": b"from Kafka"}]) == [len(sent)]
+
+
+def compacted_topic(server, clients):
+    clients.create("table", 2, {"cleanup.policy": "compact"})
+    assert result(clients.admin.describe_configs([ConfigResource("topic", "table")]))["cleanup.policy"].value == "compact"
+    for pairs in ([("a", "1"), ("b", "1"), ("c", "1"), ("a", "2")], [("d", "1")], [("b", None), ("d", "2"), ("e", "1")]):
+        clients.send("table", [{"key": key, "value": value, "partition": 0} for key, value in pairs], {"linger.ms": 100})
+    CompactedTopic("public/default/table-partition-0").compact_after_current_run(server)
+    assert clients.send("table", [{"key": "f", "value": "1", "partition": 0}]) == [8]
+    live = [(2, b"c", b"1"), (3, b"a", b"2"), (6, b"d", b"2"), (7, b"e", b"1"), (8, b"f", b"1")]
+    # The record at offset 4 is gone. The tombstone may or may not remain.
+    for first, expected in ((0, live), (4, live[2:])):
+        records = [(each.offset(), each.key(), each.value()) for each in clients.read("table", offset=first)]
+        assert [record for record in records if record != (5, b"b", None)] == expected, records
+
+
+if __name__ == "__main__":
+    node = KafkaServer(sys.argv[1])
+    run_checks([kafka_to_pulsar, pulsar_to_kafka, compacted_topic, *standard.CHECKS], [node], node, Clients(node.ports["kafka"]))
