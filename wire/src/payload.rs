@@ -22,7 +22,7 @@ mod view;
 pub use crate::frame::body_bytes_max;
 pub use batch::{BATCH_MESSAGES_MAX, BatchBuilder, BatchMessage, BatchView, last_sequence_id};
 pub use hints::{Chunk, PayloadHints};
-pub use key::{KeyFields, key_hash, murmur3_32, sticky_key_slot};
+pub use key::{KeyFields, decode_key, key_hash, murmur3_32, sticky_key_slot};
 pub use labels::{BatchLabels, Labels};
 pub use replicated::ReplicatedBody;
 pub use view::{Checksum, PayloadError, PayloadView, build_body, ensure_checksum, verified_entry, verify_checksum};

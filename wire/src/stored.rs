@@ -26,6 +26,8 @@ pub enum EntryFormat {
     Pulsar,
     /// Records of key and value (`entry::plain`).
     Plain,
+    /// One Kafka record batch (`entry::kafka`).
+    Kafka,
     /// A format of a later version. Its entries are kept, counted and backed up.
     Unknown(u8),
 }
@@ -36,6 +38,7 @@ impl EntryFormat {
         match self {
             Self::Pulsar => 1,
             Self::Plain => 2,
+            Self::Kafka => 3,
             Self::Unknown(number) => number,
         }
     }
@@ -44,6 +47,7 @@ impl EntryFormat {
         match number {
             1 => Self::Pulsar,
             2 => Self::Plain,
+            3 => Self::Kafka,
             other => Self::Unknown(other),
         }
     }

@@ -1,7 +1,7 @@
 //! The `maxMessageSize` limit on the content of a message.
 //!
 //! Content is counted as it is stored: compressed if the producer compressed it, without metadata. The messages of a batch count
-//! individually; if the broker cannot see them (compression, end-to-end encryption), their average counts.
+//! individually; if the broker does not see them (compression, end-to-end encryption, Kafka's format), their average counts.
 
 use crate::event::{BrokerError, ErrorCode};
 use bytes::Bytes;
@@ -21,6 +21,7 @@ pub fn check(body: &Bytes, hints: &EntryView, limit: u32) -> Result<(), BrokerEr
     let largest = match hints.format {
         EntryFormat::Pulsar => PayloadView::parse(body).map(|view| largest_content(view.payload, hints)),
         EntryFormat::Plain => largest_value(body),
+        EntryFormat::Kafka => Ok(average_content(body.len(), hints)),
         EntryFormat::Unknown(_) => Ok(body.len()),
     };
     let largest = largest.map_err(|error| (ErrorCode::Invalid, error.to_string()))?;
@@ -31,13 +32,17 @@ pub fn check(body: &Bytes, hints: &EntryView, limit: u32) -> Result<(), BrokerEr
         "message of {largest} bytes exceeds the maximum message size: maxMessageSize of the broker, the tenant or the topic is \
          {limit}; send smaller messages or raise it"
     );
-    Err((ErrorCode::NotAllowed, text))
+    Err((if hints.format == EntryFormat::Kafka { ErrorCode::TooLarge } else { ErrorCode::NotAllowed }, text))
 }
 
 fn largest_value(body: &[u8]) -> Result<usize, PayloadError> {
     let mut largest = 0;
     plain::Batch::parse(body)?.for_each(|record| largest = largest.max(record.value.map_or(0, <[u8]>::len)))?;
     Ok(largest)
+}
+
+fn average_content(bytes: usize, hints: &EntryView) -> usize {
+    (bytes / hints.num_messages.max(1) as usize).saturating_sub(BATCHED_METADATA_BYTES)
 }
 
 fn largest_content(payload: Bytes, hints: &EntryView) -> usize {
@@ -47,7 +52,7 @@ fn largest_content(payload: Bytes, hints: &EntryView) -> usize {
         return bytes;
     }
     if hints.has_encryption_keys || hints.is_compressed {
-        return (bytes / hints.num_messages.max(1) as usize).saturating_sub(BATCHED_METADATA_BYTES);
+        return average_content(bytes, hints);
     }
     let sizes =
         BatchView::new(payload, hints.num_messages).map(|message| message.map_or(bytes, |one| one.payload.len()));

@@ -36,6 +36,9 @@ pub struct BrokerOptions {
     pub http_url: String,
     /// `https://host:port` where that port is open.
     pub https_url: Option<String>,
+    /// `host:port` of the Kafka ports that are open.
+    pub kafka_address: Option<String>,
+    pub kafka_tls_address: Option<String>,
     /// Free text for the handshake.
     pub server_version: String,
     /// Largest message a client may send, in bytes; announced in the handshake.
@@ -82,6 +85,8 @@ impl BrokerOptions {
             urls: BrokerUrls::default(),
             http_url: String::new(),
             https_url: None,
+            kafka_address: None,
+            kafka_tls_address: None,
             server_version: "Meridian".to_owned(),
             message_bytes_max: 5 << 20,
             keep_alive: Duration::from_secs(30),
@@ -267,9 +272,12 @@ impl BrokerContext {
     /// The entry formats that this region may store: those of the lowest data format among its nodes, because any of them may
     /// own a topic next.
     pub fn entry_formats(&self) -> FormatSet {
-        let nodes = self.cluster.view().into_iter().flat_map(View::nodes);
-        let versions = nodes.map(|(_, record, _)| record.data_format.unwrap_or(entry::DATA_FORMAT_DEFAULT));
-        FormatSet::of_data_format(versions.fold(self.options.data_format, u32::min))
+        let (mut setting, mut newest) = (self.options.data_format, entry::DATA_FORMAT_NEWEST);
+        for (_, record, _) in self.cluster.view().into_iter().flat_map(View::nodes) {
+            setting = setting.min(record.data_format.unwrap_or(entry::DATA_FORMAT_DEFAULT));
+            newest = newest.min(record.newest_format.unwrap_or(entry::DATA_FORMAT_DEFAULT));
+        }
+        FormatSet::of_region(setting, newest)
     }
 
     /// Whether every node of the region can read transactions, compacted logs and indexes.
@@ -283,6 +291,9 @@ impl BrokerContext {
     pub fn check_format(&self, format: EntryFormat) -> Result<(), String> {
         if format == EntryFormat::Pulsar || self.entry_formats().contains(format) {
             return Ok(());
+        }
+        if format == EntryFormat::Kafka {
+            return Err("Kafka's entry format is not enabled in this region: upgrade every node".to_owned());
         }
         let number = format.number();
         Err(format!(

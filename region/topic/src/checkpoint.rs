@@ -65,6 +65,7 @@ impl Checkpointing {
         replication: &Replication,
         env: &mut TopicEnv<'_>,
     ) {
+        self.start_for_idempotence(log, subs, replication, env);
         // An offloaded ledger keeps its replicas until a checkpoint covers it, even if there is no state to save yet.
         let delays_release = || {
             env.core.options.offload.is_some()
@@ -85,6 +86,20 @@ impl Checkpointing {
             self.due = checkpoint_delay(log).map(|delay| env.now.mono + delay);
         }
         log.schedule_dedup_expiry(env);
+    }
+
+    /// Saves at once after a topic's first idempotent batch, because only a checkpoint makes the next owner replay the log.
+    fn start_for_idempotence(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if log.state.has_idempotent_producers() && log.ledger.options().checkpoint == CheckpointRule::Unused {
+            log.apply_checkpoint_rule(env);
+            self.checkpoint_change(log, subs, replication, env);
+        }
     }
 
     fn checkpoint_entries(&self, log: &TopicLog, env: &TopicEnv<'_>) -> u64 {

@@ -8,6 +8,7 @@ mod cursor_replies;
 pub mod dedup;
 mod dispatch_rates;
 pub mod foreign_ids;
+mod idempotence;
 pub mod meters;
 mod offload_meters;
 pub mod record;
@@ -28,7 +29,7 @@ use api::admin_command::MessageIdView;
 use api::event::{BrokerError, ErrorCode};
 use base::lazy_box::LazyBox;
 use base::{Effects, LedgerId, Mono, NodeId, OwnerId, Position, RequestId, Rng, TopicName};
-use managed::{CursorId, ManagedEffect, ManagedLedger, OpenMode};
+use managed::{CheckpointRule, CursorId, ManagedEffect, ManagedLedger, OpenMode};
 use meta_api::MetaResponse;
 use offload::{OffloadRequest, OffloadResult, TopicDescription};
 use std::collections::BTreeMap;
@@ -148,6 +149,13 @@ impl TopicLog {
     /// Whether the topic is a table of latest values, which is never deleted as inactive.
     pub(crate) fn keeps_latest_values(&self) -> bool {
         self.is_compacted() || self.settings.policies.storage.compaction_threshold_bytes.is_some()
+    }
+
+    /// Holds trimming back to the last checkpoint while any state is derived from the log.
+    pub(crate) fn apply_checkpoint_rule(&mut self, env: &TopicEnv<'_>) {
+        let derives_state = self.settings.derives_state() || self.state.has_idempotent_producers();
+        let rule = if derives_state { CheckpointRule::Required } else { CheckpointRule::Unused };
+        self.ledger.set_checkpoint_rule(env.now, rule, &mut self.ledger_fx);
     }
 
     pub(crate) fn is_dedup_enabled(&self) -> bool {

@@ -2,6 +2,7 @@
 
 mod confirmation;
 mod dedup_geo;
+mod kafka;
 pub mod producers;
 pub mod queue;
 mod receipts;
@@ -11,7 +12,7 @@ use crate::TopicEnv;
 use crate::call::spec::send_close_producer;
 use crate::log::dedup::{DedupResult, Sequence};
 use crate::log::replay::Opening;
-use crate::log::state::sequence_of;
+use crate::log::state::{has_pulsar_sequence, sequence_of};
 use crate::log::{Phase, TopicLog};
 use crate::publishing::confirmation::PendingProducers;
 use crate::publishing::dedup_geo::was_delayed;
@@ -30,7 +31,7 @@ use context::BrokerContext;
 use context::broker_context::LOG_FULL;
 use context::limits::{Charge, Throttle};
 use context::outbox::TopicEvent;
-use entry::EntryView;
+use entry::{EntryFormat, EntryView};
 use wire::stored::Origin;
 
 /// The producers of a topic and their pending publishes.
@@ -119,6 +120,9 @@ impl Publishing {
             self.reject_transactional(key, request, error, log, links, env);
             return Ok(None);
         }
+        if hints.format == EntryFormat::Kafka && request.txn.is_none() && env.out.wire_protocol(key.conn).is_none() {
+            return self.accept_kafka(key, (request, &hints), charge, log, links, env);
+        }
         let bytes = request.body.len() as u64;
         self.admit_publish(key, hints.num_messages, bytes, charge, log, env)?;
         self.count_publish(key, &hints, bytes, log, env);
@@ -126,7 +130,7 @@ impl Publishing {
         let (sequence_id, highest_sequence_id) = (request.sequence_id, request.highest_sequence_id);
         let (only, is_transactional) = (self.queue.named_regions(&hints, log), request.txn.is_some());
         let source = Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional };
-        let producer = self.producers.get(key).filter(|_| log.settings.policies.deduplication_enabled);
+        let producer = self.producers.get(key).filter(|_| log.is_dedup_enabled() && has_pulsar_sequence(&hints));
         let has_reconnected = producer.as_ref().is_some_and(|producer| producer.spec.epoch > 0);
         let sequence = producer.map(|producer| sequence_of_send(&producer.spec.name, request, &hints));
         if let Some(sequence) = sequence.filter(|_| has_reconnected && !links.out.is_empty()) {

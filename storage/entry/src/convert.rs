@@ -7,20 +7,22 @@
 //!
 //! **Tests**  `tests.rs`.
 
-use crate::plain::{Batch, Record};
+use crate::plain::Batch;
+use crate::record_batch;
 use crate::view::EntryView;
 use base::EntryData;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use std::borrow::Cow;
-use wire::payload::{BATCH_MESSAGES_MAX, BatchBuilder, PayloadError, build_body};
+use wire::payload::{BATCH_MESSAGES_MAX, BatchBuilder, PayloadError, body_bytes_max, build_body};
 use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
 use wire::stored::EntryFormat;
 
 /// Property of each message of an entry that cannot be converted; its value is the number of the format. The first message has
 /// the stored body as its payload, the others are empty.
 pub const UNREADABLE_FORMAT: &str = "meridian.unreadable-format";
+
+/// The highest `maxMessageSize` that can be configured.
+const MESSAGE_BYTES_MAX: u32 = 11 << 20;
 
 /// The body of a stored entry in Pulsar's format.
 #[inline]
@@ -34,6 +36,7 @@ pub fn try_to_pulsar(data: &EntryData) -> Option<Cow<'_, Bytes>> {
     match EntryFormat::of_head(&data.head) {
         EntryFormat::Pulsar => Some(Cow::Borrowed(&data.body)), // I1
         EntryFormat::Plain => from_plain(&data.body).ok().map(Cow::Owned),
+        EntryFormat::Kafka => from_kafka(&data.body).map(Cow::Owned),
         EntryFormat::Unknown(_) => None,
     }
 }
@@ -43,19 +46,27 @@ pub fn with_format(head: &[u8], format: EntryFormat) -> Bytes {
     head.iter().enumerate().map(|(offset, byte)| if offset == 1 { format.number() } else { *byte }).collect()
 }
 
-/// The size of a body after conversion for a Pulsar reader; `None` if it needs none or cannot be converted.
+/// The size of a body after conversion for a Pulsar reader; `None` if it needs none, cannot be converted, or is a Kafka batch,
+/// which `kafka::validate` measures off the node's thread.
 #[inline]
 pub fn converted_len(format: EntryFormat, body: &[u8]) -> Option<usize> {
     match format {
         EntryFormat::Plain => from_plain(body).ok().map(|converted| converted.len()),
-        EntryFormat::Pulsar | EntryFormat::Unknown(_) => None,
+        EntryFormat::Pulsar | EntryFormat::Kafka | EntryFormat::Unknown(_) => None,
     }
+}
+
+fn from_kafka(body: &[u8]) -> Option<Bytes> {
+    let batch = record_batch::Batch::parse(body).ok()?;
+    let converted = batch.to_pulsar(&batch.decompress().ok()?, batch.is_compressed()).ok()?;
+    // A tagged batch from a Pulsar connection has not been measured.
+    (converted.len() <= body_bytes_max(MESSAGE_BYTES_MAX) as usize).then_some(converted)
 }
 
 fn from_plain(body: &[u8]) -> Result<Bytes, PayloadError> {
     let batch = Batch::parse(body)?;
     let first = batch.first()?;
-    let SingleMessageMetadata { partition_key, partition_key_b64_encoded, null_value, .. } = metadata_of(first);
+    let SingleMessageMetadata { partition_key, partition_key_b64_encoded, null_value, .. } = first.pulsar_metadata();
     let metadata = MessageMetadata {
         producer_name: batch.header.producer.to_owned(),
         sequence_id: batch.header.sequence_id,
@@ -70,20 +81,10 @@ fn from_plain(body: &[u8]) -> Result<Bytes, PayloadError> {
     let mut messages = BatchBuilder::default();
     batch.for_each(|record| {
         let sequence_id = Some(batch.header.sequence_id.saturating_add(messages.messages().into()));
-        messages.push(SingleMessageMetadata { sequence_id, ..metadata_of(record) }, record.value.unwrap_or_default());
+        messages
+            .push(SingleMessageMetadata { sequence_id, ..record.pulsar_metadata() }, record.value.unwrap_or_default());
     })?;
     Ok(batch_body(MessageMetadata { highest_sequence_id: Some(batch.last_sequence_id()), ..metadata }, messages))
-}
-
-/// Pulsar's keys are text, so any other key is sent as Base64.
-fn metadata_of(record: Record<'_>) -> SingleMessageMetadata {
-    let key = record.key.map(|key| std::str::from_utf8(key).map_err(|_| STANDARD.encode(key)));
-    SingleMessageMetadata {
-        partition_key_b64_encoded: matches!(key, Some(Err(_))).then_some(true),
-        partition_key: key.map(|key| key.map_or_else(|base64| base64, str::to_owned)),
-        null_value: record.value.is_none().then_some(true),
-        ..SingleMessageMetadata::default()
-    }
 }
 
 /// I3

@@ -7,10 +7,10 @@ pub const DATA_FORMAT_DEFAULT: u32 = 4;
 /// The highest data format that an operator can set.
 pub const DATA_FORMAT_MAX: u32 = 5;
 /// The newest data format of this build. It needs no setting: only topics that use its features have its structures.
-pub const DATA_FORMAT_NEWEST: u32 = 7;
+pub const DATA_FORMAT_NEWEST: u32 = 8;
 
 /// The formats other than Pulsar's, each with the first data format that may store it.
-const INTRODUCED: [(EntryFormat, u32); 1] = [(EntryFormat::Plain, 5)];
+const INTRODUCED: [(EntryFormat, u32); 2] = [(EntryFormat::Plain, 5), (EntryFormat::Kafka, 8)];
 
 /// A set of the formats that this build knows. It always has Pulsar's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,6 +23,13 @@ impl FormatSet {
     /// The formats that may be stored under this data format.
     pub fn of_data_format(version: u32) -> Self {
         INTRODUCED.into_iter().filter(|(_, since)| *since <= version).map(|(format, _)| format).collect()
+    }
+
+    /// The formats of a region, from the lowest `data_format` setting and the lowest newest format of its nodes. Formats above
+    /// [`DATA_FORMAT_MAX`] need no setting.
+    pub fn of_region(setting: u32, newest: u32) -> Self {
+        let is_enabled = |since: u32| since <= if since <= DATA_FORMAT_MAX { setting } else { newest };
+        INTRODUCED.into_iter().filter(|(_, since)| is_enabled(*since)).map(|(format, _)| format).collect()
     }
 
     pub fn contains(self, format: EntryFormat) -> bool {

@@ -2,7 +2,8 @@
 //!
 //! The log stores each body as its producer sent it, and the entry's head names the [`EntryFormat`]. The broker reads bodies only
 //! through [`EntryView`]. [`to_pulsar`] converts a body for a Pulsar reader, [`tagged`] carries one unchanged over the Pulsar
-//! protocol, and [`FormatSet`] says which formats a region may store.
+//! protocol, [`kafka`] checks batches of Kafka producers and converts entries for Kafka readers, and [`FormatSet`] says which
+//! formats a region may store.
 //!
 //! **Adding a format**  Give it a number in [`EntryFormat`], a module like [`plain`], an arm in each `match` of `view` and
 //! `convert`, and a data format version in `formats`.
@@ -11,9 +12,12 @@
 
 pub mod compression;
 mod convert;
+mod error;
 mod formats;
 pub mod internal;
+pub mod kafka;
 pub mod plain;
+mod record_batch;
 pub mod tagged;
 #[cfg(test)]
 mod tests;
@@ -21,7 +25,8 @@ mod time;
 mod view;
 
 pub use convert::{UNREADABLE_FORMAT, converted_len, to_pulsar, try_to_pulsar, with_format};
+pub use error::EntryError;
 pub use formats::{DATA_FORMAT_DEFAULT, DATA_FORMAT_MAX, DATA_FORMAT_NEWEST, FormatSet};
 pub use time::{CLOCK_SKEW_MAX_MS, seek_time_ms};
-pub use view::{EntryError, EntryView, verify_checksum};
+pub use view::{EntryView, verify_checksum};
 pub use wire::stored::EntryFormat;

@@ -6,8 +6,11 @@
 //!
 //! **Tests**  `tests.rs`.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use bytes::{Buf, BufMut, Bytes};
 use wire::payload::{BATCH_MESSAGES_MAX, PayloadError};
+use wire::pulsar::SingleMessageMetadata;
 
 /// The length of a null key or value.
 const NULL: u32 = u32::MAX;
@@ -29,6 +32,19 @@ pub struct Record<'a> {
     pub key: Option<&'a [u8]>,
     /// `None` deletes the key in a compacted topic.
     pub value: Option<&'a [u8]>,
+}
+
+impl Record<'_> {
+    /// Pulsar's keys are text, so any other key is sent as Base64.
+    pub(crate) fn pulsar_metadata(self) -> SingleMessageMetadata {
+        let key = self.key.map(|key| std::str::from_utf8(key).map_err(|_| STANDARD.encode(key)));
+        SingleMessageMetadata {
+            partition_key_b64_encoded: matches!(key, Some(Err(_))).then_some(true),
+            partition_key: key.map(|key| key.map_or_else(|base64| base64, str::to_owned)),
+            null_value: self.value.is_none().then_some(true),
+            ..SingleMessageMetadata::default()
+        }
+    }
 }
 
 /// A body whose header has been parsed.

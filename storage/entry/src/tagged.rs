@@ -5,7 +5,8 @@
 //!
 //! **Tests**  `tests.rs`.
 
-use crate::view::{EntryError, EntryView};
+use crate::error::EntryError;
+use crate::view::EntryView;
 use bytes::{Buf, Bytes};
 use wire::stored::EntryFormat;
 

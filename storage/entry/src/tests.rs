@@ -102,5 +102,11 @@ fn an_entry_of_an_unknown_format_is_counted_and_delivered_with_a_mark() {
 fn the_plain_format_needs_data_format_5() {
     assert_eq!(FormatSet::of_data_format(crate::DATA_FORMAT_DEFAULT), FormatSet::PULSAR);
     assert!(FormatSet::of_data_format(5).iter().eq([EntryFormat::Pulsar, EntryFormat::Plain]));
-    assert!(!FormatSet::from_iter([EntryFormat::from_number(3)]).contains(EntryFormat::from_number(3)));
+    assert!(!FormatSet::from_iter([EntryFormat::from_number(9)]).contains(EntryFormat::from_number(9)));
+}
+
+#[test]
+fn the_kafka_format_needs_nodes_that_know_data_format_8_and_no_setting() {
+    assert_eq!(FormatSet::of_region(5, 7), FormatSet::of_data_format(5));
+    assert!(FormatSet::of_region(4, 8).iter().eq([EntryFormat::Pulsar, EntryFormat::Kafka]));
 }

@@ -6,7 +6,8 @@
 //!
 //! **Tests**  `tests.rs`.
 
-use crate::plain;
+use crate::error::EntryError;
+use crate::{plain, record_batch};
 use base::EntryData;
 use bytes::Bytes;
 use wire::payload::{self, Chunk, KeyFields, PayloadError, PayloadHints};
@@ -48,22 +49,6 @@ pub struct EntryView {
     pub has_encryption_keys: bool,
 }
 
-/// Why a body has no view.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum EntryError {
-    #[error(transparent)]
-    Malformed(#[from] PayloadError),
-    #[error("entry format {0} is unknown to this version")]
-    UnknownFormat(u8),
-}
-
-impl EntryError {
-    /// Whether the entry is well formed, but exceeds a limit.
-    pub fn is_over_limit(&self) -> bool {
-        matches!(self, Self::Malformed(PayloadError::TooManyProperties { .. } | PayloadError::TooManyRegions { .. }))
-    }
-}
-
 /// Verifies the producer's checksum of a body.
 ///
 /// # Errors
@@ -72,6 +57,7 @@ pub fn verify_checksum(format: EntryFormat, body: &[u8]) -> Result<(), EntryErro
     match format {
         EntryFormat::Pulsar => Ok(payload::verify_checksum(body).map(drop)?),
         EntryFormat::Plain => Ok(plain::verify_checksum(body)?),
+        EntryFormat::Kafka => record_batch::verify_checksum(body),
         EntryFormat::Unknown(number) => Err(EntryError::UnknownFormat(number)),
     }
 }
@@ -98,18 +84,22 @@ impl EntryView {
         match format {
             EntryFormat::Pulsar => Ok(Self::of_pulsar(PayloadHints::scan(body)?)),
             EntryFormat::Plain => Ok(Self::of_plain(body)?),
+            EntryFormat::Kafka => Self::of_kafka(body),
             EntryFormat::Unknown(number) => Err(EntryError::UnknownFormat(number)),
         }
     }
 
-    /// Like [`Self::scan`] for a body from a client; also checks that a body of another format than Pulsar's can be converted.
+    /// Like [`Self::scan`] for a body from a client; also checks that a plain body can be converted. Of a Kafka batch it checks
+    /// the header; `kafka::validate` checks the records.
     ///
     /// # Errors
     /// As [`Self::scan`].
     #[inline]
     pub fn validate(format: EntryFormat, body: &Bytes) -> Result<Self, EntryError> {
-        if format == EntryFormat::Plain {
-            plain::Batch::parse(body)?.for_each(|_| ())?;
+        match format {
+            EntryFormat::Plain => plain::Batch::parse(body)?.for_each(|_| ())?,
+            EntryFormat::Kafka => record_batch::Batch::parse(body)?.check_header()?,
+            EntryFormat::Pulsar | EntryFormat::Unknown(_) => (),
         }
         Self::scan(format, body)
     }
@@ -167,6 +157,23 @@ impl EntryView {
             producer_name: body.slice_ref(batch.header.producer.as_bytes()),
             sequence_id: batch.header.sequence_id,
             highest_sequence_id: is_batch.then(|| batch.last_sequence_id()),
+            ..Self::default()
+        })
+    }
+
+    fn of_kafka(body: &Bytes) -> Result<Self, EntryError> {
+        let batch = record_batch::Batch::parse(body)?;
+        let sequence_id = batch.sequence.map_or(0, |sequence| sequence.first.into());
+        Ok(Self {
+            format: EntryFormat::Kafka,
+            num_messages: batch.offsets,
+            is_batch: true,
+            partition_key: batch.first_key().map(|key| body.slice_ref(key)),
+            publish_time_ms: batch.time_ms(),
+            producer_name: Bytes::from_static(record_batch::PRODUCER_NAME.as_bytes()),
+            sequence_id,
+            highest_sequence_id: Some(sequence_id + u64::from(batch.offsets) - 1),
+            is_compressed: batch.is_compressed(),
             ..Self::default()
         })
     }

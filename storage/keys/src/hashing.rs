@@ -62,7 +62,7 @@ impl Hashing {
     }
 
     fn add_messages(&mut self, entry: &LiveEntry, stored: EntryInfo, rows: &mut Vec<Row>) -> Result<(), Unreadable> {
-        let decoded = Decoded::of(&entry.data)?;
+        let decoded = Decoded::of(&entry.data, &mut self.bytes)?;
         let metadata = &decoded.metadata;
         let published = EntryInfo { time_ms: metadata.publish_time, ..stored };
         let kind = |is_tombstone| if is_tombstone { Kind::Tombstone } else { Kind::Value };
@@ -76,7 +76,7 @@ impl Hashing {
                 let is_live = !single.compacted_out() && entry.live.as_ref().is_none_or(|live| live.is_unacked(index));
                 if let Some(key) = single.partition_key.as_deref().filter(|_| is_live) {
                     let hash = self.hash_key(key, single.partition_key_b64_encoded());
-                    let kind = kind(single.null_value() || message.payload.is_empty());
+                    let kind = kind(decoded.deletes_key(&message));
                     rows.push(KeyRow::message(hash, kind, Some(index), published).0);
                 }
             }

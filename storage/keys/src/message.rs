@@ -1,16 +1,17 @@
 //! Decoding of stored entries: their keys, the value of one message, and a batch reduced to its live messages. Runs in the pool.
 //!
 //! As in Pulsar, a key is identified by its stored text, which for a binary key is Base64, and a message with a null or empty
-//! payload is a tombstone.
+//! payload is a tombstone. In a Kafka batch only a null value is.
 //!
 //! **Tests**  `tests/formats.rs`.
 
 use base::{EntryData, Position};
 use bytes::Bytes;
 use compacted::LiveEntry;
-use entry::EntryFormat;
 use entry::compression::{DECOMPRESSED_BYTES_MAX, compress, decompress};
+use entry::{EntryFormat, kafka};
 use managed::AckSet;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use wire::payload::{BATCH_MESSAGES_MAX, BatchBuilder, BatchMessage, BatchView, PayloadView, build_body};
 use wire::pulsar::{CompressionType, KeyValue, MessageMetadata, SingleMessageMetadata};
@@ -49,13 +50,28 @@ pub enum Unreadable {
 pub(crate) struct Decoded {
     pub metadata: MessageMetadata,
     payload: Bytes,
+    is_kafka: bool,
 }
 
 impl Decoded {
-    pub(crate) fn of(data: &EntryData) -> Result<Self, Unreadable> {
-        let body = entry::try_to_pulsar(data).ok_or(Unreadable::Malformed)?;
+    /// Adds the bytes that were decompressed to `cost`.
+    pub(crate) fn of(data: &EntryData, cost: &mut usize) -> Result<Self, Unreadable> {
+        let is_kafka = EntryFormat::of_head(&data.head) == EntryFormat::Kafka;
+        let body = if is_kafka {
+            let body = kafka::unpack(&data.body).ok();
+            *cost += body.as_ref().map_or(kafka::RECORDS_BYTES_MAX, Bytes::len);
+            body.map(Cow::Owned)
+        } else {
+            entry::try_to_pulsar(data)
+        };
+        let body = body.ok_or(Unreadable::Malformed)?;
         let PayloadView { metadata, payload, .. } = PayloadView::parse(&body).map_err(|_| Unreadable::Malformed)?;
-        Ok(Self { metadata, payload })
+        Ok(Self { metadata, payload, is_kafka })
+    }
+
+    /// For a message of this batch.
+    pub(crate) fn deletes_key(&self, message: &BatchMessage) -> bool {
+        message.metadata.null_value() || (message.payload.is_empty() && !self.is_kafka)
     }
 
     pub(crate) fn is_chunk(&self) -> bool {
@@ -104,7 +120,7 @@ impl Decoded {
 /// The value in an entry, or in the chunks of a message, given in log order. `None` if it is no longer stored in full.
 pub(crate) fn extract(entries: &[LiveEntry], batch_index: Option<u32>) -> Result<Option<Value>, Unreadable> {
     let Some(last) = entries.last() else { return Ok(None) };
-    let mut decoded = Decoded::of(&last.data)?;
+    let mut decoded = Decoded::of(&last.data, &mut 0)?;
     if decoded.is_chunk() {
         let Some(payload) = join_chunks(entries, decoded.metadata.num_chunks_from_msg())? else { return Ok(None) };
         decoded.payload = payload;
@@ -140,7 +156,7 @@ pub(crate) fn extract(entries: &[LiveEntry], batch_index: Option<u32>) -> Result
 fn join_chunks(entries: &[LiveEntry], count: i32) -> Result<Option<Bytes>, Unreadable> {
     let mut chunks = BTreeMap::new();
     for entry in entries {
-        let Decoded { metadata, payload } = Decoded::of(&entry.data)?;
+        let Decoded { metadata, payload, .. } = Decoded::of(&entry.data, &mut 0)?;
         chunks.insert(metadata.chunk_id(), payload);
     }
     let is_complete = chunks.keys().copied().eq(0..count);
@@ -154,17 +170,28 @@ pub(crate) fn retain(mut entry: LiveEntry, indexes: &[u32], cost: &mut usize) ->
     indexes.iter().for_each(|index| words[*index as usize / 64] |= 1 << (index % 64));
     let live = AckSet::from_wire(&words);
     // If the batch cannot be rewritten, the live set alone hides the other messages.
-    if let Ok(Some(body)) = rewrite(&entry.data, &live, *last, cost) {
+    if EntryFormat::of_head(&entry.data.head) == EntryFormat::Kafka {
+        entry.data = rewrite_kafka(&entry.data, &live, cost).unwrap_or(entry.data);
+    } else if let Ok(Some(body)) = rewrite(&entry.data, &live, *last, cost) {
         entry.data = EntryData::new(entry::with_format(&entry.data.head, EntryFormat::Pulsar), body);
     }
     entry.live = Some(live);
     entry
 }
 
+/// A Kafka batch keeps its format, because Pulsar's cannot hold every header. It must not outgrow a frame in either format.
+fn rewrite_kafka(data: &EntryData, live: &AckSet, cost: &mut usize) -> Option<EntryData> {
+    Decoded::of(data, cost).ok()?;
+    let kept = EntryData::new(data.head.clone(), kafka::retain(&data.body, |index| live.is_unacked(index)).ok()?);
+    let fits = kept.body.len() <= data.body.len() + GROWTH_BYTES_MAX
+        && entry::try_to_pulsar(&kept)?.len() <= entry::try_to_pulsar(data)?.len() + GROWTH_BYTES_MAX;
+    fits.then_some(kept)
+}
+
 /// Replaces every dead message by a placeholder, so that the others keep their batch indexes. Those after `last` are cut off,
 /// because a client completes a cumulative acknowledgement only with the last index of a batch.
 fn rewrite(data: &EntryData, live: &AckSet, last: u32, cost: &mut usize) -> Result<Option<Bytes>, Unreadable> {
-    let (decoded, mut batch) = (Decoded::of(data)?, BatchBuilder::default());
+    let (decoded, mut batch) = (Decoded::of(data, cost)?, BatchBuilder::default());
     for (message, index) in decoded.batch(cost)?.zip(0..=last) {
         let BatchMessage { metadata, payload } = message?;
         if live.is_unacked(index) {

@@ -54,7 +54,7 @@ pub fn key_hash<'a>(message: impl Into<KeyFields<'a>>) -> u32 {
 }
 
 /// Decodes a Base64 partition key. Invalid Base64 is used as it is, which still distinguishes keys.
-pub(super) fn decode_key(text: &[u8], is_b64: bool) -> Cow<'_, [u8]> {
+pub fn decode_key(text: &[u8], is_b64: bool) -> Cow<'_, [u8]> {
     let key = is_b64.then(|| BASE64.decode(text).ok()).flatten();
     key.map_or(Cow::Borrowed(text), Cow::Owned)
 }

@@ -28,7 +28,7 @@ fn open(topic: &str) -> RegionFrame {
 fn opened(broker: &mut TestBroker) -> Option<Position> {
     from_west(broker, open(TOPIC));
     let frames = to_west(broker);
-    let [RegionFrame::Opened { link: LINK, watermark, .. }] = &frames[..] else { panic!("{frames:?}") };
+    let [RegionFrame::Opened { link: LINK, watermark, .. }, _formats] = &frames[..] else { panic!("{frames:?}") };
     *watermark
 }
 

@@ -19,6 +19,7 @@ mod generations;
 mod geo_status;
 mod inactive;
 mod incoming;
+mod kafka_produce;
 mod ledgers;
 mod log_ops;
 mod many_topics;

@@ -12,7 +12,6 @@ use crate::checkpoint::Checkpointing;
 use crate::log::TopicLog;
 use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
-use managed::CheckpointRule;
 
 impl Checkpointing {
     /// Called after the policies were reloaded.
@@ -30,8 +29,7 @@ impl Checkpointing {
         if was_enabled == log.is_dedup_enabled() {
             return self.reschedule_checkpoint(log, subs, replication, env); // The snapshot interval may have become shorter.
         }
-        let rule = if log.settings.derives_state() { CheckpointRule::Required } else { CheckpointRule::Unused };
-        log.ledger.set_checkpoint_rule(env.now, rule, &mut log.ledger_fx);
+        log.apply_checkpoint_rule(env);
         log.state.dedup.clear();
         self.checkpoint_change(log, subs, replication, env); // So that a restart neither restores the cleared state nor replays the whole log.
     }
@@ -48,6 +46,7 @@ impl Checkpointing {
             log.state.dedup.clear();
             self.checkpoint_change(log, subs, replication, env);
         }
+        self.start_for_idempotence(log, subs, replication, env);
         log.state.dedup.record_all_disconnected(env.now.wall_ms);
         log.schedule_dedup_expiry(env);
     }

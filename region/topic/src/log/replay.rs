@@ -4,12 +4,14 @@
 //! - I1  the replay starts right after the checkpoint, or at the first entry, and ends at the last entry confirmed when the log
 //!   opened; nothing is added meanwhile. If only deduplication needs it and there is no checkpoint, only the tail is replayed.
 //! - I2  a restored history is not replayed, so that its topic loads, and can be deleted, without the object store.
+//! - I3  a log without a checkpoint that ends with a batch of an idempotent producer was closed before its first checkpoint was
+//!   durable, and its tail is replayed.
 
 use crate::TopicEnv;
 use crate::log::state::{LogState, Track};
 use crate::log::{Phase, TopicLog};
 use base::{Mono, Position};
-use entry::EntryView;
+use entry::{EntryView, kafka};
 use managed::{Checkpoint, Entry, Read, ReadError, ReadId};
 use txn::participant::Participant;
 use wire::stored::StoredHead;
@@ -89,6 +91,9 @@ impl TopicLog {
                     return ReplayProgress::Corrupt(reason);
                 }
             }
+        }
+        if self.state.has_idempotent_producers() {
+            self.apply_checkpoint_rule(env);
         }
         let restored = self.ledger.store().record().restored();
         restored.iter().for_each(|restored| self.state.skip_restored(restored, self.ledger.chain()));
@@ -191,6 +196,16 @@ impl TopicLog {
                     let track =
                         if self.settings.policies.deduplication_enabled { Track::Producers } else { Track::Nothing };
                     self.state.observe(&entry, &head, &hints, track);
+                }
+                // I3
+                ReplayMode::LastOnly
+                    if entry.position > self.state.observed()
+                        && kafka::sequence_of(head.format, &entry.data.body).is_some() =>
+                {
+                    let (next, until) = (self.replay_start_without_checkpoint(), entry.position);
+                    let replay = Replay { next, until, reading: None, mode: ReplayMode::All };
+                    self.phase = Phase::Opening(Opening::Replay(replay));
+                    break;
                 }
                 ReplayMode::LastOnly => self.state.skip_to(&entry, &head, &hints),
                 ReplayMode::Transactions => self.txns.scan(&entry, env.now.wall_ms),

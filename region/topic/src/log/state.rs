@@ -11,13 +11,16 @@
 //! **Tests**  `chaos/sim` restarts brokers between any two effects.
 
 use crate::log::dedup::{Arrival, Chunk, Dedup, Sequence};
+use crate::log::idempotence::Idempotence;
 use crate::log::tombstones::Tombstones;
+use base::lazy_box::LazyBox;
 use base::{Position, RegionId};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use bytes::Bytes;
 use cursors::OriginIndex;
-use entry::EntryView;
+use entry::kafka::{self, ProducerSequence};
+use entry::{EntryFormat, EntryView};
 use link::OriginTracker;
 use managed::{CHECKPOINT_BYTES_MAX, Chain, Entry, Restored, RestoredEnd};
 use serde::{Deserialize, Serialize};
@@ -41,6 +44,7 @@ pub struct LogState {
     pub next_index: u64,
     pub last: Option<LastEntry>,
     pub dedup: Dedup,
+    pub(crate) idempotence: LazyBox<Idempotence>,
     pub origins: OriginTracker,
     pub origin_index: OriginIndex,
     /// Each remote region's positions of replicated entries, as it reported them.
@@ -57,6 +61,8 @@ struct SavedState {
     format: u8,
     next_index: u64,
     dedup: Dedup,
+    #[serde(default, skip_serializing_if = "Idempotence::is_empty")]
+    idempotence: Idempotence,
     origins: Vec<u8>,
     /// The origin index in Base64; absent in checkpoints of older versions.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -75,6 +81,7 @@ impl LogState {
             next_index: 0,
             last: None,
             dedup: Dedup::default(),
+            idempotence: LazyBox::default(),
             origins: OriginTracker::new(),
             origin_index: OriginIndex::new(own),
             remote_indexes: BTreeMap::new(),
@@ -101,10 +108,15 @@ impl LogState {
         });
         let remote_indexes = remote_indexes.collect::<Option<_>>()?;
         let (next_index, dedup, tombstones) = (saved.next_index, saved.dedup, saved.ended);
+        let mut idempotence = LazyBox::default();
+        if !saved.idempotence.is_empty() {
+            *idempotence = saved.idempotence;
+        }
         Some(Self {
             next_index,
             last: None,
             dedup,
+            idempotence,
             origins,
             origin_index,
             remote_indexes,
@@ -121,8 +133,8 @@ impl LogState {
         let (origins, names) = (self.origins.encode(), STANDARD_NO_PAD.encode(self.origin_index.encode()));
         let text = |(region, index): (&RegionId, &OriginIndex)| (region.0, STANDARD_NO_PAD.encode(index.encode()));
         let elsewhere = self.remote_indexes.iter().map(text).collect();
-        let (next_index, ended) = (self.next_index, self.tombstones.clone());
-        let mut saved = SavedState { format: FORMAT, next_index, dedup, origins, names, elsewhere, ended };
+        let (next_index, ended, idempotence) = (self.next_index, self.tombstones.clone(), self.idempotence.clone());
+        let mut saved = SavedState { format: FORMAT, next_index, dedup, idempotence, origins, names, elsewhere, ended };
         // Strings, numbers and byte lists always serialise.
         let mut bytes = serde_json::to_vec(&saved).unwrap_or_default();
         if bytes.len() > CHECKPOINT_BYTES_MAX {
@@ -143,7 +155,18 @@ impl LogState {
 
     /// Whether there is state that a replay could not rebuild once the log is trimmed.
     pub(crate) fn needs_checkpoint(&self) -> bool {
-        !self.dedup.is_empty() || self.origins.iter().next().is_some() || !self.remote_indexes.is_empty()
+        let has_producers = !self.dedup.is_empty() || self.has_idempotent_producers();
+        has_producers || self.origins.iter().next().is_some() || !self.remote_indexes.is_empty()
+    }
+
+    pub(crate) fn has_idempotent_producers(&self) -> bool {
+        self.idempotence.as_used().is_some_and(|state| !state.is_empty())
+    }
+
+    fn observe_idempotent(&mut self, batch: Option<ProducerSequence>, head: &StoredHead) {
+        if let Some(batch) = batch.filter(|_| head.origin.is_none()) {
+            self.idempotence.observe(batch, head.index);
+        }
     }
 
     /// Applies a replayed entry. `track`: whether producer names are remembered.
@@ -157,7 +180,8 @@ impl LogState {
             self.origin_index.observe(origin.position, entry.position);
             self.received_ms.insert(origin.region, head.broker_timestamp_ms);
         }
-        if track == Track::Nothing || hints.is_opaque() {
+        self.observe_idempotent(kafka::sequence_of(head.format, &entry.data.body), head);
+        if track == Track::Nothing || !has_pulsar_sequence(hints) {
             return;
         }
         let sequence = match head.origin {
@@ -183,6 +207,7 @@ impl LogState {
             self.origin_index.observe(origin.position, position);
             self.received_ms.insert(origin.region, broker_ms);
         }
+        self.observe_idempotent(stored.idempotent, &stored.head);
         if let Some(sequence) = stored.sequence {
             self.dedup.observe(sequence, broker_ms);
             self.dedup.record_arrival(sequence, arrival(&stored.head, position), broker_ms);
@@ -213,6 +238,12 @@ pub struct StoredEntry<'a> {
     pub batch_index: i32,
     /// `Some` if deduplication is on and the sequence id counts in this region.
     pub sequence: Option<Sequence<'a>>,
+    pub idempotent: Option<ProducerSequence>,
+}
+
+/// Whether deduplication by producer name applies. Kafka's producers have no names.
+pub(crate) fn has_pulsar_sequence(hints: &EntryView) -> bool {
+    matches!(hints.format, EntryFormat::Pulsar | EntryFormat::Plain)
 }
 
 fn arrival(head: &StoredHead, position: Position) -> Arrival {

@@ -7,7 +7,7 @@
 
 use crate::TopicEnv;
 use crate::log::dedup::Arrival;
-use crate::log::state::stored_sequence;
+use crate::log::state::{has_pulsar_sequence, stored_sequence};
 use crate::log::{TopicLog, idle_max};
 use crate::publishing::Publishing;
 use crate::publishing::queue::OwnedSequence;
@@ -36,7 +36,7 @@ impl Publishing {
         body: &bytes::Bytes,
         log: &mut TopicLog,
     ) -> Option<OwnedSequence> {
-        if !log.settings.policies.deduplication_enabled {
+        if !log.is_dedup_enabled() || !has_pulsar_sequence(hints) {
             return None;
         }
         let sequence = stored_sequence(hints, body);

@@ -34,6 +34,7 @@ use base::{EntryData, Mono, Position, RegionName, TxnId};
 use bytes::{Bytes, BytesMut};
 use context::BrokerContext;
 use entry::EntryView;
+use entry::kafka::{self, ProducerSequence};
 use std::collections::VecDeque;
 use wire::payload;
 use wire::payload::body_bytes_max;
@@ -59,6 +60,10 @@ pub enum Source {
         only: Option<Box<[RegionName]>>,
         is_transactional: bool,
     },
+    /// A Kafka producer, whose receipt has the offset.
+    Kafka {
+        key: ProducerKey,
+    },
     /// A client whose message is rejected. The error follows the responses to its earlier messages.
     Rejected {
         key: ProducerKey,
@@ -75,7 +80,7 @@ impl Source {
     /// The producer that waits for a response.
     fn producer(&self) -> Option<ProducerKey> {
         match self {
-            Self::Client { key, .. } | Self::Rejected { key, .. } => Some(*key),
+            Self::Client { key, .. } | Self::Kafka { key } | Self::Rejected { key, .. } => Some(*key),
             Self::Link | Self::Internal | Self::TimedOut => None,
         }
     }
@@ -123,6 +128,7 @@ pub struct PendingEntry {
     head: StoredHead,
     batch_index: i32,
     sequence: Option<OwnedSequence>,
+    idempotent: Option<ProducerSequence>,
     traced: Option<Box<Traced>>,
     txn: Option<TxnId>,
 }
@@ -195,7 +201,8 @@ impl PublishQueue {
 
     /// Number of client messages without a response.
     pub(crate) fn unanswered(&self) -> u64 {
-        self.pending.iter().filter(|pending| matches!(pending.source, Source::Client { .. })).count() as u64
+        let is_client = |source: &Source| matches!(source, Source::Client { .. } | Source::Kafka { .. });
+        self.pending.iter().filter(|pending| is_client(&pending.source)).count() as u64
     }
 
     /// Whether any producer waits for a response. Timed-out publishes precede all others.
@@ -247,7 +254,7 @@ impl PublishQueue {
         env: &mut TopicEnv<'_>,
     ) -> Result<(), String> {
         let NewEntry { format, messages, body, batch_index, sequence, traced, txn } = entry;
-        let bytes = body.len() as u64;
+        let (bytes, idempotent) = (body.len() as u64, kafka::sequence_of(format, &body));
         let sent = sequence.as_ref().and_then(OwnedSequence::sent_as);
         let (head, encoded) = self.head(env.now.wall_ms, (format, messages), origin, sent, txn);
         self.next_ctx += 1;
@@ -267,7 +274,7 @@ impl PublishQueue {
             return Err(format!("the log rejected an entry: {refused}"));
         }
         (self.next_index, self.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
-        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, traced, txn });
+        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, idempotent, traced, txn });
         self.pending.push_back(PendingPublish { source, bytes, stored, since: env.now.mono, on_close: None });
         Ok(())
     }
@@ -328,6 +335,11 @@ impl PublishQueue {
                 let response = ProducerResponse { key, kind, on_close: pending.on_close };
                 self.respond_to_client(response, only, pending.since, log, env);
             }
+            Source::Kafka { key } => {
+                let kind = ResponseKind::Offset { position, offset: pending.stored.map(|own| own.head.first_index()) };
+                let response = ProducerResponse { key, kind, on_close: pending.on_close };
+                self.respond_to_client(response, None, pending.since, log, env);
+            }
             Source::Rejected { key, error } => {
                 self.respond_when_confirmed(
                     ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: pending.on_close },
@@ -352,6 +364,7 @@ pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<EntryVi
         let text = format!("sequence id {} is above the batch's highest sequence id {highest}", request.sequence_id);
         return Err((ErrorCode::Invalid, text));
     }
+    let too_large = if request.format == EntryFormat::Kafka { ErrorCode::TooLarge } else { ErrorCode::NotAllowed };
     let most = body_bytes_max(message_bytes_max);
     if body.len() as u64 > u64::from(most) {
         let text = format!(
@@ -359,12 +372,11 @@ pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<EntryVi
              {message_bytes_max}, and with metadata {most} bytes are taken; send smaller messages, enable chunking or raise it",
             body.len()
         );
-        return Err((ErrorCode::NotAllowed, text));
+        return Err((too_large, text));
     }
     entry::verify_checksum(request.format, body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
-    let hints = EntryView::validate(request.format, body).map_err(|error| {
-        (if error.is_over_limit() { ErrorCode::NotAllowed } else { ErrorCode::Invalid }, error.to_string())
-    })?;
+    let hints = EntryView::validate(request.format, body)
+        .map_err(|error| (if error.is_over_limit() { too_large } else { ErrorCode::Invalid }, error.to_string()))?;
     api::message_size::check(body, &hints, message_bytes_max)?;
     // A Pulsar consumer would close its connection on every delivery of a larger frame.
     if let Some(bytes) = entry::converted_len(request.format, body).filter(|bytes| *bytes as u64 > u64::from(most)) {
@@ -405,6 +417,7 @@ impl Publishing {
                 batch_index: stored.batch_index,
                 // Skip if deduplication was disabled meanwhile.
                 sequence: stored.sequence.as_ref().filter(|_| is_dedup_on).map(OwnedSequence::as_ref),
+                idempotent: stored.idempotent,
             };
             log.state.observe_stored(position, &now);
             if let Some(txns) = log.txns.if_used() {
@@ -441,6 +454,9 @@ impl Publishing {
             }
         }
         log.state.dedup.forget_unpersisted();
+        if let Some(idempotence) = log.state.idempotence.if_used() {
+            idempotence.forget_unpersisted();
+        }
         self.reject_pending_producers("the topic is reloading; look it up again", env);
     }
 }

@@ -4,7 +4,7 @@ use super::world::{World, batch, compressed, message, single, stored, text_of};
 use crate::{GRACE_MS, LookupError, Unreadable};
 use base::EntryData;
 use bytes::Bytes;
-use entry::{EntryFormat, plain};
+use entry::{EntryFormat, kafka, plain};
 use std::time::Duration;
 use wire::payload::{BatchBuilder, build_body};
 use wire::pulsar::{CompressionType, EncryptionKeys, KeyValue, MessageMetadata, SingleMessageMetadata};
@@ -128,4 +128,28 @@ fn a_malformed_entry_stays_and_does_not_disturb_lookups() {
     world.compact().unwrap();
     assert_eq!(world.compacted_entries()[1].data, garbage);
     assert_eq!(world.get("a").as_deref(), Some("1"));
+}
+
+#[test]
+fn a_kafka_batch_keeps_its_format_and_only_null_deletes() {
+    let record = |offset_delta, key: &'static [u8], value: Option<&'static [u8]>| {
+        let (timestamp_ms, headers) = (50 + i64::from(offset_delta), vec![(&b"h"[..], Some(&b"\xff"[..]))]);
+        kafka::Record { offset_delta, timestamp_ms, key: Some(key), value, headers }
+    };
+    let records =
+        [record(0, b"a", Some(b"1")), record(1, b"b", Some(b"")), record(2, b"c", Some(b"2")), record(3, b"a", None)];
+    let mut batch = kafka::Builder::default();
+    records.iter().for_each(|record| batch.push(record));
+    let original = stored(EntryFormat::Kafka, 1, 4, batch.finish(None));
+    let mut world = world_of([original.clone()]);
+    assert_eq!(world.compact(), Ok(2));
+    assert_eq!(world.compacted_messages(), ["b=", "c=2"]);
+    assert_eq!(["a", "b", "c"].map(|key| world.get(key)), [None, Some(String::new()), Some("2".into())]);
+    world.append(message("b=3"));
+    assert_eq!(world.compact(), Ok(1));
+    let data = world.compacted_entries().remove(0).data;
+    let (batch, mut kept) = (kafka::Batch::parse(&data.body).unwrap(), Vec::new());
+    let bytes = batch.decompress().unwrap();
+    batch.for_each(&bytes, |record| kept.push(record)).unwrap();
+    assert_eq!((&data.head, &kept[..]), (&original.head, &records[2..3]));
 }

@@ -43,6 +43,8 @@ pub(crate) struct ProducerResponse {
 pub(crate) enum ResponseKind {
     /// A receipt. `position` is `None` for a duplicate.
     Stored { sequence_id: u64, highest_sequence_id: Option<u64>, position: Option<Position>, is_transactional: bool },
+    /// A receipt for a Kafka producer. Both are `None` for a duplicate.
+    Offset { position: Option<Position>, offset: Option<u64> },
     /// A send error.
     Rejected(Box<ClientEvent>),
     /// The response to producer creation, with the last sequence id stored under its name.
@@ -58,6 +60,7 @@ impl ProducerResponse {
                 ResponseKind::Stored { sequence_id, highest_sequence_id, position, .. } => {
                     ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position }
                 }
+                ResponseKind::Offset { offset, .. } => ClientEvent::OffsetReceipt { producer_id, offset },
                 ResponseKind::Rejected(error) => *error,
                 ResponseKind::Ready(ready) => ClientEvent::ProducerReady(ready),
             },
@@ -119,7 +122,9 @@ impl PublishQueue {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        if let ResponseKind::Stored { position: Some(position), is_transactional: false, .. } = response.kind {
+        if let ResponseKind::Stored { position: Some(position), is_transactional: false, .. }
+        | ResponseKind::Offset { position: Some(position), .. } = response.kind
+        {
             self.receipts.record_stored(accepted, position);
         }
         self.respond_when_confirmed(response, only, log, env);
@@ -157,7 +162,7 @@ impl PublishQueue {
         }
         let position = match response.kind {
             // A previously stored message is at or before the last entry.
-            ResponseKind::Stored { position, is_transactional: false, .. } => {
+            ResponseKind::Stored { position, is_transactional: false, .. } | ResponseKind::Offset { position, .. } => {
                 position.unwrap_or_else(|| log.last_position())
             }
             ResponseKind::Stored { .. } | ResponseKind::Rejected(_) | ResponseKind::Ready(_) => {

@@ -60,6 +60,10 @@ impl PublishQueue {
                     let (producer_id, code, text) = (key.producer_id, ErrorCode::Storage, reason.to_owned());
                     (key, ClientEvent::SendError { producer_id, sequence_id, code, text })
                 }
+                Source::Kafka { key } => {
+                    let (producer_id, code, text) = (key.producer_id, ErrorCode::Storage, reason.to_owned());
+                    (key, ClientEvent::SendError { producer_id, sequence_id: 0, code, text })
+                }
                 Source::Rejected { key, error } => (key, *error),
                 Source::Link | Source::Internal | Source::TimedOut => continue,
             };

@@ -1,0 +1,165 @@
+//! Tests of publishes in Kafka's format: offsets in receipts, and idempotent producers.
+
+use crate::fixture::clients::{earliest, named};
+use crate::fixture::{TOPIC, TestBroker, options};
+use api::client::ConnInfo;
+use api::event::{ClientEvent, ErrorCode};
+use api::io::{BrokerInput, ClientInput, ConnId};
+use api::request::{ClientRequest, CreateProducer, PublishRequest, STORED_FORMAT};
+use bytes::Bytes;
+use entry::kafka::{Builder, ProducerSequence, Record};
+use entry::{EntryFormat, tagged};
+use std::time::Duration;
+use wire::pulsar::command_subscribe::SubType;
+use wire::pulsar::{CommandSend, CommandSubscribe, KeyValue};
+
+const API: u64 = 50;
+const DUPLICATE: Response = Ok(None);
+const OUT_OF_ORDER: Response = Err(ErrorCode::OutOfOrderSequence);
+
+type Response = Result<Option<u64>, ErrorCode>;
+
+/// Two records.
+fn batch(sequence: Option<ProducerSequence>, value: &[u8]) -> Bytes {
+    let mut batch = Builder::default();
+    (0..2).for_each(|offset_delta| batch.push(&Record { offset_delta, value: Some(value), ..Record::default() }));
+    batch.finish(sequence)
+}
+
+fn numbered(producer_id: u64, epoch: u16, first: u32) -> Bytes {
+    batch(Some(ProducerSequence { producer_id, epoch, first, records: 2 }), b"v")
+}
+
+fn request(broker: &mut TestBroker, request: ClientRequest) {
+    broker.handle(BrokerInput::Client(ClientInput::Request { conn: ConnId(API), request }));
+}
+
+fn connect(broker: &mut TestBroker) {
+    let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false };
+    broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(API), info }));
+    request(broker, ClientRequest::Authenticate(Box::default()));
+    let create = CreateProducer { topic: TOPIC.to_owned(), ..Default::default() };
+    request(broker, ClientRequest::CreateProducer(Box::new(create)));
+    assert!(matches!(broker.events.remove(&API).unwrap().pop(), Some(ClientEvent::ProducerReady(_))));
+}
+
+fn fixture(deduplication: bool) -> TestBroker {
+    let mut broker = TestBroker::new(options(), |policies| policies.deduplication_enabled = Some(deduplication));
+    connect(&mut broker);
+    broker
+}
+
+fn restart(broker: &mut TestBroker) {
+    broker.restart();
+    connect(broker);
+}
+
+/// Publishes the batches, and takes all responses so far.
+fn send(broker: &mut TestBroker, batches: impl IntoIterator<Item = Bytes>) -> Vec<Response> {
+    for body in batches {
+        let format = EntryFormat::Kafka;
+        let publish =
+            PublishRequest { producer_id: 0, sequence_id: 0, highest_sequence_id: None, format, body, txn: None };
+        request(broker, ClientRequest::Publish(publish));
+    }
+    let responses = broker.events.remove(&API).unwrap_or_default().into_iter().map(|event| match event {
+        ClientEvent::OffsetReceipt { offset, .. } => Ok(offset),
+        ClientEvent::SendError { code, .. } => Err(code),
+        other => panic!("{other:?}"),
+    });
+    responses.collect()
+}
+
+fn publish_as_pulsar_client(broker: &mut TestBroker) {
+    broker.connect(1);
+    broker.produce(1, named(1, "p"));
+    broker.publish(1, 0, "pulsar");
+}
+
+#[test]
+fn batches_without_a_producer_id_get_offsets_and_are_never_deduplicated() {
+    let mut broker = fixture(true);
+    publish_as_pulsar_client(&mut broker);
+    assert_eq!(send(&mut broker, [batch(None, b"v"), batch(None, b"v")]), [Ok(Some(1)), Ok(Some(3))]);
+    restart(&mut broker);
+    assert_eq!(send(&mut broker, [batch(None, b"v")]), [Ok(Some(5))]);
+}
+
+#[test]
+fn duplicates_and_gaps_are_answered_in_order_after_the_original_is_durable() {
+    let mut broker = fixture(false);
+    broker.hold_storage = true;
+    assert_eq!(send(&mut broker, [0, 0, 4, 2, 0].map(|first| numbered(7, 0, first))), []);
+    broker.release_storage();
+    assert_eq!(send(&mut broker, []), [Ok(Some(0)), DUPLICATE, OUT_OF_ORDER, Ok(Some(2)), DUPLICATE]);
+}
+
+#[test]
+fn a_new_producer_or_epoch_starts_at_0_and_fences_the_old_one() {
+    let batches = [(0, 2), (0, 0), (1, 2), (1, 0), (0, 2)].map(|(epoch, first)| numbered(7, epoch, first));
+    let expected = [OUT_OF_ORDER, Ok(Some(0)), OUT_OF_ORDER, Ok(Some(2)), Err(ErrorCode::ProducerFenced)];
+    assert_eq!(send(&mut fixture(false), batches), expected);
+}
+
+#[test]
+fn a_batch_after_a_rejected_one_is_not_stored() {
+    let mut broker = TestBroker::new(options(), |_| ());
+    connect(&mut broker);
+    let large = batch(Some(ProducerSequence { producer_id: 7, epoch: 0, first: 2, records: 2 }), &vec![7; 3 << 20]);
+    let responses = send(&mut broker, [numbered(7, 0, 0), large, numbered(7, 0, 4), numbered(7, 0, 2)]);
+    assert_eq!(responses, [Ok(Some(0)), Err(ErrorCode::TooLarge), OUT_OF_ORDER, Ok(Some(2))]);
+}
+
+#[test]
+fn sequences_survive_a_crash_whatever_the_policy_and_the_age_of_the_checkpoint() {
+    for (deduplication, idle_s) in [(false, 0), (false, 40), (true, 0), (true, 40)] {
+        let mut broker = fixture(deduplication);
+        send(&mut broker, [numbered(7, 0, 0), numbered(7, 0, 2), numbered(8, 3, 0)]);
+        publish_as_pulsar_client(&mut broker);
+        broker.close(API);
+        broker.advance(Duration::from_secs(idle_s));
+        connect(&mut broker);
+        broker.hold_storage = true;
+        send(&mut broker, [numbered(7, 0, 4)]);
+        restart(&mut broker);
+        let responses = send(&mut broker, [numbered(7, 0, 2), numbered(8, 3, 0), numbered(7, 0, 4)]);
+        assert_eq!(responses, [DUPLICATE, DUPLICATE, Ok(Some(7))], "{deduplication} {idle_s}");
+        broker.set_policies(|policies| policies.deduplication_enabled = Some(!deduplication));
+        restart(&mut broker);
+        assert_eq!(send(&mut broker, [numbered(7, 0, 4), numbered(8, 3, 2)]), [DUPLICATE, Ok(Some(9))]);
+    }
+}
+
+#[test]
+fn sequences_survive_a_crash_before_the_first_checkpoint() {
+    let mut broker = fixture(false);
+    send(&mut broker, [batch(None, b"opens the ledger")]);
+    // The checkpoint needs a ledger of its own, which cannot be created now.
+    broker.hold_meta = true;
+    assert_eq!(send(&mut broker, [numbered(7, 0, 0), numbered(8, 0, 0)]), [Ok(Some(2)), Ok(Some(4))]);
+    assert!(!broker.held_meta.is_empty());
+    restart(&mut broker);
+    assert_eq!(send(&mut broker, [numbered(7, 0, 0), numbered(8, 0, 2)]), [DUPLICATE, Ok(Some(6))]);
+}
+
+#[test]
+fn a_restore_is_not_checked_and_a_backup_reads_what_it_wrote() {
+    let mut broker = fixture(true);
+    let metadata = vec![KeyValue { key: STORED_FORMAT.to_owned(), value: "true".to_owned() }];
+    broker.connect(2);
+    broker.subscribe(2, CommandSubscribe { metadata, ..earliest(1, SubType::Shared) });
+    broker.connect(1);
+    broker.produce(1, named(1, "meridian-restore"));
+    broker.take_commands(1);
+    let bodies = [40, 40, 10].map(|first| tagged::tag(EntryFormat::Kafka, 2, &numbered(7, 0, first)));
+    for body in &bodies {
+        broker.frame(1, CommandSend { producer_id: 1, ..CommandSend::default() }, Some(body.clone()));
+    }
+    let receipts = broker.take_commands(1);
+    assert!(
+        receipts.len() == 3 && receipts.iter().all(|one| format!("{one:?}").starts_with("SendReceipt")),
+        "{receipts:?}"
+    );
+    broker.flow(2, 10);
+    assert_eq!(broker.delivered, bodies);
+}

@@ -1,0 +1,155 @@
+//! The sequence numbers of Kafka's idempotent producers, by producer id. Independent of the deduplication policy.
+//!
+//! A producer numbers its records from 0 in each epoch, modulo 2^31. A batch is new if it continues that sequence, and a duplicate
+//! if it lies within what was accepted before. Only entries that were published in this region count.
+//!
+//! **Invariants**
+//! - I1  accepted batches have no gaps, so a batch is never stored after an earlier one of its producer was rejected. For the same
+//!   reason an unknown producer must start at 0.
+//! - I2  `stored` follows the durable entries only, and is all that a checkpoint saves.
+//! - I3  at most [`PRODUCERS_MAX`] ids are remembered. Those that have been idle for longest are evicted first.
+//!
+//! **Tests**  Below, and `region/broker/src/topic_tests/kafka_produce.rs`.
+
+use crate::log::dedup::DedupResult;
+use api::event::{BrokerError, ErrorCode};
+use entry::kafka::{ProducerSequence, UNKNOWN_PRODUCER};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// Producer ids remembered per topic.
+const PRODUCERS_MAX: usize = 10_000;
+const SEQUENCE_MASK: u32 = i32::MAX.cast_unsigned();
+/// How far back a batch counts as a duplicate: half of all sequence numbers. The other half is ahead.
+const HISTORY_MAX: u32 = 1 << 30;
+
+/// How far a producer has got.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Progress {
+    epoch: u16,
+    next: u32,
+    /// How many records directly before `next` were accepted, at most [`HISTORY_MAX`].
+    history: u32,
+}
+
+impl Progress {
+    /// A restored batch is not checked, so it may start anywhere.
+    fn after(before: Option<Self>, batch: ProducerSequence) -> Self {
+        let before = before.filter(|before| (before.epoch, before.next) == (batch.epoch, batch.first));
+        let history = before.map_or(0, |before| before.history).saturating_add(batch.records).min(HISTORY_MAX);
+        Self { epoch: batch.epoch, next: batch.first.wrapping_add(batch.records) & SEQUENCE_MASK, history }
+    }
+}
+
+/// The idempotent producers of one topic.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Idempotence {
+    /// Each with the message index of its last entry.
+    stored: BTreeMap<u64, (Progress, u64)>,
+    /// The producers that have batches in flight.
+    #[serde(skip)]
+    pushed: BTreeMap<u64, Progress>,
+}
+
+base::untouched!(Idempotence);
+
+impl Idempotence {
+    /// Whether a batch is new.
+    ///
+    /// # Errors
+    /// It leaves a gap, or has an old epoch.
+    pub(crate) fn check(&self, batch: ProducerSequence) -> Result<DedupResult, BrokerError> {
+        let ProducerSequence { producer_id, epoch, first, records } = batch;
+        let expected = match self.latest(producer_id) {
+            Some(known) if epoch < known.epoch => {
+                let text =
+                    format!("producer {producer_id} has epoch {epoch}, and was replaced by epoch {}", known.epoch);
+                return Err((ErrorCode::ProducerFenced, text));
+            }
+            Some(known) if epoch == known.epoch => {
+                if (records..=known.history).contains(&(known.next.wrapping_sub(first) & SEQUENCE_MASK)) {
+                    return Ok(DedupResult::Duplicate);
+                }
+                known.next
+            }
+            None if first != 0 => {
+                let text = format!("{UNKNOWN_PRODUCER} {producer_id} sent sequence {first}; start a new epoch at 0");
+                return Err((ErrorCode::OutOfOrderSequence, text)); // I1
+            }
+            Some(_) | None => 0,
+        };
+        if first == expected {
+            return Ok(DedupResult::New);
+        }
+        let text = format!("producer {producer_id} sent sequence {first} in epoch {epoch}; send {expected} first");
+        Err((ErrorCode::OutOfOrderSequence, text))
+    }
+
+    /// Records a new batch as in flight.
+    pub(crate) fn push(&mut self, batch: ProducerSequence) {
+        self.pushed.insert(batch.producer_id, Progress::after(self.latest(batch.producer_id), batch));
+    }
+
+    /// Records a durable batch, whose last message has this index.
+    pub(crate) fn observe(&mut self, batch: ProducerSequence, index: u64) {
+        let id = batch.producer_id;
+        let progress = Progress::after(self.stored.get(&id).map(|(progress, _)| *progress), batch);
+        self.stored.insert(id, (progress, index));
+        if self.pushed.get(&id).is_some_and(|pushed| (pushed.epoch, pushed.next) == (progress.epoch, progress.next)) {
+            self.pushed.remove(&id);
+        }
+        if self.stored.len() > PRODUCERS_MAX {
+            // I3. A tenth at once, so that a stream of new ids does not scan the map for each batch.
+            let mut indexes: Vec<u64> = self.stored.values().map(|(_, index)| *index).collect();
+            let oldest_kept = *indexes.select_nth_unstable(PRODUCERS_MAX / 10).1;
+            self.stored.retain(|_, (_, index)| *index >= oldest_kept);
+        }
+    }
+
+    /// Keeps only the durable state, after adds with an unknown outcome.
+    pub(crate) fn forget_unpersisted(&mut self) {
+        self.pushed.clear();
+    }
+
+    /// Whether no batch is durable.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.stored.is_empty()
+    }
+
+    fn latest(&self, producer_id: u64) -> Option<Progress> {
+        self.pushed.get(&producer_id).or_else(|| Some(&self.stored.get(&producer_id)?.0)).copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn batch(producer_id: u64, first: u32, records: u32) -> ProducerSequence {
+        ProducerSequence { producer_id, epoch: 0, first, records }
+    }
+
+    #[test]
+    fn sequences_wrap_and_only_accepted_records_are_duplicates() {
+        let mut state = Idempotence::default();
+        state.observe(batch(1, SEQUENCE_MASK - 1, 5), 4);
+        let check = |first, records| state.check(batch(1, first, records)).ok();
+        assert_eq!([check(3, 1), check(SEQUENCE_MASK - 1, 5)], [Some(DedupResult::New), Some(DedupResult::Duplicate)]);
+        assert_eq!([check(4, 1), check(2, 2), check(SEQUENCE_MASK - 2, 1)], [None; 3]);
+    }
+
+    #[test]
+    fn i3_a_new_id_per_batch_evicts_idle_producers_only() {
+        let mut state = Idempotence::default();
+        for round in 0..3 * PRODUCERS_MAX as u32 {
+            for (batch, index) in [(batch(0, round, 1), 2 * round), (batch(u64::from(round) + 1, 0, 1), 2 * round + 1)]
+            {
+                assert_eq!(state.check(batch), Ok(DedupResult::New));
+                state.push(batch);
+                state.observe(batch, index.into());
+            }
+            assert!(state.stored.len() <= PRODUCERS_MAX && state.pushed.is_empty());
+        }
+        assert!(state.check(batch(1, 1, 1)).unwrap_err().1.starts_with(UNKNOWN_PRODUCER));
+    }
+}

@@ -1,0 +1,49 @@
+//! Publishes of Kafka's producers: they are checked by producer id, and their receipts have offsets.
+//!
+//! A Kafka entry that arrives tagged on a Pulsar connection, as in a restore, takes the ordinary path and is not checked.
+
+use crate::TopicEnv;
+use crate::log::TopicLog;
+use crate::log::dedup::DedupResult;
+use crate::publishing::queue::{NewEntry, Source};
+use crate::publishing::{AcceptedPublish, Publishing};
+use crate::replication::links::Links;
+use api::client::ProducerKey;
+use api::request::PublishRequest;
+use context::limits::{Charge, Throttle};
+use entry::{EntryView, kafka};
+
+impl Publishing {
+    /// Continues [`Publishing::accept_publish`] for a valid batch.
+    pub(super) fn accept_kafka(
+        &mut self,
+        key: ProducerKey,
+        (request, hints): (&PublishRequest, &EntryView),
+        charge: Charge,
+        log: &mut TopicLog,
+        links: &mut Links,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<Option<AcceptedPublish>, Throttle> {
+        let sequence = kafka::sequence_of(request.format, &request.body);
+        let result = match sequence.map_or(Ok(DedupResult::New), |sequence| log.state.idempotence.check(sequence)) {
+            Ok(result) => result,
+            Err(error) => {
+                self.queue.reject_in_order(key, request, error, log, links, env);
+                return Ok(None);
+            }
+        };
+        let bytes = request.body.len() as u64;
+        self.admit_publish(key, hints.num_messages, bytes, charge, log, env)?;
+        self.count_publish(key, hints, bytes, log, env);
+        let source = Source::Kafka { key };
+        if result == DedupResult::Duplicate {
+            self.queue.respond_in_order(source, bytes, log, links, env);
+            return Ok(None);
+        }
+        if let Some(sequence) = sequence {
+            log.state.idempotence.push(sequence);
+        }
+        let entry = NewEntry::new(request.body.clone(), hints, None, None, env.core);
+        Ok(Some(AcceptedPublish { source, entry, is_conflict: false }))
+    }
+}

@@ -1,0 +1,121 @@
+//! Entries in Kafka's format, and entries of any format for Kafka readers.
+//!
+//! The body of a Kafka entry is one record batch as its producer sent it. Its base offset and leader epoch are ignored: offsets
+//! come from the entry's head. The functions here may decompress a batch, so they should run off the node's thread.
+//!
+//! **Invariants**
+//! - I1  a batch that passes [`validate`] can be converted for a Pulsar reader, and then fits in a frame.
+//! - I2  [`append_batch`] appends one batch that covers all offsets of the entry, so a reader always advances.
+//! - I3  a message that the broker cannot decode is not skipped: the reader gets its bytes, with a header that says why.
+//!
+//! **Tests**  `kafka/tests.rs`.
+
+mod from_pulsar;
+#[cfg(test)]
+mod tests;
+
+pub use crate::record_batch::{Batch, Builder, HEADERS_MAX, ProducerSequence, RECORDS_BYTES_MAX, Record};
+pub use from_pulsar::{CHUNK, COMPRESSION, ENCRYPTED};
+
+use crate::error::EntryError;
+use crate::record_batch;
+use base::EntryData;
+use bytes::{Bytes, BytesMut};
+use wire::payload::body_bytes_max;
+use wire::stored::{EntryFormat, StoredHead};
+
+/// Starts the text of the out-of-order error for a producer id that the topic does not know. Kafka has a separate code for it.
+pub const UNKNOWN_PRODUCER: &str = "unknown producer id";
+
+/// Cuts the records of a Produce request into batches, at least one.
+///
+/// # Errors
+/// A batch is truncated, or its magic is not 2.
+pub fn split(mut records: Bytes) -> Result<Vec<Bytes>, EntryError> {
+    let mut batches = Vec::new();
+    while batches.is_empty() || !records.is_empty() {
+        batches.push(records.split_to(record_batch::first_len(&records)?));
+    }
+    Ok(batches)
+}
+
+/// Checks a new batch in full.
+///
+/// # Errors
+/// It is corrupt, transactional or a control batch, or it exceeds a limit ([`EntryError::is_over_limit`]).
+pub fn validate(batch: &Bytes, message_bytes_max: u32) -> Result<(), EntryError> {
+    let frame_max = body_bytes_max(message_bytes_max) as usize;
+    if batch.len() > frame_max {
+        return Err(EntryError::BatchTooLarge { max: frame_max, unit: "bytes (maxMessageSize)" });
+    }
+    record_batch::verify_checksum(batch)?;
+    let batch = Batch::parse(batch)?;
+    batch.check_header()?;
+    if batch.count != batch.offsets {
+        return Err(EntryError::InvalidBatch("its last offset delta does not match its number of records"));
+    }
+    let (records, mut headers) = (batch.decompress()?, 0);
+    batch.for_each(&records, |record| headers += record.headers.len())?;
+    // Pulsar clients discard a compressed payload that is larger than the limit itself.
+    let max = if batch.is_compressed() { message_bytes_max as usize } else { frame_max };
+    // Most batches fit even in the worst case, in which every byte becomes a replacement character, and need no trial.
+    let worst_case = records.len() * 4 + (batch.count as usize + headers + 2) * 64;
+    if worst_case > max && batch.to_pulsar(&records, batch.is_compressed())?.len() > max {
+        return Err(EntryError::BatchTooLarge { max, unit: "bytes in Pulsar's format (maxMessageSize)" }); // I1
+    }
+    Ok(())
+}
+
+/// The producer's sequence numbers, if the body is a batch of an idempotent producer. Reads the header only.
+#[inline]
+pub fn sequence_of(format: EntryFormat, body: &[u8]) -> Option<ProducerSequence> {
+    if format == EntryFormat::Kafka { Batch::parse(body).ok()?.sequence } else { None }
+}
+
+/// Appends a stored entry of any format as a record batch with the offsets of its head.
+///
+/// # Errors
+/// The head is damaged. A damaged body is no error (I3).
+pub fn append_batch(data: &EntryData, out: &mut BytesMut) -> Result<(), EntryError> {
+    append_live(data, &[], out)
+}
+
+/// Like [`append_batch`], with only the messages in `live`: a bitset with 64 indexes per word, or empty for all.
+///
+/// # Errors
+/// As [`append_batch`].
+pub fn append_live(data: &EntryData, live: &[i64], out: &mut BytesMut) -> Result<(), EntryError> {
+    let head = StoredHead::decode(&data.head).map_err(|_| EntryError::InvalidBatch("its stored head is damaged"))?;
+    let is_live =
+        |index: u32| live.is_empty() || live.get(index as usize / 64).is_some_and(|word| word >> (index % 64) & 1 == 1);
+    let own = (head.format == EntryFormat::Kafka).then(|| Batch::parse(&data.body).ok()).flatten();
+    let body = own.and_then(|batch| {
+        // Compaction has usually removed the other records already.
+        if live.is_empty() || live.iter().map(|word| word.count_ones()).sum::<u32>() == batch.count {
+            return Some(data.body.clone());
+        }
+        Some(batch.filter(is_live).ok()?.finish(None))
+    });
+    let body = body.unwrap_or_else(|| from_pulsar::convert(&crate::convert::to_pulsar(data), &head, &is_live));
+    record_batch::append_at(&body, head.first_index(), head.messages, out); // I2
+    Ok(())
+}
+
+/// A batch as an uncompressed Pulsar body, which may be larger than a frame. For compaction.
+///
+/// # Errors
+/// The batch is corrupt or exceeds a limit.
+pub fn unpack(body: &[u8]) -> Result<Bytes, EntryError> {
+    let batch = Batch::parse(body)?;
+    batch.to_pulsar(&batch.decompress()?, false)
+}
+
+/// A batch with only the records whose offset deltas pass `keep`. They keep their deltas, timestamps and headers.
+///
+/// # Errors
+/// As [`unpack`].
+pub fn retain(body: &[u8], keep: impl Fn(u32) -> bool) -> Result<Bytes, EntryError> {
+    let batch = Batch::parse(body)?;
+    let kept = batch.filter(keep)?;
+    Ok(if batch.is_compressed() { kept.finish_compressed() } else { kept.finish(None) })
+}

@@ -1,0 +1,253 @@
+//! The layout of Kafka's record batch (magic 2).
+//!
+//! Header, big-endian: i64 base offset, i32 length of the rest, i32 leader epoch, i8 magic, u32 CRC32C of everything after it,
+//! i16 attributes, i32 last offset delta, i64 base and maximum timestamp, i64 producer id, i16 producer epoch, i32 base sequence,
+//! i32 number of records. The records follow, compressed as a whole.
+//!
+//! **Invariants**
+//! - I1  [`Batch::parse`] reads the header only.
+//! - I2  reading the records is bounded by [`RECORDS_BYTES_MAX`] and [`HEADERS_MAX`], whatever the batch declares.
+//! - I3  offset deltas ascend. They have gaps only after compaction.
+//!
+//! **Tests**  `kafka/tests.rs`.
+
+mod codec;
+mod pulsar;
+mod record;
+
+pub(crate) use pulsar::PRODUCER_NAME;
+pub use record::Record;
+
+use crate::error::EntryError;
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use std::borrow::Cow;
+use wire::payload::{BATCH_MESSAGES_MAX, PayloadError};
+
+/// Largest size of a batch's records after decompression.
+pub const RECORDS_BYTES_MAX: usize = 64 << 20;
+/// Most headers in all records of a batch. A header takes two bytes, but far more time and memory to convert.
+pub const HEADERS_MAX: usize = 250_000;
+
+const HEADER_BYTES: usize = 61;
+const LENGTH_AT: usize = 8;
+const LEADER_EPOCH_AT: usize = 12;
+const MAGIC_AT: usize = 16;
+const CRC_AT: usize = 17;
+const ATTRIBUTES_AT: usize = 21;
+const LAST_DELTA_AT: usize = 23;
+const MAGIC: u8 = 2;
+
+/// Bits of the attributes.
+const CODEC: u16 = 0x07;
+const LOG_APPEND_TIME: u16 = 0x08;
+const TRANSACTIONAL: u16 = 0x10;
+const CONTROL: u16 = 0x20;
+
+/// The place of a batch in the sequence of an idempotent producer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ProducerSequence {
+    pub producer_id: u64,
+    pub epoch: u16,
+    /// The sequence number of the first record, below 2^31.
+    pub first: u32,
+    pub records: u32,
+}
+
+/// A batch whose header has been parsed.
+#[derive(Clone, Copy, Debug)]
+pub struct Batch<'a> {
+    /// The offsets that it covers, 1 to [`BATCH_MESSAGES_MAX`].
+    pub offsets: u32,
+    /// Its records, at most `offsets`.
+    pub count: u32,
+    /// `None` unless the producer is idempotent.
+    pub sequence: Option<ProducerSequence>,
+    attributes: u16,
+    base_timestamp_ms: i64,
+    max_timestamp_ms: i64,
+    records: &'a [u8],
+}
+
+/// The size of the first batch in `bytes`.
+pub(crate) fn first_len(bytes: &[u8]) -> Result<usize, EntryError> {
+    let truncated = || PayloadError::Truncated { part: "record batch" }.into();
+    match bytes.get(MAGIC_AT) {
+        Some(&MAGIC) => (),
+        Some(other) => return Err(EntryError::UnsupportedMagic(*other)),
+        None => return Err(truncated()),
+    }
+    let length = ((&bytes[LENGTH_AT..]).get_u32() as usize).saturating_add(LEADER_EPOCH_AT);
+    if (HEADER_BYTES..=bytes.len()).contains(&length) { Ok(length) } else { Err(truncated()) }
+}
+
+pub(crate) fn verify_checksum(body: &[u8]) -> Result<(), EntryError> {
+    first_len(body)?;
+    let (stored, computed) = ((&body[CRC_AT..]).get_u32(), crc32c::crc32c(&body[ATTRIBUTES_AT..]));
+    if stored == computed { Ok(()) } else { Err(PayloadError::ChecksumMismatch { stored, computed }.into()) }
+}
+
+fn write_checksum(body: &mut [u8]) {
+    let checksum = crc32c::crc32c(&body[ATTRIBUTES_AT..]);
+    body[CRC_AT..ATTRIBUTES_AT].copy_from_slice(&checksum.to_be_bytes());
+}
+
+/// Appends a parsed or built batch so that it covers `offsets` offsets from `first`, without a leader epoch.
+pub(crate) fn append_at(body: &[u8], first: u64, offsets: u32, out: &mut BytesMut) {
+    let start = out.len();
+    out.extend_from_slice(body);
+    let copy = &mut out[start..];
+    copy[..LENGTH_AT].copy_from_slice(&first.to_be_bytes());
+    copy[LEADER_EPOCH_AT..MAGIC_AT].fill(0xff);
+    let (field, last_delta) = (&mut copy[LAST_DELTA_AT..][..4], offsets.saturating_sub(1).to_be_bytes());
+    if *field != last_delta {
+        field.copy_from_slice(&last_delta);
+        write_checksum(copy);
+    }
+}
+
+impl<'a> Batch<'a> {
+    /// Parses the header of a body that is exactly one batch. The checksum is not compared.
+    ///
+    /// # Errors
+    /// A wrong length or magic, or counts outside the limits.
+    pub fn parse(body: &'a [u8]) -> Result<Self, EntryError> {
+        if first_len(body)? != body.len() {
+            return Err(EntryError::InvalidBatch("bytes follow its declared length"));
+        }
+        let mut rest = &body[ATTRIBUTES_AT..];
+        let (attributes, last_delta) = (rest.get_u16(), rest.get_i32());
+        let (base_timestamp_ms, max_timestamp_ms) = (rest.get_i64(), rest.get_i64());
+        let (producer_id, epoch, first, count) = (rest.get_i64(), rest.get_i16(), rest.get_i32(), rest.get_u32());
+        let offsets = u32::try_from(last_delta).ok().map(|last| last + 1).filter(|offsets| count <= *offsets);
+        let offsets = offsets.ok_or(EntryError::InvalidBatch("its last offset delta does not cover its records"))?;
+        if offsets > BATCH_MESSAGES_MAX {
+            return Err(EntryError::BatchTooLarge { max: BATCH_MESSAGES_MAX as usize, unit: "records" });
+        }
+        let sequence = match (u64::try_from(producer_id), u16::try_from(epoch), u32::try_from(first)) {
+            (Err(_), ..) => None,
+            (Ok(producer_id), Ok(epoch), Ok(first)) => {
+                Some(ProducerSequence { producer_id, epoch, first, records: offsets })
+            }
+            (Ok(_), ..) => return Err(EntryError::InvalidBatch("it has a producer id, but no epoch or sequence")),
+        };
+        Ok(Self { offsets, count, sequence, attributes, base_timestamp_ms, max_timestamp_ms, records: rest })
+    }
+
+    /// The checks of a new batch that need only its header.
+    pub(crate) fn check_header(&self) -> Result<(), EntryError> {
+        if self.attributes & (TRANSACTIONAL | CONTROL) != 0 {
+            return Err(EntryError::InvalidBatch("Kafka transactions are not supported; remove transactional.id"));
+        }
+        if self.count == 0 {
+            return Err(EntryError::InvalidBatch("it has no records"));
+        }
+        Ok(())
+    }
+
+    pub fn is_compressed(&self) -> bool {
+        self.attributes & CODEC != 0
+    }
+
+    /// The latest timestamp, in Unix milliseconds; 0 if there is none. Some clients leave the maximum unset.
+    pub(crate) fn time_ms(&self) -> u64 {
+        u64::try_from(self.max_timestamp_ms.max(self.base_timestamp_ms)).unwrap_or(0)
+    }
+
+    /// The key of the first record, if it can be read without decompression.
+    pub(crate) fn first_key(&self) -> Option<&'a [u8]> {
+        if self.is_compressed() { None } else { record::first_key(self.records) }
+    }
+
+    /// The records, decompressed, for [`Self::for_each`].
+    ///
+    /// # Errors
+    /// They are corrupt, or larger than [`RECORDS_BYTES_MAX`].
+    pub fn decompress(&self) -> Result<Cow<'a, [u8]>, EntryError> {
+        codec::decompress(self.attributes & CODEC, self.records)
+    }
+
+    /// Calls `visit` with each record of the result of [`Self::decompress`].
+    ///
+    /// # Errors
+    /// The records are malformed, differ from what the header declares, or have more than [`HEADERS_MAX`] headers.
+    pub fn for_each<'r>(&self, mut records: &'r [u8], mut visit: impl FnMut(Record<'r>)) -> Result<(), EntryError> {
+        let (mut next_delta, mut headers_left) = (0, HEADERS_MAX);
+        for _ in 0..self.count {
+            let mut record = record::take(&mut records, self.base_timestamp_ms, headers_left)?;
+            if !(next_delta..self.offsets).contains(&record.offset_delta) {
+                return Err(EntryError::InvalidBatch("its offset deltas do not ascend from 0 to the last")); // I3
+            }
+            if self.attributes & LOG_APPEND_TIME != 0 {
+                record.timestamp_ms = self.max_timestamp_ms;
+            }
+            (next_delta, headers_left) = (record.offset_delta + 1, headers_left - record.headers.len());
+            visit(record);
+        }
+        if records.is_empty() { Ok(()) } else { Err(PayloadError::BatchMismatch { messages: self.count }.into()) }
+    }
+
+    /// A builder with the records whose offset deltas pass `keep`. The batch's time stays, because compaction compares it.
+    pub(crate) fn filter(&self, keep: impl Fn(u32) -> bool) -> Result<Builder, EntryError> {
+        let mut kept = Builder { max_timestamp_ms: Some(self.time_ms().cast_signed()), ..Builder::default() };
+        self.for_each(&self.decompress()?, |record| {
+            if keep(record.offset_delta) {
+                kept.push(&record);
+            }
+        })?;
+        Ok(kept)
+    }
+}
+
+/// Builds a batch with base offset 0.
+#[derive(Debug, Default)]
+pub struct Builder {
+    records: Vec<u8>,
+    count: u32,
+    last_delta: u32,
+    base_timestamp_ms: Option<i64>,
+    max_timestamp_ms: Option<i64>,
+}
+
+impl Builder {
+    /// Appends a record. Offset deltas must ascend.
+    pub fn push(&mut self, record: &Record<'_>) {
+        record::put(record, *self.base_timestamp_ms.get_or_insert(record.timestamp_ms), &mut self.records);
+        self.max_timestamp_ms = self.max_timestamp_ms.max(Some(record.timestamp_ms));
+        (self.count, self.last_delta) = (self.count + 1, record.offset_delta);
+    }
+
+    /// The batch, uncompressed. `sequence.records` is ignored.
+    pub fn finish(self, sequence: Option<ProducerSequence>) -> Bytes {
+        self.encode(0, &self.records, sequence)
+    }
+
+    /// The batch compressed with gzip, which every client can read.
+    pub(crate) fn finish_compressed(self) -> Bytes {
+        match codec::gzip(&self.records) {
+            Some(records) => self.encode(codec::GZIP, &records, None),
+            None => self.finish(None),
+        }
+    }
+
+    fn encode(&self, attributes: u16, records: &[u8], sequence: Option<ProducerSequence>) -> Bytes {
+        let length = HEADER_BYTES + records.len();
+        let mut body = Vec::with_capacity(length);
+        body.put_u64(0);
+        body.put_u32(u32::try_from(length - LEADER_EPOCH_AT).expect("record batch: it is below 4 GiB"));
+        body.put_i32(-1);
+        body.put_u8(MAGIC);
+        body.put_u32(0);
+        body.put_u16(attributes);
+        body.put_u32(self.last_delta);
+        body.put_i64(self.base_timestamp_ms.unwrap_or(-1));
+        body.put_i64(self.max_timestamp_ms.unwrap_or(-1));
+        // All bits set is −1, which stands for none.
+        body.put_u64(sequence.map_or(u64::MAX, |sequence| sequence.producer_id));
+        body.put_u16(sequence.map_or(u16::MAX, |sequence| sequence.epoch));
+        body.put_u32(sequence.map_or(u32::MAX, |sequence| sequence.first));
+        body.put_u32(self.count);
+        body.put_slice(records);
+        write_checksum(&mut body);
+        body.into()
+    }
+}
