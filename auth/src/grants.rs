@@ -62,6 +62,11 @@ impl Grants {
                 && self.topics.get(&topic.partitioned()).is_some_and(|roles| has_action(roles, role, action)))
     }
 
+    /// Whether `role` may do `action` on at least one topic.
+    pub fn allows_some_topic(&self, role: &str, action: Action) -> bool {
+        self.allows_namespace(role, action) || self.topics.values().any(|roles| has_action(roles, role, action))
+    }
+
     /// Checks `role` against the role list of `subscription` (I2). `Open` is not a grant: consume is required too.
     pub fn subscription_access(&self, role: &str, subscription: &SubscriptionName) -> Access {
         match self.subscriptions.get(subscription.as_str()) {

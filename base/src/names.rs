@@ -223,6 +223,9 @@ pub struct TopicName {
 }
 
 impl TopicName {
+    /// The local name of the topic that stores a namespace's consumer groups. Kafka's `__consumer_offsets` may be a user's topic.
+    pub const GROUP_COORDINATOR: &'static str = "__meridian_groups";
+
     /// Parses a full (`domain://tenant/ns/local`) or short name (`local`, `tenant/ns/local`).
     ///
     /// # Errors
@@ -327,11 +330,17 @@ impl TopicName {
             && self.partitioned().local() == "transaction_coordinator_assign"
     }
 
+    /// Whether this is the topic of its namespace's coordinator of consumer groups.
+    pub fn is_group_coordinator(&self) -> bool {
+        self.is_persistent() && self.local() == Self::GROUP_COORDINATOR
+    }
+
     /// Whether this is a system topic, used internally by Meridian or its clients and omitted from listings.
     pub fn is_system(&self) -> bool {
         let local = self.partitioned();
         let local = local.local();
         local == "__change_events"
+            || local == Self::GROUP_COORDINATOR
             || local.starts_with("__transaction_")
             || local.ends_with("__transaction_pending_ack")
             || local == "transaction_coordinator_assign"

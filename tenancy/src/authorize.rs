@@ -11,7 +11,7 @@
 //! - I2  a denial depends only on the request, never on what exists: an unknown tenant and a forbidden one get the same error, so
 //!   that names of other tenants cannot be probed.
 //! - I3  system topics and the namespace `pulsar/system` are open to super users only, except for lookups of the
-//!   transaction coordinators.
+//!   transaction coordinators, and for consumer groups, which count as subscriptions of their coordinator's topic.
 //! - I4  in a suspended tenant no client produces or consumes, and its own roles may only read its record. Only callers that
 //!   would otherwise be allowed learn of the suspension.
 //!
@@ -95,7 +95,7 @@ fn check_permissions(
 }
 
 fn allows(directory: &Directory, role: &str, op: Operation, on: Object<'_>) -> bool {
-    if is_system(on) {
+    if is_system(op, on) {
         // I3. Every client must find the transaction coordinators.
         return op == Operation::Lookup && on.topic().is_some_and(TopicName::is_coordinator);
     }
@@ -107,9 +107,11 @@ fn allows(directory: &Directory, role: &str, op: Operation, on: Object<'_>) -> b
     }
 }
 
-fn is_system(on: Object<'_>) -> bool {
+fn is_system(op: Operation, on: Object<'_>) -> bool {
+    let is_for_groups =
+        |topic: &TopicName| topic.is_group_coordinator() && matches!(op, Operation::Lookup | Operation::Consume);
     let system = |namespace: &NamespaceName| namespace.tenant().as_str() == "pulsar" && namespace.local() == "system";
-    on.topic().is_some_and(TopicName::is_system) || on.namespace().is_some_and(system)
+    on.topic().is_some_and(|topic| topic.is_system() && !is_for_groups(topic)) || on.namespace().is_some_and(system)
 }
 
 fn administers(directory: &Directory, role: &str, on: Object<'_>) -> bool {
@@ -120,6 +122,13 @@ fn is_granted(directory: &Directory, role: &str, actions: &[Action], on: Object<
     let Some(policies) = on.namespace().and_then(|namespace| directory.namespace(namespace)) else { return false };
     let grants = &policies.grants;
     let granted = actions.iter().any(|action| match on.topic() {
+        // A member can disrupt its group on all topics, so a role with single topics must be in the group's role list.
+        Some(topic) if topic.is_group_coordinator() => match on.subscription() {
+            Some(group) if !grants.subscription_roles().contains_key(group.as_str()) => {
+                grants.allows_namespace(role, *action)
+            }
+            Some(_) | None => grants.allows_some_topic(role, *action),
+        },
         Some(topic) => grants.allows_topic(role, *action, topic),
         None => grants.allows_namespace(role, *action),
     });
@@ -143,11 +152,13 @@ fn deny(principal: Option<&Principal>, op: Operation, on: Object<'_>) -> Denied 
         _ if !op.applies_to(on) => {
             ("the operation does not apply to it".to_owned(), "specify the correct object".to_owned())
         }
-        (Needs::TenantAdmin, Some(tenant), _) if !is_system(on) => (
+        (Needs::TenantAdmin, Some(tenant), _) if !is_system(op, on) => (
             format!("it needs to be an admin role of tenant {tenant}"),
             format!("a super user adds it with `meridian admin tenants update {tenant} --admin-roles {role}`"),
         ),
-        (Needs::Any(actions), _, Some(namespace)) if !is_system(on) => missing_grant_text(actions, namespace, role, on),
+        (Needs::Any(actions), _, Some(namespace)) if !is_system(op, on) => {
+            missing_grant_text(actions, namespace, role, on)
+        }
         _ => ("it needs to be a super user".to_owned(), "add the role to superUserRoles of the server".to_owned()),
     };
     Denied { who, verb: op.verb(), object: on.to_string(), missing, remedy }

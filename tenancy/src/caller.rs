@@ -42,6 +42,25 @@ impl<'a> From<&'a Principal> for Caller<'a> {
     }
 }
 
+/// A [`Caller`] for a request that waits.
+#[derive(Clone, Debug)]
+pub struct OwnedCaller {
+    principal: Principal,
+    original: Option<Principal>,
+}
+
+impl From<Caller<'_>> for OwnedCaller {
+    fn from(caller: Caller<'_>) -> Self {
+        Self { principal: caller.principal.clone(), original: caller.original.cloned() }
+    }
+}
+
+impl OwnedCaller {
+    pub fn as_caller(&self) -> Caller<'_> {
+        Caller { principal: &self.principal, original: self.original.as_ref() }
+    }
+}
+
 impl<'a> Caller<'a> {
     /// The role shown in stats and logs: behind a proxy the original principal, as in Pulsar.
     pub fn role(self) -> &'a str {

@@ -11,7 +11,7 @@ pub(crate) mod sweep;
 
 use crate::cluster::hand_over::hand_over;
 use crate::handler::call::Call;
-use crate::handler::commands::unexpected;
+use crate::handler::commands::{check_deleted, command, unexpected};
 use crate::handler::record::{
     Edit, edit_namespace, edit_record, policies, purge, put_json, require_namespace, transact,
 };
@@ -96,7 +96,16 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     if full {
         return Err(not_empty(&namespace));
     }
-    delete_record(context, namespace, |_| Ok(Step::Reply(no_content())))
+    // Its consumer groups go with it.
+    let Some(groups) = api::group::coordinator_topic(&namespace).filter(|topic| directory.has_topic(topic)) else {
+        return delete_record(context, namespace, |_| Ok(Step::Reply(no_content())));
+    };
+    Step::command(AdminCommand::BeginNamespaceDeletion { namespace: namespace.clone() }, move |_, _| {
+        Step::commands(vec![command(groups, TopicOp::Delete { force: Force::Yes })], move |context, replies| {
+            check_deleted(replies)?;
+            delete_record(context, namespace, |_| Ok(Step::Reply(no_content())))
+        })
+    })
 }
 
 fn not_empty(namespace: &NamespaceName) -> ApiError {

@@ -7,10 +7,15 @@ use base::{NamespaceName, TopicName};
 use bytes::Bytes;
 
 /// The local name of the system topic that stores a namespace's groups.
-pub const COORDINATOR_TOPIC: &str = "__consumer_offsets";
+pub const COORDINATOR_TOPIC: &str = TopicName::GROUP_COORDINATOR;
 
 pub fn coordinator_topic(namespace: &NamespaceName) -> Option<TopicName> {
     TopicName::parse(&format!("persistent://{namespace}/{COORDINATOR_TOPIC}")).ok()
+}
+
+/// The error text for a use of a [`coordinator_topic`] as an ordinary topic.
+pub fn reserved_for_coordinator(topic: &TopicName) -> String {
+    format!("topic {topic} stores the consumer groups of its namespace; use another topic")
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,17 +32,41 @@ pub enum GroupOp {
     /// The response waits until the rebalance has all members.
     Join(Join),
     /// The response waits for the leader's assignments. Only the leader sends any, by member id.
-    Sync { member: Member, generation: i32, assignments: Vec<(String, Bytes)> },
-    Heartbeat { member: Member, generation: i32 },
+    Sync {
+        member: Member,
+        generation: i32,
+        assignments: Vec<(String, Bytes)>,
+    },
+    Heartbeat {
+        member: Member,
+        generation: i32,
+    },
     Leave(Vec<Member>),
     /// A negative generation commits for a group without members. The response waits until the offsets are durable.
-    Commit { member: Member, generation: i32, offsets: Vec<(Partition, CommittedOffset)> },
+    Commit {
+        member: Member,
+        generation: i32,
+        offsets: Vec<(Partition, CommittedOffset)>,
+    },
     /// `None`: all of the group's offsets.
     FetchOffsets(Option<Vec<Partition>>),
     DeleteOffsets(Vec<Partition>),
     Describe,
     List,
     Delete,
+}
+
+impl GroupOp {
+    /// How many assignments, members or partitions it names.
+    pub fn items(&self) -> usize {
+        match self {
+            Self::Sync { assignments, .. } => assignments.len(),
+            Self::Leave(members) => members.len(),
+            Self::Commit { offsets, .. } => offsets.len(),
+            Self::FetchOffsets(Some(partitions)) | Self::DeleteOffsets(partitions) => partitions.len(),
+            _ => 0,
+        }
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -87,7 +116,11 @@ pub enum GroupReply {
     /// To `Heartbeat` and `Delete`.
     Done,
     Joined(Joined),
-    Synced { protocol_type: String, protocol: String, assignment: Bytes },
+    Synced {
+        protocol_type: String,
+        protocol: String,
+        assignment: Bytes,
+    },
     /// To `Leave`, `Commit` and `DeleteOffsets`: the outcome for each item, in the request's order.
     Each(Vec<Result<(), GroupError>>),
     /// Without the partitions that have no offset.

@@ -1,1 +1,56 @@
-//! Consumer groups: membership, rebalances and committed offsets.
+//! Consumer groups: the coordinator of Kafka's classic group protocol for one namespace, with its state in a [`table::Table`].
+//!
+//! | module | job |
+//! |---|---|
+//! | [`limits`] | bounds and time-outs |
+//! | `member`, `group` | membership and rebalances, in memory |
+//! | `rows` | the keys and values of the table |
+//! | `offsets` | a group's committed offsets |
+//! | `coordinator` | requests, timers, and responses that wait for the log |
+//!
+//! **Out of scope**  Kafka's frames (`kafka`), the log (`topic::group_host`), the permission to use a group (`broker`).
+//!
+//! **Tests**  `coordinator/tests.rs`; `coordinator/random_tests.rs` crashes the coordinator under random requests.
+
+mod coordinator;
+mod group;
+pub mod limits;
+mod member;
+mod offsets;
+mod rows;
+
+use api::group::{GroupError, GroupReply, Partition};
+use api::io::ConnId;
+pub use coordinator::Coordinator;
+
+pub type Outcome = Result<GroupReply, GroupError>;
+
+/// The client that waits for a response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Requester {
+    pub conn: ConnId,
+    pub request_id: u64,
+}
+
+/// Distinguishes a partition from a deleted one of the same name, whose offsets mean nothing in it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Incarnation {
+    /// Of the partitioned topic, if there is one.
+    pub topic: u64,
+    /// Of the log; 0 for a partition whose log is not created yet.
+    pub log: u64,
+}
+
+impl Incarnation {
+    fn continues(self, earlier: Self) -> bool {
+        if earlier.log == 0 { self.topic == earlier.topic } else { self.log == earlier.log }
+    }
+}
+
+/// The namespace's topics, and the permissions of one request's sender.
+pub trait Catalog {
+    /// `None` if the partition does not exist.
+    fn incarnation(&self, partition: &Partition) -> Option<Incarnation>;
+    fn may_consume(&self, group: &str, partition: &Partition) -> bool;
+    fn may_use(&self, group: &str) -> bool;
+}

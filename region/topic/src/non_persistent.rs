@@ -159,7 +159,10 @@ impl NonPersistentTopic {
                 let reason = format!("topic {} is non-persistent, and transactions need a persistent one", self.name);
                 call.reject(ErrorCode::TopicNotFound, &reason, env.out);
             }
-            TopicCall::LastMessage { .. } | TopicCall::Offsets(_) | TopicCall::Group(_) | TopicCall::LinkOpen { .. } => {
+            TopicCall::LastMessage { .. }
+            | TopicCall::Offsets(_)
+            | TopicCall::Group(_)
+            | TopicCall::LinkOpen { .. } => {
                 let reason = format!("topic {} is non-persistent and has no log", self.name);
                 call.reject(ErrorCode::NotAllowed, &reason, env.out);
             }

@@ -95,6 +95,9 @@ impl TopicSettings {
         if name.is_coordinator() {
             return Err("the log of a transaction coordinator stays on the disks".to_owned());
         }
+        if name.is_group_coordinator() {
+            return Err("the log of a group coordinator stays on the disks".to_owned());
+        }
         offload_rules::rule(core, name.namespace(), &self.policies.storage.offload)
     }
 

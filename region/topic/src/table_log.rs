@@ -26,7 +26,7 @@ const SIMULATED_SNAPSHOT_BYTES: u64 = 2_000;
 
 /// Whether this cursor of this topic belongs to a table, and is no subscription.
 pub(crate) fn is_table_cursor(topic: &TopicName, cursor: &str) -> bool {
-    cursor == CURSOR && api::txn::coordinator_of(topic).is_some()
+    cursor == CURSOR && (api::txn::coordinator_of(topic).is_some() || topic.is_group_coordinator())
 }
 
 fn find_cursor(log: &TopicLog) -> Option<(CursorId, Position)> {

@@ -22,7 +22,8 @@ fn query_all(
     op: TopicOp,
     then: impl FnOnce(&Context<'_>, Vec<(TopicName, AdminReply)>) -> Next + Send + 'static,
 ) -> Next {
-    let topics = context.directory().topics_of(namespace, Domain::Persistent, None, usize::MAX);
+    let mut topics = context.directory().topics_of(namespace, Domain::Persistent, None, usize::MAX);
+    topics.retain(|topic| !topic.is_group_coordinator());
     let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
     Step::commands(commands, move |context, replies| {
         let mut results = Vec::with_capacity(topics.len());

@@ -40,6 +40,17 @@ fn the_namespace_of_the_transaction_coordinators_is_not_deleted_once_they_are_us
 }
 
 #[test]
+fn consumer_groups_are_not_listed_and_are_deleted_with_their_namespace() {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Put, &format!("/admin/v2/persistent/acme/orders/{}", api::group::COORDINATOR_TOPIC), "");
+    assert_eq!(fixture.get("/admin/v2/persistent/acme/orders"), json!([]));
+    fixture.ok(Delete, NS, "");
+    for prefix in ["/topics/acme/", "/ml/acme/", "/namespaces/acme/"] {
+        assert_eq!(fixture.meta.iter_prefix(prefix).count(), 0, "{prefix}");
+    }
+}
+
+#[test]
 fn a_namespace_with_topics_is_deleted_only_by_force() {
     let mut fixture = Fixture::seeded();
     fixture.ok(Put, "/admin/v2/persistent/acme/orders/t", "");

@@ -137,6 +137,10 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
     if topic.is_coordinator() && router.core.directory.defaults().transactions && is_for_messages(&op) {
         return reply::fail(router.out, id, FailureKind::NotAllowed, api::txn::reserved_for_coordinator(topic));
     }
+    // It is deleted with its namespace.
+    if topic.is_group_coordinator() && is_for_messages(&op) && !matches!(op, TopicOp::Delete { .. }) {
+        return reply::fail(router.out, id, FailureKind::NotAllowed, api::group::reserved_for_coordinator(topic));
+    }
     let exists = router.core.directory.has_topic(topic) || router.topics.has(topic);
     let create = match (&op, exists) {
         (TopicOp::Create { .. }, true) => {

@@ -67,7 +67,7 @@ pub(crate) fn page(
             directory.namespace_after(Some(&namespace)).filter(|next| scope.covers_namespace(next)).map(start)
         };
         budget -= names.len().max(1);
-        for name in names.into_iter().filter(|name| scope.covers(name)) {
+        for name in names.into_iter().filter(|name| scope.covers(name) && !name.is_group_coordinator()) {
             let has_policies = directory.topic_policies(&name).is_some();
             let state = if (has_policies && is_replicated(directory.effective(&name))) || (!has_policies && by_default)
             {

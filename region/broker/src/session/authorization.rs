@@ -64,7 +64,7 @@ impl SessionEnv<'_> {
     }
 
     /// Assigns a connection to the tenant of a topic that it was authorized for.
-    fn set_class(&mut self, conn: ConnId, tenant: &TenantName) {
+    pub(super) fn set_class(&mut self, conn: ConnId, tenant: &TenantName) {
         let class = self.router.limits.classes.register(tenant, &self.router.core.directory);
         let Some(session) = self.sessions.get_mut(&conn) else { return };
         if class != SchedulingClass::UNASSIGNED && std::mem::replace(&mut session.class, class) != class {
@@ -76,7 +76,7 @@ impl SessionEnv<'_> {
     /// Parses a topic name and authorizes the operation.
     ///
     /// # Errors
-    /// `InvalidName`, `Unauthorized`, or `NotAllowed` for the topic of a transaction coordinator.
+    /// `InvalidName`, `Unauthorized`, or `NotAllowed` for the topic of a coordinator.
     pub(crate) fn authorize_topic(
         &mut self,
         conn: ConnId,
@@ -86,6 +86,9 @@ impl SessionEnv<'_> {
         let name = parse_topic(text)?;
         // Also for a missing tenant, so that clients cannot discover which tenants exist.
         self.authorize(conn, operation, Object::Topic(&name))?;
+        if name.is_group_coordinator() && operation != Operation::Lookup {
+            return Err((ErrorCode::NotAllowed, api::group::reserved_for_coordinator(&name)));
+        }
         if !name.is_coordinator() {
             self.set_class(conn, name.tenant());
         } else if operation == Operation::Produce {
@@ -111,6 +114,9 @@ impl SessionEnv<'_> {
         self.authorize(conn, operation, Object::Subscription(&name, &subscription))?;
         if name.is_coordinator() {
             return Err((ErrorCode::NotAllowed, api::txn::reserved_for_coordinator(&name)));
+        }
+        if name.is_group_coordinator() {
+            return Err((ErrorCode::NotAllowed, api::group::reserved_for_coordinator(&name)));
         }
         self.set_class(conn, name.tenant());
         Ok((name, subscription))

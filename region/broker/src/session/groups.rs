@@ -1,10 +1,66 @@
-//! Requests of consumer groups.
+//! Requests of consumer groups: checks the permission to use the group, and passes them to the namespace's coordinator.
+//!
+//! A group is authorized as a subscription of the coordinator's topic, and each of its offsets as a subscription of that offset's
+//! topic. The coordinator enforces the latter, because only it knows all of a group's topics.
+
+#[cfg(test)]
+mod tests;
 
 use crate::session::env::SessionEnv;
-use api::event::ErrorCode;
+use crate::session::table::Session;
+use api::group::{GroupError, GroupOp, GroupRequest, Partition, coordinator_topic};
 use api::io::ConnId;
-use api::group::GroupRequest;
+use base::{SubscriptionName, TopicName};
+use groups::limits::ITEMS_MAX;
+use std::collections::BTreeMap;
+use tenancy::{Object, Operation, OwnedCaller};
+use topic::call::TopicCall;
+use topic::call::group::GroupCall;
+use topic::group_host::log_of;
+use topic::log::replay::CreateTopic;
+use wire::stored::EntryFormat;
 
 pub(crate) fn handle(conn: ConnId, request: GroupRequest, env: &mut SessionEnv<'_>) {
-    env.router.out.reject(conn, request.request_id, (ErrorCode::NotAllowed, "this request is not supported".to_owned()));
+    let caller = env.sessions.get(&conn).and_then(Session::caller).map(OwnedCaller::from);
+    let call = GroupCall { conn, request, caller };
+    match admit(conn, &call.request, env) {
+        Ok(topic) => {
+            let create = CreateTopic::IfAbsent { properties: BTreeMap::new() };
+            env.router.call(&topic, create, TopicCall::Group(Box::new(call)));
+        }
+        Err(error) => call.fail(error, env.router.out),
+    }
+}
+
+/// Returns the coordinator's topic.
+fn admit(conn: ConnId, request: &GroupRequest, env: &mut SessionEnv<'_>) -> Result<TopicName, GroupError> {
+    let topic = coordinator_topic(&request.namespace).ok_or(GroupError::NotCoordinator)?;
+    let authorized = if matches!(request.op, GroupOp::List) {
+        env.authorize(conn, Operation::Lookup, Object::Topic(&topic))
+    } else {
+        let group = SubscriptionName::parse(&request.group).map_err(|_| GroupError::InvalidGroupId)?;
+        env.authorize(conn, Operation::Consume, Object::Subscription(&topic, &group))
+            .map(|()| audit_topics(conn, request, &group, env))
+    };
+    authorized.map_err(|_| GroupError::GroupUnauthorized)?;
+    env.set_class(conn, topic.tenant());
+    env.require_namespace(&topic).map_err(|_| GroupError::NotCoordinator)?;
+    // An older node would treat the topic as an ordinary one, and expire the table.
+    env.router.core.check_format(EntryFormat::Kafka).map_err(|_| GroupError::Unavailable)?;
+    Ok(topic)
+}
+
+/// Writes the first topic that the coordinator will deny to the audit log.
+fn audit_topics(conn: ConnId, request: &GroupRequest, group: &SubscriptionName, env: &mut SessionEnv<'_>) {
+    let mut named: Vec<&Partition> = match &request.op {
+        GroupOp::Commit { offsets, .. } => offsets.iter().map(|(partition, _)| partition).collect(),
+        GroupOp::FetchOffsets(Some(partitions)) | GroupOp::DeleteOffsets(partitions) => partitions.iter().collect(),
+        _ => return,
+    };
+    named.dedup_by_key(|partition| &partition.topic);
+    let logs = named.into_iter().take(ITEMS_MAX).filter_map(|one| log_of(&request.namespace, one, env.router.core));
+    let mut checks = logs.map(|log| env.check_permission(conn, Operation::Consume, Object::Subscription(&log, group)));
+    if let Some(denied) = checks.find_map(Result::err) {
+        env.audit_denied(conn, Operation::Consume, &denied);
+    }
 }

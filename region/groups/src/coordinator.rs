@@ -1,0 +1,329 @@
+//! The coordinator: passes requests and deadlines to groups, stores them, and holds responses until the log is durable.
+//!
+//! **Invariants**
+//! - I1  every request gets exactly one response, at the latest from [`Coordinator::close`].
+//! - I2  a client learns an assignment or the result of a change to offsets only once that is durable.
+//! - I3  offsets are returned only after a later write is durable. A coordinator that was replaced without noticing cannot write.
+//! - I4  a member id is used once: no id is sent before this coordinator's epoch is durable.
+
+#[cfg(test)]
+mod random_tests;
+#[cfg(test)]
+mod tests;
+
+use crate::group::{Group, Step};
+use crate::limits::{
+    EMPTY_RETENTION, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX, OFFSETS_RETENTION, WAITING_BYTES_MAX,
+    WAITING_MAX,
+};
+use crate::member::MemberIds;
+use crate::offsets::{Offsets, row_bytes};
+use crate::rows::{self, OffsetRow};
+use crate::{Catalog, Outcome, Requester};
+use api::group::{GroupDescription, GroupError, GroupOp, GroupReply, GroupState};
+use base::{Mono, Now};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use table::{Change, CorruptEntry, Table, Version};
+
+/// Deadlines handled in one step: at most so many groups, and no further one after groups of this size.
+const DUE_AT_ONCE_MAX: usize = 256;
+const DUE_BYTES_MAX: usize = 1 << 20;
+/// How often a group that commits is searched for offsets of deleted topics.
+const CLEANUP_INTERVAL: Duration = Duration::from_secs(3_600);
+/// The memory of an item of a reply, besides its texts.
+const ITEM_BYTES: usize = 64;
+
+/// A group, and what the coordinator tracks of it.
+#[derive(Debug)]
+struct Slot {
+    group: Group,
+    /// The entry with the group's newest row.
+    version: Version,
+    row_bytes: usize,
+    offset_bytes: usize,
+    /// Its part of the namespace's bytes.
+    charged: usize,
+    due: Option<Mono>,
+    next_cleanup: Mono,
+}
+
+impl Slot {
+    fn new(group: Group, version: Version, row_bytes: usize) -> Box<Self> {
+        Box::new(Self { group, version, row_bytes, offset_bytes: 0, charged: 0, due: None, next_cleanup: Mono(0) })
+    }
+
+    fn exists(&self) -> bool {
+        !self.group.is_idle() || self.row_bytes + self.offset_bytes > 0
+    }
+
+    /// The time until an idle group is deleted.
+    fn time_left(&self, now: Now) -> Option<Duration> {
+        let retention = if self.offset_bytes == 0 { EMPTY_RETENTION } else { OFFSETS_RETENTION };
+        let unused = Duration::from_millis(now.wall_ms.saturating_sub(self.group.used_ms));
+        self.group.is_idle().then(|| retention.saturating_sub(unused))
+    }
+}
+
+/// What waits for one entry of the log.
+#[derive(Debug, Default)]
+struct Waiting {
+    responses: Vec<(Requester, Outcome)>,
+    bytes: usize,
+}
+
+/// The coordinator of one namespace's groups.
+#[derive(Debug)]
+pub struct Coordinator {
+    table: Table,
+    groups: BTreeMap<String, Box<Slot>>,
+    bytes: usize,
+    timers: BTreeSet<(Mono, String)>,
+    ids: MemberIds,
+    /// The entry with the epoch (I4).
+    opened: Version,
+    waiting: BTreeMap<Version, Waiting>,
+    waiting_count: usize,
+    waiting_bytes: usize,
+    responses: Vec<(Requester, Outcome)>,
+}
+
+impl Coordinator {
+    /// Resumes from a replayed table. Each group continues in its last completed generation, with new sessions.
+    ///
+    /// # Errors
+    /// A row cannot be read.
+    pub fn open(mut table: Table, now: Now) -> Result<Self, CorruptEntry> {
+        let last = table.get(rows::EPOCH).map_or(Some(&[0; 8]), <[u8]>::first_chunk).ok_or(CorruptEntry)?;
+        // The clock covers a table that was deleted, or is another region's.
+        let epoch = u64::from_be_bytes(*last).saturating_add(1).max(now.wall_ms);
+        let opened = table.write(&[Change::Put(rows::EPOCH, &epoch.to_be_bytes())]);
+        let stored = read_groups(&table, opened, now).ok_or(CorruptEntry)?;
+        let mut coordinator = Self {
+            table,
+            groups: BTreeMap::new(),
+            bytes: 0,
+            timers: BTreeSet::new(),
+            ids: MemberIds { epoch, issued: 0 },
+            opened,
+            waiting: BTreeMap::new(),
+            waiting_count: 0,
+            waiting_bytes: 0,
+            responses: Vec::new(),
+        };
+        stored.into_iter().for_each(|(name, slot)| coordinator.keep(name, slot, now));
+        Ok(coordinator)
+    }
+
+    /// The table, whose entries the host appends and confirms.
+    pub fn table_mut(&mut self) -> &mut Table {
+        &mut self.table
+    }
+
+    /// The responses that can be sent, including those that waited for entries that are now confirmed.
+    pub fn take_responses(&mut self) -> Vec<(Requester, Outcome)> {
+        while let Some(first) = self.waiting.first_entry().filter(|first| self.table.is_durable(*first.key())) {
+            let Waiting { responses, bytes } = first.remove();
+            self.waiting_count -= responses.len();
+            self.waiting_bytes -= bytes;
+            self.responses.extend(responses);
+        }
+        std::mem::take(&mut self.responses)
+    }
+
+    /// Handles a request whose sender may use the group.
+    pub fn handle(&mut self, to: Requester, name: String, op: GroupOp, catalog: &dyn Catalog, now: Now) {
+        if let Err(error) = self.admit(&name, &op) {
+            return self.responses.push((to, Err(error)));
+        }
+        let (mut slot, mut step) = self.take(&name, now);
+        match op {
+            GroupOp::Join(join) => {
+                let joined = slot.group.join(to, &join, &mut self.ids, &mut step);
+                step.responses.extend(joined.err().map(|error| (to, Err(error))));
+            }
+            GroupOp::Sync { member, generation, assignments } => {
+                let synced = slot.group.sync(to, (&member, generation), &assignments, &mut step);
+                step.responses.extend(synced.err().map(|error| (to, Err(error))));
+            }
+            GroupOp::Leave(members) => {
+                let reply = slot.group.leave(&members, &mut step);
+                self.responses.push((to, Ok(reply)));
+            }
+            GroupOp::Heartbeat { member, generation } => {
+                self.responses.push((to, slot.group.heartbeat(&member, generation, now.mono)));
+            }
+            GroupOp::Describe => {
+                let state = if slot.exists() { slot.group.state } else { GroupState::Dead };
+                let description = GroupDescription { state, ..slot.group.describe(&name) };
+                self.responses.push((to, Ok(GroupReply::Described(description))));
+            }
+            GroupOp::List => {
+                // The request's own name may be that of a group, which is out of the map now.
+                let own = Some((&name, &slot)).filter(|_| slot.exists());
+                let shown = self.groups.iter().chain(own).filter(|(name, _)| catalog.may_use(name));
+                let list = shown.map(|(name, slot)| slot.group.summary(name)).collect();
+                self.responses.push((to, Ok(GroupReply::Listed(list))));
+            }
+            op @ (GroupOp::Commit { .. } | GroupOp::FetchOffsets(_) | GroupOp::DeleteOffsets(_) | GroupOp::Delete) => {
+                let mut traffic = op.items() * ITEM_BYTES;
+                let outcome = self.handle_offsets((&name, &mut slot), op, catalog, &step, &mut traffic);
+                let version = self.table.write(&[]); // I2, I3
+                self.defer(version, vec![(to, outcome)], traffic);
+            }
+        }
+        self.finish(name, slot, step);
+    }
+
+    fn admit(&self, name: &str, op: &GroupOp) -> Result<(), GroupError> {
+        let is_backlogged = self.waiting_count >= WAITING_MAX || self.waiting_bytes >= WAITING_BYTES_MAX;
+        match op {
+            GroupOp::List => Ok(()),
+            _ if name.is_empty() || name.len() > NAME_BYTES_MAX => Err(GroupError::InvalidGroupId),
+            _ if op.items() > ITEMS_MAX => Err(GroupError::Full),
+            // These never wait, so members keep their sessions while the log is slow.
+            GroupOp::Heartbeat { .. } | GroupOp::Leave(_) | GroupOp::Describe => Ok(()),
+            _ if is_backlogged => Err(GroupError::Unavailable),
+            _ => Ok(()),
+        }
+    }
+
+    fn handle_offsets(
+        &mut self,
+        (name, slot): (&str, &mut Slot),
+        op: GroupOp,
+        catalog: &dyn Catalog,
+        step: &Step,
+        traffic: &mut usize,
+    ) -> Outcome {
+        let (exists, now) = (slot.exists(), step.now);
+        let mut stored =
+            Offsets { group: name, table: &mut self.table, catalog, bytes: &mut slot.offset_bytes, traffic };
+        match op {
+            GroupOp::FetchOffsets(partitions) => stored.fetch(partitions),
+            GroupOp::Commit { generation: 0.., .. } if !exists => Err(GroupError::IllegalGeneration),
+            GroupOp::Commit { member, generation, offsets } => {
+                slot.group.check_commit(&member, generation, now.mono)?;
+                if slot.next_cleanup <= now.mono {
+                    slot.next_cleanup = now.mono + CLEANUP_INTERVAL;
+                    stored.remove_obsolete(now.wall_ms);
+                }
+                let outcomes = stored.commit(offsets, step);
+                if outcomes.iter().any(Result::is_ok) {
+                    slot.group.used_ms = now.wall_ms;
+                }
+                Ok(GroupReply::Each(outcomes))
+            }
+            _ if !exists => Err(GroupError::NotFound),
+            GroupOp::DeleteOffsets(partitions) => stored.delete(&partitions, &slot.group),
+            _ if slot.group.state != GroupState::Empty => Err(GroupError::NotEmpty),
+            _ if !stored.may_delete_all() => Err(GroupError::GroupUnauthorized),
+            _ => {
+                self.delete(name, slot);
+                Ok(GroupReply::Done)
+            }
+        }
+    }
+
+    fn delete(&mut self, name: &str, slot: &mut Slot) {
+        let (group, offsets) = (rows::key(rows::GROUPS, name), rows::key(rows::OFFSETS, name));
+        self.table.write(&[Change::Remove(&group), Change::RemovePrefix(&offsets)]);
+        (slot.group, slot.row_bytes, slot.offset_bytes) = (Group::new(), 0, 0);
+    }
+
+    // ---- bookkeeping ----
+
+    /// Removes a group for one step, or makes a new one; [`Self::finish`] puts it back.
+    fn take(&mut self, name: &str, now: Now) -> (Box<Slot>, Step) {
+        let found = self.groups.remove(name);
+        let has_room = found.is_some() || self.groups.len() < GROUPS_MAX;
+        let room = if has_room { NAMESPACE_BYTES_MAX.saturating_sub(self.bytes) } else { 0 };
+        let slot = found.unwrap_or_else(|| Slot::new(Group::new(), self.opened, 0));
+        self.bytes -= slot.charged;
+        slot.due.map(|due| self.timers.remove(&(due, name.to_owned())));
+        (slot, Step { now, room, responses: Vec::new(), must_store: false })
+    }
+
+    fn finish(&mut self, name: String, mut slot: Box<Slot>, step: Step) {
+        let mut written = 0;
+        if step.must_store {
+            let (key, value) = (rows::key(rows::GROUPS, &name), rows::encode_group(&slot.group));
+            written = row_bytes(&key, &value);
+            (slot.version, slot.row_bytes) = (self.table.write(&[Change::Put(&key, &value)]), written);
+        }
+        self.defer(slot.version, step.responses, written); // I2, I4
+        self.keep(name, slot, step.now);
+    }
+
+    fn keep(&mut self, name: String, mut slot: Box<Slot>, now: Now) {
+        if !slot.exists() {
+            return;
+        }
+        // The row keeps the size of the last completed generation, also after members have left.
+        slot.charged = slot.group.bytes().max(slot.row_bytes) + slot.offset_bytes;
+        self.bytes += slot.charged;
+        slot.due = slot.time_left(now).map(|left| now.mono + left).or_else(|| slot.group.next_deadline());
+        self.timers.extend(slot.due.map(|due| (due, name.clone())));
+        self.groups.insert(name, slot);
+    }
+
+    fn defer(&mut self, version: Version, responses: Vec<(Requester, Outcome)>, mut bytes: usize) {
+        if self.table.is_durable(version) {
+            return self.responses.extend(responses);
+        }
+        for (_, outcome) in &responses {
+            if let Ok(GroupReply::Joined(joined)) = outcome {
+                bytes += joined.members.iter().map(|(one, data)| ITEM_BYTES + one.id.len() + data.len()).sum::<usize>();
+            }
+        }
+        self.waiting_count += responses.len();
+        self.waiting_bytes += bytes;
+        let waiting = self.waiting.entry(version).or_default();
+        waiting.responses.extend(responses);
+        waiting.bytes += bytes;
+    }
+
+    pub fn next_deadline(&self) -> Option<Mono> {
+        self.timers.first().map(|(due, _)| *due)
+    }
+
+    /// Ends sessions and rebalances that have timed out, and deletes expired groups.
+    pub fn on_deadline(&mut self, now: Now) {
+        let mut bytes = 0;
+        for _ in 0..DUE_AT_ONCE_MAX {
+            let first = self.timers.first().filter(|(due, _)| *due <= now.mono && bytes < DUE_BYTES_MAX);
+            let Some((_, name)) = first.cloned() else { return };
+            let (mut slot, mut step) = self.take(&name, now);
+            bytes += slot.charged;
+            match slot.time_left(now) {
+                Some(Duration::ZERO) => self.delete(&name, &mut slot),
+                _ => slot.group.on_deadline(&mut step),
+            }
+            self.finish(name, slot, step);
+        }
+    }
+
+    /// Ends the coordinator, and returns the remaining responses (I1).
+    pub fn close(mut self) -> Vec<(Requester, Outcome)> {
+        let mut responses = self.take_responses();
+        let for_log = self.waiting.into_values().flat_map(|waiting| waiting.responses).map(|(to, _)| to);
+        let for_members =
+            self.groups.values().flat_map(|slot| slot.group.members.values()).filter_map(|one| one.waiting);
+        responses.extend(for_log.chain(for_members).map(|to| (to, Err(GroupError::NotCoordinator))));
+        responses
+    }
+}
+
+fn read_groups(table: &Table, version: Version, now: Now) -> Option<BTreeMap<String, Box<Slot>>> {
+    let mut groups = BTreeMap::new();
+    for (key, value) in table.rows(rows::GROUPS) {
+        let slot = Slot::new(rows::decode_group(value, now.mono)?, version, row_bytes(key, value));
+        groups.insert(rows::group_of(key)?.to_owned(), slot);
+    }
+    for (key, value) in table.rows(rows::OFFSETS) {
+        let slot = groups.entry(rows::group_of(key)?.to_owned()).or_insert_with(|| Slot::new(Group::new(), version, 0));
+        slot.offset_bytes += row_bytes(key, value);
+        slot.group.used_ms = slot.group.used_ms.max(OffsetRow::decode(value)?.committed_ms);
+    }
+    Some(groups)
+}

@@ -1,0 +1,142 @@
+//! The keys and values of the table. Numbers are big-endian, and a text follows its length as a u32.
+//!
+//! | key | value |
+//! |---|---|
+//! | `e` | the epoch of member ids |
+//! | `g`, group | its last completed generation, with members and assignments |
+//! | `o`, group, topic, partition | a committed offset |
+//!
+//! A later version may append fields to a value.
+
+use crate::Incarnation;
+use crate::group::Group;
+use crate::member::MemberState;
+use api::group::{CommittedOffset, GroupState, Partition};
+use base::Mono;
+use bytes::{Buf, BufMut, Bytes};
+use std::time::Duration;
+
+pub(crate) const EPOCH: &[u8] = b"e";
+pub(crate) const GROUPS: &[u8] = b"g";
+pub(crate) const OFFSETS: &[u8] = b"o";
+
+fn put_count(out: &mut Vec<u8>, count: usize) {
+    out.put_u32(u32::try_from(count).unwrap_or(u32::MAX));
+}
+
+fn put(out: &mut Vec<u8>, field: impl AsRef<[u8]>) {
+    put_count(out, field.as_ref().len());
+    out.put_slice(field.as_ref());
+}
+
+fn take<'a>(input: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let length = input.try_get_u32().ok()?;
+    input.split_off(..length as usize)
+}
+
+fn take_text(input: &mut &[u8]) -> Option<String> {
+    str::from_utf8(take(input)?).ok().map(str::to_owned)
+}
+
+/// The key of a group in [`GROUPS`], or the prefix of its keys in [`OFFSETS`].
+pub(crate) fn key(kind: &[u8], group: &str) -> Vec<u8> {
+    let mut key = kind.to_vec();
+    put(&mut key, group);
+    key
+}
+
+pub(crate) fn offset_key(group: &str, partition: &Partition) -> Vec<u8> {
+    let mut key = key(OFFSETS, group);
+    put(&mut key, &partition.topic);
+    key.put_i32(partition.index);
+    key
+}
+
+pub(crate) fn group_of(key: &[u8]) -> Option<&str> {
+    str::from_utf8(take(&mut key.get(1..)?)?).ok()
+}
+
+pub(crate) fn partition_of(key: &[u8]) -> Option<Partition> {
+    let input = &mut key.get(1..)?;
+    take(input)?;
+    Some(Partition { topic: take_text(input)?, index: input.try_get_i32().ok()? })
+}
+
+#[derive(Debug)]
+pub(crate) struct OffsetRow {
+    pub committed: CommittedOffset,
+    pub incarnation: Incarnation,
+    pub committed_ms: u64,
+}
+
+impl OffsetRow {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        out.put_i64(self.committed.offset);
+        put(&mut out, &self.committed.metadata);
+        out.put_u64(self.incarnation.topic);
+        out.put_u64(self.incarnation.log);
+        out.put_u64(self.committed_ms);
+        out
+    }
+
+    pub(crate) fn decode(mut input: &[u8]) -> Option<Self> {
+        Some(Self {
+            committed: CommittedOffset { offset: input.try_get_i64().ok()?, metadata: take_text(&mut input)? },
+            incarnation: Incarnation { topic: input.try_get_u64().ok()?, log: input.try_get_u64().ok()? },
+            committed_ms: input.try_get_u64().ok()?,
+        })
+    }
+}
+
+/// The group is empty or stable.
+pub(crate) fn encode_group(group: &Group) -> Vec<u8> {
+    let mut out = Vec::new();
+    out.put_i32(group.generation);
+    out.put_u64(group.used_ms);
+    [&group.protocol_type, &group.protocol, &group.leader].into_iter().for_each(|text| put(&mut out, text));
+    put_count(&mut out, group.members.len());
+    for (id, member) in &group.members {
+        put(&mut out, id);
+        put_count(&mut out, usize::from(member.instance_id.is_some()));
+        for text in member.instance_id.iter().chain([&member.client_id, &member.client_host]) {
+            put(&mut out, text);
+        }
+        for timeout in [member.session_timeout, member.rebalance_timeout] {
+            out.put_u32(u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX));
+        }
+        put(&mut out, &member.assignment);
+        put_count(&mut out, member.protocols.len());
+        for (name, metadata) in &member.protocols {
+            put(&mut out, name);
+            put(&mut out, metadata);
+        }
+    }
+    out
+}
+
+/// The members' sessions start at `now`.
+pub(crate) fn decode_group(mut input: &[u8], now: Mono) -> Option<Group> {
+    let (input, mut group) = (&mut input, Group::new());
+    (group.generation, group.used_ms) = (input.try_get_i32().ok()?, input.try_get_u64().ok()?);
+    (group.protocol_type, group.protocol, group.leader) = (take_text(input)?, take_text(input)?, take_text(input)?);
+    for _ in 0..input.try_get_u32().ok()? {
+        let id = take_text(input)?;
+        let mut member = MemberState {
+            instance_id: if input.try_get_u32().ok()? == 0 { None } else { Some(take_text(input)?) },
+            client_id: take_text(input)?,
+            client_host: take_text(input)?,
+            session_timeout: Duration::from_millis(input.try_get_u32().ok()?.into()),
+            rebalance_timeout: Duration::from_millis(input.try_get_u32().ok()?.into()),
+            assignment: Bytes::copy_from_slice(take(input)?),
+            ..MemberState::default()
+        };
+        for _ in 0..input.try_get_u32().ok()? {
+            member.protocols.push((take_text(input)?, Bytes::copy_from_slice(take(input)?)));
+        }
+        member.renew_session(now);
+        group.insert(id, member);
+        group.state = GroupState::Stable;
+    }
+    Some(group)
+}

@@ -1,0 +1,167 @@
+//! Runs a namespace's coordinator of consumer groups in its system topic: loads its table, and passes requests and responses.
+//!
+//! **States**  Loading (requests wait) → Running; or Corrupt (requests fail).
+
+use crate::TopicEnv;
+use crate::call::group::{GroupCall, respond};
+use crate::data_path::DataPath;
+use crate::log::completion::Completion;
+use crate::table_log::{TableLoad, TableWriter};
+use api::group::{GroupError, GroupRequest, Partition, coordinator_topic};
+use api::io::BrokerEffect;
+use base::{Mono, NamespaceName, SubscriptionName, TopicName};
+use context::BrokerContext;
+use groups::{Catalog, Coordinator, Incarnation};
+use table::CorruptEntry;
+use tenancy::{Caller, Object, Operation, OwnedCaller};
+
+/// Requests that wait for the table. They are handled in one step.
+const LOADING_WAITERS_MAX: usize = 256;
+
+#[derive(Debug)]
+enum State {
+    Loading { load: TableLoad, waiting: Vec<GroupCall> },
+    Running { coordinator: Box<Coordinator>, writer: TableWriter },
+    Corrupt,
+}
+
+/// Empty in every topic but a coordinator's.
+#[derive(Debug, Default)]
+pub(crate) struct GroupHost(Option<Box<State>>);
+
+impl GroupHost {
+    pub(crate) fn open(&mut self, path: &DataPath<'_>, env: &TopicEnv<'_>) {
+        let loading = || Box::new(State::Loading { load: TableLoad::new(env), waiting: Vec::new() });
+        self.0 = path.log.name.is_group_coordinator().then(loading);
+    }
+
+    pub(crate) fn handle(&mut self, call: GroupCall, env: &mut TopicEnv<'_>) {
+        match self.0.as_deref_mut() {
+            Some(State::Running { coordinator, .. }) => {
+                let to = call.requester();
+                let GroupRequest { namespace, group, op, .. } = call.request;
+                let caller = call.caller.as_ref().map(OwnedCaller::as_caller);
+                env.out.work.add(1 + op.items() as u64);
+                coordinator.handle(to, group, op, &Namespace { name: &namespace, caller, core: env.core }, env.now);
+            }
+            Some(State::Loading { waiting, .. }) if waiting.len() < LOADING_WAITERS_MAX => waiting.push(call),
+            Some(State::Loading { .. } | State::Corrupt) => call.fail(GroupError::Unavailable, env.out),
+            None => call.fail(GroupError::NotCoordinator, env.out),
+        }
+    }
+
+    /// Exchanges entries with the log, and sends the responses.
+    pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        let Some(State::Running { coordinator, writer }) = self.0.as_deref_mut() else { return };
+        writer.confirm(coordinator.table_mut(), path.log, env);
+        writer.append(coordinator.table_mut(), path, env);
+        coordinator.take_responses().into_iter().for_each(|(to, outcome)| respond(to, outcome, env.out));
+    }
+
+    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, path: &DataPath<'_>, env: &mut TopicEnv<'_>) {
+        if let Some(State::Loading { load, .. }) = self.0.as_deref_mut()
+            && let Err(error) = load.complete(done, env.now.mono)
+        {
+            self.finish_loading(Err(error), path, env);
+        }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        match self.0.as_deref()? {
+            State::Loading { load, .. } => load.next_deadline(),
+            State::Running { coordinator, .. } => coordinator.next_deadline(),
+            State::Corrupt => None,
+        }
+    }
+
+    pub(crate) fn on_deadline(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        match self.0.as_deref_mut() {
+            Some(State::Loading { load, .. }) => {
+                let Some(table) = load.advance(path.log, env).transpose() else { return };
+                self.finish_loading(table.and_then(|table| Coordinator::open(table, env.now)), path, env);
+            }
+            Some(State::Running { coordinator, .. }) => coordinator.on_deadline(env.now),
+            Some(State::Corrupt) | None => (),
+        }
+    }
+
+    fn finish_loading(
+        &mut self,
+        opened: Result<Coordinator, CorruptEntry>,
+        path: &DataPath<'_>,
+        env: &mut TopicEnv<'_>,
+    ) {
+        let state = match opened {
+            Ok(coordinator) => State::Running { coordinator: Box::new(coordinator), writer: TableWriter::default() },
+            Err(error) => {
+                let namespace = path.log.name.namespace();
+                let text = format!(
+                    "the consumer groups of namespace {namespace} cannot be loaded: {error}; run the newest version on \
+                     every node"
+                );
+                env.out.effect(BrokerEffect::Alarm { text });
+                State::Corrupt
+            }
+        };
+        if let Some(State::Loading { waiting, .. }) = self.0.replace(Box::new(state)).map(|old| *old) {
+            waiting.into_iter().for_each(|call| self.handle(call, env));
+        }
+    }
+
+    /// The topic is gone: the requests that wait must go to the next owner.
+    pub(crate) fn end(&mut self, env: &mut TopicEnv<'_>) {
+        match self.0.take().map(|state| *state) {
+            Some(State::Loading { waiting, .. }) => {
+                waiting.iter().for_each(|call| call.fail(GroupError::NotCoordinator, env.out));
+            }
+            Some(State::Running { coordinator, .. }) => {
+                coordinator.close().into_iter().for_each(|(to, outcome)| respond(to, outcome, env.out));
+            }
+            Some(State::Corrupt) | None => (),
+        }
+    }
+}
+
+/// A namespace as one caller sees it.
+struct Namespace<'a> {
+    name: &'a NamespaceName,
+    caller: Option<Caller<'a>>,
+    core: &'a BrokerContext,
+}
+
+impl Namespace<'_> {
+    fn may_subscribe(&self, topic: &TopicName, group: &str) -> bool {
+        SubscriptionName::parse(group).is_ok_and(|group| {
+            let (core, on) = (self.core, Object::Subscription(topic, &group));
+            tenancy::authorize(&core.directory, self.caller, &core.authorization, Operation::Consume, on).is_ok()
+        })
+    }
+}
+
+impl Catalog for Namespace<'_> {
+    fn incarnation(&self, partition: &Partition) -> Option<Incarnation> {
+        let (directory, log) = (&self.core.directory, log_of(self.name, partition, self.core)?);
+        if self.core.is_existing_partition(&log) {
+            let created_ms = directory.partitioned(&log.partitioned())?.created_ms;
+            return Some(Incarnation { topic: created_ms.unwrap_or(1), log: directory.incarnation(&log).unwrap_or(0) });
+        }
+        let is_whole_topic = partition.index == 0 && log.local() == partition.topic && !log.is_system();
+        Some(Incarnation { topic: 0, log: directory.incarnation(&log).filter(|_| is_whole_topic)? })
+    }
+
+    /// An invalid name is no topic's, so it needs no permission.
+    fn may_consume(&self, group: &str, partition: &Partition) -> bool {
+        log_of(self.name, partition, self.core).is_none_or(|log| self.may_subscribe(&log, group))
+    }
+
+    fn may_use(&self, group: &str) -> bool {
+        coordinator_topic(self.name).is_some_and(|topic| self.may_subscribe(&topic, group))
+    }
+}
+
+/// The topic that would have a partition's messages; `None` for an invalid name or index.
+pub fn log_of(namespace: &NamespaceName, partition: &Partition, core: &BrokerContext) -> Option<TopicName> {
+    let topic = TopicName::new(base::Domain::Persistent, namespace.clone(), &partition.topic).ok()?;
+    let index = u32::try_from(partition.index).ok()?;
+    Some(if core.directory.partitions(&topic).is_some() { topic.with_partition(index) } else { topic })
+}

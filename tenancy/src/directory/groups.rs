@@ -1,0 +1,48 @@
+//! What consumer groups need of the directory: the incarnations of topics, and the exceptions for their coordinator's topic.
+
+use super::{Directory, NamespaceTopics};
+use crate::effective::EffectivePolicies;
+use base::TopicName;
+use serde::Deserialize;
+
+/// The fields of a topic's record that differ when it is created again.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Creation {
+    created_ms: u64,
+    incarnation: u64,
+}
+
+pub(super) fn incarnation_of(record: &[u8]) -> u64 {
+    let Creation { created_ms, incarnation } = serde_json::from_slice(record).unwrap_or_default();
+    (created_ms ^ incarnation).max(1)
+}
+
+impl NamespaceTopics {
+    /// Without the topic of the group coordinator, which belongs to the namespace itself.
+    pub(super) fn count(&self) -> usize {
+        let own = self.persistent.contains_key(TopicName::GROUP_COORDINATOR);
+        self.persistent.len() + self.non_persistent.len() - usize::from(own)
+    }
+}
+
+impl Directory {
+    /// A number other than 0 that distinguishes a topic, or a partition, from a deleted one of the same name.
+    pub fn incarnation(&self, topic: &TopicName) -> Option<u64> {
+        self.topics.get(topic.namespace())?.of(topic.domain()).get(topic.local()).copied()
+    }
+}
+
+/// The coordinator's log holds a table of this region, so no policy for messages applies to it.
+pub(super) fn without_message_policies(mut policies: EffectivePolicies) -> EffectivePolicies {
+    policies.replication_clusters.clear();
+    policies.geo_durability = crate::geo_durability::GeoDurability::Async;
+    policies.deduplication_enabled = false;
+    policies.inactive_topics.delete_while_inactive = false;
+    (policies.backlog_by_age, policies.backlog_by_bytes) = Default::default();
+    let storage = &mut policies.storage;
+    storage.retention = crate::values::Retention::default();
+    storage.compaction_threshold_bytes = None;
+    (storage.message_ttl_s, storage.subscription_expiration_minutes) = (None, None);
+    policies
+}
