@@ -77,6 +77,7 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         ClientRequest::Authenticate(_)
         | ClientRequest::Pong
         | ClientRequest::GetPartitions { .. }
+        | ClientRequest::CreateIfMissing { .. }
         | ClientRequest::Lookup { .. }
         | ClientRequest::ListTopics(_)
         | ClientRequest::Connect(_)

@@ -1,1 +1,39 @@
-//! Kafka's protocol, as a state machine on the internal client API.
+//! Kafka's protocol for one connection, as a state machine on the internal client API.
+//!
+//! | module | job |
+//! |---|---|
+//! | `session` | the connection: frames, the order of responses, time-outs |
+//! | `dispatch` | passes each request to its handler |
+//! | `login` | SASL, and the namespace that a login selects |
+//! | `produce`, `fetch` | the data path, with one producer or reader for each partition |
+//! | `metadata`, `offsets`, `groups`, `commits`, `topics`, `configs`, `acls` | handlers without state |
+//! | `scope` | a connection's namespace, and the calls that handlers make to the node |
+//! | `task` | work that waits for replies, as continuations |
+//! | `apis`, `layout`, `frame`, `errors` | supported versions, bounds of a request, headers, error codes |
+//!
+//! **Out of scope**  Record batches (`entry::kafka`), group membership (`groups`), permissions and quotas (`broker`), sockets
+//! (`server`).
+//!
+//! **Tests**  `session/tests.rs`, and stock clients in `chaos/live/python/kafka`.
+
+mod acls;
+mod apis;
+mod commits;
+mod configs;
+mod dispatch;
+mod errors;
+mod fetch;
+mod frame;
+mod groups;
+mod layout;
+mod login;
+mod metadata;
+mod offsets;
+mod produce;
+mod scope;
+mod session;
+mod task;
+mod topics;
+
+pub use session::{Connection, IDLE, Session};
+pub use task::{AdminMethod, AdminReply, AdminRequest, Effect};

@@ -183,7 +183,7 @@ impl AdminApi {
     ) {
         self.expire_tasks(now, core, fx);
         let context = Context { now, core };
-        if core.cluster.view().is_some() {
+        if core.cluster.view().is_some() && !request.query.split('&').any(|pair| pair == "redirect=false") {
             let query = if request.query.is_empty() { String::new() } else { format!("?{}", request.query) };
             self.targets.insert(id, (request.scheme, format!("{}{query}", request.path)));
         }

@@ -103,6 +103,12 @@ pub enum ClientRequest {
     ListNodes {
         request_id: u64,
     },
+    /// Like `GetPartitions` with `create`, but a missing topic is created at once, as a partitioned topic with
+    /// [`crate::offsets::KAFKA_TOPIC`]. Kafka's clients expect that it exists on every node, and that it can get more partitions.
+    CreateIfMissing {
+        request_id: u64,
+        topic: String,
+    },
     Offsets(Box<crate::offsets::OffsetsRequest>),
     Group(Box<crate::group::GroupRequest>),
 }

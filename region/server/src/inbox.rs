@@ -1,4 +1,4 @@
-//! The queue of events from the nodes to one HTTP client's session.
+//! The queue of events from the nodes to the session of one HTTP or Kafka client.
 //!
 //! **Invariants**
 //! - I1  queued events are limited to [`QUEUED_BYTES_MAX`] per node; a session that exceeds it is closed.
@@ -88,7 +88,7 @@ impl Inbox {
         }
     }
 
-    fn take(&self) -> Option<InboxItem> {
+    pub(crate) fn take(&self) -> Option<InboxItem> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let item = state.queue.pop_front()?;
         if let InboxItem::Event(node, event) = &item {

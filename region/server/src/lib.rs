@@ -23,6 +23,7 @@ mod http;
 mod inbox;
 pub mod init;
 mod issuers;
+mod kafka;
 pub mod limits;
 mod listener;
 mod load;

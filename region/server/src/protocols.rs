@@ -9,6 +9,7 @@ use crate::conn::{ConnContext, PulsarHandler};
 use crate::handshake_limiter::HandshakeLimits;
 use crate::http::pages::Pages;
 use crate::http::{self, HttpHandler, Renderer};
+use crate::kafka::KafkaHandler;
 use crate::listener::ConnectionHandler;
 use crate::metrics::ServerMetrics;
 use crate::tiered::StoreHandle;
@@ -22,7 +23,7 @@ use wire::frame::encode_command;
 use wire::pulsar::ServerError;
 
 /// In the order of the ready line.
-pub(crate) static PROTOCOLS: [&Registration; 2] = [&PULSAR, &HTTP];
+pub(crate) static PROTOCOLS: [&Registration; 3] = [&PULSAR, &HTTP, &KAFKA];
 
 /// Everything that the server needs to serve one protocol.
 pub(crate) struct Registration {
@@ -124,6 +125,35 @@ pub(crate) static HTTP: Registration = Registration {
     },
 };
 
+static KAFKA: Registration = Registration {
+    protocol: Protocol {
+        plain: PortSpec {
+            name: "kafka",
+            ready_key: "kafka",
+            scheme: "PLAINTEXT",
+            purpose: "Kafka clients",
+            flag: "--kafka-port",
+            setting: "kafkaPort",
+            configured: |config| config.kafka_port,
+        },
+        tls: PortSpec {
+            name: "kafka-tls",
+            ready_key: "kafka_tls",
+            scheme: "SSL",
+            purpose: "Kafka clients under TLS",
+            flag: "--kafka-tls-port",
+            setting: "kafkaPortTls",
+            configured: |config| config.tls.kafka_port,
+        },
+        handler_detects_tls: false,
+        // The protocol has no response that a client could read without its request.
+        encode_error: |_| Bytes::new(),
+    },
+    handshake_limits: HandshakeLimits { total_max: 4096, per_address_max: 1024 },
+    tls_config: ServerTls::clone,
+    handler: |context| Arc::new(KafkaHandler::new(context.connections.clone(), Arc::clone(&context.last_conn_id))),
+};
+
 /// All ports: the plaintext ones, then those for TLS.
 fn all_ports() -> impl Iterator<Item = &'static PortSpec> {
     let protocols = PROTOCOLS.iter().map(|registration| &registration.protocol);
@@ -153,6 +183,7 @@ mod tests {
         settings.broker_conf(&dir.path().join("broker.conf")).unwrap();
         let config = settings.finish().unwrap().0;
         let ports: Vec<_> = enabled_ports(&config).map(|(port, number)| (port.ready_key, number)).collect();
-        assert_eq!(ports, [("pulsar", 7000), ("http", 7001), ("pulsar_tls", 7002), ("https", 7003)]);
+        let keys = ["pulsar", "http", "kafka", "pulsar_tls", "https", "kafka_tls"];
+        assert_eq!(ports, keys.into_iter().zip(7000..).collect::<Vec<_>>());
     }
 }

@@ -196,6 +196,7 @@ impl Clients {
             Request::GetPartitions { request_id, topic, create } => {
                 lookups.handle_get_partitions(conn, request_id, &topic, create, env)
             }
+            Request::CreateIfMissing { request_id, topic } => lookups.create_if_missing(conn, request_id, &topic, env),
             Request::WatchLayout { session_id, topic, create } => {
                 layouts.watch_layout(conn, session_id, &topic, create, lookups, env)
             }

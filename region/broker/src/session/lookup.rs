@@ -33,6 +33,7 @@ pub(crate) struct Creation {
 pub(super) enum Requester {
     PartitionMetadata { request_id: u64 },
     ScalableLookup { session_id: u64 },
+    Kafka { request_id: u64 },
 }
 
 /// How many partitions a topic has.
@@ -103,6 +104,26 @@ impl Lookups {
         env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome });
     }
 
+    pub(crate) fn create_if_missing(&mut self, conn: ConnId, request_id: u64, topic: &str, env: &mut SessionEnv<'_>) {
+        let name = env.authorize_topic(conn, topic, Operation::Lookup);
+        if let Err(error) = env.take_lookup(conn, &name) {
+            return env.reject_paced(conn, ClientEvent::Partitions { request_id, outcome: Err(error) });
+        }
+        let started = name.and_then(|name| {
+            if let Ok(Partitions::Known(count)) = Self::partitions_of(&name, false, env) {
+                return Ok(Some(count));
+            }
+            let count = match Self::partitions_of(&name, true, env)? {
+                Partitions::ToCreate(_, count) => count,
+                Partitions::Known(_) => env.router.check_topic_limits(&name, 1).map(|()| 1)?,
+            };
+            self.create_partitioned(conn, Requester::Kafka { request_id }, &name, count, env).map(|()| None)
+        });
+        if let Some(outcome) = started.transpose() {
+            env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome });
+        }
+    }
+
     pub(super) fn partitions_of(
         name: &TopicName,
         may_create: bool,
@@ -153,11 +174,17 @@ impl Lookups {
     ) -> Result<(), BrokerError> {
         let creation = Creation { conn, requester, topic: name.clone(), partitions };
         env.router.deleting_namespaces.require_open(env.now.mono, name.namespace())?;
-        let record = PartitionedRecord { partitions, created_ms: Some(env.now.wall_ms), properties: BTreeMap::new() };
+        let mut record =
+            PartitionedRecord { partitions, created_ms: Some(env.now.wall_ms), properties: BTreeMap::new() };
         let key = keys::partitioned_key(name);
-        let value = serde_json::to_vec(&record).unwrap_or_default().into();
         let namespace = keys::namespace_key(name.namespace());
-        let compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }];
+        let mut compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }];
+        if matches!(requester, Requester::Kafka { .. }) {
+            record.properties.insert(tenancy::KAFKA_TOPIC.to_owned(), "true".to_owned());
+            // A Pulsar client may be creating a non-partitioned topic of this name.
+            compare.push(Compare::Absent { key: keys::topic_key(name) });
+        }
+        let value = serde_json::to_vec(&record).unwrap_or_default().into();
         let mut writes = vec![Write::Put { key, value }];
         writes.extend(env.router.core.clear_topic_tombstone(name));
         let request = MetaRequest::Txn { compare, writes };
@@ -186,7 +213,7 @@ impl Lookups {
             other => Err(Self::fail_creation(&topic, &format!("{other:?}"), env)),
         };
         match requester {
-            Requester::PartitionMetadata { request_id } => {
+            Requester::PartitionMetadata { request_id } | Requester::Kafka { request_id } => {
                 env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome });
                 None
             }

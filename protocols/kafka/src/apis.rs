@@ -1,0 +1,98 @@
+//! The supported APIs: their versions, and the fields of their requests for [`crate::layout`].
+//!
+//! The newest version of each is the last one that needs no topic ids, transactions or member epochs.
+
+use crate::layout::Field::{self, Array, Data, Fixed, Since, Struct, Text, Until};
+use kafka_protocol::messages::api_versions_response::ApiVersion;
+use kafka_protocol::messages::{ApiKey, ApiVersionsResponse};
+use std::ops::RangeInclusive;
+
+pub(crate) struct Api {
+    pub key: ApiKey,
+    pub versions: RangeInclusive<i16>,
+    pub fields: &'static [Field],
+}
+
+const fn api(key: ApiKey, versions: RangeInclusive<i16>, fields: &'static [Field]) -> Api {
+    Api { key, versions, fields }
+}
+
+const TEXTS: Field = Array(&Text);
+const INTS: Field = Array(&Fixed(4));
+const NAMED_DATA: Field = Array(&Struct(&[Text, Data]));
+const TOPIC_INDEXES: Field = Array(&Struct(&[Text, INTS]));
+const CONFIGS: Field = Array(&Struct(&[Text, Text]));
+const ACL: &[Field] = &[Fixed(1), Text, Fixed(1), Text, Text, Fixed(2)];
+
+/// An array of topics, each with an array of partitions that have these fields.
+macro_rules! by_partition {
+    ($($field:expr),*) => { Array(&Struct(&[Text, Array(&Struct(&[$($field),*]))])) };
+}
+
+#[rustfmt::skip]
+pub(crate) static APIS: &[Api] = &[
+    api(ApiKey::Produce, 3..=11, &[Text, Fixed(6), by_partition![Fixed(4), Data]]),
+    api(ApiKey::Fetch, 4..=12, &[
+        Fixed(17),
+        Since(7, &Fixed(8)),
+        by_partition![Fixed(4), Since(9, &Fixed(4)), Fixed(8), Since(12, &Fixed(4)), Since(5, &Fixed(8)), Fixed(4)],
+        Since(7, &TOPIC_INDEXES),
+        Since(11, &Text),
+    ]),
+    api(ApiKey::ListOffsets, 1..=6, &[Fixed(4), Since(2, &Fixed(1)), by_partition![Fixed(12), Since(4, &Fixed(4))]]),
+    api(ApiKey::Metadata, 0..=12, &[
+        Array(&Struct(&[Since(10, &Fixed(16)), Text])),
+        Since(4, &Fixed(1)),
+        Since(8, &Until(10, &Fixed(1))),
+        Since(8, &Fixed(1)),
+    ]),
+    api(ApiKey::OffsetCommit, 2..=8, &[
+        Text, Fixed(4), Text, Since(7, &Text), Until(4, &Fixed(8)),
+        by_partition![Fixed(12), Since(6, &Fixed(4)), Text],
+    ]),
+    api(ApiKey::OffsetFetch, 1..=7, &[Text, TOPIC_INDEXES, Since(7, &Fixed(1))]),
+    api(ApiKey::FindCoordinator, 0..=4, &[Until(3, &Text), Since(1, &Fixed(1)), Since(4, &TEXTS)]),
+    api(ApiKey::JoinGroup, 0..=9, &[
+        Text, Fixed(4), Since(1, &Fixed(4)), Text, Since(5, &Text), Text, NAMED_DATA, Since(8, &Text),
+    ]),
+    api(ApiKey::Heartbeat, 0..=4, &[Text, Fixed(4), Text, Since(3, &Text)]),
+    api(ApiKey::LeaveGroup, 0..=5, &[Text, Until(2, &Text), Since(3, &Array(&Struct(&[Text, Text, Since(5, &Text)])))]),
+    api(ApiKey::SyncGroup, 0..=5, &[Text, Fixed(4), Text, Since(3, &Text), Since(5, &Text), Since(5, &Text), NAMED_DATA]),
+    api(ApiKey::DescribeGroups, 0..=5, &[TEXTS, Since(3, &Fixed(1))]),
+    api(ApiKey::ListGroups, 0..=5, &[Since(4, &TEXTS), Since(5, &TEXTS)]),
+    api(ApiKey::SaslHandshake, 0..=1, &[Text]),
+    api(ApiKey::ApiVersions, 0..=4, &[Since(3, &Text), Since(3, &Text)]),
+    api(ApiKey::CreateTopics, 2..=7, &[
+        Array(&Struct(&[Text, Fixed(6), Array(&Struct(&[Fixed(4), INTS])), CONFIGS])),
+        Fixed(5),
+    ]),
+    api(ApiKey::DeleteTopics, 1..=5, &[TEXTS, Fixed(4)]),
+    api(ApiKey::InitProducerId, 0..=4, &[Text, Fixed(4), Since(3, &Fixed(10))]),
+    api(ApiKey::DescribeAcls, 1..=3, ACL),
+    api(ApiKey::CreateAcls, 1..=3, &[Array(&Struct(ACL))]),
+    api(ApiKey::DeleteAcls, 1..=3, &[Array(&Struct(ACL))]),
+    api(ApiKey::DescribeConfigs, 1..=4, &[Array(&Struct(&[Fixed(1), Text, TEXTS])), Fixed(1), Since(3, &Fixed(1))]),
+    api(ApiKey::AlterConfigs, 0..=2, &[Array(&Struct(&[Fixed(1), Text, CONFIGS])), Fixed(1)]),
+    api(ApiKey::SaslAuthenticate, 0..=2, &[Data]),
+    api(ApiKey::CreatePartitions, 0..=3, &[Array(&Struct(&[Text, Fixed(4), Array(&Struct(&[INTS]))])), Fixed(5)]),
+    api(ApiKey::DeleteGroups, 0..=2, &[TEXTS]),
+    api(ApiKey::IncrementalAlterConfigs, 0..=1, &[
+        Array(&Struct(&[Fixed(1), Text, Array(&Struct(&[Text, Fixed(1), Text]))])),
+        Fixed(1),
+    ]),
+    api(ApiKey::OffsetDelete, 0..=0, &[Text, by_partition![Fixed(4)]]),
+    api(ApiKey::DescribeCluster, 0..=0, &[Fixed(1)]),
+];
+
+pub(crate) fn find(key: i16) -> Option<&'static Api> {
+    APIS.iter().find(|api| api.key as i16 == key)
+}
+
+pub(crate) fn versions() -> ApiVersionsResponse {
+    let version = |api: &Api| {
+        // Older versions of librdkafka compress only if Produce starts at version 0. Kafka does the same.
+        let min = if api.key == ApiKey::Produce { 0 } else { *api.versions.start() };
+        ApiVersion::default().with_api_key(api.key as i16).with_min_version(min).with_max_version(*api.versions.end())
+    };
+    ApiVersionsResponse::default().with_api_keys(APIS.iter().map(version).collect())
+}

@@ -1,0 +1,95 @@
+//! The committed offsets of consumer groups, translated for the namespace's coordinator.
+
+use crate::errors::group_code;
+use crate::groups::{item_codes, member};
+use crate::scope::{NAME_BYTES_MAX, Scope};
+use crate::task::Task;
+use api::group::{CommittedOffset, GroupOp, GroupReply, Partition};
+use kafka_protocol::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
+use kafka_protocol::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
+use kafka_protocol::messages::offset_fetch_response::{OffsetFetchResponsePartition, OffsetFetchResponseTopic};
+use kafka_protocol::messages::{
+    OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest,
+    OffsetFetchResponse, TopicName,
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+const NO_OFFSET: i64 = -1;
+
+/// A name that is too long for a topic is not copied for each of its partitions.
+fn partition(topic: &str, index: i32) -> Partition {
+    Partition { topic: if topic.len() > NAME_BYTES_MAX { "" } else { topic }.to_owned(), index }
+}
+
+pub(crate) fn commit(scope: &Scope, request: OffsetCommitRequest) -> Task<OffsetCommitResponse> {
+    let offsets = request.topics.iter().flat_map(|topic| {
+        topic.partitions.iter().map(|one| {
+            let metadata = one.committed_metadata.as_deref().unwrap_or("").to_owned();
+            (partition(&topic.name, one.partition_index), CommittedOffset { offset: one.committed_offset, metadata })
+        })
+    });
+    let op = GroupOp::Commit {
+        member: member(&request.member_id, request.group_instance_id.as_ref()),
+        generation: request.generation_id_or_member_epoch,
+        offsets: offsets.collect(),
+    };
+    let count = op.items();
+    scope.group(&request.group_id, op).map(move |outcome| {
+        let mut codes = item_codes(&outcome, count).into_iter();
+        let topics = request.topics.into_iter().map(|topic| {
+            let partitions = topic.partitions.iter().zip(&mut codes).map(|(one, code)| {
+                OffsetCommitResponsePartition::default().with_partition_index(one.partition_index).with_error_code(code)
+            });
+            OffsetCommitResponseTopic::default().with_partitions(partitions.collect()).with_name(topic.name)
+        });
+        OffsetCommitResponse::default().with_topics(topics.collect())
+    })
+}
+
+pub(crate) fn fetch(scope: &Scope, request: &OffsetFetchRequest, version: i16) -> Task<OffsetFetchResponse> {
+    let wanted: Option<BTreeSet<Partition>> = request.topics.as_ref().map(|topics| {
+        let named = topics.iter().flat_map(|topic| topic.partition_indexes.iter().map(move |index| (topic, *index)));
+        named.map(|(topic, index)| partition(&topic.name, index)).collect()
+    });
+    let op = GroupOp::FetchOffsets(wanted.clone().map(Vec::from_iter));
+    scope.group(&request.group_id, op).map(move |outcome| {
+        let code = group_code(&outcome);
+        // Version 1 has no error code for the whole request.
+        if code != 0 && version >= 2 {
+            return OffsetFetchResponse::default().with_error_code(code);
+        }
+        let none = CommittedOffset { offset: NO_OFFSET, metadata: String::new() };
+        let mut offsets: BTreeMap<_, _> = wanted.into_iter().flatten().map(|one| (one, none.clone())).collect();
+        if let Ok(GroupReply::Offsets(found)) = outcome {
+            offsets.extend(found);
+        }
+        let mut topics: BTreeMap<String, Vec<_>> = BTreeMap::new();
+        for (Partition { topic, index }, CommittedOffset { offset, metadata }) in offsets {
+            let one = OffsetFetchResponsePartition::default().with_partition_index(index).with_error_code(code);
+            topics
+                .entry(topic)
+                .or_default()
+                .push(one.with_committed_offset(offset).with_metadata(Some(metadata.into())));
+        }
+        let topics = topics.into_iter().map(|(name, partitions)| {
+            OffsetFetchResponseTopic::default().with_name(TopicName(name.into())).with_partitions(partitions)
+        });
+        OffsetFetchResponse::default().with_topics(topics.collect())
+    })
+}
+
+pub(crate) fn delete(scope: &Scope, request: OffsetDeleteRequest) -> Task<OffsetDeleteResponse> {
+    let named = request.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (topic, one)));
+    let op = GroupOp::DeleteOffsets(named.map(|(topic, one)| partition(&topic.name, one.partition_index)).collect());
+    let count = op.items();
+    scope.group(&request.group_id, op).map(move |outcome| {
+        let mut codes = item_codes(&outcome, count).into_iter();
+        let topics = request.topics.into_iter().map(|topic| {
+            let partitions = topic.partitions.iter().zip(&mut codes).map(|(one, code)| {
+                OffsetDeleteResponsePartition::default().with_partition_index(one.partition_index).with_error_code(code)
+            });
+            OffsetDeleteResponseTopic::default().with_partitions(partitions.collect()).with_name(topic.name)
+        });
+        OffsetDeleteResponse::default().with_error_code(group_code(&outcome)).with_topics(topics.collect())
+    })
+}

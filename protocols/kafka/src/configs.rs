@@ -1,0 +1,129 @@
+//! DescribeConfigs, AlterConfigs and IncrementalAlterConfigs. Only topics have configs.
+
+pub(crate) mod settings;
+pub(crate) mod store;
+
+use crate::errors::{self, Error};
+use crate::scope::{Fallible, Scope};
+use crate::task::Task;
+use base::TopicName;
+use kafka_protocol::ResponseError as Code;
+use kafka_protocol::messages::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult};
+use kafka_protocol::messages::incremental_alter_configs_request::AlterableConfig;
+use kafka_protocol::messages::{
+    AlterConfigsRequest, AlterConfigsResponse, DescribeConfigsRequest, DescribeConfigsResponse,
+    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, alter_configs_response,
+    incremental_alter_configs_response,
+};
+use settings::{CLEANUP_POLICY, Changes, Config};
+
+/// The resource type of a topic.
+const TOPIC: i8 = 2;
+
+/// The operations of IncrementalAlterConfigs.
+const SET: i8 = 0;
+const DELETE: i8 = 1;
+const APPEND: i8 = 2;
+const SUBTRACT: i8 = 3;
+
+fn load(scope: &Scope, name: &str) -> Fallible<(TopicName, Vec<Config>)> {
+    let scope = scope.clone();
+    scope.existing(name).and_then(move |(topic, _)| store::load(&scope, &topic).map(|configs| Ok((topic, configs?))))
+}
+
+pub(crate) fn describe(scope: &Scope, request: DescribeConfigsRequest) -> Task<DescribeConfigsResponse> {
+    let results = request.resources.into_iter().map(|resource| {
+        let configs = match resource.resource_type {
+            TOPIC => load(scope, &resource.resource_name).map(|loaded| Ok(loaded?.1)),
+            _ => Task::Done(Ok(Vec::new())),
+        };
+        configs.map(move |configs| {
+            let (code, message) = errors::fields(&configs);
+            let keys = resource.configuration_keys.unwrap_or_default();
+            let is_wanted = |one: &Config| keys.is_empty() || keys.iter().any(|key| key == one.name);
+            let configs = configs.into_iter().flatten().filter(is_wanted).map(|one| {
+                let config = DescribeConfigsResourceResult::default().with_config_source(one.source());
+                config.with_name(one.name.into()).with_value(Some(one.value.into())).with_documentation(None)
+            });
+            DescribeConfigsResult::default()
+                .with_error_code(code)
+                .with_error_message(message)
+                .with_resource_type(resource.resource_type)
+                .with_resource_name(resource.resource_name)
+                .with_configs(configs.collect())
+        })
+    });
+    Task::all(results).map(|results| DescribeConfigsResponse::default().with_results(results))
+}
+
+/// Applies the changes that `plan` makes from the topic's present configs.
+fn change(
+    scope: &Scope,
+    (resource_type, name): (i8, &str),
+    validate_only: bool,
+    plan: impl FnOnce(&[Config]) -> Result<Changes, Error> + Send + 'static,
+) -> Fallible<()> {
+    if resource_type != TOPIC {
+        let text = "only the configs of topics can be changed; a node's settings are in its configuration file";
+        return Task::Done(Err(Error::new(Code::InvalidRequest, text)));
+    }
+    let scope = scope.clone();
+    load(&scope, name).and_then(move |(topic, configs)| match plan(&configs) {
+        Ok(changes) if !validate_only => store::apply(&scope, &topic, changes),
+        checked => Task::Done(checked.map(drop)),
+    })
+}
+
+/// Replaces all of a topic's own configs.
+pub(crate) fn alter(scope: &Scope, request: AlterConfigsRequest) -> Task<AlterConfigsResponse> {
+    let results = request.resources.into_iter().map(|resource| {
+        let (kind, name) = (resource.resource_type, resource.resource_name);
+        let changed = change(scope, (kind, &name), request.validate_only, move |configs| {
+            let removed = configs.iter().filter(|one| one.is_own).map(|one| (one.name, None));
+            Changes::parse(removed.chain(resource.configs.iter().map(|one| (one.name.as_str(), one.value.as_deref()))))
+        });
+        changed.map(move |changed| {
+            let (code, message) = errors::fields(&changed);
+            let result = alter_configs_response::AlterConfigsResourceResponse::default().with_error_code(code);
+            result.with_error_message(message).with_resource_type(kind).with_resource_name(name)
+        })
+    });
+    Task::all(results).map(|results| AlterConfigsResponse::default().with_responses(results))
+}
+
+pub(crate) fn alter_incrementally(
+    scope: &Scope,
+    request: IncrementalAlterConfigsRequest,
+) -> Task<IncrementalAlterConfigsResponse> {
+    let results = request.resources.into_iter().map(|resource| {
+        let (kind, name) = (resource.resource_type, resource.resource_name);
+        let changed = change(scope, (kind, &name), request.validate_only, move |configs| {
+            let values: Vec<_> =
+                resource.configs.iter().map(|one| new_value(one, configs)).collect::<Result<_, _>>()?;
+            Changes::parse(
+                resource.configs.iter().zip(&values).map(|(one, value)| (one.name.as_str(), value.as_deref())),
+            )
+        });
+        changed.map(move |changed| {
+            let (code, message) = errors::fields(&changed);
+            let result = incremental_alter_configs_response::AlterConfigsResourceResponse::default();
+            result.with_error_code(code).with_error_message(message).with_resource_type(kind).with_resource_name(name)
+        })
+    });
+    Task::all(results).map(|results| IncrementalAlterConfigsResponse::default().with_responses(results))
+}
+
+fn new_value(change: &AlterableConfig, configs: &[Config]) -> Result<Option<String>, Error> {
+    let (name, given) = (change.name.as_str(), change.value.as_deref().unwrap_or(""));
+    match change.config_operation {
+        SET => Ok(Some(given.to_owned())),
+        DELETE => Ok(None),
+        operation @ (APPEND | SUBTRACT) if name == CLEANUP_POLICY => {
+            let present = configs.iter().filter(|one| one.name == name).flat_map(|one| one.value.split(','));
+            let mut words: Vec<_> = present.filter(|word| !given.contains(word)).collect();
+            words.extend((operation == APPEND).then_some(given));
+            Ok(Some(words.join(",")))
+        }
+        operation => Err(Error::new(Code::InvalidConfig, format!("operation {operation} does not apply to {name}"))),
+    }
+}

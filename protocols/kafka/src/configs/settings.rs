@@ -1,0 +1,139 @@
+//! Kafka's topic configs: their names, defaults and valid values.
+
+use crate::errors::Error;
+use kafka_protocol::ResponseError as Code;
+use std::collections::BTreeMap;
+
+pub(crate) const CLEANUP_POLICY: &str = "cleanup.policy";
+pub(crate) const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
+pub(crate) const RETENTION_BYTES: &str = "retention.bytes";
+pub(crate) const RETENTION_MS: &str = "retention.ms";
+
+const VALUE_BYTES_MAX: usize = 64;
+
+enum Values {
+    /// An integer of at least this value.
+    From(i64),
+    Ratio,
+    OneOf(&'static [&'static str]),
+}
+
+const NEVER: &str = "9223372036854775807";
+const FLAG: Values = Values::OneOf(&["true", "false"]);
+
+/// Name, default and values. The first four are topic policies. The others are stored and shown, but have no effect.
+const SETTINGS: &[(&str, &str, Values)] = &[
+    (CLEANUP_POLICY, "delete", Values::OneOf(&["delete", "compact", "compact,delete", "delete,compact"])),
+    (MAX_MESSAGE_BYTES, "5242880", Values::From(1)),
+    (RETENTION_BYTES, "-1", Values::From(-1)),
+    (RETENTION_MS, "604800000", Values::From(-1)),
+    ("compression.type", "producer", Values::OneOf(&["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"])),
+    ("delete.retention.ms", "86400000", Values::From(0)),
+    ("file.delete.delay.ms", "60000", Values::From(0)),
+    ("flush.messages", "1", Values::From(1)),
+    ("flush.ms", "0", Values::From(0)),
+    ("index.interval.bytes", "4096", Values::From(0)),
+    ("max.compaction.lag.ms", NEVER, Values::From(1)),
+    ("message.timestamp.after.max.ms", NEVER, Values::From(0)),
+    ("message.timestamp.before.max.ms", NEVER, Values::From(0)),
+    ("message.timestamp.type", "CreateTime", Values::OneOf(&["CreateTime"])),
+    ("min.cleanable.dirty.ratio", "0.5", Values::Ratio),
+    ("min.compaction.lag.ms", "0", Values::From(0)),
+    ("min.insync.replicas", "1", Values::From(1)),
+    ("preallocate", "false", FLAG),
+    ("segment.bytes", "1073741824", Values::From(1)),
+    ("segment.index.bytes", "10485760", Values::From(1)),
+    ("segment.jitter.ms", "0", Values::From(0)),
+    ("segment.ms", "604800000", Values::From(1)),
+    ("unclean.leader.election.enable", "false", FLAG),
+];
+
+/// The value of a config for one topic.
+pub(crate) struct Config {
+    pub name: &'static str,
+    pub value: String,
+    /// It was set on the topic.
+    pub is_own: bool,
+}
+
+impl Config {
+    /// Kafka's `DYNAMIC_TOPIC_CONFIG` or `DEFAULT_CONFIG`.
+    pub(crate) fn source(&self) -> i8 {
+        if self.is_own { 1 } else { 5 }
+    }
+}
+
+/// Every config, with the topic's own value where it has one.
+pub(crate) fn with_defaults(own: impl Fn(&str) -> Option<String>) -> Vec<Config> {
+    let config = |(name, default, _): &(&'static str, &str, Values)| {
+        let own = own(name);
+        Config { name, is_own: own.is_some(), value: own.unwrap_or_else(|| (*default).to_owned()) }
+    };
+    SETTINGS.iter().map(config).collect()
+}
+
+/// Valid new values by name. `None` restores the default.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Changes(pub BTreeMap<&'static str, Option<String>>);
+
+impl Changes {
+    pub(crate) fn parse<'a>(pairs: impl Iterator<Item = (&'a str, Option<&'a str>)>) -> Result<Self, Error> {
+        let parse = |(name, value): (&str, Option<&str>)| {
+            let unknown =
+                || Error::new(Code::InvalidConfig, format!("'{name}' is not a topic config that Meridian knows"));
+            let (name, _, values) = SETTINGS.iter().find(|(known, ..)| *known == name.trim()).ok_or_else(unknown)?;
+            Ok((*name, value.map(|value| normalize(name, values, value)).transpose()?))
+        };
+        pairs.map(parse).collect::<Result<_, _>>().map(Self)
+    }
+
+    /// The configs of a new topic.
+    pub(crate) fn described(&self) -> Vec<Config> {
+        with_defaults(|name| self.0.get(name)?.clone())
+    }
+}
+
+fn normalize(name: &str, values: &Values, value: &str) -> Result<String, Error> {
+    let text: String = value.split_whitespace().collect();
+    let (valid, rule) = match values {
+        Values::From(min) => {
+            let number = value.trim().parse::<i64>().ok().filter(|number| number >= min);
+            (number.map(|number| number.to_string()), format!("an integer of at least {min}"))
+        }
+        Values::Ratio => {
+            let is_valid =
+                text.len() <= VALUE_BYTES_MAX && text.parse().is_ok_and(|ratio| (0.0..=1.0).contains(&ratio));
+            (is_valid.then_some(text), "a number from 0 to 1".to_owned())
+        }
+        Values::OneOf(words) => {
+            let word = words.iter().find(|word| word.eq_ignore_ascii_case(&text));
+            (word.map(|word| (*word).to_owned()), format!("one of '{}'", words.join("', '")))
+        }
+    };
+    valid.ok_or_else(|| Error::new(Code::InvalidConfig, format!("{name} must be {rule}, not '{value}'")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_are_normalized_and_errors_name_the_rule() {
+        let parse = |name, value| Changes::parse([(name, Some(value))].into_iter());
+        assert_eq!(
+            parse(CLEANUP_POLICY, "Compact, delete").unwrap().0[CLEANUP_POLICY].as_deref(),
+            Some("compact,delete")
+        );
+        assert_eq!(parse(RETENTION_MS, " +60000\r").unwrap().0[RETENTION_MS].as_deref(), Some("60000"));
+        assert_eq!(
+            parse(RETENTION_MS, "7d").unwrap_err().text,
+            "retention.ms must be an integer of at least -1, not '7d'"
+        );
+        for (name, value) in
+            [("retention.hours", "1"), ("message.timestamp.type", "LogAppendTime"), (RETENTION_MS, "-2")]
+        {
+            assert_eq!(parse(name, value).unwrap_err().kind, Code::InvalidConfig);
+        }
+        assert!(SETTINGS.iter().all(|(name, default, _)| parse(name, default).is_ok()));
+    }
+}

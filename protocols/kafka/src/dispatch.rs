@@ -1,0 +1,170 @@
+//! Passes each request of an authenticated connection to its handler, and returns the responses in the order of the requests.
+//!
+//! **Invariants**
+//! - I1  only Produce requests are pipelined: nothing starts while a request of another kind is in progress, and its response
+//!   follows those of earlier Produce requests.
+
+use crate::fetch::Fetcher;
+use crate::frame::{Header, Request, Response};
+use crate::produce::Producers;
+use crate::scope::Scope;
+use crate::task::{Effect, Output, Reply, Task, Tasks, request_id_of};
+use crate::{acls, apis, commits, configs, groups, metadata, offsets, topics};
+use api::event::ClientEvent;
+use base::{Mono, Rng};
+use kafka_protocol::ResponseError as Code;
+use kafka_protocol::messages::{ApiKey, InitProducerIdRequest, InitProducerIdResponse, ProducerId};
+use kafka_protocol::protocol::Encodable;
+
+pub(crate) struct Dispatcher {
+    scope: Scope,
+    message_bytes_max: u32,
+    rng: Rng,
+    producers: Producers,
+    fetcher: Fetcher,
+    /// The request in progress, unless it is a Produce or Fetch.
+    tasks: Tasks<Response>,
+    has_task: bool,
+}
+
+impl Dispatcher {
+    pub(crate) fn new(scope: Scope, message_bytes_max: u32, seed: u64) -> Self {
+        let mut rng = Rng::new(seed);
+        let (producers, fetcher) = (Producers::default(), Fetcher::new(rng.next_u64()));
+        Self { scope, message_bytes_max, rng, producers, fetcher, tasks: Tasks::default(), has_task: false }
+    }
+
+    pub(crate) fn is_ready(&self) -> bool {
+        !self.has_task && !self.fetcher.is_waiting() && !self.producers.is_full() // I1
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        self.is_ready() && self.producers.is_idle()
+    }
+
+    /// Whether batches have yet to be stored.
+    pub(crate) fn is_producing(&self) -> bool {
+        !self.producers.is_idle()
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.fetcher.next_deadline().filter(|_| self.producers.is_idle())
+    }
+
+    /// An error closes the connection.
+    pub(crate) fn handle(&mut self, now: Mono, request: &Request, out: &mut Output) -> Result<(), String> {
+        let (header, scope) = (request.header, &self.scope);
+        let task = match header.key {
+            ApiKey::Produce => {
+                self.producers.handle(header, request.decode()?, self.message_bytes_max, scope, out);
+                return Ok(());
+            }
+            ApiKey::Fetch => {
+                return self.fetcher.handle(now, (header, &request.client_id), request.decode()?, scope, out);
+            }
+            ApiKey::InitProducerId => Task::Done(header.respond(&init_producer(&request.decode()?, &mut self.rng))),
+            _ => task_for(request, scope)?,
+        };
+        self.has_task = true;
+        self.tasks.start(task, out);
+        Ok(())
+    }
+
+    pub(crate) fn handle_event(&mut self, now: Mono, event: ClientEvent, out: &mut Output) {
+        let bytes = event.bytes();
+        if !matches!(event, ClientEvent::Stored(_)) {
+            out.effects.push(Effect::Consumed(bytes));
+        }
+        match event {
+            ClientEvent::Stored(delivery) => self.fetcher.handle_delivery(delivery, bytes, out),
+            ClientEvent::ConsumerClosed { consumer_id } => self.fetcher.remove(consumer_id, out),
+            ClientEvent::OffsetReceipt { producer_id, offset } => {
+                self.producers.handle_outcome(producer_id, Ok(offset))
+            }
+            ClientEvent::SendError { producer_id, code, text, .. } => {
+                self.producers.handle_outcome(producer_id, Err((code, text)));
+            }
+            ClientEvent::ProducerClosed { producer_id } => self.producers.handle_closed(producer_id),
+            event => {
+                if let Some(id) = request_id_of(&event) {
+                    self.handle_reply(now, id, Reply::Node(event), out);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn handle_reply(&mut self, now: Mono, id: u64, reply: Reply, out: &mut Output) {
+        if self.producers.tasks.awaits(id) {
+            self.producers.tasks.handle_reply(id, reply, out);
+            self.producers.advance(out);
+        } else if self.fetcher.tasks.awaits(id) {
+            self.fetcher.tasks.handle_reply(id, reply, out);
+            self.fetcher.advance(now, out);
+        } else {
+            self.tasks.handle_reply(id, reply, out);
+        }
+    }
+
+    pub(crate) fn take_response(&mut self, now: Mono, out: &mut Output) -> Option<Response> {
+        if !self.producers.is_idle() {
+            self.producers.advance(out);
+            return self.producers.take_response(); // I1
+        }
+        self.fetcher.advance(now, out);
+        let finished = self.tasks.finished.pop_front();
+        self.has_task &= finished.is_none();
+        finished.or_else(|| self.fetcher.take_response(now, out))
+    }
+}
+
+/// The response to ApiVersions, which is the same before and after the login.
+pub(crate) fn api_versions(request: &Request) -> Response {
+    let code = if request.body.is_some() { 0 } else { Code::UnsupportedVersion.code() };
+    request.header.respond(&apis::versions().with_error_code(code))
+}
+
+/// Random ids need no coordination between nodes or regions. A producer that asks for a new epoch gets a new id.
+fn init_producer(request: &InitProducerIdRequest, rng: &mut Rng) -> InitProducerIdResponse {
+    match request.transactional_id {
+        Some(_) => InitProducerIdResponse::default().with_error_code(Code::UnsupportedVersion.code()),
+        None => InitProducerIdResponse::default().with_producer_id(ProducerId((rng.next_u64() >> 1).cast_signed())),
+    }
+}
+
+fn encoded<R: Encodable + Send + 'static>(header: Header, task: Task<R>) -> Task<Response> {
+    task.map(move |response| header.respond(&response))
+}
+
+fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> {
+    let (header, version) = (request.header, request.header.version);
+    Ok(match header.key {
+        ApiKey::ApiVersions => Task::Done(api_versions(request)),
+        ApiKey::Metadata => encoded(header, metadata::metadata(scope, request.decode()?, version)),
+        ApiKey::DescribeCluster => encoded(header, metadata::describe_cluster(scope)),
+        ApiKey::FindCoordinator => encoded(header, metadata::find_coordinator(scope, request.decode()?, version)),
+        ApiKey::ListOffsets => encoded(header, offsets::list(scope, request.decode()?)),
+
+        ApiKey::JoinGroup => encoded(header, groups::join(scope, request.decode()?, &request.client_id, version)),
+        ApiKey::SyncGroup => encoded(header, groups::sync(scope, &request.decode()?)),
+        ApiKey::Heartbeat => encoded(header, groups::heartbeat(scope, &request.decode()?)),
+        ApiKey::LeaveGroup => encoded(header, groups::leave(scope, request.decode()?, version)),
+        ApiKey::DescribeGroups => encoded(header, groups::describe(scope, request.decode()?)),
+        ApiKey::ListGroups => encoded(header, groups::list(scope, request.decode()?)),
+        ApiKey::DeleteGroups => encoded(header, groups::delete(scope, request.decode()?)),
+        ApiKey::OffsetCommit => encoded(header, commits::commit(scope, request.decode()?)),
+        ApiKey::OffsetFetch => encoded(header, commits::fetch(scope, &request.decode()?, version)),
+        ApiKey::OffsetDelete => encoded(header, commits::delete(scope, request.decode()?)),
+
+        ApiKey::CreateTopics => encoded(header, topics::create(scope, request.decode()?)),
+        ApiKey::CreatePartitions => encoded(header, topics::add_partitions(scope, request.decode()?)),
+        ApiKey::DeleteTopics => encoded(header, topics::delete(scope, request.decode()?)),
+        ApiKey::DescribeConfigs => encoded(header, configs::describe(scope, request.decode()?)),
+        ApiKey::AlterConfigs => encoded(header, configs::alter(scope, request.decode()?)),
+        ApiKey::IncrementalAlterConfigs => encoded(header, configs::alter_incrementally(scope, request.decode()?)),
+
+        ApiKey::DescribeAcls => Task::Done(header.respond(&acls::describe())),
+        ApiKey::CreateAcls => Task::Done(header.respond(&acls::create(&request.decode()?))),
+        ApiKey::DeleteAcls => Task::Done(header.respond(&acls::delete(&request.decode()?))),
+        key => return Err(format!("{key:?} is not valid after the login")),
+    })
+}

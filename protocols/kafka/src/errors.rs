@@ -1,0 +1,105 @@
+//! Kafka's error codes for the errors of the broker, the group coordinator and the admin API.
+
+use api::event::{BrokerError, ErrorCode};
+use api::group::GroupError;
+use entry::EntryError;
+use kafka_protocol::ResponseError as Code;
+use kafka_protocol::protocol::StrBytes;
+
+/// Messages are for people. A string in a response of an old version has at most 32 KiB.
+const MESSAGE_BYTES_MAX: usize = 2_000;
+
+/// An error code with its message. Only some responses have a field for the message.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Error {
+    pub kind: Code,
+    pub text: String,
+}
+
+impl Error {
+    pub(crate) fn new(kind: Code, text: impl Into<String>) -> Self {
+        Self { kind, text: text.into() }
+    }
+
+    pub(crate) fn code(&self) -> i16 {
+        self.kind.code()
+    }
+}
+
+/// The error code and message fields of a response.
+pub(crate) fn fields<T>(result: &Result<T, Error>) -> (i16, Option<StrBytes>) {
+    let Err(Error { kind, text }) = result else { return (0, None) };
+    (kind.code(), Some(text[..text.floor_char_boundary(MESSAGE_BYTES_MAX)].to_owned().into()))
+}
+
+impl From<BrokerError> for Error {
+    fn from((code, text): BrokerError) -> Self {
+        let kind = match code {
+            // Clients refresh their metadata, back off and retry.
+            ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::TooMany | ErrorCode::ProducerBusy => {
+                Code::NotLeaderOrFollower
+            }
+            ErrorCode::Storage | ErrorCode::BacklogQuotaHold | ErrorCode::Failed => Code::KafkaStorageError,
+            ErrorCode::TopicNotFound => Code::UnknownTopicOrPartition,
+            ErrorCode::InvalidName => Code::InvalidTopicException,
+            ErrorCode::Unauthenticated | ErrorCode::Unauthorized => Code::TopicAuthorizationFailed,
+            ErrorCode::Checksum => Code::CorruptMessage,
+            ErrorCode::Invalid => Code::InvalidRecord,
+            ErrorCode::TooLarge => Code::MessageTooLarge,
+            ErrorCode::OutOfOrderSequence if text.starts_with(entry::kafka::UNKNOWN_PRODUCER) => {
+                Code::UnknownProducerId
+            }
+            ErrorCode::OutOfOrderSequence => Code::OutOfOrderSequenceNumber,
+            _ => Code::PolicyViolation,
+        };
+        Self { kind, text }
+    }
+}
+
+impl From<EntryError> for Error {
+    fn from(error: EntryError) -> Self {
+        let kind = match error {
+            _ if error.is_over_limit() => Code::MessageTooLarge,
+            EntryError::Malformed(_) => Code::CorruptMessage,
+            EntryError::UnsupportedMagic(_) => Code::UnsupportedForMessageFormat,
+            _ => Code::InvalidRecord,
+        };
+        Self::new(kind, error.to_string())
+    }
+}
+
+/// The error for a status of the admin API. `invalid` is the code for a request that it refuses.
+pub(crate) fn of_status(status: u16, invalid: Code, text: String) -> Error {
+    let kind = match status {
+        401 | 403 => Code::TopicAuthorizationFailed,
+        404 => Code::UnknownTopicOrPartition,
+        429 | 500.. => Code::RequestTimedOut,
+        _ => invalid,
+    };
+    Error { kind, text }
+}
+
+pub(crate) fn group_code<T>(result: &Result<T, GroupError>) -> i16 {
+    let Err(error) = result else { return 0 };
+    let kind = match error {
+        GroupError::NotCoordinator => Code::NotCoordinator,
+        GroupError::Unavailable => Code::CoordinatorNotAvailable,
+        GroupError::GroupUnauthorized => Code::GroupAuthorizationFailed,
+        GroupError::TopicUnauthorized => Code::TopicAuthorizationFailed,
+        GroupError::UnknownPartition => Code::UnknownTopicOrPartition,
+        GroupError::InvalidGroupId => Code::InvalidGroupId,
+        GroupError::InvalidSessionTimeout => Code::InvalidSessionTimeout,
+        GroupError::InconsistentProtocol => Code::InconsistentGroupProtocol,
+        GroupError::MemberIdRequired(_) => Code::MemberIdRequired,
+        GroupError::UnknownMember => Code::UnknownMemberId,
+        GroupError::FencedInstance => Code::FencedInstanceId,
+        GroupError::IllegalGeneration => Code::IllegalGeneration,
+        GroupError::RebalanceInProgress => Code::RebalanceInProgress,
+        GroupError::Full => Code::GroupMaxSizeReached,
+        GroupError::MetadataTooLarge => Code::OffsetMetadataTooLarge,
+        GroupError::NotEmpty => Code::NonEmptyGroup,
+        GroupError::NotFound => Code::GroupIdNotFound,
+        GroupError::Subscribed => Code::GroupSubscribedToTopic,
+    };
+    kind.code()
+}

@@ -1,0 +1,229 @@
+//! The reader of one partition: a non-durable consumer, and the entries that it has read ahead of the client.
+//!
+//! **Invariants**
+//! - I1  batches are returned in order from `next`, and no readable offset is left out.
+//! - I2  the client reaches the end of the log even if the last offsets are not readable, as after compaction or an aborted
+//!   transaction: it gets an empty batch for them.
+
+use crate::errors::Error;
+use crate::scope::{self, Fallible, Scope};
+use crate::task::{Effect, Output, Task};
+use api::admin_command::StartAt;
+use api::client::{Durability, SubType};
+use api::event::ClientEvent;
+use api::offsets::{BY_OFFSET, LogBounds, OffsetQuery, StoredDelivery};
+use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, SubscribeRequest};
+use base::{Mono, Position};
+use bytes::{BufMut, Bytes, BytesMut};
+use entry::kafka::{Builder, append_live};
+use kafka_protocol::ResponseError as Code;
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+use wire::stored::StoredHead;
+
+const PERMITS_MAX: u64 = 50_000;
+/// How old the bounds may be while the reader is behind or gets messages, and otherwise.
+const ACTIVE_REFRESH: Duration = Duration::from_millis(100);
+const IDLE_REFRESH: Duration = Duration::from_secs(5);
+
+/// A delivery, with the offset after it and its charge in the connection's window.
+struct Buffered {
+    delivery: Box<StoredDelivery>,
+    end: u64,
+    bytes: u64,
+}
+
+/// The result of a refresh.
+pub(crate) struct Refreshed {
+    bounds: LogBounds,
+    /// The last readable entry, read after `bounds`.
+    last: Option<Position>,
+}
+
+pub(crate) struct Reader {
+    id: u64,
+    log: String,
+    /// The offset that the client is expected to fetch next.
+    pub next: u64,
+    pub bounds: LogBounds,
+    buffer: VecDeque<Buffered>,
+    pub buffered_bytes: u64,
+    /// The last position that was delivered, or the one that the consumer started after.
+    position: Position,
+    /// All readable offsets below this one have been delivered.
+    delivered: u64,
+    /// Granted and not used yet. A large batch makes it negative.
+    permits: i64,
+    /// Of the last delivery; `None` before the first.
+    bytes_per_message: Option<u64>,
+    /// `None` while a refresh is in progress.
+    refreshed_at: Option<Mono>,
+    end_at_refresh: u64,
+}
+
+impl Reader {
+    /// Subscribes at an offset.
+    pub(super) fn open(
+        scope: &Scope,
+        (topic, index): (&str, i32),
+        offset: i64,
+        id: u64,
+        name: String,
+    ) -> Fallible<Self> {
+        scope.log(topic, index).and_then(move |log| {
+            let next = offset.cast_unsigned();
+            scope::offsets(log.clone(), OffsetQuery::Offset(next)).and_then(move |offsets| {
+                let Some(position) = offsets.start_after else {
+                    return Task::Done(Err(Error::new(Code::OffsetOutOfRange, "")));
+                };
+                let request = subscribe_request(id, log.clone(), name, position);
+                let subscribe =
+                    move |request_id| ClientRequest::Subscribe(Box::new(SubscribeRequest { request_id, ..request }));
+                scope::call(subscribe).map(move |event| match event {
+                    Some(ClientEvent::Success { .. }) => Ok(Self::new(id, log, next, offsets.bounds, position)),
+                    other => Err(scope::rejection(other)),
+                })
+            })
+        })
+    }
+
+    fn new(id: u64, log: String, next: u64, bounds: LogBounds, position: Position) -> Self {
+        Self {
+            id,
+            log,
+            next,
+            bounds,
+            buffer: VecDeque::new(),
+            buffered_bytes: 0,
+            position,
+            delivered: next,
+            permits: 0,
+            bytes_per_message: None,
+            refreshed_at: Some(Mono::default()),
+            end_at_refresh: bounds.end,
+        }
+    }
+
+    pub(super) fn close(self, out: &mut Output) {
+        let request_id = out.next_id();
+        out.request(ClientRequest::CloseConsumer { request_id, consumer_id: self.id });
+        out.effects.push(Effect::Consumed(self.buffered_bytes));
+    }
+
+    pub(super) fn has_data(&self) -> bool {
+        self.next < self.delivered
+    }
+
+    pub(super) fn push(&mut self, delivery: Box<StoredDelivery>, bytes: u64, out: &mut Output) {
+        self.permits -= i64::from(delivery.permits);
+        self.bytes_per_message = Some(bytes.div_ceil(delivery.permits.max(1).into()));
+        self.position = self.position.max(delivery.position);
+        // An entry with a damaged head fails the fetch that reaches it.
+        let end = StoredHead::decode(&delivery.data.head).map_or(self.delivered + 1, |head| head.index + 1);
+        if end <= self.delivered {
+            return out.effects.push(Effect::Consumed(bytes));
+        }
+        (self.delivered, self.bounds.end) = (end, self.bounds.end.max(end));
+        self.buffered_bytes += bytes;
+        self.buffer.push_back(Buffered { delivery, end, bytes });
+    }
+
+    /// Grants permits to read up to `target` bytes ahead.
+    pub(super) fn read_ahead(&mut self, target: u64, out: &mut Output) {
+        let room = target.saturating_sub(self.buffered_bytes);
+        let wanted = self.bytes_per_message.map_or(1, |size| room.div_ceil(size).min(PERMITS_MAX)).cast_signed();
+        if wanted > 0 && self.permits <= wanted / 2 {
+            let messages = u32::try_from(wanted - self.permits).unwrap_or(u32::MAX);
+            self.permits += i64::from(messages);
+            out.request(ClientRequest::Flow { consumer_id: self.id, messages });
+        }
+    }
+
+    /// Takes batches of up to `bytes_max` together. With `at_least_one`, the first may be larger.
+    pub(super) fn take(&mut self, bytes_max: usize, at_least_one: bool, out: &mut Output) -> Result<Bytes, Error> {
+        let (mut records, mut consumed, mut last) = (BytesMut::new(), 0, None);
+        records.reserve(bytes_max.min(usize::try_from(self.buffered_bytes).unwrap_or(0)));
+        while let Some(Buffered { delivery, end, bytes }) = self.buffer.front() {
+            let before = records.len();
+            let fits = |length: usize| length <= bytes_max || (at_least_one && before == 0);
+            if !fits(before + delivery.data.body.len()) {
+                break;
+            }
+            let appended = append_live(&delivery.data, &delivery.live, &mut records);
+            if let (Err(error), 0) = (&appended, before) {
+                return Err(Error::new(Code::CorruptMessage, error.to_string()));
+            }
+            // Conversion may have enlarged it.
+            if appended.is_err() || !fits(records.len()) {
+                records.truncate(before);
+                break;
+            }
+            (self.next, consumed, last) = (*end, consumed + bytes, Some(delivery.position));
+            self.buffer.pop_front();
+        }
+        if self.buffer.is_empty() && self.next < self.delivered {
+            // I2. The base offset is not covered by the checksum.
+            records.put_u64(self.delivered - 1);
+            records.put_slice(&Builder::default().finish(None)[size_of::<u64>()..]);
+            self.next = self.delivered;
+        }
+        if let Some(position) = last {
+            self.buffered_bytes -= consumed;
+            out.effects.push(Effect::Consumed(consumed));
+            let acked = AckedIds::Cumulative(AckedId { position, ack_set: Vec::new() });
+            out.request(ClientRequest::Ack(AckRequest { consumer_id: self.id, request_id: None, acked, txn: None }));
+        }
+        Ok(records.freeze())
+    }
+
+    /// Reads the bounds again if they are old. They are the high watermark, from which clients compute their lag.
+    pub(super) fn refresh(&mut self, now: Mono) -> Option<Fallible<Refreshed>> {
+        let is_behind = self.delivered < self.bounds.end;
+        let is_active = is_behind || self.bounds.end > self.end_at_refresh;
+        self.refreshed_at.take_if(|at| now.since(*at) >= if is_active { ACTIVE_REFRESH } else { IDLE_REFRESH })?;
+        let (consumer_id, may_have_gap) = (self.id, is_behind && self.buffer.is_empty());
+        Some(scope::offsets(self.log.clone(), OffsetQuery::Bounds).and_then(move |offsets| {
+            let last = match may_have_gap {
+                true => scope::call(move |request_id| ClientRequest::GetLastMessageId { request_id, consumer_id }),
+                false => Task::Done(None),
+            };
+            last.map(move |event| {
+                let last =
+                    if let Some(ClientEvent::LastMessage { last, .. }) = event { Some(last.position) } else { None };
+                Ok(Refreshed { bounds: offsets.bounds, last })
+            })
+        }))
+    }
+
+    pub(super) fn handle_refreshed(&mut self, now: Mono, refreshed: Option<Refreshed>) {
+        self.refreshed_at = Some(now);
+        let Some(Refreshed { bounds, last }) = refreshed else { return };
+        self.bounds = LogBounds { start: bounds.start, end: bounds.end.max(self.bounds.end) };
+        self.end_at_refresh = self.bounds.end;
+        if last.is_some_and(|last| last <= self.position) {
+            self.delivered = self.delivered.max(bounds.end); // I2
+        }
+    }
+}
+
+fn subscribe_request(consumer_id: u64, topic: String, name: String, after: Position) -> SubscribeRequest {
+    SubscribeRequest {
+        request_id: 0,
+        consumer_id,
+        topic,
+        subscription: name.clone(),
+        sub_type: SubType::Exclusive,
+        durability: Durability::NonDurable,
+        consumer_name: name,
+        priority_level: 0,
+        key_shared: None,
+        epoch: None,
+        metadata: BTreeMap::from([(BY_OFFSET.to_owned(), "true".to_owned())]),
+        start: StartAt::After(after),
+        properties: BTreeMap::new(),
+        replicated: false,
+        schema: None,
+        read_compacted: true,
+        create_topic: false,
+    }
+}

@@ -1,0 +1,119 @@
+//! SASL PLAIN and OAUTHBEARER: the credentials for the broker, and the namespace that they select.
+
+use api::request::Credentials;
+use base::NamespaceName;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
+/// For a login that names no namespace.
+const DEFAULT_NAMESPACE: &str = "public/default";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mechanism {
+    Plain,
+    OAuthBearer,
+}
+
+pub(crate) const MECHANISMS: [(&str, Mechanism); 2] =
+    [("PLAIN", Mechanism::Plain), ("OAUTHBEARER", Mechanism::OAuthBearer)];
+
+pub(crate) struct Login {
+    pub namespace: NamespaceName,
+    pub credentials: Credentials,
+    /// The same credentials for the admin API.
+    pub authorization: Option<String>,
+}
+
+impl Login {
+    /// The login of a client that does not use SASL.
+    pub(crate) fn implicit(has_certificate: bool) -> Result<Self, String> {
+        Self::new(DEFAULT_NAMESPACE, if has_certificate { "tls" } else { "" }, "")
+    }
+
+    /// Parses the client's first SASL message. An error never repeats a secret.
+    pub(crate) fn parse(mechanism: Mechanism, message: &[u8]) -> Result<Self, String> {
+        let text = std::str::from_utf8(message).map_err(|_| "the SASL message is not UTF-8")?;
+        match mechanism {
+            Mechanism::Plain => Self::plain(text),
+            Mechanism::OAuthBearer => Self::bearer(text),
+        }
+    }
+
+    /// RFC 4616.
+    fn plain(text: &str) -> Result<Self, String> {
+        let [_, user, password] = text.split('\0').collect::<Vec<_>>()[..] else {
+            return Err("the SASL PLAIN message must have a user name and a password".to_owned());
+        };
+        let (user, namespace) = match user.rsplit_once('@') {
+            Some((user, namespace)) if namespace.contains('/') => (user, namespace),
+            _ if user.contains('/') => ("", user),
+            _ => (user, DEFAULT_NAMESPACE),
+        };
+        match password.strip_prefix("token:") {
+            Some(token) => Self::new(namespace, "token", token.trim()),
+            None if user.is_empty() && password == "certificate" => Self::new(namespace, "tls", ""),
+            None if user.is_empty() => Self::new(namespace, "token", password.trim()),
+            None => Self::new(namespace, "basic", &format!("{user}:{password}")),
+        }
+    }
+
+    /// RFC 7628, with the extension `namespace`.
+    fn bearer(text: &str) -> Result<Self, String> {
+        let value = |key: &str| text.split('\x01').skip(1).find_map(|pair| pair.strip_prefix(key));
+        match value("auth=").and_then(|auth| auth.split_once(' ')) {
+            Some((scheme, token)) if scheme.eq_ignore_ascii_case("bearer") => {
+                Self::new(value("namespace=").unwrap_or(DEFAULT_NAMESPACE), "token", token.trim())
+            }
+            _ => Err("the SASL OAUTHBEARER message has no bearer token".to_owned()),
+        }
+    }
+
+    fn new(namespace: &str, method: &str, data: &str) -> Result<Self, String> {
+        let namespace = NamespaceName::parse(namespace)
+            .map_err(|_| "the login names an invalid namespace; use the form tenant/namespace")?;
+        let authorization = match method {
+            "token" => Some(format!("Bearer {data}")),
+            "basic" => Some(format!("Basic {}", STANDARD.encode(data))),
+            _ => None,
+        };
+        let credentials = Credentials { method: method.to_owned(), data: data.to_owned().into(), ..Default::default() };
+        Ok(Self { namespace, credentials, authorization })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parsed(mechanism: Mechanism, message: &str) -> Result<String, String> {
+        let Login { namespace, credentials, .. } = Login::parse(mechanism, message.as_bytes())?;
+        Ok(format!("{namespace} {} {}", credentials.method, String::from_utf8_lossy(&credentials.data)))
+    }
+
+    #[test]
+    fn the_login_selects_the_namespace_and_the_method() {
+        for (message, expected) in [
+            ("\0acme/orders\0token:JWT\r\n", "acme/orders token JWT"),
+            ("\0acme/orders\0JWT", "acme/orders token JWT"),
+            ("\0acme/orders\0certificate", "acme/orders tls "),
+            ("\0anyone\0token:JWT", "public/default token JWT"),
+            ("\0ann@example.com@acme/orders\0secret", "acme/orders basic ann@example.com:secret"),
+            ("\0ann@example.com\0secret", "public/default basic ann@example.com:secret"),
+        ] {
+            assert_eq!(parsed(Mechanism::Plain, message).unwrap(), expected);
+        }
+        let bearer = "n,,\x01auth=Bearer JWT\x01namespace=acme/orders\x01\x01";
+        assert_eq!(parsed(Mechanism::OAuthBearer, bearer).unwrap(), "acme/orders token JWT");
+    }
+
+    #[test]
+    fn an_error_does_not_repeat_the_message() {
+        for (mechanism, message) in [
+            (Mechanism::Plain, "secret"),
+            (Mechanism::Plain, "\0secret//\0x"),
+            (Mechanism::OAuthBearer, "n,,\x01secret"),
+        ] {
+            assert!(!parsed(mechanism, message).unwrap_err().contains("secret"));
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! Metadata, DescribeCluster and FindCoordinator: the nodes, and which of them owns a partition or the groups.
+//!
+//! Replicas are not shown. Storage replicates ledgers, not partitions, and any node can become the owner.
+
+use crate::errors::{self, Error};
+use crate::scope::{self, Fallible, Scope, log_of};
+use crate::task::Task;
+use api::event::LookupResult;
+use api::group::coordinator_topic;
+use api::nodes::{NodeAddresses, NodeList};
+use base::{NodeId, TopicName};
+use kafka_protocol::ResponseError as Code;
+use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
+use kafka_protocol::messages::find_coordinator_response::Coordinator;
+use kafka_protocol::messages::metadata_response::{
+    MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
+};
+use kafka_protocol::messages::{
+    BrokerId, DescribeClusterResponse, FindCoordinatorRequest, FindCoordinatorResponse, MetadataRequest,
+    MetadataResponse,
+};
+use kafka_protocol::protocol::StrBytes;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+const NO_BROKER: BrokerId = BrokerId(-1);
+const GROUP_KEY: i8 = 0;
+
+pub(crate) const NO_TRANSACTIONS: &str =
+    "Kafka transactions and share groups are not supported; remove transactional.id";
+
+/// The nodes that have a Kafka port of the kind that the client uses.
+struct Cluster {
+    id: StrBytes,
+    own: BrokerId,
+    brokers: Vec<(NodeAddresses, MetadataResponseBroker)>,
+}
+
+fn broker_id(node: NodeId) -> BrokerId {
+    i32::try_from(node.0).map_or(NO_BROKER, BrokerId)
+}
+
+impl Cluster {
+    fn load(scope: &Scope) -> Task<Arc<Self>> {
+        let scope = scope.clone();
+        scope::nodes().map(move |list| {
+            let id = format!("meridian-{}-{}", scope.namespace.tenant(), scope.namespace.local()).into();
+            let Ok(list) = list else { return Arc::new(Self { id, own: NO_BROKER, brokers: Vec::new() }) };
+            let broker = |node: &NodeAddresses| Some((node.clone(), Self::broker(node, &list, &scope)?));
+            Arc::new(Self { id, own: broker_id(list.own), brokers: list.nodes.iter().filter_map(broker).collect() })
+        })
+    }
+
+    fn broker(node: &NodeAddresses, list: &NodeList, scope: &Scope) -> Option<MetadataResponseBroker> {
+        let (host, port) = if list.keep_address && node.id == list.own {
+            (scope.local.ip().to_canonical().to_string(), scope.local.port().into())
+        } else {
+            let (host, port) = if scope.is_tls { &node.kafka_tls } else { &node.kafka }.as_ref()?.rsplit_once(':')?;
+            (host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?)
+        };
+        Some(MetadataResponseBroker::default().with_node_id(broker_id(node.id)).with_host(host.into()).with_port(port))
+    }
+
+    fn owner(&self, found: &LookupResult) -> Result<&MetadataResponseBroker, Error> {
+        if let Some(region) = &found.region {
+            let text = format!("the namespace's primary region is {region}; connect to that region");
+            return Err(Error::new(Code::LeaderNotAvailable, text));
+        }
+        let is_owner = |(node, broker): &&(NodeAddresses, MetadataResponseBroker)| match found.relay_to {
+            _ if found.is_local => broker.node_id == self.own,
+            Some(target) => node.id == target.node(),
+            None => node.urls == found.urls,
+        };
+        let missing = || Error::new(Code::LeaderNotAvailable, "the owner is down, or its Kafka port is not open");
+        self.brokers.iter().find(is_owner).map(|(_, broker)| broker).ok_or_else(missing)
+    }
+}
+
+pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) -> Task<MetadataResponse> {
+    let scope = scope.clone();
+    Cluster::load(&scope).then(move |cluster| {
+        let topics = match request.topics.filter(|topics| version > 0 || !topics.is_empty()) {
+            None => all_topics(scope, Arc::clone(&cluster)),
+            Some(topics) => {
+                // Without duplicates, the response grows no faster than the namespace.
+                let names: BTreeSet<_> = topics.into_iter().map(|topic| topic.name.unwrap_or_default().0).collect();
+                let find = if request.allow_auto_topic_creation { Scope::existing_or_new } else { Scope::existing };
+                Task::all(names.into_iter().map(|name| topic(find(&scope, &name), name, &cluster)))
+            }
+        };
+        topics.map(move |topics| {
+            MetadataResponse::default()
+                .with_brokers(cluster.brokers.iter().map(|(_, broker)| broker.clone()).collect())
+                .with_cluster_id(Some(cluster.id.clone()))
+                .with_controller_id(cluster.own)
+                .with_topics(topics)
+        })
+    })
+}
+
+/// A role that may not list the namespace sees no topics, as in Kafka.
+fn all_topics(scope: Scope, cluster: Arc<Cluster>) -> Task<Vec<MetadataResponseTopic>> {
+    let described = scope.list().then(move |listed| {
+        let parsed = listed.into_iter().flatten().filter_map(|name| TopicName::parse(&name).ok());
+        let names: BTreeSet<_> = parsed.map(|topic| topic.partitioned().local().to_owned()).collect();
+        Task::all(names.into_iter().map(|name| topic(scope.existing(&name), name.into(), &cluster)))
+    });
+    let hidden = [Code::InvalidTopicException, Code::UnknownTopicOrPartition, Code::TopicAuthorizationFailed];
+    let is_shown = move |topic: &MetadataResponseTopic| hidden.iter().all(|kind| kind.code() != topic.error_code);
+    described.map(move |topics| topics.into_iter().filter(is_shown).collect())
+}
+
+fn topic(found: Fallible<(TopicName, u32)>, name: StrBytes, cluster: &Arc<Cluster>) -> Task<MetadataResponseTopic> {
+    let (response, cluster) = (MetadataResponseTopic::default().with_name(Some(name.into())), Arc::clone(cluster));
+    found.then(move |found| match found {
+        Ok((topic, count)) => {
+            let indexes = 0..i32::try_from(count.max(1)).unwrap_or(0);
+            let partitions = indexes.map(|index| partition(log_of(&topic, count, index), index, Arc::clone(&cluster)));
+            Task::all(partitions).map(|partitions| response.with_partitions(partitions))
+        }
+        Err(error) if error.kind.is_retriable() && error.kind != Code::UnknownTopicOrPartition => {
+            Task::Done(response.with_error_code(Code::LeaderNotAvailable.code()))
+        }
+        Err(error) => Task::Done(response.with_error_code(error.code())),
+    })
+}
+
+fn partition(log: Result<String, Error>, index: i32, cluster: Arc<Cluster>) -> Task<MetadataResponsePartition> {
+    Task::Done(log).and_then(scope::lookup).map(move |found| {
+        let response = MetadataResponsePartition::default().with_partition_index(index);
+        match found.and_then(|found| Ok(cluster.owner(&found)?.node_id)) {
+            Ok(owner) => response.with_leader_id(owner).with_replica_nodes(vec![owner]).with_isr_nodes(vec![owner]),
+            Err(_) => response.with_leader_id(NO_BROKER).with_error_code(Code::LeaderNotAvailable.code()),
+        }
+    })
+}
+
+pub(crate) fn describe_cluster(scope: &Scope) -> Task<DescribeClusterResponse> {
+    Cluster::load(scope).map(|cluster| {
+        let brokers = cluster.brokers.iter().map(|(_, own)| {
+            DescribeClusterBroker::default().with_broker_id(own.node_id).with_host(own.host.clone()).with_port(own.port)
+        });
+        DescribeClusterResponse::default()
+            .with_cluster_id(cluster.id.clone())
+            .with_controller_id(cluster.own)
+            .with_brokers(brokers.collect())
+    })
+}
+
+pub(crate) fn find_coordinator(
+    scope: &Scope,
+    request: FindCoordinatorRequest,
+    version: i16,
+) -> Task<FindCoordinatorResponse> {
+    let found = match request.key_type {
+        GROUP_KEY => group_coordinator(scope),
+        _ => Task::Done(Err(Error::new(Code::UnsupportedVersion, NO_TRANSACTIONS))),
+    };
+    found.map(move |found| {
+        let (code, message) = errors::fields(&found);
+        let (id, host, port) = found.map_or((NO_BROKER, "".into(), -1), |own| (own.node_id, own.host, own.port));
+        let response = FindCoordinatorResponse::default();
+        if version < 4 {
+            return response
+                .with_error_code(code)
+                .with_error_message(message)
+                .with_node_id(id)
+                .with_host(host)
+                .with_port(port);
+        }
+        let one = Coordinator::default().with_error_code(code).with_error_message(message);
+        let one = one.with_node_id(id).with_host(host).with_port(port);
+        response.with_coordinators(request.coordinator_keys.into_iter().map(|key| one.clone().with_key(key)).collect())
+    })
+}
+
+/// All groups of a namespace have the same coordinator.
+fn group_coordinator(scope: &Scope) -> Fallible<MetadataResponseBroker> {
+    let topic = coordinator_topic(&scope.namespace).map(|topic| topic.to_string()).unwrap_or_default();
+    let cluster = Cluster::load(scope);
+    let owner = scope::lookup(topic).and_then(|found| cluster.map(move |cluster| cluster.owner(&found).cloned()));
+    owner.map(|owner| {
+        owner.map_err(|Error { kind, text }| match kind {
+            Code::TopicAuthorizationFailed => Error::new(Code::GroupAuthorizationFailed, text),
+            _ => Error::new(Code::CoordinatorNotAvailable, text),
+        })
+    })
+}

@@ -1,0 +1,42 @@
+//! ListOffsets: the first offset of a partition, its end, and the offset at a time.
+
+use crate::errors::Error;
+use crate::scope::{self, Scope, log_of};
+use crate::task::Task;
+use api::offsets::{OffsetQuery, Offsets};
+use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use kafka_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
+use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
+
+/// Any other negative timestamp asks for the end.
+const EARLIEST: i64 = -2;
+const NONE: i64 = -1;
+
+pub(crate) fn list(scope: &Scope, request: ListOffsetsRequest) -> Task<ListOffsetsResponse> {
+    let topics = request.topics.into_iter().map(|ListOffsetsTopic { name, partitions, .. }| {
+        let found = scope.existing(&name).then(|found| {
+            Task::all(partitions.into_iter().map(|wanted| {
+                let log = found.clone().and_then(|(topic, count)| log_of(&topic, count, wanted.partition_index));
+                partition(log, &wanted)
+            }))
+        });
+        found.map(|partitions| ListOffsetsTopicResponse::default().with_name(name).with_partitions(partitions))
+    });
+    Task::all(topics).map(|topics| ListOffsetsResponse::default().with_topics(topics))
+}
+
+fn partition(log: Result<String, Error>, wanted: &ListOffsetsPartition) -> Task<ListOffsetsPartitionResponse> {
+    let ListOffsetsPartition { partition_index, timestamp, .. } = *wanted;
+    let query = u64::try_from(timestamp).map_or(OffsetQuery::Bounds, OffsetQuery::Time);
+    Task::Done(log).and_then(move |log| scope::offsets(log, query)).map(move |offsets| {
+        let (code, offset, time) = match (offsets, timestamp) {
+            (Err(error), _) => (error.code(), NONE, NONE),
+            (Ok(Offsets { bounds, .. }), EARLIEST) => (0, bounds.start.cast_signed(), NONE),
+            (Ok(Offsets { bounds, .. }), ..0) => (0, bounds.end.cast_signed(), NONE),
+            (Ok(Offsets { found: Some(found), .. }), _) => (0, found.offset.cast_signed(), found.time_ms.cast_signed()),
+            (Ok(_), _) => (0, NONE, NONE),
+        };
+        let response = ListOffsetsPartitionResponse::default().with_partition_index(partition_index);
+        response.with_error_code(code).with_offset(offset).with_timestamp(time)
+    })
+}

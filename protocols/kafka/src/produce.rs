@@ -1,0 +1,235 @@
+//! Produce requests. The connection has one producer for each partition that it writes to.
+//!
+//! Several requests may be in progress. With any `acks`, a batch is acknowledged once it is durable.
+//!
+//! **Invariants**
+//! - I1  a partition's batches reach its topic in the order of their requests.
+//! - I2  every batch gets exactly one outcome: the topic responds in order, or closes the producer.
+
+use crate::errors::{self, Error};
+use crate::frame::{Header, Response};
+use crate::metadata::NO_TRANSACTIONS;
+use crate::scope::{self, Scope};
+use crate::task::{Output, Task, Tasks};
+use api::event::{BrokerError, ClientEvent};
+use api::request::{ClientRequest, CreateProducer, PublishRequest};
+use bytes::Bytes;
+use entry::EntryFormat;
+use kafka_protocol::ResponseError as Code;
+use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
+use std::collections::{BTreeMap, VecDeque};
+
+/// Requests in progress, and their bytes, at which the connection stops reading.
+const REQUESTS_MAX: usize = 1_024;
+const BYTES_MAX: usize = 8 << 20;
+
+/// A request that waits for the outcomes of its batches.
+struct Pending {
+    header: Header,
+    wants_response: bool,
+    response: ProduceResponse,
+    missing: usize,
+    bytes: usize,
+}
+
+/// Where a batch's outcome goes: the request's number, and the indexes in its response.
+#[derive(Clone, Copy)]
+struct Slot {
+    request: u64,
+    topic: usize,
+    partition: usize,
+}
+
+struct Producer {
+    topic: String,
+    index: i32,
+    /// Batches that wait for the producer to open; `None` once it is open.
+    unsent: Option<Vec<Bytes>>,
+    slots: VecDeque<Slot>,
+}
+
+#[derive(Default)]
+pub(crate) struct Producers {
+    /// The outcomes of opening producers, by id.
+    pub tasks: Tasks<(u64, Result<(), Error>)>,
+    ids: BTreeMap<String, BTreeMap<i32, u64>>,
+    by_id: BTreeMap<u64, Producer>,
+    pending: VecDeque<Pending>,
+    /// The number of the first pending request.
+    first: u64,
+    bytes: usize,
+}
+
+impl Producers {
+    pub(crate) fn is_idle(&self) -> bool {
+        self.pending.is_empty()
+    }
+
+    pub(crate) fn is_full(&self) -> bool {
+        self.pending.len() >= REQUESTS_MAX || self.bytes >= BYTES_MAX
+    }
+
+    pub(crate) fn handle(
+        &mut self,
+        header: Header,
+        request: ProduceRequest,
+        limit: u32,
+        scope: &Scope,
+        out: &mut Output,
+    ) {
+        let number = self.first + self.pending.len() as u64;
+        let (response, wants_response) = (ProduceResponse::default(), request.acks != 0);
+        let mut pending = Pending { header, wants_response, response, missing: 0, bytes: 0 };
+        for (topic, data) in request.topic_data.iter().enumerate() {
+            let mut responses = Vec::with_capacity(data.partition_data.len());
+            let name = scope.topic(&data.name).map(drop);
+            for (partition, one) in data.partition_data.iter().enumerate() {
+                let mut response = PartitionProduceResponse::default().with_index(one.index);
+                let records = one.records.as_deref().unwrap_or_default();
+                match name.clone().and_then(|()| check(&request, records, limit)) {
+                    Ok(batch) => {
+                        pending.missing += 1;
+                        pending.bytes += batch.len();
+                        let id = self.producer_of(&data.name, one.index, scope, out);
+                        self.publish(id, batch, Slot { request: number, topic, partition }, out);
+                    }
+                    Err(error) => fill(&mut response, &Err(error)),
+                }
+                // The slots of a request are as costly as small batches.
+                pending.bytes += size_of_val(&response);
+                responses.push(response);
+            }
+            // A copy of the name, so that the request's buffer is released.
+            let name = kafka_protocol::messages::TopicName(data.name.to_string().into());
+            pending
+                .response
+                .responses
+                .push(TopicProduceResponse::default().with_name(name).with_partition_responses(responses));
+        }
+        self.bytes += pending.bytes;
+        self.pending.push_back(pending);
+    }
+
+    fn producer_of(&mut self, topic: &str, index: i32, scope: &Scope, out: &mut Output) -> u64 {
+        if let Some(id) = self.ids.get(topic).and_then(|ids| ids.get(&index)) {
+            return *id;
+        }
+        let producer_id = out.next_id();
+        self.ids.entry(topic.to_owned()).or_default().insert(index, producer_id);
+        let producer = Producer { topic: topic.to_owned(), index, unsent: Some(Vec::new()), slots: VecDeque::new() };
+        self.by_id.insert(producer_id, producer);
+        let opened = scope.log(topic, index).and_then(move |topic| {
+            let create = move |request_id| CreateProducer { request_id, producer_id, topic, ..Default::default() };
+            scope::call(|id| ClientRequest::CreateProducer(Box::new(create(id)))).map(|event| match event {
+                Some(ClientEvent::ProducerReady(_)) => Ok(()),
+                other => Err(scope::rejection(other)),
+            })
+        });
+        self.tasks.start(Task::map(opened, move |opened| (producer_id, opened)), out);
+        producer_id
+    }
+
+    fn publish(&mut self, id: u64, batch: Bytes, slot: Slot, out: &mut Output) {
+        let Some(producer) = self.by_id.get_mut(&id) else { return };
+        producer.slots.push_back(slot);
+        match &mut producer.unsent {
+            Some(unsent) => unsent.push(batch), // I1
+            None => send(id, batch, out),
+        }
+    }
+
+    /// Sends or fails the batches of the producers that have finished opening.
+    pub(crate) fn advance(&mut self, out: &mut Output) {
+        while let Some((id, opened)) = self.tasks.finished.pop_front() {
+            match (opened, self.by_id.get_mut(&id)) {
+                (Ok(()), Some(producer)) => {
+                    producer.unsent.take().into_iter().flatten().for_each(|batch| send(id, batch, out))
+                }
+                (Ok(()), None) => (),
+                (Err(error), _) => self.remove(id, error),
+            }
+        }
+    }
+
+    /// `Ok(None)` is a duplicate.
+    pub(crate) fn handle_outcome(&mut self, id: u64, outcome: Result<Option<u64>, BrokerError>) {
+        if let Some(slot) = self.by_id.get_mut(&id).and_then(|producer| producer.slots.pop_front()) {
+            self.complete(slot, &outcome.map_err(Error::from)); // I2
+        }
+    }
+
+    /// Batches without a receipt may or may not be stored, as after a change of leader in Kafka.
+    pub(crate) fn handle_closed(&mut self, id: u64) {
+        self.remove(id, Error::new(Code::NotLeaderOrFollower, "the partition was closed on this node"));
+    }
+
+    fn remove(&mut self, id: u64, error: Error) {
+        let Some(Producer { topic, index, slots, .. }) = self.by_id.remove(&id) else { return };
+        if self.ids.get_mut(&topic).is_some_and(|ids| ids.remove(&index).is_some() && ids.is_empty()) {
+            self.ids.remove(&topic);
+        }
+        let outcome = Err(error);
+        slots.into_iter().for_each(|slot| self.complete(slot, &outcome)); // I2
+    }
+
+    fn complete(&mut self, slot: Slot, outcome: &Result<Option<u64>, Error>) {
+        let index = usize::try_from(slot.request - self.first).ok();
+        let Some(pending) = index.and_then(|index| self.pending.get_mut(index)) else { return };
+        fill(&mut pending.response.responses[slot.topic].partition_responses[slot.partition], outcome);
+        pending.missing -= 1;
+    }
+
+    /// The response to the oldest request, if it is complete.
+    pub(crate) fn take_response(&mut self) -> Option<Response> {
+        let Pending { header, wants_response, response, bytes, .. } =
+            self.pending.pop_front_if(|first| first.missing == 0)?;
+        (self.first, self.bytes) = (self.first + 1, self.bytes - bytes);
+        if wants_response {
+            return Some(header.respond(&response));
+        }
+        // Closing is the only way to make such a client refresh its metadata.
+        let mut partitions = response.responses.iter().flat_map(|topic| &topic.partition_responses);
+        Some(match partitions.find_map(|partition| partition.error_message.as_ref()) {
+            Some(message) => Err(format!("a Produce request with acks=0 failed: {message}")),
+            None => Ok(Bytes::new()),
+        })
+    }
+}
+
+/// Returns the batch in an allocation of its own, because the topic caches it.
+fn check(request: &ProduceRequest, records: &[u8], message_bytes_max: u32) -> Result<Bytes, Error> {
+    if !(-1..=1).contains(&request.acks) {
+        return Err(Error::new(Code::InvalidRequiredAcks, "acks must be 0, 1 or all"));
+    }
+    if request.transactional_id.is_some() {
+        return Err(Error::new(Code::UnsupportedVersion, NO_TRANSACTIONS));
+    }
+    let [batch] = <[Bytes; 1]>::try_from(entry::kafka::split(Bytes::copy_from_slice(records))?)
+        .map_err(|_| Error::new(Code::InvalidRecord, "a request must have exactly one record batch for a partition"))?;
+    entry::kafka::validate(&batch, message_bytes_max)?;
+    Ok(batch)
+}
+
+fn send(producer_id: u64, body: Bytes, out: &mut Output) {
+    let (sequence_id, highest_sequence_id, format, txn) = (0, None, EntryFormat::Kafka, None);
+    out.request(ClientRequest::Publish(PublishRequest {
+        producer_id,
+        sequence_id,
+        highest_sequence_id,
+        format,
+        body,
+        txn,
+    }));
+}
+
+fn fill(response: &mut PartitionProduceResponse, outcome: &Result<Option<u64>, Error>) {
+    (response.error_code, response.error_message) = errors::fields(outcome);
+    response.base_offset = -1;
+    match outcome {
+        Ok(Some(offset)) => response.base_offset = offset.cast_signed(),
+        // Clients take this as a success with an unknown offset.
+        Ok(None) => response.error_code = Code::DuplicateSequenceNumber.code(),
+        Err(_) => (),
+    }
+}

@@ -1,0 +1,175 @@
+//! A connection's namespace, and the calls that handlers make to the node within it.
+
+use crate::errors::{self, Error};
+use crate::task::{AdminMethod, AdminRequest, Call, Reply, Task};
+use api::event::{ClientEvent, ErrorCode, LookupResult};
+use api::group::{GroupError, GroupOp, GroupReply, GroupRequest};
+use api::nodes::NodeList;
+use api::offsets::{OffsetQuery, Offsets, OffsetsRequest};
+use api::request::{ClientRequest, ListNamespaceRequest};
+use base::{Domain, NamespaceName, TopicName};
+use kafka_protocol::ResponseError as Code;
+use serde_json::Value;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+/// Kafka's limit.
+pub(crate) const NAME_BYTES_MAX: usize = 249;
+
+/// A task that may fail with one of Kafka's errors.
+pub(crate) type Fallible<T> = Task<Result<T, Error>>;
+
+/// What handlers know of an authenticated connection.
+#[derive(Clone)]
+pub(crate) struct Scope {
+    pub namespace: NamespaceName,
+    /// The login as an Authorization header.
+    pub authorization: Option<Arc<str>>,
+    pub local: SocketAddr,
+    pub peer: SocketAddr,
+    pub is_tls: bool,
+}
+
+pub(crate) fn is_name_byte(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-')
+}
+
+impl Scope {
+    pub(crate) fn topic(&self, name: &str) -> Result<TopicName, Error> {
+        let invalid = |rule: &str| Error::new(Code::InvalidTopicException, format!("topic name '{name}' {rule}"));
+        if name.len() > NAME_BYTES_MAX || !name.bytes().all(is_name_byte) || matches!(name, "" | "." | "..") {
+            return Err(invalid("must have 1 to 249 letters, digits, dots, underscores and hyphens"));
+        }
+        match TopicName::new(Domain::Persistent, self.namespace.clone(), name) {
+            Ok(topic) if topic.partition().is_some() => Err(invalid("ends like a partition; remove -partition-N")),
+            Ok(topic) if topic.is_system() => Err(invalid("is reserved; use another name")),
+            Ok(topic) => Ok(topic),
+            Err(error) => Err(invalid(&format!("is invalid: {error}"))),
+        }
+    }
+
+    /// A topic and its number of partitions, which is 0 if it is not partitioned.
+    pub(crate) fn existing(&self, name: &str) -> Fallible<(TopicName, u32)> {
+        self.partitions(name, |request_id, topic| ClientRequest::GetPartitions { request_id, topic, create: false })
+    }
+
+    /// Like [`Self::existing`], but creates the topic if the namespace allows it.
+    pub(crate) fn existing_or_new(&self, name: &str) -> Fallible<(TopicName, u32)> {
+        self.partitions(name, |request_id, topic| ClientRequest::CreateIfMissing { request_id, topic })
+    }
+
+    fn partitions(&self, name: &str, request: fn(u64, String) -> ClientRequest) -> Fallible<(TopicName, u32)> {
+        Task::Done(self.topic(name)).and_then(move |topic| {
+            let full_name = topic.to_string();
+            call(move |id| request(id, full_name)).map(move |event| match event {
+                Some(ClientEvent::Partitions { outcome: Err((ErrorCode::TopicNotFound, _)), .. }) => {
+                    Err(Error::new(Code::UnknownTopicOrPartition, format!("topic {topic} does not exist")))
+                }
+                Some(ClientEvent::Partitions { outcome, .. }) => Ok((topic, outcome?)),
+                other => Err(rejection(other)),
+            })
+        })
+    }
+
+    /// The full name of the topic that stores a partition.
+    pub(crate) fn log(&self, name: &str, index: i32) -> Fallible<String> {
+        self.existing(name).map(move |found| {
+            let (topic, partitions) = found?;
+            log_of(&topic, partitions, index)
+        })
+    }
+
+    /// The full names of the namespace's topics, each partition separately.
+    pub(crate) fn list(&self) -> Fallible<Vec<String>> {
+        let (namespace, domains) = (self.namespace.to_string(), &[Domain::Persistent]);
+        let list =
+            move |request_id| ListNamespaceRequest { request_id, namespace, domains, pattern: None, known_hash: None };
+        call(|id| ClientRequest::ListNamespace(Box::new(list(id)))).map(|event| match event {
+            Some(ClientEvent::NamespaceTopics { names, .. }) => Ok(names.unwrap_or_default()),
+            other => Err(rejection(other)),
+        })
+    }
+
+    pub(crate) fn group(&self, group: &str, op: GroupOp) -> Task<Result<GroupReply, GroupError>> {
+        let (namespace, group) = (self.namespace.clone(), group.to_owned());
+        let request = move |request_id| GroupRequest { request_id, namespace, group, op };
+        call(|id| ClientRequest::Group(Box::new(request(id)))).map(|event| match event {
+            Some(ClientEvent::Group(response)) => response.outcome,
+            _ => Err(GroupError::Unavailable),
+        })
+    }
+
+    /// Calls the admin API for a topic. `target` is the rest of the path, with a query. `invalid` is the code of a refusal.
+    pub(crate) fn admin(
+        &self,
+        method: AdminMethod,
+        (topic, target): (&TopicName, &str),
+        body: &Value,
+        invalid: Code,
+    ) -> Fallible<Value> {
+        let (rest, query) = target.split_once('?').unwrap_or((target, ""));
+        let request = AdminRequest {
+            method,
+            path: format!("/admin/v2/persistent/{}/{}{rest}", self.namespace, topic.local()),
+            query: format!("redirect=false&{query}"),
+            body: if body.is_null() { String::new() } else { body.to_string() }.into(),
+            authorization: self.authorization.as_deref().map(str::to_owned),
+        };
+        Task::call(Call::Admin(request), move |reply| {
+            let Some(Reply::Admin(reply)) = reply else { return Err(rejection(None)) };
+            let value: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+            match reply.status {
+                200..300 => Ok(value),
+                status => Err(errors::of_status(status, invalid, value["reason"].as_str().unwrap_or("").to_owned())),
+            }
+        })
+    }
+}
+
+/// The full name of a partition's log. A topic that is not partitioned is its own partition 0.
+pub(crate) fn log_of(topic: &TopicName, partitions: u32, index: i32) -> Result<String, Error> {
+    match u32::try_from(index) {
+        Ok(0) if partitions == 0 => Ok(topic.to_string()),
+        Ok(index) if index < partitions => Ok(topic.with_partition(index).to_string()),
+        _ => Err(Error::new(Code::UnknownTopicOrPartition, format!("topic {topic} has no partition {index}"))),
+    }
+}
+
+pub(crate) fn call(request: impl FnOnce(u64) -> ClientRequest + Send + 'static) -> Task<Option<ClientEvent>> {
+    Task::call(Call::Node(Box::new(request)), |reply| match reply? {
+        Reply::Node(event) => Some(event),
+        Reply::Admin(_) => None,
+    })
+}
+
+/// The error for a reply other than the expected one.
+pub(crate) fn rejection(event: Option<ClientEvent>) -> Error {
+    match event {
+        Some(ClientEvent::Rejected { code, text, .. } | ClientEvent::ConsumerRejected { code, text, .. }) => {
+            (code, text).into()
+        }
+        _ => Error::new(Code::UnknownServerError, "the broker sent an unexpected response"),
+    }
+}
+
+pub(crate) fn nodes() -> Fallible<NodeList> {
+    call(|request_id| ClientRequest::ListNodes { request_id }).map(|event| match event {
+        Some(ClientEvent::Nodes(list)) => Ok(*list),
+        other => Err(rejection(other)),
+    })
+}
+
+pub(crate) fn lookup(topic: String) -> Fallible<LookupResult> {
+    call(|request_id| ClientRequest::Lookup { request_id, topic }).map(|event| match event {
+        Some(ClientEvent::Lookup { outcome, .. }) => Ok(outcome?),
+        other => Err(rejection(other)),
+    })
+}
+
+pub(crate) fn offsets(topic: String, query: OffsetQuery) -> Fallible<Offsets> {
+    let request = move |request_id| OffsetsRequest { request_id, topic, query, create: false };
+    call(|id| ClientRequest::Offsets(Box::new(request(id)))).map(|event| match event {
+        Some(ClientEvent::Offsets(response)) => Ok(response.outcome?),
+        other => Err(rejection(other)),
+    })
+}

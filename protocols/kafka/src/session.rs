@@ -1,0 +1,293 @@
+//! One connection: its frames, its login and its time-outs.
+//!
+//! **States**  Start → (SASL →) Authenticating → Active → Closed. A client that does not use SASL is authenticated at its first
+//! request other than ApiVersions.
+//!
+//! **Invariants**
+//! - I1  before the login a request has at most [`LOGIN_BYTES_MAX`], and reveals nothing about the region.
+//! - I2  no request starts while the client is not reading its responses.
+
+#[cfg(test)]
+mod tests;
+
+use crate::dispatch::{Dispatcher, api_versions};
+use crate::errors::{self, Error};
+use crate::frame::{Header, LENGTH_BYTES, Request, Response};
+use crate::login::{Login, MECHANISMS, Mechanism};
+use crate::scope::Scope;
+use crate::task::{AdminReply, Effect, Output, Reply};
+use api::event::ClientEvent;
+use api::request::ClientRequest;
+use base::{Mono, earliest};
+use bytes::{Buf, Bytes, BytesMut};
+use kafka_protocol::ResponseError as Code;
+use kafka_protocol::messages::{
+    ApiKey, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
+};
+use std::fmt;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+const LOGIN_BYTES_MAX: usize = 64 << 10;
+/// The largest request, unless twice the largest message is more.
+const REQUEST_BYTES_MAX: usize = 16 << 20;
+/// Read beyond the current request, which also notices a disconnect during a long wait.
+const READ_AHEAD_BYTES: usize = 64 << 10;
+const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// Kafka's default for `connections.max.idle.ms`.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// The reason for closing an idle connection, which is routine.
+pub const IDLE: &str = "the client is idle";
+
+/// What a session knows of its connection.
+#[derive(Clone, Copy, Debug)]
+pub struct Connection {
+    pub local: SocketAddr,
+    pub peer: SocketAddr,
+    pub is_tls: bool,
+    /// The client has presented a verified certificate.
+    pub has_certificate: bool,
+    pub message_bytes_max: u32,
+    /// From system entropy, because producer ids come from it.
+    pub seed: u64,
+}
+
+/// How the client learns the outcome of its login.
+#[derive(Clone, Copy)]
+enum LoginReply {
+    Implicit,
+    /// After SaslHandshake version 0, messages have a length but no header.
+    Raw,
+    Framed(Header),
+}
+
+enum Phase {
+    Start,
+    Sasl { mechanism: Mechanism, is_raw: bool },
+    Authenticating(Scope, LoginReply),
+    Active(Box<Dispatcher>),
+    Closed,
+}
+
+/// The state of one Kafka connection. Call [`Self::advance`] after one or more inputs.
+pub struct Session {
+    connection: Connection,
+    phase: Phase,
+    input: BytesMut,
+    out: Output,
+    idle_at: Mono,
+}
+
+impl fmt::Debug for Session {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Session").field("connection", &self.connection).finish_non_exhaustive()
+    }
+}
+
+impl Session {
+    pub fn new(now: Mono, connection: Connection) -> Self {
+        let (input, out, idle_at) = (BytesMut::new(), Output::default(), now + FIRST_REQUEST_TIMEOUT);
+        Self { connection, phase: Phase::Start, input, out, idle_at }
+    }
+
+    pub fn is_authenticated(&self) -> bool {
+        matches!(self.phase, Phase::Active(_))
+    }
+
+    /// Whether the client has sent batches that are not stored yet. With `acks=0` it may disconnect before they are.
+    pub fn is_producing(&self) -> bool {
+        match &self.phase {
+            Phase::Active(dispatcher) => {
+                dispatcher.is_producing() || self.next_key() == Some(ApiKey::Produce as i16) && self.has_frame()
+            }
+            Phase::Authenticating(..) => true,
+            _ => false,
+        }
+    }
+
+    /// The buffer for bytes from the client, and how many more it takes now.
+    pub fn input(&mut self) -> (&mut BytesMut, usize) {
+        let frame_bytes = self.next_length().filter(|length| *length <= self.request_bytes_max()).unwrap_or(0);
+        let room = (frame_bytes + READ_AHEAD_BYTES).saturating_sub(self.input.len());
+        (&mut self.input, room)
+    }
+
+    pub fn next_deadline(&self) -> Option<Mono> {
+        match &self.phase {
+            Phase::Active(dispatcher) => earliest(dispatcher.next_deadline(), Some(self.idle_at)),
+            Phase::Closed => None,
+            _ => Some(self.idle_at),
+        }
+    }
+
+    pub fn handle_event(&mut self, now: Mono, event: ClientEvent) {
+        if matches!(event, ClientEvent::Ping) {
+            self.out.request(ClientRequest::Pong);
+        }
+        match (&mut self.phase, event) {
+            (Phase::Active(_), ClientEvent::ConnectionError { text, .. }) => self.close(text),
+            (Phase::Active(dispatcher), event) => dispatcher.handle_event(now, event, &mut self.out),
+            (Phase::Authenticating(scope, reply), event @ ClientEvent::Connected) => {
+                let (reply, Connection { message_bytes_max, seed, .. }) = (*reply, self.connection);
+                self.phase = Phase::Active(Box::new(Dispatcher::new(scope.clone(), message_bytes_max, seed)));
+                self.out.effects.push(Effect::Consumed(event.bytes()));
+                self.finish_login(reply, Ok(()));
+            }
+            (Phase::Authenticating(_, reply), ClientEvent::ConnectionError { text, .. }) => {
+                let reply = *reply;
+                self.finish_login(reply, Err(text));
+            }
+            _ => (),
+        }
+    }
+
+    pub fn handle_admin_reply(&mut self, now: Mono, id: u64, reply: AdminReply) {
+        if let Phase::Active(dispatcher) = &mut self.phase {
+            dispatcher.handle_reply(now, id, Reply::Admin(reply), &mut self.out);
+        }
+    }
+
+    /// Sends the responses that are ready and starts the next requests. `may_start` is false while earlier responses are unwritten
+    /// (I2), or the node has paused the connection. Returns the effects, and whether another call would do more.
+    pub fn advance(&mut self, now: Mono, may_start: bool) -> (Vec<Effect>, bool) {
+        let has_started = may_start && self.start_request(now);
+        while let Phase::Active(dispatcher) = &mut self.phase
+            && let Some(response) = dispatcher.take_response(now, &mut self.out)
+        {
+            self.idle_at = now + IDLE_TIMEOUT;
+            self.send(response);
+        }
+        if self.input.is_empty() {
+            // An idle connection holds no buffer.
+            self.input = BytesMut::new();
+        }
+        if self.idle_at <= now {
+            self.idle_at = now + IDLE_TIMEOUT;
+            if !matches!(&self.phase, Phase::Active(dispatcher) if !dispatcher.is_idle()) {
+                self.close(IDLE.to_owned());
+            }
+        }
+        let is_ready = matches!(&self.phase, Phase::Active(dispatcher) if dispatcher.is_ready());
+        (self.out.effects.take(), has_started || (may_start && is_ready && self.has_frame()))
+    }
+
+    /// Closes the connection after the responses so far.
+    pub fn close(&mut self, reason: String) {
+        if !matches!(std::mem::replace(&mut self.phase, Phase::Closed), Phase::Closed) {
+            self.out.effects.push(Effect::Close(reason));
+        }
+    }
+
+    fn send(&mut self, response: Response) {
+        match response {
+            Ok(frame) if frame.is_empty() => (),
+            Ok(frame) => self.out.effects.push(Effect::Write(frame)),
+            Err(reason) => self.close(reason),
+        }
+    }
+
+    fn next_length(&self) -> Option<usize> {
+        Some((&self.input[..]).try_get_u32().ok()? as usize)
+    }
+
+    fn next_key(&self) -> Option<i16> {
+        self.input.get(LENGTH_BYTES..)?.try_get_i16().ok()
+    }
+
+    fn has_frame(&self) -> bool {
+        self.next_length().is_some_and(|length| self.input.len() - LENGTH_BYTES >= length)
+    }
+
+    fn request_bytes_max(&self) -> usize {
+        match self.phase {
+            Phase::Active(_) => REQUEST_BYTES_MAX.max(2 * self.connection.message_bytes_max as usize),
+            _ => LOGIN_BYTES_MAX, // I1
+        }
+    }
+
+    /// Returns whether it did anything.
+    fn start_request(&mut self, now: Mono) -> bool {
+        let Some(length) = self.next_length() else { return false };
+        let is_for_login = |key| [ApiKey::ApiVersions, ApiKey::SaslHandshake].iter().any(|own| *own as i16 == key);
+        match (&self.phase, self.next_key()) {
+            (Phase::Authenticating(..) | Phase::Closed, _) => return false,
+            (Phase::Active(dispatcher), _) if !dispatcher.is_ready() => return false,
+            (Phase::Start, None) if length >= size_of::<i16>() => return false,
+            (Phase::Start, Some(key)) if !is_for_login(key) => {
+                self.log_in(Login::implicit(self.connection.has_certificate), LoginReply::Implicit);
+                return true;
+            }
+            _ => (),
+        }
+        let max = self.request_bytes_max();
+        if length > max {
+            self.close(format!("a request has {length} bytes, and the limit is {max}"));
+        } else if self.has_frame() {
+            let frame = self.input.split_to(LENGTH_BYTES + length).freeze().slice(LENGTH_BYTES..);
+            self.idle_at = now + IDLE_TIMEOUT;
+            self.handle_frame(now, frame).unwrap_or_else(|reason| self.close(reason));
+        } else {
+            return false;
+        }
+        true
+    }
+
+    fn handle_frame(&mut self, now: Mono, frame: Bytes) -> Result<(), String> {
+        if let Phase::Sasl { mechanism, is_raw: true } = self.phase {
+            self.log_in(Login::parse(mechanism, &frame), LoginReply::Raw);
+            return Ok(());
+        }
+        let request = Request::parse(frame)?;
+        match (&mut self.phase, request.header.key) {
+            (Phase::Active(dispatcher), _) => dispatcher.handle(now, &request, &mut self.out)?,
+            (_, ApiKey::ApiVersions) => self.send(api_versions(&request)),
+            (Phase::Start, ApiKey::SaslHandshake) => self.choose_mechanism(request.header, &request.decode()?),
+            (Phase::Sasl { mechanism, .. }, ApiKey::SaslAuthenticate) => {
+                let login = Login::parse(*mechanism, &request.decode::<SaslAuthenticateRequest>()?.auth_bytes);
+                self.log_in(login, LoginReply::Framed(request.header));
+            }
+            (_, key) => return Err(format!("{key:?} is not valid during the login")),
+        }
+        Ok(())
+    }
+
+    fn choose_mechanism(&mut self, header: Header, request: &SaslHandshakeRequest) {
+        let found = MECHANISMS.iter().find(|(name, _)| name.eq_ignore_ascii_case(&request.mechanism));
+        let code = if found.is_some() { 0 } else { Code::UnsupportedSaslMechanism.code() };
+        let names = MECHANISMS.iter().map(|(name, _)| (*name).into()).collect();
+        self.send(header.respond(&SaslHandshakeResponse::default().with_error_code(code).with_mechanisms(names)));
+        match found {
+            Some((_, mechanism)) => self.phase = Phase::Sasl { mechanism: *mechanism, is_raw: header.version == 0 },
+            None => self.close("the SASL mechanism is not supported; use PLAIN or OAUTHBEARER".to_owned()),
+        }
+    }
+
+    fn log_in(&mut self, login: Result<Login, String>, reply: LoginReply) {
+        let Login { namespace, credentials, authorization } = match login {
+            Ok(login) => login,
+            Err(reason) => return self.finish_login(reply, Err(reason)),
+        };
+        let Connection { local, peer, is_tls, .. } = self.connection;
+        let scope = Scope { namespace, authorization: authorization.map(Into::into), local, peer, is_tls };
+        self.phase = Phase::Authenticating(scope, reply);
+        self.out.effects.push(Effect::Open);
+        self.out.request(ClientRequest::Authenticate(Box::new(credentials)));
+    }
+
+    fn finish_login(&mut self, reply: LoginReply, outcome: Result<(), String>) {
+        let outcome = outcome.map_err(|text| Error::new(Code::SaslAuthenticationFailed, text));
+        match reply {
+            LoginReply::Framed(header) => {
+                let (code, message) = errors::fields(&outcome);
+                let response = SaslAuthenticateResponse::default().with_error_code(code).with_error_message(message);
+                self.send(header.respond(&response));
+            }
+            LoginReply::Raw if outcome.is_ok() => self.send(Ok(Bytes::from_static(&[0; LENGTH_BYTES]))),
+            LoginReply::Raw | LoginReply::Implicit => (),
+        }
+        if let Err(error) = outcome {
+            self.close(error.text);
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! CreateTopics, CreatePartitions and DeleteTopics, through the admin API.
+
+use crate::configs::settings::Changes;
+use crate::configs::store;
+use crate::errors::{self, Error};
+use crate::scope::{Fallible, Scope};
+use crate::task::{AdminMethod, Task};
+use api::offsets::KAFKA_TOPIC;
+use base::TopicName;
+use kafka_protocol::ResponseError as Code;
+use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
+use kafka_protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::messages::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
+use kafka_protocol::messages::delete_topics_response::DeletableTopicResult;
+use kafka_protocol::messages::{
+    CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest, CreateTopicsResponse, DeleteTopicsRequest,
+    DeleteTopicsResponse,
+};
+use serde_json::{Value, json};
+
+/// Asks for the default number of partitions or replicas.
+const DEFAULT: i32 = -1;
+
+pub(crate) fn create(scope: &Scope, request: CreateTopicsRequest) -> Task<CreateTopicsResponse> {
+    let topics = request.topics.into_iter().map(|wanted| {
+        let (scope, checked) = (scope.clone(), check(scope, &wanted));
+        let created = Task::Done(checked).and_then(move |(topic, partitions, changes)| {
+            let configs = changes.described();
+            let created = scope.existing(topic.local()).then(move |found| match found {
+                Ok(_) => Task::Done(Err(Error::new(Code::TopicAlreadyExists, format!("topic {topic} already exists")))),
+                Err(error) if error.kind != Code::UnknownTopicOrPartition => Task::Done(Err(error)),
+                Err(_) if request.validate_only => Task::Done(Ok(())),
+                Err(_) => create_topic(scope, topic, partitions, changes),
+            });
+            created.map(move |created| created.map(|()| (partitions, configs)))
+        });
+        created.map(|created| {
+            let (code, message) = errors::fields(&created);
+            let result = CreatableTopicResult::default().with_name(wanted.name).with_error_code(code);
+            let Ok((partitions, configs)) = created else { return result.with_error_message(message) };
+            let configs = configs.into_iter().map(|one| {
+                let config = CreatableTopicConfigs::default().with_config_source(one.source());
+                config.with_name(one.name.into()).with_value(Some(one.value.into()))
+            });
+            let result = result.with_error_message(None).with_num_partitions(partitions).with_replication_factor(1);
+            result.with_configs(Some(configs.collect()))
+        })
+    });
+    Task::all(topics).map(|topics| CreateTopicsResponse::default().with_topics(topics))
+}
+
+/// The replication factor and the replicas have no effect: the namespace's persistence policy decides.
+fn check(scope: &Scope, wanted: &CreatableTopic) -> Result<(TopicName, i32, Changes), Error> {
+    let topic = scope.topic(&wanted.name)?;
+    let partitions = match wanted.num_partitions {
+        DEFAULT => i32::try_from(wanted.assignments.len().max(1)).unwrap_or(i32::MAX),
+        count @ 1.. => count,
+        count => return Err(Error::new(Code::InvalidPartitions, format!("a topic cannot have {count} partitions"))),
+    };
+    if wanted.replication_factor < 1 && i32::from(wanted.replication_factor) != DEFAULT {
+        return Err(Error::new(Code::InvalidReplicationFactor, "the replication factor must be positive, or -1"));
+    }
+    let changes = Changes::parse(wanted.configs.iter().map(|one| (one.name.as_str(), one.value.as_deref())))?;
+    Ok((topic, partitions, changes))
+}
+
+fn create_topic(scope: Scope, topic: TopicName, partitions: i32, changes: Changes) -> Fallible<()> {
+    let body = json!({ "partitions": partitions, "properties": { KAFKA_TOPIC: "true" } });
+    let created = scope.admin(AdminMethod::Put, (&topic, "/partitions"), &body, Code::InvalidPartitions);
+    let created = created.map(|created| match created {
+        Err(error) if error.text.contains("already exists") => Err(Error { kind: Code::TopicAlreadyExists, ..error }),
+        other => other,
+    });
+    created.and_then(move |_| {
+        store::apply(&scope, &topic, changes).then(move |applied| match applied {
+            Ok(()) => Task::Done(Ok(())),
+            // Otherwise a retry would find the topic, and use it without its configuration. Messages that a client has published
+            // meanwhile are safe, because the deletion is not forced.
+            Err(error) => scope
+                .admin(AdminMethod::Delete, (&topic, "/partitions"), &Value::Null, Code::InvalidRequest)
+                .map(|_| Err(error)),
+        })
+    })
+}
+
+pub(crate) fn add_partitions(scope: &Scope, request: CreatePartitionsRequest) -> Task<CreatePartitionsResponse> {
+    let results = request.topics.into_iter().map(|CreatePartitionsTopic { name, count, .. }| {
+        let scope = scope.clone();
+        let grown = scope.existing(&name).and_then(move |(topic, partitions)| {
+            let refusal = match partitions {
+                0 => format!("topic {topic} is not partitioned; only a partitioned topic can get more partitions"),
+                _ if i64::from(count) <= i64::from(partitions) => {
+                    format!("topic {topic} has {partitions} partitions; the new number must be higher")
+                }
+                _ if request.validate_only => return Task::Done(Ok(Value::Null)),
+                _ => {
+                    return scope.admin(
+                        AdminMethod::Post,
+                        (&topic, "/partitions"),
+                        &json!(count),
+                        Code::InvalidPartitions,
+                    );
+                }
+            };
+            Task::Done(Err(Error::new(Code::InvalidPartitions, refusal)))
+        });
+        grown.map(|grown| {
+            let (code, message) = errors::fields(&grown);
+            CreatePartitionsTopicResult::default().with_name(name).with_error_code(code).with_error_message(message)
+        })
+    });
+    Task::all(results).map(|results| CreatePartitionsResponse::default().with_results(results))
+}
+
+/// As in Kafka, connected clients do not prevent the deletion.
+pub(crate) fn delete(scope: &Scope, request: DeleteTopicsRequest) -> Task<DeleteTopicsResponse> {
+    let results = request.topic_names.into_iter().map(|name| {
+        let scope = scope.clone();
+        let deleted = scope.existing(&name).and_then(move |(topic, partitions)| {
+            let target = if partitions == 0 { "?force=true" } else { "/partitions?force=true" };
+            scope.admin(AdminMethod::Delete, (&topic, target), &Value::Null, Code::PolicyViolation)
+        });
+        deleted.map(|deleted| {
+            let (code, message) = errors::fields(&deleted);
+            DeletableTopicResult::default().with_name(Some(name)).with_error_code(code).with_error_message(message)
+        })
+    });
+    Task::all(results).map(|results| DeleteTopicsResponse::default().with_responses(results))
+}
