@@ -5,6 +5,7 @@ pub mod budget;
 pub mod client;
 pub mod client_library;
 pub mod delayed;
+mod error;
 pub mod event;
 pub mod group;
 pub mod insight;

@@ -1,7 +1,7 @@
 //! The region's nodes, for protocols whose clients route their requests themselves.
 
-use crate::event::BrokerUrls;
 use base::{NodeId, RegionName};
+use wire::commands::BrokerUrls;
 
 /// The response to [`crate::request::ClientRequest::ListNodes`].
 #[derive(Clone, Debug, PartialEq, Eq)]

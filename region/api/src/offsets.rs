@@ -3,7 +3,7 @@
 //! An offset is a message's index in its topic: dense, local to the region, and never reused. Such a client finds the position of
 //! an offset with an [`OffsetsRequest`], and reads from there as a non-durable consumer with [`BY_OFFSET`] in its metadata.
 
-use crate::event::BrokerError;
+use crate::error::BrokerError;
 use base::{EntryData, Position};
 pub use tenancy::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
 
