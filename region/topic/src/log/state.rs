@@ -50,7 +50,7 @@ pub struct LogState {
     /// Each remote region's positions of replicated entries, as it reported them.
     pub remote_indexes: BTreeMap<RegionId, OriginIndex>,
     /// Replicated subscriptions that were deleted here: other regions may still have them.
-    pub tombstones: Tombstones,
+    pub tombstones: LazyBox<Tombstones>,
     /// When the last entry of each region was stored here; not saved.
     pub received_ms: BTreeMap<RegionId, u64>,
     observed: Position,
@@ -85,7 +85,7 @@ impl LogState {
             origins: OriginTracker::new(),
             origin_index: OriginIndex::new(own),
             remote_indexes: BTreeMap::new(),
-            tombstones: Tombstones::default(),
+            tombstones: LazyBox::default(),
             received_ms: BTreeMap::new(),
             observed: Position::EARLIEST,
         }
@@ -107,8 +107,11 @@ impl LogState {
             Some((region, decode_index(region, text)?))
         });
         let remote_indexes = remote_indexes.collect::<Option<_>>()?;
-        let (next_index, dedup, tombstones) = (saved.next_index, saved.dedup, saved.ended);
-        let mut idempotence = LazyBox::default();
+        let (next_index, dedup) = (saved.next_index, saved.dedup);
+        let (mut idempotence, mut tombstones) = (LazyBox::default(), LazyBox::default());
+        if !saved.ended.is_empty() {
+            *tombstones = saved.ended;
+        }
         if !saved.idempotence.is_empty() {
             *idempotence = saved.idempotence;
         }

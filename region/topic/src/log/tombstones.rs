@@ -23,7 +23,13 @@ pub struct Tombstones {
     generations: BTreeMap<String, u32>,
 }
 
+base::untouched!(Tombstones);
+
 impl Tombstones {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.names.is_empty()
+    }
+
     /// The generation that was deleted last under this name.
     pub(crate) fn generation(&self, name: &str) -> Option<u32> {
         self.names.iter().any(|known| known == name).then(|| self.generations.get(name).copied().unwrap_or(0))
