@@ -92,8 +92,8 @@ impl DispatchCtx<'_> {
     /// Whether filtering must stop for now: dispatch is paused, the call's work budget is spent, or too many acks of filtered
     /// entries await storage.
     pub(super) fn is_filter_busy(&self) -> bool {
-        let is_busy = self.filter.is_on() && (self.paused || self.filter.is_exhausted() || self.ops.is_congested());
-        is_busy || self.ops.is_dropping_too_fast()
+        let is_busy = self.filter.is_on() && (self.paused || self.ops.is_congested());
+        is_busy || self.filter.is_exhausted() || self.ops.is_dropping_too_fast()
     }
 
     /// The part of `entry` to send; `None` if it is fully acknowledged (I3), filtered out (I4), or outside the key ranges of an
@@ -204,7 +204,7 @@ impl DispatchCtx<'_> {
             let delivery = StoredDelivery { consumer_id: key.consumer_id, position, data, permits, live };
             return env.out.deliver_stored(key.conn, delivery);
         }
-        let converted = converted_for(&consumer.spec, entry);
+        let converted = converted_for(&consumer.spec, entry, self.filter);
         let delivery = Delivery {
             consumer_id: key.consumer_id,
             entry: converted.as_ref().unwrap_or(entry),
@@ -221,13 +221,13 @@ impl DispatchCtx<'_> {
 }
 
 /// An entry of another format than Pulsar's as the consumer gets it: converted, or tagged if it reads the stored format.
-fn converted_for(consumer: &ConsumerSpec, entry: &Entry) -> Option<Entry> {
+fn converted_for(consumer: &ConsumerSpec, entry: &Entry, filter: &mut Filter) -> Option<Entry> {
     let body = match EntryFormat::of_head(&entry.data.head) {
         EntryFormat::Pulsar => return None,
         format if consumer.metadata.contains_key(STORED_FORMAT) => {
             entry::tagged::tag(format, messages_of(entry), &entry.data.body)
         }
-        _ => entry::to_pulsar(&entry.data).into_owned(),
+        _ => filter.convert(entry).into_owned(),
     };
     // The copy is not stored, so it needs neither a head nor a checksum.
     Some(Entry { position: entry.position, data: EntryData::with_checksum(Default::default(), body, 0) })

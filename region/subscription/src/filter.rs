@@ -19,6 +19,7 @@ use context::work::WorkMeter;
 use entry::EntryView;
 use managed::Entry;
 use selector::{Rule, active_selector};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use wire::payload::{BatchLabels, Labels, key_hash, sticky_key_slot};
 
@@ -28,6 +29,8 @@ const WORK_MAX: u64 = 256 << 10;
 const ENTRY_WORK_MAX: u64 = 24 << 20;
 /// Fixed cost of inspecting one message.
 const MESSAGE_WORK: u64 = 64;
+/// Cost of converting one byte of an expanded Kafka batch.
+const CONVERTED_BYTE_WORK: u64 = 2;
 
 /// A subscription's filter and its counters.
 #[derive(Debug, Default)]
@@ -40,7 +43,7 @@ pub(crate) struct Filter {
     /// Messages rejected by the selector.
     pub rejected: u64,
     work: u64,
-    /// The work of the rule that the step's meter has not counted yet.
+    /// The work of the rule and of conversions that the step's meter has not counted yet.
     unmetered: u64,
     /// Entries were dropped since the last `take_dropped`.
     has_dropped: bool,
@@ -131,7 +134,21 @@ impl Filter {
             return true;
         };
         self.work += MESSAGE_WORK;
-        self.passes(&entry::to_pulsar(&entry.data), &hints)
+        if hints.is_batch && (hints.is_compressed || hints.has_encryption_keys) {
+            return true;
+        }
+        let body = self.convert(entry);
+        self.passes(&body, &hints)
+    }
+
+    /// An entry's body in Pulsar's format. The conversion counts towards the budgets of the call (I1) and of the step.
+    pub(super) fn convert<'e>(&mut self, entry: &'e Entry) -> Cow<'e, Bytes> {
+        let mut bytes = 0;
+        let body = entry::to_pulsar_metered(&entry.data, &mut bytes);
+        let work = bytes as u64 * CONVERTED_BYTE_WORK;
+        self.work += work;
+        self.unmetered += work;
+        body
     }
 
     fn passes(&mut self, body: &Bytes, hints: &EntryView) -> bool {
@@ -146,9 +163,6 @@ impl Filter {
         };
         if !hints.is_batch {
             return passes(&labels, None);
-        }
-        if hints.is_compressed || hints.has_encryption_keys {
-            return true;
         }
         let Ok(mut batch) = BatchLabels::new(body) else { return true };
         batch.any(|message| message.ok().is_none_or(|message| passes(&message, Some(&labels))))

@@ -23,20 +23,33 @@ pub const UNREADABLE_FORMAT: &str = "meridian.unreadable-format";
 
 /// The highest `maxMessageSize` that can be configured.
 const MESSAGE_BYTES_MAX: u32 = 11 << 20;
+/// Converting one message, even an empty one, takes about as long as this many bytes.
+const MESSAGE_COST: usize = 64;
 
 /// The body of a stored entry in Pulsar's format.
 #[inline]
 pub fn to_pulsar(data: &EntryData) -> Cow<'_, Bytes> {
-    try_to_pulsar(data).unwrap_or_else(|| Cow::Owned(unreadable(data)))
+    to_pulsar_metered(data, &mut 0)
+}
+
+/// Like [`to_pulsar`]. Adds the expanded size of a Kafka batch to `cost`: its stored size does not bound the work.
+#[inline]
+pub fn to_pulsar_metered<'a>(data: &'a EntryData, cost: &mut usize) -> Cow<'a, Bytes> {
+    convert(data, cost).unwrap_or_else(|| Cow::Owned(unreadable(data)))
 }
 
 /// Like [`to_pulsar`]; `None` if the entry cannot be converted.
 #[inline]
 pub fn try_to_pulsar(data: &EntryData) -> Option<Cow<'_, Bytes>> {
+    convert(data, &mut 0)
+}
+
+#[inline]
+fn convert<'a>(data: &'a EntryData, cost: &mut usize) -> Option<Cow<'a, Bytes>> {
     match EntryFormat::of_head(&data.head) {
         EntryFormat::Pulsar => Some(Cow::Borrowed(&data.body)), // I1
         EntryFormat::Plain => from_plain(&data.body).ok().map(Cow::Owned),
-        EntryFormat::Kafka => from_kafka(&data.body).map(Cow::Owned),
+        EntryFormat::Kafka => from_kafka(&data.body, cost).map(Cow::Owned),
         EntryFormat::Unknown(_) => None,
     }
 }
@@ -56,9 +69,13 @@ pub fn converted_len(format: EntryFormat, body: &[u8]) -> Option<usize> {
     }
 }
 
-fn from_kafka(body: &[u8]) -> Option<Bytes> {
+fn from_kafka(body: &[u8], cost: &mut usize) -> Option<Bytes> {
     let batch = record_batch::Batch::parse(body).ok()?;
-    let converted = batch.to_pulsar(&batch.decompress().ok()?, batch.is_compressed()).ok()?;
+    let records = batch.decompress().ok();
+    // A decoder may fail only after it has reached the limit.
+    *cost += records.as_deref().map_or(record_batch::RECORDS_BYTES_MAX, <[u8]>::len);
+    *cost += batch.offsets as usize * MESSAGE_COST;
+    let converted = batch.to_pulsar(&records?, batch.is_compressed()).ok()?;
     // A tagged batch from a Pulsar connection has not been measured.
     (converted.len() <= body_bytes_max(MESSAGE_BYTES_MAX) as usize).then_some(converted)
 }

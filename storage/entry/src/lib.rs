@@ -24,7 +24,7 @@ mod tests;
 mod time;
 mod view;
 
-pub use convert::{UNREADABLE_FORMAT, converted_len, to_pulsar, try_to_pulsar, with_format};
+pub use convert::{UNREADABLE_FORMAT, converted_len, to_pulsar, to_pulsar_metered, try_to_pulsar, with_format};
 pub use error::EntryError;
 pub use formats::{DATA_FORMAT_DEFAULT, DATA_FORMAT_MAX, DATA_FORMAT_NEWEST, FormatSet};
 pub use time::{CLOCK_SKEW_MAX_MS, seek_time_ms};

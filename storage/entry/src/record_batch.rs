@@ -23,8 +23,8 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::borrow::Cow;
 use wire::payload::{BATCH_MESSAGES_MAX, PayloadError};
 
-/// Largest size of a batch's records after decompression.
-pub const RECORDS_BYTES_MAX: usize = 64 << 20;
+/// Largest size of a batch's records after decompression. The node's thread converts a batch for Pulsar readers in one piece.
+pub const RECORDS_BYTES_MAX: usize = 16 << 20;
 /// Most headers in all records of a batch. A header takes two bytes, but far more time and memory to convert.
 pub const HEADERS_MAX: usize = 250_000;
 
@@ -171,7 +171,7 @@ impl<'a> Batch<'a> {
     /// # Errors
     /// The records are malformed, differ from what the header declares, or have more than [`HEADERS_MAX`] headers.
     pub fn for_each<'r>(&self, mut records: &'r [u8], mut visit: impl FnMut(Record<'r>)) -> Result<(), EntryError> {
-        let (mut next_delta, mut headers_left) = (0, HEADERS_MAX);
+        let (mut next_delta, mut headers_left) = (0, HEADERS_MAX); // I2
         for _ in 0..self.count {
             let mut record = record::take(&mut records, self.base_timestamp_ms, headers_left)?;
             if !(next_delta..self.offsets).contains(&record.offset_delta) {

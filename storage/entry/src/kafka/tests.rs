@@ -173,6 +173,20 @@ fn limits_are_reported_as_such() {
 }
 
 #[test]
+fn a_conversion_costs_the_expanded_size_also_if_it_fails() {
+    let cost_of = |body| {
+        let mut cost = 0;
+        crate::to_pulsar_metered(&stored(EntryFormat::Kafka, 1, body), &mut cost);
+        cost
+    };
+    let of_size = |bytes| snappy(&repeated(1, &Record { value: Some(&vec![7; bytes]), ..Record::default() }));
+    assert!((100_000..101_000).contains(&cost_of(of_size(100_000))));
+    let too_large = of_size(16 << 20);
+    assert!(validate(&too_large, LIMIT).is_err_and(|error| error.is_over_limit()));
+    assert!(cost_of(too_large) >= RECORDS_BYTES_MAX);
+}
+
+#[test]
 fn retained_records_keep_their_offsets_timestamps_and_headers() {
     for body in FIXTURES.map(Bytes::from_static) {
         let whole = stored(EntryFormat::Kafka, 3, body.clone());
