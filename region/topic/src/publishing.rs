@@ -124,7 +124,7 @@ impl Publishing {
             return self.accept_kafka(key, (request, &hints), charge, log, links, env);
         }
         let bytes = request.body.len() as u64;
-        self.admit_publish(key, hints.num_messages, bytes, charge, log, env)?;
+        self.admit_publish(key, (hints.num_messages, bytes), false, charge, log, env)?;
         self.count_publish(key, &hints, bytes, log, env);
         notice_delay(&hints, log, env);
         let (sequence_id, highest_sequence_id) = (request.sequence_id, request.highest_sequence_id);

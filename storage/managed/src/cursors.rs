@@ -70,6 +70,11 @@ impl Cursors {
         }
     }
 
+    /// Whether a checkpoint that covers any entry would survive a crash now.
+    pub fn has_durable_checkpoint(&self) -> bool {
+        self.log.checkpoint_floor() > Position::EARLIEST
+    }
+
     /// Adopts the state that the open has recovered.
     pub(crate) fn restore(&mut self, set: CursorSet, log: CursorLog) {
         (self.set, self.log) = (set, log);

@@ -143,6 +143,48 @@ fn sequences_survive_a_crash_before_the_first_checkpoint() {
 }
 
 #[test]
+fn sequences_survive_a_crash_before_the_first_checkpoint_if_other_messages_follow() {
+    let mut broker = fixture(false);
+    send(&mut broker, [batch(None, b"opens the ledger")]);
+    broker.hold_meta = true;
+    assert_eq!(send(&mut broker, [numbered(7, 0, 0)]), [Ok(Some(2))]);
+    publish_as_pulsar_client(&mut broker);
+    send(&mut broker, [batch(None, b"v")]);
+    restart(&mut broker);
+    assert_eq!(send(&mut broker, [numbered(7, 0, 0)]), [DUPLICATE]);
+}
+
+#[test]
+fn other_messages_wait_until_the_first_checkpoint_is_durable() {
+    let mut broker = fixture(false);
+    send(&mut broker, [batch(None, b"opens the ledger")]);
+    (broker.hold_meta, broker.hold_storage) = (true, true);
+    assert_eq!(send(&mut broker, [numbered(7, 0, 0), batch(None, b"v")]), []);
+    broker.release_storage();
+    broker.advance(Duration::from_millis(100));
+    assert_eq!(send(&mut broker, []), [Ok(Some(2))]);
+    broker.release_meta();
+    broker.advance(Duration::from_millis(100));
+    assert_eq!(send(&mut broker, []), [Ok(Some(4))]);
+}
+
+#[test]
+fn conversion_for_a_pulsar_consumer_yields_after_a_large_batch() {
+    for kind in [SubType::Exclusive, SubType::Shared, SubType::KeyShared] {
+        let mut broker = fixture(false);
+        broker.connect(2);
+        broker.subscribe(2, earliest(1, kind));
+        send(&mut broker, vec![batch(None, &vec![7; 80 << 10]); 3]);
+        let before = broker.broker.out.work.total();
+        broker.flow(2, 100);
+        assert_eq!(broker.delivered.len(), 1, "{kind:?}");
+        assert!(broker.broker.out.work.total() - before > u64::from(subscription::CALL_ENTRIES_MAX) + 300, "{kind:?}");
+        broker.advance(Duration::ZERO);
+        assert_eq!(broker.delivered.len(), 3, "{kind:?}");
+    }
+}
+
+#[test]
 fn a_restore_is_not_checked_and_a_backup_reads_what_it_wrote() {
     let mut broker = fixture(true);
     let metadata = vec![KeyValue { key: STORED_FORMAT.to_owned(), value: "true".to_owned() }];

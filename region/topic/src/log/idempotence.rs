@@ -47,7 +47,7 @@ pub(crate) struct Idempotence {
     /// Each with the message index of its last entry.
     stored: BTreeMap<u64, (Progress, u64)>,
     /// The producers that have batches in flight.
-    #[serde(skip)]
+    #[serde(skip)] // I2
     pushed: BTreeMap<u64, Progress>,
 }
 
@@ -114,6 +114,11 @@ impl Idempotence {
     /// Whether no batch is durable.
     pub(crate) fn is_empty(&self) -> bool {
         self.stored.is_empty()
+    }
+
+    /// Whether any batch is durable or in flight.
+    pub(crate) fn is_used(&self) -> bool {
+        !self.stored.is_empty() || !self.pushed.is_empty()
     }
 
     fn latest(&self, producer_id: u64) -> Option<Progress> {

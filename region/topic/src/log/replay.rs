@@ -5,7 +5,7 @@
 //!   opened; nothing is added meanwhile. If only deduplication needs it and there is no checkpoint, only the tail is replayed.
 //! - I2  a restored history is not replayed, so that its topic loads, and can be deleted, without the object store.
 //! - I3  a log without a checkpoint that ends with a batch of an idempotent producer was closed before its first checkpoint was
-//!   durable, and its tail is replayed.
+//!   durable, and its tail is replayed. Until that checkpoint, no other message follows such a batch.
 
 use crate::TopicEnv;
 use crate::log::state::{LogState, Track};
@@ -113,6 +113,13 @@ impl TopicLog {
         let replay = Replay { next, until, reading: None, mode };
         self.phase = Phase::Opening(Opening::Replay(replay));
         self.continue_replay(env)
+    }
+
+    /// Whether only batches of idempotent producers may be added now (I3).
+    pub(crate) fn awaits_first_checkpoint(&self) -> bool {
+        self.state.idempotence.as_used().is_some_and(|state| state.is_used())
+            && !self.settings.derives_state()
+            && !self.ledger.cursors().has_durable_checkpoint()
     }
 
     /// Where the replay starts in a log without a checkpoint.

@@ -33,7 +33,7 @@ impl Publishing {
             }
         };
         let bytes = request.body.len() as u64;
-        self.admit_publish(key, hints.num_messages, bytes, charge, log, env)?;
+        self.admit_publish(key, (hints.num_messages, bytes), sequence.is_some(), charge, log, env)?;
         self.count_publish(key, hints, bytes, log, env);
         let source = Source::Kafka { key };
         if result == DedupResult::Duplicate {

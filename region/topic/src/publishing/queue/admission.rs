@@ -22,8 +22,8 @@ impl Publishing {
     pub(crate) fn admit_publish(
         &mut self,
         key: ProducerKey,
-        messages: u32,
-        bytes: u64,
+        (messages, bytes): (u32, u64),
+        is_idempotent: bool,
         charge: Charge,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
@@ -37,6 +37,7 @@ impl Publishing {
         }
         if log.ledger.appender().pending() >= PENDING_ENTRIES_MAX
             || log.ledger.appender().pending_bytes() >= PENDING_BYTES_MAX
+            || (!is_idempotent && log.awaits_first_checkpoint())
         {
             return Err(Throttle::Capacity(env.now.mono + PENDING_RETRY));
         }
