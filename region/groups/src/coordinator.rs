@@ -148,7 +148,9 @@ impl Coordinator {
             }
             GroupOp::Leave(members) => {
                 let reply = slot.group.leave(&members, &mut step);
-                self.responses.push((to, Ok(reply)));
+                // The last member waits until the group is stored empty. Otherwise a crash would restore it, and delay the next
+                // member by a whole session time-out.
+                if step.must_store { &mut step.responses } else { &mut self.responses }.push((to, Ok(reply)));
             }
             GroupOp::Heartbeat { member, generation } => {
                 self.responses.push((to, slot.group.heartbeat(&member, generation, now.mono)));
@@ -181,7 +183,7 @@ impl Coordinator {
             GroupOp::List => Ok(()),
             _ if name.is_empty() || name.len() > NAME_BYTES_MAX => Err(GroupError::InvalidGroupId),
             _ if op.items() > ITEMS_MAX => Err(GroupError::Full),
-            // These never wait, so members keep their sessions while the log is slow.
+            // These are never refused, so members keep their sessions while the log is slow.
             GroupOp::Heartbeat { .. } | GroupOp::Leave(_) | GroupOp::Describe => Ok(()),
             _ if is_backlogged => Err(GroupError::Unavailable),
             _ => Ok(()),
