@@ -152,7 +152,7 @@ impl Producers {
         }
     }
 
-    /// `Ok(None)` is a duplicate.
+    /// `Ok(None)` is a duplicate whose offset is forgotten.
     pub(crate) fn handle_outcome(&mut self, id: u64, outcome: Result<Option<u64>, BrokerError>) {
         if let Some(slot) = self.by_id.get_mut(&id).and_then(|producer| producer.slots.pop_front()) {
             self.complete(slot, &outcome.map_err(Error::from)); // I2

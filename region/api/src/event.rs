@@ -172,7 +172,7 @@ pub enum ClientEvent {
     Nodes(Box<crate::nodes::NodeList>),
     Offsets(Box<crate::offsets::OffsetsResponse>),
     /// In place of `SendReceipt` for a message in Kafka's format from an API client. `offset` is that of its first record; `None`
-    /// for a duplicate.
+    /// for a duplicate whose offset is forgotten.
     OffsetReceipt {
         producer_id: u64,
         offset: Option<u64>,

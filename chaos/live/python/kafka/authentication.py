@@ -10,10 +10,11 @@ from certificates import SERVER, Authority
 from confluent_kafka import KafkaError, TopicPartition
 from confluent_kafka.admin import NewTopic
 from kafka_clients import Clients, KafkaServer, error_code, poll, run_checks, take, values
-from kafka_wire import METADATA, Connection, request
+from kafka_wire import METADATA, Connection, batch, request, string
 from region import until
 from tokens import Keys
 
+SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 ACME, GLOBEX = "acme/orders", "globex/events"
 GRANTS = [
     (ACME, "alice", ["produce", "consume"]),
@@ -108,6 +109,15 @@ def wrong_credentials(server):
         assert b"127.0.0.1" not in connection.read_until_closed(), "metadata was sent before authentication"
 
 
+def assert_produce_is_denied(server, role):
+    """For a client that sends its records regardless of the metadata."""
+    login = f"\0{ACME}\0token:{server.keys.token(role)}".encode()
+    with closing(Connection(server.ports["kafka"])) as connection:
+        assert connection.call(SASL_HANDSHAKE, 1, string("PLAIN"))[:2] == bytes(2)
+        assert connection.call(SASL_AUTHENTICATE, 0, struct.pack(">i", len(login)) + login)[:2] == bytes(2)
+        assert connection.produce("guarded", batch(b"intruder"))[0] == KafkaError.TOPIC_AUTHORIZATION_FAILED
+
+
 def missing_permissions(server):
     alice, reader, writer = (server.as_role(ACME, role) for role in ("alice", "reader", "writer"))
     denied = KafkaError.TOPIC_AUTHORIZATION_FAILED
@@ -122,8 +132,9 @@ def missing_permissions(server):
     # A valid token gives no access to another tenant's namespace.
     stranger = server.as_role(ACME, "bob")
     assert stranger.topics() == set()
-    ((error, _),) = stranger.try_send("guarded", values(1))
-    assert error and error.code() == denied, error
+    # A producer that knows this error refuses records at once.
+    assert stranger.producer().list_topics("guarded", 20).topics["guarded"].error.code() == denied
+    assert_produce_is_denied(server, "bob")
     for clients in (writer, stranger):
         with clients.consumer() as consumer:
             consumer.assign([TopicPartition("guarded", 0, 0)])

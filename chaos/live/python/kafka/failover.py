@@ -33,8 +33,7 @@ class Load:
 
     def produce(self):
         def report(error, message):
-            # The response to a retry may lack the offset.
-            if error or message.offset() not in (int(message.value()), None, -1):
+            if error or message.offset() != int(message.value()):
                 self.failures.append((error, message.partition(), message.offset(), message.value()))
 
         producer = self.clients.producer({"enable.idempotence": True, "message.timeout.ms": 90_000, "linger.ms": 1})

@@ -1,1 +1,231 @@
+//! A session against scripted broker events.
 
+use super::*;
+use crate::apis::APIS;
+use crate::layout::{Field, ITEMS_MAX};
+use api::event::{ErrorCode, ProducerReady};
+use bytes::BufMut;
+use entry::kafka::{Builder, Record};
+
+const NOW: Mono = Mono(0);
+
+fn session() -> Session {
+    let address = "127.0.0.1:9092".parse().unwrap();
+    let connection = Connection {
+        local: address,
+        peer: address,
+        is_tls: false,
+        has_certificate: false,
+        message_bytes_max: 1 << 20,
+        seed: 1,
+    };
+    Session::new(NOW, connection)
+}
+
+fn run(session: &mut Session) -> Vec<Effect> {
+    let mut all = Vec::new();
+    loop {
+        let (effects, has_more) = session.advance(NOW, true);
+        all.extend(effects.into_iter().filter(|effect| !matches!(effect, Effect::Consumed(_))));
+        if !has_more {
+            return all;
+        }
+    }
+}
+
+fn frame(key: ApiKey, version: i16, body: &[u8]) -> Bytes {
+    let mut frame = BytesMut::new();
+    frame.put_i16(key as i16);
+    frame.put_i16(version);
+    frame.put_i32(7);
+    frame.put_i16(-1);
+    frame.put_bytes(0, (key.request_header_version(version) >= 2).into());
+    frame.put_slice(body);
+    frame.freeze()
+}
+
+fn send(session: &mut Session, frame: &[u8]) -> Vec<Effect> {
+    session.input().0.put_u32(frame.len().try_into().unwrap());
+    session.input().0.put_slice(frame);
+    run(session)
+}
+
+fn event(session: &mut Session, event: ClientEvent) -> Vec<Effect> {
+    session.handle_event(NOW, event);
+    run(session)
+}
+
+fn active() -> Session {
+    let mut session = session();
+    session.log_in(Login::implicit(false), LoginReply::Implicit);
+    event(&mut session, ClientEvent::Connected);
+    session
+}
+
+/// Encodes a field with two elements in each array, and the byte 1 for all content.
+fn fill(field: &Field, version: i16, is_flexible: bool, out: &mut Vec<u8>) {
+    let mut length = |count: u8, width: usize| match is_flexible {
+        true => out.push(count + 1),
+        false => out.put_uint(count.into(), width),
+    };
+    match field {
+        Field::Fixed(bytes) => out.put_bytes(1, *bytes),
+        Field::Text | Field::Data => {
+            length(3, if matches!(field, Field::Text) { 2 } else { 4 });
+            out.put_slice(b"abc");
+        }
+        Field::Array(element) => {
+            length(2, 4);
+            (0..2).for_each(|_| fill(element, version, is_flexible, out));
+        }
+        Field::Struct(fields) => {
+            fields.iter().for_each(|field| fill(field, version, is_flexible, out));
+            out.put_bytes(0, is_flexible.into());
+        }
+        Field::Since(first, field) if version >= *first => fill(field, version, is_flexible, out),
+        Field::Until(last, field) if version <= *last => fill(field, version, is_flexible, out),
+        Field::Since(..) | Field::Until(..) => (),
+    }
+}
+
+/// A request of every supported API and version.
+fn all_requests() -> impl Iterator<Item = (ApiKey, i16, Bytes)> {
+    APIS.iter().flat_map(|api| {
+        api.versions.clone().map(|version| {
+            let mut body = Vec::new();
+            fill(&Field::Struct(api.fields), version, api.key.request_header_version(version) >= 2, &mut body);
+            (api.key, version, frame(api.key, version, &body))
+        })
+    })
+}
+
+/// Fails every call until the session responds or closes.
+fn refuse_all(session: &mut Session, mut effects: Vec<Effect>) -> Effect {
+    loop {
+        match effects.pop().expect("the session neither calls nor responds") {
+            Effect::Request(request) => {
+                let request_id = match request {
+                    ClientRequest::GetPartitions { request_id, .. }
+                    | ClientRequest::CreateIfMissing { request_id, .. }
+                    | ClientRequest::Lookup { request_id, .. }
+                    | ClientRequest::ListNodes { request_id } => request_id,
+                    ClientRequest::Group(request) => request.request_id,
+                    other => panic!("{other:?}"),
+                };
+                let (code, text) = (ErrorCode::Unauthorized, "no".to_owned());
+                effects.extend(event(session, ClientEvent::Rejected { request_id, code, text }));
+            }
+            last => return last,
+        }
+    }
+}
+
+#[test]
+fn every_version_is_decoded_to_its_last_byte_and_gets_a_response() {
+    for (key, version, frame) in all_requests() {
+        let is_login = matches!(key, ApiKey::SaslHandshake | ApiKey::SaslAuthenticate);
+        let mut session = if is_login { session() } else { active() };
+        if key == ApiKey::SaslAuthenticate {
+            session.phase = Phase::Sasl { mechanism: Mechanism::Plain, is_raw: false };
+        }
+        let mut effects = send(&mut session, &frame);
+        effects.retain(|effect| !is_login || !matches!(effect, Effect::Close(_)));
+        let last = refuse_all(&mut session, effects);
+        assert!(matches!(last, Effect::Write(_)), "{key:?} {version}: {last:?}");
+
+        // The codec needs the last byte too, so it reads the same fields as the layout.
+        let mut request = Request::parse(frame.clone()).unwrap();
+        let body = request.body.as_mut().unwrap();
+        let is_decoded = !matches!(key, ApiKey::ApiVersions | ApiKey::DescribeAcls | ApiKey::DescribeCluster);
+        if let (Phase::Active(dispatcher), true) = (&mut active().phase, is_decoded && !is_login && !body.is_empty()) {
+            body.truncate(body.len() - 1);
+            assert!(dispatcher.handle(NOW, &request, &mut Output::default()).is_err(), "{key:?} {version}");
+        }
+    }
+}
+
+#[test]
+fn no_changed_byte_or_truncation_aborts_the_process() {
+    for (key, version, frame) in all_requests() {
+        for at in 4..frame.len() {
+            assert!(Request::parse(frame.slice(..at)).is_err(), "{key:?} {version} cut at {at}");
+            for huge in [&[0x7f, 0xff, 0xff, 0xff][..], &[0xff, 0xff, 0xff, 0xff, 0x0f]] {
+                send(&mut active(), &[&frame[..at], huge, &frame[at + 1..]].concat());
+            }
+        }
+    }
+}
+
+#[test]
+fn a_request_with_too_many_items_closes_the_connection() {
+    let mut body = Vec::new();
+    body.put_u32(u32::try_from(ITEMS_MAX + 1).unwrap());
+    body.put_bytes(0, 2 * (ITEMS_MAX + 1));
+    let effects = send(&mut active(), &frame(ApiKey::DeleteGroups, 0, &body));
+    assert!(matches!(&effects[..], [Effect::Close(reason)] if reason.contains("50000 items")), "{effects:?}");
+}
+
+#[test]
+fn a_large_request_needs_a_login() {
+    let mut session = session();
+    let effects = send(&mut session, &frame(ApiKey::ApiVersions, 0, &vec![0; LOGIN_BYTES_MAX]));
+    assert!(matches!(&effects[..], [Effect::Close(_)]), "I1: {effects:?}");
+}
+
+/// Produce version 3, with one record for a partition of topic `t`.
+fn produce(partition: i32) -> Bytes {
+    let mut batch = Builder::default();
+    batch.push(&Record { offset_delta: 0, timestamp_ms: 1, key: None, value: Some(b"v"), headers: Vec::new() });
+    let (batch, mut body) =
+        (batch.finish(None), vec![0xff, 0xff, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 1]);
+    body.put_i32(partition);
+    body.put_u32(batch.len().try_into().unwrap());
+    body.put_slice(&batch);
+    frame(ApiKey::Produce, 3, &body)
+}
+
+/// Answers the calls that open a producer, and returns its id.
+fn open_producer(session: &mut Session, effects: &[Effect]) -> u64 {
+    let [Effect::Request(ClientRequest::GetPartitions { request_id, .. })] = effects else { panic!("{effects:?}") };
+    let effects = event(session, ClientEvent::Partitions { request_id: *request_id, outcome: Ok(2) });
+    let [Effect::Request(ClientRequest::CreateProducer(create))] = &effects[..] else { panic!("{effects:?}") };
+    let (request_id, name) = (create.request_id, String::new());
+    let ready = ProducerReady { request_id, name, last_sequence_id: None, schema_version: None, topic_epoch: None };
+    event(session, ClientEvent::ProducerReady(Box::new(ready)));
+    create.producer_id
+}
+
+/// The partition, error code and offset of each Produce response.
+fn receipts(effects: &[Effect]) -> Vec<(i32, i16, i64)> {
+    let receipt = |effect: &Effect| {
+        let Effect::Write(frame) = effect else { panic!("{effect:?}") };
+        let mut rest = &frame[19..];
+        (rest.get_i32(), rest.get_i16(), rest.get_i64())
+    };
+    effects.iter().map(receipt).collect()
+}
+
+#[test]
+fn pipelined_requests_are_answered_in_order_also_when_a_producer_is_closed() {
+    let mut session = active();
+    let [first, second, third] = [0, 1, 0].map(|partition| send(&mut session, &produce(partition)));
+    assert!(third.is_empty(), "{third:?}");
+    let [first, second] = [first, second].map(|effects| open_producer(&mut session, &effects));
+    assert!(event(&mut session, ClientEvent::OffsetReceipt { producer_id: second, offset: Some(9) }).is_empty());
+    let effects = event(&mut session, ClientEvent::OffsetReceipt { producer_id: first, offset: Some(4) });
+    assert_eq!(receipts(&effects), [(0, 0, 4), (1, 0, 9)]);
+    let effects = event(&mut session, ClientEvent::ProducerClosed { producer_id: first });
+    assert_eq!(receipts(&effects), [(0, Code::NotLeaderOrFollower.code(), -1)]);
+    let effects = send(&mut session, &produce(0));
+    assert_ne!(open_producer(&mut session, &effects), first);
+}
+
+#[test]
+fn the_reference_lists_exactly_the_supported_versions() {
+    let page = include_str!("../../../../docs/reference/kafka-api.md");
+    let table = page.split("\n\n").find(|part| part.starts_with("| API |")).unwrap();
+    let rows =
+        table.lines().skip(2).map(|row| row.split('|').skip(1).take(2).map(str::trim).collect::<Vec<_>>().join(" "));
+    let apis = APIS.iter().map(|api| format!("{:?} {}–{}", api.key, api.versions.start(), api.versions.end()));
+    assert_eq!(rows.collect::<Vec<_>>(), apis.collect::<Vec<_>>());
+}

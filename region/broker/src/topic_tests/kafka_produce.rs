@@ -14,7 +14,6 @@ use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandSend, CommandSubscribe, KeyValue};
 
 const API: u64 = 50;
-const DUPLICATE: Response = Ok(None);
 const OUT_OF_ORDER: Response = Err(ErrorCode::OutOfOrderSequence);
 
 type Response = Result<Option<u64>, ErrorCode>;
@@ -91,7 +90,15 @@ fn duplicates_and_gaps_are_answered_in_order_after_the_original_is_durable() {
     broker.hold_storage = true;
     assert_eq!(send(&mut broker, [0, 0, 4, 2, 0].map(|first| numbered(7, 0, first))), []);
     broker.release_storage();
-    assert_eq!(send(&mut broker, []), [Ok(Some(0)), DUPLICATE, OUT_OF_ORDER, Ok(Some(2)), DUPLICATE]);
+    assert_eq!(send(&mut broker, []), [Ok(Some(0)), Ok(Some(0)), OUT_OF_ORDER, Ok(Some(2)), Ok(Some(0))]);
+}
+
+#[test]
+fn only_the_last_five_batches_keep_their_offsets() {
+    let mut broker = fixture(false);
+    send(&mut broker, [0, 2, 4, 6, 8, 10].map(|first| numbered(7, 0, first)));
+    let responses = send(&mut broker, [0, 2, 12].map(|first| numbered(7, 0, first)));
+    assert_eq!(responses, [Ok(None), Ok(Some(2)), Ok(Some(12))]);
 }
 
 #[test]
@@ -123,10 +130,10 @@ fn sequences_survive_a_crash_whatever_the_policy_and_the_age_of_the_checkpoint()
         send(&mut broker, [numbered(7, 0, 4)]);
         restart(&mut broker);
         let responses = send(&mut broker, [numbered(7, 0, 2), numbered(8, 3, 0), numbered(7, 0, 4)]);
-        assert_eq!(responses, [DUPLICATE, DUPLICATE, Ok(Some(7))], "{deduplication} {idle_s}");
+        assert_eq!(responses, [Ok(Some(2)), Ok(Some(4)), Ok(Some(7))], "{deduplication} {idle_s}");
         broker.set_policies(|policies| policies.deduplication_enabled = Some(!deduplication));
         restart(&mut broker);
-        assert_eq!(send(&mut broker, [numbered(7, 0, 4), numbered(8, 3, 2)]), [DUPLICATE, Ok(Some(9))]);
+        assert_eq!(send(&mut broker, [numbered(7, 0, 4), numbered(8, 3, 2)]), [Ok(Some(7)), Ok(Some(9))]);
     }
 }
 
@@ -139,7 +146,7 @@ fn sequences_survive_a_crash_before_the_first_checkpoint() {
     assert_eq!(send(&mut broker, [numbered(7, 0, 0), numbered(8, 0, 0)]), [Ok(Some(2)), Ok(Some(4))]);
     assert!(!broker.held_meta.is_empty());
     restart(&mut broker);
-    assert_eq!(send(&mut broker, [numbered(7, 0, 0), numbered(8, 0, 2)]), [DUPLICATE, Ok(Some(6))]);
+    assert_eq!(send(&mut broker, [numbered(7, 0, 0), numbered(8, 0, 2)]), [Ok(Some(2)), Ok(Some(6))]);
 }
 
 #[test]
@@ -151,7 +158,7 @@ fn sequences_survive_a_crash_before_the_first_checkpoint_if_other_messages_follo
     publish_as_pulsar_client(&mut broker);
     send(&mut broker, [batch(None, b"v")]);
     restart(&mut broker);
-    assert_eq!(send(&mut broker, [numbered(7, 0, 0)]), [DUPLICATE]);
+    assert_eq!(send(&mut broker, [numbered(7, 0, 0)]), [Ok(Some(2))]);
 }
 
 #[test]

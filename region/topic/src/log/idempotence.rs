@@ -15,10 +15,12 @@ use crate::log::dedup::DedupResult;
 use api::event::{BrokerError, ErrorCode};
 use entry::kafka::{ProducerSequence, UNKNOWN_PRODUCER};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// Producer ids remembered per topic.
 const PRODUCERS_MAX: usize = 10_000;
+/// Batches whose offsets are remembered per producer: as many as Kafka's clients have in flight.
+const RECENT_MAX: usize = 5;
 const SEQUENCE_MASK: u32 = i32::MAX.cast_unsigned();
 /// How far back a batch counts as a duplicate: half of all sequence numbers. The other half is ahead.
 const HISTORY_MAX: u32 = 1 << 30;
@@ -41,11 +43,24 @@ impl Progress {
     }
 }
 
+/// A producer's durable state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Stored {
+    progress: Progress,
+    /// The first sequence number and offset of its last batches in this epoch, newest first.
+    recent: VecDeque<(u32, u64)>,
+}
+
+impl Stored {
+    fn last_offset(&self) -> u64 {
+        self.recent.front().map_or(0, |(_, offset)| *offset)
+    }
+}
+
 /// The idempotent producers of one topic.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Idempotence {
-    /// Each with the message index of its last entry.
-    stored: BTreeMap<u64, (Progress, u64)>,
+    stored: BTreeMap<u64, Stored>,
     /// The producers that have batches in flight.
     #[serde(skip)] // I2
     pushed: BTreeMap<u64, Progress>,
@@ -93,17 +108,26 @@ impl Idempotence {
     /// Records a durable batch, whose last message has this index.
     pub(crate) fn observe(&mut self, batch: ProducerSequence, index: u64) {
         let id = batch.producer_id;
-        let progress = Progress::after(self.stored.get(&id).map(|(progress, _)| *progress), batch);
-        self.stored.insert(id, (progress, index));
+        let progress = Progress::after(self.stored.get(&id).map(|stored| stored.progress), batch);
+        let stored = self.stored.entry(id).or_insert_with(|| Stored { progress, recent: VecDeque::new() });
+        stored.recent.truncate(if stored.progress.epoch == batch.epoch { RECENT_MAX - 1 } else { 0 });
+        stored.recent.push_front((batch.first, (index + 1).saturating_sub(batch.records.into())));
+        stored.progress = progress;
         if self.pushed.get(&id).is_some_and(|pushed| (pushed.epoch, pushed.next) == (progress.epoch, progress.next)) {
             self.pushed.remove(&id);
         }
         if self.stored.len() > PRODUCERS_MAX {
             // I3. A tenth at once, so that a stream of new ids does not scan the map for each batch.
-            let mut indexes: Vec<u64> = self.stored.values().map(|(_, index)| *index).collect();
+            let mut indexes: Vec<u64> = self.stored.values().map(Stored::last_offset).collect();
             let oldest_kept = *indexes.select_nth_unstable(PRODUCERS_MAX / 10).1;
-            self.stored.retain(|_, (_, index)| *index >= oldest_kept);
+            self.stored.retain(|_, stored| stored.last_offset() >= oldest_kept);
         }
+    }
+
+    /// The first offset of a durable batch, if it is one of its producer's last ones.
+    pub(crate) fn offset_of(&self, batch: ProducerSequence) -> Option<u64> {
+        let stored = self.stored.get(&batch.producer_id).filter(|stored| stored.progress.epoch == batch.epoch)?;
+        stored.recent.iter().find(|(first, _)| *first == batch.first).map(|(_, offset)| *offset)
     }
 
     /// Keeps only the durable state, after adds with an unknown outcome.
@@ -122,7 +146,7 @@ impl Idempotence {
     }
 
     fn latest(&self, producer_id: u64) -> Option<Progress> {
-        self.pushed.get(&producer_id).or_else(|| Some(&self.stored.get(&producer_id)?.0)).copied()
+        self.pushed.get(&producer_id).or_else(|| Some(&self.stored.get(&producer_id)?.progress)).copied()
     }
 }
 

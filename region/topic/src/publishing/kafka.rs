@@ -35,7 +35,7 @@ impl Publishing {
         let bytes = request.body.len() as u64;
         self.admit_publish(key, (hints.num_messages, bytes), sequence.is_some(), charge, log, env)?;
         self.count_publish(key, hints, bytes, log, env);
-        let source = Source::Kafka { key };
+        let source = Source::Kafka { key, sequence };
         if result == DedupResult::Duplicate {
             self.queue.respond_in_order(source, bytes, log, links, env);
             return Ok(None);

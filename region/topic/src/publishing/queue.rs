@@ -63,6 +63,7 @@ pub enum Source {
     /// A Kafka producer, whose receipt has the offset.
     Kafka {
         key: ProducerKey,
+        sequence: Option<ProducerSequence>,
     },
     /// A client whose message is rejected. The error follows the responses to its earlier messages.
     Rejected {
@@ -80,7 +81,7 @@ impl Source {
     /// The producer that waits for a response.
     fn producer(&self) -> Option<ProducerKey> {
         match self {
-            Self::Client { key, .. } | Self::Kafka { key } | Self::Rejected { key, .. } => Some(*key),
+            Self::Client { key, .. } | Self::Kafka { key, .. } | Self::Rejected { key, .. } => Some(*key),
             Self::Link | Self::Internal | Self::TimedOut => None,
         }
     }
@@ -335,8 +336,10 @@ impl PublishQueue {
                 let response = ProducerResponse { key, kind, on_close: pending.on_close };
                 self.respond_to_client(response, only, pending.since, log, env);
             }
-            Source::Kafka { key } => {
-                let kind = ResponseKind::Offset { position, offset: pending.stored.map(|own| own.head.first_index()) };
+            Source::Kafka { key, sequence } => {
+                let offset = pending.stored.map(|own| own.head.first_index());
+                let offset = offset.or_else(|| log.state.idempotence.as_used()?.offset_of(sequence?));
+                let kind = ResponseKind::Offset { position, offset };
                 let response = ProducerResponse { key, kind, on_close: pending.on_close };
                 self.respond_to_client(response, None, pending.since, log, env);
             }

@@ -60,7 +60,7 @@ impl PublishQueue {
                     let (producer_id, code, text) = (key.producer_id, ErrorCode::Storage, reason.to_owned());
                     (key, ClientEvent::SendError { producer_id, sequence_id, code, text })
                 }
-                Source::Kafka { key } => {
+                Source::Kafka { key, .. } => {
                     let (producer_id, code, text) = (key.producer_id, ErrorCode::Storage, reason.to_owned());
                     (key, ClientEvent::SendError { producer_id, sequence_id: 0, code, text })
                 }
