@@ -34,6 +34,7 @@ class Node(Region):
     def ready(self):
         line = first_line(self.process)
         assert line.startswith("ready "), f"{self.name}-{self.index} did not start: {line!r}; see {self.log.name}"
+        self.addresses = dict(part.split("=", 1) for part in line.split()[1:])
 
     def start(self):
         self.launch()

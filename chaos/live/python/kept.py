@@ -26,6 +26,7 @@ COPIED = "persistent://acme/everywhere/copied"
 ABROAD = "west"
 # A region that starts again finds its nodes where they were: addresses of this machine that no other test uses.
 PLANS = [{"pulsar": 6650, "http": 8080, "quic": 6660, "peer": 6655}] * 3
+KAFKA_PORT_VARIABLE = "MERIDIAN_SERVER__KAFKA_PORT"
 EARLIEST = pulsar.InitialPosition.Earliest
 POLICIES = {
     "retention": {"retentionTimeInMinutes": -1, "retentionSizeInMB": 10},

@@ -8,7 +8,8 @@ import tarfile
 import pulsar
 from cluster import Cluster
 from compaction.compacted_topic import CompactedTopic
-from kept import ABROAD, COPIED, PLANS, Loopback, alone_in, settings_in
+from confluent_kafka import Consumer
+from kept import ABROAD, COPIED, KAFKA_PORT_VARIABLE, PLANS, Loopback, alone_in, settings_in
 from region import until
 
 KEPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "data-folders")
@@ -31,6 +32,8 @@ def check(what, server, held):
     for topic in held.get("released", []):
         ledgers = server.http("GET", f"/admin/v2/{topic.replace('://', '/')}/internalStats")["ledgers"]
         assert ledgers[0]["bookkeeperDeleted"], (what, ledgers)
+    for group, state in held.get("groups", {}).items():
+        check_group(what, server, group, state)
     for subscription, texts in held["unread"].items():
         check_unread(what, client, *subscription.split(), texts)
     for name, values in held.get("compacted", {}).items():
@@ -62,6 +65,16 @@ def check_unread(what, client, topic, name, texts):
     consumer.close()
 
 
+def check_group(what, server, group, state):
+    """A Kafka consumer continues at its group's offset."""
+    consumer = Consumer({"bootstrap.servers": server.addresses["kafka"], "group.id": group})
+    consumer.subscribe([state["topic"]])
+    records = consumer.consume(len(state["texts"]), 30)
+    got = [(record.offset(), record.value().decode()) for record in records]
+    assert got == list(enumerate(state["texts"], state["offset"])), (what, got)
+    consumer.close()
+
+
 def open_alone(folder, archive):
     with tarfile.open(archive) as kept:
         kept.extractall(folder, filter="data")
@@ -81,6 +94,7 @@ def open_three(folder, archive):
 
 def main():
     out = os.path.abspath(sys.argv[1])
+    os.environ[KAFKA_PORT_VARIABLE] = "0"
     for version in sorted(os.listdir(KEPT)):
         for name, start in (("alone", open_alone), ("three", open_three)):
             what = f"{version}/{name}"

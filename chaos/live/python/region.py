@@ -44,6 +44,7 @@ class Region:
         assert line.startswith("ready "), f"{self.name} did not start: {line!r}; see {self.log.name}"
         told = dict(part.split("=", 1) for part in line.split()[1:])
         self.ports = {port: int(told[port].rsplit(":", 1)[1]) for port in self.ports}
+        self.addresses = told
         self.told(told)
 
     def told(self, words):

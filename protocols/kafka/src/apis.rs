@@ -81,7 +81,7 @@ pub(crate) static APIS: &[Api] = &[
         Fixed(1),
     ]),
     api(ApiKey::OffsetDelete, 0..=0, &[Text, by_partition![Fixed(4)]]),
-    api(ApiKey::DescribeCluster, 0..=0, &[Fixed(1)]),
+    api(ApiKey::DescribeCluster, 0..=2, &[Fixed(1), Since(1, &Fixed(1)), Since(2, &Fixed(1))]),
 ];
 
 pub(crate) fn find(key: i16) -> Option<&'static Api> {

@@ -16,6 +16,7 @@ use kafka_protocol::messages::{
     incremental_alter_configs_response,
 };
 use settings::{CLEANUP_POLICY, Changes, Config};
+use std::collections::BTreeMap;
 
 /// The resource type of a topic.
 const TOPIC: i8 = 2;
@@ -32,7 +33,9 @@ fn load(scope: &Scope, name: &str) -> Fallible<(TopicName, Vec<Config>)> {
 }
 
 pub(crate) fn describe(scope: &Scope, request: DescribeConfigsRequest) -> Task<DescribeConfigsResponse> {
-    let results = request.resources.into_iter().map(|resource| {
+    // Without duplicates, the response grows no faster than the namespace.
+    let resources = request.resources.into_iter().map(|one| ((one.resource_type, one.resource_name.clone()), one));
+    let results = BTreeMap::from_iter(resources).into_values().map(|resource| {
         let configs = match resource.resource_type {
             TOPIC => load(scope, &resource.resource_name).map(|loaded| Ok(loaded?.1)),
             _ => Task::Done(Ok(Vec::new())),

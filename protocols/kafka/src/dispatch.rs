@@ -56,7 +56,7 @@ impl Dispatcher {
         let (header, scope) = (request.header, &self.scope);
         let task = match header.key {
             ApiKey::Produce => {
-                self.producers.handle(header, request.decode()?, self.message_bytes_max, scope, out);
+                self.producers.handle(header, request.decode()?, scope);
                 return Ok(());
             }
             ApiKey::Fetch => {
@@ -68,6 +68,11 @@ impl Dispatcher {
         self.has_task = true;
         self.tasks.start(task, out);
         Ok(())
+    }
+
+    /// Continues the newest Produce request. Returns whether it did anything.
+    pub(crate) fn publish_next(&mut self, out: &mut Output) -> bool {
+        self.producers.publish_next(self.message_bytes_max, &self.scope, out)
     }
 
     pub(crate) fn handle_event(&mut self, now: Mono, event: ClientEvent, out: &mut Output) {

@@ -50,6 +50,7 @@ impl From<BrokerError> for Error {
                 Code::UnknownProducerId
             }
             ErrorCode::OutOfOrderSequence => Code::OutOfOrderSequenceNumber,
+            ErrorCode::ProducerFenced => Code::InvalidProducerEpoch,
             _ => Code::PolicyViolation,
         };
         Self { kind, text }

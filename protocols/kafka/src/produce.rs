@@ -5,6 +5,7 @@
 //! **Invariants**
 //! - I1  a partition's batches reach its topic in the order of their requests.
 //! - I2  every batch gets exactly one outcome: the topic responds in order, or closes the producer.
+//! - I3  one step decompresses at most one batch, so a request full of small bombs does not hold its thread.
 
 use crate::errors::{self, Error};
 use crate::frame::{Header, Response};
@@ -18,6 +19,7 @@ use entry::EntryFormat;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
+use kafka_protocol::protocol::StrBytes;
 use std::collections::{BTreeMap, VecDeque};
 
 /// Requests in progress, and their bytes, at which the connection stops reading.
@@ -41,6 +43,13 @@ struct Slot {
     partition: usize,
 }
 
+struct Unchecked {
+    slot: Slot,
+    topic: StrBytes,
+    index: i32,
+    records: Bytes,
+}
+
 struct Producer {
     topic: String,
     index: i32,
@@ -56,6 +65,8 @@ pub(crate) struct Producers {
     ids: BTreeMap<String, BTreeMap<i32, u64>>,
     by_id: BTreeMap<u64, Producer>,
     pending: VecDeque<Pending>,
+    /// The rest of the newest request.
+    unchecked: VecDeque<Unchecked>,
     /// The number of the first pending request.
     first: u64,
     bytes: usize,
@@ -67,48 +78,50 @@ impl Producers {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.pending.len() >= REQUESTS_MAX || self.bytes >= BYTES_MAX
+        self.pending.len() >= REQUESTS_MAX || self.bytes >= BYTES_MAX || !self.unchecked.is_empty()
     }
 
-    pub(crate) fn handle(
-        &mut self,
-        header: Header,
-        request: ProduceRequest,
-        limit: u32,
-        scope: &Scope,
-        out: &mut Output,
-    ) {
+    pub(crate) fn handle(&mut self, header: Header, request: ProduceRequest, scope: &Scope) {
         let number = self.first + self.pending.len() as u64;
         let (response, wants_response) = (ProduceResponse::default(), request.acks != 0);
         let mut pending = Pending { header, wants_response, response, missing: 0, bytes: 0 };
-        for (topic, data) in request.topic_data.iter().enumerate() {
+        let checked = check_request(&request);
+        for (topic, data) in request.topic_data.into_iter().enumerate() {
+            // A copy, so that the response does not keep the request's buffer.
+            let name = StrBytes::from(data.name.to_string());
+            let refusal = checked.clone().and_then(|()| scope.topic(&name)).err().map(Err);
             let mut responses = Vec::with_capacity(data.partition_data.len());
-            let name = scope.topic(&data.name).map(drop);
-            for (partition, one) in data.partition_data.iter().enumerate() {
+            for (partition, one) in data.partition_data.into_iter().enumerate() {
                 let mut response = PartitionProduceResponse::default().with_index(one.index);
-                let records = one.records.as_deref().unwrap_or_default();
-                match name.clone().and_then(|()| check(&request, records, limit)) {
-                    Ok(batch) => {
-                        pending.missing += 1;
-                        pending.bytes += batch.len();
-                        let id = self.producer_of(&data.name, one.index, scope, out);
-                        self.publish(id, batch, Slot { request: number, topic, partition }, out);
-                    }
-                    Err(error) => fill(&mut response, &Err(error)),
+                let records = one.records.unwrap_or_default();
+                pending.bytes += size_of_val(&response) + records.len();
+                if let Some(refusal) = &refusal {
+                    fill(&mut response, refusal);
+                } else {
+                    pending.missing += 1;
+                    let slot = Slot { request: number, topic, partition };
+                    self.unchecked.push_back(Unchecked { slot, topic: name.clone(), index: one.index, records });
                 }
-                // The slots of a request are as costly as small batches.
-                pending.bytes += size_of_val(&response);
                 responses.push(response);
             }
-            // A copy of the name, so that the request's buffer is released.
-            let name = kafka_protocol::messages::TopicName(data.name.to_string().into());
-            pending
-                .response
-                .responses
-                .push(TopicProduceResponse::default().with_name(name).with_partition_responses(responses));
+            let response = TopicProduceResponse::default().with_name(name.into());
+            pending.response.responses.push(response.with_partition_responses(responses));
         }
         self.bytes += pending.bytes;
         self.pending.push_back(pending);
+    }
+
+    /// Checks and publishes one batch (I3). Returns false if none is left.
+    pub(crate) fn publish_next(&mut self, message_bytes_max: u32, scope: &Scope, out: &mut Output) -> bool {
+        let Some(Unchecked { slot, topic, index, records }) = self.unchecked.pop_front() else { return false };
+        match check_batch(&records, message_bytes_max) {
+            Ok(batch) => {
+                let id = self.producer_of(&topic, index, scope, out);
+                self.publish(id, batch, slot, out);
+            }
+            Err(error) => self.complete(slot, &Err(error)),
+        }
+        true
     }
 
     fn producer_of(&mut self, topic: &str, index: i32, scope: &Scope, out: &mut Output) -> u64 {
@@ -197,14 +210,18 @@ impl Producers {
     }
 }
 
-/// Returns the batch in an allocation of its own, because the topic caches it.
-fn check(request: &ProduceRequest, records: &[u8], message_bytes_max: u32) -> Result<Bytes, Error> {
+fn check_request(request: &ProduceRequest) -> Result<(), Error> {
     if !(-1..=1).contains(&request.acks) {
         return Err(Error::new(Code::InvalidRequiredAcks, "acks must be 0, 1 or all"));
     }
     if request.transactional_id.is_some() {
         return Err(Error::new(Code::UnsupportedVersion, NO_TRANSACTIONS));
     }
+    Ok(())
+}
+
+/// Returns the batch in an allocation of its own, because the topic caches it.
+fn check_batch(records: &[u8], message_bytes_max: u32) -> Result<Bytes, Error> {
     let [batch] = <[Bytes; 1]>::try_from(entry::kafka::split(Bytes::copy_from_slice(records))?)
         .map_err(|_| Error::new(Code::InvalidRecord, "a request must have exactly one record batch for a partition"))?;
     entry::kafka::validate(&batch, message_bytes_max)?;

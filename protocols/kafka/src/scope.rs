@@ -36,7 +36,7 @@ pub(crate) fn is_name_byte(byte: u8) -> bool {
 
 impl Scope {
     pub(crate) fn topic(&self, name: &str) -> Result<TopicName, Error> {
-        let invalid = |rule: &str| Error::new(Code::InvalidTopicException, format!("topic name '{name}' {rule}"));
+        let invalid = |rule: &str| Error::new(Code::InvalidTopicException, format!("topic name '{name:.249}' {rule}"));
         if name.len() > NAME_BYTES_MAX || !name.bytes().all(is_name_byte) || matches!(name, "" | "." | "..") {
             return Err(invalid("must have 1 to 249 letters, digits, dots, underscores and hyphens"));
         }

@@ -151,7 +151,10 @@ impl Session {
     /// Sends the responses that are ready and starts the next requests. `may_start` is false while earlier responses are unwritten
     /// (I2), or the node has paused the connection. Returns the effects, and whether another call would do more.
     pub fn advance(&mut self, now: Mono, may_start: bool) -> (Vec<Effect>, bool) {
-        let has_started = may_start && self.start_request(now);
+        let mut has_started = may_start && self.start_request(now);
+        if let Phase::Active(dispatcher) = &mut self.phase {
+            has_started |= dispatcher.publish_next(&mut self.out);
+        }
         while let Phase::Active(dispatcher) = &mut self.phase
             && let Some(response) = dispatcher.take_response(now, &mut self.out)
         {

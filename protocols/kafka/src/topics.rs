@@ -19,12 +19,18 @@ use kafka_protocol::messages::{
 };
 use serde_json::{Value, json};
 
+/// In one CreateTopics request, whose response has the configs of each.
+const TOPICS_MAX: usize = 5_000;
 /// Asks for the default number of partitions or replicas.
 const DEFAULT: i32 = -1;
 
 pub(crate) fn create(scope: &Scope, request: CreateTopicsRequest) -> Task<CreateTopicsResponse> {
+    let count = request.topics.len();
     let topics = request.topics.into_iter().map(|wanted| {
-        let (scope, checked) = (scope.clone(), check(scope, &wanted));
+        let too_many =
+            || Error::new(Code::PolicyViolation, format!("create at most {TOPICS_MAX} topics in one request"));
+        let (scope, checked) =
+            (scope.clone(), if count > TOPICS_MAX { Err(too_many()) } else { check(scope, &wanted) });
         let created = Task::Done(checked).and_then(move |(topic, partitions, changes)| {
             let configs = changes.described();
             let created = scope.existing(topic.local()).then(move |found| match found {

@@ -32,8 +32,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the batches of a disconnected client are still processed.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 const READ_BYTES_MAX: usize = 1 << 20;
-/// Pipelined requests that are passed to the node together.
-const REQUESTS_PER_TURN: usize = 64;
+/// How long a connection works on its pipelined requests before other tasks get the thread.
+const TURN: Duration = Duration::from_micros(500);
 
 /// Serves the connections of Kafka clients.
 #[derive(Clone, Debug)]
@@ -198,7 +198,8 @@ impl Client {
     /// Runs the session as far as it can go, and executes its effects. Returns the reason if it has closed.
     async fn advance(&mut self) -> Result<Option<String>, NodeGone> {
         let (mut requests, mut consumed) = (Vec::new(), 0);
-        for turn in 1.. {
+        let mut turn_start = self.clock.now().mono;
+        loop {
             let (effects, has_more) = self.session.advance(self.clock.now().mono, !self.is_writing && !self.is_paused);
             for effect in effects {
                 match effect {
@@ -220,9 +221,10 @@ impl Client {
             if !has_more {
                 break;
             }
-            if turn % REQUESTS_PER_TURN == 0 {
+            if self.clock.now().mono.since(turn_start) >= TURN {
                 self.flush(std::mem::take(&mut requests), std::mem::take(&mut consumed)).await?;
                 tokio::task::yield_now().await;
+                turn_start = self.clock.now().mono;
             }
         }
         self.flush(requests, consumed).await.map(|()| None)

@@ -145,18 +145,14 @@ impl Reader {
         records.reserve(bytes_max.min(usize::try_from(self.buffered_bytes).unwrap_or(0)));
         while let Some(Buffered { delivery, end, bytes }) = self.buffer.front() {
             let before = records.len();
-            let fits = |length: usize| length <= bytes_max || (at_least_one && before == 0);
-            if !fits(before + delivery.data.body.len()) {
+            // Conversion may enlarge the last batch beyond the limit. It is sent, or every fetch would convert it again.
+            if before + delivery.data.body.len() > bytes_max && !(at_least_one && before == 0) {
                 break;
             }
-            let appended = append_live(&delivery.data, &delivery.live, &mut records);
-            if let (Err(error), 0) = (&appended, before) {
-                return Err(Error::new(Code::CorruptMessage, error.to_string()));
-            }
-            // Conversion may have enlarged it.
-            if appended.is_err() || !fits(records.len()) {
-                records.truncate(before);
-                break;
+            match append_live(&delivery.data, &delivery.live, &mut records) {
+                Ok(()) => (),
+                Err(error) if before == 0 => return Err(Error::new(Code::CorruptMessage, error.to_string())),
+                Err(_) => break,
             }
             (self.next, consumed, last) = (*end, consumed + bytes, Some(delivery.position));
             self.buffer.pop_front();
