@@ -70,7 +70,10 @@ impl Lookups {
 
     pub(crate) fn handle_lookup(&mut self, conn: ConnId, request_id: u64, topic: &str, env: &mut SessionEnv<'_>) {
         let name = env.authorize_topic(conn, topic, Operation::Lookup);
-        if let Err(error) = env.take_lookup(conn, &name) {
+        // An API client looks up all partitions of a topic together, and could never succeed with more partitions than quota.
+        let is_free = env.router.out.wire_protocol(conn).is_none()
+            && name.as_ref().is_ok_and(|name| name.partition().is_some_and(|index| index > 0));
+        if !is_free && let Err(error) = env.take_lookup(conn, &name) {
             return env.reject_paced(conn, ClientEvent::Lookup { request_id, outcome: Err(error) });
         }
         match name.and_then(|name| env.require_namespace(&name).map(|()| name)) {

@@ -102,9 +102,9 @@ fn only_the_last_five_batches_keep_their_offsets() {
 }
 
 #[test]
-fn a_new_producer_or_epoch_starts_at_0_and_fences_the_old_one() {
+fn an_unknown_producer_starts_anywhere_and_a_new_epoch_at_0() {
     let batches = [(0, 2), (0, 0), (1, 2), (1, 0), (0, 2)].map(|(epoch, first)| numbered(7, epoch, first));
-    let expected = [OUT_OF_ORDER, Ok(Some(0)), OUT_OF_ORDER, Ok(Some(2)), Err(ErrorCode::ProducerFenced)];
+    let expected = [Ok(Some(0)), OUT_OF_ORDER, OUT_OF_ORDER, Ok(Some(2)), Err(ErrorCode::ProducerFenced)];
     assert_eq!(send(&mut fixture(false), batches), expected);
 }
 

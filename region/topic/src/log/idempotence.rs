@@ -4,8 +4,7 @@
 //! if it lies within what was accepted before. Only entries that were published in this region count.
 //!
 //! **Invariants**
-//! - I1  accepted batches have no gaps, so a batch is never stored after an earlier one of its producer was rejected. For the same
-//!   reason an unknown producer must start at 0.
+//! - I1  accepted batches have no gaps, so a batch is never stored after an earlier one of a known producer was rejected.
 //! - I2  `stored` follows the durable entries only, and is all that a checkpoint saves.
 //! - I3  at most [`PRODUCERS_MAX`] ids are remembered. Those that have been idle for longest are evicted first.
 //!
@@ -13,7 +12,7 @@
 
 use crate::log::dedup::DedupResult;
 use api::event::{BrokerError, ErrorCode};
-use entry::kafka::{ProducerSequence, UNKNOWN_PRODUCER};
+use entry::kafka::ProducerSequence;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -87,11 +86,9 @@ impl Idempotence {
                 }
                 known.next
             }
-            None if first != 0 => {
-                let text = format!("{UNKNOWN_PRODUCER} {producer_id} sent sequence {first}; start a new epoch at 0");
-                return Err((ErrorCode::OutOfOrderSequence, text)); // I1
-            }
-            Some(_) | None => 0,
+            // As in Kafka. The topic may have been deleted and created again under a running producer.
+            None => first,
+            Some(_) => 0,
         };
         if first == expected {
             return Ok(DedupResult::New);
@@ -179,6 +176,6 @@ mod tests {
             }
             assert!(state.stored.len() <= PRODUCERS_MAX && state.pushed.is_empty());
         }
-        assert!(state.check(batch(1, 1, 1)).unwrap_err().1.starts_with(UNKNOWN_PRODUCER));
+        assert!(state.latest(0).is_some() && state.latest(1).is_none());
     }
 }
