@@ -46,9 +46,6 @@ impl From<BrokerError> for Error {
             ErrorCode::Checksum => Code::CorruptMessage,
             ErrorCode::Invalid => Code::InvalidRecord,
             ErrorCode::TooLarge => Code::MessageTooLarge,
-            ErrorCode::OutOfOrderSequence if text.starts_with(entry::kafka::UNKNOWN_PRODUCER) => {
-                Code::UnknownProducerId
-            }
             ErrorCode::OutOfOrderSequence => Code::OutOfOrderSequenceNumber,
             ErrorCode::ProducerFenced => Code::InvalidProducerEpoch,
             _ => Code::PolicyViolation,

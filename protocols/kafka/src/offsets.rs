@@ -4,12 +4,13 @@ use crate::errors::Error;
 use crate::scope::{self, Scope, log_of};
 use crate::task::Task;
 use api::offsets::{OffsetQuery, Offsets};
+use kafka_protocol::ResponseError;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
-/// Any other negative timestamp asks for the end.
 const EARLIEST: i64 = -2;
+const LATEST: i64 = -1;
 const NONE: i64 = -1;
 
 pub(crate) fn list(scope: &Scope, request: ListOffsetsRequest) -> Task<ListOffsetsResponse> {
@@ -32,7 +33,8 @@ fn partition(log: Result<String, Error>, wanted: &ListOffsetsPartition) -> Task<
         let (code, offset, time) = match (offsets, timestamp) {
             (Err(error), _) => (error.code(), NONE, NONE),
             (Ok(Offsets { bounds, .. }), EARLIEST) => (0, bounds.start.cast_signed(), NONE),
-            (Ok(Offsets { bounds, .. }), ..0) => (0, bounds.end.cast_signed(), NONE),
+            (Ok(Offsets { bounds, .. }), LATEST) => (0, bounds.end.cast_signed(), NONE),
+            (Ok(_), ..0) => (ResponseError::UnsupportedVersion.code(), NONE, NONE),
             (Ok(Offsets { found: Some(found), .. }), _) => (0, found.offset.cast_signed(), found.time_ms.cast_signed()),
             (Ok(_), _) => (0, NONE, NONE),
         };

@@ -6,12 +6,15 @@
 //! - I1  a partition's batches reach its topic in the order of their requests.
 //! - I2  every batch gets exactly one outcome: the topic responds in order, or closes the producer.
 //! - I3  one step decompresses at most one batch, so a request full of small bombs does not hold its thread.
+//! - I4  if a new producer's first batch is lost with its partition, the batches in flight behind it fail too. The topic accepts
+//!   any sequence from an unknown producer, so they would overtake the retry.
 
 use crate::errors::{self, Error};
 use crate::frame::{Header, Response};
 use crate::metadata::NO_TRANSACTIONS;
 use crate::scope::{self, Scope};
 use crate::task::{Output, Task, Tasks};
+use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ClientEvent};
 use api::request::{ClientRequest, CreateProducer, PublishRequest};
 use bytes::Bytes;
@@ -26,6 +29,9 @@ use std::collections::{BTreeMap, VecDeque};
 const REQUESTS_MAX: usize = 1_024;
 const BYTES_MAX: usize = 8 << 20;
 
+/// Batches that an idempotent producer may have in flight behind its first one.
+const FOLLOWERS_MAX: u8 = 4;
+
 /// A request that waits for the outcomes of its batches.
 struct Pending {
     header: Header,
@@ -36,7 +42,7 @@ struct Pending {
 }
 
 /// Where a batch's outcome goes: the request's number, and the indexes in its response.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 struct Slot {
     request: u64,
     topic: usize,
@@ -56,6 +62,8 @@ struct Producer {
     /// Batches that wait for the producer to open; `None` once it is open.
     unsent: Option<Vec<Bytes>>,
     slots: VecDeque<Slot>,
+    /// The last slot of a batch with sequence number 0.
+    first_batch: Option<Slot>,
 }
 
 #[derive(Default)]
@@ -65,6 +73,8 @@ pub(crate) struct Producers {
     ids: BTreeMap<String, BTreeMap<i32, u64>>,
     by_id: BTreeMap<u64, Producer>,
     pending: VecDeque<Pending>,
+    /// How many more batches of a partition fail unless they start a sequence (I4).
+    blocked: BTreeMap<(String, i32), u8>,
     /// The rest of the newest request.
     unchecked: VecDeque<Unchecked>,
     /// The number of the first pending request.
@@ -115,6 +125,9 @@ impl Producers {
     pub(crate) fn publish_next(&mut self, message_bytes_max: u32, scope: &Scope, out: &mut Output) -> bool {
         let Some(Unchecked { slot, topic, index, records }) = self.unchecked.pop_front() else { return false };
         match check_batch(&records, message_bytes_max) {
+            Ok(batch) if self.would_overtake(&topic, index, &batch) => {
+                self.complete(slot, &Err(Error::new(Code::NotLeaderOrFollower, "an earlier batch has failed")));
+            }
             Ok(batch) => {
                 let id = self.producer_of(&topic, index, scope, out);
                 self.publish(id, batch, slot, out);
@@ -124,13 +137,29 @@ impl Producers {
         true
     }
 
+    fn would_overtake(&mut self, topic: &str, index: i32, batch: &[u8]) -> bool {
+        if self.blocked.is_empty() {
+            return false;
+        }
+        let key = (topic.to_owned(), index);
+        let Some(left) = self.blocked.remove(&key).filter(|_| first_sequence(batch) > Some(0)) else { return false };
+        self.blocked.extend((left > 1).then_some((key, left - 1)));
+        true
+    }
+
     fn producer_of(&mut self, topic: &str, index: i32, scope: &Scope, out: &mut Output) -> u64 {
         if let Some(id) = self.ids.get(topic).and_then(|ids| ids.get(&index)) {
             return *id;
         }
         let producer_id = out.next_id();
         self.ids.entry(topic.to_owned()).or_default().insert(index, producer_id);
-        let producer = Producer { topic: topic.to_owned(), index, unsent: Some(Vec::new()), slots: VecDeque::new() };
+        let producer = Producer {
+            topic: topic.to_owned(),
+            index,
+            unsent: Some(Vec::new()),
+            slots: VecDeque::new(),
+            first_batch: None,
+        };
         self.by_id.insert(producer_id, producer);
         let opened = scope.log(topic, index).and_then(move |topic| {
             let create = move |request_id| CreateProducer { request_id, producer_id, topic, ..Default::default() };
@@ -146,6 +175,9 @@ impl Producers {
     fn publish(&mut self, id: u64, batch: Bytes, slot: Slot, out: &mut Output) {
         let Some(producer) = self.by_id.get_mut(&id) else { return };
         producer.slots.push_back(slot);
+        if first_sequence(&batch) == Some(0) {
+            producer.first_batch = Some(slot);
+        }
         match &mut producer.unsent {
             Some(unsent) => unsent.push(batch), // I1
             None => send(id, batch, out),
@@ -178,9 +210,15 @@ impl Producers {
     }
 
     fn remove(&mut self, id: u64, error: Error) {
-        let Some(Producer { topic, index, slots, .. }) = self.by_id.remove(&id) else { return };
+        let Some(Producer { topic, index, slots, first_batch, .. }) = self.by_id.remove(&id) else { return };
         if self.ids.get_mut(&topic).is_some_and(|ids| ids.remove(&index).is_some() && ids.is_empty()) {
             self.ids.remove(&topic);
+        }
+        if error.kind.is_retriable() && first_batch.is_some_and(|first| slots.contains(&first)) {
+            if self.blocked.len() >= HANDLES_MAX {
+                self.blocked.pop_first();
+            }
+            self.blocked.insert((topic, index), FOLLOWERS_MAX); // I4
         }
         let outcome = Err(error);
         slots.into_iter().for_each(|slot| self.complete(slot, &outcome)); // I2
@@ -226,6 +264,10 @@ fn check_batch(records: &[u8], message_bytes_max: u32) -> Result<Bytes, Error> {
         .map_err(|_| Error::new(Code::InvalidRecord, "a request must have exactly one record batch for a partition"))?;
     entry::kafka::validate(&batch, message_bytes_max)?;
     Ok(batch)
+}
+
+fn first_sequence(batch: &[u8]) -> Option<u32> {
+    entry::kafka::sequence_of(EntryFormat::Kafka, batch).map(|sequence| sequence.first)
 }
 
 fn send(producer_id: u64, body: Bytes, out: &mut Output) {

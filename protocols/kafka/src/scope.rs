@@ -12,9 +12,14 @@ use kafka_protocol::ResponseError as Code;
 use serde_json::Value;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Kafka's limit.
 pub(crate) const NAME_BYTES_MAX: usize = 249;
+
+/// A call over the tenant's lookup rate is repeated for 20 s, which is less than the request time-out of clients.
+const RETRY_DELAY: Duration = Duration::from_millis(250);
+const RETRIES_MAX: u32 = 80;
 
 /// A task that may fail with one of Kafka's errors.
 pub(crate) type Fallible<T> = Task<Result<T, Error>>;
@@ -61,7 +66,7 @@ impl Scope {
     fn partitions(&self, name: &str, request: fn(u64, String) -> ClientRequest) -> Fallible<(TopicName, u32)> {
         Task::Done(self.topic(name)).and_then(move |topic| {
             let full_name = topic.to_string();
-            call(move |id| request(id, full_name)).map(move |event| match event {
+            throttled(move |id| request(id, full_name.clone()), RETRIES_MAX).map(move |event| match event {
                 Some(ClientEvent::Partitions { outcome: Err((ErrorCode::TopicNotFound, _)), .. }) => {
                     Err(Error::new(Code::UnknownTopicOrPartition, format!("topic {topic} does not exist")))
                 }
@@ -138,7 +143,26 @@ pub(crate) fn log_of(topic: &TopicName, partitions: u32, index: i32) -> Result<S
 pub(crate) fn call(request: impl FnOnce(u64) -> ClientRequest + Send + 'static) -> Task<Option<ClientEvent>> {
     Task::call(Call::Node(Box::new(request)), |reply| match reply? {
         Reply::Node(event) => Some(event),
-        Reply::Admin(_) => None,
+        Reply::Admin(_) | Reply::Elapsed => None,
+    })
+}
+
+/// A call that counts against the lookup rate. One request of a client needs many, so it waits for quota instead of failing.
+fn throttled(
+    request: impl Fn(u64) -> ClientRequest + Clone + Send + 'static,
+    retries: u32,
+) -> Task<Option<ClientEvent>> {
+    call(request.clone()).then(move |event| {
+        let error = match &event {
+            Some(ClientEvent::Partitions { outcome, .. }) => outcome.as_ref().err(),
+            Some(ClientEvent::Lookup { outcome, .. }) => outcome.as_ref().err(),
+            Some(ClientEvent::Offsets(response)) => response.outcome.as_ref().err(),
+            _ => None,
+        };
+        if retries == 0 || !matches!(error, Some((ErrorCode::TooMany, _))) {
+            return Task::Done(event);
+        }
+        Task::call(Call::Sleep(RETRY_DELAY), drop).then(move |()| throttled(request, retries - 1))
     })
 }
 
@@ -160,15 +184,17 @@ pub(crate) fn nodes() -> Fallible<NodeList> {
 }
 
 pub(crate) fn lookup(topic: String) -> Fallible<LookupResult> {
-    call(|request_id| ClientRequest::Lookup { request_id, topic }).map(|event| match event {
-        Some(ClientEvent::Lookup { outcome, .. }) => Ok(outcome?),
-        other => Err(rejection(other)),
+    throttled(move |request_id| ClientRequest::Lookup { request_id, topic: topic.clone() }, RETRIES_MAX).map(|event| {
+        match event {
+            Some(ClientEvent::Lookup { outcome, .. }) => Ok(outcome?),
+            other => Err(rejection(other)),
+        }
     })
 }
 
 pub(crate) fn offsets(topic: String, query: OffsetQuery) -> Fallible<Offsets> {
-    let request = move |request_id| OffsetsRequest { request_id, topic, query, create: false };
-    call(|id| ClientRequest::Offsets(Box::new(request(id)))).map(|event| match event {
+    let request = move |request_id| OffsetsRequest { request_id, topic: topic.clone(), query, create: false };
+    throttled(move |id| ClientRequest::Offsets(Box::new(request(id))), RETRIES_MAX).map(|event| match event {
         Some(ClientEvent::Offsets(response)) => Ok(response.outcome?),
         other => Err(rejection(other)),
     })

@@ -143,8 +143,16 @@ impl Session {
     }
 
     pub fn handle_admin_reply(&mut self, now: Mono, id: u64, reply: AdminReply) {
+        self.handle_reply(now, id, Reply::Admin(reply));
+    }
+
+    pub fn handle_timer(&mut self, now: Mono, id: u64) {
+        self.handle_reply(now, id, Reply::Elapsed);
+    }
+
+    fn handle_reply(&mut self, now: Mono, id: u64, reply: Reply) {
         if let Phase::Active(dispatcher) = &mut self.phase {
-            dispatcher.handle_reply(now, id, Reply::Admin(reply), &mut self.out);
+            dispatcher.handle_reply(now, id, reply, &mut self.out);
         }
     }
 

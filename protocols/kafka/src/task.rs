@@ -8,6 +8,7 @@ use api::request::ClientRequest;
 use base::Effects;
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
 
 const CALLS_MAX: usize = 128;
 
@@ -19,6 +20,8 @@ pub enum Effect {
     Request(ClientRequest),
     /// The reply goes to `Session::handle_admin_reply`.
     Admin(u64, AdminRequest),
+    /// Calls `Session::handle_timer` with this id after this time.
+    Timer(u64, Duration),
     /// Returns this many bytes of events to the connection's window.
     Consumed(u64),
     Write(Bytes),
@@ -54,11 +57,13 @@ pub(crate) enum Call {
     /// Builds the request from its id.
     Node(Box<dyn FnOnce(u64) -> ClientRequest + Send>),
     Admin(AdminRequest),
+    Sleep(Duration),
 }
 
 pub(crate) enum Reply {
     Node(ClientEvent),
     Admin(AdminReply),
+    Elapsed,
 }
 
 type Then<T> = Box<dyn FnOnce(Vec<Reply>) -> Task<T> + Send>;
@@ -196,6 +201,7 @@ impl<T> Tasks<T> {
         out.effects.push(match call {
             Call::Node(request) => Effect::Request(request(call_id)),
             Call::Admin(request) => Effect::Admin(call_id, request),
+            Call::Sleep(time) => Effect::Timer(call_id, time),
         });
     }
 }

@@ -12,7 +12,7 @@ use api::client::ConnInfo;
 use api::io::{ClientInput, ConnId};
 use api::request::ClientRequest;
 use bytes::{BufMut, Bytes};
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use kafka::{AdminMethod, AdminReply, AdminRequest, Connection, Effect, Session};
 use node::Input;
@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::oneshot;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use transport::SocketReader;
 
 /// How long a client may take to read the last responses of a closing connection.
@@ -79,7 +79,7 @@ async fn serve(conn: ConnId, Incoming { stream, from, acceptor, pending }: Incom
         reader,
         inbox: Inbox::new(),
         pending: Some(pending),
-        admin_calls: FuturesUnordered::new(),
+        calls: FuturesUnordered::new(),
         unwritten: VecDeque::new(),
         is_writing: false,
         is_paused: false,
@@ -105,7 +105,8 @@ struct Client {
     inbox: Arc<Inbox>,
     /// Held until the client has authenticated.
     pending: Option<UnauthenticatedConn>,
-    admin_calls: FuturesUnordered<BoxFuture<'static, (u64, AdminReply)>>,
+    /// Admin requests, and timers, which have no reply.
+    calls: FuturesUnordered<BoxFuture<'static, (u64, Option<AdminReply>)>>,
     unwritten: VecDeque<Bytes>,
     /// The socket has not taken all responses yet.
     is_writing: bool,
@@ -148,7 +149,7 @@ impl Client {
             readable = self.reader.readable(), if can_read => readable.and_then(|()| self.read())?,
             writable = socket.writable(), if self.is_writing => writable?,
             item = self.inbox.next() => self.handle_inbox(item),
-            Some((id, reply)) = self.admin_calls.next() => self.session.handle_admin_reply(self.clock.now().mono, id, reply),
+            Some((id, reply)) = self.calls.next() => self.handle_reply(id, reply),
             () = self.clock.sleep_until(deadline) => (),
         }
         Ok(())
@@ -175,9 +176,19 @@ impl Client {
                 return Ok(());
             }
             if !self.is_writing {
-                let item = self.inbox.next().await;
-                self.handle_inbox(item);
+                tokio::select! {
+                    item = self.inbox.next() => self.handle_inbox(item),
+                    Some((id, reply)) = self.calls.next() => self.handle_reply(id, reply),
+                }
             }
+        }
+    }
+
+    fn handle_reply(&mut self, id: u64, reply: Option<AdminReply>) {
+        let now = self.clock.now().mono;
+        match reply {
+            Some(reply) => self.session.handle_admin_reply(now, id, reply),
+            None => self.session.handle_timer(now, id),
         }
     }
 
@@ -210,6 +221,7 @@ impl Client {
                     }
                     Effect::Request(request) => requests.push(request),
                     Effect::Admin(id, request) => self.call_admin(id, request),
+                    Effect::Timer(id, time) => self.calls.push(Box::pin(sleep(time).map(move |()| (id, None)))),
                     Effect::Consumed(bytes) => consumed += bytes,
                     Effect::Write(frame) => {
                         self.unwritten.push_back(frame);
@@ -257,7 +269,7 @@ impl Client {
             body,
         };
         let node = self.node.clone();
-        self.admin_calls.push(Box::pin(async move {
+        self.calls.push(Box::pin(async move {
             let (reply, response) = oneshot::channel();
             // If the node is gone, so is `reply`.
             let _ = node.send(ShardInput::Http { request, reply }).await;
@@ -265,7 +277,7 @@ impl Client {
                 Ok(response) => AdminReply { status: response.status, body: response.body.whole().to_vec().into() },
                 Err(_) => AdminReply { status: 503, body: Bytes::new() },
             };
-            (id, reply)
+            (id, Some(reply))
         }));
     }
 }

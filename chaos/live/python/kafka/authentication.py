@@ -146,6 +146,18 @@ def missing_permissions(server):
     assert len(alice.read("guarded")) == 1
 
 
+def more_partitions_than_lookup_quota(server):
+    server.http("POST", "/admin/v2/tenants/globex", {"allowedClusters": ["standalone"], "lookupRate": 10})
+    server.http("PUT", f"/admin/v2/persistent/{GLOBEX}/wide/partitions", 15)
+    server.http("POST", f"/admin/v2/namespaces/{GLOBEX}/retention", {"retentionTimeInMinutes": 60, "retentionSizeInMB": -1})
+    bob = server.as_role(GLOBEX, "bob")
+    assert bob.send("wide", [{"value": b"0", "partition": index} for index in range(15)]) == [0] * 15
+    with bob.consumer() as consumer:
+        consumer.assign([TopicPartition("wide", index, 0) for index in range(15)])
+        assert {record.partition() for record in take(consumer, 15)} == set(range(15))
+
+
 if __name__ == "__main__":
     node = SecuredServer(sys.argv[1])
-    run_checks([tenants_are_isolated, each_port_advertises_itself, wrong_credentials, missing_permissions], [node], node)
+    checks = [tenants_are_isolated, each_port_advertises_itself, wrong_credentials, missing_permissions]
+    run_checks([*checks, more_partitions_than_lookup_quota], [node], node)

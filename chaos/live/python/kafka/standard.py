@@ -154,6 +154,19 @@ def delete_and_recreate(server, clients):
     assert contents(clients.read("again")) == numbered(1)
 
 
+def recreate_under_idempotent_producer(server, clients):
+    producer, reports = clients.producer({"enable.idempotence": True}), []
+    for value in (b"old", b"new"):
+        clients.create("replaced")
+        producer.list_topics("replaced", TIMEOUT)
+        producer.produce("replaced", value, on_delivery=lambda error, message: reports.append((error, message.offset())))
+        assert producer.flush(TIMEOUT) == 0
+        assert contents(clients.read("replaced")) == [(0, value)]
+        result(clients.admin.delete_topics(["replaced"]))
+        until("the topic is gone", lambda: "replaced" not in clients.topics())
+    assert reports == [(None, 0)] * 2, reports
+
+
 def group_admin(server, clients):
     admin = clients.admin
     clients.create("grouped")
@@ -247,6 +260,7 @@ CHECKS = [
     long_poll,
     topic_admin,
     delete_and_recreate,
+    recreate_under_idempotent_producer,
     group_admin,
     bad_input,
     restart,

@@ -5,7 +5,7 @@ use crate::apis::APIS;
 use crate::layout::{Field, ITEMS_MAX};
 use api::event::{ErrorCode, ProducerReady};
 use bytes::BufMut;
-use entry::kafka::{Builder, Record};
+use entry::kafka::{Builder, ProducerSequence, Record};
 
 const NOW: Mono = Mono(0);
 
@@ -174,10 +174,14 @@ fn a_large_request_needs_a_login() {
 
 /// Produce version 3, with one record for a partition of topic `t`.
 fn produce(partition: i32) -> Bytes {
+    produce_as(partition, None)
+}
+
+fn produce_as(partition: i32, sequence: Option<ProducerSequence>) -> Bytes {
     let mut batch = Builder::default();
     batch.push(&Record { offset_delta: 0, timestamp_ms: 1, key: None, value: Some(b"v"), headers: Vec::new() });
     let (batch, mut body) =
-        (batch.finish(None), vec![0xff, 0xff, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 1]);
+        (batch.finish(sequence), vec![0xff, 0xff, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 1]);
     body.put_i32(partition);
     body.put_u32(batch.len().try_into().unwrap());
     body.put_slice(&batch);
@@ -218,6 +222,20 @@ fn pipelined_requests_are_answered_in_order_also_when_a_producer_is_closed() {
     assert_eq!(receipts(&effects), [(0, Code::NotLeaderOrFollower.code(), -1)]);
     let effects = send(&mut session, &produce(0));
     assert_ne!(open_producer(&mut session, &effects), first);
+}
+
+#[test]
+fn a_batch_does_not_overtake_the_lost_first_batch_of_its_producer() {
+    let numbered = |first| produce_as(0, Some(ProducerSequence { producer_id: 7, epoch: 0, first, records: 1 }));
+    let mut session = active();
+    let effects = send(&mut session, &numbered(0));
+    let producer_id = open_producer(&mut session, &effects);
+    event(&mut session, ClientEvent::ProducerClosed { producer_id });
+    assert_eq!(receipts(&send(&mut session, &numbered(1))), [(0, Code::NotLeaderOrFollower.code(), -1)]);
+    let effects = send(&mut session, &numbered(0));
+    open_producer(&mut session, &effects);
+    let effects = send(&mut session, &numbered(1));
+    assert!(matches!(effects[..], [Effect::Request(ClientRequest::Publish(_))]), "{effects:?}");
 }
 
 #[test]
