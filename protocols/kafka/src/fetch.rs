@@ -30,6 +30,8 @@ const RESPONSE_BYTES_MAX: usize = 8 << 20;
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// A reader that no fetch has named for this long is closed.
 const IDLE_MAX: Duration = Duration::from_secs(30);
+/// Clients of older versions mishandle a response with only an empty batch: kafka-go rewinds, and kafka-python 2.0 throws.
+const EMPTY_BATCH_VERSION: i16 = 11;
 /// The part of a client id that starts the names of its readers.
 const NAME_BYTES_MAX: usize = 128;
 
@@ -231,6 +233,9 @@ impl Fetcher {
             for (wanted, id) in topic.partitions.iter().zip(&mut ids) {
                 let room =
                     usize::try_from(wanted.partition_max_bytes).unwrap_or(0).min(bytes_max.saturating_sub(total));
+                if let Some(reader) = self.reader(id) {
+                    reader.reads_empty_batches = header.version >= EMPTY_BATCH_VERSION;
+                }
                 let data = self.read(now, id, (room, total == 0), out).unwrap_or_else(|error| {
                     self.remove(id, out);
                     PartitionData::default().with_error_code(error.code()).with_high_watermark(-1)

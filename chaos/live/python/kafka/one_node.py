@@ -8,6 +8,7 @@ import standard
 from compaction.compacted_topic import CompactedTopic
 from confluent_kafka.admin import ConfigResource
 from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks
+from kafka_wire import Connection
 
 
 def kafka_to_pulsar(server, clients):
@@ -66,6 +67,20 @@ def compacted_topic(server, clients):
         assert [record for record in records if record != (5, b"b", None)] == expected, records
 
 
+def removed_tail(server, clients):
+    """The last records are gone. A client that can skip them reaches the end; an older one gets nothing."""
+    clients.create("tail", 1, {"cleanup.policy": "compact"})
+    for key, value in (("kept", "1"), ("gone", "1"), ("gone", None)):
+        clients.send("tail", [{"key": key, "value": value}])
+    CompactedTopic("public/default/tail-partition-0").compact_after_current_run(server)
+    assert [record.offset() for record in clients.read("tail")] == [0]
+    with closing(Connection(server.ports["kafka"])) as connection:
+        for _ in range(3):
+            connection.start_fetch("tail", 1, 200)
+            assert connection.finish_fetch("tail") == (0, 3, b"")
+
+
 if __name__ == "__main__":
     node = KafkaServer(sys.argv[1])
-    run_checks([kafka_to_pulsar, pulsar_to_kafka, compacted_topic, *standard.CHECKS], [node], node, Clients(node.ports["kafka"]))
+    checks = [kafka_to_pulsar, pulsar_to_kafka, compacted_topic, removed_tail, *standard.CHECKS]
+    run_checks(checks, [node], node, Clients(node.ports["kafka"]))

@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - I1  batches are returned in order from `next`, and no readable offset is left out.
 //! - I2  the client reaches the end of the log even if the last offsets are not readable, as after compaction or an aborted
-//!   transaction: it gets an empty batch for them.
+//!   transaction: it gets an empty batch for them, if it can read one.
 
 use crate::errors::Error;
 use crate::scope::{self, Fallible, Scope};
@@ -59,6 +59,7 @@ pub(crate) struct Reader {
     /// `None` while a refresh is in progress.
     refreshed_at: Option<Mono>,
     end_at_refresh: u64,
+    pub reads_empty_batches: bool,
 }
 
 impl Reader {
@@ -101,6 +102,7 @@ impl Reader {
             bytes_per_message: None,
             refreshed_at: Some(Mono::default()),
             end_at_refresh: bounds.end,
+            reads_empty_batches: false,
         }
     }
 
@@ -177,7 +179,7 @@ impl Reader {
         let is_behind = self.delivered < self.bounds.end;
         let is_active = is_behind || self.bounds.end > self.end_at_refresh;
         self.refreshed_at.take_if(|at| now.since(*at) >= if is_active { ACTIVE_REFRESH } else { IDLE_REFRESH })?;
-        let (consumer_id, may_have_gap) = (self.id, is_behind && self.buffer.is_empty());
+        let (consumer_id, may_have_gap) = (self.id, is_behind && self.buffer.is_empty() && self.reads_empty_batches);
         Some(scope::offsets(self.log.clone(), OffsetQuery::Bounds).and_then(move |offsets| {
             let last = match may_have_gap {
                 true => scope::call(move |request_id| ClientRequest::GetLastMessageId { request_id, consumer_id }),
