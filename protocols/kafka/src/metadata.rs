@@ -158,7 +158,8 @@ pub(crate) fn find_coordinator(
     };
     found.map(move |found| {
         let (code, message) = errors::fields(&found);
-        let (id, host, port) = found.map_or((NO_BROKER, "".into(), -1), |own| (own.node_id, own.host, own.port));
+        let (id, host, port) =
+            found.map_or_else(|_| (NO_BROKER, "".into(), -1), |own| (own.node_id, own.host, own.port));
         let response = FindCoordinatorResponse::default();
         if version < 4 {
             return response

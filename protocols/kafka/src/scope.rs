@@ -159,7 +159,9 @@ fn throttled(
             Some(ClientEvent::Offsets(response)) => response.outcome.as_ref().err(),
             _ => None,
         };
-        if retries == 0 || !matches!(error, Some((ErrorCode::TooMany, _))) {
+        // The code is also that of a topic on another node, which the client must hear of at once.
+        let is_throttled = matches!(error, Some((ErrorCode::NotReady, text)) if text.contains("limit lookupRate"));
+        if retries == 0 || !is_throttled {
             return Task::Done(event);
         }
         Task::call(Call::Sleep(RETRY_DELAY), drop).then(move |()| throttled(request, retries - 1))
