@@ -47,7 +47,7 @@ pub(crate) fn join(
         member: member(&request.member_id, request.group_instance_id.as_ref()),
         can_rejoin_with_id: version >= 4,
         client_id: String::from_utf8_lossy(client_id).into_owned(),
-        client_host: format!("/{}", scope.peer.ip().to_canonical()),
+        client_host: format!("/{}", scope.peer_host),
         session_timeout_ms: request.session_timeout_ms,
         rebalance_timeout_ms: if version == 0 { request.session_timeout_ms } else { request.rebalance_timeout_ms },
         protocol_type: request.protocol_type.to_string(),

@@ -53,7 +53,7 @@ impl Cluster {
 
     fn broker(node: &NodeAddresses, list: &NodeList, scope: &Scope) -> Option<MetadataResponseBroker> {
         let (host, port) = if list.keep_address && node.id == list.own {
-            (scope.local.ip().to_canonical().to_string(), scope.local.port().into())
+            (scope.local.0.to_string(), scope.local.1.into())
         } else {
             let (host, port) = if scope.is_tls { &node.kafka_tls } else { &node.kafka }.as_ref()?.rsplit_once(':')?;
             (host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?)

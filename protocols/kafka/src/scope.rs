@@ -10,7 +10,6 @@ use api::request::{ClientRequest, ListNamespaceRequest};
 use base::{Domain, NamespaceName, TopicName};
 use kafka_protocol::ResponseError as Code;
 use serde_json::Value;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,8 +29,8 @@ pub(crate) struct Scope {
     pub namespace: NamespaceName,
     /// The login as an Authorization header.
     pub authorization: Option<Arc<str>>,
-    pub local: SocketAddr,
-    pub peer: SocketAddr,
+    pub local: (Arc<str>, u16),
+    pub peer_host: Arc<str>,
     pub is_tls: bool,
 }
 

@@ -25,7 +25,7 @@ use kafka_protocol::messages::{
     ApiKey, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use std::fmt;
-use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 const LOGIN_BYTES_MAX: usize = 64 << 10;
@@ -41,10 +41,11 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 pub const IDLE: &str = "the client is idle";
 
 /// What a session knows of its connection.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Connection {
-    pub local: SocketAddr,
-    pub peer: SocketAddr,
+    /// The IP address and port that the client connected to.
+    pub local: (Arc<str>, u16),
+    pub peer_host: Arc<str>,
     pub is_tls: bool,
     /// The client has presented a verified certificate.
     pub has_certificate: bool,
@@ -129,7 +130,7 @@ impl Session {
             (Phase::Active(_), ClientEvent::ConnectionError { text, .. }) => self.close(text),
             (Phase::Active(dispatcher), event) => dispatcher.handle_event(now, event, &mut self.out),
             (Phase::Authenticating(scope, reply), event @ ClientEvent::Connected) => {
-                let (reply, Connection { message_bytes_max, seed, .. }) = (*reply, self.connection);
+                let (reply, Connection { message_bytes_max, seed, .. }) = (*reply, self.connection.clone());
                 self.phase = Phase::Active(Box::new(Dispatcher::new(scope.clone(), message_bytes_max, seed)));
                 self.out.effects.push(Effect::Consumed(event.bytes()));
                 self.finish_login(reply, Ok(()));
@@ -279,8 +280,8 @@ impl Session {
             Ok(login) => login,
             Err(reason) => return self.finish_login(reply, Err(reason)),
         };
-        let Connection { local, peer, is_tls, .. } = self.connection;
-        let scope = Scope { namespace, authorization: authorization.map(Into::into), local, peer, is_tls };
+        let Connection { local, peer_host, is_tls, .. } = self.connection.clone();
+        let scope = Scope { namespace, authorization: authorization.map(Into::into), local, peer_host, is_tls };
         self.phase = Phase::Authenticating(scope, reply);
         self.out.effects.push(Effect::Open);
         self.out.request(ClientRequest::Authenticate(Box::new(credentials)));

@@ -62,8 +62,8 @@ async fn serve(conn: ConnId, Incoming { stream, from, acceptor, pending }: Incom
     };
     let Some(AcceptedConn { reader, tls, tls_common_name }) = accepted else { return };
     let connection = Connection {
-        local,
-        peer: from,
+        local: (local.ip().to_canonical().to_string().into(), local.port()),
+        peer_host: from.ip().to_canonical().to_string().into(),
         is_tls: tls,
         has_certificate: tls_common_name.is_some(),
         message_bytes_max: context.message_bytes_max,

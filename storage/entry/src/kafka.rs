@@ -24,9 +24,6 @@ use bytes::{Bytes, BytesMut};
 use wire::payload::body_bytes_max;
 use wire::stored::{EntryFormat, StoredHead};
 
-/// Starts the text of the out-of-order error for a producer id that the topic does not know. Kafka has a separate code for it.
-pub const UNKNOWN_PRODUCER: &str = "unknown producer id";
-
 /// Cuts the records of a Produce request into batches, at least one.
 ///
 /// # Errors

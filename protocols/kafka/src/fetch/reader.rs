@@ -157,7 +157,7 @@ impl Reader {
                 Err(_) => break,
             }
             (self.next, consumed, last) = (*end, consumed + bytes, Some(delivery.position));
-            self.buffer.pop_front();
+            self.buffer.pop_front(); // I1
         }
         if self.buffer.is_empty() && self.next < self.delivered {
             // I2. The base offset is not covered by the checksum.

@@ -10,10 +10,9 @@ use entry::kafka::{Builder, ProducerSequence, Record};
 const NOW: Mono = Mono(0);
 
 fn session() -> Session {
-    let address = "127.0.0.1:9092".parse().unwrap();
     let connection = Connection {
-        local: address,
-        peer: address,
+        local: ("127.0.0.1".into(), 9092),
+        peer_host: "127.0.0.1".into(),
         is_tls: false,
         has_certificate: false,
         message_bytes_max: 1 << 20,

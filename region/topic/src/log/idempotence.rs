@@ -94,7 +94,7 @@ impl Idempotence {
             return Ok(DedupResult::New);
         }
         let text = format!("producer {producer_id} sent sequence {first} in epoch {epoch}; send {expected} first");
-        Err((ErrorCode::OutOfOrderSequence, text))
+        Err((ErrorCode::OutOfOrderSequence, text)) // I1
     }
 
     /// Records a new batch as in flight.
