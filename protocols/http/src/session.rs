@@ -77,6 +77,7 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         ClientRequest::Authenticate(_)
         | ClientRequest::Pong
         | ClientRequest::GetPartitions { .. }
+        | ClientRequest::CreateIfMissing { .. }
         | ClientRequest::Lookup { .. }
         | ClientRequest::ListTopics(_)
         | ClientRequest::Connect(_)
@@ -89,6 +90,9 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         | ClientRequest::CloseLayout { .. }
         | ClientRequest::GetSchema(_)
         | ClientRequest::Txn(_)
+        | ClientRequest::ListNodes { .. }
+        | ClientRequest::Offsets(_)
+        | ClientRequest::Group(_)
         | ClientRequest::RegisterSchema { .. } => None,
     }
 }

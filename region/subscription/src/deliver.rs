@@ -19,6 +19,7 @@ use crate::env::{Env, SubId, cursor};
 use api::client::ConsumerSpec;
 use api::client::{ConsumerKey, SubType};
 use api::event::Delivery;
+use api::offsets::{BY_OFFSET, StoredDelivery};
 use api::request::STORED_FORMAT;
 use base::EntryData;
 use base::lazy_box::LazyBox;
@@ -91,8 +92,8 @@ impl DispatchCtx<'_> {
     /// Whether filtering must stop for now: dispatch is paused, the call's work budget is spent, or too many acks of filtered
     /// entries await storage.
     pub(super) fn is_filter_busy(&self) -> bool {
-        let is_busy = self.filter.is_on() && (self.paused || self.filter.is_exhausted() || self.ops.is_congested());
-        is_busy || self.ops.is_dropping_too_fast()
+        let is_busy = self.filter.is_on() && (self.paused || self.ops.is_congested());
+        is_busy || self.filter.is_exhausted() || self.ops.is_dropping_too_fast()
     }
 
     /// The part of `entry` to send; `None` if it is fully acknowledged (I3), filtered out (I4), or outside the key ranges of an
@@ -197,7 +198,13 @@ impl DispatchCtx<'_> {
             env.outflow.count_delivery(env.ledger, self.cursor, consumer.spec.sub_type, entry, sent.messages);
         }
         crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);
-        let converted = converted_for(&consumer.spec, entry);
+        // A wire protocol has no frame for an entry's head.
+        if consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none() {
+            let (Entry { position, data }, Unacked { messages: permits, left: live }) = (entry.clone(), unacked);
+            let delivery = StoredDelivery { consumer_id: key.consumer_id, position, data, permits, live };
+            return env.out.deliver_stored(key.conn, delivery);
+        }
+        let converted = converted_for(&consumer.spec, entry, self.filter);
         let delivery = Delivery {
             consumer_id: key.consumer_id,
             entry: converted.as_ref().unwrap_or(entry),
@@ -214,13 +221,13 @@ impl DispatchCtx<'_> {
 }
 
 /// An entry of another format than Pulsar's as the consumer gets it: converted, or tagged if it reads the stored format.
-fn converted_for(consumer: &ConsumerSpec, entry: &Entry) -> Option<Entry> {
+fn converted_for(consumer: &ConsumerSpec, entry: &Entry, filter: &mut Filter) -> Option<Entry> {
     let body = match EntryFormat::of_head(&entry.data.head) {
         EntryFormat::Pulsar => return None,
         format if consumer.metadata.contains_key(STORED_FORMAT) => {
             entry::tagged::tag(format, messages_of(entry), &entry.data.body)
         }
-        _ => entry::to_pulsar(&entry.data).into_owned(),
+        _ => filter.convert(entry).into_owned(),
     };
     // The copy is not stored, so it needs neither a head nor a checksum.
     Some(Entry { position: entry.position, data: EntryData::with_checksum(Default::default(), body, 0) })

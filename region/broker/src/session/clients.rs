@@ -196,6 +196,7 @@ impl Clients {
             Request::GetPartitions { request_id, topic, create } => {
                 lookups.handle_get_partitions(conn, request_id, &topic, create, env)
             }
+            Request::CreateIfMissing { request_id, topic } => lookups.create_if_missing(conn, request_id, &topic, env),
             Request::WatchLayout { session_id, topic, create } => {
                 layouts.watch_layout(conn, session_id, &topic, create, lookups, env)
             }
@@ -214,6 +215,9 @@ impl Clients {
             }
 
             Request::Txn(request) => self.transactions.handle(conn, *request, env),
+            Request::ListNodes { request_id } => crate::session::nodes::list(conn, request_id, env),
+            Request::Offsets(request) => crate::session::offsets::handle(conn, *request, env),
+            Request::Group(request) => crate::session::groups::handle(conn, *request, env),
             Request::RenewCredentials(credentials) => auth.on_auth_response(conn, credentials, rechecks, env),
             Request::Ping => env.router.out.emit(conn, ClientEvent::Pong),
             Request::Pong => (),
