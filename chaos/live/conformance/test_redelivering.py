@@ -52,10 +52,12 @@ def test_only_the_refused_message_comes_again(client, topic):
     assert nothing_comes(consumer)
 
 
-def test_an_exclusive_consumer_gets_everything_unacknowledged_again_in_order(client, topic):
+def test_an_exclusive_consumer_gets_everything_unacknowledged_again_in_order(broker, client, topic):
     consumer = client.subscribe(topic, "s")
     send_all(client.create_producer(topic), ["a", "b", "c", "d"])
     consumer.acknowledge(receive(consumer, 4)[0])
+    # The client groups acknowledgements, so the request below could overtake this one.
+    eventually("the acknowledgement has arrived", lambda: broker.backlog(topic) == 3)
     consumer.redeliver_unacknowledged_messages()
     assert texts(receive(consumer, 3)) == ["b", "c", "d"]
 
