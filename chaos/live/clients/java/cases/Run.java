@@ -75,7 +75,8 @@ public final class Run implements TestExecutionListener {
         ran.incrementAndGet();
         if (passed) {
             long took = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - began.get(test.getUniqueId()));
-            System.out.println("ok " + name + " (" + took + " ms)");
+            // Standard output is reported first, and CI may keep only the start of a report.
+            System.err.println("ok " + name + " (" + took + " ms)");
         } else {
             failed.incrementAndGet();
             System.out.println("FAILED " + name + ": " + result.getThrowable().map(Run::why).orElse("no reason given"));
