@@ -15,6 +15,7 @@
 mod groups;
 pub(crate) mod kafka;
 mod region;
+pub(crate) mod topic_ids;
 
 use crate::cluster::ClusterData;
 use crate::defaults::BrokerDefaults;
@@ -83,6 +84,7 @@ pub enum DirectoryChange {
 struct NamespaceTopics {
     persistent: BTreeMap<Box<str>, u64>,
     non_persistent: BTreeMap<Box<str>, u64>,
+    by_name_hash: BTreeSet<(u64, Box<str>)>,
     /// The topics and partitioned topics whose own record has [`kafka::KAFKA_TOPIC`].
     kafka: BTreeSet<(Box<str>, kafka::Record)>,
     partitioned: BTreeMap<(Domain, Box<str>), PartitionedRecord>,
@@ -262,6 +264,7 @@ impl Directory {
     ) -> T {
         let topics = self.topics.entry(topic.namespace().clone()).or_default();
         let result = change(topics, (topic.domain(), topic.local().into()));
+        topics.reindex(topic);
         if topics.is_empty() {
             self.topics.remove(topic.namespace());
         }

@@ -49,6 +49,7 @@ pub use caller::{Authorization, Caller, CallerError, Interface, OwnedCaller, Pro
 pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
 pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
+pub use directory::topic_ids::{TopicId, TopicInfo};
 pub use directory::{Directory, DirectoryChange, PartitionedRecord, TopicRecord};
 pub use effective::{EffectiveLimits, EffectivePolicies, EffectiveRates, EffectiveStorage, PolicySources};
 pub use field_merge::{FieldVersion, FieldVersions};

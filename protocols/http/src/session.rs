@@ -78,6 +78,7 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         | ClientRequest::Pong
         | ClientRequest::GetPartitions { .. }
         | ClientRequest::CreateIfMissing { .. }
+        | ClientRequest::FindTopic { .. }
         | ClientRequest::Lookup { .. }
         | ClientRequest::ListTopics(_)
         | ClientRequest::Connect(_)

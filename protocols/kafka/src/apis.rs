@@ -2,7 +2,7 @@
 //!
 //! The newest version of each is the last one that needs no topic ids, transactions or member epochs.
 
-use crate::layout::Field::{self, Array, Data, Fixed, Since, Struct, Text, Until};
+use crate::layout::Field::{self, Array, Data, Fixed, Optional, Since, Struct, Text, Until};
 use kafka_protocol::messages::api_versions_response::ApiVersion;
 use kafka_protocol::messages::{ApiKey, ApiVersionsResponse};
 use std::ops::RangeInclusive;
@@ -66,7 +66,7 @@ pub(crate) static APIS: &[Api] = &[
         Array(&Struct(&[Text, Fixed(6), Array(&Struct(&[Fixed(4), INTS])), CONFIGS])),
         Fixed(5),
     ]),
-    api(ApiKey::DeleteTopics, 1..=5, &[TEXTS, Fixed(4)]),
+    api(ApiKey::DeleteTopics, 1..=6, &[Since(6, &Array(&Struct(&[Text, Fixed(16)]))), Until(5, &TEXTS), Fixed(4)]),
     api(ApiKey::InitProducerId, 0..=4, &[Text, Fixed(4), Since(3, &Fixed(10))]),
     api(ApiKey::DescribeAcls, 1..=3, ACL),
     api(ApiKey::CreateAcls, 1..=3, &[Array(&Struct(ACL))]),
@@ -82,6 +82,7 @@ pub(crate) static APIS: &[Api] = &[
     ]),
     api(ApiKey::OffsetDelete, 0..=0, &[Text, by_partition![Fixed(4)]]),
     api(ApiKey::DescribeCluster, 0..=2, &[Fixed(1), Since(1, &Fixed(1)), Since(2, &Fixed(1))]),
+    api(ApiKey::DescribeTopicPartitions, 0..=0, &[Array(&Struct(&[Text])), Fixed(4), Optional(&Struct(&[Text, Fixed(4)]))]),
 ];
 
 pub(crate) fn find(key: i16) -> Option<&'static Api> {

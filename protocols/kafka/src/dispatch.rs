@@ -145,6 +145,7 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
     Ok(match header.key {
         ApiKey::ApiVersions => Task::Done(api_versions(request)),
         ApiKey::Metadata => encoded(header, metadata::metadata(scope, request.decode()?, version)),
+        ApiKey::DescribeTopicPartitions => encoded(header, crate::topic_pages::describe(scope, request.decode()?)),
         ApiKey::DescribeCluster => encoded(header, metadata::describe_cluster(scope)),
         ApiKey::FindCoordinator => encoded(header, metadata::find_coordinator(scope, request.decode()?, version)),
         ApiKey::ListOffsets => encoded(header, offsets::list(scope, request.decode()?)),

@@ -20,6 +20,8 @@ pub(crate) enum Field {
     Data,
     Array(&'static Self),
     Struct(&'static [Self]),
+    /// A struct that may be null.
+    Optional(&'static Self),
     Since(i16, &'static Self),
     Until(i16, &'static Self),
 }
@@ -67,6 +69,10 @@ impl<'a> Scanner<'a> {
                 (0..count).try_for_each(|_| self.field(element))
             }
             Field::Struct(fields) => self.fields(fields),
+            Field::Optional(field) => match self.rest.try_get_i8().ok()? {
+                1 => self.field(field),
+                _ => Some(()),
+            },
             Field::Since(first, field) if self.version >= *first => self.field(field),
             Field::Until(last, field) if self.version <= *last => self.field(field),
             Field::Since(..) | Field::Until(..) => Some(()),

@@ -33,6 +33,7 @@ mod produce;
 mod scope;
 mod session;
 mod task;
+mod topic_pages;
 mod topics;
 
 pub use session::{Connection, IDLE, Session};

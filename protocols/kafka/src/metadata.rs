@@ -22,6 +22,7 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use uuid::Uuid;
 
 const NO_BROKER: BrokerId = BrokerId(-1);
 const GROUP_KEY: i8 = 0;
@@ -83,9 +84,12 @@ pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) ->
             None => all_topics(scope, Arc::clone(&cluster)),
             Some(topics) => {
                 // Without duplicates, the response grows no faster than the namespace.
-                let names: BTreeSet<_> = topics.into_iter().map(|topic| topic.name.unwrap_or_default().0).collect();
+                let (named, identified): (Vec<_>, Vec<_>) = topics.into_iter().partition(|one| one.topic_id.is_nil());
+                let names: BTreeSet<_> = named.into_iter().map(|topic| topic.name.unwrap_or_default().0).collect();
+                let ids: BTreeSet<_> = identified.into_iter().map(|topic| topic.topic_id).collect();
                 let find = if request.allow_auto_topic_creation { Scope::existing_or_new } else { Scope::existing };
-                Task::all(names.into_iter().map(|name| topic(find(&scope, &name), name, &cluster)))
+                let named = names.into_iter().map(|name| topic(find(&scope, &name), name, &cluster));
+                Task::all(named.chain(ids.into_iter().map(|id| topic_by_id(&scope, id, version, Arc::clone(&cluster)))))
             }
         };
         topics.map(move |topics| {
@@ -99,21 +103,45 @@ pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) ->
 }
 
 /// A role that may not list the namespace sees no topics, as in Kafka.
-fn all_topics(scope: Scope, cluster: Arc<Cluster>) -> Task<Vec<MetadataResponseTopic>> {
-    let described = scope.list().then(move |listed| {
+pub(crate) fn topic_names(scope: &Scope) -> Task<BTreeSet<StrBytes>> {
+    scope.list().map(|listed| {
         let parsed = listed.into_iter().flatten().filter_map(|name| TopicName::parse(&name).ok());
-        let names: BTreeSet<_> = parsed.map(|topic| topic.partitioned().local().to_owned()).collect();
-        Task::all(names.into_iter().map(|name| topic(scope.existing(&name), name.into(), &cluster)))
-    });
+        parsed.map(|topic| topic.partitioned().local().to_owned().into()).collect()
+    })
+}
+
+/// Whether a topic appears in the list of all topics.
+pub(crate) fn is_listed(topic: &MetadataResponseTopic) -> bool {
     let hidden = [Code::InvalidTopicException, Code::UnknownTopicOrPartition, Code::TopicAuthorizationFailed];
-    let is_shown = move |topic: &MetadataResponseTopic| hidden.iter().all(|kind| kind.code() != topic.error_code);
-    described.map(move |topics| topics.into_iter().filter(is_shown).collect())
+    hidden.iter().all(|kind| kind.code() != topic.error_code)
+}
+
+fn all_topics(scope: Scope, cluster: Arc<Cluster>) -> Task<Vec<MetadataResponseTopic>> {
+    let described = topic_names(&scope)
+        .then(move |names| Task::all(names.into_iter().map(|name| topic(scope.existing(&name), name, &cluster))));
+    described.map(|topics| topics.into_iter().filter(is_listed).collect())
+}
+
+fn topic_by_id(scope: &Scope, id: Uuid, version: i16, cluster: Arc<Cluster>) -> Task<MetadataResponseTopic> {
+    scope.topic_by_id(id).then(move |found| match found {
+        Ok(found) => {
+            let name = found.0.local().to_owned().into();
+            topic(Task::Done(Ok(found)), name, &cluster)
+        }
+        Err(error) => {
+            // The name may be null only since version 12.
+            let response = MetadataResponseTopic::default().with_name((version < 12).then(Default::default));
+            Task::Done(response.with_topic_id(id).with_error_code(error.code()))
+        }
+    })
 }
 
 fn topic(found: Fallible<(TopicName, u32)>, name: StrBytes, cluster: &Arc<Cluster>) -> Task<MetadataResponseTopic> {
     let (response, cluster) = (MetadataResponseTopic::default().with_name(Some(name.into())), Arc::clone(cluster));
+    let found = found.and_then(|(topic, count)| scope::topic_id(&topic).map(move |id| Ok((topic, count, id?))));
     found.then(move |found| match found {
-        Ok((topic, count)) => {
+        Ok((topic, count, id)) => {
+            let response = response.with_topic_id(id);
             let indexes = 0..i32::try_from(count.max(1)).unwrap_or(0);
             let partitions = indexes.map(|index| partition(log_of(&topic, count, index), index, Arc::clone(&cluster)));
             Task::all(partitions).map(|partitions| response.with_partitions(partitions))

@@ -7,11 +7,13 @@ use api::group::{GroupError, GroupOp, GroupReply, GroupRequest};
 use api::nodes::NodeList;
 use api::offsets::{OffsetQuery, Offsets, OffsetsRequest};
 use api::request::{ClientRequest, ListNamespaceRequest};
+use api::topic_id::{FoundTopic, TopicId, TopicQuery};
 use base::{Domain, NamespaceName, TopicName};
 use kafka_protocol::ResponseError as Code;
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
+use uuid::Uuid;
 
 /// Kafka's limit.
 pub(crate) const NAME_BYTES_MAX: usize = 249;
@@ -75,6 +77,17 @@ impl Scope {
         })
     }
 
+    /// Like [`Self::existing`], for an id.
+    pub(crate) fn topic_by_id(&self, id: Uuid) -> Fallible<(TopicName, u32)> {
+        find_topic(TopicQuery::Id(self.namespace.clone(), TopicId(id.as_u128()))).map(|found| match found {
+            Ok(found) => Ok((found.name, found.info.partitions)),
+            Err(error) if error.kind == Code::UnknownTopicOrPartition => {
+                Err(Error { kind: Code::UnknownTopicId, ..error })
+            }
+            Err(error) => Err(error),
+        })
+    }
+
     /// The full name of the topic that stores a partition.
     pub(crate) fn log(&self, name: &str, index: i32) -> Fallible<String> {
         self.existing(name).map(move |found| {
@@ -128,6 +141,25 @@ impl Scope {
             }
         })
     }
+}
+
+fn find_topic(query: TopicQuery) -> Fallible<FoundTopic> {
+    call(|request_id| ClientRequest::FindTopic { request_id, query: Box::new(query) }).map(|event| match event {
+        Some(ClientEvent::FoundTopic(found)) => Ok(*found),
+        other => Err(rejection(other)),
+    })
+}
+
+/// The id of a topic that is known to exist. Tries twice, because the node's view may lack a topic that was just created.
+pub(crate) fn topic_id(topic: &TopicName) -> Fallible<Uuid> {
+    let query = TopicQuery::Name(topic.clone());
+    let found = find_topic(query.clone()).then(|found| match found {
+        Err(error) if error.kind == Code::UnknownTopicOrPartition => {
+            Task::call(Call::Sleep(RETRY_DELAY), drop).then(|()| find_topic(query))
+        }
+        other => Task::Done(other),
+    });
+    found.map(|found| Ok(Uuid::from_u128(found?.info.id.0)))
 }
 
 /// The full name of a partition's log. A topic that is not partitioned is its own partition 0.

@@ -217,6 +217,7 @@ pub(crate) fn request_id_of(event: &ClientEvent) -> Option<u64> {
         | ClientEvent::LastMessage { request_id, .. }
         | ClientEvent::NamespaceTopics { request_id, .. } => Some(*request_id),
         ClientEvent::ProducerReady(ready) => Some(ready.request_id),
+        ClientEvent::FoundTopic(found) => Some(found.request_id),
         ClientEvent::Nodes(list) => Some(list.request_id),
         ClientEvent::Offsets(response) => Some(response.request_id),
         ClientEvent::Group(response) => Some(response.request_id),

@@ -3,7 +3,7 @@
 use crate::configs::settings::Changes;
 use crate::configs::store;
 use crate::errors::{self, Error};
-use crate::scope::{Fallible, Scope};
+use crate::scope::{self, Fallible, Scope};
 use crate::task::{AdminMethod, Task};
 use api::offsets::KAFKA_TOPIC;
 use base::TopicName;
@@ -17,7 +17,9 @@ use kafka_protocol::messages::{
     CreatePartitionsRequest, CreatePartitionsResponse, CreateTopicsRequest, CreateTopicsResponse, DeleteTopicsRequest,
     DeleteTopicsResponse,
 };
+use kafka_protocol::protocol::StrBytes;
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 /// In one CreateTopics request, whose response has the configs of each.
 const TOPICS_MAX: usize = 5_000;
@@ -36,21 +38,21 @@ pub(crate) fn create(scope: &Scope, request: CreateTopicsRequest) -> Task<Create
             let created = scope.existing(topic.local()).then(move |found| match found {
                 Ok(_) => Task::Done(Err(Error::new(Code::TopicAlreadyExists, format!("topic {topic} already exists")))),
                 Err(error) if error.kind != Code::UnknownTopicOrPartition => Task::Done(Err(error)),
-                Err(_) if request.validate_only => Task::Done(Ok(())),
+                Err(_) if request.validate_only => Task::Done(Ok(Uuid::nil())),
                 Err(_) => create_topic(scope, topic, partitions, changes),
             });
-            created.map(move |created| created.map(|()| (partitions, configs)))
+            created.map(move |created| created.map(|id| (id, partitions, configs)))
         });
         created.map(|created| {
             let (code, message) = errors::fields(&created);
             let result = CreatableTopicResult::default().with_name(wanted.name).with_error_code(code);
-            let Ok((partitions, configs)) = created else { return result.with_error_message(message) };
+            let Ok((id, partitions, configs)) = created else { return result.with_error_message(message) };
             let configs = configs.into_iter().map(|one| {
                 let config = CreatableTopicConfigs::default().with_config_source(one.source());
                 config.with_name(one.name.into()).with_value(Some(one.value.into()))
             });
             let result = result.with_error_message(None).with_num_partitions(partitions).with_replication_factor(1);
-            result.with_configs(Some(configs.collect()))
+            result.with_topic_id(id).with_configs(Some(configs.collect()))
         })
     });
     Task::all(topics).map(|topics| CreateTopicsResponse::default().with_topics(topics))
@@ -71,7 +73,7 @@ fn check(scope: &Scope, wanted: &CreatableTopic) -> Result<(TopicName, i32, Chan
     Ok((topic, partitions, changes))
 }
 
-fn create_topic(scope: Scope, topic: TopicName, partitions: i32, changes: Changes) -> Fallible<()> {
+fn create_topic(scope: Scope, topic: TopicName, partitions: i32, changes: Changes) -> Fallible<Uuid> {
     let body = json!({ "partitions": partitions, "properties": { KAFKA_TOPIC: "true" } });
     let created = scope.admin(AdminMethod::Put, (&topic, "/partitions"), &body, Code::InvalidPartitions);
     let created = created.map(|created| match created {
@@ -80,7 +82,7 @@ fn create_topic(scope: Scope, topic: TopicName, partitions: i32, changes: Change
     });
     created.and_then(move |_| {
         store::apply(&scope, &topic, changes).then(move |applied| match applied {
-            Ok(()) => Task::Done(Ok(())),
+            Ok(()) => scope::topic_id(&topic).map(|id| Ok(id.unwrap_or_default())),
             // Otherwise a retry would find the topic, and use it without its configuration. Messages that a client has published
             // meanwhile are safe, because the deletion is not forced.
             Err(error) => scope
@@ -121,15 +123,26 @@ pub(crate) fn add_partitions(scope: &Scope, request: CreatePartitionsRequest) ->
 
 /// As in Kafka, connected clients do not prevent the deletion.
 pub(crate) fn delete(scope: &Scope, request: DeleteTopicsRequest) -> Task<DeleteTopicsResponse> {
-    let results = request.topic_names.into_iter().map(|name| {
+    let named = request.topic_names.into_iter().map(|name| (Some(name), Uuid::nil()));
+    let results = named.chain(request.topics.into_iter().map(|one| (one.name, one.topic_id))).map(|(name, id)| {
+        let found = match (&name, id.is_nil()) {
+            (Some(name), true) => scope.existing(name),
+            (None, false) => scope.topic_by_id(id),
+            _ => Task::Done(Err(Error::new(Code::InvalidRequest, "give either the name or the id of a topic"))),
+        };
         let scope = scope.clone();
-        let deleted = scope.existing(&name).and_then(move |(topic, partitions)| {
+        let deleted = found.and_then(move |(topic, partitions)| {
             let target = if partitions == 0 { "?force=true" } else { "/partitions?force=true" };
-            scope.admin(AdminMethod::Delete, (&topic, target), &Value::Null, Code::PolicyViolation)
+            // A topic that was found by its id may have a name that is not safe in a path.
+            Task::Done(scope.topic(topic.local())).and_then(move |topic| {
+                let deleted = scope.admin(AdminMethod::Delete, (&topic, target), &Value::Null, Code::PolicyViolation);
+                deleted.map(move |deleted| deleted.map(|_| StrBytes::from(topic.local().to_owned())))
+            })
         });
-        deleted.map(|deleted| {
+        deleted.map(move |deleted| {
             let (code, message) = errors::fields(&deleted);
-            DeletableTopicResult::default().with_name(Some(name)).with_error_code(code).with_error_message(message)
+            let result = DeletableTopicResult::default().with_name(deleted.ok().map(Into::into).or(name));
+            result.with_topic_id(id).with_error_code(code).with_error_message(message)
         })
     });
     Task::all(results).map(|results| DeleteTopicsResponse::default().with_responses(results))

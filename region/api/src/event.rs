@@ -170,6 +170,7 @@ pub enum ClientEvent {
     Txn(Box<TxnResponse>),
 
     Nodes(Box<crate::nodes::NodeList>),
+    FoundTopic(Box<crate::topic_id::FoundTopic>),
     Offsets(Box<crate::offsets::OffsetsResponse>),
     /// In place of `SendReceipt` for a message in Kafka's format from an API client. `offset` is that of its first record; `None`
     /// for a duplicate whose offset is forgotten.

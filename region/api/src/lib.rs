@@ -25,5 +25,6 @@ pub mod spans;
 pub mod stats;
 pub mod throttling;
 pub mod top;
+pub mod topic_id;
 pub mod txn;
 pub mod usage;

@@ -111,6 +111,10 @@ pub enum ClientRequest {
     },
     Offsets(Box<crate::offsets::OffsetsRequest>),
     Group(Box<crate::group::GroupRequest>),
+    FindTopic {
+        request_id: u64,
+        query: Box<crate::topic_id::TopicQuery>,
+    },
 }
 
 /// Authenticates a connection and negotiates its protocol version.

@@ -21,6 +21,7 @@ mod rows;
 
 use api::group::{GroupError, GroupReply, Partition};
 use api::io::ConnId;
+use api::topic_id::TopicInfo;
 pub use coordinator::Coordinator;
 
 pub type Outcome = Result<GroupReply, GroupError>;
@@ -49,6 +50,8 @@ impl Incarnation {
 
 /// The namespace's topics, and the permissions of one request's sender.
 pub trait Catalog {
+    /// `None` if the topic does not exist.
+    fn topic(&self, name: &str) -> Option<TopicInfo>;
     /// `None` if the partition does not exist.
     fn incarnation(&self, partition: &Partition) -> Option<Incarnation>;
     fn may_consume(&self, group: &str, partition: &Partition) -> bool;

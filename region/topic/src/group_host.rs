@@ -9,6 +9,7 @@ use crate::log::completion::Completion;
 use crate::table_log::{TableLoad, TableWriter};
 use api::group::{GroupError, GroupRequest, Partition, coordinator_topic};
 use api::io::BrokerEffect;
+use api::topic_id::TopicInfo;
 use base::{Mono, NamespaceName, SubscriptionName, TopicName};
 use context::BrokerContext;
 use groups::{Catalog, Coordinator, Incarnation};
@@ -139,6 +140,10 @@ impl Namespace<'_> {
 }
 
 impl Catalog for Namespace<'_> {
+    fn topic(&self, name: &str) -> Option<TopicInfo> {
+        self.core.directory.topic_info(&TopicName::new(base::Domain::Persistent, self.name.clone(), name).ok()?)
+    }
+
     fn incarnation(&self, partition: &Partition) -> Option<Incarnation> {
         let (directory, log) = (&self.core.directory, log_of(self.name, partition, self.core)?);
         if self.core.is_existing_partition(&log) {

@@ -77,6 +77,10 @@ fn fill(field: &Field, version: i16, is_flexible: bool, out: &mut Vec<u8>) {
             length(2, 4);
             (0..2).for_each(|_| fill(element, version, is_flexible, out));
         }
+        Field::Optional(field) => {
+            out.push(1);
+            fill(field, version, is_flexible, out);
+        }
         Field::Struct(fields) => {
             fields.iter().for_each(|field| fill(field, version, is_flexible, out));
             out.put_bytes(0, is_flexible.into());
@@ -106,6 +110,7 @@ fn refuse_all(session: &mut Session, mut effects: Vec<Effect>) -> Effect {
                 let request_id = match request {
                     ClientRequest::GetPartitions { request_id, .. }
                     | ClientRequest::CreateIfMissing { request_id, .. }
+                    | ClientRequest::FindTopic { request_id, .. }
                     | ClientRequest::Lookup { request_id, .. }
                     | ClientRequest::ListNodes { request_id } => request_id,
                     ClientRequest::Group(request) => request.request_id,

@@ -197,6 +197,7 @@ impl Clients {
                 lookups.handle_get_partitions(conn, request_id, &topic, create, env)
             }
             Request::CreateIfMissing { request_id, topic } => lookups.create_if_missing(conn, request_id, &topic, env),
+            Request::FindTopic { request_id, query } => super::topic_ids::handle(conn, request_id, *query, env),
             Request::WatchLayout { session_id, topic, create } => {
                 layouts.watch_layout(conn, session_id, &topic, create, lookups, env)
             }

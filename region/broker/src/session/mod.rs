@@ -40,4 +40,5 @@ pub(crate) mod table;
 mod tests;
 #[cfg(test)]
 mod tests_matrix;
+mod topic_ids;
 mod transactions;

@@ -9,6 +9,7 @@ use api::group::GroupError::{
 };
 use api::group::{CommittedOffset, GroupError, GroupOp, GroupReply, GroupState, Join, Joined, Member, Partition};
 use api::io::ConnId;
+use api::topic_id::{TopicId, TopicInfo};
 use base::{Mono, Now};
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -22,6 +23,11 @@ const REBALANCE: Duration = Duration::from_secs(25);
 struct Topics(u64);
 
 impl Catalog for Topics {
+    fn topic(&self, name: &str) -> Option<TopicInfo> {
+        let id = TopicId(name.bytes().fold(self.0.into(), |id, byte| (id << 8) | u128::from(byte)));
+        (name != "missing").then_some(TopicInfo { id, partitions: 4 })
+    }
+
     fn incarnation(&self, partition: &Partition) -> Option<Incarnation> {
         (partition.topic != "missing").then_some(Incarnation { topic: 0, log: self.0 })
     }
