@@ -32,6 +32,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("kafka/one_node.py", 20),
     // An idempotent Kafka producer and a consumer group lose and repeat nothing when nodes are killed.
     timed("kafka/failover.py", 20),
+    // Groups with Kafka's consumer protocol follow new topics, and keep their assignments when the coordinator is killed.
+    timed("kafka/consumer_protocol.py", 35),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
     waiting("kafka/authentication.py", 15),
     // Kafka's Java producer, consumer and admin client work with default settings.

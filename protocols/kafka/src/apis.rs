@@ -46,11 +46,15 @@ pub(crate) static APIS: &[Api] = &[
         Since(8, &Until(10, &Fixed(1))),
         Since(8, &Fixed(1)),
     ]),
-    api(ApiKey::OffsetCommit, 2..=8, &[
+    api(ApiKey::OffsetCommit, 2..=9, &[
         Text, Fixed(4), Text, Since(7, &Text), Until(4, &Fixed(8)),
         by_partition![Fixed(12), Since(6, &Fixed(4)), Text],
     ]),
-    api(ApiKey::OffsetFetch, 1..=7, &[Text, TOPIC_INDEXES, Since(7, &Fixed(1))]),
+    api(ApiKey::OffsetFetch, 1..=9, &[
+        Until(7, &Text), Until(7, &TOPIC_INDEXES),
+        Since(8, &Array(&Struct(&[Text, Since(9, &Text), Since(9, &Fixed(4)), TOPIC_INDEXES]))),
+        Since(7, &Fixed(1)),
+    ]),
     api(ApiKey::FindCoordinator, 0..=4, &[Until(3, &Text), Since(1, &Fixed(1)), Since(4, &TEXTS)]),
     api(ApiKey::JoinGroup, 0..=9, &[
         Text, Fixed(4), Since(1, &Fixed(4)), Text, Since(5, &Text), Text, NAMED_DATA, Since(8, &Text),
@@ -58,7 +62,7 @@ pub(crate) static APIS: &[Api] = &[
     api(ApiKey::Heartbeat, 0..=4, &[Text, Fixed(4), Text, Since(3, &Text)]),
     api(ApiKey::LeaveGroup, 0..=5, &[Text, Until(2, &Text), Since(3, &Array(&Struct(&[Text, Text, Since(5, &Text)])))]),
     api(ApiKey::SyncGroup, 0..=5, &[Text, Fixed(4), Text, Since(3, &Text), Since(5, &Text), Since(5, &Text), NAMED_DATA]),
-    api(ApiKey::DescribeGroups, 0..=5, &[TEXTS, Since(3, &Fixed(1))]),
+    api(ApiKey::DescribeGroups, 0..=6, &[TEXTS, Since(3, &Fixed(1))]),
     api(ApiKey::ListGroups, 0..=5, &[Since(4, &TEXTS), Since(5, &TEXTS)]),
     api(ApiKey::SaslHandshake, 0..=1, &[Text]),
     api(ApiKey::ApiVersions, 0..=4, &[Since(3, &Text), Since(3, &Text)]),
@@ -82,6 +86,10 @@ pub(crate) static APIS: &[Api] = &[
     ]),
     api(ApiKey::OffsetDelete, 0..=0, &[Text, by_partition![Fixed(4)]]),
     api(ApiKey::DescribeCluster, 0..=2, &[Fixed(1), Since(1, &Fixed(1)), Since(2, &Fixed(1))]),
+    api(ApiKey::ConsumerGroupHeartbeat, 0..=1, &[
+        Text, Text, Fixed(4), Text, Text, Fixed(4), TEXTS, Since(1, &Text), Text, Array(&Struct(&[Fixed(16), INTS])),
+    ]),
+    api(ApiKey::ConsumerGroupDescribe, 0..=1, &[TEXTS, Fixed(1)]),
     api(ApiKey::DescribeTopicPartitions, 0..=0, &[Array(&Struct(&[Text])), Fixed(4), Optional(&Struct(&[Text, Fixed(4)]))]),
 ];
 

@@ -7,7 +7,11 @@ use crate::task::Task;
 use api::group::{CommittedOffset, GroupOp, GroupReply, Partition};
 use kafka_protocol::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 use kafka_protocol::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
-use kafka_protocol::messages::offset_fetch_response::{OffsetFetchResponsePartition, OffsetFetchResponseTopic};
+use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
+use kafka_protocol::messages::offset_fetch_response::{
+    OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions, OffsetFetchResponseTopic,
+    OffsetFetchResponseTopics,
+};
 use kafka_protocol::messages::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest,
     OffsetFetchResponse, TopicName,
@@ -44,6 +48,39 @@ pub(crate) fn commit(scope: &Scope, request: OffsetCommitRequest) -> Task<Offset
         });
         OffsetCommitResponse::default().with_topics(topics.collect())
     })
+}
+
+/// Since version 8, a request names several groups. A member's epoch is not checked, because any client of a group may read.
+pub(crate) fn fetch_groups(scope: &Scope, request: OffsetFetchRequest, version: i16) -> Task<OffsetFetchResponse> {
+    // Without duplicates, the response is no larger than the namespace's offsets.
+    let groups: BTreeMap<_, _> = request.groups.into_iter().map(|group| (group.group_id, group.topics)).collect();
+    let groups = groups.into_iter().map(|(id, topics)| {
+        let topics = topics.map(|topics| {
+            let topics = topics.into_iter().map(|topic| {
+                OffsetFetchRequestTopic::default().with_name(topic.name).with_partition_indexes(topic.partition_indexes)
+            });
+            topics.collect()
+        });
+        let one = OffsetFetchRequest::default().with_group_id(id.clone()).with_topics(topics);
+        fetch(scope, &one.with_require_stable(request.require_stable), version)
+            .map(|found| as_group(found).with_group_id(id))
+    });
+    Task::all(groups).map(|groups| OffsetFetchResponse::default().with_groups(groups))
+}
+
+fn as_group(response: OffsetFetchResponse) -> OffsetFetchResponseGroup {
+    let topics = response.topics.into_iter().map(|topic| {
+        let partitions = topic.partitions.into_iter().map(|one| {
+            OffsetFetchResponsePartitions::default()
+                .with_partition_index(one.partition_index)
+                .with_committed_offset(one.committed_offset)
+                .with_committed_leader_epoch(one.committed_leader_epoch)
+                .with_metadata(one.metadata)
+                .with_error_code(one.error_code)
+        });
+        OffsetFetchResponseTopics::default().with_name(topic.name).with_partitions(partitions.collect())
+    });
+    OffsetFetchResponseGroup::default().with_error_code(response.error_code).with_topics(topics.collect())
 }
 
 pub(crate) fn fetch(scope: &Scope, request: &OffsetFetchRequest, version: i16) -> Task<OffsetFetchResponse> {

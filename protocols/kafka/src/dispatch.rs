@@ -4,6 +4,7 @@
 //! - I1  only Produce requests are pipelined: nothing starts while a request of another kind is in progress, and its response
 //!   follows those of earlier Produce requests.
 
+use crate::consumer_groups;
 use crate::fetch::Fetcher;
 use crate::frame::{Header, Request, Response};
 use crate::produce::Producers;
@@ -154,10 +155,17 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::SyncGroup => encoded(header, groups::sync(scope, &request.decode()?)),
         ApiKey::Heartbeat => encoded(header, groups::heartbeat(scope, &request.decode()?)),
         ApiKey::LeaveGroup => encoded(header, groups::leave(scope, request.decode()?, version)),
-        ApiKey::DescribeGroups => encoded(header, groups::describe(scope, request.decode()?)),
+        ApiKey::ConsumerGroupHeartbeat => {
+            encoded(header, consumer_groups::heartbeat(scope, request.decode()?, &request.client_id))
+        }
+        ApiKey::ConsumerGroupDescribe => encoded(header, consumer_groups::describe(scope, request.decode()?)),
+        ApiKey::DescribeGroups => encoded(header, groups::describe(scope, request.decode()?, version)),
         ApiKey::ListGroups => encoded(header, groups::list(scope, request.decode()?)),
         ApiKey::DeleteGroups => encoded(header, groups::delete(scope, request.decode()?)),
         ApiKey::OffsetCommit => encoded(header, commits::commit(scope, request.decode()?)),
+        ApiKey::OffsetFetch if version >= 8 => {
+            encoded(header, commits::fetch_groups(scope, request.decode()?, version))
+        }
         ApiKey::OffsetFetch => encoded(header, commits::fetch(scope, &request.decode()?, version)),
         ApiKey::OffsetDelete => encoded(header, commits::delete(scope, request.decode()?)),
 

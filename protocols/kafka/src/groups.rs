@@ -3,8 +3,9 @@
 use crate::errors::group_code;
 use crate::scope::Scope;
 use crate::task::Task;
-use api::group::{GroupDescription, GroupError, GroupOp, GroupReply, Join, Member};
+use api::group::{GroupDescription, GroupError, GroupOp, GroupReply, GroupState, Join, Member};
 use bytes::Bytes;
+use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
 use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use kafka_protocol::messages::join_group_response::JoinGroupResponseMember;
@@ -17,8 +18,6 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 use std::collections::BTreeSet;
-
-const GROUP_TYPE: &str = "classic";
 
 pub(crate) fn member(id: &str, instance_id: Option<&StrBytes>) -> Member {
     Member { id: id.to_owned(), instance_id: instance_id.map(ToString::to_string) }
@@ -116,10 +115,17 @@ pub(crate) fn leave(scope: &Scope, request: LeaveGroupRequest, version: i16) -> 
     })
 }
 
-pub(crate) fn describe(scope: &Scope, request: DescribeGroupsRequest) -> Task<DescribeGroupsResponse> {
+pub(crate) fn describe(scope: &Scope, request: DescribeGroupsRequest, version: i16) -> Task<DescribeGroupsResponse> {
     // Without duplicates, the response is no larger than the namespace's groups.
     let groups = BTreeSet::from_iter(request.groups).into_iter().map(|id| {
-        scope.group(&id, GroupOp::Describe).map(|outcome| match outcome {
+        scope.group(&id, GroupOp::Describe).map(move |outcome| match outcome {
+            Ok(GroupReply::Described(group)) if version >= 6 && group.state == GroupState::Dead => {
+                let message = Some(format!("group '{}' does not exist", group.name).into());
+                described(group)
+                    .with_group_id(id)
+                    .with_error_code(Code::GroupIdNotFound.code())
+                    .with_error_message(message)
+            }
             Ok(GroupReply::Described(group)) => described(group).with_group_id(id),
             other => DescribedGroup::default().with_group_id(id).with_error_code(group_code(&other)),
         })
@@ -150,19 +156,21 @@ pub(crate) fn list(scope: &Scope, request: ListGroupsRequest) -> Task<ListGroups
         |filter: &[StrBytes], value| filter.is_empty() || filter.iter().any(|one| one.eq_ignore_ascii_case(value));
     scope.group("", GroupOp::List).map(move |outcome| {
         let mut groups = match outcome {
-            Ok(GroupReply::Listed(groups)) if passes(&request.types_filter, GROUP_TYPE) => groups,
+            Ok(GroupReply::Listed(groups)) => groups,
             Err(GroupError::Unavailable) => return ListGroupsResponse::default().with_error_code(group_code(&outcome)),
             _ => Vec::new(),
         };
         let states = BTreeSet::from_iter(groups.iter().map(|group| group.state.name()));
         let states: Vec<_> = states.into_iter().filter(|state| passes(&request.states_filter, state)).collect();
-        groups.retain(|group| states.contains(&group.state.name()));
+        let mut kinds = BTreeSet::from_iter(groups.iter().map(|group| group.kind.name()));
+        kinds.retain(|kind| passes(&request.types_filter, kind));
+        groups.retain(|group| states.contains(&group.state.name()) && kinds.contains(group.kind.name()));
         let listed = groups.into_iter().map(|group| {
             ListedGroup::default()
                 .with_group_id(GroupId(group.name.into()))
                 .with_protocol_type(group.protocol_type.into())
                 .with_group_state(group.state.name().into())
-                .with_group_type(GROUP_TYPE.into())
+                .with_group_type(group.kind.name().into())
         });
         ListGroupsResponse::default().with_groups(listed.collect())
     })

@@ -20,6 +20,7 @@ mod acls;
 mod apis;
 mod commits;
 mod configs;
+mod consumer_groups;
 mod dispatch;
 mod errors;
 mod fetch;

@@ -99,8 +99,14 @@ impl Scope {
     /// The full names of the namespace's topics, each partition separately.
     pub(crate) fn list(&self) -> Fallible<Vec<String>> {
         let (namespace, domains) = (self.namespace.to_string(), &[Domain::Persistent]);
-        let list =
-            move |request_id| ListNamespaceRequest { request_id, namespace, domains, pattern: None, known_hash: None };
+        let list = move |request_id| ListNamespaceRequest {
+            request_id,
+            namespace,
+            domains,
+            pattern: None,
+            is_pattern_local: false,
+            known_hash: None,
+        };
         call(|id| ClientRequest::ListNamespace(Box::new(list(id)))).map(|event| match event {
             Some(ClientEvent::NamespaceTopics { names, .. }) => Ok(names.unwrap_or_default()),
             other => Err(rejection(other)),

@@ -1,8 +1,9 @@
 //! Consumer groups: members that divide partitions among themselves, and their committed offsets.
 //!
 //! Each namespace has one coordinator, which runs on the owner of its [`coordinator_topic`]. A group and its topics have names
-//! that are local to the namespace. The members choose the assignment; its bytes mean nothing to the coordinator.
+//! that are local to the namespace. With the classic protocol, the members choose the assignment.
 
+use crate::consumer_group::{ConsumerGroupDescription, ConsumerOp, HeartbeatReply};
 use base::{NamespaceName, TopicName};
 use bytes::Bytes;
 
@@ -42,6 +43,7 @@ pub enum GroupOp {
         generation: i32,
     },
     Leave(Vec<Member>),
+    Consumer(ConsumerOp),
     /// A negative generation commits for a group without members. The response waits until the offsets are durable.
     Commit {
         member: Member,
@@ -62,6 +64,7 @@ impl GroupOp {
         match self {
             Self::Sync { assignments, .. } => assignments.len(),
             Self::Leave(members) => members.len(),
+            Self::Consumer(op) => op.items(),
             Self::Commit { offsets, .. } => offsets.len(),
             Self::FetchOffsets(Some(partitions)) | Self::DeleteOffsets(partitions) => partitions.len(),
             _ => 0,
@@ -116,6 +119,8 @@ pub enum GroupReply {
     /// To `Heartbeat` and `Delete`.
     Done,
     Joined(Joined),
+    ConsumerHeartbeat(HeartbeatReply),
+    ConsumerGroup(ConsumerGroupDescription),
     Synced {
         protocol_type: String,
         protocol: String,
@@ -146,6 +151,7 @@ pub struct Joined {
 pub struct GroupDescription {
     pub name: String,
     pub state: GroupState,
+    pub kind: GroupKind,
     pub protocol_type: String,
     pub protocol: String,
     pub members: Vec<MemberDescription>,
@@ -160,6 +166,23 @@ pub struct MemberDescription {
     pub assignment: Bytes,
 }
 
+/// The protocol between a group's members and the coordinator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GroupKind {
+    Classic,
+    Consumer,
+}
+
+impl GroupKind {
+    /// Kafka's name for it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Classic => "classic",
+            Self::Consumer => "consumer",
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupState {
     Empty,
@@ -167,6 +190,8 @@ pub enum GroupState {
     CompletingRebalance,
     Stable,
     Dead,
+    Assigning,
+    Reconciling,
 }
 
 impl GroupState {
@@ -178,6 +203,8 @@ impl GroupState {
             Self::CompletingRebalance => "CompletingRebalance",
             Self::Stable => "Stable",
             Self::Dead => "Dead",
+            Self::Assigning => "Assigning",
+            Self::Reconciling => "Reconciling",
         }
     }
 }
@@ -198,6 +225,9 @@ pub enum GroupError {
     MemberIdRequired(String),
     UnknownMember,
     FencedInstance,
+    UnreleasedInstance,
+    FencedEpoch,
+    StaleEpoch,
     IllegalGeneration,
     RebalanceInProgress,
     /// The group has its maximum of members, or the namespace its maximum of state.

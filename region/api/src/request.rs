@@ -141,6 +141,8 @@ pub struct ListNamespaceRequest {
     pub domains: &'static [Domain],
     /// Ignored if the broker cannot evaluate it.
     pub pattern: Option<String>,
+    /// The pattern applies to names without their tenant and namespace.
+    pub is_pattern_local: bool,
     /// The hash of the list that the client has.
     pub known_hash: Option<String>,
 }

@@ -7,10 +7,14 @@
 //! - I4  a member id is used once: no id is sent before this coordinator's epoch is durable.
 
 #[cfg(test)]
+mod consumer_tests;
+#[cfg(test)]
 mod random_tests;
 #[cfg(test)]
 mod tests;
 
+use crate::consumer::store as consumer_rows;
+use crate::consumer_requests;
 use crate::group::{Group, Step};
 use crate::limits::{
     EMPTY_RETENTION, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX, OFFSETS_RETENTION, WAITING_BYTES_MAX,
@@ -98,7 +102,7 @@ impl Coordinator {
         // The clock covers a table that was deleted, or is another region's.
         let epoch = u64::from_be_bytes(*last).saturating_add(1).max(now.wall_ms);
         let opened = table.write(&[Change::Put(rows::EPOCH, &epoch.to_be_bytes())]);
-        let stored = read_groups(&table, opened, now).ok_or(CorruptEntry)?;
+        let stored = read_groups(&mut table, opened, now).ok_or(CorruptEntry)?;
         let mut coordinator = Self {
             table,
             groups: BTreeMap::new(),
@@ -139,8 +143,14 @@ impl Coordinator {
         let (mut slot, mut step) = self.take(&name, now);
         match op {
             GroupOp::Join(join) => {
-                let joined = slot.group.join(to, &join, &mut self.ids, &mut step);
+                let joined = self.make_classic(&name, &mut slot.group);
+                let joined = joined.and_then(|()| slot.group.join(to, &join, &mut self.ids, &mut step));
                 step.responses.extend(joined.err().map(|error| (to, Err(error))));
+            }
+            GroupOp::Consumer(op) => {
+                let outcome =
+                    consumer_requests::handle((&name, &mut slot.group), op, catalog, &mut self.ids, &mut step);
+                step.responses.push((to, outcome));
             }
             GroupOp::Sync { member, generation, assignments } => {
                 let synced = slot.group.sync(to, (&member, generation), &assignments, &mut step);
@@ -177,6 +187,13 @@ impl Coordinator {
         self.finish(name, slot, step);
     }
 
+    fn make_classic(&mut self, name: &str, group: &mut Group) -> Result<(), GroupError> {
+        if group.state == GroupState::Empty && group.consumer.take().is_some() {
+            self.table.write(&[Change::RemovePrefix(&rows::key(consumer_rows::PREFIX, name))]);
+        }
+        if group.consumer.is_some() { Err(GroupError::InconsistentProtocol) } else { Ok(()) }
+    }
+
     fn admit(&self, name: &str, op: &GroupOp) -> Result<(), GroupError> {
         let is_backlogged = self.waiting_count >= WAITING_MAX || self.waiting_bytes >= WAITING_BYTES_MAX;
         match op {
@@ -203,7 +220,6 @@ impl Coordinator {
             Offsets { group: name, table: &mut self.table, catalog, bytes: &mut slot.offset_bytes, traffic };
         match op {
             GroupOp::FetchOffsets(partitions) => stored.fetch(partitions),
-            GroupOp::Commit { generation: 0.., .. } if !exists => Err(GroupError::IllegalGeneration),
             GroupOp::Commit { member, generation, offsets } => {
                 slot.group.check_commit(&member, generation, now.mono)?;
                 if slot.next_cleanup <= now.mono {
@@ -228,6 +244,7 @@ impl Coordinator {
     }
 
     fn delete(&mut self, name: &str, slot: &mut Slot) {
+        self.table.write(&[Change::RemovePrefix(&rows::key(consumer_rows::PREFIX, name))]);
         let (group, offsets) = (rows::key(rows::GROUPS, name), rows::key(rows::OFFSETS, name));
         self.table.write(&[Change::Remove(&group), Change::RemovePrefix(&offsets)]);
         (slot.group, slot.row_bytes, slot.offset_bytes) = (Group::new(), 0, 0);
@@ -253,6 +270,16 @@ impl Coordinator {
             written = row_bytes(&key, &value);
             (slot.version, slot.row_bytes) = (self.table.write(&[Change::Put(&key, &value)]), written);
         }
+        if let Some((version, bytes)) =
+            slot.group.consumer.as_mut().and_then(|own| consumer_rows::save(&name, own, &mut self.table))
+        {
+            (slot.version, written) = (version, written + bytes);
+        }
+        written += step
+            .responses
+            .iter()
+            .map(|(_, outcome)| consumer_requests::reply_bytes(outcome, slot.charged))
+            .sum::<usize>();
         self.defer(slot.version, step.responses, written); // I2, I4
         self.keep(name, slot, step.now);
     }
@@ -316,11 +343,18 @@ impl Coordinator {
     }
 }
 
-fn read_groups(table: &Table, version: Version, now: Now) -> Option<BTreeMap<String, Box<Slot>>> {
+fn read_groups(table: &mut Table, version: Version, now: Now) -> Option<BTreeMap<String, Box<Slot>>> {
     let mut groups = BTreeMap::new();
     for (key, value) in table.rows(rows::GROUPS) {
         let slot = Slot::new(rows::decode_group(value, now.mono)?, version, row_bytes(key, value));
         groups.insert(rows::group_of(key)?.to_owned(), slot);
+    }
+    for (name, own) in consumer_rows::load(table, now.mono)? {
+        match groups.get_mut(&name).filter(|slot| slot.group.is_idle()) {
+            Some(slot) => (slot.group.state, slot.group.consumer) = (own.state(), Some(own)),
+            // An older version, which ignores these rows, has deleted the group or given it classic members.
+            None => _ = table.write(&[Change::RemovePrefix(&rows::key(consumer_rows::PREFIX, &name))]),
+        }
     }
     for (key, value) in table.rows(rows::OFFSETS) {
         let slot = groups.entry(rows::group_of(key)?.to_owned()).or_insert_with(|| Slot::new(Group::new(), version, 0));

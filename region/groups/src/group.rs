@@ -7,10 +7,14 @@
 //! - I1  at least one protocol is supported by all members.
 //! - I2  a request that waits gets a response when its member is removed or replaced, and when the state changes.
 
+use crate::consumer::{ConsumerGroup, report};
 use crate::limits::{INITIAL_REBALANCE_DELAY, MEMBERS_MAX, MEMBERSHIP_BYTES_MAX};
 use crate::member::{MEMBER_OVERHEAD_BYTES, MemberIds, MemberState};
 use crate::{Outcome, Requester};
-use api::group::{GroupDescription, GroupError, GroupReply, GroupState, Join, Joined, Member, MemberDescription};
+use api::consumer_group::LEAVE_EPOCH;
+use api::group::{
+    GroupDescription, GroupError, GroupKind, GroupReply, GroupState, Join, Joined, Member, MemberDescription,
+};
 use base::{Mono, Now};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,6 +48,8 @@ pub(crate) struct Group {
     pub instances: BTreeMap<String, String>,
     /// When the group became empty or last committed, in Unix milliseconds.
     pub used_ms: u64,
+    /// Set if the group uses the consumer protocol. It then has no classic members.
+    pub consumer: Option<Box<ConsumerGroup>>,
     /// Ids that were issued and have not joined yet, with their expiry.
     pending: BTreeMap<String, Mono>,
     /// When members that have not joined, or have not sent their Sync, are removed.
@@ -63,6 +69,7 @@ impl Group {
             members: BTreeMap::new(),
             instances: BTreeMap::new(),
             used_ms: 0,
+            consumer: None,
             pending: BTreeMap::new(),
             rebalance_deadline: None,
             delayed_until: None,
@@ -74,7 +81,17 @@ impl Group {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.members.values().map(MemberState::bytes).sum::<usize>() + self.pending.len() * MEMBER_OVERHEAD_BYTES
+        let members = self.members.values().map(MemberState::bytes).chain(self.consumer.iter().map(|own| own.bytes()));
+        members.sum::<usize>() + self.pending.len() * MEMBER_OVERHEAD_BYTES
+    }
+
+    /// Call after a change of [`Self::consumer`]. The group's own row records its type, and when it became empty.
+    pub(crate) fn adopt_consumer_state(&mut self, step: &mut Step) {
+        let Some(state) = self.consumer.as_ref().map(|own| own.state()) else { return };
+        if (state == GroupState::Empty) != (self.state == GroupState::Empty) {
+            (self.protocol_type, self.used_ms, step.must_store) = ("consumer".to_owned(), step.now.wall_ms, true);
+        }
+        self.state = state;
     }
 
     fn check_room(&self, before: usize, after: usize, step: &Step) -> Result<(), GroupError> {
@@ -367,6 +384,11 @@ impl Group {
     }
 
     pub(crate) fn leave(&mut self, members: &[Member], step: &mut Step) -> GroupReply {
+        if let Some(own) = &mut self.consumer {
+            let outcomes = members.iter().map(|member| own.leave(member, LEAVE_EPOCH, step.now.mono)).collect();
+            self.adopt_consumer_state(step);
+            return GroupReply::Each(outcomes);
+        }
         let before = self.members.len();
         let outcomes = members.iter().map(|member| self.leave_one(member, step)).collect();
         if self.members.len() < before {
@@ -392,6 +414,9 @@ impl Group {
         if generation < 0 && self.state == GroupState::Empty {
             return Ok(());
         }
+        if let Some(own) = &self.consumer {
+            return own.check_commit(member, generation);
+        }
         self.touch(member, generation, now)?;
         if self.state == GroupState::CompletingRebalance { Err(GroupError::RebalanceInProgress) } else { Ok(()) }
     }
@@ -400,11 +425,14 @@ impl Group {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let sessions = self.members.values().filter(|member| member.waiting.is_none()).map(|member| member.expires);
+        let sessions = sessions.chain(self.consumer.as_ref().and_then(|own| own.next_deadline()));
         sessions.chain(self.pending.values().copied()).chain(self.rebalance_deadline).chain(self.delayed_until).min()
     }
 
     pub(crate) fn on_deadline(&mut self, step: &mut Step) {
         let now = step.now.mono;
+        self.consumer.iter_mut().for_each(|own| own.on_deadline(now));
+        self.adopt_consumer_state(step);
         self.pending.retain(|_, expires| *expires > now);
         self.delayed_until.take_if(|until| *until <= now);
         let is_overdue = self.rebalance_deadline.take_if(|deadline| *deadline <= now).is_some();
@@ -422,7 +450,7 @@ impl Group {
 
     /// The topics that the members read; `None` if their metadata does not tell.
     pub(crate) fn subscribed_topics(&self) -> Option<BTreeSet<&[u8]>> {
-        let mut topics = BTreeSet::new();
+        let mut topics = self.consumer.as_ref().map(|own| own.subscribed_topics()).unwrap_or_default();
         for member in self.members.values() {
             // A client may name a topic with its namespace.
             let names = member.subscribed_topics()?.into_iter();
@@ -437,7 +465,12 @@ impl Group {
             name: name.to_owned(),
             state: self.state,
             protocol_type: self.protocol_type.clone(),
-            protocol: if self.state == GroupState::Stable { self.protocol.clone() } else { String::new() },
+            kind: if self.consumer.is_some() { GroupKind::Consumer } else { GroupKind::Classic },
+            protocol: match &self.consumer {
+                Some(own) => own.assignor().name().to_owned(),
+                None if self.state == GroupState::Stable => self.protocol.clone(),
+                None => String::new(),
+            },
             members: Vec::new(),
         }
     }
@@ -451,6 +484,7 @@ impl Group {
             metadata: if_stable(member.metadata(&self.protocol)).unwrap_or_default(),
             assignment: if_stable(Some(&member.assignment)).unwrap_or_default(),
         });
+        let members = members.chain(self.consumer.iter().flat_map(|own| report::classic_members(own)));
         GroupDescription { members: members.collect(), ..self.summary(name) }
     }
 }

@@ -1,10 +1,11 @@
-//! Consumer groups: the coordinator of Kafka's classic group protocol for one namespace, with its state in a [`table::Table`].
+//! Consumer groups: the coordinator of Kafka's group protocols for one namespace, with its state in a [`table::Table`].
 //!
 //! | module | job |
 //! |---|---|
 //! | [`limits`] | bounds and time-outs |
 //! | `member`, `group` | membership and rebalances, in memory |
-//! | `rows` | the keys and values of the table |
+//! | `consumer`, `consumer_requests` | the consumer protocol, in which the coordinator assigns partitions |
+//! | `rows`, `codec` | the keys and values of the table |
 //! | `offsets` | a group's committed offsets |
 //! | `coordinator` | requests, timers, and responses that wait for the log |
 //!
@@ -12,6 +13,9 @@
 //!
 //! **Tests**  `coordinator/tests.rs`; `coordinator/random_tests.rs` crashes the coordinator under random requests.
 
+mod codec;
+mod consumer;
+mod consumer_requests;
 mod coordinator;
 mod group;
 pub mod limits;

@@ -14,6 +14,17 @@ pub const OFFSETS_RETENTION: Duration = Duration::from_secs(7 * 24 * 3_600);
 /// The same for a group without offsets.
 pub const EMPTY_RETENTION: Duration = Duration::from_secs(600);
 
+/// With the consumer protocol, the coordinator sets the session time-out. This is Kafka's default.
+pub const CONSUMER_SESSION_TIMEOUT: Duration = Duration::from_secs(45);
+/// A member learns of a rebalance within this time.
+pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
+/// The interval for a member that has not reached its target.
+pub const RECONCILING_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(200);
+/// How often the topics of a regular expression are listed.
+pub const REGEX_REFRESH_INTERVAL: Duration = Duration::from_secs(5);
+/// Spaces the runs of an assignor by the group's size: about a second for the largest.
+pub const ASSIGNED_BYTES_PER_MS: usize = 4_096;
+
 /// The name of a group, an instance or a protocol. A longer client id or host is truncated.
 pub const NAME_BYTES_MAX: usize = 256;
 /// Assignors of one member.

@@ -1,14 +1,16 @@
-//! The keys and values of the table. Numbers are big-endian, and a text follows its length as a u32.
+//! The keys and values of the table.
 //!
 //! | key | value |
 //! |---|---|
 //! | `e` | the epoch of member ids |
 //! | `g`, group | its last completed generation, with members and assignments |
+//! | `k`, group, … | members with the consumer protocol (`consumer::store`) |
 //! | `o`, group, topic, partition | a committed offset |
 //!
 //! A later version may append fields to a value.
 
 use crate::Incarnation;
+pub(crate) use crate::codec::{key, put, put_count, take, take_text};
 use crate::group::Group;
 use crate::member::MemberState;
 use api::group::{CommittedOffset, GroupState, Partition};
@@ -19,31 +21,6 @@ use std::time::Duration;
 pub(crate) const EPOCH: &[u8] = b"e";
 pub(crate) const GROUPS: &[u8] = b"g";
 pub(crate) const OFFSETS: &[u8] = b"o";
-
-fn put_count(out: &mut Vec<u8>, count: usize) {
-    out.put_u32(u32::try_from(count).unwrap_or(u32::MAX));
-}
-
-fn put(out: &mut Vec<u8>, field: impl AsRef<[u8]>) {
-    put_count(out, field.as_ref().len());
-    out.put_slice(field.as_ref());
-}
-
-fn take<'a>(input: &mut &'a [u8]) -> Option<&'a [u8]> {
-    let length = input.try_get_u32().ok()?;
-    input.split_off(..length as usize)
-}
-
-fn take_text(input: &mut &[u8]) -> Option<String> {
-    str::from_utf8(take(input)?).ok().map(str::to_owned)
-}
-
-/// The key of a group in [`GROUPS`], or the prefix of its keys in [`OFFSETS`].
-pub(crate) fn key(kind: &[u8], group: &str) -> Vec<u8> {
-    let mut key = kind.to_vec();
-    put(&mut key, group);
-    key
-}
 
 pub(crate) fn offset_key(group: &str, partition: &Partition) -> Vec<u8> {
     let mut key = key(OFFSETS, group);

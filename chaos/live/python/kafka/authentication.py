@@ -9,7 +9,7 @@ from contextlib import closing
 from certificates import SERVER, Authority
 from confluent_kafka import KafkaError, TopicPartition
 from confluent_kafka.admin import NewTopic
-from kafka_clients import Clients, KafkaServer, error_code, poll, run_checks, take, values
+from kafka_clients import CONSUMER_PROTOCOL, Clients, KafkaServer, error_code, poll, run_checks, take, values
 from kafka_wire import METADATA, Connection, batch, request, string
 from region import until
 from tokens import Keys
@@ -125,10 +125,14 @@ def missing_permissions(server):
     ((error, _),) = reader.try_send("guarded", values(1))
     assert error and error.code() == denied, error
     assert len(reader.read("guarded")) == 1
-    with writer.consumer("writers") as consumer:
-        consumer.subscribe(["guarded"])
-        error = poll(consumer).error()
-        assert error and error.code() == KafkaError.GROUP_AUTHORIZATION_FAILED, error
+    for protocol in ({}, CONSUMER_PROTOCOL):
+        with writer.consumer("writers", protocol) as consumer:
+            consumer.subscribe(["guarded"])
+            error = poll(consumer).error()
+            assert error and error.code() == KafkaError.GROUP_AUTHORIZATION_FAILED, error
+    with reader.consumer("readers", CONSUMER_PROTOCOL) as consumer:
+        consumer.subscribe(["^guard.*"])
+        assert take(consumer, 1)[0].topic() == "guarded"
     # A valid token gives no access to another tenant's namespace.
     stranger = server.as_role(ACME, "bob")
     assert stranger.topics() == set()

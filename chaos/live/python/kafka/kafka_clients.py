@@ -11,6 +11,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from region import Region, free_ports, until
 
 TIMEOUT = 20
+CONSUMER_PROTOCOL = {"group.protocol": "consumer"}
 
 
 class KafkaServer(Region):
@@ -42,6 +43,8 @@ class Clients:
     def consumer(self, group="unused", settings=None):
         own = {"group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False, "check.crcs": True}
         own |= {"fetch.wait.max.ms": 100, "heartbeat.interval.ms": 300}
+        if (settings or {}).get("group.protocol") == "consumer":
+            del own["heartbeat.interval.ms"]
         return closing(Consumer({**self.settings, **own, **(settings or {})}))
 
     def create(self, topic, partitions=1, config=None):

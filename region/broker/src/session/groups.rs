@@ -8,6 +8,7 @@ mod tests;
 
 use crate::session::env::SessionEnv;
 use crate::session::table::Session;
+use api::consumer_group::ConsumerOp;
 use api::group::{GroupError, GroupOp, GroupRequest, Partition, coordinator_topic};
 use api::io::ConnId;
 use base::{SubscriptionName, TopicName};
@@ -52,9 +53,15 @@ fn admit(conn: ConnId, request: &GroupRequest, env: &mut SessionEnv<'_>) -> Resu
 
 /// Writes the first topic that the coordinator will deny to the audit log.
 fn audit_topics(conn: ConnId, request: &GroupRequest, group: &SubscriptionName, env: &mut SessionEnv<'_>) {
+    let subscribed: Vec<_>;
     let mut named: Vec<&Partition> = match &request.op {
         GroupOp::Commit { offsets, .. } => offsets.iter().map(|(partition, _)| partition).collect(),
         GroupOp::FetchOffsets(Some(partitions)) | GroupOp::DeleteOffsets(partitions) => partitions.iter().collect(),
+        GroupOp::Consumer(ConsumerOp::Heartbeat(heartbeat)) => {
+            subscribed =
+                heartbeat.topics.iter().flatten().map(|topic| Partition { topic: topic.clone(), index: 0 }).collect();
+            subscribed.iter().collect()
+        }
         _ => return,
     };
     named.dedup_by_key(|partition| &partition.topic);

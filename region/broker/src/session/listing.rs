@@ -49,6 +49,7 @@ pub(super) enum JobKind {
 pub(super) struct NameCollector {
     scan: NameScan,
     pattern: Option<TopicPattern>,
+    is_pattern_local: bool,
     names: BTreeSet<Arc<str>>,
     bytes: usize,
 }
@@ -66,17 +67,26 @@ impl NameCollector {
             // The client filters the list itself.
             Some((_, Err(PatternError::Unsupported(_)))) | None => None,
         };
-        Ok(Self::new(namespace, request.domains, pattern))
+        Ok(Self { is_pattern_local: request.is_pattern_local, ..Self::new(namespace, request.domains, pattern) })
     }
 
     fn new(namespace: &NamespaceName, domains: &[Domain], pattern: Option<TopicPattern>) -> Self {
-        Self { scan: NameScan::new(namespace, domains), pattern, names: BTreeSet::new(), bytes: 0 }
+        Self {
+            scan: NameScan::new(namespace, domains),
+            pattern,
+            is_pattern_local: false,
+            names: BTreeSet::new(),
+            bytes: 0,
+        }
     }
 
     /// Collects names until the budget is spent; returns true when done or over `bytes_max`.
     fn advance(&mut self, directory: &Directory, work: &mut WorkMeter, bytes_max: usize) -> bool {
         while !work.is_spent() {
-            let wanted = |name: &str| self.pattern.as_ref().is_none_or(|pattern| pattern.matches(name));
+            let wanted = |name: &str| {
+                let local = name.rsplit('/').next().filter(|_| self.is_pattern_local);
+                self.pattern.as_ref().is_none_or(|pattern| pattern.matches(local.unwrap_or(name)))
+            };
             let batch = self.scan.next_batch(directory, wanted);
             let Some((names, units)) = batch.filter(|_| self.bytes <= bytes_max) else { return true };
             work.add(units);

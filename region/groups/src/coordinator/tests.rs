@@ -19,13 +19,13 @@ use table::Table;
 const SESSION: Duration = Duration::from_secs(10);
 const REBALANCE: Duration = Duration::from_secs(25);
 
-/// Every topic but `missing` exists, in this incarnation.
-struct Topics(u64);
+/// Every topic but `missing` exists, in this incarnation. It has four partitions, and one more in each later incarnation.
+pub(super) struct Topics(pub u64);
 
 impl Catalog for Topics {
     fn topic(&self, name: &str) -> Option<TopicInfo> {
         let id = TopicId(name.bytes().fold(self.0.into(), |id, byte| (id << 8) | u128::from(byte)));
-        (name != "missing").then_some(TopicInfo { id, partitions: 4 })
+        (name != "missing").then_some(TopicInfo { id, partitions: 3 + u32::try_from(self.0).unwrap() })
     }
 
     fn incarnation(&self, partition: &Partition) -> Option<Incarnation> {
@@ -52,7 +52,7 @@ pub(super) struct Fixture {
     log: Vec<Bytes>,
     snapshot_start: usize,
     group: String,
-    topics: Topics,
+    pub topics: Topics,
 }
 
 impl Fixture {
@@ -311,7 +311,7 @@ fn a_static_member_restarts_without_a_rebalance_and_fences_its_predecessor() {
 #[test]
 fn offsets_wait_for_the_log_and_belong_to_one_incarnation() {
     let (mut f, nobody) = (Fixture::new(), Member::default());
-    assert_eq!(f.call(commit(&nobody, 3, &["t"], 5)), Err(IllegalGeneration));
+    assert_eq!(f.call(commit(&nobody, 3, &["t"], 5)), Err(UnknownMember));
     let outcomes = each(&[Ok(()), Err(GroupError::UnknownPartition), Err(GroupError::TopicUnauthorized)]);
     assert_eq!(f.call(commit(&nobody, -1, &["t", "missing", "secret"], 5)), outcomes);
     f.is_stalled = true;

@@ -152,13 +152,13 @@ public final class KafkaClients {
         return offset % 10 == 9 ? null : ("value " + offset).repeat(10);
     }
 
-    private static void expect(Object expected, Object actual, String what) {
+    static void expect(Object expected, Object actual, String what) {
         if (!Objects.equals(expected, actual)) {
             throw new AssertionError(what + ": expected " + expected + ", got " + actual);
         }
     }
 
-    private static void expectError(Class<?> type, Future<?> future) throws InterruptedException {
+    static void expectError(Class<?> type, Future<?> future) throws InterruptedException {
         try {
             future.get();
         } catch (ExecutionException error) {
@@ -168,7 +168,7 @@ public final class KafkaClients {
         throw new AssertionError("expected " + type.getSimpleName());
     }
 
-    private static void await(String what, Callable<Boolean> condition) throws Exception {
+    static void await(String what, Callable<Boolean> condition) throws Exception {
         Instant deadline = Instant.now().plus(TIMEOUT);
         while (!condition.call()) {
             if (Instant.now().isAfter(deadline)) {
