@@ -227,3 +227,20 @@ proptest! {
         prop_assert_eq!(listed, model.into_keys().collect::<Vec<_>>(), "I1");
     }
 }
+
+#[test]
+fn a_topic_id_changes_only_with_the_creation_of_its_topic() {
+    let (mut directory, name) = (empty(), topic("persistent://acme/orders/t"));
+    for key in [keys::partitioned_key(&name), keys::topic_key(&name)] {
+        let [first, grown, recreated] = [(7, 2), (7, 3), (8, 3)].map(|(created_ms, partitions)| {
+            put(&mut directory, &key, &serde_json::json!({ "created_ms": created_ms, "partitions": partitions }));
+            directory.topic_info(&name).unwrap().id
+        });
+        assert_eq!(first, grown);
+        assert_eq!(directory.topic_by_id(name.namespace(), first), None);
+        assert_eq!(directory.topic_by_id(name.namespace(), recreated), Some(name.clone()));
+        assert_eq!(directory.topic_by_id(&namespace("acme/other"), recreated), None);
+        directory.apply(&key, None);
+        assert_eq!((directory.topic_info(&name), directory.topic_by_id(name.namespace(), recreated)), (None, None));
+    }
+}

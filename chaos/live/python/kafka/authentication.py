@@ -125,11 +125,11 @@ def missing_permissions(server):
     ((error, _),) = reader.try_send("guarded", values(1))
     assert error and error.code() == denied, error
     assert len(reader.read("guarded")) == 1
-    for protocol in ({}, CONSUMER_PROTOCOL):
+    for protocol, code in (({}, KafkaError.GROUP_AUTHORIZATION_FAILED), (CONSUMER_PROTOCOL, KafkaError._FATAL)):
         with writer.consumer("writers", protocol) as consumer:
             consumer.subscribe(["guarded"])
             error = poll(consumer).error()
-            assert error and error.code() == KafkaError.GROUP_AUTHORIZATION_FAILED, error
+            assert error and error.code() == code and "Group authorization failed" in error.str(), error
     with reader.consumer("readers", CONSUMER_PROTOCOL) as consumer:
         consumer.subscribe(["^guard.*"])
         assert take(consumer, 1)[0].topic() == "guarded"

@@ -1,6 +1,7 @@
 """Two distributed Kafka Connect workers copy a file through a topic, while the coordinator's node and then a worker are killed.
 
-Connect delivers at least once, so every line must arrive. Not part of CI. It needs `mvn`, and fetches Connect into `target/connect`.
+Connect delivers at least once, so every line must arrive.
+Not part of CI. It needs `mvn`, and fetches Connect into `target/connect`.
 """
 
 import json

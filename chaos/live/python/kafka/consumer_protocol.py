@@ -71,6 +71,7 @@ def connect(nodes):
 
 def topic_id(node, topic):
     clients = connect([node])
+    until(f"the node knows {topic}", lambda: topic in clients.topics())
     return str(result(clients.admin.describe_topics(TopicCollection([topic]))).topic_id)
 
 
@@ -82,7 +83,8 @@ def new_topics_and_partitions(nodes):
     with Group(clients, "patterns") as group:
         member = group.add(["^logs-.*"])
         group.await_shares(2)
-        clients.create("logs-b")
+        # Not partitioned.
+        nodes[0].http("PUT", "/admin/v2/persistent/public/default/logs-b")
         result(clients.admin.create_partitions([NewPartitions("logs-a", 3)]))
         group.await_shares(4)
         assert group.owned[member] == {("logs-a", 0), ("logs-a", 1), ("logs-a", 2), ("logs-b", 0)}

@@ -72,7 +72,7 @@ impl Client {
 /// The partitions of all clients, none of which may have two owners.
 fn all_owned(clients: &[Client]) -> Assignment {
     let all: Assignment = clients.iter().flat_map(Client::owned).copied().collect();
-    assert_eq!(all.len(), clients.iter().map(|one| one.owned().len()).sum(), "I1: {clients:#?}");
+    assert_eq!(all.len(), clients.iter().map(|one| one.owned().len()).sum::<usize>(), "I1: {clients:#?}");
     all
 }
 

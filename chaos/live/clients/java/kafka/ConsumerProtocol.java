@@ -6,23 +6,18 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.Admin;
-import org.apache.kafka.clients.admin.DescribeTopicsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.SubscriptionPattern;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.GroupType;
-import org.apache.kafka.common.TopicCollection;
-import org.apache.kafka.common.TopicPartitionInfo;
-import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.errors.GroupIdNotFoundException;
 import org.apache.kafka.common.errors.InvalidRegularExpression;
-import org.apache.kafka.common.errors.UnknownTopicIdException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Topic ids, and a group with the consumer protocol. It prints "ready", and continues when its input ends: after the coordinator's kill. */
+/** A group with the consumer protocol. It prints "ready", and continues when its input ends: after the coordinator's kill. */
 public final class ConsumerProtocol {
     private static final String TOPIC = "java-orders";
     private static final String GROUP = "java-billing";
@@ -38,36 +33,12 @@ public final class ConsumerProtocol {
 
     public static void main(String[] arguments) throws Exception {
         try (Admin admin = Admin.create(Map.of("bootstrap.servers", arguments[0]))) {
-            topicIds(admin);
+            admin.createTopics(List.of(new NewTopic(TOPIC, PARTITIONS, (short) 1))).all().get();
             var test = new ConsumerProtocol(arguments[0]);
             test.refusedPattern("(");
             test.refusedPattern(".*a.{20}");
             test.group(admin);
         }
-    }
-
-    private static Uuid create(Admin admin, String name) throws Exception {
-        Uuid id = admin.createTopics(List.of(new NewTopic(name, PARTITIONS, (short) 1))).topicId(name).get();
-        KafkaClients.await("the topic is listed", () -> admin.listTopics().listings().get().stream().anyMatch(one -> one.topicId().equals(id)));
-        return id;
-    }
-
-    private static void topicIds(Admin admin) throws Exception {
-        Uuid first = create(admin, TOPIC);
-        create(admin, "java-other");
-        var byId = TopicCollection.ofTopicIds(List.of(first));
-        KafkaClients.expect(TOPIC, admin.describeTopics(byId).allTopicIds().get().get(first).name(), "the name of an id");
-        for (int limit : List.of(4, PARTITIONS)) {
-            var options = new DescribeTopicsOptions().partitionSizeLimitPerResponse(limit);
-            for (var topic : admin.describeTopics(List.of(TOPIC, "java-other"), options).allTopicNames().get().values()) {
-                var indexes = topic.partitions().stream().map(TopicPartitionInfo::partition).toList();
-                KafkaClients.expect(IntStream.range(0, PARTITIONS).boxed().toList(), indexes, "pages of " + limit);
-            }
-        }
-        admin.deleteTopics(byId).all().get();
-        KafkaClients.await("the topic is gone", () -> !admin.listTopics().names().get().contains(TOPIC));
-        KafkaClients.expect(false, first.equals(create(admin, TOPIC)), "a new topic has the old id");
-        KafkaClients.expectError(UnknownTopicIdException.class, admin.deleteTopics(byId).all());
     }
 
     private KafkaConsumer<String, String> consumer() {

@@ -61,6 +61,7 @@ public final class KafkaClients {
             clients.consumeFrom(ROUND);
             clients.deleteGroup();
             clients.growAndDeleteTopic();
+            TopicIds.check(admin);
         }
     }
 
