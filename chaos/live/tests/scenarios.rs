@@ -34,6 +34,10 @@ const SCENARIOS: &[Scenario] = &[
     timed("kafka/failover.py", 20),
     // Groups with Kafka's consumer protocol follow new topics, and keep their assignments when the coordinator is killed.
     timed("kafka/consumer_protocol.py", 35),
+    // Kafka transactions commit, abort, fence and time out, within the permissions of their role.
+    waiting("kafka/transactional.py", 15),
+    // Transactional Kafka processors copy each record once while they and the nodes are killed.
+    busy("kafka/exactly_once.py", 25),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
     waiting("kafka/authentication.py", 15),
     // Kafka's Java producer, consumer and admin client work with default settings.

@@ -91,6 +91,7 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         | ClientRequest::CloseLayout { .. }
         | ClientRequest::GetSchema(_)
         | ClientRequest::Txn(_)
+        | ClientRequest::ProducerTxn(_)
         | ClientRequest::ListNodes { .. }
         | ClientRequest::Offsets(_)
         | ClientRequest::Group(_)

@@ -3,7 +3,7 @@
 //! The newest version of each is the last one that needs no topic ids, transactions or member epochs.
 
 use crate::layout::Field::{self, Array, Data, Fixed, Optional, Since, Struct, Text, Until};
-use kafka_protocol::messages::api_versions_response::ApiVersion;
+use kafka_protocol::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
 use kafka_protocol::messages::{ApiKey, ApiVersionsResponse};
 use std::ops::RangeInclusive;
 
@@ -31,7 +31,7 @@ macro_rules! by_partition {
 
 #[rustfmt::skip]
 pub(crate) static APIS: &[Api] = &[
-    api(ApiKey::Produce, 3..=11, &[Text, Fixed(6), by_partition![Fixed(4), Data]]),
+    api(ApiKey::Produce, 3..=12, &[Text, Fixed(6), by_partition![Fixed(4), Data]]),
     api(ApiKey::Fetch, 4..=12, &[
         Fixed(17),
         Since(7, &Fixed(8)),
@@ -71,7 +71,16 @@ pub(crate) static APIS: &[Api] = &[
         Fixed(5),
     ]),
     api(ApiKey::DeleteTopics, 1..=6, &[Since(6, &Array(&Struct(&[Text, Fixed(16)]))), Until(5, &TEXTS), Fixed(4)]),
-    api(ApiKey::InitProducerId, 0..=4, &[Text, Fixed(4), Since(3, &Fixed(10))]),
+    api(ApiKey::InitProducerId, 0..=5, &[Text, Fixed(4), Since(3, &Fixed(10))]),
+    api(ApiKey::AddPartitionsToTxn, 0..=3, &[Text, Fixed(10), TOPIC_INDEXES]),
+    api(ApiKey::AddOffsetsToTxn, 0..=4, &[Text, Fixed(10), Text]),
+    api(ApiKey::EndTxn, 0..=5, &[Text, Fixed(11)]),
+    api(ApiKey::TxnOffsetCommit, 0..=5, &[
+        Text, Text, Fixed(10), Since(3, &Fixed(4)), Since(3, &Text), Since(3, &Text),
+        by_partition![Fixed(12), Since(2, &Fixed(4)), Text],
+    ]),
+    api(ApiKey::DescribeTransactions, 0..=0, &[TEXTS]),
+    api(ApiKey::ListTransactions, 0..=1, &[TEXTS, Array(&Fixed(8)), Since(1, &Fixed(8))]),
     api(ApiKey::DescribeAcls, 1..=3, ACL),
     api(ApiKey::CreateAcls, 1..=3, &[Array(&Struct(ACL))]),
     api(ApiKey::DeleteAcls, 1..=3, &[Array(&Struct(ACL))]),
@@ -93,6 +102,9 @@ pub(crate) static APIS: &[Api] = &[
     api(ApiKey::DescribeTopicPartitions, 0..=0, &[Array(&Struct(&[Text])), Fixed(4), Optional(&Struct(&[Text, Fixed(4)]))]),
 ];
 
+/// The finalized features and their levels.
+const FEATURES: &[(&str, i16)] = &[("transaction.version", 2)];
+
 pub(crate) fn find(key: i16) -> Option<&'static Api> {
     APIS.iter().find(|api| api.key as i16 == key)
 }
@@ -103,5 +115,19 @@ pub(crate) fn versions() -> ApiVersionsResponse {
         let min = if api.key == ApiKey::Produce { 0 } else { *api.versions.start() };
         ApiVersion::default().with_api_key(api.key as i16).with_min_version(min).with_max_version(*api.versions.end())
     };
-    ApiVersionsResponse::default().with_api_keys(APIS.iter().map(version).collect())
+    // Older clients reject a minimum version of 0.
+    let supported = FEATURES.iter().map(|&(name, level)| {
+        SupportedFeatureKey::default().with_name(name.into()).with_min_version(1).with_max_version(level)
+    });
+    let finalized = FEATURES.iter().map(|&(name, level)| {
+        FinalizedFeatureKey::default()
+            .with_name(name.into())
+            .with_min_version_level(level)
+            .with_max_version_level(level)
+    });
+    ApiVersionsResponse::default()
+        .with_api_keys(APIS.iter().map(version).collect())
+        .with_supported_features(supported.collect())
+        .with_finalized_features_epoch(1)
+        .with_finalized_features(finalized.collect())
 }

@@ -4,7 +4,7 @@ use crate::errors::group_code;
 use crate::groups::{item_codes, member};
 use crate::scope::{NAME_BYTES_MAX, Scope};
 use crate::task::Task;
-use api::group::{CommittedOffset, GroupOp, GroupReply, Partition};
+use api::group::{CommittedOffset, GroupError, GroupOp, GroupReply, Isolation, Partition};
 use kafka_protocol::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 use kafka_protocol::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const NO_OFFSET: i64 = -1;
 
 /// A name that is too long for a topic is not copied for each of its partitions.
-fn partition(topic: &str, index: i32) -> Partition {
+pub(crate) fn partition(topic: &str, index: i32) -> Partition {
     Partition { topic: if topic.len() > NAME_BYTES_MAX { "" } else { topic }.to_owned(), index }
 }
 
@@ -89,10 +89,14 @@ pub(crate) fn fetch(scope: &Scope, request: &OffsetFetchRequest, version: i16) -
         named.map(|(topic, index)| partition(&topic.name, index)).collect()
     });
     let op = GroupOp::FetchOffsets(wanted.clone().map(Vec::from_iter));
-    scope.group(&request.group_id, op).map(move |outcome| {
+    let isolation = if request.require_stable { Isolation::Stable } else { Isolation::None };
+    scope.group_with(isolation, &request.group_id, op).map(move |outcome| {
+        // Clients expect this error for partitions. If they name none, they get another one that they retry.
+        let is_unstable = outcome == Err(GroupError::UnstableOffsets);
+        let outcome = if is_unstable && wanted.is_none() { Err(GroupError::Unavailable) } else { outcome };
         let code = group_code(&outcome);
         // Version 1 has no error code for the whole request.
-        if code != 0 && version >= 2 {
+        if code != 0 && version >= 2 && outcome != Err(GroupError::UnstableOffsets) {
             return OffsetFetchResponse::default().with_error_code(code);
         }
         let none = CommittedOffset { offset: NO_OFFSET, metadata: String::new() };

@@ -10,11 +10,12 @@ use crate::frame::{Header, Request, Response};
 use crate::produce::Producers;
 use crate::scope::Scope;
 use crate::task::{Effect, Output, Reply, Task, Tasks, request_id_of};
+use crate::transactions::{self, listing};
 use crate::{acls, apis, commits, configs, groups, metadata, offsets, topics};
 use api::event::ClientEvent;
 use base::{Mono, Rng};
 use kafka_protocol::ResponseError as Code;
-use kafka_protocol::messages::{ApiKey, InitProducerIdRequest, InitProducerIdResponse, ProducerId};
+use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::Encodable;
 
 pub(crate) struct Dispatcher {
@@ -63,7 +64,9 @@ impl Dispatcher {
             ApiKey::Fetch => {
                 return self.fetcher.handle(now, (header, &request.client_id), request.decode()?, scope, out);
             }
-            ApiKey::InitProducerId => Task::Done(header.respond(&init_producer(&request.decode()?, &mut self.rng))),
+            ApiKey::InitProducerId => {
+                encoded(header, transactions::init(scope, &request.decode()?, header.version, &mut self.rng))
+            }
             _ => task_for(request, scope)?,
         };
         self.has_task = true;
@@ -129,14 +132,6 @@ pub(crate) fn api_versions(request: &Request) -> Response {
     request.header.respond(&apis::versions().with_error_code(code))
 }
 
-/// Random ids need no coordination between nodes or regions. A producer that asks for a new epoch gets a new id.
-fn init_producer(request: &InitProducerIdRequest, rng: &mut Rng) -> InitProducerIdResponse {
-    match request.transactional_id {
-        Some(_) => InitProducerIdResponse::default().with_error_code(Code::UnsupportedVersion.code()),
-        None => InitProducerIdResponse::default().with_producer_id(ProducerId((rng.next_u64() >> 1).cast_signed())),
-    }
-}
-
 fn encoded<R: Encodable + Send + 'static>(header: Header, task: Task<R>) -> Task<Response> {
     task.map(move |response| header.respond(&response))
 }
@@ -175,6 +170,13 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::DescribeConfigs => encoded(header, configs::describe(scope, request.decode()?)),
         ApiKey::AlterConfigs => encoded(header, configs::alter(scope, request.decode()?)),
         ApiKey::IncrementalAlterConfigs => encoded(header, configs::alter_incrementally(scope, request.decode()?)),
+
+        ApiKey::AddPartitionsToTxn => encoded(header, transactions::add_partitions(scope, request.decode()?, version)),
+        ApiKey::AddOffsetsToTxn => encoded(header, transactions::add_offsets(scope, &request.decode()?, version)),
+        ApiKey::TxnOffsetCommit => encoded(header, transactions::commit_offsets(scope, request.decode()?, version)),
+        ApiKey::EndTxn => transactions::end(scope, &request.decode()?, header),
+        ApiKey::DescribeTransactions => encoded(header, listing::describe(scope, request.decode()?)),
+        ApiKey::ListTransactions => encoded(header, listing::list(scope, request.decode()?)),
 
         ApiKey::DescribeAcls => Task::Done(header.respond(&acls::describe())),
         ApiKey::CreateAcls => Task::Done(header.respond(&acls::create(&request.decode()?))),

@@ -98,6 +98,8 @@ pub(crate) fn group_code<T>(result: &Result<T, GroupError>) -> i16 {
         GroupError::RebalanceInProgress => Code::RebalanceInProgress,
         GroupError::Full => Code::GroupMaxSizeReached,
         GroupError::MetadataTooLarge => Code::OffsetMetadataTooLarge,
+        GroupError::FencedProducer => Code::InvalidProducerEpoch,
+        GroupError::UnstableOffsets => Code::UnstableOffsetCommit,
         GroupError::NotEmpty => Code::NonEmptyGroup,
         GroupError::NotFound => Code::GroupIdNotFound,
         GroupError::Subscribed => Code::GroupSubscribedToTopic,

@@ -7,6 +7,7 @@
 //! | `login` | SASL, and the namespace that a login selects |
 //! | `produce`, `fetch` | the data path, with one producer or reader for each partition |
 //! | `metadata`, `offsets`, `groups`, `commits`, `topics`, `configs`, `acls` | handlers without state |
+//! | `transactions` | the requests of transactional producers |
 //! | `scope` | a connection's namespace, and the calls that handlers make to the node |
 //! | `task` | work that waits for replies, as continuations |
 //! | `apis`, `layout`, `frame`, `errors` | supported versions, bounds of a request, headers, error codes |
@@ -36,6 +37,7 @@ mod session;
 mod task;
 mod topic_pages;
 mod topics;
+mod transactions;
 
 pub use session::{Connection, IDLE, Session};
 pub use task::{AdminMethod, AdminReply, AdminRequest, Effect};

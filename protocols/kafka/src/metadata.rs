@@ -26,9 +26,7 @@ use uuid::Uuid;
 
 const NO_BROKER: BrokerId = BrokerId(-1);
 const GROUP_KEY: i8 = 0;
-
-pub(crate) const NO_TRANSACTIONS: &str =
-    "Kafka transactions and share groups are not supported; remove transactional.id";
+const TRANSACTION_KEY: i8 = 1;
 
 /// The nodes that have a Kafka port of the kind that the client uses.
 struct Cluster {
@@ -181,25 +179,49 @@ pub(crate) fn find_coordinator(
     version: i16,
 ) -> Task<FindCoordinatorResponse> {
     let found = match request.key_type {
-        GROUP_KEY => group_coordinator(scope),
-        _ => Task::Done(Err(Error::new(Code::UnsupportedVersion, NO_TRANSACTIONS))),
+        GROUP_KEY => group_coordinator(scope).map(|found| vec![found]),
+        TRANSACTION_KEY => txn_coordinators(scope),
+        _ => Task::Done(vec![Err(Error::new(Code::InvalidRequest, "only groups and transactions have coordinators"))]),
     };
+    let namespace = scope.namespace.clone();
     found.map(move |found| {
-        let (code, message) = errors::fields(&found);
-        let (id, host, port) =
-            found.map_or_else(|_| (NO_BROKER, "".into(), -1), |own| (own.node_id, own.host, own.port));
+        let of_key = |key: StrBytes| {
+            let found = &found[usize::try_from(api::txn::coordinator_for(&namespace, &key)).unwrap_or(0) % found.len()];
+            let (code, message) = errors::fields(found);
+            let one = Coordinator::default().with_key(key).with_error_code(code).with_error_message(message);
+            match found {
+                Ok(own) => one.with_node_id(own.node_id).with_host(own.host.clone()).with_port(own.port),
+                Err(_) => one.with_node_id(NO_BROKER).with_port(-1),
+            }
+        };
         let response = FindCoordinatorResponse::default();
-        if version < 4 {
-            return response
-                .with_error_code(code)
-                .with_error_message(message)
-                .with_node_id(id)
-                .with_host(host)
-                .with_port(port);
+        if version >= 4 {
+            return response.with_coordinators(request.coordinator_keys.into_iter().map(of_key).collect());
         }
-        let one = Coordinator::default().with_error_code(code).with_error_message(message);
-        let one = one.with_node_id(id).with_host(host).with_port(port);
-        response.with_coordinators(request.coordinator_keys.into_iter().map(|key| one.clone().with_key(key)).collect())
+        let one = of_key(request.key);
+        let response = response.with_error_code(one.error_code).with_error_message(one.error_message);
+        response.with_node_id(one.node_id).with_host(one.host).with_port(one.port)
+    })
+}
+
+/// The owner of each transaction coordinator; or one result for all, if this region does not serve the namespace.
+fn txn_coordinators(scope: &Scope) -> Task<Vec<Result<MetadataResponseBroker, Error>>> {
+    let groups = coordinator_topic(&scope.namespace).map(|topic| topic.to_string()).unwrap_or_default();
+    let scope = scope.clone();
+    scope::lookup(groups).then(move |found| match found {
+        Err(Error { kind: Code::TopicAuthorizationFailed, text }) => {
+            Task::Done(vec![Err(Error::new(Code::TransactionalIdAuthorizationFailed, text))])
+        }
+        Ok(found) if found.region.is_some() => group_coordinator(&scope).map(|found| vec![found]),
+        _ => Cluster::load(&scope).then(|cluster| {
+            let topics = (0..).map_while(api::txn::coordinator_topic);
+            Task::all(topics.map(|topic| scope::lookup(topic.to_string()))).map(move |all| {
+                let owners = all.into_iter().map(|found| cluster.owner(&found?).cloned());
+                owners
+                    .map(|owner| owner.map_err(|error| Error::new(Code::CoordinatorNotAvailable, error.text)))
+                    .collect()
+            })
+        }),
     })
 }
 

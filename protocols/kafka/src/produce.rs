@@ -8,14 +8,16 @@
 //! - I3  one step decompresses at most one batch, so a request full of small bombs does not hold its thread.
 //! - I4  if a new producer's first batch is lost with its partition, the batches in flight behind it fail too. The topic accepts
 //!   any sequence from an unknown producer, so they would overtake the retry.
+//! - I5  from version 12, the first batch of a transaction waits until its partition is added, and so do the batches behind it.
 
 use crate::errors::{self, Error};
 use crate::frame::{Header, Response};
-use crate::metadata::NO_TRANSACTIONS;
-use crate::scope::{self, Scope};
+use crate::scope::{self, Fallible, Scope};
 use crate::task::{Output, Task, Tasks};
+use crate::transactions;
 use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ClientEvent};
+use api::producer_txn::{ProducerEpoch, TRANSACTIONAL_ID_BYTES_MAX, TXN_OF_PRODUCER};
 use api::request::{ClientRequest, CreateProducer, PublishRequest};
 use bytes::Bytes;
 use entry::EntryFormat;
@@ -54,21 +56,51 @@ struct Unchecked {
     topic: StrBytes,
     index: i32,
     records: Bytes,
+    transactional_id: Option<StrBytes>,
+    adds_partition: bool,
+}
+
+/// A valid batch.
+struct Checked {
+    body: Bytes,
+    is_transactional: bool,
+    /// Adds the partition to the batch's transaction (I5).
+    addition: Option<Fallible<()>>,
 }
 
 struct Producer {
     topic: String,
     index: i32,
-    /// Batches that wait for the producer to open; `None` once it is open.
-    unsent: Option<Vec<Bytes>>,
+    unsent: VecDeque<Checked>,
+    /// A task opens the producer, or adds its partition to a transaction.
+    is_waiting: bool,
+    is_open: bool,
+    /// The epoch of the last addition. Each transaction has its own.
+    added_for: Option<ProducerEpoch>,
     slots: VecDeque<Slot>,
     /// The last slot of a batch with sequence number 0.
     first_batch: Option<Slot>,
 }
 
+impl Producer {
+    fn flush(&mut self, id: u64, tasks: &mut Tasks<(u64, Result<(), Error>)>, out: &mut Output) {
+        while !self.is_waiting
+            && let Some(mut batch) = self.unsent.pop_front()
+        {
+            if let Some(addition) = batch.addition.take() {
+                self.unsent.push_front(batch);
+                self.is_waiting = true; // I5
+                tasks.start(addition.map(move |added| (id, added)), out);
+            } else {
+                send(id, batch, out);
+            }
+        }
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct Producers {
-    /// The outcomes of opening producers, by id.
+    /// The outcomes of opening producers and of adding their partitions, by id.
     pub tasks: Tasks<(u64, Result<(), Error>)>,
     ids: BTreeMap<String, BTreeMap<i32, u64>>,
     by_id: BTreeMap<u64, Producer>,
@@ -110,7 +142,14 @@ impl Producers {
                 } else {
                     pending.missing += 1;
                     let slot = Slot { request: number, topic, partition };
-                    self.unchecked.push_back(Unchecked { slot, topic: name.clone(), index: one.index, records });
+                    self.unchecked.push_back(Unchecked {
+                        slot,
+                        topic: name.clone(),
+                        index: one.index,
+                        records,
+                        transactional_id: request.transactional_id.clone().map(|id| id.0),
+                        adds_partition: header.version >= 12,
+                    });
                 }
                 responses.push(response);
             }
@@ -123,14 +162,25 @@ impl Producers {
 
     /// Checks and publishes one batch (I3). Returns false if none is left.
     pub(crate) fn publish_next(&mut self, message_bytes_max: u32, scope: &Scope, out: &mut Output) -> bool {
-        let Some(Unchecked { slot, topic, index, records }) = self.unchecked.pop_front() else { return false };
-        match check_batch(&records, message_bytes_max) {
+        let Some(Unchecked { slot, topic, index, records, transactional_id, adds_partition }) =
+            self.unchecked.pop_front()
+        else {
+            return false;
+        };
+        let is_transactional = transactional_id.is_some();
+        match check_batch(&records, is_transactional, message_bytes_max) {
             Ok(batch) if self.would_overtake(&topic, index, &batch) => {
                 self.complete(slot, &Err(Error::new(Code::NotLeaderOrFollower, "an earlier batch has failed")));
             }
             Ok(batch) => {
                 let id = self.producer_of(&topic, index, scope, out);
-                self.publish(id, batch, slot, out);
+                let addition = transactional_id.filter(|_| adds_partition).and_then(|name| {
+                    let sequence = entry::kafka::sequence_of(EntryFormat::Kafka, &batch)?;
+                    let epoch = ProducerEpoch { id: sequence.producer_id, epoch: sequence.epoch };
+                    let is_new = self.by_id.get_mut(&id)?.added_for.replace(epoch) != Some(epoch);
+                    is_new.then(|| transactions::add_implicitly(scope, &name, epoch, (&topic, index)))
+                });
+                self.publish(id, Checked { body: batch, is_transactional, addition }, slot, out);
             }
             Err(error) => self.complete(slot, &Err(error)),
         }
@@ -156,7 +206,10 @@ impl Producers {
         let producer = Producer {
             topic: topic.to_owned(),
             index,
-            unsent: Some(Vec::new()),
+            unsent: VecDeque::new(),
+            is_waiting: true,
+            is_open: false,
+            added_for: None,
             slots: VecDeque::new(),
             first_batch: None,
         };
@@ -172,27 +225,32 @@ impl Producers {
         producer_id
     }
 
-    fn publish(&mut self, id: u64, batch: Bytes, slot: Slot, out: &mut Output) {
+    fn publish(&mut self, id: u64, batch: Checked, slot: Slot, out: &mut Output) {
         let Some(producer) = self.by_id.get_mut(&id) else { return };
         producer.slots.push_back(slot);
-        if first_sequence(&batch) == Some(0) {
+        if first_sequence(&batch.body) == Some(0) {
             producer.first_batch = Some(slot);
         }
-        match &mut producer.unsent {
-            Some(unsent) => unsent.push(batch), // I1
-            None => send(id, batch, out),
-        }
+        producer.unsent.push_back(batch); // I1
+        producer.flush(id, &mut self.tasks, out);
     }
 
-    /// Sends or fails the batches of the producers that have finished opening.
+    /// Sends or fails the batches of the producers whose tasks have finished.
     pub(crate) fn advance(&mut self, out: &mut Output) {
         while let Some((id, opened)) = self.tasks.finished.pop_front() {
             match (opened, self.by_id.get_mut(&id)) {
                 (Ok(()), Some(producer)) => {
-                    producer.unsent.take().into_iter().flatten().for_each(|batch| send(id, batch, out))
+                    (producer.is_waiting, producer.is_open) = (false, true);
+                    producer.flush(id, &mut self.tasks, out);
                 }
                 (Ok(()), None) => (),
-                (Err(error), _) => self.remove(id, error),
+                (Err(error), producer) => {
+                    if producer.is_some_and(|producer| producer.is_open) {
+                        let request_id = out.next_id();
+                        out.request(ClientRequest::CloseProducer { request_id, producer_id: id });
+                    }
+                    self.remove(id, error);
+                }
             }
         }
     }
@@ -252,15 +310,22 @@ fn check_request(request: &ProduceRequest) -> Result<(), Error> {
     if !(-1..=1).contains(&request.acks) {
         return Err(Error::new(Code::InvalidRequiredAcks, "acks must be 0, 1 or all"));
     }
-    if request.transactional_id.is_some() {
-        return Err(Error::new(Code::UnsupportedVersion, NO_TRANSACTIONS));
+    if request.transactional_id.as_ref().is_some_and(|id| id.len() > TRANSACTIONAL_ID_BYTES_MAX) {
+        return Err(Error::new(
+            Code::InvalidRequest,
+            format!("a transactional id has at most {TRANSACTIONAL_ID_BYTES_MAX} bytes"),
+        ));
     }
     Ok(())
 }
 
 /// Returns the batch in an allocation of its own, because the topic caches it.
-fn check_batch(records: &[u8], message_bytes_max: u32) -> Result<Bytes, Error> {
-    let [batch] = <[Bytes; 1]>::try_from(entry::kafka::split(Bytes::copy_from_slice(records))?)
+fn check_batch(records: &[u8], is_transactional: bool, message_bytes_max: u32) -> Result<Bytes, Error> {
+    let mut records = records.to_vec();
+    if is_transactional {
+        entry::kafka::clear_transactional(&mut records)?;
+    }
+    let [batch] = <[Bytes; 1]>::try_from(entry::kafka::split(records.into())?)
         .map_err(|_| Error::new(Code::InvalidRecord, "a request must have exactly one record batch for a partition"))?;
     entry::kafka::validate(&batch, message_bytes_max)?;
     Ok(batch)
@@ -270,8 +335,9 @@ fn first_sequence(batch: &[u8]) -> Option<u32> {
     entry::kafka::sequence_of(EntryFormat::Kafka, batch).map(|sequence| sequence.first)
 }
 
-fn send(producer_id: u64, body: Bytes, out: &mut Output) {
-    let (sequence_id, highest_sequence_id, format, txn) = (0, None, EntryFormat::Kafka, None);
+fn send(producer_id: u64, Checked { body, is_transactional, .. }: Checked, out: &mut Output) {
+    let (sequence_id, highest_sequence_id, format, txn) =
+        (0, None, EntryFormat::Kafka, is_transactional.then_some(TXN_OF_PRODUCER));
     out.request(ClientRequest::Publish(PublishRequest {
         producer_id,
         sequence_id,

@@ -3,7 +3,7 @@
 use crate::errors::{self, Error};
 use crate::task::{AdminMethod, AdminRequest, Call, Reply, Task};
 use api::event::{ClientEvent, ErrorCode, LookupResult};
-use api::group::{GroupError, GroupOp, GroupReply, GroupRequest};
+use api::group::{GroupError, GroupOp, GroupReply, GroupRequest, Isolation};
 use api::nodes::NodeList;
 use api::offsets::{OffsetQuery, Offsets, OffsetsRequest};
 use api::request::{ClientRequest, ListNamespaceRequest};
@@ -114,8 +114,17 @@ impl Scope {
     }
 
     pub(crate) fn group(&self, group: &str, op: GroupOp) -> Task<Result<GroupReply, GroupError>> {
+        self.group_with(Isolation::None, group, op)
+    }
+
+    pub(crate) fn group_with(
+        &self,
+        isolation: Isolation,
+        group: &str,
+        op: GroupOp,
+    ) -> Task<Result<GroupReply, GroupError>> {
         let (namespace, group) = (self.namespace.clone(), group.to_owned());
-        let request = move |request_id| GroupRequest { request_id, namespace, group, op };
+        let request = move |request_id| GroupRequest { request_id, namespace, group, op, isolation };
         call(|id| ClientRequest::Group(Box::new(request(id)))).map(|event| match event {
             Some(ClientEvent::Group(response)) => response.outcome,
             _ => Err(GroupError::Unavailable),

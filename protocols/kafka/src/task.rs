@@ -56,6 +56,8 @@ pub struct AdminReply {
 pub(crate) enum Call {
     /// Builds the request from its id.
     Node(Box<dyn FnOnce(u64) -> ClientRequest + Send>),
+    /// The same for a request that may get no response. Its reply is then [`Reply::Elapsed`].
+    NodeWithin(Duration, Box<dyn FnOnce(u64) -> ClientRequest + Send>),
     Admin(AdminRequest),
     Sleep(Duration),
 }
@@ -198,8 +200,11 @@ impl<T> Tasks<T> {
         let call_id = out.next_id();
         self.calls.insert(call_id, (id, task.replies.len()));
         task.replies.push(None);
+        if let Call::NodeWithin(time, _) = call {
+            out.effects.push(Effect::Timer(call_id, time));
+        }
         out.effects.push(match call {
-            Call::Node(request) => Effect::Request(request(call_id)),
+            Call::Node(request) | Call::NodeWithin(_, request) => Effect::Request(request(call_id)),
             Call::Admin(request) => Effect::Admin(call_id, request),
             Call::Sleep(time) => Effect::Timer(call_id, time),
         });
@@ -218,6 +223,7 @@ pub(crate) fn request_id_of(event: &ClientEvent) -> Option<u64> {
         | ClientEvent::NamespaceTopics { request_id, .. } => Some(*request_id),
         ClientEvent::ProducerReady(ready) => Some(ready.request_id),
         ClientEvent::FoundTopic(found) => Some(found.request_id),
+        ClientEvent::ProducerTxn(response) => Some(response.request_id),
         ClientEvent::Nodes(list) => Some(list.request_id),
         ClientEvent::Offsets(response) => Some(response.request_id),
         ClientEvent::Group(response) => Some(response.request_id),

@@ -109,6 +109,7 @@ pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mu
         | ClientEvent::Connected
         | ClientEvent::Nodes(_)
         | ClientEvent::FoundTopic(_)
+        | ClientEvent::ProducerTxn(_)
         | ClientEvent::Group(_) => (),
         ClientEvent::Offsets(_) | ClientEvent::OffsetReceipt { .. } | ClientEvent::Stored(_) => (),
         // These have fast paths of their own.

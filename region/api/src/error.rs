@@ -1,7 +1,7 @@
 //! The errors of client requests.
 
 /// Why a request failed. Each protocol maps these to its own error codes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum ErrorCode {
     /// Retriable: the client repeats the lookup and tries again.
     NotReady,

@@ -168,6 +168,7 @@ pub enum ClientEvent {
         outcome: Result<u64, BrokerError>,
     },
     Txn(Box<TxnResponse>),
+    ProducerTxn(Box<crate::producer_txn::ProducerTxnResponse>),
 
     Nodes(Box<crate::nodes::NodeList>),
     FoundTopic(Box<crate::topic_id::FoundTopic>),

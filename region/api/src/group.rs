@@ -26,6 +26,18 @@ pub struct GroupRequest {
     /// Ignored by `List`.
     pub group: String,
     pub op: GroupOp,
+    pub isolation: Isolation,
+}
+
+/// How a request relates to transactions.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Isolation {
+    #[default]
+    None,
+    /// A `Commit` takes effect with this producer's open transaction.
+    InTransaction(crate::producer_txn::ProducerEpoch),
+    /// A `FetchOffsets` fails while an open transaction has committed one of its offsets.
+    Stable,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -237,4 +249,8 @@ pub enum GroupError {
     NotFound,
     /// The group's members read the topic.
     Subscribed,
+    /// The producer has no open transaction with offsets in its epoch.
+    FencedProducer,
+    /// Retriable: an open transaction has committed one of the offsets.
+    UnstableOffsets,
 }

@@ -18,6 +18,7 @@ pub mod message_size;
 pub mod nodes;
 pub mod offsets;
 pub mod position;
+pub mod producer_txn;
 pub mod properties;
 pub mod protocol;
 pub mod remote;

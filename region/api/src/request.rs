@@ -100,6 +100,7 @@ pub enum ClientRequest {
         schema: Box<Schema>,
     },
     Txn(Box<crate::txn::TxnRequest>),
+    ProducerTxn(Box<crate::producer_txn::ProducerTxnRequest>),
     ListNodes {
         request_id: u64,
     },

@@ -1,6 +1,8 @@
 //! Transactions: requests of clients, messages between coordinators and topics, and admin operations.
 
-use base::{Position, SubscriptionName, TopicName, TxnId};
+use crate::error::ErrorCode;
+use crate::producer_txn::{ProducerCall, ProducerEpoch, ProducerOutcome, ReplyTo};
+use base::{NamespaceName, Position, SubscriptionName, TopicName, TxnId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -20,6 +22,13 @@ pub fn coordinator_topic(coordinator: u64) -> Option<TopicName> {
 pub fn coordinator_of(topic: &TopicName) -> Option<u64> {
     let index = u64::from(topic.partition().filter(|_| topic.is_coordinator())?);
     (coordinator_topic(index)? == *topic).then_some(index)
+}
+
+/// The coordinator of a transactional id. It stores the id, so this hash (FNV-1a) must never change.
+pub fn coordinator_for(namespace: &NamespaceName, transactional_id: &str) -> u64 {
+    let bytes = [namespace.tenant().as_str(), namespace.local(), transactional_id].into_iter().flat_map(str::bytes);
+    bytes.fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3))
+        % COORDINATORS as u64
 }
 
 /// Why transactions are refused while a region runs several versions.
@@ -96,7 +105,7 @@ impl TxnAction {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TxnMessage {
     pub txn: TxnId,
-    /// The participant.
+    /// The participant; in a `Request` or `Response`, the coordinator's topic.
     pub topic: TopicName,
     pub signal: Signal,
 }
@@ -113,6 +122,10 @@ pub enum Signal {
     Ended,
     /// To the coordinator: reply with `End` unless the transaction is open.
     Resolve,
+    /// To the coordinator: a request of a transactional producer.
+    Request(Box<ProducerCall>),
+    /// To the node of that producer's connection.
+    Response(ReplyTo, ProducerOutcome),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -122,11 +135,14 @@ pub struct Registration {
     pub owner: Option<String>,
     /// When the coordinator aborts it, in Unix milliseconds.
     pub deadline_ms: u64,
+    /// Set if the client names the transaction by its producer id and epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub producer: Option<ProducerEpoch>,
 }
 
 impl TxnMessage {
     pub fn is_for_coordinator(&self) -> bool {
-        !matches!(self.signal, Signal::Register(_) | Signal::End(_))
+        !matches!(self.signal, Signal::Register(_) | Signal::End(_) | Signal::Response(..))
     }
 
     /// The topic whose owner gets the message.
@@ -139,7 +155,10 @@ impl TxnMessage {
         let signal = match &self.signal {
             Signal::Register(wanted) => Signal::Registered { access: wanted.access, refusal: Some(reason.to_owned()) },
             Signal::End(_) => Signal::Ended,
-            Signal::Registered { .. } | Signal::Ended | Signal::Resolve => return None,
+            Signal::Request(call) => {
+                Signal::Response(call.reply_to, Err((ErrorCode::CoordinatorNotFound, reason.to_owned())))
+            }
+            Signal::Registered { .. } | Signal::Ended | Signal::Resolve | Signal::Response(..) => return None,
         };
         Some(Self { signal, ..self })
     }

@@ -3,8 +3,10 @@
 //! A message is dropped if its destination has no owner or has moved. Its sender repeats it.
 
 use crate::router::TopicRouter;
-use api::io::BrokerEffect;
-use api::txn::TxnMessage;
+use api::event::ClientEvent;
+use api::io::{BrokerEffect, ConnId};
+use api::producer_txn::ProducerTxnResponse;
+use api::txn::{Signal, TxnMessage};
 use base::NodeId;
 use context::outbox::Outbox;
 use membership::Owner;
@@ -23,6 +25,11 @@ pub(crate) struct TxnRouting {
 
 impl TxnRouting {
     pub(crate) fn route(&mut self, message: TxnMessage, router: &mut TopicRouter<'_>) {
+        match message.signal {
+            Signal::Response(to, _) if to.node == router.core.options.node => return deliver(message, router),
+            Signal::Response(to, _) => return self.outgoing.entry(to.node).or_default().push(message),
+            _ => (),
+        }
         let Some(to) = message.destination() else { return };
         if router.core.directory.namespace(to.namespace()).is_none() {
             let reason = format!("namespace {} does not exist", to.namespace());
@@ -61,9 +68,16 @@ pub(crate) fn receive(content: &[u8], router: &mut TopicRouter<'_>) {
 }
 
 fn deliver(message: TxnMessage, router: &mut TopicRouter<'_>) {
+    if let Signal::Response(to, outcome) = message.signal {
+        let response = ProducerTxnResponse { request_id: to.request_id, outcome };
+        return router.out.emit(ConnId(to.conn), ClientEvent::ProducerTxn(Box::new(response)));
+    }
     let Some(to) = message.destination() else { return };
+    // A Kafka producer adds a partition or a group before anything else has created its log.
+    let is_first_use = matches!(&message.signal, Signal::Register(wanted) if wanted.producer.is_some())
+        && (to.is_group_coordinator() || router.core.is_existing_partition(&to));
     // A coordinator that was deleted starts empty, and aborts what topics still know of it.
-    let create = match message.is_for_coordinator() {
+    let create = match message.is_for_coordinator() || is_first_use {
         true => CreateTopic::IfAbsent { properties: BTreeMap::new() },
         false => CreateTopic::Never,
     };

@@ -285,6 +285,11 @@ impl BrokerContext {
         self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(6))
     }
 
+    /// Whether every node of the region can read the structures of data format 9.
+    pub fn is_format_9_enabled(&self) -> bool {
+        self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(9))
+    }
+
     /// # Errors
     /// The reason why this region may not store an entry of this format.
     #[inline]

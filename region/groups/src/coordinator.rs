@@ -12,6 +12,7 @@ mod consumer_tests;
 mod random_tests;
 #[cfg(test)]
 mod tests;
+pub(crate) mod txn_offsets;
 
 use crate::consumer::store as consumer_rows;
 use crate::consumer_requests;

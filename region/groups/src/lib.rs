@@ -27,6 +27,7 @@ use api::group::{GroupError, GroupReply, Partition};
 use api::io::ConnId;
 use api::topic_id::TopicInfo;
 pub use coordinator::Coordinator;
+pub use coordinator::txn_offsets::TxnOffsets;
 
 pub type Outcome = Result<GroupReply, GroupError>;
 

@@ -46,6 +46,8 @@ pub const ITEMS_MAX: usize = 10_000;
 pub const GROUPS_MAX: usize = 10_000;
 /// The members and offsets of all groups of one namespace.
 pub const NAMESPACE_BYTES_MAX: usize = 32 << 20;
+/// The offsets of all open transactions of one namespace. One transaction has at most [`OFFSETS_BYTES_MAX`].
+pub const PENDING_BYTES_MAX: usize = 8 << 20;
 /// Responses that wait for the log.
 pub const WAITING_MAX: usize = 10_000;
 /// The size of those responses and of the writes that they wait for.

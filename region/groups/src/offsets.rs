@@ -19,6 +19,9 @@ pub(crate) fn row_bytes(key: &[u8], value: &[u8]) -> usize {
     ROW_OVERHEAD_BYTES + key.len() + value.len()
 }
 
+/// Encoded offsets, by key.
+pub(crate) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
+
 /// A group's offsets during one request.
 pub(crate) struct Offsets<'a> {
     pub group: &'a str,
@@ -36,8 +39,28 @@ impl Offsets<'_> {
         offsets: Vec<(Partition, CommittedOffset)>,
         step: &Step,
     ) -> Vec<Result<(), GroupError>> {
+        let (outcomes, new) = self.check(offsets, step);
+        self.store(&new);
+        outcomes
+    }
+
+    /// Stores committed offsets, also those of a transaction.
+    pub(crate) fn store(&mut self, new: &Rows) {
+        for (key, value) in new {
+            *self.bytes =
+                *self.bytes + row_bytes(key, value) - self.table.get(key).map_or(0, |old| row_bytes(key, old));
+        }
+        self.table.write(&new.iter().map(|(key, value)| Change::Put(key, value)).collect::<Vec<_>>());
+    }
+
+    /// The outcome for each offset, and the rows of those that may be stored.
+    pub(crate) fn check(
+        &mut self,
+        offsets: Vec<(Partition, CommittedOffset)>,
+        step: &Step,
+    ) -> (Vec<Result<(), GroupError>>, Rows) {
         let bytes_max = OFFSETS_BYTES_MAX.min(*self.bytes + step.room).max(*self.bytes);
-        let mut new: BTreeMap<Vec<u8>, Vec<u8>> = BTreeMap::new();
+        let (mut new, mut total) = (Rows::new(), *self.bytes);
         let commit_one = |(partition, committed): (Partition, CommittedOffset)| {
             self.authorize(&partition)?;
             let incarnation = self.catalog.incarnation(&partition).ok_or(GroupError::UnknownPartition)?;
@@ -47,18 +70,17 @@ impl Offsets<'_> {
             let key = rows::offset_key(self.group, &partition);
             let value = OffsetRow { committed, incarnation, committed_ms: step.now.wall_ms }.encode();
             let old = new.get(&key).map(Vec::as_slice).or_else(|| self.table.get(&key));
-            let bytes = *self.bytes + row_bytes(&key, &value) - old.map_or(0, |old| row_bytes(&key, old));
+            let bytes = total + row_bytes(&key, &value) - old.map_or(0, |old| row_bytes(&key, old));
             if bytes > bytes_max {
                 return Err(GroupError::Full);
             }
-            *self.bytes = bytes;
+            total = bytes;
             *self.traffic += row_bytes(&key, &value);
             new.insert(key, value);
             Ok(())
         };
         let outcomes = offsets.into_iter().map(commit_one).collect();
-        self.table.write(&new.iter().map(|(key, value)| Change::Put(key, value)).collect::<Vec<_>>());
-        outcomes
+        (outcomes, new)
     }
 
     fn authorize(&self, partition: &Partition) -> Result<(), GroupError> {

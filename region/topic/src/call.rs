@@ -112,7 +112,9 @@ impl TopicCall {
             Self::Group(call) => call.fail(api::group::GroupError::NotCoordinator, out),
             // After any other error the sender repeats the message.
             Self::Txn(message) => {
-                if let Some(reply) = message.refused(reason).filter(|_| code == ErrorCode::TopicNotFound) {
+                let is_final =
+                    code == ErrorCode::TopicNotFound || matches!(message.signal, api::txn::Signal::Request(_));
+                if let Some(reply) = message.refused(reason).filter(|_| is_final) {
                     out.notify(TopicEvent::Txn(Box::new(reply)));
                 }
             }

@@ -3,7 +3,7 @@
 //! **States**  Loading (requests wait) → Running; or Corrupt (requests fail).
 
 use crate::call::reply::{fail, reply};
-use crate::call::txn::{Action, CoordinatorCall, respond, respond_moved};
+use crate::call::txn::{Action, CoordinatorCall, respond, respond_moved, respond_to_producer};
 use crate::data_path::DataPath;
 use crate::log::completion::Completion;
 use crate::table_log::{TableLoad, TableWriter};
@@ -11,13 +11,14 @@ use crate::{TopicEnv, WAITERS_MAX};
 use api::admin_command::{AdminReply, FailureKind};
 use api::event::ErrorCode;
 use api::io::{AdminId, BrokerEffect};
-use api::txn::{CoordinatorOp, CoordinatorStats, Outcome, TxnMessage};
+use api::producer_txn::{ProducerOp, ProducerReply};
+use api::txn::{CoordinatorOp, CoordinatorStats, Outcome, Signal, TxnMessage};
 use base::{Mono, Now};
 use context::broker_context::LOG_FULL;
 use context::outbox::TopicEvent;
 use std::time::Duration;
 use table::CorruptEntry;
-use txn::coordinator::{Call, Coordinator, Effect, Requester};
+use txn::coordinator::{Call, Coordinator, Effect, Producers, Requester};
 
 /// Transactions in one reply to an admin request.
 const LISTED_MAX: u32 = 1_000;
@@ -33,7 +34,7 @@ pub(crate) enum CoordinatorInput {
 #[derive(Debug)]
 enum State {
     Loading { id: u64, load: TableLoad, waiting: Vec<CoordinatorInput> },
-    Running { coordinator: Box<Coordinator>, writer: TableWriter },
+    Running { coordinator: Box<Coordinator>, producers: Producers, writer: TableWriter },
     Corrupt(String),
 }
 
@@ -60,7 +61,19 @@ impl CoordinatorHost {
 
     pub(crate) fn handle(&mut self, input: CoordinatorInput, env: &mut TopicEnv<'_>) {
         match (self.0.as_deref_mut(), input) {
-            (Some(State::Running { coordinator, .. }), input) => match input {
+            (Some(State::Running { coordinator, producers, .. }), input) => match input {
+                CoordinatorInput::Message(TxnMessage { txn, signal: Signal::Request(call), .. }) => {
+                    let outcome = match call.op {
+                        ProducerOp::Init { .. } | ProducerOp::Add { .. } if env.core.is_log_full() => {
+                            Some(Err((ErrorCode::Storage, LOG_FULL.to_owned())))
+                        }
+                        _ => producers.handle(&call, coordinator, env.now),
+                    };
+                    if let Some(Ok(ProducerReply::Ids(ids))) = &outcome {
+                        env.out.work.add(ids.len() as u64);
+                    }
+                    outcome.into_iter().for_each(|outcome| respond_to_producer(call.reply_to, txn, outcome, env.out));
+                }
                 CoordinatorInput::Call(call) => handle_call(coordinator, *call, env),
                 CoordinatorInput::Message(message) => coordinator.handle_message(message),
                 CoordinatorInput::Admin(id, op) => handle_admin(coordinator, id, &op, env),
@@ -77,7 +90,7 @@ impl CoordinatorHost {
 
     /// Exchanges entries with the log, and executes the coordinator's effects.
     pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let Some(State::Running { coordinator, writer }) = self.0.as_deref_mut() else { return };
+        let Some(State::Running { coordinator, writer, .. }) = self.0.as_deref_mut() else { return };
         writer.confirm(coordinator.table_mut(), path.log, env);
         coordinator.handle_durable(env.now);
         writer.append(coordinator.table_mut(), path, env);
@@ -111,13 +124,12 @@ impl CoordinatorHost {
         match self.0.as_deref_mut() {
             Some(State::Loading { id, load, .. }) => {
                 let Some(table) = load.advance(path.log, env).transpose() else { return };
-                let state =
-                    match table.and_then(|table| Coordinator::open(*id, env.core.options.region, table, env.now)) {
-                        Ok(coordinator) => {
-                            State::Running { coordinator: Box::new(coordinator), writer: TableWriter::default() }
-                        }
-                        Err(error) => corrupt(*id, error, env),
-                    };
+                let opened = table.and_then(|table| {
+                    let mut coordinator = Box::new(Coordinator::open(*id, env.core.options.region, table, env.now)?);
+                    let producers = Producers::open(&mut coordinator)?;
+                    Ok(State::Running { coordinator, producers, writer: TableWriter::default() })
+                });
+                let state = opened.unwrap_or_else(|error| corrupt(*id, error, env));
                 self.finish_loading(state, env);
             }
             Some(State::Running { coordinator, .. }) => coordinator.on_deadline(env.now),
@@ -153,6 +165,9 @@ fn reject(input: CoordinatorInput, reason: &str, env: &mut TopicEnv<'_>) {
     match input {
         CoordinatorInput::Call(call) => respond_moved(call.call.requester, call.txn, reason, env.out),
         CoordinatorInput::Admin(id, _) => fail(env.out, id, FailureKind::Unavailable, reason),
+        CoordinatorInput::Message(TxnMessage { txn, signal: Signal::Request(call), .. }) => {
+            respond_to_producer(call.reply_to, txn, Err((ErrorCode::CoordinatorNotFound, reason.to_owned())), env.out);
+        }
         CoordinatorInput::Message(_) => (), // Its sender repeats it.
     }
 }

@@ -5,16 +5,18 @@
 use crate::TopicEnv;
 use crate::call::group::{GroupCall, respond};
 use crate::data_path::DataPath;
+use crate::log::TopicLog;
 use crate::log::completion::Completion;
 use crate::table_log::{TableLoad, TableWriter};
-use api::group::{GroupError, GroupRequest, Partition, coordinator_topic};
+use api::group::{GroupError, GroupOp, GroupRequest, Isolation, Partition, coordinator_topic};
 use api::io::BrokerEffect;
 use api::topic_id::TopicInfo;
-use base::{Mono, NamespaceName, SubscriptionName, TopicName};
+use api::txn::{Access, Outcome};
+use base::{Mono, NamespaceName, SubscriptionName, TopicName, TxnId};
 use context::BrokerContext;
-use groups::{Catalog, Coordinator, Incarnation};
+use groups::{Catalog, Coordinator, Incarnation, TxnOffsets};
 use table::CorruptEntry;
-use tenancy::{Caller, Object, Operation, OwnedCaller};
+use tenancy::{Authorization, Caller, Object, Operation, OwnedCaller};
 
 /// Requests that wait for the table. They are handled in one step.
 const LOADING_WAITERS_MAX: usize = 256;
@@ -22,7 +24,7 @@ const LOADING_WAITERS_MAX: usize = 256;
 #[derive(Debug)]
 enum State {
     Loading { load: TableLoad, waiting: Vec<GroupCall> },
-    Running { coordinator: Box<Coordinator>, writer: TableWriter },
+    Running { coordinator: Box<Coordinator>, txns: TxnOffsets, writer: TableWriter },
     Corrupt,
 }
 
@@ -36,14 +38,28 @@ impl GroupHost {
         self.0 = path.log.name.is_group_coordinator().then(loading);
     }
 
-    pub(crate) fn handle(&mut self, call: GroupCall, env: &mut TopicEnv<'_>) {
+    pub(crate) fn handle(&mut self, call: GroupCall, log: &TopicLog, env: &mut TopicEnv<'_>) {
         match self.0.as_deref_mut() {
-            Some(State::Running { coordinator, .. }) => {
+            Some(State::Running { coordinator, txns, .. }) => {
                 let to = call.requester();
-                let GroupRequest { namespace, group, op, .. } = call.request;
+                let GroupRequest { namespace, group, op, isolation, .. } = call.request;
                 let caller = call.caller.as_ref().map(OwnedCaller::as_caller);
                 env.out.work.add(1 + op.items() as u64);
-                coordinator.handle(to, group, op, &Namespace { name: &namespace, caller, core: env.core }, env.now);
+                let catalog = Namespace { name: &namespace, caller, core: env.core };
+                match (isolation, &op) {
+                    (Isolation::InTransaction(producer), _) => {
+                        let owner = caller.filter(|_| env.core.authorization != Authorization::Off);
+                        let role = owner.map(|caller| caller.original.unwrap_or(caller.principal).role.as_str());
+                        let txn = log.txns.check_producer(producer, Access::Acknowledge, role).ok();
+                        txns.add(txn, (to, group, op), coordinator, &catalog, env.now);
+                    }
+                    (Isolation::Stable, GroupOp::FetchOffsets(wanted))
+                        if !txns.are_stable(&group, wanted.as_deref()) =>
+                    {
+                        respond(to, Err(GroupError::UnstableOffsets), env.out);
+                    }
+                    _ => coordinator.handle(to, group, op, &catalog, env.now),
+                }
             }
             Some(State::Loading { waiting, .. }) if waiting.len() < LOADING_WAITERS_MAX => waiting.push(call),
             Some(State::Loading { .. } | State::Corrupt) => call.fail(GroupError::Unavailable, env.out),
@@ -51,10 +67,20 @@ impl GroupHost {
         }
     }
 
+    /// Applies a transaction's outcome to its offsets. While the table loads it is dropped, and its sender repeats it.
+    pub(crate) fn end_txn(&mut self, txn: TxnId, outcome: Outcome, log: &TopicLog, env: &TopicEnv<'_>) {
+        if let Some(State::Running { coordinator, txns, .. }) = self.0.as_deref_mut() {
+            let catalog = Namespace { name: log.name.namespace(), caller: None, core: env.core };
+            txns.end(txn, outcome, coordinator, &catalog, env.now);
+        }
+    }
+
     /// Exchanges entries with the log, and sends the responses.
     pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let Some(State::Running { coordinator, writer }) = self.0.as_deref_mut() else { return };
+        let Some(State::Running { coordinator, txns, writer }) = self.0.as_deref_mut() else { return };
         writer.confirm(coordinator.table_mut(), path.log, env);
+        // Only now may the topic tell the transaction's coordinator that it has ended.
+        txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| path.log.txns.end(txn, outcome));
         writer.append(coordinator.table_mut(), path, env);
         coordinator.take_responses().into_iter().for_each(|(to, outcome)| respond(to, outcome, env.out));
     }
@@ -93,7 +119,11 @@ impl GroupHost {
         env: &mut TopicEnv<'_>,
     ) {
         let state = match opened {
-            Ok(coordinator) => State::Running { coordinator: Box::new(coordinator), writer: TableWriter::default() },
+            Ok(coordinator) => State::Running {
+                txns: TxnOffsets::open(&coordinator),
+                coordinator: Box::new(coordinator),
+                writer: TableWriter::default(),
+            },
             Err(error) => {
                 let namespace = path.log.name.namespace();
                 let text = format!(
@@ -105,7 +135,7 @@ impl GroupHost {
             }
         };
         if let Some(State::Loading { waiting, .. }) = self.0.replace(Box::new(state)).map(|old| *old) {
-            waiting.into_iter().for_each(|call| self.handle(call, env));
+            waiting.into_iter().for_each(|call| self.handle(call, path.log, env));
         }
     }
 

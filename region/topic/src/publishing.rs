@@ -23,6 +23,7 @@ use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::client_library::ClientLibrary;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::producer_txn::TXN_OF_PRODUCER;
 use api::request::PublishRequest;
 use api::txn::Access;
 use base::EntryData;
@@ -114,14 +115,17 @@ impl Publishing {
                 return Ok(None);
             }
         };
+        if hints.format == EntryFormat::Kafka
+            && request.txn.is_none_or(|txn| txn == TXN_OF_PRODUCER)
+            && env.out.wire_protocol(key.conn).is_none()
+        {
+            return self.accept_kafka(key, (request, &hints), charge, log, links, env);
+        }
         if let Some(txn) = request.txn
             && let Err(error) = log.txns.check(txn, Access::Publish, self.role_of(key))
         {
             self.reject_transactional(key, request, error, log, links, env);
             return Ok(None);
-        }
-        if hints.format == EntryFormat::Kafka && request.txn.is_none() && env.out.wire_protocol(key.conn).is_none() {
-            return self.accept_kafka(key, (request, &hints), charge, log, links, env);
         }
         let bytes = request.body.len() as u64;
         self.admit_publish(key, (hints.num_messages, bytes), false, charge, log, env)?;

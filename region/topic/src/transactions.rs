@@ -66,7 +66,9 @@ impl Transactions {
                 }
             }
             Signal::End(outcome) => log.txns.end(txn, outcome),
-            Signal::Registered { .. } | Signal::Ended | Signal::Resolve => (),
+            Signal::Registered { .. } | Signal::Ended | Signal::Resolve | Signal::Request(_) | Signal::Response(..) => {
+                ()
+            }
         }
     }
 

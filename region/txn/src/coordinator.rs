@@ -16,7 +16,9 @@
 //!
 //! **Tests**  `coordinator/tests.rs`; `chaos/sim` checks atomicity and isolation in whole regions.
 
+mod id_store;
 mod outcomes;
+mod producers;
 mod quotas;
 mod rows;
 #[cfg(test)]
@@ -25,9 +27,11 @@ mod transaction;
 
 use api::event::{BrokerError, ErrorCode};
 use api::io::{AdminId, ConnId};
+use api::producer_txn::{ProducerEpoch, ReplyTo};
 use api::txn::{CoordinatorStats, Outcome, Signal, TxnActionKind, TxnInfo, TxnMessage, TxnStatus};
 use base::{Mono, Now, RegionId, TxnId};
 use outcomes::Outcomes;
+pub use producers::Producers;
 use quotas::Quotas;
 pub use rows::Member;
 use rows::{Header, member_key, txn_key};
@@ -47,8 +51,14 @@ const DUE_AT_ONCE_MAX: usize = 256;
 /// Who waits for the result of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Requester {
-    Client { conn: ConnId, request_id: u64, kind: TxnActionKind },
+    Client {
+        conn: ConnId,
+        request_id: u64,
+        kind: TxnActionKind,
+    },
     Admin(AdminId),
+    /// A transactional producer, and its epoch after a success.
+    Producer(ReplyTo, ProducerEpoch),
 }
 
 /// A request, with the identity behind it.
@@ -139,24 +149,34 @@ impl Coordinator {
     // ---- requests ----
 
     pub fn begin(&mut self, call: Call, timeout_ms: u64, now: Now) {
-        let allowed = check_timeout(timeout_ms)
-            .and_then(|()| self.check_backlog())
-            .and_then(|()| self.quotas.check(call.role.as_ref(), 1, 0));
-        if let Err(error) = allowed {
-            return self.reject(call.requester, self.id_of(0), error);
+        match self.create(call.role, None, timeout_ms, now) {
+            Ok((txn, version)) => self.defer(version, Effect::Respond { to: call.requester, txn, result: Ok(()) }),
+            Err(error) => self.reject(call.requester, self.id_of(0), error),
         }
+    }
+
+    fn create(
+        &mut self,
+        owner: Option<String>,
+        producer: Option<ProducerEpoch>,
+        timeout_ms: u64,
+        now: Now,
+    ) -> Result<(TxnId, Version), BrokerError> {
+        check_timeout(timeout_ms)?;
+        self.check_backlog()?;
+        self.quotas.check(owner.as_ref(), 1, 0)?;
         self.stats.last_sequence += 1;
         self.stats.created_total += 1;
         let txn = self.id_of(self.stats.last_sequence);
         let deadline_ms = now.wall_ms + if timeout_ms == 0 { TIMEOUT_DEFAULT_MS } else { timeout_ms };
-        let header = Header { owner: call.role, opened_ms: now.wall_ms, deadline_ms, outcome: None };
+        let header = Header { owner, opened_ms: now.wall_ms, deadline_ms, outcome: None, producer };
         let version = self.table.write(&[
             Change::Put(rows::LAST_SEQUENCE, &txn.sequence.to_be_bytes()),
             Change::Put(&txn_key(txn.sequence), &header.encode()),
         ]);
         self.quotas.charge(header.owner.as_ref(), 1, 0);
         self.keep(Transaction::new(txn, header, version, now));
-        self.defer(version, Effect::Respond { to: call.requester, txn, result: Ok(()) });
+        Ok((txn, version))
     }
 
     /// Adds topics or subscriptions, on which the caller has the permission, and responds once each has registered.
@@ -176,7 +196,9 @@ impl Coordinator {
                 self.quotas.charge(txn.header.owner.as_ref(), 0, bytes);
             }
             members.iter().for_each(|member| txn.add_member(member.clone()));
-            let responses = txn.register(call.requester, &members, now, &mut self.effects);
+            let mut registrations = Vec::new();
+            let responses = txn.register(call.requester, &members, now, &mut registrations);
+            self.defer_all(txn.created, registrations); // I4
             self.defer_all(txn.version, responses);
         }
         self.keep(txn);
@@ -305,7 +327,7 @@ impl Coordinator {
             }
             Signal::Ended => txn.handle_ended(&topic),
             Signal::Resolve => txn.handle_resolve(topic, &mut self.effects),
-            Signal::Register(_) | Signal::End(_) => (),
+            Signal::Register(_) | Signal::End(_) | Signal::Request(_) | Signal::Response(..) => (),
         }
         self.keep(txn);
     }
@@ -323,7 +345,7 @@ impl Coordinator {
             Outcome::Abort => self.stats.aborted_total += 1,
         }
         // I2. If this write is lost, the next owner delivers the same decision again.
-        self.effects.extend(txn.requesters().map(|to| Effect::Respond { to, txn: txn.id, result: Ok(()) }));
+        txn.requesters().for_each(|to| self.defer(txn.version, Effect::Respond { to, txn: txn.id, result: Ok(()) }));
     }
 
     // ---- bookkeeping ----
@@ -374,8 +396,10 @@ impl Coordinator {
             let Some(mut txn) = self.take(sequence) else { continue };
             if txn.header.outcome.is_none() && txn.expires <= now.mono {
                 self.time_out(&mut txn);
-            } else {
+            } else if self.table.is_durable(txn.created) {
                 txn.retry(now, &mut self.effects);
+            } else {
+                txn.retry(now, &mut Vec::new()); // I4: no topic may learn the id yet.
             }
             self.keep(txn);
         }

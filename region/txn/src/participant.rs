@@ -32,6 +32,7 @@ pub use positions::{PositionSet, Run};
 use acks::Conflict;
 use api::client::ConsumerKey;
 use api::event::{BrokerError, ErrorCode};
+use api::producer_txn::ProducerEpoch;
 use api::txn::{Access, OpenTxn, Outcome, Registration};
 use base::{Effects, Mono, Now, Position, TxnId, earliest};
 use journal::Journal;
@@ -78,6 +79,7 @@ pub struct Totals {
 #[derive(Debug, Default)]
 pub struct Participant {
     open: BTreeMap<TxnId, Open>,
+    by_producer: BTreeSet<(ProducerEpoch, TxnId)>,
     ending: BTreeMap<TxnId, Outcome>,
     /// The first entry of each transaction whose outcome is not durable (I2).
     unstable: BTreeMap<Position, TxnId>,
@@ -192,6 +194,7 @@ impl Participant {
         }
         let open = self.open.entry(txn).or_insert_with(|| Open::new(&wanted, now, RESOLVE_AFTER));
         self.resolves.insert((open.resolve_at, txn));
+        self.by_producer.extend(open.producer.map(|producer| (producer, txn)));
         let access = wanted.access;
         if open.registered[access as usize].is_none() {
             let push = self.journal.push(vec![Record::Registered { txn, registration: wanted, after: last }.put()]);
@@ -219,6 +222,29 @@ impl Participant {
              the topic since that was created; use a new transaction"
         );
         Err((ErrorCode::NotAllowed, text))
+    }
+
+    /// Like [`Self::check`], for the transaction of a producer's epoch, which it returns.
+    ///
+    /// # Errors
+    /// `ProducerFenced`.
+    pub fn check_producer(
+        &self,
+        producer: ProducerEpoch,
+        access: Access,
+        role: Option<&str>,
+    ) -> Result<TxnId, BrokerError> {
+        // The newest, because a repeated registration can arrive after its transaction has finished.
+        let last = TxnId { coordinator: u64::MAX, sequence: u64::MAX };
+        let newest = self.by_producer.range((producer, TxnId::default())..=(producer, last)).next_back();
+        newest.map(|(_, txn)| *txn).filter(|txn| self.check(*txn, access, role).is_ok()).ok_or_else(|| {
+            let ProducerEpoch { id, epoch } = producer;
+            let text = format!(
+                "producer {id} has no open transaction on this topic in epoch {epoch}: it has ended, timed out or was \
+                 fenced; abort it"
+            );
+            (ErrorCode::ProducerFenced, text)
+        })
     }
 
     // ---- publishing ----
@@ -359,6 +385,7 @@ impl Participant {
         self.journal.push(changes);
         self.journal.notify(Notice::Ended { txn, outcome, first: open.first });
         self.resolves.remove(&(open.resolve_at, txn));
+        open.producer.map(|producer| self.by_producer.remove(&(producer, txn)));
         self.open.remove(&txn);
         self.ending.remove(&txn);
         EndStep::Done

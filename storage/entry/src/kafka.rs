@@ -14,7 +14,9 @@ mod from_pulsar;
 #[cfg(test)]
 mod tests;
 
-pub use crate::record_batch::{Batch, Builder, HEADERS_MAX, ProducerSequence, RECORDS_BYTES_MAX, Record};
+pub use crate::record_batch::{
+    Batch, Builder, HEADERS_MAX, ProducerSequence, RECORDS_BYTES_MAX, Record, clear_transactional,
+};
 pub use from_pulsar::{CHUNK, COMPRESSION, ENCRYPTED};
 
 use crate::error::EntryError;

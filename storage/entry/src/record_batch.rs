@@ -91,6 +91,21 @@ fn write_checksum(body: &mut [u8]) {
     body[CRC_AT..ATTRIBUTES_AT].copy_from_slice(&checksum.to_be_bytes());
 }
 
+/// Turns the batch of a transactional producer into an ordinary one. The log has no markers, so no reader may wait for one.
+///
+/// # Errors
+/// It is corrupt, or not transactional.
+pub fn clear_transactional(body: &mut [u8]) -> Result<(), EntryError> {
+    let Batch { attributes, sequence, .. } = Batch::parse(body)?;
+    verify_checksum(body)?;
+    if attributes & TRANSACTIONAL == 0 || sequence.is_none() {
+        return Err(EntryError::InvalidBatch("its request has a transactional id, but it is not transactional"));
+    }
+    body[ATTRIBUTES_AT..LAST_DELTA_AT].copy_from_slice(&(attributes & !TRANSACTIONAL).to_be_bytes());
+    write_checksum(body);
+    Ok(())
+}
+
 /// Appends a parsed or built batch so that it covers `offsets` offsets from `first`, without a leader epoch.
 pub(crate) fn append_at(body: &[u8], first: u64, offsets: u32, out: &mut BytesMut) {
     let start = out.len();
@@ -139,7 +154,7 @@ impl<'a> Batch<'a> {
     /// The checks of a new batch that need only its header.
     pub(crate) fn check_header(&self) -> Result<(), EntryError> {
         if self.attributes & (TRANSACTIONAL | CONTROL) != 0 {
-            return Err(EntryError::InvalidBatch("Kafka transactions are not supported; remove transactional.id"));
+            return Err(EntryError::InvalidBatch("it is a control batch, or transactional without a transactional id"));
         }
         if self.count == 0 {
             return Err(EntryError::InvalidBatch("it has no records"));

@@ -114,6 +114,7 @@ fn refuse_all(session: &mut Session, mut effects: Vec<Effect>) -> Effect {
                     | ClientRequest::Lookup { request_id, .. }
                     | ClientRequest::ListNodes { request_id } => request_id,
                     ClientRequest::ListNamespace(request) => request.request_id,
+                    ClientRequest::ProducerTxn(request) => request.request_id,
                     ClientRequest::Group(request) => request.request_id,
                     other => panic!("{other:?}"),
                 };

@@ -216,6 +216,7 @@ impl Clients {
             }
 
             Request::Txn(request) => self.transactions.handle(conn, *request, env),
+            Request::ProducerTxn(request) => crate::session::producer_txns::handle(conn, *request, env),
             Request::ListNodes { request_id } => crate::session::nodes::list(conn, request_id, env),
             Request::Offsets(request) => crate::session::offsets::handle(conn, *request, env),
             Request::Group(request) => crate::session::groups::handle(conn, *request, env),

@@ -34,6 +34,7 @@ pub(crate) mod listing;
 pub(crate) mod lookup;
 mod nodes;
 mod offsets;
+mod producer_txns;
 pub(crate) mod schema;
 pub(crate) mod table;
 #[cfg(test)]

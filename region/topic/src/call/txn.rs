@@ -7,9 +7,10 @@ use api::admin_command::{AdminReply, FailureKind};
 use api::client_library::ClientLibrary;
 use api::event::{BrokerError, ClientEvent, ErrorCode, TxnResponse};
 use api::io::{BrokerEffect, ClientEffect};
-use api::txn::{Outcome, TxnActionKind};
+use api::producer_txn::{ProducerOutcome, ProducerReply, ReplyTo};
+use api::txn::{Outcome, Signal, TxnActionKind, TxnMessage, coordinator_topic};
 use base::TxnId;
-use context::outbox::Outbox;
+use context::outbox::{Outbox, TopicEvent};
 
 /// A request whose topics are parsed and authorized.
 #[derive(Debug)]
@@ -39,6 +40,9 @@ pub fn respond(to: Requester, txn: TxnId, result: Result<(), BrokerError>, out: 
             };
             fail(out, id, kind, text);
         }
+        (Requester::Producer(to, next), result) => {
+            respond_to_producer(to, txn, result.map(|()| ProducerReply::Done(next)), out)
+        }
         // The Go client looks a coordinator up again only when its connection closes, and then repeats the request.
         (Requester::Client { conn, kind, .. }, Err((ErrorCode::CoordinatorNotFound, reason)))
             if kind != TxnActionKind::Connect && out.library(conn) == ClientLibrary::Go =>
@@ -48,6 +52,12 @@ pub fn respond(to: Requester, txn: TxnId, result: Result<(), BrokerError>, out: 
         (Requester::Client { conn, request_id, kind }, result) => {
             out.emit(conn, ClientEvent::Txn(Box::new(TxnResponse { request_id, kind, txn, result })));
         }
+    }
+}
+
+pub(crate) fn respond_to_producer(to: ReplyTo, txn: TxnId, outcome: ProducerOutcome, out: &mut Outbox) {
+    if let Some(topic) = coordinator_topic(txn.coordinator) {
+        out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn, topic, signal: Signal::Response(to, outcome) })));
     }
 }
 

@@ -62,11 +62,11 @@ pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     }
     topic.settle_compacted(env);
     let path = &mut data_path!(topic);
+    topic.groups.settle(path, env); // It ends transactions.
     topic.transactions.settle(path, env);
     path.log.apply_offload(env);
     topic.delayed.settle(path, env);
     topic.coordinator.settle(path, env);
-    topic.groups.settle(path, env);
 }
 
 /// Offers a completion to each component until one takes it.

@@ -167,9 +167,14 @@ impl Topic {
             TopicCall::Txn(message) if message.is_for_coordinator() => {
                 self.coordinator.handle(CoordinatorInput::Message(*message), env)
             }
-            TopicCall::Txn(message) => self.transactions.handle_message(*message, &mut data_path!(self), env),
+            TopicCall::Txn(message) => match message.signal {
+                api::txn::Signal::End(outcome) if self.log.name.is_group_coordinator() => {
+                    self.groups.end_txn(message.txn, outcome, &self.log, env)
+                }
+                _ => self.transactions.handle_message(*message, &mut data_path!(self), env),
+            },
             TopicCall::Coordinator(call) => self.coordinator.handle(CoordinatorInput::Call(call), env),
-            TopicCall::Group(call) => self.groups.handle(*call, env),
+            TopicCall::Group(call) => self.groups.handle(*call, &self.log, env),
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, origin } => {
                 self.replication.handle_link_open(from, link, origin, &mut self.log, &mut self.subs, env)

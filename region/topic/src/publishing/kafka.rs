@@ -9,7 +9,9 @@ use crate::publishing::queue::{NewEntry, Source};
 use crate::publishing::{AcceptedPublish, Publishing};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
+use api::producer_txn::ProducerEpoch;
 use api::request::PublishRequest;
+use api::txn::Access;
 use context::limits::{Charge, Throttle};
 use entry::{EntryView, kafka};
 
@@ -25,8 +27,13 @@ impl Publishing {
         env: &mut TopicEnv<'_>,
     ) -> Result<Option<AcceptedPublish>, Throttle> {
         let sequence = kafka::sequence_of(request.format, &request.body);
-        let result = match sequence.map_or(Ok(DedupResult::New), |sequence| log.state.idempotence.check(sequence)) {
-            Ok(result) => result,
+        let txn = request.txn.map(|_| {
+            let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch });
+            log.txns.check_producer(producer.unwrap_or_default(), Access::Publish, self.role_of(key))
+        });
+        let result = sequence.map_or(Ok(DedupResult::New), |sequence| log.state.idempotence.check(sequence));
+        let (txn, result) = match txn.transpose().and_then(|txn| Ok((txn, result?))) {
+            Ok(checked) => checked,
             Err(error) => {
                 self.queue.reject_in_order(key, request, error, log, links, env);
                 return Ok(None);
@@ -35,7 +42,7 @@ impl Publishing {
         let bytes = request.body.len() as u64;
         self.admit_publish(key, (hints.num_messages, bytes), sequence.is_some(), charge, log, env)?;
         self.count_publish(key, hints, bytes, log, env);
-        let source = Source::Kafka { key, sequence };
+        let source = Source::Kafka { key, sequence, is_transactional: txn.is_some() };
         if result == DedupResult::Duplicate {
             self.queue.respond_in_order(source, bytes, log, links, env);
             return Ok(None);
@@ -43,7 +50,7 @@ impl Publishing {
         if let Some(sequence) = sequence {
             log.state.idempotence.push(sequence);
         }
-        let entry = NewEntry::new(request.body.clone(), hints, None, None, env.core);
+        let entry = NewEntry::new(request.body.clone(), hints, None, txn, env.core);
         Ok(Some(AcceptedPublish { source, entry, is_conflict: false }))
     }
 }

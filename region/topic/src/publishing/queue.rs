@@ -64,6 +64,7 @@ pub enum Source {
     Kafka {
         key: ProducerKey,
         sequence: Option<ProducerSequence>,
+        is_transactional: bool,
     },
     /// A client whose message is rejected. The error follows the responses to its earlier messages.
     Rejected {
@@ -336,10 +337,10 @@ impl PublishQueue {
                 let response = ProducerResponse { key, kind, on_close: pending.on_close };
                 self.respond_to_client(response, only, pending.since, log, env);
             }
-            Source::Kafka { key, sequence } => {
+            Source::Kafka { key, sequence, is_transactional } => {
                 let offset = pending.stored.map(|own| own.head.first_index());
                 let offset = offset.or_else(|| log.state.idempotence.as_used()?.offset_of(sequence?));
-                let kind = ResponseKind::Offset { position, offset };
+                let kind = ResponseKind::Offset { position, offset, is_transactional };
                 let response = ProducerResponse { key, kind, on_close: pending.on_close };
                 self.respond_to_client(response, None, pending.since, log, env);
             }

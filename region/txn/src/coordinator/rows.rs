@@ -6,9 +6,11 @@
 //! | `t`, sequence number | the [`Header`] of an unfinished transaction, as JSON |
 //! | `t`, sequence number, a [`Member`] as JSON | empty |
 //! | `o`, block number | outcomes (`outcomes`) |
+//! | `i`, namespace, id | a transactional id (`id_store`) |
 //!
 //! Numbers are big-endian u64. A sequence number has the region's number in bits 45–52, so it is safe in JSON.
 
+use api::producer_txn::ProducerEpoch;
 use api::txn::{Access, Outcome};
 use base::{RegionId, SubscriptionName, TopicName};
 use serde::{Deserialize, Serialize};
@@ -29,6 +31,8 @@ pub(super) struct Header {
     pub opened_ms: u64,
     pub deadline_ms: u64,
     pub outcome: Option<Outcome>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub producer: Option<ProducerEpoch>,
 }
 
 impl Header {

@@ -32,6 +32,8 @@ pub(super) struct Transaction {
     pub header: Header,
     /// The table's entry with its latest change.
     pub version: Version,
+    /// The entry with its first row.
+    pub created: Version,
     pub expires: Mono,
     pub member_bytes: u64,
     members: BTreeSet<Member>,
@@ -53,6 +55,7 @@ impl Transaction {
             id,
             header,
             version,
+            created: version,
             expires: now.mono + Duration::from_millis(left_ms),
             member_bytes: 0,
             members: BTreeSet::new(),
@@ -97,8 +100,12 @@ impl Transaction {
     }
 
     fn registration(&self, (topic, access): &Target) -> Effect {
-        let wanted =
-            Registration { access: *access, owner: self.header.owner.clone(), deadline_ms: self.header.deadline_ms };
+        let wanted = Registration {
+            access: *access,
+            owner: self.header.owner.clone(),
+            deadline_ms: self.header.deadline_ms,
+            producer: self.header.producer,
+        };
         self.send(topic.clone(), Signal::Register(wanted))
     }
 
@@ -225,7 +232,7 @@ impl Transaction {
     }
 
     pub(super) fn info(&self) -> TxnInfo {
-        let Header { owner, opened_ms, deadline_ms, outcome } = self.header.clone();
+        let Header { owner, opened_ms, deadline_ms, outcome, .. } = self.header.clone();
         let status = match outcome {
             None => TxnStatus::Open,
             Some(Outcome::Commit) => TxnStatus::Committing,

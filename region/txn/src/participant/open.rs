@@ -1,6 +1,7 @@
 //! One transaction that is open on the topic.
 
 use super::positions::{BLOCK_RUNS_MAX, Block, Run, decode_block, encode_blocks, push_run};
+use api::producer_txn::ProducerEpoch;
 use api::txn::{Access, Registration};
 use base::{Mono, Now, Position};
 use std::time::Duration;
@@ -15,6 +16,7 @@ const SLICE_RUNS: usize = 1_024;
 #[derive(Debug)]
 pub(super) struct Open {
     pub(super) owner: Option<String>,
+    pub(super) producer: Option<ProducerEpoch>,
     pub(super) deadline_ms: u64,
     /// By [`Access`]: the journal's push that stores the registration.
     pub(super) registered: [Option<u64>; 2],
@@ -40,6 +42,7 @@ impl Open {
         Self {
             owner: registration.owner.clone(),
             deadline_ms: registration.deadline_ms,
+            producer: registration.producer,
             registered: [None; 2],
             after: None,
             first: None,

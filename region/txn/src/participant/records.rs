@@ -8,10 +8,12 @@
 //! | `to` id `k` number | acknowledgements of the transaction: a cursor and its individual acks |
 //! | `to` id `u` cursor | the same, for its cumulative ack |
 //! | `to` id `P`, `to` id `A` | its registration to publish or acknowledge: deadline, last entry at the time, owner |
+//! | `to` id `Q`, `to` id `B` | the same, with a producer id and epoch before the owner |
 //! | `tp` | the position up to which the entries of open transactions are in blocks |
 
 use super::acks::TxnAck;
 use super::positions::Block;
+use api::producer_txn::ProducerEpoch;
 use api::txn::{Access, Registration};
 use base::{LedgerId, Position, TxnId};
 use bytes::{Buf, BufMut, Bytes};
@@ -53,11 +55,16 @@ impl Record {
             Self::Aborted((key, bytes)) => (with_position(ABORTED.to_vec(), key), bytes),
             Self::Last(position) => (LAST.to_vec(), with_position(Vec::new(), position).into()),
             Self::Progress(position) => (PROGRESS.to_vec(), with_position(Vec::new(), position).into()),
-            Self::Registered { txn, registration: Registration { access, owner, deadline_ms }, after } => {
+            Self::Registered { txn, registration: Registration { access, owner, deadline_ms, producer }, after } => {
                 let mut value = with_position(deadline_ms.to_be_bytes().to_vec(), after);
+                if let Some(producer) = producer {
+                    value.put_u64(producer.id);
+                    value.put_u16(producer.epoch);
+                }
+                let (publish, acknowledge) = if producer.is_some() { (b"Q", b"B") } else { (b"P", b"A") };
                 value.put_u8(owner.is_some().into());
                 value.put_slice(owner.unwrap_or_default().as_bytes());
-                (txn_key(txn, if access == Access::Publish { b"P" } else { b"A" }), value.into())
+                (txn_key(txn, if access == Access::Publish { publish } else { acknowledge }), value.into())
             }
             Self::Entries { txn, block: (key, bytes) } => (with_position(txn_key(txn, b"e"), key), bytes),
             Self::Acks { txn, number, cursor, acks } => {
@@ -82,11 +89,17 @@ impl Record {
             _ => return None,
         };
         Some(match key.try_get_u8().ok()? {
-            kind @ (b'P' | b'A') => {
-                let access = if kind == b'P' { Access::Publish } else { Access::Acknowledge };
+            kind @ (b'P' | b'A' | b'Q' | b'B') => {
+                let access = if matches!(kind, b'P' | b'Q') { Access::Publish } else { Access::Acknowledge };
                 let (deadline_ms, after) = (value.try_get_u64().ok()?, take_position(value)?);
+                let producer = match kind {
+                    b'Q' | b'B' => {
+                        Some(ProducerEpoch { id: value.try_get_u64().ok()?, epoch: value.try_get_u16().ok()? })
+                    }
+                    _ => None,
+                };
                 let owner = (value.try_get_u8().ok()? == 1).then_some(String::from_utf8(value.to_vec()).ok()?);
-                Self::Registered { txn, registration: Registration { access, owner, deadline_ms }, after }
+                Self::Registered { txn, registration: Registration { access, owner, deadline_ms, producer }, after }
             }
             b'e' => Self::Entries { txn, block: (take_position(key)?, bytes.clone()) },
             kind @ (b'k' | b'u') => {

@@ -43,6 +43,7 @@ impl Participant {
             Record::Registered { txn, registration, after } => {
                 let open = self.open.entry(txn).or_insert_with(|| Open::new(&registration, now, Duration::ZERO));
                 open.register(registration.access, after, 0);
+                self.by_producer.extend(open.producer.map(|producer| (producer, txn)));
                 self.resolves.insert((open.resolve_at, txn));
             }
             Record::Entries { txn, block } => {

@@ -47,7 +47,12 @@ impl Rig {
     }
 
     fn register(&mut self, txn: TxnId, access: Access) -> Result<(), String> {
-        let wanted = Registration { access, owner: Some("app".to_owned()), deadline_ms: self.log.now.wall_ms + 60_000 };
+        let wanted = Registration {
+            access,
+            owner: Some("app".to_owned()),
+            deadline_ms: self.log.now.wall_ms + 60_000,
+            producer: None,
+        };
         self.own.register(txn, wanted, self.log.log.chain().last_confirmed(), self.log.now)
     }
 

@@ -59,7 +59,13 @@ fn outcome(mut events: Vec<ClientEvent>) -> Option<Outcome> {
 
 /// `None` while the response waits.
 fn call(broker: &mut TestBroker, conn: u64, op: GroupOp) -> Option<Outcome> {
-    let group = GroupRequest { request_id: 1, namespace: namespace(), group: "g".to_owned(), op };
+    let group = GroupRequest {
+        request_id: 1,
+        namespace: namespace(),
+        group: "g".to_owned(),
+        op,
+        isolation: api::group::Isolation::None,
+    };
     outcome(request(broker, conn, ClientRequest::Group(Box::new(group))))
 }
 

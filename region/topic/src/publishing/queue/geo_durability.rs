@@ -44,7 +44,7 @@ pub(crate) enum ResponseKind {
     /// A receipt. `position` is `None` for a duplicate.
     Stored { sequence_id: u64, highest_sequence_id: Option<u64>, position: Option<Position>, is_transactional: bool },
     /// A receipt for a Kafka producer. Both are `None` for a duplicate.
-    Offset { position: Option<Position>, offset: Option<u64> },
+    Offset { position: Option<Position>, offset: Option<u64>, is_transactional: bool },
     /// A send error.
     Rejected(Box<ClientEvent>),
     /// The response to producer creation, with the last sequence id stored under its name.
@@ -123,7 +123,7 @@ impl PublishQueue {
         env: &mut TopicEnv<'_>,
     ) {
         if let ResponseKind::Stored { position: Some(position), is_transactional: false, .. }
-        | ResponseKind::Offset { position: Some(position), .. } = response.kind
+        | ResponseKind::Offset { position: Some(position), is_transactional: false, .. } = response.kind
         {
             self.receipts.record_stored(accepted, position);
         }
@@ -162,10 +162,14 @@ impl PublishQueue {
         }
         let position = match response.kind {
             // A previously stored message is at or before the last entry.
-            ResponseKind::Stored { position, is_transactional: false, .. } | ResponseKind::Offset { position, .. } => {
+            ResponseKind::Stored { position, is_transactional: false, .. }
+            | ResponseKind::Offset { position, is_transactional: false, .. } => {
                 position.unwrap_or_else(|| log.last_position())
             }
-            ResponseKind::Stored { .. } | ResponseKind::Rejected(_) | ResponseKind::Ready(_) => {
+            ResponseKind::Stored { .. }
+            | ResponseKind::Offset { .. }
+            | ResponseKind::Rejected(_)
+            | ResponseKind::Ready(_) => {
                 log.last_position().min(log.last_stable_entry()) // R3
             }
         };

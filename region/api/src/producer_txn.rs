@@ -1,0 +1,122 @@
+//! Transactions of producers that have a transactional id, as in Kafka's protocol.
+//!
+//! Such a client never learns a transaction's id. It names its transactional id and its [`ProducerEpoch`], and the coordinator
+//! maps them to the one transaction that the producer may have open.
+
+use crate::error::BrokerError;
+use crate::group::Partition;
+use base::{NamespaceName, NodeId, SubscriptionName, TopicName, TxnId};
+use serde::{Deserialize, Serialize};
+
+/// The transaction of a publish in Kafka's format: the one that is open for the batch's producer id and epoch.
+pub const TXN_OF_PRODUCER: TxnId = TxnId { coordinator: u64::MAX, sequence: 0 };
+
+pub const TRANSACTIONAL_ID_BYTES_MAX: usize = 512;
+
+/// One incarnation of a producer. A higher epoch fences the lower ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ProducerEpoch {
+    pub id: u64,
+    pub epoch: u16,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProducerTxnRequest {
+    pub request_id: u64,
+    pub namespace: NamespaceName,
+    pub transactional_id: String,
+    pub op: ProducerOp<Addition>,
+}
+
+/// What a client adds to its transaction.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Addition {
+    Partition(Partition),
+    /// The offsets of this consumer group.
+    Group(String),
+}
+
+/// `M` is an [`Addition`] until the broker has authorized it, and then a topic with an optional subscription.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ProducerOp<M> {
+    /// Aborts the open transaction and starts a new epoch. A running producer names its `current` one.
+    Init {
+        timeout_ms: u64,
+        current: Option<ProducerEpoch>,
+    },
+    /// Begins a transaction if none is open. Only an implicit request may go to another node than the coordinator's. It is
+    /// forwarded, and gets no response if a message is lost.
+    Add {
+        producer: ProducerEpoch,
+        members: Vec<M>,
+        is_implicit: bool,
+    },
+    End {
+        producer: ProducerEpoch,
+        commits: bool,
+        bumps_epoch: bool,
+    },
+    Describe,
+    /// The namespace's transactional ids on one coordinator, without their topics.
+    List {
+        coordinator: u64,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProducerTxnResponse {
+    pub request_id: u64,
+    pub outcome: ProducerOutcome,
+}
+
+/// | error | meaning |
+/// |---|---|
+/// | `ProducerFenced` | the epoch is old, or its transaction was aborted by a time-out or an operator |
+/// | `TxnNotFound` | the transactional id is unknown, or has another producer id |
+/// | `InvalidTxnStatus` | no transaction is open, or it has ended with the other outcome |
+/// | `TxnConflict` | the request may be a delayed one for an earlier transaction: repeat it on a new connection |
+/// | `CoordinatorNotFound`, `TooMany`, `Storage` | retriable |
+pub type ProducerOutcome = Result<ProducerReply, BrokerError>;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ProducerReply {
+    /// With the epoch that the producer uses from now on.
+    Done(ProducerEpoch),
+    /// Nothing was added, because of these errors, in the request's order.
+    NotAdded(Vec<Option<BrokerError>>),
+    Ids(Vec<TransactionalIdInfo>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TransactionalIdInfo {
+    pub transactional_id: String,
+    pub producer: ProducerEpoch,
+    /// Kafka's name for it, such as `Ongoing`.
+    pub state: String,
+    pub timeout_ms: u64,
+    /// Of an unfinished transaction: its start in Unix milliseconds, and its age.
+    pub opened: Option<(u64, u64)>,
+    pub topics: Vec<TopicName>,
+}
+
+/// The request that waits for a response, on any node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplyTo {
+    pub node: NodeId,
+    /// The number of a connection of that node.
+    pub conn: u64,
+    pub request_id: u64,
+}
+
+/// An authorized request on its way to the coordinator.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProducerCall {
+    pub reply_to: ReplyTo,
+    pub namespace: NamespaceName,
+    pub transactional_id: String,
+    /// `None` where authorization is off.
+    pub role: Option<String>,
+    /// It may see the transactional ids of other roles, and take them over.
+    pub is_privileged: bool,
+    pub op: ProducerOp<(TopicName, Option<SubscriptionName>)>,
+}

@@ -1,0 +1,145 @@
+//! Requests of transactional producers: checks their permissions and topics, and passes them to the id's coordinator.
+
+use crate::session::env::SessionEnv;
+use crate::session::table::Session;
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::io::ConnId;
+use api::producer_txn::{
+    Addition, ProducerCall, ProducerOp, ProducerOutcome, ProducerReply, ProducerTxnRequest, ProducerTxnResponse,
+    ReplyTo, TRANSACTIONAL_ID_BYTES_MAX,
+};
+use api::txn::{Signal, TxnMessage, coordinator_for, coordinator_topic};
+use auth::Action;
+use base::{SubscriptionName, TopicName, TxnId};
+use context::outbox::TopicEvent;
+use context::primary::Routing;
+use std::collections::BTreeMap;
+use tenancy::{Object, Operation};
+use topic::call::TopicCall;
+use topic::group_host::log_of;
+use topic::log::replay::CreateTopic;
+
+/// Partitions in one request.
+const MEMBERS_MAX: usize = 10_000;
+
+pub(crate) fn handle(conn: ConnId, request: ProducerTxnRequest, env: &mut SessionEnv<'_>) {
+    let request_id = request.request_id;
+    let outcome: Option<ProducerOutcome> = pass_on(conn, request, env).transpose();
+    if let Some(outcome) = outcome {
+        env.router.out.emit(conn, ClientEvent::ProducerTxn(Box::new(ProducerTxnResponse { request_id, outcome })));
+    }
+}
+
+/// `Ok(None)`: the coordinator responds.
+fn pass_on(
+    conn: ConnId,
+    request: ProducerTxnRequest,
+    env: &mut SessionEnv<'_>,
+) -> Result<Option<ProducerReply>, BrokerError> {
+    let ProducerTxnRequest { request_id, namespace, transactional_id, op } = request;
+    let invalid = || (ErrorCode::Invalid, format!("a transactional id has 1 to {TRANSACTIONAL_ID_BYTES_MAX} bytes"));
+    let coordinator = match op {
+        ProducerOp::List { coordinator } => coordinator,
+        _ if !(1..=TRANSACTIONAL_ID_BYTES_MAX).contains(&transactional_id.len()) => return Err(invalid()),
+        _ => coordinator_for(&namespace, &transactional_id),
+    };
+    let (groups, topic) =
+        api::group::coordinator_topic(&namespace).zip(coordinator_topic(coordinator)).ok_or_else(invalid)?;
+    let is_privileged = authorize(conn, &groups, env)?;
+    check_available(&groups, &op, env)?;
+    let is_forwarded = matches!(op, ProducerOp::Add { is_implicit: true, .. });
+    let op = match op {
+        ProducerOp::Add { members, .. } if members.len() > MEMBERS_MAX => {
+            return Err((ErrorCode::NotAllowed, format!("one request adds at most {MEMBERS_MAX} partitions")));
+        }
+        ProducerOp::Add { producer, members, is_implicit } => {
+            env.router.out.work.add(members.len() as u64);
+            let checked: Vec<_> = members.iter().map(|member| check_member(conn, member, &groups, env)).collect();
+            if checked.iter().any(Result::is_err) {
+                return Ok(Some(ProducerReply::NotAdded(checked.into_iter().map(Result::err).collect())));
+            }
+            ProducerOp::Add { producer, members: checked.into_iter().flatten().collect(), is_implicit }
+        }
+        ProducerOp::Init { timeout_ms, current } => ProducerOp::Init { timeout_ms, current },
+        ProducerOp::End { producer, commits, bumps_epoch } => ProducerOp::End { producer, commits, bumps_epoch },
+        ProducerOp::Describe => ProducerOp::Describe,
+        ProducerOp::List { coordinator } => ProducerOp::List { coordinator },
+    };
+    let reply_to = ReplyTo { node: env.router.core.options.node, conn: conn.0, request_id };
+    let call = ProducerCall { reply_to, namespace, transactional_id, role: env.txn_role(conn), is_privileged, op };
+    let (txn, signal) = (TxnId { coordinator, sequence: 0 }, Signal::Request(Box::new(call)));
+    let message = Box::new(TxnMessage { txn, topic: topic.clone(), signal });
+    if is_forwarded {
+        env.router.out.notify(TopicEvent::Txn(message));
+    } else {
+        env.router.call(&topic, CreateTopic::IfAbsent { properties: BTreeMap::new() }, TopicCall::Txn(message));
+    }
+    Ok(None)
+}
+
+/// The caller must be able to produce to some topic of the namespace. Returns whether it can produce to all.
+fn authorize(conn: ConnId, groups: &TopicName, env: &mut SessionEnv<'_>) -> Result<bool, BrokerError> {
+    env.authorize(conn, Operation::Lookup, Object::Topic(groups))?;
+    env.set_class(conn, groups.tenant());
+    let namespace = groups.namespace();
+    let caller = env.sessions.get(&conn).and_then(Session::caller);
+    let roles = || caller.into_iter().flat_map(|caller| caller.original.unwrap_or(caller.principal).roles());
+    let directory = &env.router.core.directory;
+    let grants = directory.namespace(namespace).map(|policies| &policies.grants);
+    let has_all = |role| {
+        directory.tenant(namespace.tenant()).is_some_and(|tenant| tenant.admin_roles.contains(role))
+            || grants.is_some_and(|grants| grants.allows_namespace(role, Action::Produce))
+    };
+    let is_privileged = env.txn_role(conn).is_none() || env.is_super_user(conn) || roles().any(has_all);
+    if is_privileged || roles().any(|role| grants.is_some_and(|grants| grants.allows_some_topic(role, Action::Produce)))
+    {
+        return Ok(is_privileged);
+    }
+    Err((ErrorCode::Unauthorized, format!("transactions need the permission to produce to a topic of {namespace}")))
+}
+
+fn check_available(groups: &TopicName, op: &ProducerOp<Addition>, env: &SessionEnv<'_>) -> Result<(), BrokerError> {
+    let (core, namespace) = (&env.router.core, groups.namespace());
+    if !core.directory.defaults().transactions {
+        return Err((ErrorCode::Unauthorized, "transactions are off: set transactionCoordinatorEnabled".to_owned()));
+    }
+    env.require_namespace(groups).map_err(|(_, text)| (ErrorCode::CoordinatorNotFound, text))?;
+    if !core.is_format_9_enabled() {
+        return Err((ErrorCode::CoordinatorNotFound, api::txn::NEEDS_UPGRADE.to_owned()));
+    }
+    // A transaction can always end in the region in which it began.
+    match (op, core.producer_routing(namespace)) {
+        (
+            ProducerOp::Init { .. } | ProducerOp::Add { .. },
+            routing @ (Routing::Remote(_) | Routing::Switchover(..)),
+        ) => Err((ErrorCode::CoordinatorNotFound, routing.reason(namespace, true))),
+        _ => Ok(()),
+    }
+}
+
+/// A group's offsets take part as a subscription of the topic that stores them.
+fn check_member(
+    conn: ConnId,
+    member: &Addition,
+    groups: &TopicName,
+    env: &mut SessionEnv<'_>,
+) -> Result<(TopicName, Option<SubscriptionName>), BrokerError> {
+    match member {
+        Addition::Group(group) => {
+            let group = SubscriptionName::parse(group).map_err(|error| (ErrorCode::InvalidName, error.to_string()))?;
+            env.authorize(conn, Operation::Consume, Object::Subscription(groups, &group))?;
+            Ok((groups.clone(), Some(group)))
+        }
+        Addition::Partition(partition) => {
+            let unknown = || {
+                (ErrorCode::TopicNotFound, format!("topic '{}' has no partition {}", partition.topic, partition.index))
+            };
+            let log = log_of(groups.namespace(), partition, env.router.core);
+            let log = log.filter(|log| !log.is_system() && !log.is_coordinator()).ok_or_else(unknown)?;
+            env.authorize(conn, Operation::Produce, Object::Topic(&log))?;
+            let core = &env.router.core;
+            let exists = core.is_existing_partition(&log) || (partition.index == 0 && core.directory.has_topic(&log));
+            if exists { Ok((log, None)) } else { Err(unknown()) }
+        }
+    }
+}

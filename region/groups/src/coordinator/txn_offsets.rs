@@ -1,0 +1,170 @@
+//! Offsets that are committed in transactions. They are pending, in rows of their own, until the transaction's outcome arrives.
+//!
+//! A row has the key `T`, the transaction's id and the key of the offset, and the value of the offset.
+//!
+//! **Invariants**
+//! - I1  a pending offset is durable before its response, and every check precedes that, so a commit cannot fail.
+//! - I2  a commit stores the offsets before it removes their pending rows. After a crash it is repeated.
+//! - I3  a transaction counts as ended only when that is durable, and takes no further offsets meanwhile.
+//! - I4  a request that was delayed on an older connection does not replace the offsets of a newer one.
+//!
+//! **Tests**  `txn_offsets/tests.rs`.
+
+#[cfg(test)]
+mod tests;
+
+use super::{Coordinator, ITEM_BYTES, Slot};
+use crate::group::Step;
+use crate::limits::{OFFSETS_BYTES_MAX, PENDING_BYTES_MAX};
+use crate::offsets::{Offsets, Rows, row_bytes};
+use crate::{Catalog, Outcome, Requester, rows};
+use api::group::{GroupError, GroupOp, GroupReply, Partition};
+use api::io::ConnId;
+use api::txn::Outcome as Decision;
+use base::{Now, TxnId};
+use std::collections::BTreeMap;
+use table::{Change, Table, Version};
+
+const PENDING: &[u8] = b"T";
+const PREFIX_BYTES: usize = PENDING.len() + 2 * size_of::<u64>();
+
+fn prefix(txn: TxnId) -> Vec<u8> {
+    [PENDING, &txn.coordinator.to_be_bytes(), &txn.sequence.to_be_bytes()].concat()
+}
+
+/// The pending offsets in a [`Coordinator`]'s table.
+#[derive(Debug, Default)]
+pub struct TxnOffsets {
+    /// By the key of an offset: the number of transactions in which it is pending.
+    unstable: BTreeMap<Vec<u8>, usize>,
+    bytes: usize,
+    newest_conn: BTreeMap<TxnId, ConnId>,
+    ending: BTreeMap<TxnId, (Version, Decision)>,
+}
+
+impl TxnOffsets {
+    pub fn open(coordinator: &Coordinator) -> Self {
+        let mut own = Self::default();
+        for (key, value) in coordinator.table.rows(PENDING) {
+            *own.unstable.entry(key.get(PREFIX_BYTES..).unwrap_or_default().to_vec()).or_default() += 1;
+            own.bytes += row_bytes(key, value);
+        }
+        own
+    }
+
+    /// Whether none of these offsets, or none of the group's, is pending.
+    pub fn are_stable(&self, group: &str, partitions: Option<&[Partition]>) -> bool {
+        let all = rows::key(rows::OFFSETS, group);
+        let has_any = self.unstable.range(all.clone()..).next().is_some_and(|(key, _)| key.starts_with(&all));
+        let is_stable = |partition| !self.unstable.contains_key(&rows::offset_key(group, partition));
+        !has_any || partitions.is_some_and(|partitions| partitions.iter().all(is_stable))
+    }
+
+    /// Handles a [`GroupOp::Commit`] within a transaction; `None` if the producer has no open one.
+    pub fn add(
+        &mut self,
+        txn: Option<TxnId>,
+        (to, name, op): (Requester, String, GroupOp),
+        coordinator: &mut Coordinator,
+        catalog: &dyn Catalog,
+        now: Now,
+    ) {
+        if let Err(error) = coordinator.admit(&name, &op) {
+            return coordinator.responses.push((to, Err(error)));
+        }
+        let (mut slot, step) = coordinator.take(&name, now);
+        let mut traffic = op.items() * ITEM_BYTES;
+        let txn = txn.filter(|txn| !self.ending.contains_key(txn)).ok_or(GroupError::FencedProducer); // I3
+        let outcome = txn.and_then(|txn| {
+            check_member(&mut slot, &op, now)?;
+            if self.newest_conn.get(&txn) > Some(&to.conn) {
+                return Err(GroupError::Unavailable); // I4
+            }
+            self.newest_conn.insert(txn, to.conn);
+            let (table, bytes) = (&mut coordinator.table, &mut slot.offset_bytes);
+            self.write(txn, op, &mut Offsets { group: &name, table, catalog, bytes, traffic: &mut traffic }, &step)
+        });
+        let version = coordinator.table.write(&[]); // I1
+        coordinator.defer(version, vec![(to, outcome)], traffic);
+        coordinator.finish(name, slot, step);
+    }
+
+    fn write(&mut self, txn: TxnId, op: GroupOp, stored: &mut Offsets<'_>, step: &Step) -> Outcome {
+        let GroupOp::Commit { offsets, .. } = op else { return Err(GroupError::Unavailable) };
+        let (outcomes, new) = stored.check(offsets, step);
+        let (prefix, bytes) = (prefix(txn), new.iter().map(|(key, value)| row_bytes(key, value)).sum::<usize>());
+        if bytes + size_of_rows(stored.table, &prefix) > OFFSETS_BYTES_MAX {
+            return Err(GroupError::Full);
+        }
+        if self.bytes + bytes > PENDING_BYTES_MAX {
+            return Err(GroupError::Unavailable);
+        }
+        for (offset_key, value) in new {
+            let key = [&prefix[..], &offset_key].concat();
+            match stored.table.get(&key) {
+                Some(old) => self.bytes -= row_bytes(&key, old),
+                None => *self.unstable.entry(offset_key).or_default() += 1,
+            }
+            self.bytes += row_bytes(&key, &value);
+            stored.table.write(&[Change::Put(&key, &value)]);
+        }
+        Ok(GroupReply::Each(outcomes))
+    }
+
+    /// Stores or discards a transaction's offsets. [`Self::take_ended`] reports when that is durable.
+    pub fn end(
+        &mut self,
+        txn: TxnId,
+        decision: Decision,
+        coordinator: &mut Coordinator,
+        catalog: &dyn Catalog,
+        now: Now,
+    ) {
+        if self.ending.contains_key(&txn) {
+            return;
+        }
+        self.newest_conn.remove(&txn);
+        let (prefix, mut by_group) = (prefix(txn), BTreeMap::<String, Rows>::new());
+        for (key, value) in coordinator.table.rows(&prefix) {
+            self.bytes -= row_bytes(key, value);
+            let key = &key[PREFIX_BYTES..];
+            if let Some((key, count @ 2..)) = self.unstable.remove_entry(key) {
+                self.unstable.insert(key, count - 1);
+            }
+            if let Some(group) = rows::group_of(key).filter(|_| decision == Decision::Commit) {
+                by_group.entry(group.to_owned()).or_default().insert(key.to_vec(), value.to_vec());
+            }
+        }
+        for (name, new) in by_group {
+            let (mut slot, step) = coordinator.take(&name, now);
+            let (table, bytes) = (&mut coordinator.table, &mut slot.offset_bytes);
+            Offsets { group: &name, table, catalog, bytes, traffic: &mut 0 }.store(&new);
+            slot.group.used_ms = now.wall_ms;
+            coordinator.finish(name, slot, step);
+        }
+        self.ending.insert(txn, (coordinator.table.write(&[Change::RemovePrefix(&prefix)]), decision)); // I2
+    }
+
+    /// The transactions whose end has become durable (I3).
+    pub fn take_ended(&mut self, coordinator: &Coordinator) -> Vec<(TxnId, Decision)> {
+        let durable = self.ending.extract_if(.., |_, (version, _)| coordinator.table.is_durable(*version));
+        durable.map(|(txn, (_, decision))| (txn, decision)).collect()
+    }
+}
+
+fn size_of_rows(table: &Table, prefix: &[u8]) -> usize {
+    table.rows(prefix).map(|(key, value)| row_bytes(key, value)).sum()
+}
+
+/// Fences a consumer that has lost its partitions. As in Kafka, a producer need not name a member, and may commit in a rebalance.
+fn check_member(slot: &mut Slot, op: &GroupOp, now: Now) -> Result<(), GroupError> {
+    match op {
+        GroupOp::Commit { member, generation, .. } if *generation >= 0 || !member.id.is_empty() => {
+            match slot.group.check_commit(member, *generation, now.mono) {
+                Err(GroupError::RebalanceInProgress) => Ok(()),
+                checked => checked,
+            }
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,156 @@
+//! The transactional ids of one coordinator. A row has the key `i`, namespace, `/`, id, and an [`IdRow`] as JSON.
+//!
+//! Flink makes a new id for every checkpoint, so a full store evicts an idle id instead of refusing a new one.
+
+use api::event::{BrokerError, ErrorCode};
+use api::producer_txn::ProducerEpoch;
+use api::txn::Outcome;
+use base::NamespaceName;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use table::{Change, CorruptEntry, Table, Version};
+
+const IDS: &str = "i";
+pub(super) const NAMESPACE_IDS_MAX: usize = if cfg!(test) { 8 } else { 5_000 };
+const IDS_MAX: usize = if cfg!(test) { 12 } else { 50_000 };
+/// Kafka's default: seven days.
+pub(super) const EXPIRY_MS: u64 = 7 * 24 * 3_600_000;
+const EXPIRED_AT_ONCE_MAX: usize = 16;
+
+/// The last request that changed an id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Phase {
+    Initialized { by: Option<ProducerEpoch> },
+    Begun,
+    Ended { by: ProducerEpoch, outcome: Outcome },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct IdRow {
+    pub producer: ProducerEpoch,
+    pub owner: Option<String>,
+    pub timeout_ms: u64,
+    pub phase: Phase,
+    /// The sequence number of its newest transaction; 0 before the first.
+    pub txn: u64,
+    /// Unix milliseconds.
+    pub used_ms: u64,
+    /// The connection of this node that began the transaction explicitly.
+    #[serde(skip)]
+    pub begun_on: Option<u64>,
+}
+
+impl IdRow {
+    /// The outcome of its transaction, unless that already has one.
+    pub(super) fn decision(&self) -> Option<Outcome> {
+        match self.phase {
+            Phase::Initialized { .. } => Some(Outcome::Abort),
+            Phase::Begun => None,
+            Phase::Ended { outcome, .. } => Some(outcome),
+        }
+    }
+}
+
+pub(super) type Key = (NamespaceName, Arc<str>);
+
+#[derive(Debug, Default)]
+pub(super) struct IdStore {
+    rows: BTreeMap<Key, IdRow>,
+    /// Least recently used first.
+    by_age: BTreeSet<(u64, Key)>,
+    by_namespace: BTreeMap<NamespaceName, BTreeSet<(u64, Arc<str>)>>,
+}
+
+fn encode_key((namespace, id): &Key) -> Vec<u8> {
+    format!("{IDS}{namespace}/{id}").into_bytes()
+}
+
+fn decode_key(key: &[u8]) -> Option<Key> {
+    let key = str::from_utf8(key).ok()?.strip_prefix(IDS)?;
+    let (end, _) = key.match_indices('/').nth(1)?;
+    Some((NamespaceName::parse(&key[..end]).ok()?, key[end + 1..].into()))
+}
+
+impl IdStore {
+    pub(super) fn open(table: &Table) -> Result<Self, CorruptEntry> {
+        let mut store = Self::default();
+        for (key, value) in table.rows(IDS.as_bytes()) {
+            store
+                .insert(decode_key(key).ok_or(CorruptEntry)?, serde_json::from_slice(value).map_err(|_| CorruptEntry)?);
+        }
+        Ok(store)
+    }
+
+    pub(super) fn get(&self, key: &Key) -> Option<&IdRow> {
+        self.rows.get(key)
+    }
+
+    pub(super) fn rows(&self) -> impl Iterator<Item = &IdRow> {
+        self.rows.values()
+    }
+
+    pub(super) fn of_namespace<'a>(
+        &'a self,
+        namespace: &'a NamespaceName,
+    ) -> impl Iterator<Item = (&'a Key, &'a IdRow)> {
+        self.rows.range((namespace.clone(), Arc::from(""))..).take_while(move |(key, _)| key.0 == *namespace)
+    }
+
+    pub(super) fn put(&mut self, key: &Key, row: IdRow, table: &mut Table) -> Version {
+        // Text and numbers always serialise.
+        let version = table.write(&[Change::Put(&encode_key(key), &serde_json::to_vec(&row).unwrap_or_default())]);
+        self.take(key);
+        self.insert(key.clone(), row);
+        version
+    }
+
+    fn insert(&mut self, key: Key, row: IdRow) {
+        self.by_namespace.entry(key.0.clone()).or_default().insert((row.used_ms, Arc::clone(&key.1)));
+        self.by_age.insert((row.used_ms, key.clone()));
+        self.rows.insert(key, row);
+    }
+
+    fn take(&mut self, key: &Key) {
+        let Some(row) = self.rows.remove(key) else { return };
+        self.by_age.remove(&(row.used_ms, key.clone()));
+        let own = self.by_namespace.get_mut(&key.0);
+        if own.is_some_and(|ids| ids.remove(&(row.used_ms, Arc::clone(&key.1))) && ids.is_empty()) {
+            self.by_namespace.remove(&key.0);
+        }
+    }
+
+    fn remove(&mut self, key: &Key, table: &mut Table) {
+        self.take(key);
+        table.write(&[Change::Remove(&encode_key(key))]);
+    }
+
+    /// Removes a few ids that have expired.
+    pub(super) fn expire(&mut self, wall_ms: u64, is_idle: impl Fn(&IdRow) -> bool, table: &mut Table) {
+        let old = self.by_age.iter().take_while(|(used_ms, _)| wall_ms.saturating_sub(*used_ms) > EXPIRY_MS);
+        let expired = old.take(EXPIRED_AT_ONCE_MAX).filter(|(_, key)| self.rows.get(key).is_some_and(&is_idle));
+        for (_, key) in expired.cloned().collect::<Vec<_>>() {
+            self.remove(&key, table);
+        }
+    }
+
+    /// Makes room for a new id. A full store takes it from the largest namespace, so no tenant evicts a smaller one's ids.
+    pub(super) fn make_room(
+        &mut self,
+        namespace: &NamespaceName,
+        is_idle: impl Fn(&IdRow) -> bool,
+        table: &mut Table,
+    ) -> Result<(), BrokerError> {
+        let own = self.by_namespace.get_key_value(namespace).filter(|(_, ids)| ids.len() >= NAMESPACE_IDS_MAX);
+        let largest = || self.by_namespace.iter().max_by_key(|(_, ids)| ids.len());
+        let full = own.or_else(|| if self.rows.len() >= IDS_MAX { largest() } else { None });
+        let Some((full, ids)) = full else { return Ok(()) };
+        let mut keys = ids.iter().map(|(_, id)| (full.clone(), Arc::clone(id)));
+        let Some(evicted) = keys.find(|key| self.rows.get(key).is_some_and(&is_idle)) else {
+            let text = format!("namespace {namespace} has no room for another transactional id: end some transactions");
+            return Err((ErrorCode::TooMany, text));
+        };
+        self.remove(&evicted, table);
+        Ok(())
+    }
+}

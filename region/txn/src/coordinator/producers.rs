@@ -1,0 +1,261 @@
+//! Transactional producers: maps a transactional id and an epoch to a transaction of the [`Coordinator`], and fences zombies.
+//!
+//! **States**  of an id: Initialized → Begun → Ended → Begun …; `Init` leads from any state to Initialized.
+//!
+//! **Invariants**
+//! - I1  an id has at most one unfinished transaction, and only its current epoch adds to it or ends it.
+//! - I2  the id's row is written before the decision and implies it, so a crash between the two changes nothing.
+//! - I3  after a time-out or an operator's abort, the epoch can only abort. Otherwise it would commit the rest of its work alone.
+//! - I4  an `End` without a new epoch is refused on a connection that is older than the one that began the transaction. It may
+//!   be a delayed request for the previous transaction, which the client has repeated on the newer connection.
+//!
+//! **Tests**  `producers/tests.rs`.
+
+#[cfg(test)]
+mod tests;
+
+use super::id_store::{IdRow, IdStore, Key, Phase};
+use super::{Call, Coordinator, Effect, Member, Requester, check_timeout, rows};
+use api::event::{BrokerError, ErrorCode};
+use api::producer_txn::{ProducerCall, ProducerEpoch, ProducerOp, ProducerOutcome, ProducerReply, TransactionalIdInfo};
+use api::txn::{COORDINATORS, Outcome};
+use base::Now;
+use table::{Change, CorruptEntry};
+
+/// After this epoch a producer gets a new id, as in Kafka.
+const EPOCH_MAX: u16 = if cfg!(test) { 20 } else { 32_766 };
+
+/// The transactional ids of one coordinator.
+#[derive(Debug)]
+pub struct Producers {
+    ids: IdStore,
+}
+
+impl Producers {
+    /// # Errors
+    /// A row cannot be read.
+    pub fn open(coordinator: &mut Coordinator) -> Result<Self, CorruptEntry> {
+        let ids = IdStore::open(&coordinator.table)?;
+        ids.rows().for_each(|row| apply_decision(row, coordinator)); // I2
+        Ok(Self { ids })
+    }
+
+    /// Returns the response, unless that follows as an effect of the coordinator.
+    pub fn handle(&mut self, call: &ProducerCall, coordinator: &mut Coordinator, now: Now) -> Option<ProducerOutcome> {
+        if let Err(error) = coordinator.check_backlog() {
+            return Some(Err(error));
+        }
+        self.ids.expire(now.wall_ms, |row| !coordinator.unfinished.contains_key(&row.txn), &mut coordinator.table);
+        let key = (call.namespace.clone(), call.transactional_id.as_str().into());
+        let mut request = Request { call, key, ids: &mut self.ids, coordinator, now };
+        let result = match &call.op {
+            ProducerOp::Init { timeout_ms, current } => request.init(*timeout_ms, *current),
+            ProducerOp::Add { producer, members, is_implicit } => {
+                let members = members.iter().cloned().map(|(topic, subscription)| Member { topic, subscription });
+                request.add(*producer, members.collect(), *is_implicit)
+            }
+            ProducerOp::End { producer, commits, bumps_epoch } => {
+                request.end(*producer, if *commits { Outcome::Commit } else { Outcome::Abort }, *bumps_epoch)
+            }
+            ProducerOp::Describe => return Some(request.describe()),
+            ProducerOp::List { .. } => return Some(Ok(request.list())),
+        };
+        if let Err(error) = result {
+            // Most errors stop the producer, so a coordinator that was replaced without noticing must not send them.
+            let to = Requester::Producer(call.reply_to, ProducerEpoch::default());
+            let version = coordinator.table.write(&[]);
+            coordinator.defer_rejection(version, to, coordinator.id_of(0), error);
+        }
+        None
+    }
+}
+
+fn apply_decision(row: &IdRow, coordinator: &mut Coordinator) {
+    let Some(mut txn) = coordinator.take(row.txn) else { return };
+    if let (None, Some(outcome)) = (txn.header.outcome, row.decision()) {
+        coordinator.decide(&mut txn, outcome);
+    }
+    coordinator.keep(txn);
+}
+
+struct Request<'a> {
+    call: &'a ProducerCall,
+    key: Key,
+    ids: &'a mut IdStore,
+    coordinator: &'a mut Coordinator,
+    now: Now,
+}
+
+impl Request<'_> {
+    fn error(&self, code: ErrorCode, text: &str) -> BrokerError {
+        (code, format!("transactional id '{}' {text}", self.key.1))
+    }
+
+    fn may_use(&self, row: &IdRow) -> bool {
+        self.call.is_privileged || row.owner.is_none() || row.owner == self.call.role
+    }
+
+    fn row(&self) -> Result<IdRow, BrokerError> {
+        match self.ids.get(&self.key) {
+            Some(row) if self.may_use(row) => Ok(row.clone()),
+            Some(_) => Err(self.error(ErrorCode::Unauthorized, "belongs to another role: use another id")),
+            None => {
+                Err(self
+                    .error(ErrorCode::TxnNotFound, "is unknown in this region, or has expired: start a new producer"))
+            }
+        }
+    }
+
+    fn fenced(&self) -> BrokerError {
+        self.error(ErrorCode::ProducerFenced, "has a newer producer: close this one")
+    }
+
+    /// I1
+    fn check_epoch(&self, row: &IdRow, producer: ProducerEpoch) -> Result<(), BrokerError> {
+        if producer.id != row.producer.id {
+            return Err(self.error(ErrorCode::TxnNotFound, "has another producer id: start a new producer"));
+        }
+        if producer == row.producer { Ok(()) } else { Err(self.fenced()) }
+    }
+
+    /// I3
+    fn check_open(&self, row: &IdRow) -> Result<(), BrokerError> {
+        match self.coordinator.unfinished.get(&row.txn) {
+            Some(txn) if txn.header.outcome.is_none() && self.now.mono < txn.expires => Ok(()),
+            _ => Err(self.error(
+                ErrorCode::ProducerFenced,
+                "has lost its transaction to a time-out or an operator: repeat its work",
+            )),
+        }
+    }
+
+    /// Producer ids come from the numbers of transactions, so no other coordinator or region has the same.
+    fn next_epoch(&mut self, current: Option<ProducerEpoch>) -> ProducerEpoch {
+        if let Some(current) = current.filter(|current| current.epoch < EPOCH_MAX) {
+            return ProducerEpoch { epoch: current.epoch + 1, ..current };
+        }
+        let Coordinator { stats, table, id, .. } = &mut *self.coordinator;
+        stats.last_sequence += 1;
+        table.write(&[Change::Put(rows::LAST_SEQUENCE, &stats.last_sequence.to_be_bytes())]);
+        ProducerEpoch { id: stats.last_sequence * COORDINATORS as u64 + *id, epoch: 0 }
+    }
+
+    fn init(&mut self, timeout_ms: u64, by: Option<ProducerEpoch>) -> Result<(), BrokerError> {
+        check_timeout(timeout_ms)?;
+        let old = self.ids.get(&self.key).map(|_| self.row()).transpose()?;
+        match (&old, by) {
+            (None, _) => {
+                let Coordinator { unfinished, table, .. } = &mut *self.coordinator;
+                self.ids.make_room(&self.key.0, |row| !unfinished.contains_key(&row.txn), table)?;
+            }
+            (Some(old), Some(current)) if current != old.producer => match old.phase {
+                Phase::Initialized { by: first } if first == by => return self.conclude(old.clone()),
+                // It has missed the response with its new epoch.
+                Phase::Ended { by, .. } if by == current => (),
+                _ => return Err(self.fenced()),
+            },
+            (Some(_), _) => (),
+        }
+        let producer = self.next_epoch(old.as_ref().map(|old| old.producer));
+        let (owner, phase, txn) = (self.call.role.clone(), Phase::Initialized { by }, old.map_or(0, |old| old.txn));
+        self.conclude(IdRow { producer, owner, timeout_ms, phase, txn, used_ms: 0, begun_on: None })
+    }
+
+    fn add(&mut self, producer: ProducerEpoch, members: Vec<Member>, is_implicit: bool) -> Result<(), BrokerError> {
+        let mut row = self.row()?;
+        self.check_epoch(&row, producer)?;
+        if row.phase == Phase::Begun {
+            self.check_open(&row)?;
+        } else if self.coordinator.unfinished.contains_key(&row.txn) {
+            return Err(self.error(ErrorCode::TooMany, "is still ending its previous transaction: try again")); // I1
+        } else {
+            let (txn, _) = self.coordinator.create(self.call.role.clone(), Some(producer), row.timeout_ms, self.now)?;
+            let begun_on = (!is_implicit).then_some(self.call.reply_to.conn);
+            row = IdRow { phase: Phase::Begun, txn: txn.sequence, used_ms: self.now.wall_ms, begun_on, ..row };
+            self.store(row.clone());
+        }
+        // The caller's right to the id is checked above.
+        let call =
+            Call { requester: Requester::Producer(self.call.reply_to, producer), role: None, is_super_user: true };
+        self.coordinator.add(&call, self.coordinator.id_of(row.txn), members, self.now);
+        Ok(())
+    }
+
+    fn end(&mut self, producer: ProducerEpoch, outcome: Outcome, bumps_epoch: bool) -> Result<(), BrokerError> {
+        let (row, phase) = (self.row()?, Phase::Ended { by: producer, outcome });
+        match row.phase {
+            same if same == phase => return self.conclude(row),
+            Phase::Ended { by, .. } if by == producer => {
+                return Err(
+                    self.error(ErrorCode::InvalidTxnStatus, "has ended this transaction with the other outcome")
+                );
+            }
+            _ => self.check_epoch(&row, producer)?,
+        }
+        match (row.phase, outcome) {
+            (Phase::Begun, _) if !bumps_epoch && row.begun_on > Some(self.call.reply_to.conn) => {
+                return Err(self.error(ErrorCode::TxnConflict, "began its transaction on a newer connection")); // I4
+            }
+            (Phase::Begun, Outcome::Commit) => self.check_open(&row)?,
+            (_, Outcome::Commit) => return Err(self.error(ErrorCode::InvalidTxnStatus, "has no open transaction")),
+            // The producer cannot know whether a failed send has begun a transaction.
+            (_, Outcome::Abort) => (),
+        }
+        let producer = if bumps_epoch { self.next_epoch(Some(producer)) } else { producer };
+        self.conclude(IdRow { producer, phase, ..row })
+    }
+
+    /// Writes the row. Responses about its transaction wait for it too.
+    fn store(&mut self, row: IdRow) -> table::Version {
+        let txn = self.coordinator.unfinished.get_mut(&row.txn);
+        let version = self.ids.put(&self.key, row, &mut self.coordinator.table);
+        if let Some(txn) = txn {
+            txn.version = version;
+        }
+        version
+    }
+
+    /// Stores a row that ends its transaction, and responds once every topic has applied the outcome.
+    fn conclude(&mut self, mut row: IdRow) -> Result<(), BrokerError> {
+        row.used_ms = self.now.wall_ms;
+        let (version, to) = (self.store(row.clone()), Requester::Producer(self.call.reply_to, row.producer));
+        apply_decision(&row, self.coordinator); // I2
+        if let Some(txn) = self.coordinator.unfinished.get_mut(&row.txn) {
+            return txn.await_end(to);
+        }
+        self.coordinator.defer(version, Effect::Respond { to, txn: self.coordinator.id_of(row.txn), result: Ok(()) });
+        Ok(())
+    }
+
+    fn describe(&self) -> ProducerOutcome {
+        let row = self.row()?;
+        let topics =
+            self.coordinator.unfinished.get(&row.txn).into_iter().flat_map(|txn| txn.info().produced).collect();
+        Ok(ProducerReply::Ids(vec![TransactionalIdInfo { topics, ..self.info(&self.key, &row) }]))
+    }
+
+    fn list(&self) -> ProducerReply {
+        let shown = self.ids.of_namespace(&self.key.0).filter(|(_, row)| self.may_use(row));
+        ProducerReply::Ids(shown.map(|(key, row)| self.info(key, row)).collect())
+    }
+
+    fn info(&self, key: &Key, row: &IdRow) -> TransactionalIdInfo {
+        let header = self.coordinator.unfinished.get(&row.txn).map(|txn| &txn.header);
+        let state = match (header.map(|header| header.outcome), row.phase) {
+            (Some(None), _) => "Ongoing",
+            (Some(Some(Outcome::Commit)), _) => "PrepareCommit",
+            (Some(Some(Outcome::Abort)), _) => "PrepareAbort",
+            (None, Phase::Initialized { .. }) => "Empty",
+            (None, Phase::Ended { outcome: Outcome::Commit, .. }) => "CompleteCommit",
+            (None, Phase::Ended { .. } | Phase::Begun) => "CompleteAbort",
+        };
+        TransactionalIdInfo {
+            transactional_id: key.1.to_string(),
+            producer: row.producer,
+            state: state.to_owned(),
+            timeout_ms: row.timeout_ms,
+            opened: header.map(|header| (header.opened_ms, self.now.wall_ms.saturating_sub(header.opened_ms))),
+            topics: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,252 @@
+//! Transactional ids on a coordinator whose log and topics are played by the tests.
+
+mod random;
+
+use super::*;
+use crate::coordinator::id_store::{EXPIRY_MS, NAMESPACE_IDS_MAX};
+use api::producer_txn::ReplyTo;
+use api::txn::{Signal, TxnMessage};
+use base::{Mono, NamespaceName, NodeId, RegionId, SubscriptionName, TopicName, TxnId};
+use bytes::Bytes;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use table::Table;
+
+type Op = ProducerOp<(TopicName, Option<SubscriptionName>)>;
+
+const TIMEOUT_MS: u64 = 10_000;
+const INIT: Op = Op::Init { timeout_ms: TIMEOUT_MS, current: None };
+
+fn topic(name: &str) -> TopicName {
+    TopicName::parse(name).unwrap()
+}
+
+fn add(producer: ProducerEpoch, name: &str) -> Op {
+    Op::Add { producer, members: vec![(topic(name), None)], is_implicit: false }
+}
+
+fn end(producer: ProducerEpoch, commits: bool, bumps_epoch: bool) -> Op {
+    Op::End { producer, commits, bumps_epoch }
+}
+
+struct Fixture {
+    coordinator: Coordinator,
+    producers: Producers,
+    log: Vec<Bytes>,
+    now: Now,
+    /// The sender of the next request.
+    caller: ProducerCall,
+    responses: BTreeMap<u64, Result<ProducerEpoch, ErrorCode>>,
+    network: Vec<TxnMessage>,
+    /// What the topics have of each transaction: its producer and its records.
+    open: BTreeMap<(TopicName, TxnId), (ProducerEpoch, BTreeSet<u64>)>,
+    committed: BTreeSet<(u64, TopicName)>,
+}
+
+fn open(log: &[Bytes], now: Now) -> (Coordinator, Producers) {
+    let mut table = Table::new(2_000);
+    log.iter().for_each(|entry| table.replay(entry).unwrap());
+    let mut coordinator = Coordinator::open(2, RegionId(7), table, now).unwrap();
+    let producers = Producers::open(&mut coordinator).unwrap();
+    (coordinator, producers)
+}
+
+impl Fixture {
+    fn new() -> Self {
+        let now = Now { mono: Mono(1), wall_ms: 1_800_000_000_000 };
+        let (coordinator, producers) = open(&[], now);
+        let caller = ProducerCall {
+            reply_to: ReplyTo { node: NodeId(1), conn: 1, request_id: 0 },
+            namespace: NamespaceName::parse("public/default").unwrap(),
+            transactional_id: "with/slashes/".to_owned(),
+            role: Some("app".to_owned()),
+            is_privileged: false,
+            op: INIT,
+        };
+        let (log, responses, network, open, committed) = Default::default();
+        Self { coordinator, producers, log, now, caller, responses, network, open, committed }
+    }
+
+    fn restart(&mut self) {
+        (self.coordinator, self.producers) = open(&self.log, self.now);
+    }
+
+    fn send(&mut self, request_id: u64, op: Op) {
+        (self.caller.reply_to.request_id, self.caller.op) = (request_id, op);
+        assert_eq!(self.producers.handle(&self.caller, &mut self.coordinator, self.now), None);
+    }
+
+    fn store(&mut self) {
+        while let Some(entry) = self.coordinator.table.take_entry() {
+            self.log.push(entry.bytes);
+            self.coordinator.table.confirm(entry.version);
+            self.coordinator.handle_durable(self.now);
+        }
+    }
+
+    fn execute(&mut self) {
+        for effect in self.coordinator.take_effects() {
+            match effect {
+                Effect::Respond { to: Requester::Producer(to, next), result, .. } => {
+                    self.responses.insert(to.request_id, result.map(|()| next).map_err(|(code, _)| code));
+                }
+                Effect::Send(message) => self.network.push(message),
+                Effect::Respond { .. } | Effect::Alarm(_) => (),
+            }
+        }
+    }
+
+    fn deliver(&mut self, message: TxnMessage) {
+        let key = (message.topic.clone(), message.txn);
+        let signal = match &message.signal {
+            Signal::Register(wanted) => {
+                let (producer, _) = self.open.entry(key).or_insert_with(|| (wanted.producer.unwrap(), BTreeSet::new()));
+                assert_eq!(Some(*producer), wanted.producer, "a transaction's id is used once");
+                Signal::Registered { access: wanted.access, refusal: None }
+            }
+            Signal::End(outcome) => {
+                let (_, records) = self.open.remove(&key).filter(|_| *outcome == Outcome::Commit).unwrap_or_default();
+                self.committed.extend(records.into_iter().map(|record| (record, key.0.clone())));
+                Signal::Ended
+            }
+            _ => return self.coordinator.handle_message(message),
+        };
+        self.network.push(TxnMessage { signal, ..message });
+    }
+
+    fn produce(&mut self, producer: ProducerEpoch, name: &str, record: u64) -> bool {
+        let newest = self.open.iter_mut().rev().find(|(key, open)| key.0.local() == name && open.0 == producer);
+        newest.map(|(_, (_, records))| records.insert(record)).is_some()
+    }
+
+    fn advance(&mut self, ms: u64) {
+        self.now = Now { mono: self.now.mono + Duration::from_millis(ms), wall_ms: self.now.wall_ms + ms };
+        self.coordinator.on_deadline(self.now);
+    }
+
+    fn settle(&mut self) {
+        loop {
+            self.store();
+            self.execute();
+            let Some(message) = self.network.pop() else { return };
+            self.deliver(message);
+        }
+    }
+
+    fn call(&mut self, op: Op) -> Result<ProducerEpoch, ErrorCode> {
+        self.send(0, op);
+        self.settle();
+        self.responses.remove(&0).expect("a response")
+    }
+
+    /// A new producer, with one record in an open transaction.
+    fn begin(&mut self) -> ProducerEpoch {
+        let producer = self.call(INIT).unwrap();
+        self.call(add(producer, "a")).unwrap();
+        assert!(self.produce(producer, "a", 1));
+        producer
+    }
+}
+
+#[test]
+fn i1_a_new_producer_aborts_the_transaction_and_fences_the_old_one() {
+    let mut fixture = Fixture::new();
+    let old = fixture.begin();
+    assert_eq!(fixture.call(INIT), Ok(ProducerEpoch { epoch: 1, ..old }));
+    fixture.restart();
+    for op in
+        [add(old, "a"), end(old, true, true), end(old, false, false), Op::Init { timeout_ms: 1, current: Some(old) }]
+    {
+        assert_eq!(fixture.call(op), Err(ErrorCode::ProducerFenced));
+    }
+    assert!(fixture.open.is_empty() && fixture.committed.is_empty());
+}
+
+#[test]
+fn a_commit_and_a_new_epoch_can_be_repeated_also_when_the_producer_id_changes() {
+    let mut fixture = Fixture::new();
+    let first = fixture.begin();
+    let mut producer = first;
+    while producer.id == first.id {
+        fixture.call(add(producer, "a")).unwrap();
+        let next = fixture.call(end(producer, true, true)).unwrap();
+        fixture.restart();
+        assert_eq!([true, false].map(|bumps| fixture.call(end(producer, true, bumps))), [Ok(next); 2]);
+        assert_eq!(fixture.call(end(producer, false, true)), Err(ErrorCode::InvalidTxnStatus));
+        assert!(next > producer);
+        producer = next;
+    }
+    let bump = Op::Init { timeout_ms: 1, current: Some(producer) };
+    assert_eq!([fixture.call(bump.clone()), fixture.call(bump)], [Ok(ProducerEpoch { epoch: 1, ..producer }); 2]);
+}
+
+#[test]
+fn i2_the_row_decides_if_a_crash_loses_the_decision() {
+    let mut fixture = Fixture::new();
+    let producer = fixture.begin();
+    // The id's row fills the entry, so the decision is in the next one.
+    fixture.coordinator.table.write(&[Change::Put(b"z", &vec![0; table::ENTRY_BYTES - 50])]);
+    fixture.send(0, end(producer, true, true));
+    fixture.log.push(fixture.coordinator.table.take_entry().unwrap().bytes);
+    assert!(!fixture.coordinator.table.take_entry().unwrap().starts_snapshot);
+    fixture.restart();
+    fixture.settle();
+    assert_eq!(fixture.committed.len(), 1);
+}
+
+#[test]
+fn i3_after_a_time_out_the_producer_can_only_abort() {
+    let mut fixture = Fixture::new();
+    let producer = fixture.begin();
+    fixture.advance(TIMEOUT_MS);
+    for op in [end(producer, true, true), add(producer, "b")] {
+        assert_eq!(fixture.call(op), Err(ErrorCode::ProducerFenced));
+    }
+    let next = fixture.call(end(producer, false, true)).unwrap();
+    assert!(fixture.call(add(next, "b")).is_ok() && fixture.committed.is_empty());
+}
+
+#[test]
+fn i4_a_delayed_commit_does_not_end_the_next_transaction_of_the_same_epoch() {
+    let mut fixture = Fixture::new();
+    let producer = fixture.begin();
+    fixture.caller.reply_to.conn = 2;
+    fixture.call(end(producer, true, false)).unwrap();
+    fixture.call(add(producer, "a")).unwrap();
+    fixture.caller.reply_to.conn = 1;
+    assert_eq!(fixture.call(end(producer, true, false)), Err(ErrorCode::TxnConflict));
+    assert_eq!(fixture.open.len(), 1);
+}
+
+#[test]
+fn an_id_belongs_to_its_role_and_namespace() {
+    let mut fixture = Fixture::new();
+    let producer = fixture.begin();
+    fixture.caller.role = Some("other".to_owned());
+    assert_eq!([fixture.call(INIT), fixture.call(end(producer, true, true))], [Err(ErrorCode::Unauthorized); 2]);
+    fixture.caller.namespace = NamespaceName::parse("acme/orders").unwrap();
+    assert_ne!(fixture.call(INIT).unwrap().id, producer.id);
+    assert_eq!(fixture.open.len(), 1);
+}
+
+#[test]
+fn idle_ids_are_evicted_from_the_largest_namespace_and_expire() {
+    let mut fixture = Fixture::new();
+    let (producer, busy) = (fixture.begin(), fixture.caller.clone());
+    for (namespace, kept) in [("public/default", NAMESPACE_IDS_MAX), ("acme/orders", 7)] {
+        fixture.caller.namespace = NamespaceName::parse(namespace).unwrap();
+        for number in 0..30 {
+            fixture.caller.transactional_id = number.to_string();
+            fixture.advance(1);
+            fixture.call(INIT).unwrap();
+        }
+        fixture.restart();
+        assert_eq!(fixture.producers.ids.of_namespace(&fixture.caller.namespace).count(), kept);
+    }
+    fixture.caller = busy;
+    fixture.call(end(producer, true, false)).unwrap();
+    fixture.advance(EXPIRY_MS + 1);
+    assert_eq!(fixture.call(add(producer, "a")), Err(ErrorCode::TxnNotFound));
+    fixture.restart();
+    assert_eq!(fixture.producers.ids.rows().count(), 0);
+}
