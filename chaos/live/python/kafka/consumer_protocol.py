@@ -84,7 +84,7 @@ def new_topics_and_partitions(nodes):
         member = group.add(["^logs-.*"])
         group.await_shares(2)
         # Not partitioned.
-        nodes[0].http("PUT", "/admin/v2/persistent/public/default/logs-b")
+        nodes[0].http("PUT", "/admin/v2/persistent/public/default/logs-b?redirect=false")
         result(clients.admin.create_partitions([NewPartitions("logs-a", 3)]))
         group.await_shares(4)
         assert group.owned[member] == {("logs-a", 0), ("logs-a", 1), ("logs-a", 2), ("logs-b", 0)}
