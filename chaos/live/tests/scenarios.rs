@@ -42,6 +42,10 @@ const SCENARIOS: &[Scenario] = &[
     waiting("kafka/authentication.py", 15),
     // Kafka's Java producer, consumer and admin client work with default settings.
     busy("kafka/java_clients.py", 10),
+    // Share consumers accept, release and reject records, lose their locks, and are administered.
+    busy("kafka/share_groups.py", 20),
+    // A share group loses no record, and repeats no accepted one, when nodes and a region are killed.
+    timed("kafka/share_failover.py", 25),
     // Compaction frees storage and survives kills, on three nodes with encryption.
     busy("compaction/space_and_kills.py", 20),
     // Two regions agree on the latest value of a key after a failover.

@@ -21,6 +21,8 @@ const TEXTS: Field = Array(&Text);
 const INTS: Field = Array(&Fixed(4));
 const NAMED_DATA: Field = Array(&Struct(&[Text, Data]));
 const TOPIC_INDEXES: Field = Array(&Struct(&[Text, INTS]));
+/// The acknowledge types, an array of bytes, are checked as data, so that they do not count as items.
+const SHARE_ACKS: Field = Array(&Struct(&[Fixed(16), Array(&Struct(&[Fixed(4), Array(&Struct(&[Fixed(16), Data]))]))]));
 const CONFIGS: Field = Array(&Struct(&[Text, Text]));
 const ACL: &[Field] = &[Fixed(1), Text, Fixed(1), Text, Text, Fixed(2)];
 
@@ -100,6 +102,15 @@ pub(crate) static APIS: &[Api] = &[
     ]),
     api(ApiKey::ConsumerGroupDescribe, 0..=1, &[TEXTS, Fixed(1)]),
     api(ApiKey::DescribeTopicPartitions, 0..=0, &[Array(&Struct(&[Text])), Fixed(4), Optional(&Struct(&[Text, Fixed(4)]))]),
+    api(ApiKey::ShareGroupHeartbeat, 1..=1, &[Text, Text, Fixed(4), Text, TEXTS]),
+    api(ApiKey::ShareGroupDescribe, 1..=1, &[TEXTS, Fixed(1)]),
+    api(ApiKey::ShareFetch, 1..=2, &[
+        Text, Text, Fixed(24), Since(2, &Fixed(2)), SHARE_ACKS, Array(&Struct(&[Fixed(16), INTS])),
+    ]),
+    api(ApiKey::ShareAcknowledge, 1..=2, &[Text, Text, Fixed(4), Since(2, &Fixed(1)), SHARE_ACKS]),
+    api(ApiKey::DescribeShareGroupOffsets, 0..=0, &[Array(&Struct(&[Text, TOPIC_INDEXES]))]),
+    api(ApiKey::AlterShareGroupOffsets, 0..=0, &[Text, by_partition![Fixed(12)]]),
+    api(ApiKey::DeleteShareGroupOffsets, 0..=0, &[Text, Array(&Struct(&[Text]))]),
 ];
 
 /// The finalized features and their levels.

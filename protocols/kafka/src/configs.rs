@@ -1,5 +1,6 @@
-//! DescribeConfigs, AlterConfigs and IncrementalAlterConfigs. Only topics have configs.
+//! DescribeConfigs, AlterConfigs and IncrementalAlterConfigs. Topics and share groups have configs.
 
+pub(crate) mod group;
 pub(crate) mod settings;
 pub(crate) mod store;
 
@@ -18,8 +19,11 @@ use kafka_protocol::messages::{
 use settings::{CLEANUP_POLICY, Changes, Config};
 use std::collections::BTreeMap;
 
-/// The resource type of a topic.
+/// Resource types.
 const TOPIC: i8 = 2;
+const GROUP: i8 = 32;
+/// Kafka's config source `DYNAMIC_GROUP_CONFIG`.
+const GROUP_SOURCE: i8 = 8;
 
 /// The operations of IncrementalAlterConfigs.
 const SET: i8 = 0;
@@ -38,6 +42,7 @@ pub(crate) fn describe(scope: &Scope, request: DescribeConfigsRequest) -> Task<D
     let results = BTreeMap::from_iter(resources).into_values().map(|resource| {
         let configs = match resource.resource_type {
             TOPIC => load(scope, &resource.resource_name).map(|loaded| Ok(loaded?.1)),
+            GROUP => group::describe(scope, &resource.resource_name),
             _ => Task::Done(Ok(Vec::new())),
         };
         configs.map(move |configs| {
@@ -45,7 +50,8 @@ pub(crate) fn describe(scope: &Scope, request: DescribeConfigsRequest) -> Task<D
             let keys = resource.configuration_keys.unwrap_or_default();
             let is_wanted = |one: &Config| keys.is_empty() || keys.iter().any(|key| key == one.name);
             let configs = configs.into_iter().flatten().filter(is_wanted).map(|one| {
-                let config = DescribeConfigsResourceResult::default().with_config_source(one.source());
+                let source = if one.is_own && resource.resource_type == GROUP { GROUP_SOURCE } else { one.source() };
+                let config = DescribeConfigsResourceResult::default().with_config_source(source);
                 config.with_name(one.name.into()).with_value(Some(one.value.into())).with_documentation(None)
             });
             DescribeConfigsResult::default()
@@ -59,15 +65,27 @@ pub(crate) fn describe(scope: &Scope, request: DescribeConfigsRequest) -> Task<D
     Task::all(results).map(|results| DescribeConfigsResponse::default().with_results(results))
 }
 
-/// Applies the changes that `plan` makes from the topic's present configs.
+fn parse<'a>(resource_type: i8, pairs: impl Iterator<Item = (&'a str, Option<&'a str>)>) -> Result<Changes, Error> {
+    if resource_type == GROUP { group::parse(pairs) } else { Changes::parse(pairs) }
+}
+
+/// Applies the changes that `plan` makes from the resource's present configs.
 fn change(
     scope: &Scope,
     (resource_type, name): (i8, &str),
     validate_only: bool,
     plan: impl FnOnce(&[Config]) -> Result<Changes, Error> + Send + 'static,
 ) -> Fallible<()> {
+    if resource_type == GROUP {
+        let (scope, name) = (scope.clone(), name.to_owned());
+        return group::describe(&scope, &name).and_then(move |configs| match plan(&configs) {
+            Ok(changes) if !validate_only => group::apply(&scope, &name, changes),
+            checked => Task::Done(checked.map(drop)),
+        });
+    }
     if resource_type != TOPIC {
-        let text = "only the configs of topics can be changed; a node's settings are in its configuration file";
+        let text =
+            "only the configs of topics and groups can be changed; a node's settings are in its configuration file";
         return Task::Done(Err(Error::new(Code::InvalidRequest, text)));
     }
     let scope = scope.clone();
@@ -77,13 +95,13 @@ fn change(
     })
 }
 
-/// Replaces all of a topic's own configs.
+/// Replaces all of a resource's own configs.
 pub(crate) fn alter(scope: &Scope, request: AlterConfigsRequest) -> Task<AlterConfigsResponse> {
     let results = request.resources.into_iter().map(|resource| {
         let (kind, name) = (resource.resource_type, resource.resource_name);
         let changed = change(scope, (kind, &name), request.validate_only, move |configs| {
             let removed = configs.iter().filter(|one| one.is_own).map(|one| (one.name, None));
-            Changes::parse(removed.chain(resource.configs.iter().map(|one| (one.name.as_str(), one.value.as_deref()))))
+            parse(kind, removed.chain(resource.configs.iter().map(|one| (one.name.as_str(), one.value.as_deref()))))
         });
         changed.map(move |changed| {
             let (code, message) = errors::fields(&changed);
@@ -103,9 +121,7 @@ pub(crate) fn alter_incrementally(
         let changed = change(scope, (kind, &name), request.validate_only, move |configs| {
             let values: Vec<_> =
                 resource.configs.iter().map(|one| new_value(one, configs)).collect::<Result<_, _>>()?;
-            Changes::parse(
-                resource.configs.iter().zip(&values).map(|(one, value)| (one.name.as_str(), value.as_deref())),
-            )
+            parse(kind, resource.configs.iter().zip(&values).map(|(one, value)| (one.name.as_str(), value.as_deref())))
         });
         changed.map(move |changed| {
             let (code, message) = errors::fields(&changed);

@@ -9,6 +9,7 @@ use crate::fetch::Fetcher;
 use crate::frame::{Header, Request, Response};
 use crate::produce::Producers;
 use crate::scope::Scope;
+use crate::share::{self, ShareSession};
 use crate::task::{Effect, Output, Reply, Task, Tasks, request_id_of};
 use crate::transactions::{self, listing};
 use crate::{acls, apis, commits, configs, groups, metadata, offsets, topics};
@@ -24,6 +25,7 @@ pub(crate) struct Dispatcher {
     rng: Rng,
     producers: Producers,
     fetcher: Fetcher,
+    share: ShareSession,
     /// The request in progress, unless it is a Produce or Fetch.
     tasks: Tasks<Response>,
     has_task: bool,
@@ -33,11 +35,20 @@ impl Dispatcher {
     pub(crate) fn new(scope: Scope, message_bytes_max: u32, seed: u64) -> Self {
         let mut rng = Rng::new(seed);
         let (producers, fetcher) = (Producers::default(), Fetcher::new(rng.next_u64()));
-        Self { scope, message_bytes_max, rng, producers, fetcher, tasks: Tasks::default(), has_task: false }
+        Self {
+            scope,
+            message_bytes_max,
+            rng,
+            producers,
+            fetcher,
+            share: ShareSession::default(),
+            tasks: Tasks::default(),
+            has_task: false,
+        }
     }
 
     pub(crate) fn is_ready(&self) -> bool {
-        !self.has_task && !self.fetcher.is_waiting() && !self.producers.is_full() // I1
+        !self.has_task && !self.fetcher.is_waiting() && !self.share.is_waiting() && !self.producers.is_full() // I1
     }
 
     pub(crate) fn is_idle(&self) -> bool {
@@ -50,7 +61,7 @@ impl Dispatcher {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.fetcher.next_deadline().filter(|_| self.producers.is_idle())
+        base::earliest(self.fetcher.next_deadline(), self.share.next_deadline()).filter(|_| self.producers.is_idle())
     }
 
     /// An error closes the connection.
@@ -61,6 +72,7 @@ impl Dispatcher {
                 self.producers.handle(header, request.decode()?, scope);
                 return Ok(());
             }
+            ApiKey::ShareFetch | ApiKey::ShareAcknowledge => return self.share.handle(now, request, scope, out),
             ApiKey::Fetch => {
                 return self.fetcher.handle(now, (header, &request.client_id), request.decode()?, scope, out);
             }
@@ -85,6 +97,12 @@ impl Dispatcher {
             out.effects.push(Effect::Consumed(bytes));
         }
         match event {
+            ClientEvent::Stored(delivery) if self.share.owns(delivery.consumer_id) => {
+                self.share.handle_delivery(now, delivery, bytes, out)
+            }
+            ClientEvent::ConsumerClosed { consumer_id } if self.share.owns(consumer_id) => {
+                self.share.remove(consumer_id, out)
+            }
             ClientEvent::Stored(delivery) => self.fetcher.handle_delivery(delivery, bytes, out),
             ClientEvent::ConsumerClosed { consumer_id } => self.fetcher.remove(consumer_id, out),
             ClientEvent::OffsetReceipt { producer_id, offset } => {
@@ -106,6 +124,8 @@ impl Dispatcher {
         if self.producers.tasks.awaits(id) {
             self.producers.tasks.handle_reply(id, reply, out);
             self.producers.advance(out);
+        } else if self.share.tasks.awaits(id) {
+            self.share.tasks.handle_reply(id, reply, out);
         } else if self.fetcher.tasks.awaits(id) {
             self.fetcher.tasks.handle_reply(id, reply, out);
             self.fetcher.advance(now, out);
@@ -120,6 +140,9 @@ impl Dispatcher {
             return self.producers.take_response(); // I1
         }
         self.fetcher.advance(now, out);
+        if let Some(response) = self.share.take_response(now, &self.scope, out) {
+            return Some(response);
+        }
         let finished = self.tasks.finished.pop_front();
         self.has_task &= finished.is_none();
         finished.or_else(|| self.fetcher.take_response(now, out))
@@ -181,6 +204,6 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::DescribeAcls => Task::Done(header.respond(&acls::describe())),
         ApiKey::CreateAcls => Task::Done(header.respond(&acls::create(&request.decode()?))),
         ApiKey::DeleteAcls => Task::Done(header.respond(&acls::delete(&request.decode()?))),
-        key => return Err(format!("{key:?} is not valid after the login")),
+        key => share::task_for(request, scope)?.ok_or_else(|| format!("{key:?} is not valid after the login"))?,
     })
 }

@@ -66,6 +66,21 @@ impl From<EntryError> for Error {
     }
 }
 
+pub(crate) fn of_share_group(error: GroupError) -> Error {
+    let text = match error {
+        GroupError::NotFound => "no share group has this name; a consumer group may have it",
+        GroupError::NotEmpty => "the share group has members; stop them first",
+        GroupError::Full => {
+            "a share group has at most 1,000 members and 1,000 topics, a member 10,000 partitions, and a namespace 8 MiB of them"
+        }
+        GroupError::GroupUnauthorized => "the role needs consume on the namespace, or a place in the group's role list",
+        GroupError::TopicUnauthorized => "the role needs consume on every topic of the share group",
+        _ => "",
+    };
+    let kind = Code::try_from_code(group_code::<()>(&Err(error))).unwrap_or(Code::UnknownServerError);
+    Error::new(kind, if text.is_empty() { kind.to_string() } else { text.to_owned() })
+}
+
 /// The error for a status of the admin API. `invalid` is the code for a request that it refuses.
 pub(crate) fn of_status(status: u16, invalid: Code, text: String) -> Error {
     let kind = match status {

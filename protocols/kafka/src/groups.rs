@@ -178,8 +178,8 @@ pub(crate) fn list(scope: &Scope, request: ListGroupsRequest) -> Task<ListGroups
 
 pub(crate) fn delete(scope: &Scope, request: DeleteGroupsRequest) -> Task<DeleteGroupsResponse> {
     let results = request.groups_names.into_iter().map(|id| {
-        let outcome = scope.group(&id, GroupOp::Delete);
-        outcome.map(|outcome| DeletableGroupResult::default().with_group_id(id).with_error_code(group_code(&outcome)))
+        let code = crate::share::offsets::delete_group(scope, &id);
+        code.map(|code| DeletableGroupResult::default().with_group_id(id).with_error_code(code))
     });
     Task::all(results).map(|results| DeleteGroupsResponse::default().with_results(results))
 }

@@ -8,6 +8,7 @@
 //! | `produce`, `fetch` | the data path, with one producer or reader for each partition |
 //! | `metadata`, `offsets`, `groups`, `commits`, `topics`, `configs`, `acls` | handlers without state |
 //! | `transactions` | the requests of transactional producers |
+//! | `share` | share groups, with one consumer for each partition |
 //! | `scope` | a connection's namespace, and the calls that handlers make to the node |
 //! | `task` | work that waits for replies, as continuations |
 //! | `apis`, `layout`, `frame`, `errors` | supported versions, bounds of a request, headers, error codes |
@@ -34,6 +35,7 @@ mod offsets;
 mod produce;
 mod scope;
 mod session;
+mod share;
 mod task;
 mod topic_pages;
 mod topics;

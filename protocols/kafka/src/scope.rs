@@ -7,6 +7,7 @@ use api::group::{GroupError, GroupOp, GroupReply, GroupRequest, Isolation};
 use api::nodes::NodeList;
 use api::offsets::{OffsetQuery, Offsets, OffsetsRequest};
 use api::request::{ClientRequest, ListNamespaceRequest};
+use api::share_group::ShareOp;
 use api::topic_id::{FoundTopic, TopicId, TopicQuery};
 use base::{Domain, NamespaceName, TopicName};
 use kafka_protocol::ResponseError as Code;
@@ -38,6 +39,10 @@ pub(crate) struct Scope {
 
 pub(crate) fn is_name_byte(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-')
+}
+
+pub(crate) fn path_segment(text: &str) -> String {
+    percent_encoding::utf8_percent_encode(text, percent_encoding::NON_ALPHANUMERIC).to_string()
 }
 
 impl Scope {
@@ -131,6 +136,10 @@ impl Scope {
         })
     }
 
+    pub(crate) fn share_group(&self, group: &str, op: ShareOp) -> Fallible<GroupReply> {
+        self.group(group, GroupOp::Share(op)).map(|outcome| outcome.map_err(errors::of_share_group))
+    }
+
     /// Calls the admin API for a topic. `target` is the rest of the path, with a query. `invalid` is the code of a refusal.
     pub(crate) fn admin(
         &self,
@@ -139,10 +148,20 @@ impl Scope {
         body: &Value,
         invalid: Code,
     ) -> Fallible<Value> {
-        let (rest, query) = target.split_once('?').unwrap_or((target, ""));
+        self.admin_at(
+            method,
+            &format!("/admin/v2/persistent/{}/{}{target}", self.namespace, topic.local()),
+            body,
+            invalid,
+        )
+    }
+
+    /// Like [`Self::admin`], for any path.
+    pub(crate) fn admin_at(&self, method: AdminMethod, target: &str, body: &Value, invalid: Code) -> Fallible<Value> {
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
         let request = AdminRequest {
             method,
-            path: format!("/admin/v2/persistent/{}/{}{rest}", self.namespace, topic.local()),
+            path: path.to_owned(),
             query: format!("redirect=false&{query}"),
             body: if body.is_null() { String::new() } else { body.to_string() }.into(),
             authorization: self.authorization.as_deref().map(str::to_owned),

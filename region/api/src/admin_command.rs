@@ -240,7 +240,7 @@ pub enum AdminReply {
     Shape(Box<LogLayout>),
     Analysis(Box<BacklogAnalysis>),
     Offload(Box<crate::log_command::OffloadStatus>),
-    /// Bytes.
+    /// Bytes, or an offset.
     Size(u64),
     #[serde(skip)]
     Entry(Box<LocatedEntry>),

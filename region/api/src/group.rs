@@ -68,6 +68,7 @@ pub enum GroupOp {
     Describe,
     List,
     Delete,
+    Share(crate::share_group::ShareOp),
 }
 
 impl GroupOp {
@@ -79,6 +80,7 @@ impl GroupOp {
             Self::Consumer(op) => op.items(),
             Self::Commit { offsets, .. } => offsets.len(),
             Self::FetchOffsets(Some(partitions)) | Self::DeleteOffsets(partitions) => partitions.len(),
+            Self::Share(op) => op.items(),
             _ => 0,
         }
     }
@@ -146,6 +148,7 @@ pub enum GroupReply {
     Described(GroupDescription),
     /// Without members.
     Listed(Vec<GroupDescription>),
+    Share(crate::share_group::ShareReply),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -183,6 +186,7 @@ pub struct MemberDescription {
 pub enum GroupKind {
     Classic,
     Consumer,
+    Share,
 }
 
 impl GroupKind {
@@ -191,6 +195,7 @@ impl GroupKind {
         match self {
             Self::Classic => "classic",
             Self::Consumer => "consumer",
+            Self::Share => "share",
         }
     }
 }

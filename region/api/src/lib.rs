@@ -23,6 +23,7 @@ pub mod properties;
 pub mod protocol;
 pub mod remote;
 pub mod request;
+pub mod share_group;
 pub mod spans;
 pub mod stats;
 pub mod throttling;

@@ -59,6 +59,16 @@ pub enum LogOp {
     /// Offloads the closed ledgers before that of this position.
     Offload(StartAt),
     OffloadStatus,
+    /// The offset of a subscription's first unacknowledged message.
+    StartOffset(SubscriptionName),
+    /// Like `FindIndex`, but finds the last entry for an offset beyond it.
+    FindOffset(u64),
+    /// Resets a subscription to an offset, whose entry `FindOffset` has found.
+    ResetToOffset {
+        name: SubscriptionName,
+        position: Position,
+        offset: u64,
+    },
 }
 
 /// One end of a log.

@@ -72,6 +72,7 @@ pub struct StoredDelivery {
     pub data: EntryData,
     /// Permits that the consumer was charged.
     pub permits: u32,
+    pub redeliveries: u32,
     /// Bitset of the batch's messages that compaction has kept, 64 per word; empty for all. The others must not be delivered.
     pub live: Vec<i64>,
 }

@@ -24,8 +24,10 @@ use crate::limits::{
 use crate::member::MemberIds;
 use crate::offsets::{Offsets, row_bytes};
 use crate::rows::{self, OffsetRow};
+use crate::share::ShareGroups;
 use crate::{Catalog, Outcome, Requester};
 use api::group::{GroupDescription, GroupError, GroupOp, GroupReply, GroupState};
+use api::share_group::ShareOp;
 use base::{Mono, Now};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -85,6 +87,7 @@ pub struct Coordinator {
     bytes: usize,
     timers: BTreeSet<(Mono, String)>,
     ids: MemberIds,
+    share: ShareGroups,
     /// The entry with the epoch (I4).
     opened: Version,
     waiting: BTreeMap<Version, Waiting>,
@@ -105,6 +108,7 @@ impl Coordinator {
         let opened = table.write(&[Change::Put(rows::EPOCH, &epoch.to_be_bytes())]);
         let stored = read_groups(&mut table, opened, now).ok_or(CorruptEntry)?;
         let mut coordinator = Self {
+            share: ShareGroups::read(&table).ok_or(CorruptEntry)?,
             table,
             groups: BTreeMap::new(),
             bytes: 0,
@@ -143,6 +147,9 @@ impl Coordinator {
         }
         let (mut slot, mut step) = self.take(&name, now);
         match op {
+            GroupOp::Share(_) if slot.exists() => self.responses.push((to, Err(GroupError::NotFound))),
+            GroupOp::Share(op) => self.handle_share(to, &name, op, catalog, now),
+            GroupOp::Describe if self.share.contains(&name) => self.responses.push((to, self.share.describe(&name))),
             GroupOp::Join(join) => {
                 let joined = self.make_classic(&name, &mut slot.group);
                 let joined = joined.and_then(|()| slot.group.join(to, &join, &mut self.ids, &mut step));
@@ -175,7 +182,7 @@ impl Coordinator {
                 // The request's own name may be that of a group, which is out of the map now.
                 let own = Some((&name, &slot)).filter(|_| slot.exists());
                 let shown = self.groups.iter().chain(own).filter(|(name, _)| catalog.may_use(name));
-                let list = shown.map(|(name, slot)| slot.group.summary(name)).collect();
+                let list = shown.map(|(name, slot)| slot.group.summary(name)).chain(self.share.list(catalog)).collect();
                 self.responses.push((to, Ok(GroupReply::Listed(list))));
             }
             op @ (GroupOp::Commit { .. } | GroupOp::FetchOffsets(_) | GroupOp::DeleteOffsets(_) | GroupOp::Delete) => {
@@ -195,12 +202,24 @@ impl Coordinator {
         if group.consumer.is_some() { Err(GroupError::InconsistentProtocol) } else { Ok(()) }
     }
 
+    fn handle_share(&mut self, to: Requester, name: &str, op: ShareOp, catalog: &dyn Catalog, now: Now) {
+        let outcome = self.share.handle(name, op, &mut self.table, catalog, now.mono);
+        let bytes = self.share.traffic(name, &outcome);
+        self.defer(self.share.written.unwrap_or(self.opened), vec![(to, outcome)], bytes);
+    }
+
     fn admit(&self, name: &str, op: &GroupOp) -> Result<(), GroupError> {
         let is_backlogged = self.waiting_count >= WAITING_MAX || self.waiting_bytes >= WAITING_BYTES_MAX;
         match op {
             GroupOp::List => Ok(()),
             _ if name.is_empty() || name.len() > NAME_BYTES_MAX => Err(GroupError::InvalidGroupId),
             _ if op.items() > ITEMS_MAX => Err(GroupError::Full),
+            GroupOp::Join(_) if self.share.contains(name) => Err(GroupError::InconsistentProtocol),
+            _ if self.share.contains(name)
+                && !matches!(op, GroupOp::Share(_) | GroupOp::Describe | GroupOp::FetchOffsets(_)) =>
+            {
+                Err(GroupError::NotFound)
+            }
             // These are never refused, so members keep their sessions while the log is slow.
             GroupOp::Heartbeat { .. } | GroupOp::Leave(_) | GroupOp::Describe => Ok(()),
             _ if is_backlogged => Err(GroupError::Unavailable),
@@ -314,11 +333,12 @@ impl Coordinator {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        self.timers.first().map(|(due, _)| *due)
+        base::earliest(self.timers.first().map(|(due, _)| *due), self.share.next_deadline())
     }
 
     /// Ends sessions and rebalances that have timed out, and deletes expired groups.
     pub fn on_deadline(&mut self, now: Now) {
+        self.share.expire_members(now.mono);
         let mut bytes = 0;
         for _ in 0..DUE_AT_ONCE_MAX {
             let first = self.timers.first().filter(|(due, _)| *due <= now.mono && bytes < DUE_BYTES_MAX);

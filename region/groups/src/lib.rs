@@ -6,6 +6,7 @@
 //! | `member`, `group` | membership and rebalances, in memory |
 //! | `consumer`, `consumer_requests` | the consumer protocol, in which the coordinator assigns partitions |
 //! | `rows`, `codec` | the keys and values of the table |
+//! | `share` | the members and topics of share groups |
 //! | `offsets` | a group's committed offsets |
 //! | `coordinator` | requests, timers, and responses that wait for the log |
 //!
@@ -22,9 +23,11 @@ pub mod limits;
 mod member;
 mod offsets;
 mod rows;
+mod share;
 
 use api::group::{GroupError, GroupReply, Partition};
 use api::io::ConnId;
+use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 pub use coordinator::Coordinator;
 pub use coordinator::txn_offsets::TxnOffsets;
@@ -59,6 +62,9 @@ pub trait Catalog {
     fn topic(&self, name: &str) -> Option<TopicInfo>;
     /// `None` if the partition does not exist.
     fn incarnation(&self, partition: &Partition) -> Option<Incarnation>;
+    fn share_configs(&self, _group: &str) -> ShareConfigs {
+        ShareConfigs::default()
+    }
     fn may_consume(&self, group: &str, partition: &Partition) -> bool;
     fn may_use(&self, group: &str) -> bool;
 }

@@ -3,6 +3,7 @@
 //! | key | value |
 //! |---|---|
 //! | `e` | the epoch of member ids |
+//! | `S`, group | the topics of a share group (`share`) |
 //! | `g`, group | its last completed generation, with members and assignments |
 //! | `k`, group, … | members with the consumer protocol (`consumer::store`) |
 //! | `o`, group, topic, partition | a committed offset |

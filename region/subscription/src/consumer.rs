@@ -6,6 +6,7 @@ use api::admin_command::Force;
 use api::client::{ConsumerKey, ConsumerSpec, SubType};
 use api::event::ErrorCode;
 use api::io::ConnId;
+use api::share_group::SHARE_CONSUMER;
 use base::{Position, SubscriptionName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -24,6 +25,13 @@ pub(crate) struct Consumer {
     pub joined: u64,
     /// The subscription's read position when the consumer connected.
     pub read_from: Position,
+}
+
+impl Consumer {
+    /// Whether it belongs to a share group; see [`SHARE_CONSUMER`].
+    pub(crate) fn is_share_member(&self) -> bool {
+        self.spec.sub_type == SubType::Shared && self.spec.metadata.contains_key(SHARE_CONSUMER)
+    }
 }
 
 #[cfg(feature = "testing")]

@@ -201,7 +201,7 @@ impl DispatchCtx<'_> {
         // A wire protocol has no frame for an entry's head.
         if consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none() {
             let (Entry { position, data }, Unacked { messages: permits, left: live }) = (entry.clone(), unacked);
-            let delivery = StoredDelivery { consumer_id: key.consumer_id, position, data, permits, live };
+            let delivery = StoredDelivery { consumer_id: key.consumer_id, position, data, permits, redeliveries, live };
             return env.out.deliver_stored(key.conn, delivery);
         }
         let converted = converted_for(&consumer.spec, entry, self.filter);

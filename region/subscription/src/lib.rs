@@ -268,6 +268,9 @@ impl Subscription {
     /// Removes a consumer that closed or disconnected; its pending entries go to the others.
     pub fn remove_consumer(&mut self, key: ConsumerKey, env: &mut Env<'_>) {
         let Some(consumer) = self.consumers.remove(key) else { return };
+        if let Some(shared) = self.dispatcher.shared().filter(|_| consumer.is_share_member()) {
+            shared.pending.entries_of(key).into_iter().for_each(|position| self.redeliveries.increment(position));
+        }
         match self.split() {
             (Dispatcher::Idle, _) => {}
             (Dispatcher::Single(single), mut members) => single.remove(&consumer, &mut members, env),
@@ -283,11 +286,11 @@ impl Subscription {
     /// [`FlowError`]: nothing changed.
     pub fn handle_flow(&mut self, key: ConsumerKey, permits: u32, env: &mut Env<'_>) -> Result<(), FlowError> {
         let Some(consumer) = self.consumers.get_mut(key) else { return Ok(()) };
-        let held = consumer.permits;
+        let held = if consumer.is_share_member() { 0 } else { consumer.permits };
         if held + i64::from(permits) > PERMITS_MAX {
             return Err(FlowError { consumer_id: key.consumer_id, requested: permits, held, permits_max: PERMITS_MAX });
         }
-        consumer.permits += i64::from(permits);
+        consumer.permits = held + i64::from(permits);
         consumer.meters.record_flow(env.now);
         self.meters.traffic.last_flow_ms = env.now.wall_ms;
         if let Dispatcher::Shared(shared) = &mut self.dispatcher {

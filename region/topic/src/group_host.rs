@@ -10,6 +10,7 @@ use crate::log::completion::Completion;
 use crate::table_log::{TableLoad, TableWriter};
 use api::group::{GroupError, GroupOp, GroupRequest, Isolation, Partition, coordinator_topic};
 use api::io::BrokerEffect;
+use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 use api::txn::{Access, Outcome};
 use base::{Mono, NamespaceName, SubscriptionName, TopicName, TxnId};
@@ -184,6 +185,10 @@ impl Catalog for Namespace<'_> {
         Some(Incarnation { topic: 0, log: directory.incarnation(&log).filter(|_| is_whole_topic)? })
     }
 
+    fn share_configs(&self, group: &str) -> ShareConfigs {
+        share_configs(self.name, group, self.core)
+    }
+
     /// An invalid name is no topic's, so it needs no permission.
     fn may_consume(&self, group: &str, partition: &Partition) -> bool {
         log_of(self.name, partition, self.core).is_none_or(|log| self.may_subscribe(&log, group))
@@ -192,6 +197,13 @@ impl Catalog for Namespace<'_> {
     fn may_use(&self, group: &str) -> bool {
         coordinator_topic(self.name).is_some_and(|topic| self.may_subscribe(&topic, group))
     }
+}
+
+pub fn share_configs(namespace: &NamespaceName, group: &str, core: &BrokerContext) -> ShareConfigs {
+    core.directory
+        .namespace(namespace)
+        .map(|policies| ShareConfigs::of(group, &policies.properties))
+        .unwrap_or_default()
 }
 
 /// The topic that would have a partition's messages; `None` for an invalid name or index.

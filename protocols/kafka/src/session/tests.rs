@@ -1,5 +1,7 @@
 //! A session against scripted broker events.
 
+mod share;
+
 use super::*;
 use crate::apis::APIS;
 use crate::layout::{Field, ITEMS_MAX};

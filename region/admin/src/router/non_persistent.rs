@@ -43,6 +43,8 @@ const REJECTED: &[(Method, &str, u16)] = &[
     (Post, "/subscription/:subscription/resetcursor", 405),
     (Get, "/subscription/:subscription/position/:nth", 405),
     (Post, "/subscription/:subscription/analyzeBacklog", 405),
+    (Get, "/subscription/:subscription/offset", 405),
+    (Post, "/subscription/:subscription/offset/:offset", 405),
     (Get, "/subscription/:subscription/replicatedSubscriptionStatus", 405),
     (Post, "/subscription/:subscription/replicatedSubscriptionStatus", 405),
 ];

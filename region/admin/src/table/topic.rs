@@ -4,8 +4,8 @@ use crate::policies::permissions;
 use crate::table::Route;
 use crate::topics;
 use crate::topics::{
-    delayed, entry, key_lookup, list, log, lookup, offload, properties, schemas, state, stats, subscriptions,
-    unsupported,
+    delayed, entry, key_lookup, list, log, lookup, offload, properties, schemas, start_offset, state, stats,
+    subscriptions, unsupported,
 };
 
 /// The key follows the pattern (`router::key_path`).
@@ -93,6 +93,8 @@ pub(super) const SUBSCRIPTIONS: &[Route] = rows! { "admin/v2/:domain/:tenant/:na
     Post "/subscription/:subscription/resetcursor" (Subscription ResetCursor) subscriptions::reset_to_id;
     Get "/subscription/:subscription/position/:nth" (Subscription Peek) entry::peek;
     Post "/subscription/:subscription/analyzeBacklog" (Subscription Peek) log::analyze;
+    Get "/subscription/:subscription/offset" (Subscription Peek) start_offset::get;
+    Post "/subscription/:subscription/offset/:offset" (Subscription ResetCursor) start_offset::set;
     Get "/subscription/:subscription/properties" (Subscription Peek) subscriptions::properties;
     Put "/subscription/:subscription/properties" (Subscription CreateSubscription) subscriptions::set_properties;
     Get "/subscription/:subscription/replicatedSubscriptionStatus" (Subscription Peek) subscriptions::is_replicated;

@@ -23,7 +23,7 @@ pub(super) fn path_of(route: &Route) -> String {
         ":role" => "somebody",
         ":bundle" => "0x00000000_0x40000000",
         ":policy" => "retention",
-        ":node" | ":time" | ":count" | ":seconds" | ":nth" | ":ledger" | ":entry" | ":version" => "1",
+        ":node" | ":time" | ":count" | ":seconds" | ":nth" | ":offset" | ":ledger" | ":entry" | ":version" => "1",
         ":most" | ":least" | ":coordinator" => "1",
         "*" => "anything",
         word => word.strip_prefix(':').unwrap_or(word),

@@ -9,15 +9,16 @@ mod tests;
 use crate::session::env::SessionEnv;
 use crate::session::table::Session;
 use api::consumer_group::ConsumerOp;
-use api::group::{GroupError, GroupOp, GroupRequest, Partition, coordinator_topic};
+use api::group::{GroupError, GroupOp, GroupReply, GroupRequest, Partition, coordinator_topic};
 use api::io::ConnId;
+use api::share_group::{ShareOp, ShareReply};
 use base::{SubscriptionName, TopicName};
 use groups::limits::ITEMS_MAX;
 use std::collections::BTreeMap;
 use tenancy::{Object, Operation, OwnedCaller};
 use topic::call::TopicCall;
-use topic::call::group::GroupCall;
-use topic::group_host::log_of;
+use topic::call::group::{GroupCall, respond};
+use topic::group_host::{log_of, share_configs};
 use topic::log::replay::CreateTopic;
 use wire::stored::EntryFormat;
 
@@ -25,6 +26,11 @@ pub(crate) fn handle(conn: ConnId, request: GroupRequest, env: &mut SessionEnv<'
     let caller = env.sessions.get(&conn).and_then(Session::caller).map(OwnedCaller::from);
     let call = GroupCall { conn, request, caller };
     match admit(conn, &call.request, env) {
+        Ok(_) if call.request.op == GroupOp::Share(ShareOp::Configs) => {
+            let configs = share_configs(&call.request.namespace, &call.request.group, env.router.core);
+            let start = configs.start(env.now.wall_ms);
+            respond(call.requester(), Ok(GroupReply::Share(ShareReply::Configs(configs, start))), env.router.out);
+        }
         Ok(topic) => {
             let create = CreateTopic::IfAbsent { properties: BTreeMap::new() };
             env.router.call(&topic, create, TopicCall::Group(Box::new(call)));

@@ -5,6 +5,7 @@
 use crate::TopicEnv;
 use crate::accounting::account::Account;
 use crate::admin::insight::respond_dispatch_state;
+use crate::admin::reads::{EntryQuery, respond_position};
 use crate::admin::{Admin, offload, on_sub};
 use crate::call::reply::{fail, reply};
 use crate::checkpoint::Checkpointing;
@@ -71,6 +72,21 @@ impl Admin {
             LogOp::ResetInBatch { name, position, passed } => {
                 self.reset_in_batch(id, name, cursors::decode_id(position).1, passed, (log, subs, replication), env)
             }
+            LogOp::StartOffset(name) => self.find_start_offset(id, name, (log, subs, replication), env),
+            LogOp::FindOffset(_) if log.ledger.chain().entries() == 0 => {
+                respond_position(id, Position::EARLIEST, log, env)
+            }
+            LogOp::FindOffset(offset) => {
+                self.find_index(id, offset.min(log.state.next_index.saturating_sub(1)), log, subs, replication, env)
+            }
+            LogOp::ResetToOffset { name, position, offset } => self.start_query(
+                id,
+                EntryQuery::ResetToOffset { name, offset },
+                position,
+                1,
+                (log, subs, replication),
+                env,
+            ),
             LogOp::Trim => {
                 checkpointing.checkpoint_up_to(log.ledger.chain().last_confirmed(), log, subs, replication, env);
                 account.request_flush();

@@ -29,6 +29,8 @@ pub(crate) enum EntryQuery {
     Analysis(SubscriptionName),
     Reset { name: SubscriptionName, position: Position, passed: u32 },
     Trace { position: Position, index: Option<u32> },
+    StartOffset(SubscriptionName),
+    ResetToOffset { name: SubscriptionName, offset: u64 },
 }
 
 impl Admin {
@@ -62,6 +64,20 @@ impl Admin {
         let first = cursor.acked_through(first).map_or(first, Position::next);
         let entries = u32::try_from(entries_max).unwrap_or(u32::MAX).clamp(1, READ_ENTRIES);
         self.start_query(id, EntryQuery::Analysis(name), first, entries, (log, subs, replication), env);
+    }
+
+    pub(crate) fn find_start_offset(
+        &mut self,
+        id: AdminId,
+        name: SubscriptionName,
+        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        env: &mut TopicEnv<'_>,
+    ) {
+        let Some(sub) = subs.named(&name) else { return no_such_subscription(id, &name, log, env) };
+        match subscription::backlog::nth_unacked(sub.cursor(), 1, &log.ledger) {
+            Some(first) => self.start_query(id, EntryQuery::StartOffset(name), first, 1, (log, subs, replication), env),
+            None => reply(env.out, id, AdminReply::Size(log.state.next_index)),
+        }
     }
 
     pub(crate) fn reset_in_batch(
@@ -126,11 +142,18 @@ impl Admin {
         match query {
             EntryQuery::Index(search) => match first {
                 Some(_) => self.search_index(id, search, entries, (log, subs, replication), env),
-                None => {
-                    let reason = format!("an entry of topic {} could not be read; try again", log.name);
-                    fail(env.out, id, FailureKind::Unavailable, reason);
-                }
+                None => fail_unreadable(id, log, env),
             },
+            EntryQuery::StartOffset(name) => match (cursor_named(&name, log, subs), first) {
+                (Some(cursor), Some(first)) => reply(env.out, id, AdminReply::Size(first_unacked(cursor, &first))),
+                (Some(_), None) => fail_unreadable(id, log, env),
+                (None, _) => no_such_subscription(id, &name, log, env),
+            },
+            EntryQuery::ResetToOffset { name, offset } => {
+                let Some((position, head)) = first else { return fail_unreadable(id, log, env) };
+                let passed = offset.saturating_sub(head.first_index()).try_into().unwrap_or(u32::MAX);
+                self.reset_in_batch(id, name, position, passed, (log, subs, replication), env);
+            }
             EntryQuery::Trace { position, index } => {
                 respond_trace(
                     id,
@@ -191,6 +214,21 @@ impl Admin {
 pub(crate) fn respond_position(id: AdminId, position: Position, log: &TopicLog, env: &mut TopicEnv<'_>) {
     let view = MessageIdView { position, partition: log.partition(), batch_index: -1 };
     reply(env.out, id, AdminReply::MessageId(view));
+}
+
+fn fail_unreadable(id: AdminId, log: &TopicLog, env: &mut TopicEnv<'_>) {
+    let reason = format!("an entry of topic {} could not be read; try again", log.name);
+    fail(env.out, id, FailureKind::Unavailable, reason);
+}
+
+/// The first offset of an entry that is not acknowledged, or else the one after the entry.
+fn first_unacked(cursor: &Cursor, (position, head): &(Position, StoredHead)) -> u64 {
+    let passed = match cursor.batch_ack(*position) {
+        _ if cursor.is_acked(*position) => head.messages,
+        Some(left) => (0..head.messages).find(|index| left.is_unacked(*index)).unwrap_or(head.messages),
+        None => 0,
+    };
+    head.first_index() + u64::from(passed)
 }
 
 fn cursor_named<'a>(name: &SubscriptionName, log: &'a TopicLog, subs: &Subscriptions) -> Option<&'a Cursor> {

@@ -17,7 +17,7 @@ pub struct GroupCall {
 }
 
 impl GroupCall {
-    pub(crate) fn requester(&self) -> Requester {
+    pub fn requester(&self) -> Requester {
         Requester { conn: self.conn, request_id: self.request.request_id }
     }
 
@@ -26,6 +26,6 @@ impl GroupCall {
     }
 }
 
-pub(crate) fn respond(Requester { conn, request_id }: Requester, outcome: Outcome, out: &mut Outbox) {
+pub fn respond(Requester { conn, request_id }: Requester, outcome: Outcome, out: &mut Outbox) {
     out.emit(conn, ClientEvent::Group(Box::new(GroupResponse { request_id, outcome })));
 }

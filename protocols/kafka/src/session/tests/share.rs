@@ -1,0 +1,114 @@
+//! A share session against scripted broker events.
+
+use super::*;
+use api::admin_command::StartAt;
+use api::group::{GroupReply, GroupResponse};
+use api::offsets::StoredDelivery;
+use api::share_group::{ShareConfigs, ShareReply};
+use api::topic_id::{FoundTopic, TopicId, TopicInfo};
+use base::{EntryData, LedgerId, Position, TopicName};
+use kafka_protocol::messages::share_fetch_request::{AcknowledgementBatch, FetchPartition, FetchTopic};
+use kafka_protocol::messages::{GroupId, ShareFetchRequest, ShareFetchResponse};
+use kafka_protocol::protocol::{Decodable, Encodable};
+use wire::stored::{EntryFormat, StoredHead};
+
+/// Fetches from one partition, and answers the calls that open it. Returns the remaining effects.
+fn fetch(session: &mut Session, epoch: i32, accepts_first: bool) -> Vec<Effect> {
+    let acks = accepts_first.then(|| AcknowledgementBatch::default().with_acknowledge_types(vec![1]));
+    let partition = FetchPartition::default().with_acknowledgement_batches(Vec::from_iter(acks));
+    let request = ShareFetchRequest::default()
+        .with_group_id(Some(GroupId("g".into())))
+        .with_member_id(Some("m".into()))
+        .with_share_session_epoch(epoch)
+        .with_max_records(5)
+        .with_topics(vec![FetchTopic::default().with_partitions(vec![partition])]);
+    let mut body = BytesMut::new();
+    request.encode(&mut body, 1).unwrap();
+    let mut effects = send(session, &frame(ApiKey::ShareFetch, 1, &body));
+    loop {
+        let reply = match effects.last() {
+            Some(Effect::Request(ClientRequest::Group(call))) => {
+                let outcome = Ok(GroupReply::Share(ShareReply::Configs(ShareConfigs::default(), StartAt::Latest)));
+                ClientEvent::Group(Box::new(GroupResponse { request_id: call.request_id, outcome }))
+            }
+            Some(Effect::Request(ClientRequest::FindTopic { request_id, .. })) => {
+                let name = TopicName::parse("persistent://public/default/t").unwrap();
+                let info = TopicInfo { id: TopicId(0), partitions: 1 };
+                ClientEvent::FoundTopic(Box::new(FoundTopic { request_id: *request_id, name, info }))
+            }
+            Some(Effect::Request(ClientRequest::Subscribe(call))) => {
+                ClientEvent::Success { request_id: call.request_id }
+            }
+            _ => return effects,
+        };
+        effects.pop();
+        effects.extend(event(session, reply));
+    }
+}
+
+fn delivery(consumer_id: u64, index: u64) -> ClientEvent {
+    let (mut batch, mut head) = (Builder::default(), BytesMut::new());
+    batch.push(&Record { offset_delta: 0, timestamp_ms: 1, key: None, value: Some(b"v"), headers: Vec::new() });
+    StoredHead { format: EntryFormat::Kafka, broker_timestamp_ms: 1, index, messages: 1, origin: None }
+        .encode(&mut head);
+    let (position, data) =
+        (Position::new(LedgerId(1), index.cast_signed()), EntryData::new(head.freeze(), batch.finish(None)));
+    ClientEvent::Stored(Box::new(StoredDelivery {
+        consumer_id,
+        position,
+        data,
+        permits: 1,
+        redeliveries: 0,
+        live: Vec::new(),
+    }))
+}
+
+fn response(effects: &[Effect]) -> ShareFetchResponse {
+    let Some(Effect::Write(frame)) = effects.last() else { panic!("{effects:?}") };
+    ShareFetchResponse::decode(&mut frame.slice(9..), 1).unwrap()
+}
+
+/// A session whose client has acquired offset 0, and the id of its consumer.
+fn acquired() -> (Session, u64) {
+    let mut session = active();
+    let [Effect::Request(ClientRequest::Flow { consumer_id, messages: 5 })] = fetch(&mut session, 0, false)[..] else {
+        panic!()
+    };
+    let effects = event(&mut session, delivery(consumer_id, 0));
+    assert!(matches!(effects[0], Effect::Request(ClientRequest::Flow { messages: 0, .. })), "{effects:?}");
+    assert_eq!(response(&effects).responses[0].partitions[0].acquired_records[0].delivery_count, 1);
+    (session, consumer_id)
+}
+
+#[test]
+fn a_request_outside_its_share_session_is_refused() {
+    assert_eq!(response(&fetch(&mut active(), 1, false)).error_code, Code::ShareSessionNotFound.code());
+    assert_eq!(response(&fetch(&mut active(), 0, true)).error_code, Code::InvalidRequest.code());
+    assert_eq!(response(&fetch(&mut acquired().0, 2, true)).error_code, Code::InvalidShareSessionEpoch.code());
+}
+
+#[test]
+fn an_acknowledgement_waits_for_storage_and_a_failed_one_returns_the_entry() {
+    let (mut session, _) = acquired();
+    let [Effect::Request(ClientRequest::AckSubscription(ack))] = &fetch(&mut session, -1, true)[..] else { panic!() };
+    let effects = event(
+        &mut session,
+        ClientEvent::Rejected { request_id: ack.request_id, code: ErrorCode::Storage, text: String::new() },
+    );
+    assert!(matches!(effects[0], Effect::Request(ClientRequest::Redeliver(_))), "{effects:?}");
+    assert!(matches!(effects[1], Effect::Request(ClientRequest::CloseConsumer { .. })), "{effects:?}");
+    assert_eq!(response(&effects).responses[0].partitions[0].acknowledge_error_code, Code::KafkaStorageError.code());
+}
+
+#[test]
+fn an_unfetched_entry_returns_uncounted_and_an_expired_lock_counted() {
+    let (mut session, consumer_id) = acquired();
+    event(&mut session, delivery(consumer_id, 1));
+    let mut at_deadline = || session.advance(session.next_deadline().unwrap(), true).0.pop();
+    assert!(
+        matches!(at_deadline(), Some(Effect::Request(ClientRequest::OrderedNack(one))) if one.returned[0].entry.0 == 1)
+    );
+    assert!(
+        matches!(at_deadline(), Some(Effect::Request(ClientRequest::Redeliver(one))) if one.positions[0].entry.0 == 0)
+    );
+}

@@ -1,0 +1,217 @@
+//! A share session's consumer of one partition: its permits, the entries that the client has yet to fetch, and its locks.
+//!
+//! **Invariants**
+//! - I1  every delivered entry is buffered or locked until it is acknowledged or goes back to the subscription.
+//! - I2  an entry that the client does not fetch within [`BUFFER_TIME`] goes back without a higher delivery count.
+
+use super::locks::{AckBatch, Acknowledged, Lock, Locks};
+use crate::errors::Error;
+use crate::scope::{self, Fallible};
+use crate::task::{Effect, Output, Task};
+use api::admin_command::StartAt;
+use api::client::{Durability, SubType};
+use api::event::ClientEvent;
+use api::offsets::{BY_OFFSET, StoredDelivery};
+use api::request::{
+    AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, OrderedNackRequest, RedeliverRequest,
+    SubscribeRequest,
+};
+use api::share_group::SHARE_CONSUMER;
+use base::{Mono, Position, earliest};
+use bytes::{Bytes, BytesMut};
+use entry::kafka::append_live;
+use kafka_protocol::ResponseError as Code;
+use kafka_protocol::messages::share_fetch_response::AcquiredRecords;
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+use wire::stored::StoredHead;
+
+pub(super) const BUFFER_TIME: Duration = Duration::from_millis(250);
+
+/// The group's configs for acquired records.
+#[derive(Clone, Copy, Default)]
+pub(super) struct LockRules {
+    pub duration: Duration,
+    pub delivery_limit: u32,
+}
+
+/// What a response may still take. Its last batch may exceed both.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Room {
+    pub records: u32,
+    pub bytes: usize,
+}
+
+impl Room {
+    pub(super) fn is_full(self) -> bool {
+        self.records == 0 || self.bytes == 0
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Consumer {
+    pub id: u64,
+    log: String,
+    /// Deliveries, with their charges in the connection's window and their deadlines.
+    buffer: VecDeque<(Box<StoredDelivery>, u64, Mono)>,
+    pub locks: Locks,
+    /// The last grant; `None` once a delivery has used a part of it.
+    permits: Option<u32>,
+    /// It has returned entries that the client did not fetch, so the partition probably has some.
+    pub has_backlog: bool,
+}
+
+fn succeeded(event: Option<ClientEvent>) -> Result<(), Error> {
+    if matches!(event, Some(ClientEvent::Success { .. })) { Ok(()) } else { Err(scope::rejection(event)) }
+}
+
+impl Consumer {
+    /// Joins the group's subscription, which is created at `start` if it is missing.
+    pub(super) fn open(id: u64, log: String, (group, member): (String, String), start: StartAt) -> Fallible<Self> {
+        let topic = log.clone();
+        let request = move |request_id| SubscribeRequest {
+            request_id,
+            consumer_id: id,
+            topic,
+            subscription: group,
+            sub_type: SubType::Shared,
+            durability: Durability::Durable,
+            consumer_name: member,
+            priority_level: 0,
+            key_shared: None,
+            epoch: None,
+            metadata: [BY_OFFSET, SHARE_CONSUMER].map(|key| (key.to_owned(), "true".to_owned())).into(),
+            start,
+            properties: BTreeMap::new(),
+            replicated: true,
+            schema: None,
+            read_compacted: false,
+            create_topic: false,
+        };
+        let reply = scope::call(|request_id| ClientRequest::Subscribe(Box::new(request(request_id))));
+        reply.map(move |event| succeeded(event).map(|()| Self { id, log, permits: Some(0), ..Self::default() }))
+    }
+
+    /// The subscription takes the locked entries back.
+    pub(super) fn close(mut self, out: &mut Output) {
+        self.return_buffer(out);
+        let request_id = out.next_id();
+        out.request(ClientRequest::CloseConsumer { request_id, consumer_id: self.id });
+    }
+
+    pub(super) fn set_permits(&mut self, messages: u32, out: &mut Output) {
+        if self.permits.replace(messages) != Some(messages) {
+            out.request(ClientRequest::Flow { consumer_id: self.id, messages });
+        }
+    }
+
+    pub(super) fn has_data(&self) -> bool {
+        !self.buffer.is_empty()
+    }
+
+    pub(super) fn push(
+        &mut self,
+        now: Mono,
+        delivery: Box<StoredDelivery>,
+        bytes: u64,
+        rules: LockRules,
+        out: &mut Output,
+    ) {
+        self.permits.take_if(|permits| *permits > 0);
+        if delivery.redeliveries < rules.delivery_limit {
+            return self.buffer.push_back((delivery, bytes, now + BUFFER_TIME));
+        }
+        let acked = AckedIds::Individual(vec![AckedId { position: delivery.position, ack_set: Vec::new() }]);
+        out.request(ClientRequest::Ack(AckRequest { consumer_id: self.id, request_id: None, acked, txn: None }));
+        out.effects.push(Effect::Consumed(bytes));
+    }
+
+    /// Locks buffered entries for the client. Batches are sent whole, and the client skips the records that it has not acquired.
+    pub(super) fn acquire(
+        &mut self,
+        now: Mono,
+        room: &mut Room,
+        rules: LockRules,
+        out: &mut Output,
+    ) -> Result<(Bytes, Vec<AcquiredRecords>), Error> {
+        // A redelivery may follow newer entries, and clients need ascending offsets.
+        self.buffer.make_contiguous().sort_by_key(|(delivery, ..)| delivery.position);
+        let (mut records, mut acquired) = (BytesMut::new(), Vec::new());
+        while !room.is_full()
+            && let Some((delivery, bytes, _)) = self.buffer.pop_front()
+        {
+            out.effects.push(Effect::Consumed(bytes));
+            let (before, StoredDelivery { position, data, live, permits, redeliveries, .. }) =
+                (records.len(), *delivery);
+            let (Ok(head), Ok(())) = (StoredHead::decode(&data.head), append_live(&data, &[], &mut records)) else {
+                self.redeliver(vec![position], out);
+                if before > 0 {
+                    break;
+                }
+                return Err(Error::new(Code::CorruptMessage, format!("entry {position} of {} is damaged", self.log)));
+            };
+            room.records = room.records.saturating_sub(permits);
+            room.bytes = room.bytes.saturating_sub(records.len() - before);
+            let count = redeliveries + 1;
+            let lock =
+                Lock::new(position, head.messages.max(1), &live, count >= rules.delivery_limit, now + rules.duration);
+            acquired.extend(self.locks.insert(head.first_index().cast_signed(), lock).into_iter().map(|range| {
+                let offsets = AcquiredRecords::default().with_first_offset(range.start).with_last_offset(range.end - 1);
+                offsets.with_delivery_count(count.try_into().unwrap_or(i16::MAX))
+            }));
+        }
+        Ok((records.freeze(), acquired))
+    }
+
+    /// Stores a client's acknowledgements. Returns the outcome, and the entries for [`Self::redeliver`].
+    pub(super) fn acknowledge(
+        &mut self,
+        group: &str,
+        batches: &[AckBatch],
+        renewed_until: Mono,
+    ) -> Task<(Result<(), Error>, Vec<Position>)> {
+        let Acknowledged { ids, unlocked } = match self.locks.acknowledge(batches, renewed_until) {
+            Ok(acknowledged) if acknowledged.ids.is_empty() => return Task::Done((Ok(()), acknowledged.unlocked)),
+            Ok(acknowledged) => acknowledged,
+            Err(error) => return Task::Done((Err(error), Vec::new())),
+        };
+        // Unlike `Ack`, this request gets a response even if the broker has just closed the consumer.
+        let (topic, subscription) = (self.log.clone(), group.to_owned());
+        let request = move |request_id| AckSubscriptionRequest { request_id, topic, subscription, ids };
+        scope::call(|id| ClientRequest::AckSubscription(Box::new(request(id))))
+            .map(|event| (succeeded(event), unlocked))
+    }
+
+    /// Returns what is unacknowledged of these entries, with a higher delivery count.
+    pub(super) fn redeliver(&self, positions: Vec<Position>, out: &mut Output) {
+        if !positions.is_empty() {
+            out.request(ClientRequest::Redeliver(RedeliverRequest { consumer_id: self.id, positions, epoch: None }));
+        }
+    }
+
+    fn return_buffer(&mut self, out: &mut Output) {
+        self.set_permits(0, out);
+        if self.has_data() {
+            out.effects.push(Effect::Consumed(self.buffer.iter().map(|(_, bytes, _)| bytes).sum()));
+            let returned = self.buffer.drain(..).map(|(delivery, ..)| delivery.position).collect();
+            out.request(ClientRequest::OrderedNack(OrderedNackRequest {
+                consumer_id: self.id,
+                failed: Vec::new(),
+                returned,
+            }));
+            self.has_backlog = true;
+        }
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.buffer.front().map(|(.., at)| *at), self.locks.next_deadline())
+    }
+
+    pub(super) fn expire(&mut self, now: Mono, out: &mut Output) {
+        if self.buffer.front().is_some_and(|(.., at)| *at <= now) {
+            self.return_buffer(out); // I2
+        }
+        let expired = self.locks.expire(now);
+        self.redeliver(expired, out);
+    }
+}
