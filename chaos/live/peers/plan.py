@@ -56,7 +56,8 @@ class Server:
 
 def parse_server(word: str) -> Server:
     schemes = sorted({client.scheme for client in CLIENTS.values()})
-    found = re.fullmatch(rf"([^=|]+)=((?:{'|'.join(schemes)})://[^\s,/@]+:\d+)((?:,[1-9]\d{{0,6}})*)", word)
+    options = r"(?:/(?:no-fsync|default-producer))*"
+    found = re.fullmatch(rf"([^=|]+)=((?:{'|'.join(schemes)})://[^\s,/@]+:\d+{options})((?:,[1-9]\d{{0,6}})*)", word)
     if not found:
         raise Failure(f"`{word}` is no server: write NAME=SCHEME://HOST:PORT[,PID…], with SCHEME one of {', '.join(schemes)}")
     return Server(found[1], found[2], tuple(int(pid) for pid in found[3].split(",")[1:]))

@@ -1,9 +1,11 @@
 """An idempotent producer and a group of two consumers continue while a partition's leader and the coordinator are killed."""
 
+import os
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from itertools import cycle, islice
 
 from cluster import Cluster
 from confluent_kafka import TopicPartition
@@ -12,6 +14,7 @@ from kafka_wire import FIND_COORDINATOR, Connection, string
 from region import free_ports, until
 
 TOPIC, GROUP, PARTITIONS = "orders", "billing", range(6)
+KILLS = int(os.environ.get("KILLS", "2"))
 
 
 class KafkaCluster(Cluster):
@@ -114,7 +117,7 @@ def kills(nodes, clients):
     with clients.consumer("idle") as consumer:
         consumer.commit(offsets=[TopicPartition(TOPIC, 0, 7)], asynchronous=False)
 
-    for role in ("leader", "coordinator"):
+    for role in islice(cycle(("leader", "coordinator")), KILLS):
         port = coordinator_port(nodes[0])
         if role == "leader":
             port = min(set(clients.leaders(TOPIC).values()) - {port}, default=port)

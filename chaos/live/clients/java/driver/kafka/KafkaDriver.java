@@ -1,4 +1,5 @@
 // The driver of Kafka's Java client. Its topics have one partition, which the broker syncs before each receipt.
+// A URL that ends in /no-fsync leaves that to the broker, and /default-producer leaves the producer untuned.
 
 import java.net.URI;
 import java.time.Duration;
@@ -44,7 +45,8 @@ public final class KafkaDriver extends Driver {
     void create(String url, String topic) throws Exception {
         // With a sync for each, the requests that the broker's compiler needs would take minutes.
         var syncs = Map.of("flush.messages", topic.startsWith("peers-drill-") ? "100" : "1");
-        admin(url).createTopics(List.of(new NewTopic(topic, 1, (short) 1).configs(syncs))).all().get();
+        Map<String, String> configs = url.contains("/no-fsync") ? Map.of() : syncs;
+        admin(url).createTopics(List.of(new NewTopic(topic, 1, (short) 1).configs(configs))).all().get();
         // A reader learns its position only once the partition has a leader.
         openReader(url, topic);
         close();
@@ -67,6 +69,9 @@ public final class KafkaDriver extends Driver {
         settings.put("acks", "all");
         // The other servers do not deduplicate here either.
         settings.put("enable.idempotence", false);
+        if (url.contains("/default-producer") && batching.equals("batched")) {
+            settings = settings(url);
+        }
         producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
         partition = new TopicPartition(topic, 0);
         producer.partitionsFor(topic);
