@@ -30,6 +30,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("transactions/go_client.py", 10),
     // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
     waiting("kafka/one_node.py", 20),
+    // Kafka offsets by record time, deleted records, and throttle times.
+    waiting("kafka/offsets_and_quotas.py", 12),
     // An idempotent Kafka producer and a consumer group lose and repeat nothing when nodes are killed.
     timed("kafka/failover.py", 20),
     // Groups with Kafka's consumer protocol follow new topics, and keep their assignments when the coordinator is killed.

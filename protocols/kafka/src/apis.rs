@@ -41,13 +41,14 @@ pub(crate) static APIS: &[Api] = &[
         Since(7, &TOPIC_INDEXES),
         Since(11, &Text),
     ]),
-    api(ApiKey::ListOffsets, 1..=6, &[Fixed(4), Since(2, &Fixed(1)), by_partition![Fixed(12), Since(4, &Fixed(4))]]),
+    api(ApiKey::ListOffsets, 1..=7, &[Fixed(4), Since(2, &Fixed(1)), by_partition![Fixed(12), Since(4, &Fixed(4))]]),
     api(ApiKey::Metadata, 0..=12, &[
         Array(&Struct(&[Since(10, &Fixed(16)), Text])),
         Since(4, &Fixed(1)),
         Since(8, &Until(10, &Fixed(1))),
         Since(8, &Fixed(1)),
     ]),
+    api(ApiKey::DeleteRecords, 0..=2, &[by_partition![Fixed(12)], Fixed(4)]),
     api(ApiKey::OffsetCommit, 2..=9, &[
         Text, Fixed(4), Text, Since(7, &Text), Until(4, &Fixed(8)),
         by_partition![Fixed(12), Since(6, &Fixed(4)), Text],

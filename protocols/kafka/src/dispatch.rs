@@ -12,7 +12,7 @@ use crate::scope::Scope;
 use crate::share::{self, ShareSession};
 use crate::task::{Effect, Output, Reply, Task, Tasks, request_id_of};
 use crate::transactions::{self, listing};
-use crate::{acls, apis, commits, configs, groups, metadata, offsets, topics};
+use crate::{acls, apis, commits, configs, groups, metadata, offsets, records, topics};
 use api::event::ClientEvent;
 use base::{Mono, Rng};
 use kafka_protocol::ResponseError as Code;
@@ -74,7 +74,7 @@ impl Dispatcher {
             }
             ApiKey::ShareFetch | ApiKey::ShareAcknowledge => return self.share.handle(now, request, scope, out),
             ApiKey::Fetch => {
-                return self.fetcher.handle(now, (header, &request.client_id), request.decode()?, scope, out);
+                return self.fetcher.handle(now, (header, &request.client_id), &request.decode()?, scope, out);
             }
             ApiKey::InitProducerId => {
                 encoded(header, transactions::init(scope, &request.decode()?, header.version, &mut self.rng))
@@ -108,6 +108,8 @@ impl Dispatcher {
             ClientEvent::OffsetReceipt { producer_id, offset } => {
                 self.producers.handle_outcome(producer_id, Ok(offset))
             }
+            ClientEvent::PublishThrottled(delay) => self.producers.throttle.record(delay),
+            ClientEvent::DispatchThrottled(delay) => self.fetcher.throttle.record(delay),
             ClientEvent::SendError { producer_id, code, text, .. } => {
                 self.producers.handle_outcome(producer_id, Err((code, text)));
             }
@@ -168,6 +170,7 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::DescribeCluster => encoded(header, metadata::describe_cluster(scope)),
         ApiKey::FindCoordinator => encoded(header, metadata::find_coordinator(scope, request.decode()?, version)),
         ApiKey::ListOffsets => encoded(header, offsets::list(scope, request.decode()?)),
+        ApiKey::DeleteRecords => encoded(header, records::delete(scope, request.decode()?)),
 
         ApiKey::JoinGroup => encoded(header, groups::join(scope, request.decode()?, &request.client_id, version)),
         ApiKey::SyncGroup => encoded(header, groups::sync(scope, &request.decode()?)),

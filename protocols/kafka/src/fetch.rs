@@ -1,24 +1,28 @@
 //! Fetch requests. The connection keeps a reader for each partition, which reads ahead of the client's next request.
 //!
-//! A fetch at any other offset than the reader's replaces the reader. Fetch sessions are declined, so every request names all of
-//! its partitions.
+//! A fetch at any other offset than the reader's replaces the reader.
 //!
 //! **Invariants**
 //! - I1  buffered entries stay charged to the connection's window, so the node's limits on unsent bytes cover them.
 //! - I2  partitions that the client does not fetch now cannot fill the window and block the others.
 
 mod reader;
+mod response;
+mod session;
 
 use crate::errors::Error;
 use crate::frame::{Header, Response};
 use crate::scope::{Scope, is_name_byte};
 use crate::task::{Effect, Output, Tasks};
-use api::offsets::StoredDelivery;
+use crate::throttle::ThrottleTime;
+use api::offsets::{LogBounds, StoredDelivery};
 use base::{Mono, earliest};
+use bytes::Bytes;
 use kafka_protocol::ResponseError as Code;
-use kafka_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
-use kafka_protocol::messages::{FetchRequest, FetchResponse};
+use kafka_protocol::messages::FetchRequest;
 use reader::{Reader, Refreshed};
+use response::{FetchResponse, Fetched, Parts};
+use session::FetchSession;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -57,9 +61,10 @@ struct Partition {
 /// The request in progress.
 struct Waiting {
     header: Header,
-    request: FetchRequest,
-    /// The reader of each of its partitions, in order.
-    ids: Vec<u64>,
+    bytes_min: u64,
+    bytes_max: usize,
+    /// Why the request does not continue the session.
+    refusal: Option<Code>,
     /// `None` once it has passed.
     deadline: Option<Mono>,
 }
@@ -71,6 +76,8 @@ pub(crate) struct Fetcher {
     tag: u64,
     ids: BTreeMap<String, BTreeMap<i32, u64>>,
     by_id: BTreeMap<u64, Partition>,
+    session: FetchSession,
+    pub throttle: ThrottleTime,
     waiting: Option<Waiting>,
     sweep_at: Option<Mono>,
 }
@@ -92,21 +99,27 @@ impl Fetcher {
         &mut self,
         now: Mono,
         (header, client_id): (Header, &[u8]),
-        request: FetchRequest,
+        request: &FetchRequest,
         scope: &Scope,
         out: &mut Output,
     ) -> Result<(), String> {
-        let mut ids = Vec::new();
         for topic in &request.topics {
             // Clients check topic names themselves, and a long one must not be copied for each partition.
             scope.topic(&topic.topic).map_err(|error| error.text)?;
-            for wanted in &topic.partitions {
-                let key = (topic.topic.as_str(), wanted.partition);
-                ids.push(self.reader_at(now, key, wanted.fetch_offset, client_id, scope, out));
+        }
+        let mut session = std::mem::take(&mut self.session);
+        let refusal = session.update(request, self.tag.wrapping_add(out.next_id())).err();
+        if refusal.is_none() {
+            for wanted in &mut session.wanted {
+                wanted.reader =
+                    self.reader_at(now, (&wanted.topic, wanted.index), wanted.offset, client_id, scope, out);
             }
+            self.session = session;
         }
         let wait = Duration::from_millis(request.max_wait_ms.try_into().unwrap_or(0)).min(WAIT_MAX);
-        self.waiting = Some(Waiting { header, request, ids, deadline: Some(now + wait) });
+        let bytes_min = u64::try_from(request.min_bytes).unwrap_or(0).min(MIN_BYTES_MAX);
+        let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(RESPONSE_BYTES_MAX);
+        self.waiting = Some(Waiting { header, bytes_min, bytes_max, refusal, deadline: Some(now + wait) });
         self.sweep_at.get_or_insert(now + IDLE_MAX);
         Ok(())
     }
@@ -195,28 +208,32 @@ impl Fetcher {
 
     /// Removes readers that the waiting request does not name.
     fn remove_unnamed(&mut self, should_remove: impl Fn(&Partition) -> bool, out: &mut Output) {
-        let named: BTreeSet<_> = self.waiting.iter().flat_map(|waiting| &waiting.ids).collect();
+        let named: BTreeSet<_> =
+            self.waiting.iter().flat_map(|_| &self.session.wanted).map(|one| &one.reader).collect();
         let removed = self.by_id.iter().filter(|(id, partition)| !named.contains(id) && should_remove(partition));
         for id in removed.map(|(id, _)| *id).collect::<Vec<_>>() {
             self.remove(id, out);
         }
     }
 
-    /// The response, once there is enough data, an error, or the wait is over.
+    /// Writes the response once there is enough data, an error, or the wait is over, and then returns an empty one.
     pub(crate) fn take_response(&mut self, now: Mono, out: &mut Output) -> Option<Response> {
         let waiting = self.waiting.as_mut()?;
         waiting.deadline.take_if(|at| *at <= now);
-        let (mut available, mut is_due) = (0, waiting.deadline.is_none());
-        for id in &waiting.ids {
-            match self.by_id.get(id).map(|partition| &partition.state) {
+        let (mut available, mut is_due) = (0, waiting.deadline.is_none() || self.session.wanted.is_empty());
+        for wanted in &self.session.wanted {
+            match self.by_id.get(&wanted.reader).map(|partition| &partition.state) {
                 Some(State::Opening) => return None,
                 Some(State::Open(reader)) => available += reader.buffered_bytes + u64::from(reader.has_data()),
                 Some(State::Failed(_)) | None => is_due = true,
             }
         }
-        if is_due || available >= u64::try_from(waiting.request.min_bytes).unwrap_or(0).min(MIN_BYTES_MAX) {
+        if is_due || available >= waiting.bytes_min {
             let waiting = self.waiting.take()?;
-            return Some(self.respond(now, waiting, out));
+            for part in self.respond(now, &waiting, out).encode(waiting.header) {
+                out.effects.push(Effect::Write(part));
+            }
+            return Some(Ok(Bytes::new()));
         }
         let buffered = |one: &Partition| if let State::Open(reader) = &one.state { reader.buffered_bytes } else { 0 };
         if self.by_id.values().map(buffered).sum::<u64>() > READ_AHEAD_BYTES + MIN_BYTES_MAX / 2 {
@@ -225,27 +242,29 @@ impl Fetcher {
         None
     }
 
-    fn respond(&mut self, now: Mono, Waiting { header, request, ids, .. }: Waiting, out: &mut Output) -> Response {
-        let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(RESPONSE_BYTES_MAX);
-        let (mut ids, mut total, mut topics) = (ids.into_iter(), 0, Vec::new());
-        for topic in request.topics {
-            let mut partitions = Vec::with_capacity(topic.partitions.len());
-            for (wanted, id) in topic.partitions.iter().zip(&mut ids) {
-                let room =
-                    usize::try_from(wanted.partition_max_bytes).unwrap_or(0).min(bytes_max.saturating_sub(total));
-                if let Some(reader) = self.reader(id) {
-                    reader.reads_empty_batches = header.version >= EMPTY_BATCH_VERSION;
-                }
-                let data = self.read(now, id, (room, total == 0), out).unwrap_or_else(|error| {
-                    self.remove(id, out);
-                    PartitionData::default().with_error_code(error.code()).with_high_watermark(-1)
-                });
-                total += data.records.as_ref().map_or(0, bytes::Bytes::len);
-                partitions.push(data.with_partition_index(wanted.partition));
+    fn respond(&mut self, now: Mono, waiting: &Waiting, out: &mut Output) -> FetchResponse {
+        let (mut total, mut partitions, mut served) = (0, Vec::new(), Vec::new());
+        for mut wanted in std::mem::take(&mut self.session.wanted) {
+            let room = wanted.bytes_max.min(waiting.bytes_max.saturating_sub(total));
+            if let Some(reader) = self.reader(wanted.reader) {
+                reader.reads_empty_batches = waiting.header.version >= EMPTY_BATCH_VERSION;
             }
-            topics.push(FetchableTopicResponse::default().with_topic(topic.topic).with_partitions(partitions));
+            let outcome = self.read(now, wanted.reader, (room, total == 0), out).map_err(|error| {
+                self.remove(wanted.reader, out);
+                error.code()
+            });
+            let (bounds, bytes) =
+                outcome.as_ref().map_or((None, 0), |(bounds, records)| (Some(*bounds), records.len()));
+            if bytes > 0 || bounds.is_none() || bounds != wanted.reported {
+                partitions.push(Fetched { topic: wanted.topic.clone(), index: wanted.index, outcome });
+            }
+            (total, wanted.reported) = (total + bytes, bounds);
+            if bytes > 0 { &mut served } else { &mut self.session.wanted }.push(wanted);
         }
-        header.respond(&FetchResponse::default().with_responses(topics))
+        // They go last, so that the size limit starves no partition.
+        self.session.wanted.extend(served);
+        let code = waiting.refusal.map_or(0, |refusal| refusal.code());
+        FetchResponse { throttle_ms: self.throttle.take_ms(), code, session_id: self.session.id, partitions }
     }
 
     fn read(
@@ -254,7 +273,7 @@ impl Fetcher {
         id: u64,
         (room, is_first): (usize, bool),
         out: &mut Output,
-    ) -> Result<PartitionData, Error> {
+    ) -> Result<(LogBounds, Parts), Error> {
         let share = self.share();
         let reader = match self.by_id.get_mut(&id).map(|partition| &mut partition.state) {
             Some(State::Open(reader)) => reader,
@@ -266,9 +285,6 @@ impl Fetcher {
         if let Some(refresh) = reader.refresh(now) {
             self.tasks.start(refresh.map(move |refreshed| Finished::Refreshed(id, refreshed.ok())), out);
         }
-        // Readers see committed messages only, so both isolation levels have the same end.
-        let (start, end) = (reader.bounds.start.cast_signed(), reader.bounds.end.cast_signed());
-        let data = PartitionData::default().with_high_watermark(end).with_last_stable_offset(end);
-        Ok(data.with_log_start_offset(start).with_records(Some(records)))
+        Ok((reader.bounds, records))
     }
 }

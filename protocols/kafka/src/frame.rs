@@ -15,7 +15,7 @@ pub(crate) type Response = Result<Bytes, String>;
 pub(crate) struct Header {
     pub key: ApiKey,
     pub version: i16,
-    correlation_id: i32,
+    pub correlation_id: i32,
 }
 
 /// A request whose lengths have been checked.

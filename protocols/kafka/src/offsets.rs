@@ -9,6 +9,7 @@ use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use kafka_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse};
 
+const LARGEST_TIME: i64 = -3;
 const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
 const NONE: i64 = -1;
@@ -28,13 +29,16 @@ pub(crate) fn list(scope: &Scope, request: ListOffsetsRequest) -> Task<ListOffse
 
 fn partition(log: Result<String, Error>, wanted: &ListOffsetsPartition) -> Task<ListOffsetsPartitionResponse> {
     let ListOffsetsPartition { partition_index, timestamp, .. } = *wanted;
-    let query = u64::try_from(timestamp).map_or(OffsetQuery::Bounds, OffsetQuery::Time);
+    let query = match timestamp {
+        LARGEST_TIME => OffsetQuery::LargestTime,
+        time => u64::try_from(time).map_or(OffsetQuery::Bounds, OffsetQuery::Time),
+    };
     Task::Done(log).and_then(move |log| scope::offsets(log, query)).map(move |offsets| {
         let (code, offset, time) = match (offsets, timestamp) {
             (Err(error), _) => (error.code(), NONE, NONE),
             (Ok(Offsets { bounds, .. }), EARLIEST) => (0, bounds.start.cast_signed(), NONE),
             (Ok(Offsets { bounds, .. }), LATEST) => (0, bounds.end.cast_signed(), NONE),
-            (Ok(_), ..0) => (ResponseError::UnsupportedVersion.code(), NONE, NONE),
+            (Ok(_), time) if time < LARGEST_TIME => (ResponseError::UnsupportedVersion.code(), NONE, NONE),
             (Ok(Offsets { found: Some(found), .. }), _) => (0, found.offset.cast_signed(), found.time_ms.cast_signed()),
             (Ok(_), _) => (0, NONE, NONE),
         };

@@ -14,6 +14,7 @@ use crate::errors::{self, Error};
 use crate::frame::{Header, Response};
 use crate::scope::{self, Fallible, Scope};
 use crate::task::{Output, Task, Tasks};
+use crate::throttle::ThrottleTime;
 use crate::transactions;
 use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ClientEvent};
@@ -102,6 +103,7 @@ impl Producer {
 pub(crate) struct Producers {
     /// The outcomes of opening producers and of adding their partitions, by id.
     pub tasks: Tasks<(u64, Result<(), Error>)>,
+    pub throttle: ThrottleTime,
     ids: BTreeMap<String, BTreeMap<i32, u64>>,
     by_id: BTreeMap<u64, Producer>,
     pending: VecDeque<Pending>,
@@ -295,7 +297,7 @@ impl Producers {
             self.pending.pop_front_if(|first| first.missing == 0)?;
         (self.first, self.bytes) = (self.first + 1, self.bytes - bytes);
         if wants_response {
-            return Some(header.respond(&response));
+            return Some(header.respond(&response.with_throttle_time_ms(self.throttle.take_ms())));
         }
         // Closing is the only way to make such a client refresh its metadata.
         let mut partitions = response.responses.iter().flat_map(|topic| &topic.partition_responses);

@@ -111,6 +111,7 @@ pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mu
         | ClientEvent::FoundTopic(_)
         | ClientEvent::ProducerTxn(_)
         | ClientEvent::Group(_) => (),
+        ClientEvent::PublishThrottled(_) | ClientEvent::DispatchThrottled(_) => (),
         ClientEvent::Offsets(_) | ClientEvent::OffsetReceipt { .. } | ClientEvent::Stored(_) => (),
         // These have fast paths of their own.
         ClientEvent::Entry(_) | ClientEvent::SendReceipt { .. } => (),

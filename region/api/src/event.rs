@@ -13,6 +13,7 @@ use base::{NodeId, Position, RegionName, TopicName, TxnId};
 use bytes::Bytes;
 use managed::Entry;
 use std::num::NonZeroU32;
+use std::time::Duration;
 pub use wire::commands::BrokerUrls;
 use wire::pulsar::Schema;
 
@@ -179,6 +180,10 @@ pub enum ClientEvent {
         producer_id: u64,
         offset: Option<u64>,
     },
+    /// A quota delays this client's batches in Kafka's format.
+    PublishThrottled(Duration),
+    /// A quota delays this client's next `Stored`.
+    DispatchThrottled(Duration),
     Stored(Box<crate::offsets::StoredDelivery>),
     Group(Box<crate::group::GroupResponse>),
 }

@@ -27,8 +27,13 @@ pub enum OffsetQuery {
     Bounds,
     /// The entry that holds this offset.
     Offset(u64),
-    /// The first entry published at or after this time, in Unix milliseconds.
+    /// The first record with at least this timestamp, in Unix milliseconds.
     Time(u64),
+    /// The record with the largest timestamp, among the newest ones.
+    LargestTime,
+    /// Durably raises the start to this offset, or to the end. `start_after` is `None` if the offset is beyond the end. Needs the
+    /// permission to truncate the topic.
+    DeleteBefore(Option<u64>),
 }
 
 /// The offsets of a log.

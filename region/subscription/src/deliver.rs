@@ -202,6 +202,9 @@ impl DispatchCtx<'_> {
         if consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none() {
             let (Entry { position, data }, Unacked { messages: permits, left: live }) = (entry.clone(), unacked);
             let delivery = StoredDelivery { consumer_id: key.consumer_id, position, data, permits, redeliveries, live };
+            if let Some(until) = env.limit.blocked_until(env.now.mono) {
+                env.out.emit(key.conn, api::event::ClientEvent::DispatchThrottled(until.since(env.now.mono)));
+            }
             return env.out.deliver_stored(key.conn, delivery);
         }
         let converted = converted_for(&consumer.spec, entry, self.filter);

@@ -1,4 +1,5 @@
-//! Requests for offsets (`api::offsets`): the bounds of the log, the position of an offset, and the offset at a time.
+//! Requests for offsets (`api::offsets`): the bounds of the log, the position of an offset, the offset at a time, and
+//! the deletion of records.
 //!
 //! The bounds need no read, except of the first entry of the oldest open transaction, whose offset is then remembered.
 //!
@@ -8,6 +9,11 @@
 //!
 //! **Tests**  `region/broker/src/topic_tests/offsets.rs`.
 
+mod log_start;
+mod record_time;
+
+pub(crate) use log_start::release_deleted;
+
 use crate::TopicEnv;
 use crate::call::offsets::OffsetsCall;
 use crate::log::TopicLog;
@@ -15,14 +21,18 @@ use crate::log::completion::Completion;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose};
 use api::event::ErrorCode;
+use api::io::BrokerEffect;
+use api::job::Job;
 use api::offsets::{LogBounds, OffsetQuery, Offsets, TimedOffset};
 use base::Position;
 use base::lazy_box::LazyBox;
 use compacted::{CompactedRead, LiveEntry};
+use log_start::LogStart;
 use managed::{Entry, IndexSearch, IndexStep, Read, ReadId};
+use record_time::{RecordSearch, TimeStep};
 use std::collections::BTreeMap;
 use subscription::env::SubId;
-use wire::stored::StoredHead;
+use wire::stored::{EntryFormat, StoredHead};
 
 const PENDING_MAX: usize = 256;
 const READ_BYTES: u64 = 1 << 20;
@@ -45,36 +55,46 @@ base::untouched!(State);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Awaited {
     Read(ReadId),
-    /// A search by time, or a read of the compacted log.
+    /// A search by time, a read of the compacted log, a job, or a write of the start.
     Ticket(u64),
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 struct Query {
     call: OffsetsCall,
     /// Unknown in [`Stage::End`].
     bounds: LogBounds,
+    /// The position before the end.
+    last: Position,
     stage: Stage,
 }
 
 /// What a query reads.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 enum Stage {
     /// The first entry of the oldest open transaction.
     End,
     Index(IndexSearch),
-    /// The entry that the search by time has found.
-    Time,
+    Time(RecordSearch),
 }
 
 /// The next thing to do for a query.
 enum Step {
-    Read { from: Position, entries: u32 },
+    Read {
+        from: Position,
+        entries: u32,
+    },
     Search(u64),
     Found(SearchOutcome),
     Entries(Vec<Entry>),
+    Time(TimeStep),
+    /// The query's offset follows this position.
+    Located(Position),
     Wait(Awaited),
-    Done { start_after: Option<Position>, found: Option<TimedOffset> },
+    Done {
+        start_after: Option<Position>,
+        found: Option<TimedOffset>,
+    },
     Failed(String),
 }
 
@@ -88,7 +108,11 @@ impl OffsetQueries {
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let mut query = Query { call, bounds: LogBounds::default(), stage: Stage::End };
+        if matches!(call.query, OffsetQuery::DeleteBefore(_)) && log.keeps_latest_values() {
+            let text = format!("topic {} is compacted; delete its records with tombstones", log.name);
+            return call.respond(Err((ErrorCode::NotAllowed, text)), env.out);
+        }
+        let mut query = Query { call, bounds: LogBounds::default(), last: Position::EARLIEST, stage: Stage::End };
         // After a restart the state has not observed the entries that were trimmed.
         let last = log.state.observed().max(log.ledger.chain().dropped_up_to());
         let unstable = log.txns.as_used().and_then(|txns| txns.first_unstable()).filter(|first| *first <= last);
@@ -117,15 +141,26 @@ impl OffsetQueries {
         let awaited = match done {
             Some(Completion::Read { read, .. }) => Awaited::Read(*read),
             Some(Completion::Compacted { ticket, .. }) => Awaited::Ticket(*ticket),
+            Some(Completion::Cursor { ctx, .. }) => Awaited::Ticket(*ctx),
+            Some(Completion::Job(job)) => Awaited::Ticket(job.ctx),
             _ => return,
         };
-        let Some(query) = self.take(awaited) else { return };
-        let entries = match done.take() {
-            Some(Completion::Read { result, .. }) => result.map_err(|error| error.to_string()),
-            Some(Completion::Compacted { result, .. }) => result.map(first_of).map_err(|error| error.to_string()),
-            _ => Ok(Vec::new()),
+        let Some(mut query) = self.take(awaited) else { return };
+        let step = match done.take() {
+            Some(Completion::Read { result, .. }) => result.map_or_else(failed, Step::Entries),
+            Some(Completion::Compacted { result, .. }) => result.map_or_else(failed, live_entries),
+            Some(Completion::Cursor { result, .. }) => result.map_or_else(failed, |()| {
+                release_deleted(env.now, log);
+                Step::Done { start_after: LogStart::of(log).map(|start| start.after), found: None }
+            }),
+            Some(Completion::Job(job)) => match job.output.downcast::<RecordFound>().map(|found| *found) {
+                Ok(Ok(found)) => Step::Done { start_after: None, found: Some(found) },
+                Ok(Err(position)) => query.scan(position.next(), log),
+                Err(_) => BOUNDS_ONLY,
+            },
+            _ => BOUNDS_ONLY,
         };
-        self.run(query, entries.map_or_else(Step::Failed, Step::Entries), log, subs, env);
+        self.run(query, step, log, subs, env);
     }
 
     /// Continues the query that has waited for a search by time.
@@ -178,14 +213,16 @@ impl OffsetQueries {
                     let finished = subs.search_time(time_ms, SearchPurpose::Offsets(ticket), log, env);
                     finished.map_or(Step::Wait(Awaited::Ticket(ticket)), |(outcome, _)| Step::Found(outcome))
                 }
-                Step::Found(Ok(None)) => BOUNDS_ONLY,
-                Step::Found(Ok(Some(from))) if log.ledger.chain().contains(from) => Step::Read { from, entries: 1 },
-                Step::Found(Ok(Some(from))) => match log.read_compacted(env.now, from) {
-                    (_, CompactedRead::Ready(entries)) => Step::Entries(first_of(entries)),
-                    (ticket, CompactedRead::Pending) => Step::Wait(Awaited::Ticket(ticket)),
-                    (_, CompactedRead::End) => Step::Read { from, entries: 1 },
-                },
-                Step::Entries(entries) => self.apply(&mut query, &entries, log),
+                Step::Found(Ok(None)) | Step::Time(TimeStep::Done(None)) => BOUNDS_ONLY,
+                Step::Found(Ok(Some(from))) => query.scan(from, log),
+                Step::Time(TimeStep::Read { from, entries }) => read_retained(from, entries, log, env),
+                Step::Time(TimeStep::Done(Some(entry))) => query.find_record(entry, log, env),
+                Step::Located(after) if matches!(query.call.query, OffsetQuery::DeleteBefore(_)) => {
+                    let stored = LogStart { offset: query.bounds.start, after }.store(env.now, log);
+                    stored.map_or_else(failed, |ctx| Step::Wait(Awaited::Ticket(ctx)))
+                }
+                Step::Located(after) => Step::Done { start_after: Some(after), found: None },
+                Step::Entries(entries) => self.apply(&mut query, entries, log),
                 Step::Wait(awaited) => {
                     self.state.pending.insert(awaited, query);
                     return;
@@ -201,42 +238,100 @@ impl OffsetQueries {
     }
 
     /// Takes the entries that the query has read.
-    fn apply(&mut self, query: &mut Query, entries: &[Entry], log: &TopicLog) -> Step {
-        let first = entries.first().and_then(|entry| Some((entry, StoredHead::decode(&entry.data.head).ok()?)));
-        let Some((entry, head)) = first else { return Step::Failed("an entry is missing or damaged".to_owned()) };
-        let offset = head.first_index();
-        match &mut query.stage {
-            Stage::End => {
-                self.state.unstable = Some((entry.position, offset));
-                query.begin(offset, log.ledger.chain().previous(entry.position), log)
+    fn apply(&mut self, query: &mut Query, entries: Vec<Entry>, log: &TopicLog) -> Step {
+        let first = entries.first().and_then(|entry| Some((entry.position, first_offset_of(entry)?)));
+        match (&mut query.stage, first) {
+            (Stage::Time(search), _) => Step::Time(search.step(entries, log.ledger.chain())),
+            (_, None) => failed("an entry is missing or damaged"),
+            (Stage::End, Some((position, offset))) => {
+                self.state.unstable = first;
+                query.begin(offset, log.ledger.chain().previous(position), log)
             }
-            Stage::Index(search) => search_index(search, entries, log),
-            Stage::Time => {
-                let found = TimedOffset { offset, time_ms: entry::seek_time_ms(&entry.data) };
-                Step::Done { start_after: None, found: (offset < query.bounds.end).then_some(found) }
-            }
+            (Stage::Index(search), _) => search_index(search, &entries, log),
         }
     }
 }
 
+/// The result of searching a batch: the record, or else the batch's position.
+type RecordFound = Result<TimedOffset, Position>;
+
 impl Query {
     /// Starts the search once the end is known. `last` is the position before the offset `end`.
     fn begin(&mut self, end: u64, last: Position, log: &TopicLog) -> Step {
-        self.bounds = LogBounds { start: first_offset(log).min(end), end };
+        let start = first_offset(log).max(LogStart::of(log).map_or(0, |start| start.offset)).min(end);
+        (self.bounds, self.last) = (LogBounds { start, end }, last);
         match self.call.query {
             OffsetQuery::Offset(offset) if offset == end => Step::Done { start_after: Some(last), found: None },
-            OffsetQuery::Offset(offset) if (self.bounds.start..end).contains(&offset) => {
-                let mut search = IndexSearch::new(offset);
-                let step = search_index(&mut search, &[], log);
-                self.stage = Stage::Index(search);
-                step
+            OffsetQuery::Offset(offset) if (start..end).contains(&offset) => self.locate(offset, log),
+            OffsetQuery::DeleteBefore(offset) if offset <= Some(end) => {
+                self.bounds.start = offset.unwrap_or(end).max(start);
+                if self.bounds.start == end { Step::Located(last) } else { self.locate(self.bounds.start, log) }
             }
-            OffsetQuery::Bounds | OffsetQuery::Offset(_) => BOUNDS_ONLY,
-            OffsetQuery::Time(time_ms) => {
-                self.stage = Stage::Time;
-                Step::Search(time_ms)
-            }
+            OffsetQuery::Bounds | OffsetQuery::Offset(_) | OffsetQuery::DeleteBefore(_) => BOUNDS_ONLY,
+            OffsetQuery::Time(time_ms) => self.search_time(Some(time_ms), log),
+            OffsetQuery::LargestTime => self.search_time(None, log),
         }
+    }
+
+    fn locate(&mut self, offset: u64, log: &TopicLog) -> Step {
+        let mut search = IndexSearch::new(offset);
+        let step = search_index(&mut search, &[], log);
+        self.stage = Stage::Index(search);
+        step
+    }
+
+    fn search_time(&mut self, target_ms: Option<u64>, log: &TopicLog) -> Step {
+        self.stage = Stage::Time(RecordSearch::new(target_ms, self.last));
+        let tail = record_time::tail_start(log.ledger.chain(), self.last);
+        match target_ms {
+            Some(time_ms) if log.is_compacted() || tail > log.ledger.chain().first() => Step::Search(time_ms),
+            _ => self.scan(tail, log),
+        }
+    }
+
+    fn scan(&mut self, from: Position, log: &TopicLog) -> Step {
+        let Stage::Time(search) = &mut self.stage else { return BOUNDS_ONLY };
+        Step::Time(search.scan(LogStart::of(log).map_or(from, |start| from.max(start.after.next())), self.last))
+    }
+
+    /// Searches the entry's records in the thread pool, because they may be compressed.
+    fn find_record(&self, entry: Entry, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Step {
+        let (Stage::Time(search), Some(first)) = (&self.stage, first_offset_of(&entry)) else { return BOUNDS_ONLY };
+        let (start, time_ms) = (self.bounds.start, record_time::time_ms(&entry));
+        let whole = TimedOffset { offset: first.max(start), time_ms };
+        if EntryFormat::of_head(&entry.data.head) != EntryFormat::Kafka {
+            return Step::Done { start_after: None, found: Some(whole) };
+        }
+        let (ctx, target_ms) = (log.requests.context(SubId(0)), search.target_ms.unwrap_or(time_ms));
+        let find = move || -> RecordFound {
+            match entry::kafka::first_at_time(&entry.data.body, whole.offset - first, target_ms) {
+                Some((delta, time_ms)) => Ok(TimedOffset { offset: first + delta, time_ms }),
+                None if first < start => Err(entry.position),
+                None => Ok(whole),
+            }
+        };
+        env.out.effect(BrokerEffect::Job(Job::new(log.slot, ctx, find)));
+        Step::Wait(Awaited::Ticket(ctx))
+    }
+}
+
+fn failed(reason: impl ToString) -> Step {
+    Step::Failed(reason.to_string())
+}
+
+fn first_offset_of(entry: &Entry) -> Option<u64> {
+    StoredHead::decode(&entry.data.head).ok().map(|head| head.first_index())
+}
+
+/// Reads from the compacted log where the log itself is trimmed.
+fn read_retained(from: Position, entries: u32, log: &mut TopicLog, env: &TopicEnv<'_>) -> Step {
+    if log.compacted.horizon().is_none() || !log.ledger.chain().is_dropped(from) {
+        return Step::Read { from, entries };
+    }
+    match log.read_compacted(env.now, from) {
+        (_, CompactedRead::Ready(entries)) => live_entries(entries),
+        (ticket, CompactedRead::Pending) => Step::Wait(Awaited::Ticket(ticket)),
+        (_, CompactedRead::End) => Step::Read { from, entries },
     }
 }
 
@@ -260,9 +355,9 @@ fn search_index(search: &mut IndexSearch, entries: &[Entry], log: &TopicLog) -> 
         IndexStep::Found(position) => position.previous(),
         IndexStep::Absent => search.last_before(chain).unwrap_or(Position::EARLIEST), // I2
     };
-    Step::Done { start_after: Some(start_after), found: None }
+    Step::Located(start_after)
 }
 
-fn first_of(entries: Vec<LiveEntry>) -> Vec<Entry> {
-    entries.into_iter().take(1).map(|LiveEntry { position, data, .. }| Entry { position, data }).collect()
+fn live_entries(entries: Vec<LiveEntry>) -> Step {
+    Step::Entries(entries.into_iter().map(|LiveEntry { position, data, .. }| Entry { position, data }).collect())
 }

@@ -15,7 +15,7 @@ mod from_pulsar;
 mod tests;
 
 pub use crate::record_batch::{
-    Batch, Builder, HEADERS_MAX, ProducerSequence, RECORDS_BYTES_MAX, Record, clear_transactional,
+    Batch, Builder, HEADERS_MAX, ProducerSequence, RECORDS_BYTES_MAX, Record, clear_transactional, verified_entry,
 };
 pub use from_pulsar::{CHUNK, COMPRESSION, ENCRYPTED};
 
@@ -98,6 +98,33 @@ pub fn append_live(data: &EntryData, live: &[i64], out: &mut BytesMut) -> Result
     let body = body.unwrap_or_else(|| from_pulsar::convert(&crate::convert::to_pulsar(data), &head, &is_live));
     record_batch::append_at(&body, head.first_index(), head.messages, out); // I2
     Ok(())
+}
+
+/// Like [`append_live`], but appends only the start of a Kafka batch that needs no other change, and returns its rest uncopied.
+///
+/// # Errors
+/// As [`append_batch`].
+pub fn append_shared(data: &EntryData, live: &[i64], out: &mut BytesMut) -> Result<Bytes, EntryError> {
+    if let Ok(head @ StoredHead { format: EntryFormat::Kafka, .. }) = StoredHead::decode(&data.head)
+        && live.is_empty()
+        && Batch::parse(&data.body).is_ok_and(|batch| batch.offsets == head.messages)
+    {
+        record_batch::append_at(&data.body[..record_batch::HEADER_BYTES], head.first_index(), head.messages, out);
+        return Ok(data.body.slice(record_batch::HEADER_BYTES..));
+    }
+    append_live(data, live, out).map(|()| Bytes::new())
+}
+
+/// The offset delta and timestamp of a batch's first record from `delta_min` on whose timestamp is at least `time_ms`.
+pub fn first_at_time(body: &[u8], delta_min: u64, time_ms: u64) -> Option<(u64, u64)> {
+    let (batch, mut found) = (Batch::parse(body).ok()?, None);
+    let visited = batch.for_each(&batch.decompress().ok()?, |record| {
+        let (delta, time) = (u64::from(record.offset_delta), u64::try_from(record.timestamp_ms).unwrap_or(0));
+        if delta >= delta_min && time >= time_ms {
+            found.get_or_insert((delta, time));
+        }
+    });
+    visited.ok().and(found)
 }
 
 /// A batch as an uncompressed Pulsar body, which may be larger than a frame. For compaction.

@@ -19,6 +19,7 @@ pub(crate) use pulsar::PRODUCER_NAME;
 pub use record::Record;
 
 use crate::error::EntryError;
+use base::EntryData;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::borrow::Cow;
 use wire::payload::{BATCH_MESSAGES_MAX, PayloadError};
@@ -28,7 +29,7 @@ pub const RECORDS_BYTES_MAX: usize = 16 << 20;
 /// Most headers in all records of a batch. A header takes two bytes, but far more time and memory to convert.
 pub const HEADERS_MAX: usize = 250_000;
 
-const HEADER_BYTES: usize = 61;
+pub(crate) const HEADER_BYTES: usize = 61;
 const LENGTH_AT: usize = 8;
 const LEADER_EPOCH_AT: usize = 12;
 const MAGIC_AT: usize = 16;
@@ -84,6 +85,12 @@ pub(crate) fn verify_checksum(body: &[u8]) -> Result<(), EntryError> {
     first_len(body)?;
     let (stored, computed) = ((&body[CRC_AT..]).get_u32(), crc32c::crc32c(&body[ATTRIBUTES_AT..]));
     if stored == computed { Ok(()) } else { Err(PayloadError::ChecksumMismatch { stored, computed }.into()) }
+}
+
+/// Builds an entry from a batch whose checksum has been verified, without reading its bytes again.
+pub fn verified_entry(head: Bytes, body: Bytes) -> EntryData {
+    let (covered, checksum) = (body.len() - ATTRIBUTES_AT, (&body[CRC_AT..]).get_u32());
+    EntryData::with_suffix_crc(head, body, covered, checksum)
 }
 
 fn write_checksum(body: &mut [u8]) {

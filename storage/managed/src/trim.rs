@@ -27,6 +27,11 @@ pub(crate) enum Floor {
 }
 
 impl Floor {
+    /// Also keeps the entries after `last`.
+    pub(crate) fn at_most(self, last: Position) -> Self {
+        if self.covers(last) { Self::After(last) } else { self }
+    }
+
     fn covers(self, position: Position) -> bool {
         match self {
             Self::Nothing => true,
@@ -42,6 +47,14 @@ pub(crate) struct TrimPlan {
     pub(crate) up_to: Option<Position>,
     pub(crate) current: RolloverAction,
     pub(crate) due: Option<Mono>,
+}
+
+impl TrimPlan {
+    /// The plan that does the work of both.
+    pub(crate) fn merge(self, other: Self) -> Self {
+        let current = if self.current == RolloverAction::Keep { other.current } else { self.current };
+        Self { up_to: self.up_to.max(other.up_to), current, due: earliest(self.due, other.due) }
+    }
 }
 
 /// What to do with the ledger being written.

@@ -48,6 +48,8 @@ struct RareState {
     /// Like `kept_after`, for the other holders.
     holds: Vec<(TrimHolder, Position)>,
     freeing: Option<Freeing>,
+    /// Retention keeps only the entries after this position.
+    retained_after: Option<Position>,
 }
 
 impl Trimmer {
@@ -67,6 +69,10 @@ impl Trimmer {
         let before = holds.extract_if(.., |(known, _)| *known == holder).next();
         holds.push((holder, position));
         before.map_or(Position::LATEST, |(_, held)| held) != position
+    }
+
+    pub(crate) fn end_retention(&mut self, last: Position) {
+        self.rare.get_or_insert_default().retained_after = Some(last);
     }
 
     /// The position after which entries may belong to an open transaction.
@@ -138,28 +144,13 @@ impl Trimmer {
         let is_compacted = holds.any(|(holder, held)| *holder == TrimHolder::Compaction && *held != Position::LATEST);
         let applicable =
             if is_compacted || cursors.set().floor().is_some() { &retentions[..1] } else { &retentions[..] };
-        let plan = plan(chain, self.floor(cursors, options), applicable, options, now, opened);
-        (self.recheck, self.due) = (false, plan.due);
-        plan
-    }
-
-    /// The end of the closed ledgers up to `last` that only retention keeps; `None` while a trim is being committed (I1).
-    pub(crate) fn plan_despite_retention(
-        &self,
-        now: Now,
-        last: Position,
-        chain: &Chain,
-        cursors: &Cursors,
-        options: &ManagedOptions,
-    ) -> Option<Position> {
-        if self.in_flight.is_some() {
-            return None;
+        let floor = self.floor(cursors, options);
+        let mut planned = plan(chain, floor, applicable, options, now, opened);
+        if let Some(last) = self.rare.as_ref().and_then(|rare| rare.retained_after) {
+            planned = planned.merge(plan(chain, floor.at_most(last), &[], options, now, opened));
         }
-        let floor = match self.floor(cursors, options) {
-            Floor::Nothing => last,
-            Floor::After(floor) => floor.min(last),
-        };
-        plan(chain, Floor::After(floor), &[], options, now, None).up_to
+        (self.recheck, self.due) = (false, planned.due);
+        planned
     }
 
     fn floor(&self, cursors: &Cursors, options: &ManagedOptions) -> Floor {

@@ -5,6 +5,7 @@
 //! - I2  the client reaches the end of the log even if the last offsets are not readable, as after compaction or an aborted
 //!   transaction: it gets an empty batch for them, if it can read one.
 
+use super::response::Parts;
 use crate::errors::Error;
 use crate::scope::{self, Fallible, Scope};
 use crate::task::{Effect, Output, Task};
@@ -14,8 +15,8 @@ use api::event::ClientEvent;
 use api::offsets::{BY_OFFSET, LogBounds, OffsetQuery, StoredDelivery};
 use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, SubscribeRequest};
 use base::{Mono, Position};
-use bytes::{BufMut, Bytes, BytesMut};
-use entry::kafka::{Builder, append_live};
+use bytes::BufMut;
+use entry::kafka::{Builder, append_shared};
 use kafka_protocol::ResponseError as Code;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -142,17 +143,16 @@ impl Reader {
     }
 
     /// Takes batches of up to `bytes_max` together. With `at_least_one`, the first may be larger.
-    pub(super) fn take(&mut self, bytes_max: usize, at_least_one: bool, out: &mut Output) -> Result<Bytes, Error> {
-        let (mut records, mut consumed, mut last) = (BytesMut::new(), 0, None);
-        records.reserve(bytes_max.min(usize::try_from(self.buffered_bytes).unwrap_or(0)));
+    pub(super) fn take(&mut self, bytes_max: usize, at_least_one: bool, out: &mut Output) -> Result<Parts, Error> {
+        let (mut records, mut consumed, mut last) = (Parts::default(), 0, None);
         while let Some(Buffered { delivery, end, bytes }) = self.buffer.front() {
             let before = records.len();
             // Conversion may enlarge the last batch beyond the limit. It is sent, or every fetch would convert it again.
             if before + delivery.data.body.len() > bytes_max && !(at_least_one && before == 0) {
                 break;
             }
-            match append_live(&delivery.data, &delivery.live, &mut records) {
-                Ok(()) => (),
+            match append_shared(&delivery.data, &delivery.live, &mut records.tail) {
+                Ok(rest) => records.push(rest),
                 Err(error) if before == 0 => return Err(Error::new(Code::CorruptMessage, error.to_string())),
                 Err(_) => break,
             }
@@ -161,8 +161,8 @@ impl Reader {
         }
         if self.buffer.is_empty() && self.next < self.delivered {
             // I2. The base offset is not covered by the checksum.
-            records.put_u64(self.delivered - 1);
-            records.put_slice(&Builder::default().finish(None)[size_of::<u64>()..]);
+            records.tail.put_u64(self.delivered - 1);
+            records.tail.put_slice(&Builder::default().finish(None)[size_of::<u64>()..]);
             self.next = self.delivered;
         }
         if let Some(position) = last {
@@ -171,7 +171,7 @@ impl Reader {
             let acked = AckedIds::Cumulative(AckedId { position, ack_set: Vec::new() });
             out.request(ClientRequest::Ack(AckRequest { consumer_id: self.id, request_id: None, acked, txn: None }));
         }
-        Ok(records.freeze())
+        Ok(records)
     }
 
     /// Reads the bounds again if they are old. They are the high watermark, from which clients compute their lag.

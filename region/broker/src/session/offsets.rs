@@ -16,7 +16,8 @@ pub(crate) fn handle(conn: ConnId, request: OffsetsRequest, env: &mut SessionEnv
     let call = OffsetsCall { conn, request_id, query };
     let name = match query {
         OffsetQuery::Bounds => env.authorize_topic(conn, &topic, Operation::Lookup),
-        OffsetQuery::Offset(_) | OffsetQuery::Time(_) => {
+        OffsetQuery::DeleteBefore(_) => env.authorize_topic(conn, &topic, Operation::TruncateTopic),
+        OffsetQuery::Offset(_) | OffsetQuery::Time(_) | OffsetQuery::LargestTime => {
             let reader = reader_name(conn, env);
             let name = env.authorize_subscription(conn, &topic, &reader, Operation::Consume).map(|(name, _)| name);
             if let Err(error) = env.take_lookup(conn, &name) {

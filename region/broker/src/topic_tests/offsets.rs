@@ -268,6 +268,7 @@ fn the_bounds_need_any_permission_and_a_search_needs_consume() {
         open_as(&mut broker, Credentials { method: "token".to_owned(), data, ..Credentials::default() });
         let queries = [OffsetQuery::Bounds, OffsetQuery::Offset(0), OffsetQuery::Time(0)];
         assert_eq!(queries.map(|query| ask(&mut broker, TOPIC, query, true).err()), expected, "{role}");
+        assert_eq!(ask(&mut broker, TOPIC, OffsetQuery::DeleteBefore(None), false).err(), denied, "{role}");
     }
     let missing = format!("{TOPIC}2");
     assert_eq!(ask(&mut broker, &missing, OffsetQuery::Bounds, false), Err(ErrorCode::TopicNotFound));
@@ -300,4 +301,29 @@ fn partitions_inherit_the_default_retention_and_a_policy_overrides_it() {
     let own = Retention { minutes: 5, megabytes: 1 };
     broker.set_policies(|policies| policies.retention = Some(own));
     assert_eq!(retention(&broker), own);
+}
+
+#[test]
+fn deleted_records_stay_hidden_after_a_restart_and_their_ledgers_are_trimmed() {
+    let mut broker = fixture(|_| ());
+    for keys in ["ab", "cd", "efg"] {
+        put(&mut broker, keys);
+        restart(&mut broker);
+    }
+    assert_eq!(find(&mut broker, OffsetQuery::DeleteBefore(Some(8))).start_after, None);
+    for before in [5, 1] {
+        assert_eq!(find(&mut broker, OffsetQuery::DeleteBefore(Some(before))).bounds.start, 5);
+    }
+    restart(&mut broker);
+    assert_eq!((bounds(&mut broker), find(&mut broker, OffsetQuery::Offset(4)).start_after), ((5, 7), None));
+    assert_eq!(find(&mut broker, OffsetQuery::Time(0)).found.unwrap().offset, 5);
+    broker.advance(120 * SECOND);
+    restart(&mut broker);
+    subscribe(&mut broker, Position::EARLIEST);
+    assert_eq!(first_offsets(&flow(&mut broker, 10)), [4]);
+
+    broker.hold_storage = true;
+    assert_eq!(request(&mut broker, offsets_request(TOPIC, OffsetQuery::DeleteBefore(None), false)), []);
+    broker.release_storage();
+    assert_eq!(outcome(&broker.events.remove(&API).unwrap()).unwrap().bounds.start, 7);
 }

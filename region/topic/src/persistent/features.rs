@@ -51,6 +51,7 @@ impl Topic {
 
 pub(super) fn open(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     let path = &mut data_path!(topic);
+    crate::offsets::release_deleted(env.now, path.log);
     topic.delayed.open(path, env);
     topic.coordinator.open(path, env);
     topic.groups.open(path, env);

@@ -264,6 +264,7 @@ impl PublishQueue {
 
         let data = match source {
             Source::Client { .. } if format == EntryFormat::Pulsar => payload::verified_entry(encoded, body),
+            Source::Kafka { .. } => kafka::verified_entry(encoded, body),
             _ => EntryData::new(encoded, body),
         };
         if let Some(txn) = txn {

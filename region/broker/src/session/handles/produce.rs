@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use tenancy::{Object, Operation, Resource};
 use topic::call::spec::ProducerSpec;
 use topic::call::{ClientHandle, TopicCall};
+use wire::stored::EntryFormat;
 
 /// Bytes of a producer's name.
 const NAME_BYTES_MAX: usize = 256;
@@ -244,9 +245,12 @@ impl Producers {
             }
             return Ok(());
         };
-        env.router
-            .with_topic(handle.slot, |topic, env| topic.handle_publish(key, request, charge, env))
-            .unwrap_or(Ok(()))
+        let outcome = env.router.with_topic(handle.slot, |topic, env| topic.handle_publish(key, request, charge, env));
+        if let (Some(Err(Throttle::Quota(until))), EntryFormat::Kafka, Charge::Due) = (outcome, request.format, charge)
+        {
+            env.router.out.emit(conn, ClientEvent::PublishThrottled(until.since(env.now.mono)));
+        }
+        outcome.unwrap_or(Ok(()))
     }
 
     pub(crate) fn close(&mut self, conn: ConnId, request_id: u64, producer_id: u64, env: &mut SessionEnv<'_>) {
