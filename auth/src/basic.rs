@@ -1,7 +1,7 @@
 //! Basic authentication against an htpasswd file.
 //!
 //! Lines are `user:hash` with MD5-crypt or SHA-crypt hashes: the kinds that Pulsar's basic provider reads and that are not
-//! outright broken. The user name is the role.
+//! outright broken. In place of the hash, a line may have comma-separated SCRAM verifiers. The user name is the role.
 //!
 //! **Invariants**
 //! - B1  an unknown user takes as long as a wrong password and gets the same error.
@@ -18,6 +18,7 @@ use crate::crypt::{MD5_ROUNDS, md5_crypt, sha256_crypt, sha512_crypt};
 use crate::hash_budget::HashBudget;
 use crate::jwt::check_role;
 use crate::password_cache::{PasswordCache, PasswordDigest};
+use crate::scram::{ScramHash, ScramUsers, Verifier};
 use crate::{AuthError, AuthMethod, ConfigError, Principal};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -35,9 +36,17 @@ const SHA_SALT_BYTES_MAX: usize = 16;
 
 #[derive(Clone)]
 enum Scheme {
-    Md5 { magic: &'static str },
-    Sha256 { rounds: u32 },
-    Sha512 { rounds: u32 },
+    Md5 {
+        magic: &'static str,
+    },
+    Sha256 {
+        rounds: u32,
+    },
+    Sha512 {
+        rounds: u32,
+    },
+    /// At least one. Passwords are checked against the first.
+    Scram(Vec<Verifier>),
 }
 
 #[derive(Clone)]
@@ -83,6 +92,29 @@ impl BasicUsers {
         Ok(Self { users, ..Self::default() })
     }
 
+    /// A line of the file, with a verifier for each SCRAM mechanism.
+    ///
+    /// # Errors
+    /// The rule that the user name or the password breaks.
+    pub fn line(user: &str, password: &str, salts: [[u8; 16]; 2]) -> Result<String, String> {
+        if check_role(user).is_err() || user.contains(':') || user.starts_with('#') || user.trim() != user {
+            return Err(
+                "a user name must be a valid role, without a colon, a leading # or surrounding spaces".to_owned()
+            );
+        }
+        if password.is_empty() || password.len() > PASSWORD_BYTES_MAX {
+            return Err(format!("a password must have 1 to {PASSWORD_BYTES_MAX} bytes"));
+        }
+        let verifier = |(hash, salt): (_, [u8; 16])| Verifier::new(hash, password.as_bytes(), &salt).text();
+        Ok(format!("{user}:{}", ScramHash::ALL.into_iter().zip(salts).map(verifier).collect::<Vec<_>>().join(",")))
+    }
+
+    /// The users who can log in with SCRAM.
+    pub fn scram_users(&self) -> ScramUsers {
+        let users = self.users.iter().filter(|(_, line)| !line.verifiers().is_empty());
+        ScramUsers(users.map(|(user, line)| (user.clone(), line.verifiers().to_vec())).collect())
+    }
+
     /// Checks `user:password`, which came from `peer` (`ip:port`).
     ///
     /// # Errors
@@ -109,7 +141,9 @@ impl BasicUsers {
         // B1: for an unknown user, hash against another user's line anyway.
         let Some(line) = known.or_else(|| self.users.values().next()) else { return Err(AuthError::WrongPassword) };
         let digest = PasswordDigest::new(&line.salt, &line.hash, password.as_bytes());
-        if !self.cache.borrow().contains(user, &digest) {
+        let is_proven =
+            line.verifiers().iter().any(|verifier| verifier.matches_client_key(password)) && known.is_some();
+        if !is_proven && !self.cache.borrow().contains(user, &digest) {
             self.work.borrow_mut().take(peer, line.rounds(password), wall_ms)?; // B3
             let is_correct = matches(line, password.as_bytes());
             if known.is_none() || !is_correct {
@@ -123,6 +157,11 @@ impl BasicUsers {
 
 impl PasswordHash {
     fn parse(text: &str) -> Result<Self, &'static str> {
+        if text.starts_with("SCRAM-") {
+            let verifiers = text.split(',').map(Verifier::parse).collect::<Option<_>>();
+            let verifiers = verifiers.ok_or("its SCRAM verifier is invalid: make the line with `meridian password`")?;
+            return Ok(Self { scheme: Scheme::Scram(verifiers), salt: String::new(), hash: text.to_owned() });
+        }
         let unsupported = "its hash is of an unsupported kind: make the line with `htpasswd -m` or `openssl passwd -6`";
         let Some(rest) = text.strip_prefix('$') else { return Err(unsupported) };
         let (kind, rest) = rest.split_once('$').ok_or(unsupported)?;
@@ -138,6 +177,7 @@ impl PasswordHash {
             Scheme::Md5 { .. } => (MD5_SALT_BYTES_MAX, 22),
             Scheme::Sha256 { .. } => (SHA_SALT_BYTES_MAX, 43),
             Scheme::Sha512 { .. } => (SHA_SALT_BYTES_MAX, 86),
+            Scheme::Scram(_) => return Err(unsupported),
         };
         if salt.len() > salt_max || hash.len() != hash_length {
             return Err("its salt or hash has the wrong length");
@@ -145,11 +185,17 @@ impl PasswordHash {
         Ok(Self { scheme, salt: salt.to_owned(), hash: hash.to_owned() })
     }
 
+    fn verifiers(&self) -> &[Verifier] {
+        if let Scheme::Scram(verifiers) = &self.scheme { verifiers } else { &[] }
+    }
+
     /// The work for one attempt, in rounds with a short password.
     fn rounds(&self, password: &str) -> u64 {
         let rounds = match self.scheme {
             Scheme::Md5 { .. } => MD5_ROUNDS,
             Scheme::Sha256 { rounds } | Scheme::Sha512 { rounds } => rounds,
+            // An iteration hashes two blocks, whatever the length of the password.
+            Scheme::Scram(ref verifiers) => return 2 * u64::from(verifiers[0].iterations),
         };
         u64::from(rounds) * (1 + password.len() / ROUND_BYTES) as u64
     }
@@ -160,6 +206,7 @@ impl PasswordHash {
             Scheme::Md5 { magic } => md5_crypt(magic, password, salt),
             Scheme::Sha256 { rounds } => sha256_crypt(password, salt, rounds),
             Scheme::Sha512 { rounds } => sha512_crypt(password, salt, rounds),
+            Scheme::Scram(ref verifiers) => return verifiers[0].matches_password(password),
         };
         computed.as_bytes().ct_eq(self.hash.as_bytes()).into()
     }

@@ -225,6 +225,8 @@ pub struct TopicName {
 impl TopicName {
     /// The local name of the topic that stores a namespace's consumer groups. Kafka's `__consumer_offsets` may be a user's topic.
     pub const GROUP_COORDINATOR: &'static str = "__meridian_groups";
+    /// The name under which the schema registry of a namespace stores its records.
+    pub const SCHEMA_REGISTRY: &'static str = "__meridian_registry";
 
     /// Parses a full (`domain://tenant/ns/local`) or short name (`local`, `tenant/ns/local`).
     ///
@@ -341,6 +343,7 @@ impl TopicName {
         let local = local.local();
         local == "__change_events"
             || local == Self::GROUP_COORDINATOR
+            || local == Self::SCHEMA_REGISTRY
             || local.starts_with("__transaction_")
             || local.ends_with("__transaction_pending_ack")
             || local == "transaction_coordinator_assign"

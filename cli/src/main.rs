@@ -21,6 +21,7 @@ mod get;
 mod identity;
 mod logging;
 mod master_key;
+mod password;
 mod playground_cmd;
 mod produce;
 #[cfg(test)]
@@ -92,6 +93,8 @@ enum Command {
     /// Create and inspect authentication tokens and their signing keys
     #[command(subcommand)]
     Token(token::TokenCommand),
+    /// Print a line for the password file, valid for SCRAM and basic authentication
+    Password(password::PasswordArgs),
     /// Create the certificates that the nodes of a region share
     #[command(subcommand)]
     Identity(identity::IdentityCommand),
@@ -130,6 +133,7 @@ fn main() -> ExitCode {
         Command::Completions { shell } => admin::completions(Cli::command(), shell),
         Command::Context(command) => context::run(command),
         Command::Token(command) => token::run(command),
+        Command::Password(args) => password::run(&args),
         Command::Identity(command) => identity::run(command),
         Command::MasterKey(command) => master_key::run(command),
         Command::Watchdog { process, limit } => {

@@ -103,7 +103,7 @@ fn allows(directory: &Directory, role: &str, op: Operation, on: Object<'_>) -> b
         Needs::SuperUser => false,
         Needs::Authenticated => true,
         Needs::TenantAdmin => administers(directory, role, on),
-        Needs::Any(actions) => administers(directory, role, on) || is_granted(directory, role, actions, on),
+        Needs::Any(actions) => administers(directory, role, on) || is_granted(directory, role, op, actions, on),
     }
 }
 
@@ -118,7 +118,7 @@ fn administers(directory: &Directory, role: &str, on: Object<'_>) -> bool {
     on.tenant().and_then(|tenant| directory.tenant(tenant)).is_some_and(|info| info.admin_roles.contains(role))
 }
 
-fn is_granted(directory: &Directory, role: &str, actions: &[Action], on: Object<'_>) -> bool {
+fn is_granted(directory: &Directory, role: &str, op: Operation, actions: &[Action], on: Object<'_>) -> bool {
     let Some(policies) = on.namespace().and_then(|namespace| directory.namespace(namespace)) else { return false };
     let grants = &policies.grants;
     let granted = actions.iter().any(|action| match on.topic() {
@@ -130,6 +130,7 @@ fn is_granted(directory: &Directory, role: &str, actions: &[Action], on: Object<
             Some(_) | None => grants.allows_some_topic(role, *action),
         },
         Some(topic) => grants.allows_topic(role, *action, topic),
+        None if op == Operation::ReadRegistry => grants.allows_some_topic(role, *action),
         None => grants.allows_namespace(role, *action),
     });
     granted

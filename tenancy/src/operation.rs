@@ -163,6 +163,12 @@ operations! {
     WriteNamespacePermissions: "change the permissions of", Namespace, Needs::TenantAdmin;
     /// Clear the backlog of, or unsubscribe, a subscription on all topics of the namespace.
     ClearNamespaceBacklog: "clear the backlog of", Namespace, Needs::TenantAdmin;
+    /// Schemas by id, and subjects that belong to no topic. A grant on any topic of the namespace is enough.
+    ReadRegistry: "read the schema registry of", Namespace, EITHER;
+    /// Register under a subject that belongs to no topic.
+    WriteRegistry: "register a schema in", Namespace, PRODUCE;
+    /// Delete subjects, change config and mode, back up and restore.
+    ManageRegistry: "manage the schema registry of", Namespace, Needs::TenantAdmin;
     // Tenants.
     ListNamespaces: "list the namespaces of", Tenant, Needs::TenantAdmin;
     ReadTenant: "read", Tenant, Needs::TenantAdmin;

@@ -92,7 +92,8 @@ fn allowed(what: Operation) -> &'static [&'static str] {
     use Operation as O;
     match what {
         O::Produce | O::PutSchema => PRODUCERS,
-        O::Lookup | O::GetSchema | O::ReadStats => EITHER,
+        O::Lookup | O::GetSchema | O::ReadStats | O::ReadRegistry => EITHER,
+        O::WriteRegistry => &["super", "boss", "producer"],
         O::ListTopics => &["super", "boss", "producer", "consumer"],
         O::Consume
         | O::Unsubscribe
@@ -125,6 +126,7 @@ fn allowed(what: Operation) -> &'static [&'static str] {
         | O::ReadNamespacePermissions
         | O::WriteNamespacePermissions
         | O::ClearNamespaceBacklog
+        | O::ManageRegistry
         | O::ListNamespaces
         | O::ReadTenant => ADMINS,
         O::ListClusters => &ROLES,

@@ -42,6 +42,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("kafka/exactly_once.py", 25),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
     waiting("kafka/authentication.py", 15),
+    // librdkafka and Java clients log in with SCRAM; librdkafka also with a client certificate.
+    waiting("kafka/scram_and_certificates.py", 8),
     // Kafka's Java producer, consumer and admin client work with default settings.
     busy("kafka/java_clients.py", 10),
     // Share consumers accept, release and reject records, lose their locks, and are administered.

@@ -43,5 +43,6 @@ mod topic_pages;
 mod topics;
 mod transactions;
 
+pub use login::{DEFAULT_NAMESPACE, Login};
 pub use session::{Connection, IDLE, Session};
 pub use task::{AdminMethod, AdminReply, AdminRequest, Effect};

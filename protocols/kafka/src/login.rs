@@ -1,27 +1,76 @@
-//! SASL PLAIN and OAUTHBEARER: the credentials for the broker, and the namespace that they select.
+//! SASL PLAIN, SCRAM and OAUTHBEARER: the credentials for the broker, and the namespace that they select.
 
 use api::request::Credentials;
+use auth::{ScramExchange, ScramHash, ScramUsers};
 use base::NamespaceName;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 /// For a login that names no namespace.
-const DEFAULT_NAMESPACE: &str = "public/default";
+pub const DEFAULT_NAMESPACE: &str = "public/default";
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// A mechanism, and the message of it that comes next.
+#[derive(Clone)]
 pub(crate) enum Mechanism {
     Plain,
     OAuthBearer,
+    Scram(ScramHash),
+    ScramFinal(Box<ScramExchange>),
 }
 
-pub(crate) const MECHANISMS: [(&str, Mechanism); 2] =
-    [("PLAIN", Mechanism::Plain), ("OAUTHBEARER", Mechanism::OAuthBearer)];
+pub(crate) static MECHANISMS: [(&str, Mechanism); 4] = [
+    ("PLAIN", Mechanism::Plain),
+    ("OAUTHBEARER", Mechanism::OAuthBearer),
+    (ScramHash::Sha256.mechanism(), Mechanism::Scram(ScramHash::Sha256)),
+    (ScramHash::Sha512.mechanism(), Mechanism::Scram(ScramHash::Sha512)),
+];
 
-pub(crate) struct Login {
+pub(crate) enum SaslStep {
+    Challenge(String),
+    Done(Box<Login>),
+}
+
+impl Mechanism {
+    /// Handles a SASL message of the client. An error never repeats a secret.
+    pub(crate) fn step(&mut self, message: &[u8], users: &ScramUsers, nonce: &[u8]) -> Result<SaslStep, String> {
+        let text = std::str::from_utf8(message).map_err(|_| "the SASL message is not UTF-8")?;
+        let login = match self {
+            Self::Plain => Login::plain(text)?,
+            Self::OAuthBearer => Login::bearer(text)?,
+            Self::Scram(hash) => {
+                let exchange =
+                    ScramExchange::start(users, *hash, text, &STANDARD.encode(nonce), |name| split_name(name).0)?;
+                let challenge = exchange.challenge.clone();
+                *self = Self::ScramFinal(Box::new(exchange));
+                return Ok(SaslStep::Challenge(challenge));
+            }
+            Self::ScramFinal(exchange) => {
+                let (proof, (user, namespace)) = (exchange.finish(text)?, split_name(&exchange.name));
+                let login = Login::new(namespace, "basic", &format!("{user}:{}", proof.password))?;
+                Login { server_final: proof.server_final, ..login }
+            }
+        };
+        Ok(SaslStep::Done(Box::new(login)))
+    }
+}
+
+/// The user and the namespace of `USER@TENANT/NAMESPACE`, either of which may be absent.
+fn split_name(name: &str) -> (&str, &str) {
+    match name.rsplit_once('@') {
+        Some((user, namespace)) if namespace.contains('/') => (user, namespace),
+        _ if name.contains('/') => ("", name),
+        _ => (name, DEFAULT_NAMESPACE),
+    }
+}
+
+/// Credentials that the broker has yet to check.
+pub struct Login {
     pub namespace: NamespaceName,
     pub credentials: Credentials,
     /// The same credentials for the admin API.
     pub authorization: Option<String>,
+    /// The SASL message for the client if the broker accepts the credentials.
+    pub(crate) server_final: String,
 }
 
 impl Login {
@@ -30,25 +79,20 @@ impl Login {
         Self::new(DEFAULT_NAMESPACE, if has_certificate { "tls" } else { "" }, "")
     }
 
-    /// Parses the client's first SASL message. An error never repeats a secret.
-    pub(crate) fn parse(mechanism: Mechanism, message: &[u8]) -> Result<Self, String> {
-        let text = std::str::from_utf8(message).map_err(|_| "the SASL message is not UTF-8")?;
-        match mechanism {
-            Mechanism::Plain => Self::plain(text),
-            Mechanism::OAuthBearer => Self::bearer(text),
-        }
-    }
-
     /// RFC 4616.
     fn plain(text: &str) -> Result<Self, String> {
         let [_, user, password] = text.split('\0').collect::<Vec<_>>()[..] else {
             return Err("the SASL PLAIN message must have a user name and a password".to_owned());
         };
-        let (user, namespace) = match user.rsplit_once('@') {
-            Some((user, namespace)) if namespace.contains('/') => (user, namespace),
-            _ if user.contains('/') => ("", user),
-            _ => (user, DEFAULT_NAMESPACE),
-        };
+        Self::with_password(user, password)
+    }
+
+    /// The login for a user name and password, of SASL PLAIN or of HTTP basic authentication.
+    ///
+    /// # Errors
+    /// The name has an invalid namespace.
+    pub fn with_password(name: &str, password: &str) -> Result<Self, String> {
+        let (user, namespace) = split_name(name);
         match password.strip_prefix("token:") {
             Some(token) => Self::new(namespace, "token", token.trim()),
             None if user.is_empty() && password == "certificate" => Self::new(namespace, "tls", ""),
@@ -77,7 +121,7 @@ impl Login {
             _ => None,
         };
         let credentials = Credentials { method: method.to_owned(), data: data.to_owned().into(), ..Default::default() };
-        Ok(Self { namespace, credentials, authorization })
+        Ok(Self { namespace, credentials, authorization, server_final: String::new() })
     }
 }
 
@@ -85,8 +129,11 @@ impl Login {
 mod tests {
     use super::*;
 
-    fn parsed(mechanism: Mechanism, message: &str) -> Result<String, String> {
-        let Login { namespace, credentials, .. } = Login::parse(mechanism, message.as_bytes())?;
+    fn parsed(mut mechanism: Mechanism, message: &str) -> Result<String, String> {
+        let SaslStep::Done(login) = mechanism.step(message.as_bytes(), &ScramUsers::default(), b"")? else {
+            panic!("a challenge")
+        };
+        let Login { namespace, credentials, .. } = *login;
         Ok(format!("{namespace} {} {}", credentials.method, String::from_utf8_lossy(&credentials.data)))
     }
 

@@ -13,7 +13,7 @@ mod tests;
 use crate::dispatch::{Dispatcher, api_versions};
 use crate::errors::{self, Error};
 use crate::frame::{Header, LENGTH_BYTES, Request, Response};
-use crate::login::{Login, MECHANISMS, Mechanism};
+use crate::login::{Login, MECHANISMS, Mechanism, SaslStep};
 use crate::scope::Scope;
 use crate::task::{AdminReply, Effect, Output, Reply};
 use api::event::ClientEvent;
@@ -52,6 +52,9 @@ pub struct Connection {
     pub message_bytes_max: u32,
     /// From system entropy, because producer ids come from it.
     pub seed: u64,
+    pub scram_users: Arc<auth::ScramUsers>,
+    /// From system entropy.
+    pub scram_nonce: [u8; 24],
 }
 
 /// How the client learns the outcome of its login.
@@ -65,8 +68,12 @@ enum LoginReply {
 
 enum Phase {
     Start,
-    Sasl { mechanism: Mechanism, is_raw: bool },
-    Authenticating(Scope, LoginReply),
+    Sasl {
+        mechanism: Mechanism,
+        is_raw: bool,
+    },
+    /// With the last SASL message, for a successful login.
+    Authenticating(Scope, LoginReply, String),
     Active(Box<Dispatcher>),
     Closed,
 }
@@ -129,15 +136,16 @@ impl Session {
         match (&mut self.phase, event) {
             (Phase::Active(_), ClientEvent::ConnectionError { text, .. }) => self.close(text),
             (Phase::Active(dispatcher), event) => dispatcher.handle_event(now, event, &mut self.out),
-            (Phase::Authenticating(scope, reply), event @ ClientEvent::Connected) => {
+            (Phase::Authenticating(scope, reply, message), event @ ClientEvent::Connected) => {
+                let message = std::mem::take(message);
                 let (reply, Connection { message_bytes_max, seed, .. }) = (*reply, self.connection.clone());
                 self.phase = Phase::Active(Box::new(Dispatcher::new(scope.clone(), message_bytes_max, seed)));
                 self.out.effects.push(Effect::Consumed(event.bytes()));
-                self.finish_login(reply, Ok(()));
+                self.answer_login(reply, Ok(message));
             }
-            (Phase::Authenticating(_, reply), ClientEvent::ConnectionError { text, .. }) => {
+            (Phase::Authenticating(_, reply, _), ClientEvent::ConnectionError { text, .. }) => {
                 let reply = *reply;
-                self.finish_login(reply, Err(text));
+                self.answer_login(reply, Err(text));
             }
             _ => (),
         }
@@ -246,8 +254,8 @@ impl Session {
     }
 
     fn handle_frame(&mut self, now: Mono, frame: Bytes) -> Result<(), String> {
-        if let Phase::Sasl { mechanism, is_raw: true } = self.phase {
-            self.log_in(Login::parse(mechanism, &frame), LoginReply::Raw);
+        if let Phase::Sasl { is_raw: true, .. } = self.phase {
+            self.handle_sasl(&frame, LoginReply::Raw);
             return Ok(());
         }
         let request = Request::parse(frame)?;
@@ -255,9 +263,9 @@ impl Session {
             (Phase::Active(dispatcher), _) => dispatcher.handle(now, &request, &mut self.out)?,
             (_, ApiKey::ApiVersions) => self.send(api_versions(&request)),
             (Phase::Start, ApiKey::SaslHandshake) => self.choose_mechanism(request.header, &request.decode()?),
-            (Phase::Sasl { mechanism, .. }, ApiKey::SaslAuthenticate) => {
-                let login = Login::parse(*mechanism, &request.decode::<SaslAuthenticateRequest>()?.auth_bytes);
-                self.log_in(login, LoginReply::Framed(request.header));
+            (Phase::Sasl { .. }, ApiKey::SaslAuthenticate) => {
+                let message = request.decode::<SaslAuthenticateRequest>()?.auth_bytes;
+                self.handle_sasl(&message, LoginReply::Framed(request.header));
             }
             (_, key) => return Err(format!("{key:?} is not valid during the login")),
         }
@@ -270,32 +278,46 @@ impl Session {
         let names = MECHANISMS.iter().map(|(name, _)| (*name).into()).collect();
         self.send(header.respond(&SaslHandshakeResponse::default().with_error_code(code).with_mechanisms(names)));
         match found {
-            Some((_, mechanism)) => self.phase = Phase::Sasl { mechanism: *mechanism, is_raw: header.version == 0 },
-            None => self.close("the SASL mechanism is not supported; use PLAIN or OAUTHBEARER".to_owned()),
+            Some((_, mechanism)) => {
+                self.phase = Phase::Sasl { mechanism: mechanism.clone(), is_raw: header.version == 0 }
+            }
+            None => self.close("the SASL mechanism is not supported; use PLAIN, SCRAM or OAUTHBEARER".to_owned()),
+        }
+    }
+
+    fn handle_sasl(&mut self, message: &[u8], reply: LoginReply) {
+        let Phase::Sasl { mechanism, .. } = &mut self.phase else { return };
+        match mechanism.step(message, &self.connection.scram_users, &self.connection.scram_nonce) {
+            Ok(SaslStep::Challenge(challenge)) => self.answer_login(reply, Ok(challenge)),
+            Ok(SaslStep::Done(login)) => self.log_in(Ok(*login), reply),
+            Err(reason) => self.answer_login(reply, Err(reason)),
         }
     }
 
     fn log_in(&mut self, login: Result<Login, String>, reply: LoginReply) {
-        let Login { namespace, credentials, authorization } = match login {
+        let Login { namespace, credentials, authorization, server_final } = match login {
             Ok(login) => login,
-            Err(reason) => return self.finish_login(reply, Err(reason)),
+            Err(reason) => return self.answer_login(reply, Err(reason)),
         };
         let Connection { local, peer_host, is_tls, .. } = self.connection.clone();
         let scope = Scope { namespace, authorization: authorization.map(Into::into), local, peer_host, is_tls };
-        self.phase = Phase::Authenticating(scope, reply);
+        self.phase = Phase::Authenticating(scope, reply, server_final);
         self.out.effects.push(Effect::Open);
         self.out.request(ClientRequest::Authenticate(Box::new(credentials)));
     }
 
-    fn finish_login(&mut self, reply: LoginReply, outcome: Result<(), String>) {
-        let outcome = outcome.map_err(|text| Error::new(Code::SaslAuthenticationFailed, text));
+    fn answer_login(&mut self, reply: LoginReply, outcome: Result<String, String>) {
+        let message = Bytes::from(outcome.clone().unwrap_or_default());
+        let outcome = outcome.map(drop).map_err(|text| Error::new(Code::SaslAuthenticationFailed, text));
         match reply {
             LoginReply::Framed(header) => {
-                let (code, message) = errors::fields(&outcome);
-                let response = SaslAuthenticateResponse::default().with_error_code(code).with_error_message(message);
-                self.send(header.respond(&response));
+                let (code, text) = errors::fields(&outcome);
+                let response = SaslAuthenticateResponse::default().with_error_code(code).with_error_message(text);
+                self.send(header.respond(&response.with_auth_bytes(message)));
             }
-            LoginReply::Raw if outcome.is_ok() => self.send(Ok(Bytes::from_static(&[0; LENGTH_BYTES]))),
+            LoginReply::Raw if outcome.is_ok() => {
+                self.send(Ok([&(message.len() as u32).to_be_bytes(), &message[..]].concat().into()))
+            }
             LoginReply::Raw | LoginReply::Implicit => (),
         }
         if let Err(error) = outcome {

@@ -160,7 +160,7 @@ impl Server {
             spawn_cluster_tasks(startup, &config, &meta, &connections, server_pool);
             pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
-        let context = HandlerContext::new(connections, &metrics, server_pool, pages, store);
+        let context = HandlerContext::new(connections, &metrics, server_pool, pages, store, config.scram_users()?);
         let ports = listeners.serve(certificates.ports().as_ref(), &context);
         spawn_size_monitors(&config, &meta, &metrics, server_pool);
         task::spawn(server_pool, "certificates", certificates.watch(clock, metrics));

@@ -11,6 +11,7 @@ use admin::{HttpRequest, Method, Scheme};
 use api::client::ConnInfo;
 use api::io::{ClientInput, ConnId};
 use api::request::ClientRequest;
+use auth::ScramUsers;
 use bytes::{BufMut, Bytes};
 use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::{FuturesUnordered, StreamExt};
@@ -40,21 +41,24 @@ const TURN: Duration = Duration::from_micros(500);
 pub(crate) struct KafkaHandler {
     context: ConnContext,
     last_conn_id: Arc<AtomicU64>,
+    scram_users: Arc<ScramUsers>,
 }
 
 impl KafkaHandler {
-    pub(crate) fn new(context: ConnContext, last_conn_id: Arc<AtomicU64>) -> Self {
-        Self { context, last_conn_id }
+    pub(crate) fn new(context: ConnContext, last_conn_id: Arc<AtomicU64>, scram_users: Arc<ScramUsers>) -> Self {
+        Self { context, last_conn_id, scram_users }
     }
 }
 
 impl ConnectionHandler for KafkaHandler {
     fn serve(&self, incoming: Incoming) -> ConnectionFuture {
-        Box::pin(serve(ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1), incoming, self.context.clone()))
+        Box::pin(serve(ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1), incoming, self.clone()))
     }
 }
 
-async fn serve(conn: ConnId, Incoming { stream, from, acceptor, pending }: Incoming, context: ConnContext) {
+async fn serve(conn: ConnId, Incoming { stream, from, acceptor, pending }: Incoming, handler: KafkaHandler) {
+    let KafkaHandler { context, scram_users, .. } = handler;
+    let Ok(scram_nonce) = ring::rand::generate(&ring::rand::SystemRandom::new()) else { return };
     let (evicted, Ok(local)) = (pending.evicted(), stream.local_addr()) else { return };
     let accepted = tokio::select! {
         accepted = acceptor.accept(stream, from) => accepted,
@@ -69,6 +73,8 @@ async fn serve(conn: ConnId, Incoming { stream, from, acceptor, pending }: Incom
         message_bytes_max: context.message_bytes_max,
         // The standard library seeds its hashers with system entropy.
         seed: RandomState::new().hash_one(conn),
+        scram_users,
+        scram_nonce: scram_nonce.expose(),
     };
     let mut client = Client {
         conn,

@@ -44,6 +44,7 @@ pub(crate) struct HandlerContext {
     pub pool: Handle,
     pages: Option<Arc<dyn Pages>>,
     store: StoreHandle,
+    scram_users: Arc<auth::ScramUsers>,
 }
 
 impl HandlerContext {
@@ -53,8 +54,17 @@ impl HandlerContext {
         pool: &Handle,
         pages: Option<Arc<dyn Pages>>,
         store: StoreHandle,
+        scram_users: Arc<auth::ScramUsers>,
     ) -> Self {
-        Self { connections, last_conn_id: Arc::default(), metrics: metrics.clone(), pool: pool.clone(), pages, store }
+        Self {
+            connections,
+            last_conn_id: Arc::default(),
+            metrics: metrics.clone(),
+            pool: pool.clone(),
+            pages,
+            store,
+            scram_users,
+        }
     }
 }
 
@@ -119,7 +129,7 @@ pub(crate) static HTTP: Registration = Registration {
     // Connections without a complete request must not use up all connection slots.
     handshake_limits: HandshakeLimits { total_max: http::CONNECTIONS_MAX / 4, per_address_max: 512 },
     tls_config: ServerTls::for_web,
-    handler: |HandlerContext { connections, last_conn_id, metrics, pool, pages, store }| {
+    handler: |HandlerContext { connections, last_conn_id, metrics, pool, pages, store, .. }| {
         let renderer = Renderer { metrics: metrics.clone(), store: store.clone() };
         Arc::new(HttpHandler::new(connections, Arc::clone(last_conn_id), renderer, pool.clone(), pages.clone()))
     },
@@ -151,7 +161,13 @@ static KAFKA: Registration = Registration {
     },
     handshake_limits: HandshakeLimits { total_max: 4096, per_address_max: 1024 },
     tls_config: ServerTls::clone,
-    handler: |context| Arc::new(KafkaHandler::new(context.connections.clone(), Arc::clone(&context.last_conn_id))),
+    handler: |context| {
+        Arc::new(KafkaHandler::new(
+            context.connections.clone(),
+            Arc::clone(&context.last_conn_id),
+            Arc::clone(&context.scram_users),
+        ))
+    },
 };
 
 /// All ports: the plaintext ones, then those for TLS.

@@ -181,6 +181,11 @@ impl ServerConfig {
         Ok(Authenticator::On(providers))
     }
 
+    pub(crate) fn scram_users(&self) -> Result<std::sync::Arc<auth::ScramUsers>, ConfigError> {
+        let users = if self.auth.authentication_enabled { self.auth.users()? } else { None };
+        Ok(users.unwrap_or_default().scram_users().into())
+    }
+
     pub(crate) fn authorization(&self) -> Authorization {
         if self.auth.authorization_enabled {
             Authorization::Enforced { super_users: self.auth.super_user_roles.clone() }

@@ -1,0 +1,206 @@
+//! SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802): stored verifiers, and the server's side of an exchange.
+//!
+//! An exchange does not authenticate. It recovers the client key from the proof, and [`crate::BasicUsers`] accepts that key in
+//! place of the password. So a SCRAM login is checked and audited like any other, and has credentials for the admin API.
+//!
+//! **Invariants**
+//! - C1  an unknown user gets a challenge with a stable salt, like a known one.
+//! - C2  a verifier alone does not yield the client key.
+
+#[cfg(test)]
+mod tests;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use ring::{digest, hmac, pbkdf2};
+use std::collections::BTreeMap;
+use std::fmt;
+use std::num::NonZeroU32;
+use subtle::ConstantTimeEq;
+
+/// The range that Kafka's clients accept.
+const ITERATIONS_MIN: u32 = 4096;
+const ITERATIONS_MAX: u32 = 16384;
+/// Marks a password that is a Base64-encoded client key.
+const KEY_PREFIX: &str = "scram-client-key:";
+const MALFORMED: &str = "the SCRAM message is malformed";
+
+/// The hash function of a SCRAM mechanism.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ScramHash {
+    Sha256,
+    Sha512,
+}
+
+impl ScramHash {
+    pub(crate) const ALL: [Self; 2] = [Self::Sha256, Self::Sha512];
+
+    pub const fn mechanism(self) -> &'static str {
+        match self {
+            Self::Sha256 => "SCRAM-SHA-256",
+            Self::Sha512 => "SCRAM-SHA-512",
+        }
+    }
+
+    fn algorithms(self) -> (hmac::Algorithm, pbkdf2::Algorithm) {
+        match self {
+            Self::Sha256 => (hmac::HMAC_SHA256, pbkdf2::PBKDF2_HMAC_SHA256),
+            Self::Sha512 => (hmac::HMAC_SHA512, pbkdf2::PBKDF2_HMAC_SHA512),
+        }
+    }
+
+    fn key_bytes(self) -> usize {
+        self.algorithms().0.digest_algorithm().output_len()
+    }
+
+    fn digest(self, data: &[u8]) -> Vec<u8> {
+        digest::digest(self.algorithms().0.digest_algorithm(), data).as_ref().to_vec()
+    }
+
+    fn hmac(self, key: &[u8], text: &str) -> Vec<u8> {
+        hmac::sign(&hmac::Key::new(self.algorithms().0, key), text.as_bytes()).as_ref().to_vec()
+    }
+}
+
+/// What a server stores of a password for one mechanism.
+#[derive(Clone)]
+pub(crate) struct Verifier {
+    hash: ScramHash,
+    pub iterations: u32,
+    salt: Vec<u8>,
+    stored_key: Vec<u8>,
+    server_key: Vec<u8>,
+}
+
+impl Verifier {
+    pub(crate) fn new(hash: ScramHash, password: &[u8], salt: &[u8]) -> Self {
+        Self::derive(hash, password, salt, ITERATIONS_MIN)
+    }
+
+    fn derive(hash: ScramHash, password: &[u8], salt: &[u8], iterations: u32) -> Self {
+        let (mut salted, count) = (vec![0; hash.key_bytes()], NonZeroU32::new(iterations).unwrap_or(NonZeroU32::MIN));
+        pbkdf2::derive(hash.algorithms().1, count, salt, password, &mut salted);
+        let stored_key = hash.digest(&hash.hmac(&salted, "Client Key")); // C2
+        Self { hash, iterations, salt: salt.to_vec(), stored_key, server_key: hash.hmac(&salted, "Server Key") }
+    }
+
+    /// Reads the format of RFC 5803: `MECHANISM$ITERATIONS:SALT$STORED_KEY:SERVER_KEY`.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let [name, iterations, salt, stored, server] = text.split(['$', ':']).collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        let hash = ScramHash::ALL.into_iter().find(|hash| hash.mechanism() == name)?;
+        let iterations = iterations.parse().ok().filter(|count| (ITERATIONS_MIN..=ITERATIONS_MAX).contains(count))?;
+        let key = |text| STANDARD.decode(text).ok().filter(|key| key.len() == hash.key_bytes());
+        let salt = STANDARD.decode(salt).ok().filter(|salt| (1..=hash.key_bytes()).contains(&salt.len()))?;
+        Some(Self { hash, iterations, salt, stored_key: key(stored)?, server_key: key(server)? })
+    }
+
+    pub(crate) fn text(&self) -> String {
+        let [salt, stored, server] = [&self.salt, &self.stored_key, &self.server_key].map(|part| STANDARD.encode(part));
+        format!("{}${}:{salt}${stored}:{server}", self.hash.mechanism(), self.iterations)
+    }
+
+    pub(crate) fn matches_password(&self, password: &[u8]) -> bool {
+        Self::derive(self.hash, password, &self.salt, self.iterations).stored_key.ct_eq(&self.stored_key).into()
+    }
+
+    pub(crate) fn matches_client_key(&self, password: &str) -> bool {
+        let key = password.strip_prefix(KEY_PREFIX).and_then(|key| STANDARD.decode(key).ok());
+        key.is_some_and(|key| self.hash.digest(&key).ct_eq(&self.stored_key).into())
+    }
+}
+
+/// The SCRAM verifiers of a password file.
+#[derive(Default)]
+pub struct ScramUsers(pub(crate) BTreeMap<String, Vec<Verifier>>);
+
+impl fmt::Debug for ScramUsers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "ScramUsers({} users)", self.0.len())
+    }
+}
+
+impl ScramUsers {
+    fn verifier(&self, hash: ScramHash, user: &str) -> Option<Verifier> {
+        let other = self.0.values().flatten().find(|verifier| verifier.hash == hash)?;
+        // C1
+        let secret = |purpose: &str| hash.hmac(&other.server_key, &format!("{purpose} {user}"));
+        let mut decoy =
+            Verifier { salt: secret("salt"), stored_key: secret("stored"), server_key: secret("server"), ..*other };
+        decoy.salt.truncate(other.salt.len());
+        Some(self.0.get(user).into_iter().flatten().find(|verifier| verifier.hash == hash).cloned().unwrap_or(decoy))
+    }
+}
+
+/// An exchange that waits for the client's proof.
+#[derive(Clone)]
+pub struct ScramExchange {
+    /// The user name as the client sent it.
+    pub name: String,
+    /// The server's first message.
+    pub challenge: String,
+    verifier: Verifier,
+    /// The two parts of the client's first message.
+    header: String,
+    client_first: String,
+    nonce: String,
+}
+
+/// The result of an exchange, not yet checked.
+pub struct ScramProof {
+    /// Accepted as the user's password if the proof is correct.
+    pub password: String,
+    /// The server's final message. Send it only after `password` has been accepted.
+    pub server_final: String,
+}
+
+impl ScramExchange {
+    /// Handles the client's first message. `user_of` extracts the user from its name; `nonce` is unpredictable and has no comma.
+    ///
+    /// # Errors
+    /// The reason, which does not repeat the message.
+    pub fn start(
+        users: &ScramUsers,
+        hash: ScramHash,
+        message: &str,
+        nonce: &str,
+        user_of: impl FnOnce(&str) -> &str,
+    ) -> Result<Self, &'static str> {
+        let [binding, identity, name, client_nonce] = message.split(',').take(4).collect::<Vec<_>>()[..] else {
+            return Err(MALFORMED);
+        };
+        let (name, client_nonce) = name.strip_prefix("n=").zip(client_nonce.strip_prefix("r=")).ok_or(MALFORMED)?;
+        if !matches!(binding, "n" | "y") || !(identity.is_empty() || identity.strip_prefix("a=") == Some(name)) {
+            return Err("SCRAM supports neither channel binding nor an authorization identity other than the user");
+        }
+        let name = name.replace("=2C", ",").replace("=3D", "=");
+        let verifier = users.verifier(hash, user_of(&name));
+        let verifier =
+            verifier.ok_or("the server has no users for this SCRAM mechanism: add one with `meridian password`")?;
+        let (header, nonce) = (format!("{binding},{identity},"), format!("{client_nonce}{nonce}"));
+        let challenge = format!("r={nonce},s={},i={}", STANDARD.encode(&verifier.salt), verifier.iterations);
+        Ok(Self { name, challenge, verifier, client_first: message[header.len()..].to_owned(), header, nonce })
+    }
+
+    /// Handles the client's final message.
+    ///
+    /// # Errors
+    /// The reason, which does not repeat the message.
+    pub fn finish(&self, message: &str) -> Result<ScramProof, &'static str> {
+        let Verifier { hash, stored_key, server_key, .. } = &self.verifier;
+        let (signed, proof) = message.rsplit_once(",p=").ok_or(MALFORMED)?;
+        let proof = STANDARD.decode(proof).ok().filter(|proof| proof.len() == hash.key_bytes()).ok_or(MALFORMED)?;
+        let rest = signed.strip_prefix(&format!("c={},r=", STANDARD.encode(&self.header))).ok_or(MALFORMED)?;
+        // Older versions of librdkafka repeat their own nonce before the combined one.
+        if !rest.split(',').next().is_some_and(|nonce| nonce.ends_with(&self.nonce)) {
+            return Err("the SCRAM nonce is not the one of this exchange");
+        }
+        let transcript = format!("{},{},{signed}", self.client_first, self.challenge);
+        let key: Vec<u8> = proof.iter().zip(hash.hmac(stored_key, &transcript)).map(|(a, b)| a ^ b).collect();
+        Ok(ScramProof {
+            password: format!("{KEY_PREFIX}{}", STANDARD.encode(key)),
+            server_final: format!("v={}", STANDARD.encode(hash.hmac(server_key, &transcript))),
+        })
+    }
+}
