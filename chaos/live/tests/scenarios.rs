@@ -44,6 +44,10 @@ const SCENARIOS: &[Scenario] = &[
     waiting("kafka/authentication.py", 15),
     // librdkafka and Java clients log in with SCRAM; librdkafka also with a client certificate.
     waiting("kafka/scram_and_certificates.py", 8),
+    // Confluent's registry client and serializers work, within the permissions and limits of their login.
+    waiting("kafka/schema_registry.py", 8),
+    // A schema id means the same on every node, after kills, in another region and after a restore.
+    waiting("kafka/schema_ids.py", 15),
     // Kafka's Java producer, consumer and admin client work with default settings.
     busy("kafka/java_clients.py", 10),
     // Share consumers accept, release and reject records, lose their locks, and are administered.

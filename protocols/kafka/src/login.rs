@@ -87,11 +87,14 @@ impl Login {
         Self::with_password(user, password)
     }
 
-    /// The login for a user name and password, of SASL PLAIN or of HTTP basic authentication.
-    ///
-    /// # Errors
-    /// The name has an invalid namespace.
-    pub fn with_password(name: &str, password: &str) -> Result<Self, String> {
+    /// Reads an HTTP `Authorization` header like a PLAIN login. `None` unless it has basic credentials.
+    pub fn from_basic_header(header: &str) -> Option<Result<Self, String>> {
+        let (_, encoded) = header.trim().split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"))?;
+        let text = String::from_utf8(STANDARD.decode(encoded.trim()).ok()?).ok()?;
+        text.split_once(':').map(|(name, password)| Self::with_password(name, password))
+    }
+
+    fn with_password(name: &str, password: &str) -> Result<Self, String> {
         let (user, namespace) = split_name(name);
         match password.strip_prefix("token:") {
             Some(token) => Self::new(namespace, "token", token.trim()),

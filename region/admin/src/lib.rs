@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `state_machine` | pending requests, and requests between nodes |
 //! | `router`, `table` | authentication, route matching, audit events; the routes with their permissions |
-//! | `console`, `monitoring`, `geo`, `tenants`, `namespaces`, `topics`, `transactions`, `policies`, `cluster`, `unsupported` | handlers |
+//! | `console`, `monitoring`, `geo`, `tenants`, `namespaces`, `topics`, `transactions`, `policies`, `schema_registry`, `cluster`, `unsupported` | handlers |
 //! | `handler` | what handlers build on: the routed request, authorization, continuations, metadata updates |
 //! | `http`, `metrics` | requests and responses as data; metrics snapshots and their rendering |
 //!
@@ -23,6 +23,7 @@ mod monitoring;
 mod namespaces;
 mod policies;
 mod router;
+mod schema_registry;
 mod state_machine;
 mod table;
 mod tenants;

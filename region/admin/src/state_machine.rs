@@ -14,10 +14,12 @@
 //! **Tests**  `tests/`: every endpoint through a broker and a metadata model.
 
 mod commands;
+mod jobs;
 pub(crate) mod peer_requests;
+mod task;
 
 use crate::handler::forwarding;
-use crate::handler::step::{Context, Next, Step, Then, Until, VISIBLE_TIME_MAX};
+use crate::handler::step::{Context, Next, Step, VISIBLE_TIME_MAX};
 use crate::http::response::ApiError;
 use crate::http::warnings::WarningLog;
 use crate::metrics::console::Snapshot;
@@ -28,16 +30,18 @@ use crate::state_machine::peer_requests::{PeerRequests, Requester};
 use crate::{HttpId, HttpRequest, HttpResponse, Scheme};
 use api::admin_command::{AdminCommand, AdminReply};
 use api::io::AdminId;
+use api::job::{Job, JobDone};
 use auth::{AuditEvent, AuditKind};
 use base::{Effects, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use bytes::Bytes;
 use context::BrokerContext;
 use meta_api::{MetaRequest, MetaResponse};
 use offload::{StoreRequest, StoreResult};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
+use task::{State, Task};
 
 /// Maximum concurrent requests.
 const TASKS_MAX: usize = 1024;
@@ -79,6 +83,8 @@ pub enum AdminEffect {
         to: Requester,
         content: Bytes,
     },
+    /// For the thread pool; the result goes to [`AdminApi::handle_job`].
+    Job(Job),
     /// For the audit log.
     Audit(Box<AuditEvent>),
     /// For the server log.
@@ -111,44 +117,7 @@ pub struct AdminApi {
     /// Audit events for changes, emitted with the response.
     changes: BTreeMap<HttpId, Box<AuditEvent>>,
     warnings: WarningLog,
-}
-
-struct Task {
-    http: HttpId,
-    deadline: Mono,
-    state: State,
-}
-
-enum State {
-    Keys {
-        request: Box<HttpRequest>,
-    },
-    Meta {
-        then: Then<MetaResponse>,
-    },
-    Store {
-        then: Then<StoreResult>,
-    },
-    Broker {
-        queue: VecDeque<(usize, AdminCommand)>,
-        replies: Vec<Option<AdminReply>>,
-        open: usize,
-        /// Bytes received from other nodes so far.
-        gathered: usize,
-        then: Then<Vec<AdminReply>>,
-    },
-    Wait {
-        until: Until,
-        then: Then<()>,
-    },
-    /// Resumes at the next deadline, which is immediate.
-    Yield {
-        then: Then<()>,
-    },
-    /// Like `Yield`, but not counted against [`YIELDED_MAX`].
-    Queue {
-        then: Then<()>,
-    },
+    jobs: jobs::Jobs,
 }
 
 impl fmt::Debug for AdminApi {
@@ -170,6 +139,7 @@ impl AdminApi {
             targets: BTreeMap::new(),
             changes: BTreeMap::new(),
             warnings: WarningLog::default(),
+            jobs: jobs::Jobs::default(),
         }
     }
 
@@ -256,6 +226,22 @@ impl AdminApi {
         let Some(Task { http, state: State::Store { then }, .. }) = self.tasks.remove(&number) else { return };
         let context = Context { now, core };
         self.advance(&context, number, http, then(&context, result), fx);
+    }
+
+    pub fn handle_job(&mut self, now: Now, done: JobDone, core: &BrokerContext, fx: &mut Effects<AdminEffect>) {
+        let (context, number) = (Context { now, core }, done.ctx);
+        if let Some(then) = self.jobs.finish(done)
+            && let Some(task) = self.tasks.remove(&number)
+        {
+            self.advance(&context, number, task.http, then(&context, ()), fx);
+        }
+        self.start_jobs(&context, fx);
+    }
+
+    fn start_jobs(&mut self, context: &Context<'_>, fx: &mut Effects<AdminEffect>) {
+        while let Some(job) = self.jobs.start(context, self.options.owner, |task| self.tasks.contains_key(&task)) {
+            fx.push(AdminEffect::Job(job));
+        }
     }
 
     /// Handles the reply to a broker command.
@@ -421,6 +407,11 @@ impl AdminApi {
                 self.route_commands(context, number, http, (commands, then, search), fx);
             }
             Step::Broker { commands, then, .. } => self.start_commands(context, number, http, commands, then, fx),
+            Step::Job { tenant, prepare } => {
+                self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Job });
+                self.jobs.push(number, tenant, prepare);
+                self.start_jobs(context, fx);
+            }
             Step::Yield { .. } if !self.may_yield(http) => {
                 let error = ApiError::new(503, "too many large requests are in progress: try again in a moment");
                 self.reply(http, error.into(), fx);
@@ -480,19 +471,5 @@ impl AdminApi {
             let tasks = &self.tasks;
             self.in_flight.retain(|_, (task, _)| tasks.contains_key(task));
         }
-    }
-}
-
-impl Task {
-    fn is_yielded(&self) -> bool {
-        matches!(self.state, State::Yield { .. } | State::Queue { .. })
-    }
-
-    fn holds_data(&self) -> bool {
-        matches!(self.state, State::Yield { .. })
-    }
-
-    fn is_visible(&self, core: &BrokerContext) -> bool {
-        matches!(&self.state, State::Wait { until, .. } if until(core))
     }
 }

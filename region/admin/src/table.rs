@@ -28,6 +28,7 @@ mod encryption;
 mod groups;
 mod namespace;
 mod region;
+mod schema_registry;
 mod stats;
 mod topic;
 mod transactions;
@@ -49,6 +50,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     groups::RESOURCE_GROUPS,
     console::CONSOLE,
     topic::LOOKUP,
+    schema_registry::SCHEMA_REGISTRY,
     topic::SCHEMAS,
     namespace::BATCHES,
     namespace::NAMESPACES,

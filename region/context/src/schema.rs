@@ -17,7 +17,7 @@ use wire::pulsar::{Schema, schema};
 
 const FORMAT: u8 = 1;
 /// Step between the versions of a replicated topic; larger than any region id.
-const VERSION_STRIDE: u64 = 1000;
+pub const VERSION_STRIDE: u64 = 1000;
 
 /// The version after `latest`. `shared`: this region's id if the topic is replicated.
 fn next_version(latest: Option<u64>, shared: Option<RegionId>) -> u64 {

@@ -178,6 +178,9 @@ impl Node {
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
             Input::Store { id, result } => self.handle_store(now, id, result),
+            Input::JobDone(done) if done.owner == ADMIN_OWNER => {
+                self.with_admin(|admin, core, fx| admin.handle_job(now, done, core, fx));
+            }
             Input::JobDone(done) => self.send_to_broker(now, BrokerInput::JobDone(done)),
             Input::Keys { issuer, fetched } => self.send_to_broker(now, BrokerInput::Keys { issuer, fetched }),
             Input::PeerRequest { from, request } => {

@@ -9,6 +9,7 @@ mod legacy_relay;
 mod ndjson;
 pub(crate) mod pages;
 mod remotes;
+mod schema_registry;
 mod sessions;
 mod shares;
 mod websocket;
@@ -157,6 +158,12 @@ async fn serve_connection(
 }
 
 async fn handle(State(state): State<ConnState>, request: Request) -> Response {
+    let is_for_registry = schema_registry::endpoint_of(request.uri().path()).is_some();
+    let response = respond(state, request).await;
+    if is_for_registry { schema_registry::convert(response).await } else { response }
+}
+
+async fn respond(state: ConnState, request: Request) -> Response {
     let request = match state.sessions.try_handle(&state, request).await {
         Ok(response) => return response,
         Err(request) => request,
@@ -187,7 +194,7 @@ async fn handle(State(state): State<ConnState>, request: Request) -> Response {
     }
     let (authorization, original_principal) = (text(header::AUTHORIZATION.as_str()), text(ORIGINAL_PRINCIPAL));
     let host = parts.uri.authority().map(|authority| authority.as_str()).or_else(|| text(header::HOST.as_str()));
-    let request = HttpRequest {
+    let mut request = HttpRequest {
         scheme,
         method,
         path: parts.uri.path().to_owned(),
@@ -199,6 +206,9 @@ async fn handle(State(state): State<ConnState>, request: Request) -> Response {
         tls_common_name,
         body,
     };
+    if let Err(reason) = schema_registry::select_namespace(&mut request, &parts.headers) {
+        return error_response(StatusCode::UNAUTHORIZED, &reason);
+    }
     match pages.filter(|_| pages::is_console_path(&request.path)) {
         Some(pages) => pages.handle(PageRequest::new(request, parts.headers, node, renderer)).await,
         None => call_admin(&node, &renderer, request, Encoding::accepted_by(&parts.headers)).await,

@@ -257,6 +257,7 @@ impl BackupJob<'_> {
         let trimmed_early = cuts.iter().filter(is_overtaken).map(|(name, _)| name.clone()).collect();
 
         let mut contents = Contents { settings, logs, ..Contents::default() };
+        contents.registries = crate::registries::read(&self.region, contents.settings.namespaces.keys()).await?;
         contents.schemas = self.schemas(&contents, &file).await?;
         for tenant in contents.settings.tenants.keys() {
             if self.region.is_encrypted(tenant).await? {

@@ -24,6 +24,7 @@ mod options;
 mod progress;
 mod reader;
 mod region;
+mod registries;
 mod restore;
 #[cfg(test)]
 mod samples;

@@ -41,6 +41,8 @@ pub(super) struct Contents {
     pub(super) encrypted: BTreeSet<TenantName>,
     /// By topic (not by partition), in version order.
     pub(super) schemas: BTreeMap<TopicName, Vec<Schema>>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) registries: crate::registries::Registries,
     /// By non-partitioned topic or partition.
     pub(super) logs: BTreeMap<TopicName, Log>,
 }
@@ -218,6 +220,9 @@ impl Manifest {
         let orphan = settings.namespaces.keys().find(|name| !settings.tenants.contains_key(name.tenant()));
         if let Some(tenant) = foreign.or_else(|| orphan.map(base::NamespaceName::tenant)) {
             return Err(format!("names tenant {tenant}, which is outside its scope"));
+        }
+        if let Some(name) = self.contents.registries.keys().find(|name| !settings.namespaces.contains_key(name)) {
+            return Err(format!("has the schema registry of {name} without that namespace"));
         }
         let mut topics = settings.topics.keys().chain(schemas.keys()).chain(logs.keys());
         if let Some(topic) = topics.find(|topic| !settings.namespaces.contains_key(topic.namespace())) {

@@ -174,6 +174,8 @@ impl Restorer<'_> {
             self.set(claim.marked(wanted, Stage::Filling)).await?;
             keys::create(&self.region, claim, &self.contents.encrypted).await?;
             self.set(claim.held(wanted)).await?;
+            with_retry(async || crate::registries::restore(&self.region, &self.contents.registries, false).await)
+                .await?;
             let versions = self.versions(schemas::register).await?;
             let fills = stream::iter(&self.contents.logs).map(async |(topic, log)| {
                 let versions = versions.get(&topic.partitioned());

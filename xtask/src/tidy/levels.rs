@@ -21,7 +21,7 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["entry", "tenancy", "ledger", "bookie", "meta-api"]),
     (Kind::Pure, &["offload"]),
     (Kind::Pure, &["cursors", "link", "parity", "managed", "membership", "schemas", "selector", "offloader"]),
-    (Kind::Pure, &["runs"]),
+    (Kind::Pure, &["runs", "registry"]),
     (Kind::Pure, &["api"]),
     (Kind::Pure, &["pulsar-protocol", "http-protocol", "kafka", "compacted", "delay", "txn", "groups"]),
     (Kind::Pure, &["keys"]),

@@ -29,6 +29,11 @@ pub(crate) fn check(
     target: Target,
     call: &Call,
 ) -> Result<(String, Result<(), ApiError>), ApiError> {
+    let operation = match (target, call.subject_topic(), operation) {
+        (Target::Subject, None, Operation::GetSchema) => Operation::ReadRegistry,
+        (Target::Subject, None, Operation::PutSchema) => Operation::WriteRegistry,
+        _ => operation,
+    };
     let decide = |object: Object<'_>| {
         let core = context.core;
         let outcome = authorize(&core.directory, Some(identity.caller()), &core.authorization, operation, object);
@@ -41,6 +46,10 @@ pub(crate) fn check(
         Target::Tenant => decide(Object::Tenant(&call.tenant()?)),
         Target::Namespace => decide(Object::Namespace(&call.namespace()?)),
         Target::Batch => decide(Object::Namespace(&crate::handler::grant_batch::batch(call)?.0)),
+        Target::Subject => match call.subject_topic() {
+            Some(topic) => decide(Object::Topic(&topic)),
+            None => decide(Object::Namespace(&call.namespace()?)),
+        },
         Target::Topic => decide(Object::Topic(&call.topic()?)),
         Target::Subscription => decide(Object::Subscription(&call.topic()?, &call.subscription()?)),
     })
@@ -82,6 +91,8 @@ pub(crate) enum Target {
     Namespace,
     /// The one namespace of the topics that the body lists.
     Batch,
+    /// The topic of a registry subject, or else its namespace.
+    Subject,
     Topic,
     Subscription,
 }

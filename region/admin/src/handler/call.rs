@@ -82,6 +82,13 @@ impl Call {
         Ok(TopicName::new(domain, self.namespace()?, self.param("topic"))?)
     }
 
+    /// Topic `t`, if the path has the registry subject `t-value` or `t-key`.
+    pub(crate) fn subject_topic(&self) -> Option<TopicName> {
+        let name = ["-value", "-key"].into_iter().find_map(|suffix| self.param("subject").strip_suffix(suffix))?;
+        let topic = TopicName::new(Domain::Persistent, self.namespace().ok()?, name).ok()?;
+        (!topic.is_system() && topic.partition().is_none()).then_some(topic)
+    }
+
     pub(crate) fn domain(&self) -> Domain {
         Domain::parse(self.param("domain")).unwrap_or(Domain::Persistent)
     }

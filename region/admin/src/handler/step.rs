@@ -38,6 +38,9 @@ pub(crate) type Next = Result<Step, ApiError>;
 /// A continuation.
 pub(crate) type Then<T> = Box<dyn FnOnce(&Context<'_>, T) -> Next + Send>;
 
+/// Collects the input of a job on the node thread. The job runs in the thread pool, and returns the continuation.
+pub(crate) type Prepare = Box<dyn FnOnce(&Context<'_>) -> Box<dyn FnOnce() -> Then<()> + Send> + Send>;
+
 /// A predicate on the metadata view.
 pub(crate) type Until = Box<dyn Fn(&BrokerContext) -> bool + Send>;
 
@@ -73,6 +76,11 @@ pub(crate) enum Step {
         commands: Vec<AdminCommand>,
         then: Then<Vec<AdminReply>>,
         search: OwnerSearch,
+    },
+    /// Work that is too long for the node thread.
+    Job {
+        tenant: base::TenantName,
+        prepare: Prepare,
     },
     /// Disables redirects from this step on.
     NoRedirect(Box<Self>),

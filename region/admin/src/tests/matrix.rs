@@ -53,12 +53,15 @@ fn may(role: &str, access: Access) -> bool {
         }
         _ => (false, false),
     };
-    let produce =
-        matches!(operation, O::Produce | O::PutSchema | O::Lookup | O::GetSchema | O::ListTopics | O::ReadStats);
+    let produce = matches!(
+        operation,
+        O::Produce | O::PutSchema | O::ReadRegistry | O::Lookup | O::GetSchema | O::ListTopics | O::ReadStats
+    );
     let consume = matches!(
         operation,
         O::Lookup
             | O::GetSchema
+            | O::ReadRegistry
             | O::ListTopics
             | O::ReadStats
             | O::ListSubscriptions
@@ -130,6 +133,7 @@ fn every_route_path_names_its_authorization_target() {
             Target::Cluster => &[":cluster"],
             Target::Tenant => &[":tenant"],
             Target::Namespace => &[":tenant", ":namespace"],
+            Target::Subject => &[":tenant", ":namespace", ":subject"],
             Target::Topic => &[":tenant", ":namespace", ":topic"],
             Target::Subscription => &[":tenant", ":namespace", ":topic", ":subscription"],
         };

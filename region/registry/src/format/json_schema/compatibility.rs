@@ -1,0 +1,247 @@
+//! Whether a reader's JSON Schema accepts every document that a writer's does, judged keyword by keyword.
+//!
+//! As in Confluent's registry, `oneOf` counts as `anyOf`, and an object is open unless it restricts `additionalProperties`.
+
+use super::{JsonSchema, LOWER_BOUNDS, Node, TYPES, UPPER_BOUNDS, one_or_many};
+use crate::format::items;
+use schemas::Budget;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+const DEPTH_MAX: usize = 150;
+/// The cost of one pair of subschemas, besides the size of their keywords.
+const PAIR_WORK: usize = 256;
+/// Keywords that a reader may drop, but neither add nor change.
+const FIXED: [&str; 12] = [
+    "pattern",
+    "not",
+    "if",
+    "then",
+    "else",
+    "contains",
+    "minContains",
+    "maxContains",
+    "propertyNames",
+    "unevaluatedProperties",
+    "unevaluatedItems",
+    "$dynamicRef",
+];
+
+type Pair = (*const Value, *const Value, Option<&'static str>);
+type Verdict = Result<(), String>;
+
+pub(super) fn check(reader: &JsonSchema, writer: &JsonSchema, budget: &mut Budget) -> Verdict {
+    let verdict = Checker { reader, writer, budget, assumed: BTreeSet::new(), order: Vec::new(), depth: 0 }.accepts(
+        reader.root(),
+        writer.root(),
+        None,
+    );
+    verdict.map_err(|reason| format!("#{reason}"))
+}
+
+impl<'a> Node<'a> {
+    /// An absent keyword is null, which accepts everything.
+    fn get(self, key: &str) -> Self {
+        Self { value: &self.value[key], ..self }
+    }
+
+    fn list(self, key: &str) -> Vec<Self> {
+        items(&self.value[key]).iter().map(|value| Self { value, ..self }).collect()
+    }
+
+    fn keys(self, key: &'static str) -> impl Iterator<Item = &'a String> {
+        self.value[key].as_object().into_iter().flat_map(|members| members.keys())
+    }
+
+    fn alternatives(self) -> Vec<Self> {
+        self.list(if self.value["oneOf"].is_array() { "oneOf" } else { "anyOf" })
+    }
+
+    /// The schemas of the first items, and that of the rest.
+    fn tuple(self) -> (Vec<Self>, Self) {
+        match self.value["items"] {
+            Value::Array(_) => (self.list("items"), self.get("additionalItems")),
+            _ => (self.list("prefixItems"), self.get("items")),
+        }
+    }
+
+    fn has_type(self, name: &str) -> bool {
+        let covers = |own: &Value| own.is_null() || own == name || (own == "number" && name == "integer");
+        one_or_many(&self.value["type"]).iter().take(TYPES.len()).any(covers)
+    }
+}
+
+struct Checker<'a> {
+    reader: &'a JsonSchema,
+    writer: &'a JsonSchema,
+    budget: &'a mut Budget,
+    /// The pairs that are being compared, which a recursive schema meets again, and those that were accepted.
+    assumed: BTreeSet<Pair>,
+    /// The same, oldest first. A failure withdraws the later ones, which may rest on it.
+    order: Vec<Pair>,
+    depth: usize,
+}
+
+fn require(holds: bool, keyword: &str) -> Verdict {
+    if holds { Ok(()) } else { Err(format!(": \"{keyword}\" is stricter in the reader")) }
+}
+
+impl<'a> Checker<'a> {
+    /// `only` limits the comparison to the writer's values of one type.
+    fn accepts(&mut self, reader: Node<'a>, writer: Node<'a>, only: Option<&'static str>) -> Verdict {
+        let pair = (std::ptr::from_ref(reader.value), std::ptr::from_ref(writer.value), only);
+        self.budget.spend(PAIR_WORK);
+        if self.budget.is_spent() || self.depth == DEPTH_MAX {
+            return Err(": the schema is nested too deeply to compare".to_owned());
+        }
+        match (reader.value, writer.value) {
+            (Value::Null | Value::Bool(true), _) | (_, Value::Bool(false)) => return Ok(()),
+            (Value::Bool(false), _) => return Err(": the reader does not allow it".to_owned()),
+            _ if !self.assumed.insert(pair) => return Ok(()),
+            _ => (),
+        }
+        let earlier = self.order.len();
+        self.order.push(pair);
+        self.depth += 1;
+        let verdict = self.combine(reader, writer, only);
+        self.depth -= 1;
+        if verdict.is_err() {
+            for pair in self.order.drain(earlier..) {
+                self.assumed.remove(&pair);
+            }
+        }
+        verdict
+    }
+
+    /// Follows references, and takes `allOf`, `anyOf` and `oneOf` apart.
+    fn combine(&mut self, reader: Node<'a>, writer: Node<'a>, only: Option<&'static str>) -> Verdict {
+        let mut follow = |schema: &'a JsonSchema, node: Node<'a>| {
+            let target = node.value["$ref"].as_str()?;
+            self.budget.spend(target.len() * schema.documents.len());
+            schema.resolve(node.document, target)
+        };
+        match (follow(self.reader, reader), follow(self.writer, writer)) {
+            (None, None) => (),
+            (read, written) => return self.accepts(read.unwrap_or(reader), written.unwrap_or(writer), only),
+        }
+        let (options, cases, parts) = (reader.alternatives(), writer.alternatives(), writer.list("allOf"));
+        let conditions = reader.list("allOf");
+        self.budget.spend(options.len() + cases.len() + parts.len() + conditions.len());
+        let own = self.keywords(reader, writer, only).and_then(|()| {
+            conditions.iter().try_for_each(|condition| self.accepts(*condition, writer, only))?;
+            let is_covered = options.is_empty()
+                || (!cases.is_empty() && cases.iter().all(|case| self.covers(&options, *case, only)))
+                || self.covers(&options, writer, only);
+            require(is_covered, if reader.value["oneOf"].is_array() { "oneOf" } else { "anyOf" })
+        });
+        if own.is_ok() || parts.iter().any(|part| self.accepts(reader, *part, only).is_ok()) {
+            return Ok(());
+        }
+        if cases.is_empty() { own } else { cases.iter().try_for_each(|case| self.accepts(reader, *case, only)) }
+    }
+
+    /// Whether some option accepts the writer's values, or those of each of its types.
+    fn covers(&mut self, options: &[Node<'a>], writer: Node<'a>, only: Option<&'static str>) -> bool {
+        let mut has_option = |only| options.iter().any(|option| self.accepts(*option, writer, only).is_ok());
+        match (only, &writer.value["type"]) {
+            (None, Value::Array(_)) => {
+                TYPES.into_iter().filter(|name| writer.has_type(name)).all(|name| has_option(Some(name)))
+            }
+            _ => has_option(only),
+        }
+    }
+
+    fn keywords(&mut self, reader: Node<'a>, writer: Node<'a>, only: Option<&'static str>) -> Verdict {
+        let writes = |name: &str| writer.has_type(name) && only.is_none_or(|only| only == name);
+        require(TYPES.iter().all(|name| !writes(name) || reader.has_type(name)), "type")?;
+        let (read, written) = (reader.value, writer.value);
+        bounds(read, written)?;
+        for key in FIXED.into_iter().chain(["$ref"]).filter(|key| !read[key].is_null()) {
+            self.budget.spend(read[key].to_string().len());
+            require(read[key] == written[key], key)?;
+        }
+        let constants =
+            |node: &'a Value| node.get("const").map(std::slice::from_ref).or_else(|| node.get("enum").map(items));
+        if let Some(allowed) = constants(read) {
+            require(constants(written).is_some_and(|used| self.is_subset(used, allowed)), "enum")?;
+        }
+        if writes("object") {
+            self.object(reader, writer)?;
+        }
+        if writes("array") {
+            let ((read, read_rest), (written, written_rest)) = (reader.tuple(), writer.tuple());
+            self.budget.spend(read.len() + written.len());
+            for index in 0..=read.len().max(written.len()) {
+                let (read, written) =
+                    (read.get(index).unwrap_or(&read_rest), written.get(index).unwrap_or(&written_rest));
+                self.accepts(*read, *written, None).map_err(|reason| format!("/items{reason}"))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn object(&mut self, reader: Node<'a>, writer: Node<'a>) -> Verdict {
+        const REST: &str = "additionalProperties";
+        let needed = items(&reader.value["required"]).iter().filter(|name| {
+            self.budget.spend(16 + name.as_str().map_or(0, str::len));
+            reader.value["properties"][name.as_str().unwrap_or_default()].get("default").is_none()
+        });
+        let needed: Vec<Value> = needed.cloned().collect();
+        require(self.is_subset(&needed, items(&writer.value["required"])), "required")?;
+        for key in ["properties", "patternProperties"] {
+            let removed = writer.keys(key).filter(|name| reader.value[key].get(name).is_none());
+            for name in reader.keys(key).chain(removed) {
+                self.budget.spend(name.len());
+                let of = |node: Node<'a>| {
+                    if node.value[key][name].is_null() { node.get(REST) } else { node.get(key).get(name) }
+                };
+                self.accepts(of(reader), of(writer), None).map_err(|reason| match of(writer).value {
+                    Value::Null => format!(
+                        "/{key}/{name:.100}: the writer allows any value here, as it does not set \"{REST}\" to false"
+                    ),
+                    _ => format!("/{key}/{name:.100}{reason}"),
+                })?;
+            }
+        }
+        for key in ["dependencies", "dependentRequired", "dependentSchemas"] {
+            for name in reader.keys(key) {
+                self.budget.spend(PAIR_WORK + name.len());
+                let (read, written) = (reader.get(key).get(name), writer.get(key).get(name));
+                let holds = match read.value {
+                    Value::Array(names) => self.is_subset(names, items(written.value)),
+                    _ => self.accepts(read, written, None).is_ok(),
+                };
+                require(holds, key)?;
+            }
+        }
+        self.accepts(reader.get(REST), writer.get(REST), None).map_err(|reason| format!("/{REST}{reason}"))
+    }
+
+    fn is_subset(&mut self, some: &[Value], all: &[Value]) -> bool {
+        let mut texts = |values: &[Value]| -> BTreeSet<String> {
+            values.iter().map(Value::to_string).inspect(|text| self.budget.spend(16 + text.len())).collect()
+        };
+        texts(some).is_subset(&texts(all))
+    }
+}
+
+fn bounds(reader: &Value, writer: &Value) -> Verdict {
+    let holds = |key: &str, is_looser: fn(f64, f64) -> bool| {
+        let holds = match reader[key].as_f64() {
+            Some(read) => writer[key].as_f64().is_some_and(|written| is_looser(read, written)),
+            // Draft 4 has flags for exclusive bounds.
+            None => reader[key] != true || writer[key] == true,
+        };
+        require(holds, key)
+    };
+    LOWER_BOUNDS
+        .into_iter()
+        .chain(["exclusiveMinimum"])
+        .try_for_each(|key| holds(key, |read, written| read <= written))?;
+    UPPER_BOUNDS
+        .into_iter()
+        .chain(["exclusiveMaximum"])
+        .try_for_each(|key| holds(key, |read, written| read >= written))?;
+    holds("multipleOf", |read, written| (written / read - (written / read).round()).abs() < 1e-9)?;
+    require(reader["uniqueItems"] != true || writer["uniqueItems"] == true, "uniqueItems")
+}

@@ -1,0 +1,143 @@
+//! Requests against a list of records, and random histories of two regions.
+
+use super::*;
+use base::Rng;
+use std::collections::BTreeMap;
+
+#[derive(Clone, Default)]
+struct Region {
+    number: u64,
+    records: BTreeMap<u64, Bytes>,
+    /// How many obsolete records a write erases.
+    erases: usize,
+}
+
+impl Region {
+    /// `target` is `SUBJECT[/VERSION][?FLAG]`, or an id.
+    fn call(&mut self, endpoint: Endpoint, target: &str, body: &Value) -> Result<Value, u16> {
+        let (path, flag) = target.split_once('?').unwrap_or((target, ""));
+        let (subject, version) = path.split_once('/').unwrap_or((path, ""));
+        let (query, body) = ([(flag.into(), "true".into())].into(), body.to_string().into());
+        let request = Request {
+            endpoint,
+            subject: subject.into(),
+            version: version.into(),
+            id: path.into(),
+            query,
+            body,
+            ..Request::default()
+        };
+        let outcome = handle(&Snapshot { records: self.records.clone().into_iter().collect(), topic: None }, &request);
+        for record in outcome.records {
+            let last = self.records.keys().next_back().unwrap_or(&0);
+            self.records.insert((last / 10 + 1) * 10 + self.number, record);
+            outcome.obsolete.iter().take(self.erases).for_each(|number| drop(self.records.remove(number)));
+        }
+        outcome.response.map(|text| serde_json::from_str(&text).unwrap()).map_err(|error| error.code)
+    }
+
+    fn export(&mut self) -> Value {
+        self.call(Endpoint::Export, "", &Value::Null).unwrap()
+    }
+}
+
+fn record(fields: &Value) -> Value {
+    json!({ "schema": json!({ "type": "record", "name": "R", "fields": fields }).to_string() })
+}
+
+fn random_request(rng: &mut Rng) -> (Endpoint, String, Value) {
+    let (subject, flag) = (rng.below(2), if rng.one_in(2) { "?permanent" } else { "" });
+    match rng.below(8) {
+        0 => (Endpoint::DeleteSubject, format!("{subject}{flag}"), Value::Null),
+        1 | 2 => (Endpoint::DeleteVersion, format!("{subject}/{}{flag}", rng.below(6)), Value::Null),
+        3 => (Endpoint::SetConfig, subject.to_string(), json!({ "compatibility": rng.pick(&settings::LEVELS) })),
+        _ => (
+            Endpoint::Register,
+            subject.to_string(),
+            record(&json!([{ "name": format!("f{}", rng.below(5)), "type": "int", "default": 0 }])),
+        ),
+    }
+}
+
+#[test]
+fn erasing_obsolete_records_and_restoring_change_no_response() {
+    for seed in 0..40 {
+        let (mut rng, mut whole, mut erased) = (Rng::new(seed), Region::default(), Region::default());
+        for _ in 0..80 {
+            let (endpoint, target, body) = random_request(&mut rng);
+            erased.erases = rng.below(3) as usize;
+            assert_eq!(erased.call(endpoint, &target, &body), whole.call(endpoint, &target, &body), "seed {seed}");
+            assert_eq!(erased.export(), whole.export(), "seed {seed}");
+            if rng.one_in(40) {
+                let backup = std::mem::take(&mut erased).export();
+                erased.call(Endpoint::Import, "", &backup).unwrap();
+            }
+        }
+    }
+}
+
+#[test]
+fn an_id_has_one_meaning_whatever_records_a_region_has_received() {
+    for seed in 0..40 {
+        let (mut rng, mut meanings) = (Rng::new(seed), BTreeMap::new());
+        let mut regions = [1, 2].map(|number| Region { number, ..Region::default() });
+        for _ in 0..60 {
+            let ((endpoint, target, body), own) = (random_request(&mut rng), rng.below(2) as usize);
+            let received: Vec<_> = regions[1 - own].records.clone().into_iter().filter(|_| rng.one_in(5)).collect();
+            regions[own].records.extend(received);
+            if let (Ok(response), Endpoint::Register) = (regions[own].call(endpoint, &target, &body), endpoint) {
+                let id = response["id"].to_string();
+                assert_eq!(
+                    regions[own].call(Endpoint::ById, &id, &body).unwrap()["schema"],
+                    body["schema"],
+                    "seed {seed}"
+                );
+                assert_eq!(*meanings.entry(id).or_insert_with(|| body.clone()), body, "seed {seed}");
+            }
+        }
+        assert!(meanings.len() <= 5, "seed {seed}: a schema has two ids");
+    }
+}
+
+#[test]
+fn ids_are_stable_and_avoid_imported_ones() {
+    const STRING_ID: u32 = 850_935_159;
+    let (mut region, string) = (Region::default(), json!({ "schema": r#"{"type": "string"}"# }));
+    assert_eq!(region.clone().call(Endpoint::Register, "s", &string).unwrap()["id"], STRING_ID);
+    let imported = |schema| json!({ "schema": schema, "id": STRING_ID });
+    assert_eq!(region.call(Endpoint::Register, "i", &imported("\"int\"")), Err(42205));
+    region.call(Endpoint::SetMode, "i", &json!({ "mode": "IMPORT" })).unwrap();
+    region.call(Endpoint::Register, "i", &imported("\"int\"")).unwrap();
+    assert_eq!(region.call(Endpoint::Register, "i", &imported("\"long\"")), Err(42205));
+    assert_eq!(region.call(Endpoint::Register, "s", &string).unwrap()["id"], STRING_ID + 1);
+}
+
+#[test]
+fn a_transitive_level_checks_every_version() {
+    let mut region = Region::default();
+    for fields in [json!([]), json!([{ "name": "a", "type": "int", "default": 0 }])] {
+        region.call(Endpoint::Register, "s", &record(&fields)).unwrap();
+    }
+    let required = record(&json!([{ "name": "a", "type": "int" }]));
+    for (level, expected) in settings::LEVELS.into_iter().zip([true, true, false, true, true, true, false]) {
+        region.call(Endpoint::SetConfig, "", &json!({ "compatibility": level })).unwrap();
+        assert_eq!(region.call(Endpoint::Compatibility, "s", &required).unwrap()["is_compatible"], expected, "{level}");
+    }
+}
+
+#[test]
+fn only_normalization_ignores_the_order_of_properties() {
+    let mut region = Region::default();
+    let [one, other] =
+        [r#"{"type":"int","b":1,"a":2}"#, r#"{"type":"int","a":2,"b":1}"#].map(|text| json!({ "schema": text }));
+    let registered = region.call(Endpoint::Register, "s", &one).unwrap();
+    assert_eq!(region.call(Endpoint::Lookup, "s", &other), Err(40403));
+    assert_eq!(region.call(Endpoint::Lookup, "s?normalize", &other), Ok(registered));
+}
+
+#[test]
+fn metadata_is_returned_and_not_needed_for_a_lookup() {
+    let (mut region, metadata) = (Region::default(), json!({ "properties": { "owner": "ann" } }));
+    region.call(Endpoint::Register, "s", &json!({ "schema": "\"int\"", "metadata": metadata })).unwrap();
+    assert_eq!(region.call(Endpoint::Lookup, "s", &json!({ "schema": "\"int\"" })).unwrap()["metadata"], metadata);
+}
