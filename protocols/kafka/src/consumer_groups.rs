@@ -4,11 +4,11 @@ use crate::errors::{self, Error, group_code};
 use crate::groups::member;
 use crate::scope::{self, Fallible, Scope};
 use crate::task::Task;
-use api::consumer_group::{
+use api::event::{ClientEvent, ErrorCode};
+use api::group::consumer::{
     Assignment, Assignor, ConsumerGroupDescription, ConsumerHeartbeat, ConsumerOp, HeartbeatReply, JOIN_EPOCH,
     RegexMatch, STATIC_LEAVE_EPOCH, by_topic,
 };
-use api::event::{ClientEvent, ErrorCode};
 use api::group::{GroupError, GroupOp, GroupReply};
 use api::request::{ClientRequest, ListNamespaceRequest};
 use api::topic_id::TopicId;

@@ -3,7 +3,9 @@
 //! Each namespace has one coordinator, which runs on the owner of its [`coordinator_topic`]. A group and its topics have names
 //! that are local to the namespace. With the classic protocol, the members choose the assignment.
 
-use crate::consumer_group::{ConsumerGroupDescription, ConsumerOp, HeartbeatReply};
+pub mod consumer;
+
+use self::consumer::{ConsumerGroupDescription, ConsumerOp, HeartbeatReply};
 use base::{NamespaceName, TopicName};
 use bytes::Bytes;
 

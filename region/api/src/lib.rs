@@ -4,7 +4,6 @@ pub mod admin_command;
 pub mod budget;
 pub mod client;
 pub mod client_library;
-pub mod consumer_group;
 pub mod delayed;
 mod error;
 pub mod event;

@@ -17,7 +17,7 @@ use crate::limits::{
     ASSIGNED_BYTES_PER_MS, HEARTBEAT_INTERVAL, MEMBERS_MAX, MEMBERSHIP_BYTES_MAX, NAME_BYTES_MAX,
     RECONCILING_HEARTBEAT_INTERVAL,
 };
-use api::consumer_group::{
+use api::group::consumer::{
     Assignment, Assignor, ConsumerHeartbeat, ConsumerSettings, HeartbeatReply, JOIN_EPOCH, RegexMatch,
     STATIC_LEAVE_EPOCH,
 };

@@ -4,7 +4,7 @@ use crate::consumer::{Env, report};
 use crate::group::{Group, Step};
 use crate::member::MemberIds;
 use crate::{Catalog, Outcome};
-use api::consumer_group::{ConsumerOp, JOIN_EPOCH};
+use api::group::consumer::{ConsumerOp, JOIN_EPOCH};
 use api::group::{GroupError, GroupReply};
 
 pub(crate) fn handle(

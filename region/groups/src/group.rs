@@ -11,7 +11,7 @@ use crate::consumer::{ConsumerGroup, report};
 use crate::limits::{INITIAL_REBALANCE_DELAY, MEMBERS_MAX, MEMBERSHIP_BYTES_MAX};
 use crate::member::{MEMBER_OVERHEAD_BYTES, MemberIds, MemberState};
 use crate::{Outcome, Requester};
-use api::consumer_group::LEAVE_EPOCH;
+use api::group::consumer::LEAVE_EPOCH;
 use api::group::{
     GroupDescription, GroupError, GroupKind, GroupReply, GroupState, Join, Joined, Member, MemberDescription,
 };

@@ -8,7 +8,7 @@ mod tests;
 
 use crate::session::env::SessionEnv;
 use crate::session::table::Session;
-use api::consumer_group::ConsumerOp;
+use api::group::consumer::ConsumerOp;
 use api::group::{GroupError, GroupOp, GroupReply, GroupRequest, Partition, coordinator_topic};
 use api::io::ConnId;
 use api::share_group::{ShareOp, ShareReply};

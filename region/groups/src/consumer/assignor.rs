@@ -2,7 +2,7 @@
 //!
 //! Members are identified by their index. Topics with the same subscribers are balanced together, as a [`Pool`].
 
-use api::consumer_group::{Assignment, Assignor};
+use api::group::consumer::{Assignment, Assignor};
 use api::topic_id::{TopicId, TopicInfo};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,8 +5,8 @@
 
 use crate::limits::{CONSUMER_SESSION_TIMEOUT, NAME_BYTES_MAX, REBALANCE_TIMEOUT_MIN};
 use crate::member::{MEMBER_OVERHEAD_BYTES, truncate};
-use api::consumer_group::{Assignment, ConsumerHeartbeat, ConsumerSettings, STATIC_LEAVE_EPOCH};
 use api::group::GroupError;
+use api::group::consumer::{Assignment, ConsumerHeartbeat, ConsumerSettings, STATIC_LEAVE_EPOCH};
 use base::Mono;
 use std::collections::BTreeSet;
 use std::time::Duration;

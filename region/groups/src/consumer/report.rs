@@ -1,7 +1,7 @@
 //! Descriptions of a group, also in the terms of the classic protocol.
 
 use super::{ConsumerGroup, Env};
-use api::consumer_group::{ConsumerDescription, ConsumerGroupDescription, by_topic};
+use api::group::consumer::{ConsumerDescription, ConsumerGroupDescription, by_topic};
 use api::group::{GroupError, Member, MemberDescription};
 use bytes::{BufMut, Bytes};
 

@@ -12,7 +12,7 @@
 use super::member::{Consumer, settings_bytes};
 use super::{ConsumerGroup, Row};
 use crate::codec::{key, put, put_count, take_text};
-use api::consumer_group::{Assignment, Assignor, ConsumerSettings, RegexMatch};
+use api::group::consumer::{Assignment, Assignor, ConsumerSettings, RegexMatch};
 use api::topic_id::{TopicId, TopicInfo};
 use base::Mono;
 use bytes::{Buf, BufMut};

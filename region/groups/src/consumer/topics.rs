@@ -5,7 +5,7 @@ use super::assignor::Demand;
 use super::member::names_bytes;
 use crate::Catalog;
 use crate::limits::REGEX_REFRESH_INTERVAL;
-use api::consumer_group::{ConsumerSettings, RegexMatch};
+use api::group::consumer::{ConsumerSettings, RegexMatch};
 use api::topic_id::{TopicId, TopicInfo};
 use base::Mono;
 use std::collections::{BTreeMap, BTreeSet};

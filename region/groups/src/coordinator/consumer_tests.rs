@@ -3,7 +3,7 @@
 use super::tests::{Fixture, commit, join};
 use crate::Catalog;
 use crate::limits::{CONSUMER_SESSION_TIMEOUT, HEARTBEAT_INTERVAL, OFFSETS_RETENTION, REGEX_REFRESH_INTERVAL};
-use api::consumer_group::{
+use api::group::consumer::{
     Assignment, Assignor, ConsumerHeartbeat, ConsumerOp, HeartbeatReply, LEAVE_EPOCH, RegexMatch, STATIC_LEAVE_EPOCH,
     by_topic,
 };
