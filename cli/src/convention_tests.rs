@@ -10,12 +10,13 @@ use term::flags::ConnectionArgs;
 const WITHOUT_RESULT: [&str; 6] =
     ["server", "playground", "completions", "context add", "context use", "context remove"];
 /// Commands that contact no region. An entry covers its subcommands.
-const WITHOUT_REGION: [&str; 11] = [
+const WITHOUT_REGION: [&str; 12] = [
     "server",
     "playground",
     "completions",
     "context",
     "token",
+    "password",
     "identity",
     "master-key",
     "backup list",
