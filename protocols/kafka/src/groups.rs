@@ -177,7 +177,8 @@ pub(crate) fn list(scope: &Scope, request: ListGroupsRequest) -> Task<ListGroups
 }
 
 pub(crate) fn delete(scope: &Scope, request: DeleteGroupsRequest) -> Task<DeleteGroupsResponse> {
-    let results = request.groups_names.into_iter().map(|id| {
+    // Without duplicates, the work is bounded by the namespace's groups and their topics.
+    let results = BTreeSet::from_iter(request.groups_names).into_iter().map(|id| {
         let code = crate::share::offsets::delete_group(scope, &id);
         code.map(|code| DeletableGroupResult::default().with_group_id(id).with_error_code(code))
     });

@@ -150,7 +150,8 @@ pub fn check_config(name: &str, value: &str) -> Result<(), String> {
         ISOLATION_LEVEL => {
             (matches!(value, "read_committed" | "read_uncommitted"), "read_committed or read_uncommitted".to_owned())
         }
-        DELIVERY_LIMIT => within(1, 10_000),
+        // With 1, a closed connection would discard records that had not reached the client.
+        DELIVERY_LIMIT => within(2, 10_000),
         HEARTBEAT_INTERVAL => within(500, 60_000),
         SESSION_TIMEOUT => within(6_000, 1_800_000),
         _ => within(1_000, 300_000),

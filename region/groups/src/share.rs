@@ -12,7 +12,9 @@ mod tests;
 
 use crate::limits::{GROUPS_MAX, ITEMS_MAX, MEMBERS_MAX, NAME_BYTES_MAX};
 use crate::{Catalog, Outcome, rows};
-use api::group::{GroupDescription, GroupError, GroupKind, GroupReply, GroupState, Member, MemberDescription, Partition};
+use api::group::{
+    GroupDescription, GroupError, GroupKind, GroupReply, GroupState, Member, MemberDescription, Partition,
+};
 use api::share_group::{
     HEARTBEAT_INTERVAL, SESSION_TIMEOUT, ShareAssignment, ShareGroup, ShareHeartbeat, ShareMember, ShareOp, ShareReply,
 };

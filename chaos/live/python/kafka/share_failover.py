@@ -39,7 +39,12 @@ def node_kills(nodes, _):
 
 
 def clients_of(region):
-    login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": "acme/orders", "sasl.password": "token:unused"}
+    login = {
+        "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "PLAIN",
+        "sasl.username": "acme/orders",
+        "sasl.password": "token:unused",
+    }
     return Clients(int(region.addresses["kafka"].rsplit(":", 1)[1]), settings=login | {"log_level": 2})
 
 
@@ -62,7 +67,10 @@ def region_kill(_, regions):
         return (stats["msgInCounter"], stats["subscriptions"]["g"]["msgBacklog"]) == (101, 1)
 
     until("west has the records and acknowledgements", has_caught_up)
-    until("west has the group's config", lambda: "earliest" in west.http("GET", "/admin/v2/namespaces/acme/orders/properties").values())
+    until(
+        "west has the group's config",
+        lambda: "earliest" in west.http("GET", "/admin/v2/namespaces/acme/orders/properties").values(),
+    )
     east.kill()
     with member(clients_of(west), "g", "tasks") as consumer:
         assert process(consumer, 50) == list(range(1, 100, 2))

@@ -30,7 +30,9 @@ def if_java(check):
 def start_at_earliest(clients, group):
     """Returns the error code."""
     entry = ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)
-    return error_code(clients.admin.incremental_alter_configs([ConfigResource(ResourceType.GROUP, group, incremental_configs=[entry])]))
+    return error_code(
+        clients.admin.incremental_alter_configs([ConfigResource(ResourceType.GROUP, group, incremental_configs=[entry])])
+    )
 
 
 def member(clients, group, topic):

@@ -1,11 +1,11 @@
 //! Locks against a model with one state for each record.
 
 use super::locks::{AckBatch, Lock, Locks, RELEASE, RENEW};
-use base::{LedgerId, Mono, Position, Rng};
+use base::{Mono, Position, Rng};
 use kafka_protocol::ResponseError as Code;
 use std::collections::BTreeSet;
 
-const ENTRY: Position = Position::new(LedgerId(1), 0);
+const ENTRY: Position = Position::EARLIEST;
 
 #[test]
 fn only_accepted_and_rejected_records_reach_the_cursor() {

@@ -7,23 +7,18 @@ use api::offsets::StoredDelivery;
 use api::share_group::{ShareConfigs, ShareReply};
 use api::topic_id::{FoundTopic, TopicId, TopicInfo};
 use base::{EntryData, LedgerId, Position, TopicName};
-use kafka_protocol::messages::share_fetch_request::{AcknowledgementBatch, FetchPartition, FetchTopic};
-use kafka_protocol::messages::{GroupId, ShareFetchRequest, ShareFetchResponse};
-use kafka_protocol::protocol::{Decodable, Encodable};
 use wire::stored::{EntryFormat, StoredHead};
+
+const REQUEST_ERROR: usize = 13;
+const ACKNOWLEDGE_ERROR: usize = 45;
 
 /// Fetches from one partition, and answers the calls that open it. Returns the remaining effects.
 fn fetch(session: &mut Session, epoch: i32, accepts_first: bool) -> Vec<Effect> {
-    let acks = accepts_first.then(|| AcknowledgementBatch::default().with_acknowledge_types(vec![1]));
-    let partition = FetchPartition::default().with_acknowledgement_batches(Vec::from_iter(acks));
-    let request = ShareFetchRequest::default()
-        .with_group_id(Some(GroupId("g".into())))
-        .with_member_id(Some("m".into()))
-        .with_share_session_epoch(epoch)
-        .with_max_records(5)
-        .with_topics(vec![FetchTopic::default().with_partitions(vec![partition])]);
-    let mut body = BytesMut::new();
-    request.encode(&mut body, 1).unwrap();
+    let mut body = b"\x02g\x02m".to_vec();
+    // The wait, the least and most bytes, the most records and the batch size follow the epoch.
+    [epoch, 0, 1, 1 << 20, 5, 5].into_iter().for_each(|field| body.put_i32(field));
+    let acks = if accepts_first { [&[2_u8][..], &[0; 16], &[2, 1, 0]].concat() } else { vec![1] };
+    body.extend([&[2_u8][..], &[0; 16], &[2, 0, 0, 0, 0], &acks[..], &[0, 0, 1, 0]].concat());
     let mut effects = send(session, &frame(ApiKey::ShareFetch, 1, &body));
     loop {
         let reply = match effects.last() {
@@ -63,9 +58,10 @@ fn delivery(consumer_id: u64, index: u64) -> ClientEvent {
     }))
 }
 
-fn response(effects: &[Effect]) -> ShareFetchResponse {
+/// The error code at this byte of the response.
+fn code_at(effects: &[Effect], at: usize) -> i16 {
     let Some(Effect::Write(frame)) = effects.last() else { panic!("{effects:?}") };
-    ShareFetchResponse::decode(&mut frame.slice(9..), 1).unwrap()
+    frame.slice(at..).get_i16()
 }
 
 /// A session whose client has acquired offset 0, and the id of its consumer.
@@ -76,15 +72,17 @@ fn acquired() -> (Session, u64) {
     };
     let effects = event(&mut session, delivery(consumer_id, 0));
     assert!(matches!(effects[0], Effect::Request(ClientRequest::Flow { messages: 0, .. })), "{effects:?}");
-    assert_eq!(response(&effects).responses[0].partitions[0].acquired_records[0].delivery_count, 1);
+    assert_eq!(code_at(&effects, REQUEST_ERROR), 0);
+    // The delivery count is followed by empty tagged fields and node endpoints.
+    assert!(matches!(effects.last(), Some(Effect::Write(frame)) if frame.ends_with(&[0, 1, 0, 0, 0, 1, 0])));
     (session, consumer_id)
 }
 
 #[test]
 fn a_request_outside_its_share_session_is_refused() {
-    assert_eq!(response(&fetch(&mut active(), 1, false)).error_code, Code::ShareSessionNotFound.code());
-    assert_eq!(response(&fetch(&mut active(), 0, true)).error_code, Code::InvalidRequest.code());
-    assert_eq!(response(&fetch(&mut acquired().0, 2, true)).error_code, Code::InvalidShareSessionEpoch.code());
+    assert_eq!(code_at(&fetch(&mut active(), 1, false), REQUEST_ERROR), Code::ShareSessionNotFound.code());
+    assert_eq!(code_at(&fetch(&mut active(), 0, true), REQUEST_ERROR), Code::InvalidRequest.code());
+    assert_eq!(code_at(&fetch(&mut acquired().0, 2, true), REQUEST_ERROR), Code::InvalidShareSessionEpoch.code());
 }
 
 #[test]
@@ -97,7 +95,7 @@ fn an_acknowledgement_waits_for_storage_and_a_failed_one_returns_the_entry() {
     );
     assert!(matches!(effects[0], Effect::Request(ClientRequest::Redeliver(_))), "{effects:?}");
     assert!(matches!(effects[1], Effect::Request(ClientRequest::CloseConsumer { .. })), "{effects:?}");
-    assert_eq!(response(&effects).responses[0].partitions[0].acknowledge_error_code, Code::KafkaStorageError.code());
+    assert_eq!(code_at(&effects, ACKNOWLEDGE_ERROR), Code::KafkaStorageError.code());
 }
 
 #[test]
