@@ -223,10 +223,12 @@ pub struct TopicName {
 }
 
 impl TopicName {
-    /// The local name of the topic that stores a namespace's consumer groups. Kafka's `__consumer_offsets` may be a user's topic.
-    pub const GROUP_COORDINATOR: &'static str = "__meridian_groups";
     /// The name under which the schema registry of a namespace stores its records.
     pub const SCHEMA_REGISTRY: &'static str = "__meridian_registry";
+    /// The local name of the topic that stores a namespace's consumer groups. Every version reserves its prefix for system topics.
+    pub const GROUP_COORDINATOR: &'static str = "__transaction_kafka_groups";
+    /// Where format 8 stored them. It is an ordinary name, which a user's topic may have.
+    pub const LEGACY_GROUPS: &'static str = "__meridian_groups";
 
     /// Parses a full (`domain://tenant/ns/local`) or short name (`local`, `tenant/ns/local`).
     ///
@@ -342,7 +344,6 @@ impl TopicName {
         let local = self.partitioned();
         let local = local.local();
         local == "__change_events"
-            || local == Self::GROUP_COORDINATOR
             || local == Self::SCHEMA_REGISTRY
             || local.starts_with("__transaction_")
             || local.ends_with("__transaction_pending_ack")

@@ -1,6 +1,7 @@
 //! `meridian explain`, and its `throttle` command: which limits throttle a tenant on each node, since when and how much.
 
 mod causes;
+mod group;
 mod subscription;
 
 use crate::template;
@@ -20,6 +21,8 @@ pub(crate) enum ExplainCommand {
     Throttle(Box<ThrottleArgs>),
     /// Why a subscription receives no messages, and the remedy
     Subscription(Box<subscription::SubscriptionArgs>),
+    /// Why a group of Kafka consumers lags or is stuck, and the remedy
+    Group(Box<group::GroupArgs>),
 }
 
 #[derive(Debug, clap::Args)]
@@ -42,6 +45,7 @@ pub(crate) fn run(command: ExplainCommand) -> Result<(), Failure> {
     let args = match command {
         ExplainCommand::Throttle(args) => args,
         ExplainCommand::Subscription(args) => return subscription::run(&args),
+        ExplainCommand::Group(args) => return group::run(&args),
     };
     let nodes = block_on(query_nodes(&args)).map_err(|failure| failure.map_reason(escape_controls))?;
     args.output.print(&json!(nodes), &render(&args.tenant, &nodes).join("\n"))

@@ -162,3 +162,12 @@ groups:
           severity: critical
         annotations:
           summary: 'producers of {{ or $labels.topic $labels.namespace }} wait for another region'
+  - name: meridian-kafka
+    rules:
+      - alert: MeridianKafkaGroupStalled
+        expr: max by (cluster, namespace, group, topic) (meridian_kafka_group_lag > 0 and meridian_kafka_group_committed_offset == meridian_kafka_group_committed_offset offset 5m)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'group {{ $labels.group }} makes no progress on {{ $labels.topic }}, with a lag of {{ $value }}'

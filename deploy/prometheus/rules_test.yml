@@ -279,3 +279,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster: east, namespace: a/b, topic: t}
             exp_annotations: {summary: producers of t wait for another region}
+  - name: a Kafka group that has lag and makes no progress
+    interval: 1m
+    input_series:
+      - {series: 'meridian_kafka_group_lag{cluster="east", namespace="a/b", topic="t", group="stuck"}', values: 7x20}
+      - {series: 'meridian_kafka_group_committed_offset{cluster="east", namespace="a/b", topic="t", group="stuck"}', values: 3x20}
+      - {series: 'meridian_kafka_group_lag{cluster="east", namespace="a/b", topic="t", group="busy"}', values: 7x20}
+      - {series: 'meridian_kafka_group_committed_offset{cluster="east", namespace="a/b", topic="t", group="busy"}', values: 3+1x20}
+      - {series: 'meridian_kafka_group_lag{cluster="east", namespace="a/b", topic="t", group="idle"}', values: 0x20}
+      - {series: 'meridian_kafka_group_committed_offset{cluster="east", namespace="a/b", topic="t", group="idle"}', values: 3x20}
+    alert_rule_test:
+      - {alertname: MeridianKafkaGroupStalled, eval_time: 14m}
+      - alertname: MeridianKafkaGroupStalled
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, namespace: a/b, topic: t, group: stuck}
+            exp_annotations: {summary: 'group stuck makes no progress on t, with a lag of 7'}

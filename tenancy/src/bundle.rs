@@ -195,6 +195,10 @@ fn parse_boundary(text: &str) -> Option<u32> {
 
 /// The hash that places a topic (or one partition) in a bundle: CRC-32 over its full name.
 pub fn topic_hash(topic: &TopicName) -> u32 {
+    if topic.is_group_coordinator() {
+        // It shares a node with the topic whose groups it takes over.
+        return crc32(format!("persistent://{}/{}", topic.namespace(), TopicName::LEGACY_GROUPS).as_bytes());
+    }
     crc32(topic.to_string().as_bytes())
 }
 

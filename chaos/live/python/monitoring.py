@@ -82,6 +82,7 @@ def main() -> None:
         clients["east"].subscribe(KEPT, "nobody reads").close()
         for region in regions.values():
             region.http("GET", "/admin/v3/transactions/coordinatorStats")  # A coordinator has metrics once it is loaded.
+            region.http("POST", f"/admin/v2/kafka/{NAMESPACE}/groups/idle/offsets", {"topic": "kept", "toEarliest": True})
         for name in {name for rule in rules for name in re.findall(r"\b(?:meridian|pulsar)_\w+", rule["expr"])}:
             prometheus.expect(f"count(count by (cluster) ({name}))", 2)
         boards = sorted((ROOT / "deploy/grafana").glob("*.json"))

@@ -73,6 +73,8 @@ def check_group(what, server, group, state):
     got = [(record.offset(), record.value().decode()) for record in records]
     assert got == list(enumerate(state["texts"], state["offset"])), (what, got)
     consumer.close()
+    old = "persistent://public/default/__meridian_groups"
+    until(f"{what} deletes the groups' topic of format 8", lambda: old not in server.http("GET", "/admin/v2/persistent/public/default"))
 
 
 def open_alone(folder, archive):

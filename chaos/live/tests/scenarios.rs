@@ -40,6 +40,10 @@ const SCENARIOS: &[Scenario] = &[
     waiting("kafka/transactional.py", 15),
     // Transactional Kafka processors copy each record once while they and the nodes are killed.
     busy("kafka/exactly_once.py", 25),
+    // Kafka groups in the admin API, the CLI, metrics and the console, on three nodes and under permissions.
+    busy("kafka/operations.py", 20),
+    // After a restore, Kafka groups continue at the same records under other offsets.
+    waiting("kafka/group_backup.py", 15),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
     waiting("kafka/authentication.py", 15),
     // librdkafka and Java clients log in with SCRAM; librdkafka also with a client certificate.

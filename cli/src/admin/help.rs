@@ -130,6 +130,7 @@ fn sample(noun: &str, verb: &Verb, name: &str) -> &'static str {
         "cluster" => "east",
         "node" => "3",
         "file" => "acme.yaml",
+        "group" if noun == "kafka-groups" => "billing",
         "group" | "policy" => "gold",
         _ => "default",
     }

@@ -57,7 +57,7 @@ fn millis(value: &Value) -> u64 {
 }
 
 /// Empty if there are no rows.
-fn table<const N: usize>(header: [&str; N], rows: impl Iterator<Item = [String; N]>) -> Vec<String> {
+pub(super) fn table<const N: usize>(header: [&str; N], rows: impl Iterator<Item = [String; N]>) -> Vec<String> {
     let rows: Vec<_> = std::iter::once(header.map(str::to_owned)).chain(rows).collect();
     if rows.len() > 1 { show::columns(&rows) } else { Vec::new() }
 }

@@ -8,6 +8,7 @@ mod command_line;
 mod completions;
 mod field;
 mod help;
+mod kafka_groups;
 mod listings;
 pub(crate) mod manifest;
 mod messages;

@@ -27,6 +27,7 @@ macro_rules! verbs {
 
 mod encryption;
 pub(super) mod flags;
+mod kafka_groups;
 mod namespaces;
 mod policies;
 mod region;
@@ -56,6 +57,7 @@ pub(super) const NOUNS: &[Noun] = &[
     noun("topicPolicies|topic-policies", topics::policies, "Topic-level policies"),
     noun("schemas", topics::schemas, "Message schemas of topics"),
     noun("transactions", transactions::all, "Open transactions and their coordinators"),
+    noun("kafka-groups|groups", kafka_groups::all, "Groups of Kafka consumers, with their offsets and lag"),
     noun("resourcegroups", region::resource_groups, "Rates that several namespaces share"),
     noun("resource-quotas", region::resource_quotas, "Expected load of bundles"),
     noun("ns-isolation-policy", region::isolation, "Which nodes serve which namespaces"),
@@ -148,6 +150,9 @@ pub(super) enum Action {
     Entry,
     Transactions,
     Delayed,
+    ListGroups,
+    DescribeGroup,
+    ResetOffsets,
     Export,
     Apply,
 }

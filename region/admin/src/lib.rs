@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `state_machine` | pending requests, and requests between nodes |
 //! | `router`, `table` | authentication, route matching, audit events; the routes with their permissions |
-//! | `console`, `monitoring`, `geo`, `tenants`, `namespaces`, `topics`, `transactions`, `policies`, `schema_registry`, `cluster`, `unsupported` | handlers |
+//! | `console`, `monitoring`, `geo`, `kafka_groups`, `tenants`, `namespaces`, `topics`, `transactions`, `policies`, `schema_registry`, `cluster`, `unsupported` | handlers |
 //! | `handler` | what handlers build on: the routed request, authorization, continuations, metadata updates |
 //! | `http`, `metrics` | requests and responses as data; metrics snapshots and their rendering |
 //!
@@ -18,6 +18,7 @@ mod console;
 mod geo;
 mod handler;
 mod http;
+mod kafka_groups;
 mod metrics;
 mod monitoring;
 mod namespaces;

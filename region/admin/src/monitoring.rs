@@ -3,5 +3,6 @@
 pub(crate) mod broker_stats;
 pub(crate) mod collect;
 pub(crate) mod diagnostics;
+mod groups;
 pub(crate) mod prometheus;
 pub(crate) mod top_topics;

@@ -406,7 +406,10 @@ impl AdminApi {
             Step::Broker { commands, then, search } if forwarding::may_be_remote(context.core, &commands) => {
                 self.route_commands(context, number, http, (commands, then, search), fx);
             }
-            Step::Broker { commands, then, .. } => self.start_commands(context, number, http, commands, then, fx),
+            Step::Broker { commands, then, .. } => self.send_all(context, number, http, (commands, then, None), fx),
+            Step::BestEffort { commands, time, then } => {
+                self.send_all(context, number, http, (commands, then, Some(time)), fx);
+            }
             Step::Job { tenant, prepare } => {
                 self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Job });
                 self.jobs.push(number, tenant, prepare);
@@ -459,13 +462,7 @@ impl AdminApi {
         let is_late = |task: &Task| task.deadline <= now.mono && !task.is_yielded();
         let late: Vec<u64> = self.tasks.iter().filter(|(_, task)| is_late(task)).map(|(n, _)| *n).collect();
         for number in late {
-            self.finish_wait(&Context { now, core }, number, fx);
-            if self.tasks.get(&number).is_some_and(|task| task.deadline <= now.mono)
-                && let Some(task) = self.tasks.remove(&number)
-            {
-                let reason = "the request timed out and the outcome is not known: check the state before retrying";
-                self.reply(task.http, ApiError::new(503, reason).into(), fx);
-            }
+            self.time_out(&Context { now, core }, number, fx);
         }
         if !self.in_flight.is_empty() {
             let tasks = &self.tasks;

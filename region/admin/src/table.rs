@@ -26,6 +26,7 @@ macro_rules! rows {
 mod console;
 mod encryption;
 mod groups;
+mod kafka;
 mod namespace;
 mod region;
 mod schema_registry;
@@ -60,6 +61,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     topic::SUBSCRIPTIONS,
     namespace::TOPIC_POLICIES,
     topic::DELAYED,
+    kafka::KAFKA,
     transactions::TRANSACTIONS,
     unsupported::UNSUPPORTED,
 ];

@@ -221,6 +221,7 @@ pub enum TopicOp {
     /// The transactions that are open on the topic.
     Transactions,
     Coordinator(CoordinatorOp),
+    Kafka(Box<crate::group_admin::KafkaOp>),
 }
 
 /// Whether an operation overrides its preconditions.
@@ -293,6 +294,7 @@ pub enum AdminReply {
     Participant(Box<ParticipantStats>),
     Coordinator(Box<CoordinatorStats>),
     Transactions(Vec<TxnInfo>),
+    Kafka(crate::group_admin::KafkaReply),
     #[serde(skip)]
     BrokerStats(Box<BrokerStats>),
     #[serde(skip)]

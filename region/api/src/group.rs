@@ -67,6 +67,8 @@ pub enum GroupOp {
     /// `None`: all of the group's offsets.
     FetchOffsets(Option<Vec<Partition>>),
     DeleteOffsets(Vec<Partition>),
+    /// For the admin API; the request's group is empty.
+    Inspect(crate::group_admin::Selection),
     Describe,
     List,
     Delete,
@@ -146,6 +148,7 @@ pub enum GroupReply {
     Each(Vec<Result<(), GroupError>>),
     /// Without the partitions that have no offset.
     Offsets(Vec<(Partition, CommittedOffset)>),
+    Inspected(crate::group_admin::GroupPage),
     /// A group that does not exist is [`GroupState::Dead`].
     Described(GroupDescription),
     /// Without members.

@@ -8,6 +8,7 @@ pub mod delayed;
 mod error;
 pub mod event;
 pub mod group;
+pub mod group_admin;
 pub mod insight;
 pub mod io;
 pub mod job;

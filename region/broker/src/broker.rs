@@ -274,6 +274,7 @@ impl Broker {
             TopicEvent::CheckLiveness { conn, slot } => {
                 self.with_clients(now, |clients, env| clients.check_liveness(conn, slot, env))
             }
+            TopicEvent::Command { topic, op } => admin::route_without_reply(&topic, *op, &mut self.router(now)),
             TopicEvent::LinkStarted { slot, number } => self.topics.links.add_sender(slot, number),
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),

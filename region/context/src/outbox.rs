@@ -47,6 +47,8 @@ pub enum TopicEvent {
     LinkStarted { slot: OwnerId, number: u64 },
     /// Routes entries on this link from this region to the topic.
     LinkAccepted { slot: OwnerId, from: RegionName, link: u64 },
+    /// An operation for a topic of this node, without a reply.
+    Command { topic: base::TopicName, op: Box<api::admin_command::TopicOp> },
     /// This region has no entry of ours for the topic, so it may lack the topic's metadata too.
     ReplicaIsNew { topic: base::TopicName, region: RegionName },
     /// A topic was deleted whose consumers may have seen ids up to this claim.

@@ -54,8 +54,8 @@ impl Env<'_> {
 
 #[derive(Debug, Default)]
 pub(crate) struct ConsumerGroup {
-    epoch: i32,
-    members: BTreeMap<String, Consumer>,
+    pub epoch: i32,
+    pub members: BTreeMap<String, Consumer>,
     /// The member id of each static member.
     instances: BTreeMap<String, String>,
     topics: Topics,

@@ -8,6 +8,7 @@
 
 #[cfg(test)]
 mod consumer_tests;
+mod inspect;
 #[cfg(test)]
 mod random_tests;
 #[cfg(test)]
@@ -129,6 +130,11 @@ impl Coordinator {
         &mut self.table
     }
 
+    /// Whether all rows that it was opened with are durable.
+    pub fn is_established(&self) -> bool {
+        self.table.is_durable(self.opened)
+    }
+
     /// The responses that can be sent, including those that waited for entries that are now confirmed.
     pub fn take_responses(&mut self) -> Vec<(Requester, Outcome)> {
         while let Some(first) = self.waiting.first_entry().filter(|first| self.table.is_durable(*first.key())) {
@@ -169,6 +175,10 @@ impl Coordinator {
                 // The last member waits until the group is stored empty. Otherwise a crash would restore it, and delay the next
                 // member by a whole session time-out.
                 if step.must_store { &mut step.responses } else { &mut self.responses }.push((to, Ok(reply)));
+            }
+            GroupOp::Inspect(selection) => {
+                let page = inspect::page(self, &selection, catalog);
+                self.responses.push((to, Ok(GroupReply::Inspected(page))));
             }
             GroupOp::Heartbeat { member, generation } => {
                 self.responses.push((to, slot.group.heartbeat(&member, generation, now.mono)));
@@ -211,7 +221,7 @@ impl Coordinator {
     fn admit(&self, name: &str, op: &GroupOp) -> Result<(), GroupError> {
         let is_backlogged = self.waiting_count >= WAITING_MAX || self.waiting_bytes >= WAITING_BYTES_MAX;
         match op {
-            GroupOp::List => Ok(()),
+            GroupOp::List | GroupOp::Inspect(_) => Ok(()),
             _ if name.is_empty() || name.len() > NAME_BYTES_MAX => Err(GroupError::InvalidGroupId),
             _ if op.items() > ITEMS_MAX => Err(GroupError::Full),
             GroupOp::Join(_) if self.share.contains(name) => Err(GroupError::InconsistentProtocol),

@@ -34,6 +34,9 @@ pub use coordinator::txn_offsets::TxnOffsets;
 
 pub type Outcome = Result<GroupReply, GroupError>;
 
+/// The key of the row that a coordinator writes when it opens a table.
+pub const OPENED_KEY: &[u8] = rows::EPOCH;
+
 /// The client that waits for a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Requester {

@@ -34,7 +34,7 @@ const EXPIRED_AT_ONCE_MAX: usize = 256;
 
 #[derive(Debug, Default)]
 pub(crate) struct ShareGroups {
-    groups: BTreeMap<String, ShareGroup>,
+    pub groups: BTreeMap<String, ShareGroup>,
     /// When each member's session ends, with its group and id.
     sessions: BTreeSet<(Mono, String, String)>,
     bytes: usize,
@@ -240,7 +240,7 @@ impl ShareGroups {
     }
 }
 
-fn summary(name: &str, group: &ShareGroup) -> GroupDescription {
+pub(crate) fn summary(name: &str, group: &ShareGroup) -> GroupDescription {
     GroupDescription {
         name: name.to_owned(),
         kind: GroupKind::Share,

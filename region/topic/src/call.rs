@@ -1,6 +1,7 @@
 //! Requests to a topic that may have to wait until it is open.
 
 pub mod group;
+mod kafka_admin;
 pub mod offsets;
 pub mod reply;
 pub mod spec;

@@ -5,9 +5,10 @@
 use crate::TopicEnv;
 use crate::call::group::{GroupCall, respond};
 use crate::data_path::DataPath;
+use crate::group_migration::{self, GroupsLoad};
 use crate::log::TopicLog;
 use crate::log::completion::Completion;
-use crate::table_log::{TableLoad, TableWriter};
+use crate::table_log::TableWriter;
 use api::group::{GroupError, GroupOp, GroupRequest, Isolation, Partition, coordinator_topic};
 use api::io::BrokerEffect;
 use api::share_group::ShareConfigs;
@@ -24,7 +25,7 @@ const LOADING_WAITERS_MAX: usize = 256;
 
 #[derive(Debug)]
 enum State {
-    Loading { load: TableLoad, waiting: Vec<GroupCall> },
+    Loading { load: GroupsLoad, waiting: Vec<GroupCall> },
     Running { coordinator: Box<Coordinator>, txns: TxnOffsets, writer: TableWriter },
     Corrupt,
 }
@@ -35,7 +36,7 @@ pub(crate) struct GroupHost(Option<Box<State>>);
 
 impl GroupHost {
     pub(crate) fn open(&mut self, path: &DataPath<'_>, env: &TopicEnv<'_>) {
-        let loading = || Box::new(State::Loading { load: TableLoad::new(env), waiting: Vec::new() });
+        let loading = || Box::new(State::Loading { load: GroupsLoad::new(env), waiting: Vec::new() });
         self.0 = path.log.name.is_group_coordinator().then(loading);
     }
 
@@ -91,6 +92,17 @@ impl GroupHost {
             && let Err(error) = load.complete(done, env.now.mono)
         {
             self.finish_loading(Err(error), path, env);
+        }
+    }
+
+    /// Takes the rows of format 8, whose sender repeats them until they are durable here.
+    pub(crate) fn import(&mut self, rows: &[(Vec<u8>, Vec<u8>)], name: &TopicName, env: &mut TopicEnv<'_>) {
+        match self.0.as_deref_mut() {
+            Some(State::Loading { load, .. }) => load.import(rows, env.now.mono),
+            Some(State::Running { coordinator, .. }) if coordinator.is_established() => {
+                group_migration::confirm(name, env)
+            }
+            _ => (),
         }
     }
 
@@ -163,6 +175,10 @@ struct Namespace<'a> {
 
 impl Namespace<'_> {
     fn may_subscribe(&self, topic: &TopicName, group: &str) -> bool {
+        // The admin API authorizes its own requests, and a session admits a client without a role only if none is needed.
+        if self.caller.is_none() {
+            return true;
+        }
         SubscriptionName::parse(group).is_ok_and(|group| {
             let (core, on) = (self.core, Object::Subscription(topic, &group));
             tenancy::authorize(&core.directory, self.caller, &core.authorization, Operation::Consume, on).is_ok()

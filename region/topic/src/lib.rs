@@ -40,6 +40,8 @@ pub mod coordinator;
 pub mod data_path;
 pub mod delayed;
 pub mod group_host;
+mod group_migration;
+mod locate;
 pub mod log;
 pub mod non_persistent;
 mod offsets;

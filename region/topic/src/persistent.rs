@@ -16,6 +16,7 @@ mod encryption;
 mod features;
 mod inactivity;
 mod inputs;
+mod kafka_admin;
 mod open;
 mod policies;
 mod settle;
@@ -41,6 +42,8 @@ pub struct Topic {
     pub transactions: crate::transactions::Transactions,
     pub delayed: crate::delayed::Delayed,
     pub coordinator: crate::coordinator::CoordinatorHost,
+    legacy_groups: crate::group_migration::LegacyGroups,
+    locator: crate::locate::Locator,
     groups: crate::group_host::GroupHost,
     offsets: crate::offsets::OffsetQueries,
     pub account: Box<Account>,

@@ -16,7 +16,7 @@ use std::time::Duration;
 use subscription::env::SubId;
 use table::{CorruptEntry, LogEntry, Table, Version};
 
-const CURSOR: &str = "__table";
+pub(crate) const CURSOR: &str = "__table";
 const PRODUCER: &str = "meridian.table";
 const READ_ENTRIES: u32 = 1_000;
 const READ_BYTES: u64 = 1 << 20;
@@ -29,7 +29,7 @@ pub(crate) fn is_table_cursor(topic: &TopicName, cursor: &str) -> bool {
     cursor == CURSOR && (api::txn::coordinator_of(topic).is_some() || topic.is_group_coordinator())
 }
 
-fn find_cursor(log: &TopicLog) -> Option<(CursorId, Position)> {
+pub(crate) fn find_cursor(log: &TopicLog) -> Option<(CursorId, Position)> {
     let found = log.ledger.cursors().iter().find(|(_, cursor)| cursor.name() == CURSOR);
     found.map(|(id, cursor)| (id, cursor.mark_delete()))
 }
@@ -47,6 +47,9 @@ pub(crate) struct TableLoad {
     table: Table,
     /// Everything up to here is replayed.
     replayed: Position,
+    /// The table's entries among them, and their size.
+    pub entries: u64,
+    pub bytes: usize,
     wait: Wait,
 }
 
@@ -54,7 +57,13 @@ impl TableLoad {
     pub(crate) fn new(env: &TopicEnv<'_>) -> Self {
         let snapshot_bytes =
             env.core.options.sim_overrides.map_or(table::SNAPSHOT_BYTES_MIN, |_| SIMULATED_SNAPSHOT_BYTES);
-        Self { table: Table::new(snapshot_bytes), replayed: Position::EARLIEST, wait: Wait::Until(env.now.mono) }
+        Self {
+            table: Table::new(snapshot_bytes),
+            replayed: Position::EARLIEST,
+            entries: 0,
+            bytes: 0,
+            wait: Wait::Until(env.now.mono),
+        }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -72,7 +81,7 @@ impl TableLoad {
             self.wait = Wait::Cursor(ctx);
             return Ok(None);
         };
-        let from = log.ledger.chain().next(self.replayed.max(start));
+        let from = log.ledger.chain().next(if self.replayed == Position::EARLIEST { start } else { self.replayed });
         match log.ledger.read(env.now, from, READ_ENTRIES, READ_BYTES, &mut log.ledger_fx) {
             Read::Ready(entries) => self.replay(&entries)?,
             Read::Pending(read) => self.wait = Wait::Read(read),
@@ -103,6 +112,7 @@ impl TableLoad {
         for entry in entries {
             self.replayed = entry.position;
             if let Some(payload) = entry::internal::decode(PRODUCER, &entry.data.body) {
+                (self.entries, self.bytes) = (self.entries + 1, self.bytes + payload.len());
                 self.table.replay(&payload)?;
             }
         }

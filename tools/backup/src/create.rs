@@ -7,6 +7,7 @@
 use super::catalog::{Catalog, is_present, tier};
 use super::compacted::{self, CompactedReader};
 use super::cut::{Cut, LogSnapshot, Span};
+use super::groups;
 use super::manifest::{Contents, Log, Manifest, Schema, Segment, Subscription};
 use super::meter::{Meter, OnProgress};
 use super::names::BackupId;
@@ -226,6 +227,9 @@ impl BackupJob<'_> {
         }
         let begun_ms = clock::wall_ms();
         let mut first = self.snapshots(self.logs().await?).await?;
+        // Before the ends of the logs, so that the backup has whatever a group wrote for the records that it has passed.
+        let commits = groups::read(&self.region, first.keys().collect()).await?;
+        let created: BTreeMap<_, _> = first.iter().map(|(name, log)| (name.clone(), log.created_ms)).collect();
         // Listed before the settings are read, so that each log has its topic in them.
         let mut names = self.logs().await?;
         let (settings, file) = self.region.settings(self.options.tenant.as_ref().map(|tenant| vec![tenant])).await?;
@@ -249,7 +253,10 @@ impl BackupJob<'_> {
             second.into_iter().map(|(name, snapshot)| (name.clone(), Cut::of(first.remove(&name), snapshot))).collect();
         self.meter.start(cuts.iter().map(|(_, cut)| cut.shape.entries()).sum());
         let copies = stream::iter(&cuts).map(async |(name, cut)| {
-            let log = Box::pin(self.log(name, cut, before.get(name), &stored)).await.map_err(in_topic(name))?;
+            let mut log = Box::pin(self.log(name, cut, before.get(name), &stored)).await.map_err(in_topic(name))?;
+            if let Some(own) = commits.get(name).filter(|_| created.get(name) == Some(&log.created_ms)) {
+                log.groups = groups::locate(&self.region, name, own, &log.pieces).await.map_err(in_topic(name))?;
+            }
             Ok::<_, Failure>((name.clone(), log))
         });
         let logs: BTreeMap<_, _> = copies.buffer_unordered(self.region.jobs).try_collect().await?;
@@ -313,6 +320,7 @@ impl BackupJob<'_> {
             horizon,
             pieces: segments,
             subscriptions: subscriptions.collect(),
+            groups: BTreeMap::new(),
         })
     }
 

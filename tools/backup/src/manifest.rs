@@ -72,6 +72,18 @@ pub(super) struct Log {
     /// In the order of the log.
     pub(super) pieces: Vec<Segment>,
     pub(super) subscriptions: BTreeMap<SubscriptionName, Subscription>,
+    /// Where Kafka's groups continue, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) groups: BTreeMap<String, GroupPosition>,
+}
+
+/// A committed offset as a place in the backup, because a restored log has other offsets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct GroupPosition {
+    /// The group has read all entries before this position, and `skip` records of the entry there.
+    pub(super) entry: Position,
+    pub(super) skip: u32,
+    pub(super) metadata: String,
 }
 
 /// A file with consecutive entries of one ledger or, if it is sparse, of a compacted log.

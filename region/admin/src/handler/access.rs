@@ -52,6 +52,7 @@ pub(crate) fn check(
         },
         Target::Topic => decide(Object::Topic(&call.topic()?)),
         Target::Subscription => decide(Object::Subscription(&call.topic()?, &call.subscription()?)),
+        Target::Group => decide(Object::Subscription(&call.group_coordinator()?, &call.group()?)),
     })
 }
 
@@ -95,4 +96,6 @@ pub(crate) enum Target {
     Subject,
     Topic,
     Subscription,
+    /// A Kafka group, as a subscription of its coordinator's topic.
+    Group,
 }

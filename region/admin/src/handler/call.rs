@@ -100,6 +100,14 @@ impl Call {
         Ok(SubscriptionName::parse(&twice)?)
     }
 
+    pub(crate) fn group(&self) -> Result<SubscriptionName, ApiError> {
+        Ok(SubscriptionName::parse(self.param("group"))?)
+    }
+
+    pub(crate) fn group_coordinator(&self) -> Result<TopicName, ApiError> {
+        Ok(TopicName::new(Domain::Persistent, self.namespace()?, TopicName::GROUP_COORDINATOR)?)
+    }
+
     /// A numeric path parameter.
     pub(crate) fn number<N: std::str::FromStr>(&self, name: &'static str) -> Result<N, ApiError> {
         self.param(name).parse().map_err(|_| {

@@ -18,6 +18,7 @@ use base::{NodeId, TopicName};
 use context::BrokerContext;
 use membership::{BundleId, Owner};
 use std::collections::BTreeMap;
+use std::time::Duration;
 use tenancy::Directory;
 
 /// Maximum retry rounds for topics that have moved.
@@ -117,6 +118,18 @@ pub(crate) fn resolve_owners(
         }
         Ok(Step::Broker { commands, then, search })
     })
+}
+
+/// Resolves the owners and then runs the commands, each within `time`. The request itself neither fails nor is redirected.
+pub(crate) fn best_effort(
+    core: &BrokerContext,
+    commands: Vec<AdminCommand>,
+    time: Duration,
+    then: impl FnOnce(&Context<'_>, Vec<AdminReply>) -> Next + Send + 'static,
+) -> Next {
+    let finds = topics_to_resolve(core, &commands).into_iter().map(|topic| AdminCommand::FindOwner { topic }).collect();
+    let run = Step::BestEffort { commands, time, then: Box::new(then) };
+    Ok(Step::BestEffort { commands: finds, time, then: Box::new(|_, _| Ok(run)) })
 }
 
 /// Wraps `then` so that commands whose topic has moved are first retried on the new owner (I2).

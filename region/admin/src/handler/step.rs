@@ -82,6 +82,12 @@ pub(crate) enum Step {
         tenant: base::TenantName,
         prepare: Prepare,
     },
+    /// Sends the commands to the owners that are known now, once. Those without a reply after `time` count as failed.
+    BestEffort {
+        commands: Vec<AdminCommand>,
+        time: Duration,
+        then: Then<Vec<AdminReply>>,
+    },
     /// Disables redirects from this step on.
     NoRedirect(Box<Self>),
     /// Yields to other work, then continues.

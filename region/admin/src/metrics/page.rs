@@ -33,6 +33,7 @@ pub struct MetricsPage {
     pub(crate) census: Option<MetricsSnapshot>,
     /// Without the series of tenants, namespaces and topics.
     pub(crate) node_only: bool,
+    pub(crate) groups: Option<super::groups::GroupMetrics>,
     /// Filled in by the I/O layer.
     pub usage: ProcessUsage,
 }
@@ -52,6 +53,7 @@ impl MetricsPage {
             if !self.node_only {
                 add_namespaces(&mut families, &cluster, snapshot);
                 snapshot.tenants.add(&mut families, &cluster);
+                self.groups.iter().for_each(|groups| groups.add(&mut families, &cluster));
             }
             node::add(&mut families, &cluster, snapshot, &self.usage);
         }

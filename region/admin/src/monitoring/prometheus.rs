@@ -5,6 +5,7 @@ use crate::handler::call::{Call, Identity};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::ApiError;
 use crate::metrics::MetricsPage;
+use crate::metrics::groups::GroupMetrics;
 use crate::monitoring::collect;
 use crate::{HttpBody, HttpResponse, ProcessUsage};
 use std::collections::BTreeSet;
@@ -22,10 +23,17 @@ pub(crate) fn authorize(context: &Context<'_>, call: &Call, roles: &BTreeSet<Str
     Err(ApiError::new(403, reason))
 }
 
-pub(crate) fn page(_context: &Context<'_>, call: Call) -> Next {
-    let node_only = call.flag("nodeOnly");
+pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
+    if call.flag("nodeOnly") {
+        render(true, None)
+    } else {
+        super::groups::collect(context, |groups| render(false, groups))
+    }
+}
+
+fn render(node_only: bool, groups: Option<GroupMetrics>) -> Next {
     collect::take(move |_, snapshot| {
-        let page = MetricsPage { census: Some(snapshot), node_only, usage: ProcessUsage::default() };
+        let page = MetricsPage { census: Some(snapshot), node_only, groups, usage: ProcessUsage::default() };
         let body = HttpBody::Metrics(Box::new(page));
         Ok(Step::Reply(HttpResponse { status: 200, headers: Vec::new(), content_type: CONTENT_TYPE, body }))
     })

@@ -10,10 +10,12 @@ use crate::HttpId;
 use crate::handler::forwarding;
 use crate::handler::forwarding::{Destination, Plan};
 use crate::handler::step::{Context, OwnerSearch, Step, Then};
+use crate::http::response::ApiError;
 use api::admin_command::{AdminCommand, AdminFailure, AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{Effects, Now};
 use context::BrokerContext;
+use std::time::Duration;
 
 impl AdminApi {
     /// Records a command's reply, from the local broker or from a peer. `bytes` is the size of a peer's response.
@@ -31,13 +33,15 @@ impl AdminApi {
         if matches!(task.state, State::Keys { .. }) {
             return self.finish_key_fetch(&Context { now, core }, number, reply, fx);
         }
-        let State::Broker { replies, open, gathered, .. } = &mut task.state else { return };
+        let State::Broker { replies, open, gathered, is_best_effort, .. } = &mut task.state else { return };
         *gathered += bytes;
         if let Some(slot) = replies.get_mut(index) {
             *slot = Some(if *gathered > GATHERED_BYTES_MAX { too_large() } else { reply }); // I5
         }
         *open -= 1;
-        task.deadline = now.mono + TASK_TIME_MAX;
+        if !*is_best_effort {
+            task.deadline = now.mono + TASK_TIME_MAX;
+        }
         self.pump(&Context { now, core }, number, fx);
     }
 
@@ -65,23 +69,43 @@ impl AdminApi {
             self.targets.remove(&http); // I6
         }
         let then = forwarding::retry_moved(commands.clone(), then, search.rounds);
-        self.start_commands(context, number, http, commands, then, fx);
+        self.send_all(context, number, http, (commands, then, None), fx);
     }
 
-    pub(super) fn start_commands(
+    pub(super) fn send_all(
         &mut self,
         context: &Context<'_>,
         number: u64,
         http: HttpId,
-        commands: Vec<AdminCommand>,
-        then: Then<Vec<AdminReply>>,
+        (commands, then, time): (Vec<AdminCommand>, Then<Vec<AdminReply>>, Option<Duration>),
         fx: &mut Effects<AdminEffect>,
     ) {
         let replies = commands.iter().map(|_| None).collect();
         let queue = commands.into_iter().enumerate().collect();
-        let state = State::Broker { queue, replies, open: 0, gathered: 0, then };
-        self.tasks.insert(number, Task { http, deadline: context.now.mono + TASK_TIME_MAX, state });
+        let state = State::Broker { queue, replies, open: 0, gathered: 0, is_best_effort: time.is_some(), then };
+        self.tasks.insert(number, Task { http, deadline: context.now.mono + time.unwrap_or(TASK_TIME_MAX), state });
         self.pump(context, number, fx);
+    }
+
+    /// Continues or fails a task whose deadline has passed (I1).
+    pub(super) fn time_out(&mut self, context: &Context<'_>, number: u64, fx: &mut Effects<AdminEffect>) {
+        let Some(Task { http, state, .. }) = self.tasks.remove(&number) else { return };
+        let next = match state {
+            State::Wait { then, .. } => then(context, ()),
+            State::Broker { is_best_effort: true, replies, then, .. } => {
+                let late = || {
+                    AdminReply::Failed(AdminFailure::new(FailureKind::Unavailable, "its owner did not respond in time"))
+                };
+                then(context, replies.into_iter().map(|reply| reply.unwrap_or_else(late)).collect())
+            }
+            _ => {
+                let reason = "the request timed out and the outcome is not known: check the state before retrying";
+                Err(ApiError::new(503, reason))
+            }
+        };
+        // Under a new number, so that late replies find no task.
+        let number = self.next_number();
+        self.advance(context, number, http, next, fx);
     }
 
     /// Sends a task's next commands, or resumes the task after the last reply.

@@ -33,6 +33,8 @@ pub(super) enum State {
         open: usize,
         /// Bytes received from other nodes so far.
         gathered: usize,
+        /// The task has a fixed deadline, and then continues without the missing replies.
+        is_best_effort: bool,
         then: Then<Vec<AdminReply>>,
     },
     Wait {

@@ -134,6 +134,7 @@ fn every_route_path_names_its_authorization_target() {
             Target::Tenant => &[":tenant"],
             Target::Namespace => &[":tenant", ":namespace"],
             Target::Subject => &[":tenant", ":namespace", ":subject"],
+            Target::Group => &[":tenant", ":namespace", ":group"],
             Target::Topic => &[":tenant", ":namespace", ":topic"],
             Target::Subscription => &[":tenant", ":namespace", ":topic", ":subscription"],
         };

@@ -104,3 +104,15 @@ fn other_metadata_changes_neither_end_nor_extend_the_wait_for_creations() {
     fixture.advance(Duration::from_secs(1));
     assert_eq!(fixture.response_to(deletion).unwrap().status, 409);
 }
+
+#[test]
+fn a_request_whose_reply_is_lost_gets_503() {
+    let mut fixture = Fixture::seeded();
+    let (request, mut lost) = (fixture.request(Post, TTL, "60"), base::Effects::new());
+    fixture.api.handle_http(fixture.now, HttpId(9_000), request, fixture.broker.core(), &mut lost);
+    fixture.advance(Duration::from_secs(29));
+    assert_eq!(fixture.response_to(HttpId(9_000)), None);
+    fixture.advance(Duration::from_secs(1));
+    assert_eq!(fixture.response_to(HttpId(9_000)).map(|response| response.status), Some(503));
+    assert_eq!(fixture.api.pending(), 0);
+}

@@ -112,6 +112,11 @@ pub(super) fn handle_confirmation(read: RequestId, response: &MetaResponse, rout
     }
 }
 
+/// The admin API numbers its commands from 1, and so drops the reply.
+pub(super) fn route_without_reply(topic: &TopicName, op: TopicOp, router: &mut TopicRouter<'_>) {
+    route_to_topic(AdminId(0), topic, op, router);
+}
+
 /// Whether the operation would end, delete, rewrite or index a log, or hold back its trimming.
 fn is_for_messages(op: &TopicOp) -> bool {
     matches!(
@@ -150,6 +155,9 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
         (TopicOp::Create { properties }, false) => CreateTopic::IfAbsent { properties: properties.clone() },
         (_, true) => CreateTopic::Never,
         (TopicOp::Coordinator(_), false) if topic.is_coordinator() => {
+            CreateTopic::IfAbsent { properties: BTreeMap::new() }
+        }
+        (TopicOp::Kafka(_), false) if topic.is_group_coordinator() => {
             CreateTopic::IfAbsent { properties: BTreeMap::new() }
         }
         (_, false) if router.core.is_existing_partition(topic) && router.core.deletion_reason(topic).is_none() => {

@@ -49,7 +49,7 @@ pub(super) fn updated_settings(
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Consumer {
+pub(crate) struct Consumer {
     pub settings: ConsumerSettings,
     /// The [`settings_bytes`].
     pub bytes: usize,

@@ -27,5 +27,8 @@ impl GroupCall {
 }
 
 pub fn respond(Requester { conn, request_id }: Requester, outcome: Outcome, out: &mut Outbox) {
+    if conn == ConnId::ADMIN {
+        return super::kafka_admin::reply_for_group(request_id, outcome, out);
+    }
     out.emit(conn, ClientEvent::Group(Box::new(GroupResponse { request_id, outcome })));
 }

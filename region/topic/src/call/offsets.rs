@@ -19,6 +19,9 @@ impl OffsetsCall {
     }
 
     pub fn respond(self, outcome: Result<Offsets, BrokerError>, out: &mut Outbox) {
+        if self.conn == ConnId::ADMIN {
+            return super::kafka_admin::reply_with_offsets(self.request_id, outcome, out);
+        }
         out.emit(self.conn, self.response(outcome));
     }
 }

@@ -58,6 +58,7 @@ impl NonPersistentTopic {
             | TopicOp::Delayed(_)
             | TopicOp::Transactions
             | TopicOp::Coordinator(_)
+            | TopicOp::Kafka(_)
             | TopicOp::Compact
             | TopicOp::Compaction => {
                 self.reject_unsupported(id, "it keeps no messages, and this operation needs stored ones", env)

@@ -52,6 +52,7 @@ impl Topic {
 pub(super) fn open(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     let path = &mut data_path!(topic);
     crate::offsets::release_deleted(env.now, path.log);
+    topic.legacy_groups.open(path.log, env);
     topic.delayed.open(path, env);
     topic.coordinator.open(path, env);
     topic.groups.open(path, env);
@@ -76,6 +77,8 @@ pub(super) fn complete(topic: &mut Topic, done: Completion, env: &mut TopicEnv<'
     topic.complete_compacted(&mut done, env);
     let path = &mut data_path!(topic);
     topic.transactions.complete(&mut done, path, env);
+    topic.legacy_groups.complete(&mut done, env.now.mono);
+    topic.locator.complete(&mut done, path.log, env);
     topic.delayed.complete(&mut done, path, env);
     topic.coordinator.complete(&mut done, path, env);
     topic.groups.complete(&mut done, path, env);
@@ -86,6 +89,8 @@ pub(super) fn complete(topic: &mut Topic, done: Completion, env: &mut TopicEnv<'
 
 pub(super) fn end(topic: &mut Topic, reason: &str, env: &mut TopicEnv<'_>) {
     topic.transactions.end(reason, &mut topic.log, env);
+    topic.legacy_groups = Default::default();
+    topic.locator.end(reason, env);
     topic.delayed.end(reason, env);
     topic.coordinator.end(reason, env);
     topic.groups.end(env);
@@ -95,11 +100,13 @@ pub(super) fn end(topic: &mut Topic, reason: &str, env: &mut TopicEnv<'_>) {
 
 pub(super) fn next_deadline(topic: &Topic) -> Option<Mono> {
     let transactions = earliest(topic.transactions.next_deadline(), topic.coordinator.next_deadline());
-    earliest(transactions, earliest(topic.delayed.next_deadline(), topic.groups.next_deadline()))
+    let groups = earliest(topic.groups.next_deadline(), topic.legacy_groups.next_deadline());
+    earliest(transactions, earliest(topic.delayed.next_deadline(), groups))
 }
 
 pub(super) fn on_deadline(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     let path = &mut data_path!(topic);
+    topic.legacy_groups.on_deadline(path.log, env);
     topic.delayed.on_deadline(path, env);
     topic.coordinator.on_deadline(path, env);
     topic.groups.on_deadline(path, env);

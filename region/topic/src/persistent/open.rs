@@ -49,6 +49,8 @@ impl Topic {
             transactions: Default::default(),
             delayed: Default::default(),
             coordinator: Default::default(),
+            legacy_groups: Default::default(),
+            locator: Default::default(),
             groups: Default::default(),
             offsets: Default::default(),
             account: Box::default(),

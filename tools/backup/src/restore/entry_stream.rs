@@ -4,6 +4,7 @@ use super::Restorer;
 use super::ordinals::PositionMap;
 use super::schemas::Versions;
 use crate::catalog::Catalog;
+use crate::groups::Translator;
 use crate::manifest::{Log, Segment};
 use crate::meter::Meter;
 use crate::segment::EntrySummary;
@@ -17,6 +18,7 @@ pub(super) struct EntryStream<'a> {
     pub(super) positions: PositionMap,
     /// Message count of the last entry returned.
     pub(super) messages: u32,
+    pub(super) groups: Translator<'a>,
     catalog: &'a Catalog,
     meter: &'a Meter<'a>,
     topic: &'a TopicName,
@@ -35,7 +37,8 @@ impl<'a> EntryStream<'a> {
         versions: Option<&'a Versions>,
     ) -> Self {
         let (positions, segments, bodies) = (PositionMap::default(), log.pieces.iter(), Vec::new().into_iter());
-        Self { positions, messages: 0, catalog, meter, topic, versions, segments, bodies, until_ms: None }
+        let groups = Translator::new(&log.groups);
+        Self { positions, messages: 0, groups, catalog, meter, topic, versions, segments, bodies, until_ms: None }
     }
 
     /// # Errors
@@ -57,6 +60,7 @@ impl<'a> EntryStream<'a> {
             if is_wanted && self.positions.is_before(position) {
                 self.positions.push(position);
                 self.messages = summary.messages();
+                self.groups.push(position, self.messages);
                 self.meter.advance(self.messages.into());
                 return self.renumbered(body, &summary).map(Some);
             }

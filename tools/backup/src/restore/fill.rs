@@ -59,6 +59,7 @@ pub(super) async fn log(
             .await
             .map_err(|failure| failure.map_reason(|message| format!("{name}: {message}")))?;
     }
+    crate::groups::commit(region, topic, walk.groups.finish()).await?;
     if log.compacted && !positions.ordinals.is_empty() {
         compact(region, topic).await?;
     }

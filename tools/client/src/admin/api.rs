@@ -68,6 +68,16 @@ impl Api {
         }
     }
 
+    /// Appends the Kafka groups of the pages that follow `first`. `query` is its request, and ends with `?` or `&`.
+    pub async fn all_groups(&self, query: &str, first: Value) -> Result<Vec<Value>, Failure> {
+        let (mut groups, mut page) = (Vec::new(), first);
+        loop {
+            groups.extend(page["groups"].as_array().into_iter().flatten().cloned());
+            let Some(next) = page["next"].as_str() else { return Ok(groups) };
+            page = self.get(&format!("{query}after={}", crate::http::encode(next))).await?;
+        }
+    }
+
     /// The regions that can be assigned to a tenant.
     pub async fn clusters(&self) -> Result<Value, Failure> {
         Ok(strings(&self.get("/admin/v2/clusters").await?).filter(|name| *name != "global").collect())

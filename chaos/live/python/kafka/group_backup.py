@@ -1,0 +1,84 @@
+"""After a restore, groups continue at the same record although the offsets differ, and topics keep their configs."""
+
+import random
+import sys
+
+from backups import Operator
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import ConfigResource
+from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks, values
+from region import until
+
+TOPICS = "/admin/v2/persistent/public/default"
+BATCHES = {"batch.num.messages": 10, "linger.ms": 200}
+
+
+def configs(clients, topic):
+    return {name: entry.value for name, entry in result(clients.admin.describe_configs([ConfigResource("topic", topic)])).items()}
+
+
+def await_freed(server, topic):
+    path = f"{TOPICS}/{topic}-partition-0"
+    server.http("PUT", f"{path}/unload")
+    until("the ledgers are freed", lambda: server.http("GET", f"{path}/internalStats")["numberOfEntries"] == 0, 60)
+
+
+def check_restore(source, target, topic, offsets):
+    """Commits each offset for a group of its own, and compares what is left for that group before and after."""
+    old, new = (Clients(server.ports["kafka"]) for server in (source, target))
+    for offset in offsets:
+        with old.consumer(f"at-{offset}") as consumer:
+            consumer.commit(offsets=[TopicPartition(topic, 0, offset, f"was {offset}")], asynchronous=False)
+    place = f"{sys.argv[1]}/backups"
+    Operator([source], place).backup()
+    Operator([target], place).restore("--only", f"public/default/{topic}", "--existing", "keep")
+    assert configs(new, topic) == configs(old, topic)
+    before, after = old.read(topic), new.read(topic)
+    assert before[-1].offset() > after[-1].offset(), "the offsets need no translation"
+    for offset in offsets:
+        with new.consumer(f"at-{offset}") as consumer:
+            (restored,) = consumer.committed([TopicPartition(topic, 0)], TIMEOUT)
+        assert restored.metadata == f"was {offset}", restored
+        left = [(record.key(), record.value()) for record in after if record.offset() >= restored.offset]
+        assert left == [(record.key(), record.value()) for record in before if record.offset() >= offset], (offset, restored)
+
+
+def trimmed(source, target, clients):
+    clients.create("trimmed", 2, {"retention.ms": "90000000", "segment.ms": "1234", "max.message.bytes": "50000"})
+    clients.send("trimmed", [record | {"partition": 0} for record in values(25)], BATCHES)
+    source.http("DELETE", f"{TOPICS}/trimmed/truncate")
+    await_freed(source, "trimmed")
+    clients.send("trimmed", [record | {"partition": 0} for record in values(30, 25)], BATCHES)
+    check_restore(source, target, "trimmed", [3, 25, 35, 38, 55])
+
+
+def compacted(source, target, clients):
+    """The compacted log has many blocks, and batches of which only some records are left."""
+    rng, path = random.Random(1), f"{TOPICS}/table-partition-0"
+    clients.create("table", 1, {"cleanup.policy": "compact"})
+    source.http("POST", f"{TOPICS}/table/retention", {"retentionTimeInMinutes": 0, "retentionSizeInMB": 0})
+    clients.send("table", [{"key": str(rng.randrange(600)), "value": rng.randbytes(2000)} for _ in range(1000)], BATCHES)
+    source.http("PUT", f"{path}/compaction")
+    until("the topic is compacted", lambda: source.http("GET", f"{path}/compaction")["status"] == "SUCCESS")
+    await_freed(source, "table")
+    clients.send("table", [record | {"key": b"new" + record["value"]} for record in values(10)], BATCHES)
+    check_restore(source, target, "table", [0, 17, 333, 786, 999, 1004])
+
+
+def aborted(source, target, clients):
+    clients.create("payments")
+    producer = clients.producer({"transactional.id": "payer"})
+    producer.init_transactions(TIMEOUT)
+    for first, end in ((0, producer.commit_transaction), (10, producer.abort_transaction), (20, producer.commit_transaction)):
+        producer.begin_transaction()
+        for record in values(10, first):
+            producer.produce("payments", **record)
+        assert producer.flush(TIMEOUT) == 0
+        end(TIMEOUT)
+    until("the last commit is readable", lambda: len(clients.read("payments")) == 20)
+    check_restore(source, target, "payments", [5, 10, 15, 23])
+
+
+if __name__ == "__main__":
+    servers = [KafkaServer(sys.argv[1], name) for name in ("east", "north")]
+    run_checks([trimmed, compacted, aborted], servers, *servers, Clients(servers[0].ports["kafka"]))

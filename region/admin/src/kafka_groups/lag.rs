@@ -1,0 +1,151 @@
+//! Joins the offsets of groups with those of their partitions, whose owners are each asked once.
+
+use super::{kafka_command, log_of, partition_count};
+use crate::handler::commands::command;
+use crate::handler::forwarding::best_effort;
+use crate::handler::step::{Context, Next};
+use api::admin_command::{AdminReply, TopicOp};
+use api::group_admin::{GroupReport, GroupStatus, KafkaOp, KafkaReply, PartitionReport};
+use base::{NamespaceName, TopicName};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// Partitions of one share group that are looked at.
+const SHARED_MAX: usize = 50_000;
+
+/// Each includes those before it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Detail {
+    Commits,
+    Lag,
+    Transactions,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Query {
+    Bounds,
+    Backlog,
+    Transactions,
+}
+
+#[derive(Default)]
+pub(crate) struct Survey {
+    /// Each with the logs of its partitions.
+    groups: Vec<(NamespaceName, GroupReport, Vec<TopicName>)>,
+    queries: BTreeSet<(TopicName, Query)>,
+}
+
+/// The existing partitions in which a group has an offset, an assignment or a subscription, with their logs.
+pub(super) fn partitions(
+    context: &Context<'_>,
+    namespace: &NamespaceName,
+    group: &GroupStatus,
+) -> Vec<(TopicName, PartitionReport)> {
+    let mut all: BTreeMap<(&str, i32), PartitionReport> = BTreeMap::new();
+    let shared = group.shared_topics.iter().flatten();
+    let shared = shared
+        .flat_map(|topic| (0..partition_count(context, namespace, topic)).map(move |index| (topic.as_str(), index)));
+    all.extend(shared.take(SHARED_MAX).map(|key| (key, PartitionReport::default())));
+    for one in &group.offsets {
+        let row = all.entry((&one.topic, one.partition)).or_default();
+        (row.offset, row.committed_at) = (Some(one.offset), Some(one.committed_at));
+        row.metadata.clone_from(&one.metadata);
+    }
+    for member in group.members.iter().filter(|_| group.shared_topics.is_none()) {
+        for (topic, indexes) in &member.assignment {
+            indexes
+                .iter()
+                .for_each(|index| all.entry((topic, *index)).or_default().member_id = Some(member.member_id.clone()));
+        }
+    }
+    let existing = all.into_iter().filter_map(|((topic, partition), row)| {
+        Some((
+            log_of(context, namespace, topic, partition)?,
+            PartitionReport { topic: topic.to_owned(), partition, ..row },
+        ))
+    });
+    existing.collect()
+}
+
+impl Survey {
+    /// Adds a group with the partitions whose log `is_allowed` for it.
+    pub(crate) fn add(
+        &mut self,
+        context: &Context<'_>,
+        namespace: &NamespaceName,
+        group: GroupStatus,
+        is_allowed: impl Fn(&TopicName, &str) -> bool,
+    ) {
+        let shown = partitions(context, namespace, &group).into_iter().filter(|(log, _)| is_allowed(log, &group.name));
+        let (logs, partitions): (Vec<_>, Vec<_>) = shown.unzip();
+        // A command would create the log of a partition that was never used.
+        for log in logs.iter().filter(|log| context.directory().has_topic(log)) {
+            let queries = [Query::Bounds, Query::Transactions]
+                .into_iter()
+                .chain(group.shared_topics.as_ref().map(|_| Query::Backlog));
+            self.queries.extend(queries.map(|query| (log.clone(), query)));
+        }
+        let GroupStatus { name, kind, state, protocol_type, assignor, member_count, mut members, .. } = group;
+        let topics: BTreeSet<&String> = partitions.iter().map(|one| &one.topic).collect();
+        members.iter_mut().for_each(|member| member.assignment.retain(|topic, _| topics.contains(topic)));
+        let report =
+            GroupReport { name, kind, state, protocol_type, assignor, member_count, lag: None, members, partitions };
+        self.groups.push((namespace.clone(), report, logs));
+    }
+
+    pub(crate) fn run(
+        self,
+        context: &Context<'_>,
+        detail: Detail,
+        time: Duration,
+        then: impl FnOnce(Vec<(NamespaceName, GroupReport)>) -> Next + Send + 'static,
+    ) -> Next {
+        let Self { groups, mut queries } = self;
+        if detail == Detail::Commits {
+            return then(groups.into_iter().map(|(namespace, group, _)| (namespace, group)).collect());
+        }
+        queries.retain(|(_, query)| *query != Query::Transactions || detail == Detail::Transactions);
+        let commands = queries.iter().map(|(log, query)| match query {
+            Query::Bounds => kafka_command(log.clone(), KafkaOp::Offsets { time_ms: None }),
+            Query::Backlog => command(log.clone(), TopicOp::Stats),
+            Query::Transactions => command(log.clone(), TopicOp::Transactions),
+        });
+        best_effort(context.core, commands.collect(), time, |_, replies| {
+            let mut by_log: BTreeMap<TopicName, Vec<AdminReply>> = BTreeMap::new();
+            queries.into_iter().zip(replies).for_each(|((log, _), reply)| by_log.entry(log).or_default().push(reply));
+            let unused = vec![AdminReply::Kafka(KafkaReply::Offsets { start: 0, end: 0, at_time: None })];
+            let finish = |(namespace, mut group, logs): (_, GroupReport, Vec<TopicName>)| {
+                for (row, log) in group.partitions.iter_mut().zip(logs) {
+                    by_log.get(&log).unwrap_or(&unused).iter().for_each(|reply| apply(row, &group.name, reply));
+                }
+                let is_complete = group.partitions.iter().all(|row| row.error.is_none());
+                group.lag = group
+                    .partitions
+                    .iter()
+                    .filter_map(|row| row.lag)
+                    .reduce(u64::saturating_add)
+                    .filter(|_| is_complete);
+                (namespace, group)
+            };
+            then(groups.into_iter().map(finish).collect())
+        })
+    }
+}
+
+fn apply(row: &mut PartitionReport, group: &str, reply: &AdminReply) {
+    match reply {
+        AdminReply::Kafka(KafkaReply::Offsets { start, end, .. }) => {
+            (row.start_offset, row.end_offset) = (Some(*start), Some(*end));
+            let committed = row.offset.and_then(|offset| u64::try_from(offset).ok());
+            row.lag = committed.map(|offset| end.saturating_sub(offset.max(*start)));
+        }
+        AdminReply::Stats(stats) if row.offset.is_none() => {
+            row.lag = stats.subscriptions.get(group).map(|own| own.backlog.msg_backlog);
+        }
+        AdminReply::Participant(stats) => {
+            row.open_transactions = Some(stats.open.iter().filter(|txn| txn.first.is_some()).count())
+        }
+        AdminReply::Failed(failure) => row.error = Some(failure.reason.clone()),
+        _ => (),
+    }
+}

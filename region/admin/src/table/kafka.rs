@@ -1,0 +1,12 @@
+//! Routes for Kafka's groups and offsets.
+
+use crate::kafka_groups::{self, reset};
+use crate::table::Route;
+
+pub(super) const KAFKA: &[Route] = rows! { "admin/v2/kafka/:tenant/:namespace";
+    Get "/groups" (Namespace ListTopics) kafka_groups::list;
+    Get "/groups/:group" (Group Consume) kafka_groups::describe;
+    Delete "/groups/:group" (Group Consume) kafka_groups::delete;
+    Post "/groups/:group/offsets" (Group Consume) reset::reset;
+    Get "/topics/:topic/offsets/:offset" (Topic ReadMessages) kafka_groups::locate;
+};

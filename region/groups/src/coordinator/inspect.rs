@@ -1,0 +1,154 @@
+//! The state of groups for operators. It is read without a write, so it may show a commit that is not durable yet.
+
+use super::Coordinator;
+use crate::Catalog;
+use crate::group::Group;
+use crate::limits::ITEMS_MAX;
+use crate::offsets::Offsets;
+use crate::rows::{self, OffsetRow};
+use api::group::{CommittedOffset, GroupDescription, GroupReply, GroupState, MemberDescription, Partition};
+use api::group_admin::{GroupOffset, GroupPage, GroupStatus, MemberStatus, Selection};
+use api::share_group::ShareGroup;
+use bytes::Buf;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A page has groups with this much state, or one larger group.
+const PAGE_BYTES: usize = 512 << 10;
+/// What a group counts besides its offsets.
+const GROUP_BYTES: usize = 512;
+/// What a share group counts for each partition, about as much as an offset.
+const PARTITION_BYTES: usize = 128;
+
+pub(super) fn page(coordinator: &mut Coordinator, selection: &Selection, catalog: &dyn Catalog) -> GroupPage {
+    let sizes = coordinator.groups.iter().map(|(name, slot)| (name, slot.offset_bytes));
+    let partitions = |topic: &String| catalog.topic(topic).map_or(1, |info| info.count() as usize);
+    let shared = coordinator
+        .share
+        .groups
+        .iter()
+        .map(|(name, group)| (name, PARTITION_BYTES * group.topics.iter().map(partitions).sum::<usize>()));
+    let (names, left_out) = select(sizes.chain(shared), selection);
+    let mut groups: Vec<_> = names.iter().filter_map(|name| status(coordinator, name, catalog)).collect();
+    if let (Selection::One(name), Some(status)) = (selection, groups.first_mut()) {
+        let own = coordinator.groups.get(name).map(|slot| members(name, &slot.group));
+        status.members = own.or_else(|| coordinator.share.groups.get(name).map(share_members)).unwrap_or_default();
+    }
+    GroupPage { groups, left_out }
+}
+
+/// The names of the groups to show, and how many more were selected.
+fn select<'a>(sizes: impl Iterator<Item = (&'a String, usize)>, selection: &Selection) -> (Vec<String>, usize) {
+    let (after, mut room, is_paged) = match selection {
+        Selection::One(name) => return (vec![name.clone()], 0),
+        Selection::After(name) => (name.as_str(), PAGE_BYTES, true),
+        Selection::Within(bytes) => ("", *bytes, false),
+    };
+    let (mut names, mut left_out) = (Vec::new(), 0);
+    for (name, bytes) in sizes.filter(|(name, _)| name.as_str() > after).collect::<BTreeMap<_, _>>() {
+        let fits = GROUP_BYTES + bytes <= room;
+        let is_shown = if is_paged { names.is_empty() || (fits && left_out == 0) } else { fits };
+        if is_shown {
+            room = room.saturating_sub(GROUP_BYTES + bytes);
+            names.push(name.clone());
+        } else {
+            left_out += 1;
+        }
+    }
+    (names, left_out)
+}
+
+fn status(coordinator: &mut Coordinator, name: &str, catalog: &dyn Catalog) -> Option<GroupStatus> {
+    if let Some(group) = coordinator.share.groups.get(name) {
+        let (member_count, shared_topics) = (group.members.len(), Some(group.topics.clone()));
+        return Some(GroupStatus { member_count, shared_topics, ..summary(crate::share::summary(name, group)) });
+    }
+    let (group, table) = (&coordinator.groups.get(name)?.group, &mut coordinator.table);
+    let mut stored = Offsets { group: name, table, catalog, bytes: &mut 0, traffic: &mut 0 };
+    let Ok(GroupReply::Offsets(found)) = stored.fetch(None) else { return None };
+    let offset = |(partition, CommittedOffset { offset, metadata, .. }): (Partition, _)| {
+        let row = table.get(&rows::offset_key(name, &partition)).and_then(OffsetRow::decode);
+        let committed_at = row.map_or(0, |row| row.committed_ms);
+        GroupOffset { topic: partition.topic, partition: partition.index, offset, metadata, committed_at }
+    };
+    let member_count = group.members.len() + group.consumer.as_ref().map_or(0, |own| own.members.len());
+    Some(GroupStatus { member_count, offsets: found.into_iter().map(offset).collect(), ..summary(group.summary(name)) })
+}
+
+fn summary(GroupDescription { name, state, kind, protocol_type, protocol, .. }: GroupDescription) -> GroupStatus {
+    let (kind, state) = (kind.name().to_owned(), state.name().to_owned());
+    GroupStatus { name, kind, state, protocol_type, assignor: protocol, ..GroupStatus::default() }
+}
+
+fn members(name: &str, group: &Group) -> Vec<MemberStatus> {
+    let mut room = ITEMS_MAX;
+    let show = |MemberDescription { member, client_id, client_host, assignment, .. }| {
+        let must_join = group.state == GroupState::PreparingRebalance
+            && group.members.get(&member.id).is_some_and(|own| own.waiting.is_none());
+        let is_behind = group
+            .consumer
+            .as_ref()
+            .is_some_and(|all| all.members.get(&member.id).is_some_and(|own| own.epoch < all.epoch));
+        let assignment =
+            if group.protocol_type == "consumer" { decode_assignment(&assignment, &mut room) } else { None };
+        MemberStatus {
+            member_id: member.id,
+            instance_id: member.instance_id,
+            client_id,
+            client_host,
+            is_awaited: must_join || is_behind,
+            assignment: assignment.unwrap_or_default(),
+        }
+    };
+    group.describe(name).members.into_iter().map(show).collect()
+}
+
+fn share_members(group: &ShareGroup) -> Vec<MemberStatus> {
+    let mut room = ITEMS_MAX;
+    let members = group.members.iter().map(|(id, member)| {
+        let topics = member.assignment.iter().filter_map(|(topic, info)| {
+            let count = info.as_ref()?.count();
+            room = room.checked_sub(count as usize)?;
+            Some((topic.clone(), (0..count.cast_signed()).collect::<BTreeSet<_>>()))
+        });
+        let (member_id, client_id, client_host) = (id.clone(), member.client_id.clone(), member.client_host.clone());
+        MemberStatus { member_id, client_id, client_host, assignment: topics.collect(), ..MemberStatus::default() }
+    });
+    members.collect()
+}
+
+/// Every version starts with the partitions by topic. A client wrote the bytes, so each topic and partition uses up `room`.
+fn decode_assignment(mut input: &[u8], room: &mut usize) -> Option<BTreeMap<String, BTreeSet<i32>>> {
+    input.try_get_i16().ok()?;
+    let topics = (0..input.try_get_u32().ok()?).map(|_| {
+        let length = input.try_get_u16().ok()?;
+        let name = str::from_utf8(input.split_off(..usize::from(length))?).ok()?;
+        let count = input.try_get_u32().ok()?;
+        *room = room.checked_sub(count.max(1) as usize)?;
+        Some((name.to_owned(), (0..count).map(|_| input.try_get_i32().ok()).collect::<Option<_>>()?))
+    });
+    topics.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pages_skip_no_group_and_a_budget_skips_large_ones() {
+        let names = ["a", "b", "c"].map(str::to_owned);
+        let chosen = |selection| {
+            let (shown, left_out) = select(names.iter().zip([10, 2 * PAGE_BYTES, 10]), &selection);
+            format!("{}+{left_out}", shown.concat())
+        };
+        assert_eq!(["", "a", "b"].map(|after| chosen(Selection::After(after.to_owned()))), ["a+2", "b+1", "c+0"]);
+        assert_eq!([PAGE_BYTES, 0].map(|bytes| chosen(Selection::Within(bytes))), ["ac+1", "+3"]);
+    }
+
+    #[test]
+    fn a_truncated_or_oversized_assignment_is_not_shown() {
+        let bytes = [0, 3, 0, 0, 0, 1, 0, 1, b't', 0, 0, 0, 2, 0, 0, 0, 4, 0, 0, 0, 1];
+        assert_eq!(decode_assignment(&bytes, &mut 2), Some([("t".to_owned(), [1, 4].into())].into()));
+        assert_eq!(decode_assignment(&bytes, &mut 1), None);
+        (0..bytes.len()).for_each(|end| assert_eq!(decode_assignment(&bytes[..end], &mut 2), None));
+    }
+}

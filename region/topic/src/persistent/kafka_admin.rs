@@ -1,0 +1,40 @@
+//! Routes admin operations on groups and offsets. Most take the path of a client's request.
+
+use crate::call::TopicCall;
+use crate::call::group::GroupCall;
+use crate::call::offsets::OffsetsCall;
+use crate::{Topic, TopicEnv};
+use api::group::{CommittedOffset, GroupOp, GroupRequest, Isolation, Member, Partition};
+use api::group_admin::{GroupOffset, KafkaOp, Migration};
+use api::io::{AdminId, ConnId};
+use api::offsets::OffsetQuery;
+use api::share_group::ShareOp;
+
+pub(super) fn handle(topic: &mut Topic, id: AdminId, op: KafkaOp, env: &mut TopicEnv<'_>) {
+    let (conn, request_id) = (ConnId::ADMIN, id.0);
+    let (group, op) = match op {
+        KafkaOp::Offsets { time_ms } => {
+            let query = time_ms.map_or(OffsetQuery::Bounds, OffsetQuery::Time);
+            return topic.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
+        }
+        KafkaOp::Locate { offset } => return topic.locator.start(id, offset, &mut topic.log, env),
+        KafkaOp::Migrate(Migration::Request) => return topic.legacy_groups.handle_request(&topic.log, env),
+        KafkaOp::Migrate(Migration::Rows(rows)) => return topic.groups.import(&rows, &topic.log.name, env),
+        KafkaOp::Migrate(Migration::Stored) => return topic.legacy_groups.clean_up(&topic.log, env),
+        KafkaOp::Inspect(selection) => (String::new(), GroupOp::Inspect(selection)),
+        KafkaOp::Delete { group, is_share: true } => (group, GroupOp::Share(ShareOp::Delete)),
+        KafkaOp::Delete { group, is_share: false } => (group, GroupOp::Delete),
+        KafkaOp::Commit { group, offsets } => {
+            let offsets = offsets.into_iter().map(|GroupOffset { topic, partition, offset, metadata, .. }| {
+                (
+                    Partition { topic, index: partition },
+                    CommittedOffset { offset, metadata, ..CommittedOffset::default() },
+                )
+            });
+            (group, GroupOp::Commit { member: Member::default(), generation: -1, offsets: offsets.collect() })
+        }
+    };
+    let namespace = topic.log.name.namespace().clone();
+    let request = GroupRequest { request_id, namespace, group, op, isolation: Isolation::None };
+    topic.handle_call(TopicCall::Group(Box::new(GroupCall { conn, request, caller: None })), env);
+}
