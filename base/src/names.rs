@@ -224,7 +224,7 @@ pub struct TopicName {
 
 impl TopicName {
     /// The name under which the schema registry of a namespace stores its records.
-    pub const SCHEMA_REGISTRY: &'static str = "__meridian_registry";
+    pub const SCHEMA_REGISTRY: &'static str = "__transaction_schema_registry";
     /// The local name of the topic that stores a namespace's consumer groups. Every version reserves its prefix for system topics.
     pub const GROUP_COORDINATOR: &'static str = "__transaction_kafka_groups";
     /// Where format 8 stored them. It is an ordinary name, which a user's topic may have.
@@ -344,7 +344,6 @@ impl TopicName {
         let local = self.partitioned();
         let local = local.local();
         local == "__change_events"
-            || local == Self::SCHEMA_REGISTRY
             || local.starts_with("__transaction_")
             || local.ends_with("__transaction_pending_ack")
             || local == "transaction_coordinator_assign"

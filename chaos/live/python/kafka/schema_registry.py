@@ -171,7 +171,10 @@ def logins_and_permissions(server):
     for login, expected in ((f"alice:{PASSWORD}", 40403), (f"alice@{ACME}:{PASSWORD}", 40301), ("alice:wrong", 401)):
         assert code(connect(server, {"basic.auth.user.info": login}).get_schema, own) == expected
     assert code(connect(server).get_subjects) == 401
-    assert server.ask("DELETE", f"/admin/v2/schemas/{ACME}/__meridian_registry/schema", token=server.keys.token(BOSS))[0] == 403
+    assert (
+        server.ask("DELETE", f"/admin/v2/schemas/{ACME}/__transaction_schema_registry/schema", token=server.keys.token(BOSS))[0]
+        == 403
+    )
 
 
 def limits(server):
