@@ -51,6 +51,15 @@ fn chunks(topics: Vec<TopicMetrics>, metrics: MetricsOptions) -> Vec<String> {
     MetricsPage { census: snapshot, ..MetricsPage::default() }.into_chunks().collect()
 }
 
+fn group_series() -> String {
+    let group = serde_json::from_str(r#"{"name":"g","partitions":[{"topic":"a","offset":3,"lag":7}]}"#).unwrap();
+    let groups = vec![(base::NamespaceName::parse("acme/orders").unwrap(), group)];
+    let metrics = super::groups::GroupMetrics { groups, left_out: 0, unavailable: 0 };
+    let mut families = super::text::Families::default();
+    metrics.add(&mut families, &super::text::Labels::default());
+    families.collect()
+}
+
 fn page() -> String {
     let mut first = topic("orders/a");
     first.subscriptions[0].consumers.push(("c".into(), 2.0));
@@ -179,7 +188,7 @@ fn documented_alert_metrics_exist() {
         "meridian_volume_free_bytes",
         "meridian_volume_size_bytes",
     ];
-    let page = page();
+    let page = [page(), group_series()].concat();
     let alerts = GUIDE.split("\n## ").find(|section| section.starts_with("Alerts")).unwrap();
     let text = alerts.split(|c: char| !c.is_alphanumeric() && c != '_');
     let ours =
