@@ -84,6 +84,7 @@ pub(crate) static APIS: &[Api] = &[
     ]),
     api(ApiKey::DescribeTransactions, 0..=0, &[TEXTS]),
     api(ApiKey::ListTransactions, 0..=1, &[TEXTS, Array(&Fixed(8)), Since(1, &Fixed(8))]),
+    api(ApiKey::OffsetForLeaderEpoch, 2..=4, &[Since(3, &Fixed(4)), by_partition![Fixed(12)]]),
     api(ApiKey::DescribeAcls, 1..=3, ACL),
     api(ApiKey::CreateAcls, 1..=3, &[Array(&Struct(ACL))]),
     api(ApiKey::DeleteAcls, 1..=3, &[Array(&Struct(ACL))]),

@@ -1,5 +1,6 @@
 //! The committed offsets of consumer groups, translated for the namespace's coordinator.
 
+use crate::epochs;
 use crate::errors::group_code;
 use crate::groups::{item_codes, member};
 use crate::scope::{NAME_BYTES_MAX, Scope};
@@ -29,7 +30,11 @@ pub(crate) fn commit(scope: &Scope, request: OffsetCommitRequest) -> Task<Offset
     let offsets = request.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|one| {
             let metadata = one.committed_metadata.as_deref().unwrap_or("").to_owned();
-            (partition(&topic.name, one.partition_index), CommittedOffset { offset: one.committed_offset, metadata })
+            let (offset, leader_epoch) = (one.committed_offset, Some(one.committed_leader_epoch));
+            (
+                partition(&topic.name, one.partition_index),
+                CommittedOffset { offset, metadata, leader_epoch, region: None },
+            )
         })
     });
     let op = GroupOp::Commit {
@@ -90,7 +95,7 @@ pub(crate) fn fetch(scope: &Scope, request: &OffsetFetchRequest, version: i16) -
     });
     let op = GroupOp::FetchOffsets(wanted.clone().map(Vec::from_iter));
     let isolation = if request.require_stable { Isolation::Stable } else { Isolation::None };
-    scope.group_with(isolation, &request.group_id, op).map(move |outcome| {
+    epochs::translated(scope, scope.group_with(isolation, &request.group_id, op)).map(move |outcome| {
         // Clients expect this error for partitions. If they name none, they get another one that they retry.
         let is_unstable = outcome == Err(GroupError::UnstableOffsets);
         let outcome = if is_unstable && wanted.is_none() { Err(GroupError::Unavailable) } else { outcome };
@@ -99,14 +104,15 @@ pub(crate) fn fetch(scope: &Scope, request: &OffsetFetchRequest, version: i16) -
         if code != 0 && version >= 2 && outcome != Err(GroupError::UnstableOffsets) {
             return OffsetFetchResponse::default().with_error_code(code);
         }
-        let none = CommittedOffset { offset: NO_OFFSET, metadata: String::new() };
+        let none = CommittedOffset { offset: NO_OFFSET, ..CommittedOffset::default() };
         let mut offsets: BTreeMap<_, _> = wanted.into_iter().flatten().map(|one| (one, none.clone())).collect();
         if let Ok(GroupReply::Offsets(found)) = outcome {
             offsets.extend(found);
         }
         let mut topics: BTreeMap<String, Vec<_>> = BTreeMap::new();
-        for (Partition { topic, index }, CommittedOffset { offset, metadata }) in offsets {
+        for (Partition { topic, index }, CommittedOffset { offset, metadata, leader_epoch, .. }) in offsets {
             let one = OffsetFetchResponsePartition::default().with_partition_index(index).with_error_code(code);
+            let one = one.with_committed_leader_epoch(leader_epoch.unwrap_or(-1));
             topics
                 .entry(topic)
                 .or_default()

@@ -12,7 +12,7 @@ use crate::scope::Scope;
 use crate::share::{self, ShareSession};
 use crate::task::{Effect, Output, Reply, Task, Tasks, request_id_of};
 use crate::transactions::{self, listing};
-use crate::{acls, apis, commits, configs, groups, metadata, offsets, records, topics};
+use crate::{acls, apis, commits, configs, epochs, groups, metadata, offsets, records, topics};
 use api::event::ClientEvent;
 use base::{Mono, Rng};
 use kafka_protocol::ResponseError as Code;
@@ -169,7 +169,8 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::DescribeTopicPartitions => encoded(header, crate::topic_pages::describe(scope, request.decode()?)),
         ApiKey::DescribeCluster => encoded(header, metadata::describe_cluster(scope)),
         ApiKey::FindCoordinator => encoded(header, metadata::find_coordinator(scope, request.decode()?, version)),
-        ApiKey::ListOffsets => encoded(header, offsets::list(scope, request.decode()?)),
+        ApiKey::OffsetForLeaderEpoch => encoded(header, epochs::end_offsets(scope, request.decode()?)),
+        ApiKey::ListOffsets => encoded(header, offsets::list(scope, request.decode()?, version)),
         ApiKey::DeleteRecords => encoded(header, records::delete(scope, request.decode()?)),
 
         ApiKey::JoinGroup => encoded(header, groups::join(scope, request.decode()?, &request.client_id, version)),

@@ -24,6 +24,7 @@ mod commits;
 mod configs;
 mod consumer_groups;
 mod dispatch;
+mod epochs;
 mod errors;
 mod fetch;
 mod frame;

@@ -8,7 +8,7 @@ use crate::task::Task;
 use api::event::LookupResult;
 use api::group::coordinator_topic;
 use api::nodes::{NodeAddresses, NodeList};
-use base::{NodeId, TopicName};
+use base::{NodeId, Rng, TopicName};
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::find_coordinator_response::Coordinator;
@@ -25,28 +25,39 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 const NO_BROKER: BrokerId = BrokerId(-1);
+const IDS_PER_REGION: u64 = 1_000_000;
 const GROUP_KEY: i8 = 0;
 const TRANSACTION_KEY: i8 = 1;
 
 /// The nodes that have a Kafka port of the kind that the client uses.
 struct Cluster {
     id: StrBytes,
+    /// This node, or in a standby region any node of the primary.
     own: BrokerId,
+    is_remote: bool,
+    leader_epoch: i32,
     brokers: Vec<(NodeAddresses, MetadataResponseBroker)>,
 }
 
-fn broker_id(node: NodeId) -> BrokerId {
-    i32::try_from(node.0).map_or(NO_BROKER, BrokerId)
+/// Once clients can move between regions, ids differ by region: a client keeps its connection to an id whose address changes.
+fn broker_id(node: NodeId, list: &NodeList) -> BrokerId {
+    let first = if list.leader_epoch == 0 { 0 } else { u64::from(list.region.0) * IDS_PER_REGION };
+    i32::try_from(node.0.saturating_add(first)).map_or(NO_BROKER, BrokerId)
 }
 
 impl Cluster {
     fn load(scope: &Scope) -> Task<Arc<Self>> {
         let scope = scope.clone();
-        scope::nodes().map(move |list| {
+        scope::nodes(scope.namespace.clone()).map(move |list| {
             let id = format!("meridian-{}-{}", scope.namespace.tenant(), scope.namespace.local()).into();
-            let Ok(list) = list else { return Arc::new(Self { id, own: NO_BROKER, brokers: Vec::new() }) };
+            let Ok(list) = list else {
+                return Arc::new(Self { id, own: NO_BROKER, is_remote: false, leader_epoch: -1, brokers: Vec::new() });
+            };
             let broker = |node: &NodeAddresses| Some((node.clone(), Self::broker(node, &list, &scope)?));
-            Arc::new(Self { id, own: broker_id(list.own), brokers: list.nodes.iter().filter_map(broker).collect() })
+            let brokers: Vec<_> = list.nodes.iter().filter_map(broker).collect();
+            let any = Rng::new(list.request_id).pick(&brokers).map_or(NO_BROKER, |(_, broker)| broker.node_id);
+            let own = if list.is_remote { any } else { broker_id(list.own, &list) };
+            Arc::new(Self { id, own, is_remote: list.is_remote, leader_epoch: list.leader_epoch, brokers })
         })
     }
 
@@ -57,16 +68,22 @@ impl Cluster {
             let (host, port) = if scope.is_tls { &node.kafka_tls } else { &node.kafka }.as_ref()?.rsplit_once(':')?;
             (host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?)
         };
-        Some(MetadataResponseBroker::default().with_node_id(broker_id(node.id)).with_host(host.into()).with_port(port))
+        Some(
+            MetadataResponseBroker::default()
+                .with_node_id(broker_id(node.id, list))
+                .with_host(host.into())
+                .with_port(port),
+        )
     }
 
     fn owner(&self, found: &LookupResult) -> Result<&MetadataResponseBroker, Error> {
-        if let Some(region) = &found.region {
-            let text = format!("the namespace's primary region is {region}; connect to that region");
+        if let Some(region) = found.region.as_ref().filter(|_| !self.is_remote) {
+            let text = format!("the namespace's primary region is {region}, whose Kafka ports are not known here yet");
             return Err(Error::new(Code::LeaderNotAvailable, text));
         }
         let is_owner = |(node, broker): &&(NodeAddresses, MetadataResponseBroker)| match found.relay_to {
-            _ if found.is_local => broker.node_id == self.own,
+            // A standby region does not know the owner. After a wrong guess, the client asks the primary.
+            _ if found.is_local || self.is_remote => broker.node_id == self.own,
             Some(target) => node.id == target.node(),
             None => node.urls == found.urls,
         };
@@ -153,7 +170,8 @@ fn topic(found: Fallible<(TopicName, u32)>, name: StrBytes, cluster: &Arc<Cluste
 
 fn partition(log: Result<String, Error>, index: i32, cluster: Arc<Cluster>) -> Task<MetadataResponsePartition> {
     Task::Done(log).and_then(scope::lookup).map(move |found| {
-        let response = MetadataResponsePartition::default().with_partition_index(index);
+        let response =
+            MetadataResponsePartition::default().with_partition_index(index).with_leader_epoch(cluster.leader_epoch);
         match found.and_then(|found| Ok(cluster.owner(&found)?.node_id)) {
             Ok(owner) => response.with_leader_id(owner).with_replica_nodes(vec![owner]).with_isr_nodes(vec![owner]),
             Err(_) => response.with_leader_id(NO_BROKER).with_error_code(Code::LeaderNotAvailable.code()),

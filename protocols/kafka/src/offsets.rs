@@ -14,12 +14,12 @@ const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
 const NONE: i64 = -1;
 
-pub(crate) fn list(scope: &Scope, request: ListOffsetsRequest) -> Task<ListOffsetsResponse> {
+pub(crate) fn list(scope: &Scope, request: ListOffsetsRequest, version: i16) -> Task<ListOffsetsResponse> {
     let topics = request.topics.into_iter().map(|ListOffsetsTopic { name, partitions, .. }| {
-        let found = scope.existing(&name).then(|found| {
+        let found = scope.existing(&name).then(move |found| {
             Task::all(partitions.into_iter().map(|wanted| {
                 let log = found.clone().and_then(|(topic, count)| log_of(&topic, count, wanted.partition_index));
-                partition(log, &wanted)
+                partition(log, &wanted, version >= 4)
             }))
         });
         found.map(|partitions| ListOffsetsTopicResponse::default().with_name(name).with_partitions(partitions))
@@ -27,13 +27,18 @@ pub(crate) fn list(scope: &Scope, request: ListOffsetsRequest) -> Task<ListOffse
     Task::all(topics).map(|topics| ListOffsetsResponse::default().with_topics(topics))
 }
 
-fn partition(log: Result<String, Error>, wanted: &ListOffsetsPartition) -> Task<ListOffsetsPartitionResponse> {
+fn partition(
+    log: Result<String, Error>,
+    wanted: &ListOffsetsPartition,
+    has_epoch: bool,
+) -> Task<ListOffsetsPartitionResponse> {
     let ListOffsetsPartition { partition_index, timestamp, .. } = *wanted;
     let query = match timestamp {
         LARGEST_TIME => OffsetQuery::LargestTime,
         time => u64::try_from(time).map_or(OffsetQuery::Bounds, OffsetQuery::Time),
     };
     Task::Done(log).and_then(move |log| scope::offsets(log, query)).map(move |offsets| {
+        let epochs = offsets.as_ref().ok().map(|offsets| offsets.epochs.clone());
         let (code, offset, time) = match (offsets, timestamp) {
             (Err(error), _) => (error.code(), NONE, NONE),
             (Ok(Offsets { bounds, .. }), EARLIEST) => (0, bounds.start.cast_signed(), NONE),
@@ -43,6 +48,7 @@ fn partition(log: Result<String, Error>, wanted: &ListOffsetsPartition) -> Task<
             (Ok(_), _) => (0, NONE, NONE),
         };
         let response = ListOffsetsPartitionResponse::default().with_partition_index(partition_index);
-        response.with_error_code(code).with_offset(offset).with_timestamp(time)
+        let epoch = epochs.zip(u64::try_from(offset).ok()).filter(|_| has_epoch).map_or(-1, |(all, at)| all.at(at));
+        response.with_error_code(code).with_leader_epoch(epoch).with_offset(offset).with_timestamp(time)
     })
 }

@@ -243,8 +243,8 @@ pub(crate) fn rejection(event: Option<ClientEvent>) -> Error {
     }
 }
 
-pub(crate) fn nodes() -> Fallible<NodeList> {
-    call(|request_id| ClientRequest::ListNodes { request_id }).map(|event| match event {
+pub(crate) fn nodes(namespace: NamespaceName) -> Fallible<NodeList> {
+    call(|request_id| ClientRequest::ListNodes { request_id, namespace }).map(|event| match event {
         Some(ClientEvent::Nodes(list)) => Ok(*list),
         other => Err(rejection(other)),
     })

@@ -194,7 +194,11 @@ pub(crate) fn commit_offsets(
     let offsets = request.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|one| {
             let metadata = one.committed_metadata.as_deref().unwrap_or("").to_owned();
-            (partition(&topic.name, one.partition_index), CommittedOffset { offset: one.committed_offset, metadata })
+            let (offset, leader_epoch) = (one.committed_offset, Some(one.committed_leader_epoch));
+            (
+                partition(&topic.name, one.partition_index),
+                CommittedOffset { offset, metadata, leader_epoch, region: None },
+            )
         })
     });
     let producer = epoch_of(request.producer_id, request.producer_epoch);

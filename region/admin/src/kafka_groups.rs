@@ -7,6 +7,7 @@
 
 pub(crate) mod lag;
 pub(crate) mod reset;
+mod translate;
 
 use crate::handler::access::is_operator;
 use crate::handler::call::{Call, Identity};
@@ -76,7 +77,7 @@ fn inspect(
     }
     let next = match has_groups(context, &coordinator) {
         true => Step::command(kafka_command(coordinator, KafkaOp::Inspect(selection)), |context, reply| match reply {
-            AdminReply::Kafka(KafkaReply::Groups(page)) => then(context, call, page),
+            AdminReply::Kafka(KafkaReply::Groups(page)) => translate::offsets(context, call, page, then),
             _ => Err(unexpected()),
         }),
         false => then(context, call, GroupPage::default()),

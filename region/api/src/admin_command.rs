@@ -222,6 +222,8 @@ pub enum TopicOp {
     Transactions,
     Coordinator(CoordinatorOp),
     Kafka(Box<crate::group_admin::KafkaOp>),
+    /// The offset here of a consumer that is at this offset in another region.
+    TranslateOffset(base::RegionId, u64),
 }
 
 /// Whether an operation overrides its preconditions.
@@ -295,6 +297,10 @@ pub enum AdminReply {
     Coordinator(Box<CoordinatorStats>),
     Transactions(Vec<TxnInfo>),
     Kafka(crate::group_admin::KafkaReply),
+    Translated {
+        offset: u64,
+        leader_epoch: i32,
+    },
     #[serde(skip)]
     BrokerStats(Box<BrokerStats>),
     #[serde(skip)]

@@ -124,6 +124,9 @@ pub struct CommittedOffset {
     /// Of the next message to read.
     pub offset: i64,
     pub metadata: String,
+    pub leader_epoch: Option<i32>,
+    /// Set by the coordinator if the offset is one of another region's log. It must be translated before a consumer uses it.
+    pub region: Option<base::RegionId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -108,6 +108,9 @@ pub struct GroupOffset {
     /// Unix milliseconds; ignored in a commit.
     #[serde(default)]
     pub committed_at: u64,
+    /// Set if the offset is one of another region's log; ignored in a commit.
+    #[serde(default)]
+    pub region: Option<base::RegionId>,
 }
 
 /// Where a reader continues that starts at an offset.

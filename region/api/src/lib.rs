@@ -13,6 +13,7 @@ pub mod insight;
 pub mod io;
 pub mod job;
 pub mod key_lookup;
+pub mod leader_epoch;
 pub mod log_command;
 pub mod message_size;
 pub mod nodes;

@@ -1,11 +1,16 @@
 //! Access to a topic by offset, for protocols whose clients keep their own position.
 //!
-//! An offset is a message's index in its topic: dense, local to the region, and never reused. Such a client finds the position of
+//! An offset is a message's index in its topic: never reused, and dense unless it is replicated. Such a client finds the position of
 //! an offset with an [`OffsetsRequest`], and reads from there as a non-durable consumer with [`BY_OFFSET`] in its metadata.
 
 use crate::error::BrokerError;
 use base::{EntryData, Position};
 pub use tenancy::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
+
+/// Prefix of the topic properties that hold Kafka's configs.
+pub const KAFKA_CONFIG_PREFIX: &str = "kafka.";
+/// The topic property that counts their changes, so that regions keep the newest ones.
+pub const KAFKA_CONFIG_VERSION: &str = "meridian.kafka.version";
 
 /// Consumer metadata key: the consumer gets [`crate::event::ClientEvent::Stored`] in place of `Entry`.
 pub const BY_OFFSET: &str = "meridian.by-offset";
@@ -34,6 +39,8 @@ pub enum OffsetQuery {
     /// Durably raises the start to this offset, or to the end. `start_after` is `None` if the offset is beyond the end. Needs the
     /// permission to truncate the topic.
     DeleteBefore(Option<u64>),
+    /// Lowers the end of the bounds to the last offset at which a consumer with this leader epoch may continue.
+    EpochEnd(i32),
 }
 
 /// The offsets of a log.
@@ -60,6 +67,7 @@ pub struct Offsets {
     pub start_after: Option<Position>,
     /// For `Time`; `None` if no entry is that late.
     pub found: Option<TimedOffset>,
+    pub epochs: crate::leader_epoch::LeaderEpochs,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -103,6 +103,7 @@ pub enum ClientRequest {
     ProducerTxn(Box<crate::producer_txn::ProducerTxnRequest>),
     ListNodes {
         request_id: u64,
+        namespace: base::NamespaceName,
     },
     /// Like `GetPartitions` with `create`, but a missing topic is created at once, as a partitioned topic with
     /// [`crate::offsets::KAFKA_TOPIC`]. Kafka's clients expect that it exists on every node, and that it can get more partitions.

@@ -17,6 +17,7 @@ use crate::health::Health;
 use crate::maintenance::Maintenance;
 use crate::ownership::Bundles;
 use crate::registrar::Registrar;
+use crate::replication::kafka::NodeAnnouncer;
 use crate::replication::policy_sync::PolicySync;
 use crate::replication::switchover::PrimaryState;
 use crate::router::{TopicRouter, router};
@@ -59,6 +60,7 @@ pub struct Broker {
     pub(crate) primaries: PrimaryState,
     pub(crate) maintenance: Maintenance,
     sweeper: Sweeper,
+    announcer: NodeAnnouncer,
     txn_routing: TxnRouting,
 }
 
@@ -83,6 +85,7 @@ impl Broker {
             primaries: PrimaryState::default(),
             maintenance: Maintenance::default(),
             sweeper: Sweeper::default(),
+            announcer: NodeAnnouncer::default(),
             txn_routing: TxnRouting::default(),
             topics: Topics::new(region, rng),
         }
@@ -170,6 +173,7 @@ impl Broker {
         let rest = earliest(rest, self.maintenance.next_deadline(&self.topics));
         let rest = earliest(rest, self.topics.accountant.next_deadline());
         let rest = earliest(rest, self.sweeper.next_deadline(&self.topics.sweep));
+        let rest = earliest(rest, self.announcer.next_deadline());
         earliest(earliest(clients, self.primaries.next_deadline()), rest)
     }
 
@@ -205,6 +209,7 @@ impl Broker {
         for namespace in self.primaries.take_timed_out(now.mono, &mut self.core) {
             self.apply_primary(now, &namespace);
         }
+        self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &self.core, &mut self.out);
         self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
         self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
         let router = &mut router!(self, now);

@@ -73,6 +73,10 @@ pub struct BrokerOptions {
 }
 
 impl BrokerOptions {
+    pub fn has_kafka_port(&self) -> bool {
+        self.kafka_address.is_some() || self.kafka_tls_address.is_some()
+    }
+
     /// Defaults for node 1 of a single-node region, with the server's limits and no address. Callers override the fields they
     /// need.
     pub fn standard(region_name: RegionName, region: RegionId) -> Self {
@@ -165,6 +169,8 @@ pub struct BrokerContext {
     /// The inverse of `region_numbers`.
     pub region_names: BTreeMap<RegionId, RegionName>,
     pub regions_up: FixedSet<RegionName>,
+    /// The nodes that other regions with a Kafka port last announced.
+    pub kafka_regions: BTreeMap<RegionName, Vec<api::nodes::NodeAddresses>>,
     /// The last known state of the route to each region.
     pub(crate) routes: BTreeMap<RegionName, RegionRoute>,
     /// Namespaces whose primary was this region before startup and is not yet confirmed.
@@ -248,6 +254,7 @@ impl BrokerContext {
             region_numbers: BTreeMap::new(),
             region_names: BTreeMap::new(),
             regions_up: FixedSet::default(),
+            kafka_regions: BTreeMap::new(),
             routes: BTreeMap::new(),
             unconfirmed_primaries: UnconfirmedPrimaries::default(),
             deleted_claims: DeletedClaims::default(),

@@ -11,6 +11,7 @@ mod consumer_tests;
 mod inspect;
 #[cfg(test)]
 mod random_tests;
+pub(crate) mod replication;
 #[cfg(test)]
 mod tests;
 pub(crate) mod txn_offsets;

@@ -30,6 +30,7 @@ use api::io::ConnId;
 use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 pub use coordinator::Coordinator;
+pub use coordinator::replication::{GroupReplication, RegionRole};
 pub use coordinator::txn_offsets::TxnOffsets;
 
 pub type Outcome = Result<GroupReply, GroupError>;
@@ -70,4 +71,13 @@ pub trait Catalog {
     }
     fn may_consume(&self, group: &str, partition: &Partition) -> bool;
     fn may_use(&self, group: &str) -> bool;
+
+    /// This region, once the namespace's leader epochs name regions.
+    fn epoch_region(&self) -> Option<base::RegionId> {
+        None
+    }
+
+    fn is_replicated(&self, _: &Partition, _to: base::RegionId) -> bool {
+        true
+    }
 }

@@ -8,6 +8,7 @@ use crate::limits::{OFFSET_METADATA_BYTES_MAX, OFFSETS_BYTES_MAX, OFFSETS_RETENT
 use crate::rows::{self, OffsetRow};
 use crate::{Catalog, Outcome};
 use api::group::{CommittedOffset, GroupError, GroupReply, GroupState, Partition};
+use api::leader_epoch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use table::{Change, Table};
@@ -61,15 +62,20 @@ impl Offsets<'_> {
     ) -> (Vec<Result<(), GroupError>>, Rows) {
         let bytes_max = OFFSETS_BYTES_MAX.min(*self.bytes + step.room).max(*self.bytes);
         let (mut new, mut total) = (Rows::new(), *self.bytes);
-        let commit_one = |(partition, committed): (Partition, CommittedOffset)| {
+        let commit_one = |(partition, mut committed): (Partition, CommittedOffset)| {
             self.authorize(&partition)?;
             let incarnation = self.catalog.incarnation(&partition).ok_or(GroupError::UnknownPartition)?;
             if committed.metadata.len() > OFFSET_METADATA_BYTES_MAX {
                 return Err(GroupError::MetadataTooLarge);
             }
             let key = rows::offset_key(self.group, &partition);
-            let value = OffsetRow { committed, incarnation, committed_ms: step.now.wall_ms }.encode();
             let old = new.get(&key).map(Vec::as_slice).or_else(|| self.table.get(&key));
+            // A member that has followed a switchover may still commit what it read before.
+            let source = committed.leader_epoch.and_then(leader_epoch::source).map(|(region, _)| region);
+            committed.region = source.filter(|source| self.catalog.epoch_region().is_some_and(|own| own != *source));
+            // Other regions keep the later commit, so it must be later on any clock.
+            let after_old = old.and_then(OffsetRow::decode).map_or(0, |old| old.committed_ms.saturating_add(1));
+            let value = OffsetRow { committed, incarnation, committed_ms: step.now.wall_ms.max(after_old) }.encode();
             let bytes = total + row_bytes(&key, &value) - old.map_or(0, |old| row_bytes(&key, old));
             if bytes > bytes_max {
                 return Err(GroupError::Full);
@@ -109,7 +115,9 @@ impl Offsets<'_> {
             None => self.partitions().into_iter().filter(|one| self.authorize(one).is_ok()).collect(),
         };
         let found = partitions.into_iter().filter_map(|partition| {
-            let row = self.row(&partition).filter(|row| self.is_current(&partition, row))?;
+            let mut row = self.row(&partition).filter(|row| self.is_current(&partition, row))?;
+            // Epoch 0 names no region, so after a failover the consumer would go back needlessly.
+            row.committed.leader_epoch.take_if(|epoch| *epoch == 0 && self.catalog.epoch_region().is_some());
             Some((partition, row.committed))
         });
         let found: Vec<_> = found.collect();

@@ -55,14 +55,22 @@ impl OffsetRow {
         out.put_u64(self.incarnation.topic);
         out.put_u64(self.incarnation.log);
         out.put_u64(self.committed_ms);
+        out.put_i32(self.committed.leader_epoch.unwrap_or(-1));
+        out.put_u8(self.committed.region.unwrap_or_default().0);
         out
     }
 
     pub(crate) fn decode(mut input: &[u8]) -> Option<Self> {
+        let (offset, metadata) = (input.try_get_i64().ok()?, take_text(&mut input)?);
         Some(Self {
-            committed: CommittedOffset { offset: input.try_get_i64().ok()?, metadata: take_text(&mut input)? },
             incarnation: Incarnation { topic: input.try_get_u64().ok()?, log: input.try_get_u64().ok()? },
             committed_ms: input.try_get_u64().ok()?,
+            committed: CommittedOffset {
+                offset,
+                metadata,
+                leader_epoch: input.try_get_i32().ok().filter(|epoch| *epoch >= 0),
+                region: input.try_get_u8().ok().filter(|region| *region > 0).map(base::RegionId),
+            },
         })
     }
 }

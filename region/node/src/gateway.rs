@@ -183,7 +183,7 @@ impl Gateway {
             // Records go into the metadata, which every node sees.
             RegionFrame::Policy { key, .. } => {
                 // A newly started node acts as a namespace's primary only after another region has confirmed it.
-                if key.starts_with(PRIMARIES) || key == broker::USAGE_KEY {
+                if key.starts_with(PRIMARIES) || key == broker::USAGE_KEY || key.starts_with(api::nodes::KAFKA_KEYS) {
                     self.broadcast(&ClusterFrame::Inbound { from: from.clone(), frame: frame.clone() }, out);
                 }
                 Some(self.me)

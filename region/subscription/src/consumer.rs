@@ -137,6 +137,10 @@ impl Consumers {
         Ok(())
     }
 
+    pub fn read_by_offset(&self) -> bool {
+        self.iter().any(|consumer| consumer.spec.metadata.contains_key(api::offsets::BY_OFFSET))
+    }
+
     pub(super) fn iter(&self) -> impl Iterator<Item = &Consumer> + '_ {
         #[cfg(feature = "testing")]
         VISITS.set(VISITS.get() + self.members.len());

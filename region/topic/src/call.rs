@@ -61,6 +61,8 @@ pub enum TopicCall {
     Txn(Box<api::txn::TxnMessage>),
     Coordinator(Box<txn::CoordinatorCall>),
     Group(Box<group::GroupCall>),
+    /// A frame from the group coordinator of another region, which repeats it until it is confirmed.
+    GroupSync(RegionId, bytes::Bytes),
     /// A remote region opens a replication link for this topic.
     LinkOpen {
         from: RegionName,
@@ -79,6 +81,7 @@ impl TopicCall {
             Self::AckFor { .. }
             | Self::LastMessage { .. }
             | Self::Offsets(_)
+            | Self::GroupSync(..)
             | Self::Admin { .. }
             | Self::Txn(_)
             | Self::Coordinator(_)
@@ -104,6 +107,7 @@ impl TopicCall {
             | Self::LastMessage { key: ConsumerKey { conn, .. }, request_id, .. } => {
                 out.reject(conn, request_id, (code, reason.to_owned()));
             }
+            Self::GroupSync(..) => (),
             Self::Offsets(call) => call.respond(Err((code, reason.to_owned())), out),
             Self::Admin { id, .. } => {
                 let reply = AdminReply::Failed(AdminFailure::new(failure_kind(code), reason));

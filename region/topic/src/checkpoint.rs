@@ -156,6 +156,15 @@ impl Checkpointing {
         }
     }
 
+    /// Saves a change that is not in the log, and that a crash may lose.
+    pub(crate) fn checkpoint_later(&mut self, log: &TopicLog, now: Mono) {
+        let observed = log.state.observed();
+        if observed != Position::EARLIEST {
+            self.saved = self.saved.map(|saved| saved.min(observed.previous()));
+            self.due.get_or_insert(now + IDLE);
+        }
+    }
+
     /// Saves before any later cursor operation, even if the log is empty or another checkpoint is in flight.
     pub(crate) fn checkpoint_now(
         &mut self,

@@ -168,6 +168,7 @@ impl Clients {
                 TopicCall::AckFor { .. }
                 | TopicCall::LastMessage { .. }
                 | TopicCall::Offsets(_)
+                | TopicCall::GroupSync(..)
                 | TopicCall::Admin { .. }
                 | TopicCall::Txn(_)
                 | TopicCall::Coordinator(_)

@@ -54,6 +54,13 @@ impl CoordinatorHost {
         }
     }
 
+    /// Aborts the Kafka transactions of a namespace whose producers have left. They would hold back its replication.
+    pub fn abort_open(&mut self, namespace: &base::NamespaceName) {
+        if let Some(State::Running { coordinator, producers, .. }) = self.0.as_deref_mut() {
+            producers.abort_open(namespace, coordinator);
+        }
+    }
+
     pub(crate) fn open(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         let loading = |id| Box::new(State::Loading { id, load: TableLoad::new(env), waiting: Vec::new() });
         self.0 = api::txn::coordinator_of(&path.log.name).map(loading);

@@ -62,6 +62,15 @@ impl DataPath<'_> {
         self.replication.replicated.set_drain_end(is_draining.then(|| drain_end(self.log, env)));
         let subs: Vec<SubId> = self.subs.by_id.keys().copied().collect();
         for id in subs {
+            if routing != Routing::Local
+                && self
+                    .subs
+                    .by_id
+                    .get(&id)
+                    .is_some_and(|sub| !sub.merger.is_replicated() && sub.consumers.read_by_offset())
+            {
+                redirect_consumers(id, None, self.log, self.subs, env);
+            }
             let is_affected = self.subs.is_replicated(id) && !self.subs.serves_everywhere(id, self.log);
             let paused = is_affected && routing != Routing::Local;
             self.subs.with_sub(id, self.log, env, |sub, sub_env| sub.set_paused(paused, sub_env)); // `redirects` I5

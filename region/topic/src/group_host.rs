@@ -2,6 +2,10 @@
 //!
 //! **States**  Loading (requests wait) → Running; or Corrupt (requests fail).
 
+mod regions;
+
+pub use regions::peer_regions;
+
 use crate::TopicEnv;
 use crate::call::group::{GroupCall, respond};
 use crate::data_path::DataPath;
@@ -9,14 +13,15 @@ use crate::group_migration::{self, GroupsLoad};
 use crate::log::TopicLog;
 use crate::log::completion::Completion;
 use crate::table_log::TableWriter;
+use api::admin_command::TopicDrain;
 use api::group::{GroupError, GroupOp, GroupRequest, Isolation, Partition, coordinator_topic};
 use api::io::BrokerEffect;
 use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 use api::txn::{Access, Outcome};
-use base::{Mono, NamespaceName, SubscriptionName, TopicName, TxnId};
+use base::{Mono, NamespaceName, RegionId, SubscriptionName, TopicName, TxnId, earliest};
 use context::BrokerContext;
-use groups::{Catalog, Coordinator, Incarnation, TxnOffsets};
+use groups::{Catalog, Coordinator, GroupReplication, Incarnation, RegionRole, TxnOffsets};
 use table::CorruptEntry;
 use tenancy::{Authorization, Caller, Object, Operation, OwnedCaller};
 
@@ -26,7 +31,7 @@ const LOADING_WAITERS_MAX: usize = 256;
 #[derive(Debug)]
 enum State {
     Loading { load: GroupsLoad, waiting: Vec<GroupCall> },
-    Running { coordinator: Box<Coordinator>, txns: TxnOffsets, writer: TableWriter },
+    Running { coordinator: Box<Coordinator>, txns: TxnOffsets, writer: TableWriter, replication: GroupReplication },
     Corrupt,
 }
 
@@ -41,6 +46,11 @@ impl GroupHost {
     }
 
     pub(crate) fn handle(&mut self, call: GroupCall, log: &TopicLog, env: &mut TopicEnv<'_>) {
+        if regions::role(log.name.namespace(), env.core) != RegionRole::Serving
+            && !matches!(call.request.op, GroupOp::Inspect(_))
+        {
+            return call.fail(GroupError::NotCoordinator, env.out);
+        }
         match self.0.as_deref_mut() {
             Some(State::Running { coordinator, txns, .. }) => {
                 let to = call.requester();
@@ -77,12 +87,36 @@ impl GroupHost {
         }
     }
 
+    pub(crate) fn handle_frame(&mut self, frame: (RegionId, &[u8]), log: &TopicLog, env: &mut TopicEnv<'_>) {
+        if let Some(State::Running { coordinator, replication, .. }) = self.0.as_deref_mut() {
+            regions::exchange((replication, coordinator), log.name.namespace(), Some(frame), env);
+        }
+    }
+
+    /// What a switchover waits for; `None` in other topics. Members count as a producer until this node has seen it begin.
+    pub(crate) fn drain_status(&self, log: &TopicLog, core: &BrokerContext) -> Option<TopicDrain> {
+        let target = regions::switchover_target(log.name.namespace(), core);
+        let (has_members, is_behind) = match self.0.as_deref()? {
+            State::Running { coordinator, replication, .. } => {
+                (replication.serves_members(coordinator), target.is_some_and(|to| replication.is_behind(to)))
+            }
+            State::Loading { .. } | State::Corrupt => (false, target.is_some()),
+        };
+        Some(TopicDrain {
+            producers: has_members.into(),
+            untold: is_behind.into(),
+            unacked: log.txns.open().len() as u64,
+            ..TopicDrain::default()
+        })
+    }
+
     /// Exchanges entries with the log, and sends the responses.
     pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let Some(State::Running { coordinator, txns, writer }) = self.0.as_deref_mut() else { return };
+        let Some(State::Running { coordinator, txns, writer, replication }) = self.0.as_deref_mut() else { return };
         writer.confirm(coordinator.table_mut(), path.log, env);
         // Only now may the topic tell the transaction's coordinator that it has ended.
         txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| path.log.txns.end(txn, outcome));
+        regions::exchange((replication, coordinator), path.log.name.namespace(), None, env);
         writer.append(coordinator.table_mut(), path, env);
         coordinator.take_responses().into_iter().for_each(|(to, outcome)| respond(to, outcome, env.out));
     }
@@ -109,7 +143,9 @@ impl GroupHost {
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         match self.0.as_deref()? {
             State::Loading { load, .. } => load.next_deadline(),
-            State::Running { coordinator, .. } => coordinator.next_deadline(),
+            State::Running { coordinator, replication, .. } => {
+                earliest(coordinator.next_deadline(), replication.next_deadline())
+            }
             State::Corrupt => None,
         }
     }
@@ -132,7 +168,8 @@ impl GroupHost {
         env: &mut TopicEnv<'_>,
     ) {
         let state = match opened {
-            Ok(coordinator) => State::Running {
+            Ok(mut coordinator) => State::Running {
+                replication: GroupReplication::new(env.core.options.region, &mut coordinator),
                 txns: TxnOffsets::open(&coordinator),
                 coordinator: Box::new(coordinator),
                 writer: TableWriter::default(),
@@ -208,6 +245,15 @@ impl Catalog for Namespace<'_> {
     /// An invalid name is no topic's, so it needs no permission.
     fn may_consume(&self, group: &str, partition: &Partition) -> bool {
         log_of(self.name, partition, self.core).is_none_or(|log| self.may_subscribe(&log, group))
+    }
+
+    fn epoch_region(&self) -> Option<RegionId> {
+        self.core.directory.primary(self.name).map(|_| self.core.options.region)
+    }
+
+    fn is_replicated(&self, partition: &Partition, to: RegionId) -> bool {
+        let policies = log_of(self.name, partition, self.core).and_then(|log| self.core.directory.effective(&log));
+        policies.zip(self.core.region_names.get(&to)).is_some_and(|(own, to)| own.replication_clusters.contains(to))
     }
 
     fn may_use(&self, group: &str) -> bool {

@@ -44,6 +44,7 @@ mod group_migration;
 mod locate;
 pub mod log;
 pub mod non_persistent;
+mod offset_sync;
 mod offsets;
 mod persistent;
 pub mod publishing;

@@ -11,6 +11,7 @@ pub mod foreign_ids;
 mod idempotence;
 pub mod meters;
 mod offload_meters;
+pub(crate) mod origin_offset;
 pub mod record;
 pub mod replay;
 pub mod state;

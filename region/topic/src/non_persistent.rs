@@ -161,6 +161,7 @@ impl NonPersistentTopic {
             }
             TopicCall::LastMessage { .. }
             | TopicCall::Offsets(_)
+            | TopicCall::GroupSync(..)
             | TopicCall::Group(_)
             | TopicCall::LinkOpen { .. } => {
                 let reason = format!("topic {} is non-persistent and has no log", self.name);

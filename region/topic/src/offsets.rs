@@ -18,15 +18,18 @@ use crate::TopicEnv;
 use crate::call::offsets::OffsetsCall;
 use crate::log::TopicLog;
 use crate::log::completion::Completion;
+use crate::offset_sync::{epoch_end, leader_epochs};
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose};
+use api::admin_command::AdminReply;
 use api::event::ErrorCode;
 use api::io::BrokerEffect;
 use api::job::Job;
 use api::offsets::{LogBounds, OffsetQuery, Offsets, TimedOffset};
-use base::Position;
 use base::lazy_box::LazyBox;
+use base::{Position, RegionId};
 use compacted::{CompactedRead, LiveEntry};
+use context::BrokerContext;
 use log_start::LogStart;
 use managed::{Entry, IndexSearch, IndexStep, Read, ReadId};
 use record_time::{RecordSearch, TimeStep};
@@ -227,7 +230,13 @@ impl OffsetQueries {
                     self.state.pending.insert(awaited, query);
                     return;
                 }
-                Step::Done { start_after, found } => break Ok(Offsets { bounds: query.bounds, start_after, found }),
+                Step::Done { start_after, found } => {
+                    let mut bounds = query.bounds;
+                    if let OffsetQuery::EpochEnd(epoch) = query.call.query {
+                        bounds.end = bounds.end.min(epoch_end(epoch, bounds.start, log, env.core).unwrap_or(u64::MAX));
+                    }
+                    break Ok(Offsets { bounds, start_after, found, epochs: leader_epochs(log, env.core) });
+                }
                 Step::Failed(reason) | Step::Found(Err(reason)) => {
                     let text = format!("the offsets of topic {} cannot be read now; try again: {reason}", log.name);
                     break Err((ErrorCode::NotReady, text));
@@ -258,7 +267,7 @@ type RecordFound = Result<TimedOffset, Position>;
 impl Query {
     /// Starts the search once the end is known. `last` is the position before the offset `end`.
     fn begin(&mut self, end: u64, last: Position, log: &TopicLog) -> Step {
-        let start = first_offset(log).max(LogStart::of(log).map_or(0, |start| start.offset)).min(end);
+        let start = start_offset(log).min(end);
         (self.bounds, self.last) = (LogBounds { start, end }, last);
         match self.call.query {
             OffsetQuery::Offset(offset) if offset == end => Step::Done { start_after: Some(last), found: None },
@@ -267,7 +276,9 @@ impl Query {
                 self.bounds.start = offset.unwrap_or(end).max(start);
                 if self.bounds.start == end { Step::Located(last) } else { self.locate(self.bounds.start, log) }
             }
-            OffsetQuery::Bounds | OffsetQuery::Offset(_) | OffsetQuery::DeleteBefore(_) => BOUNDS_ONLY,
+            OffsetQuery::Bounds | OffsetQuery::EpochEnd(_) | OffsetQuery::Offset(_) | OffsetQuery::DeleteBefore(_) => {
+                BOUNDS_ONLY
+            }
             OffsetQuery::Time(time_ms) => self.search_time(Some(time_ms), log),
             OffsetQuery::LargestTime => self.search_time(None, log),
         }
@@ -335,10 +346,23 @@ fn read_retained(from: Position, entries: u32, log: &mut TopicLog, env: &TopicEn
     }
 }
 
+/// Responds with the offset here of a consumer that is at `offset` in another region.
+pub(crate) fn translate(from: RegionId, offset: u64, log: &TopicLog, core: &BrokerContext) -> AdminReply {
+    let start = start_offset(log).min(log.state.next_index);
+    let offset = log.state.offsets.as_ref().map_or(start, |map| map.translate(from, offset, start));
+    AdminReply::Translated { offset, leader_epoch: leader_epochs(log, core).at(offset) }
+}
+
+fn start_offset(log: &TopicLog) -> u64 {
+    first_offset(log).max(LogStart::of(log).map_or(0, |start| start.offset))
+}
+
 /// A lower bound of the readable offsets; `u64::MAX` if there is none. The compacted log does not record its first offset.
 fn first_offset(log: &TopicLog) -> u64 {
     let chain = log.ledger.chain();
-    if log.compacted.summary().is_some_and(|summary| summary.entries > 0) {
+    // A replica may begin with a gap, and a consumer in that gap has missed nothing.
+    let is_whole_replica = log.state.offsets.is_some() && chain.dropped_up_to() == Position::EARLIEST;
+    if is_whole_replica || log.compacted.summary().is_some_and(|summary| summary.entries > 0) {
         0
     } else if chain.entries() == 0 {
         u64::MAX

@@ -46,6 +46,7 @@ pub struct Topic {
     locator: crate::locate::Locator,
     groups: crate::group_host::GroupHost,
     offsets: crate::offsets::OffsetQueries,
+    offset_sync: crate::offset_sync::OffsetSync,
     pub account: Box<Account>,
     pub replication: Replication,
     checkpointing: Checkpointing,

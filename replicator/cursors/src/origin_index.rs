@@ -54,6 +54,10 @@ fn intersect((ledger, start, end): Range, (other, from, to): Range) -> Option<(i
 }
 
 impl OriginIndex {
+    pub fn own_region(&self) -> RegionId {
+        self.own
+    }
+
     /// The index of an empty replica in region `own`.
     pub fn new(own: RegionId) -> Self {
         Self { own, origins: BTreeMap::new(), extents: 0 }

@@ -62,6 +62,8 @@ pub struct Table {
     log_bytes: u64,
     snapshot_bytes_min: u64,
     snapshot: Option<Snapshot>,
+    /// A prefix, and the keys with it that have changed.
+    watched: Option<(&'static [u8], Vec<Vec<u8>>)>,
 }
 
 impl Table {
@@ -76,6 +78,7 @@ impl Table {
             log_bytes: 0,
             snapshot_bytes_min,
             snapshot: None,
+            watched: None,
         }
     }
 
@@ -118,7 +121,21 @@ impl Table {
         Version(self.taken.0 + self.unwritten.len() as u64)
     }
 
+    /// Records from now on which keys with this prefix change. The owner takes them regularly.
+    pub fn watch(&mut self, prefix: &'static [u8]) {
+        self.watched = Some((prefix, Vec::new()));
+    }
+
+    pub fn take_changed(&mut self) -> Vec<Vec<u8>> {
+        self.watched.as_mut().map(|(_, changed)| std::mem::take(changed)).unwrap_or_default()
+    }
+
     fn apply(&mut self, change: Change<'_>) {
+        if let (Some((prefix, changed)), Change::Put(key, _) | Change::Remove(key)) = (&mut self.watched, change)
+            && key.starts_with(prefix)
+        {
+            changed.push(key.to_vec());
+        }
         let size = |key: &[u8], value: &[u8]| (key.len() + value.len()) as u64;
         match change {
             Change::Put(key, value) => {

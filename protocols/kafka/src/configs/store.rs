@@ -9,12 +9,11 @@ use crate::configs::settings::{
 use crate::scope::{Fallible, Scope};
 use crate::task::AdminMethod::{Delete, Get, Post, Put};
 use crate::task::{AdminMethod, Task};
-use api::offsets::KAFKA_RETENTION_MINUTES;
+use api::offsets::{KAFKA_CONFIG_PREFIX as PREFIX, KAFKA_CONFIG_VERSION, KAFKA_RETENTION_MINUTES};
 use base::TopicName;
 use kafka_protocol::ResponseError as Code;
 use serde_json::{Map, Value, json};
 
-const PREFIX: &str = "kafka.";
 /// New data after which a compacted topic is compacted again.
 const COMPACTION_THRESHOLD_BYTES: i64 = 16 << 20;
 /// The halves of the retention policy: the config, the policy's field, and its unit.
@@ -39,7 +38,9 @@ pub(crate) fn load(scope: &Scope, topic: &TopicName) -> Fallible<Vec<Config>> {
     let targets = std::iter::once("/properties".to_owned()).chain(policies);
     all(scope, topic, targets.map(|target| (Get, target, Value::Null)).collect()).map(|replies| {
         let [properties, retention, threshold, size] = replies?.try_into().unwrap_or_default();
-        let mut configs = with_defaults(|name| Some(properties[format!("{PREFIX}{name}")].as_str()?.to_owned()));
+        let mut configs = with_defaults(|name| {
+            Some(properties[format!("{PREFIX}{name}")].as_str().filter(|value| !value.is_empty())?.to_owned())
+        });
         for Config { name, value, .. } in &mut configs {
             let is_compacted = threshold.as_i64().is_some_and(|bytes| bytes > 0);
             if let Some((_, field, unit)) = RETENTION.iter().find(|(own, ..)| own == name) {
@@ -58,12 +59,18 @@ pub(crate) fn load(scope: &Scope, topic: &TopicName) -> Fallible<Vec<Config>> {
 }
 
 pub(crate) fn apply(scope: &Scope, topic: &TopicName, changes: Changes) -> Fallible<()> {
+    if changes.0.is_empty() {
+        return Task::Done(Ok(()));
+    }
     let (scope, topic) = (scope.clone(), topic.clone());
     let retention = match RETENTION.iter().any(|(name, ..)| changes.0.contains_key(name)) {
         true => scope.admin(Get, (&topic, "/retention?applied=true"), &Value::Null, Code::InvalidConfig),
         false => Task::Done(Ok(Value::Null)),
     };
-    let calls = retention.map(|retention| Ok((policy_calls(&changes, retention?), property_calls(changes))));
+    let properties = scope.admin(Get, (&topic, "/properties"), &Value::Null, Code::InvalidConfig);
+    let calls = retention.and_then(|retention| {
+        properties.map(|stored| Ok((policy_calls(&changes, retention), [property_call(changes, &stored?)])))
+    });
     // One at a time: they change the same records, and the properties must not show a policy that was refused.
     calls.and_then(move |(policies, properties)| {
         policies.into_iter().chain(properties).fold(Task::Done(Ok(())), |before, call| {
@@ -99,16 +106,14 @@ fn policy_calls(changes: &Changes, mut retention: Value) -> Vec<(AdminMethod, St
     calls
 }
 
-fn property_calls(changes: Changes) -> Vec<(AdminMethod, String, Value)> {
-    let (mut calls, mut added) = (Vec::new(), Map::new());
-    for (name, value) in changes.0 {
-        match value {
-            Some(value) => _ = added.insert(format!("{PREFIX}{name}"), value.into()),
-            None => calls.push((Delete, format!("/properties?key={PREFIX}{name}"), Value::Null)),
-        }
-    }
-    calls.extend((!added.is_empty()).then(|| (Put, "/properties".to_owned(), added.into())));
-    calls
+/// One write, because other regions take all configs with their version. A config that is reset becomes empty.
+fn property_call(changes: Changes, stored: &Value) -> (AdminMethod, String, Value) {
+    let version = stored[KAFKA_CONFIG_VERSION].as_str().and_then(|text| text.parse().ok()).unwrap_or(0_u64);
+    let named = changes.0.into_iter().map(|(name, value)| (format!("{PREFIX}{name}"), value));
+    let changed = named.filter(|(name, value)| value.is_some() || stored.get(name).is_some());
+    let mut properties: Map<_, _> = changed.map(|(name, value)| (name, value.unwrap_or_default().into())).collect();
+    properties.insert(KAFKA_CONFIG_VERSION.to_owned(), version.saturating_add(1).to_string().into());
+    (Put, "/properties".to_owned(), properties.into())
 }
 
 #[cfg(test)]

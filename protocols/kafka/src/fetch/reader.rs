@@ -6,12 +6,14 @@
 //!   transaction: it gets an empty batch for them, if it can read one.
 
 use super::response::Parts;
+use crate::epochs::stamp;
 use crate::errors::Error;
 use crate::scope::{self, Fallible, Scope};
 use crate::task::{Effect, Output, Task};
 use api::admin_command::StartAt;
 use api::client::{Durability, SubType};
 use api::event::ClientEvent;
+use api::leader_epoch::LeaderEpochs;
 use api::offsets::{BY_OFFSET, LogBounds, OffsetQuery, StoredDelivery};
 use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, SubscribeRequest};
 use base::{Mono, Position};
@@ -37,6 +39,7 @@ struct Buffered {
 /// The result of a refresh.
 pub(crate) struct Refreshed {
     bounds: LogBounds,
+    epochs: LeaderEpochs,
     /// The last readable entry, read after `bounds`.
     last: Option<Position>,
 }
@@ -47,6 +50,7 @@ pub(crate) struct Reader {
     /// The offset that the client is expected to fetch next.
     pub next: u64,
     pub bounds: LogBounds,
+    epochs: LeaderEpochs,
     buffer: VecDeque<Buffered>,
     pub buffered_bytes: u64,
     /// The last position that was delivered, or the one that the consumer started after.
@@ -82,19 +86,22 @@ impl Reader {
                 let subscribe =
                     move |request_id| ClientRequest::Subscribe(Box::new(SubscribeRequest { request_id, ..request }));
                 scope::call(subscribe).map(move |event| match event {
-                    Some(ClientEvent::Success { .. }) => Ok(Self::new(id, log, next, offsets.bounds, position)),
+                    Some(ClientEvent::Success { .. }) => {
+                        Ok(Self::new(id, log, next, (offsets.bounds, offsets.epochs), position))
+                    }
                     other => Err(scope::rejection(other)),
                 })
             })
         })
     }
 
-    fn new(id: u64, log: String, next: u64, bounds: LogBounds, position: Position) -> Self {
+    fn new(id: u64, log: String, next: u64, (bounds, epochs): (LogBounds, LeaderEpochs), position: Position) -> Self {
         Self {
             id,
             log,
             next,
             bounds,
+            epochs,
             buffer: VecDeque::new(),
             buffered_bytes: 0,
             position,
@@ -151,8 +158,12 @@ impl Reader {
             if before + delivery.data.body.len() > bytes_max && !(at_least_one && before == 0) {
                 break;
             }
+            let start = records.tail.len();
             match append_shared(&delivery.data, &delivery.live, &mut records.tail) {
-                Ok(rest) => records.push(rest),
+                Ok(rest) => {
+                    stamp(&mut records.tail[start..], self.epochs.at(end - 1));
+                    records.push(rest);
+                }
                 Err(error) if before == 0 => return Err(Error::new(Code::CorruptMessage, error.to_string())),
                 Err(_) => break,
             }
@@ -161,8 +172,10 @@ impl Reader {
         }
         if self.buffer.is_empty() && self.next < self.delivered {
             // I2. The base offset is not covered by the checksum.
+            let start = records.tail.len();
             records.tail.put_u64(self.delivered - 1);
             records.tail.put_slice(&Builder::default().finish(None)[size_of::<u64>()..]);
+            stamp(&mut records.tail[start..], self.epochs.at(self.delivered));
             self.next = self.delivered;
         }
         if let Some(position) = last {
@@ -188,14 +201,15 @@ impl Reader {
             last.map(move |event| {
                 let last =
                     if let Some(ClientEvent::LastMessage { last, .. }) = event { Some(last.position) } else { None };
-                Ok(Refreshed { bounds: offsets.bounds, last })
+                Ok(Refreshed { bounds: offsets.bounds, epochs: offsets.epochs, last })
             })
         }))
     }
 
     pub(super) fn handle_refreshed(&mut self, now: Mono, refreshed: Option<Refreshed>) {
         self.refreshed_at = Some(now);
-        let Some(Refreshed { bounds, last }) = refreshed else { return };
+        let Some(Refreshed { bounds, epochs, last }) = refreshed else { return };
+        self.epochs = epochs;
         self.bounds = LogBounds { start: bounds.start, end: bounds.end.max(self.bounds.end) };
         self.end_at_refresh = self.bounds.end;
         if last.is_some_and(|last| last <= self.position) {

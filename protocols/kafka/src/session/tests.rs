@@ -116,7 +116,7 @@ fn refuse_all(session: &mut Session, mut effects: Vec<Effect>) -> Effect {
                     | ClientRequest::CreateIfMissing { request_id, .. }
                     | ClientRequest::FindTopic { request_id, .. }
                     | ClientRequest::Lookup { request_id, .. }
-                    | ClientRequest::ListNodes { request_id } => request_id,
+                    | ClientRequest::ListNodes { request_id, .. } => request_id,
                     ClientRequest::ListNamespace(request) => request.request_id,
                     ClientRequest::ProducerTxn(request) => request.request_id,
                     ClientRequest::Group(request) => request.request_id,

@@ -23,7 +23,7 @@ fn query_all(
     then: impl FnOnce(&Context<'_>, Vec<(TopicName, AdminReply)>) -> Next + Send + 'static,
 ) -> Next {
     let mut topics = context.directory().topics_of(namespace, Domain::Persistent, None, usize::MAX);
-    topics.retain(|topic| !topic.is_group_coordinator());
+    topics.retain(|topic| matches!(op, TopicOp::Drain) || !topic.is_group_coordinator());
     let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
     Step::commands(commands, move |context, replies| {
         let mut results = Vec::with_capacity(topics.len());
@@ -39,7 +39,7 @@ fn query_all(
 }
 
 fn add(sum: &mut DrainStatus, topic: &TopicName, to: Option<&RegionName>, one: TopicDrain) {
-    sum.topics += 1;
+    sum.topics += u64::from(!topic.is_group_coordinator());
     sum.producers += one.producers;
     sum.publishing += one.publishing;
     sum.unacked += one.unacked;

@@ -58,6 +58,7 @@ pub(super) const TOPICS: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace
     Put "/:topic/backlogSize" (Topic ReadStats) log::backlog_size;
     Get "/:topic/lastMessageId" (Topic ReadMessages) state::last_message_id;
     Get "/:topic/messageid/:time" (Topic ReadMessages) state::message_id_at;
+    Get "/:topic/translatedOffset" (Topic Lookup) state::translated_offset;
     Get "/:topic/getMessageIdByIndex" (Topic ReadMessages) state::message_id_by_index;
     Get "/:topic/ledger/:ledger/entry/:entry" (Topic ReadMessages) entry::by_id;
     Get "/:topic/examinemessage" (Topic ReadMessages) entry::examine;

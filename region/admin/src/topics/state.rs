@@ -65,6 +65,27 @@ pub(crate) fn message_id_by_index(context: &Context<'_>, call: Call) -> Next {
     query_message_id(single(context, &call)?, TopicOp::Log(LogOp::FindIndex(index)))
 }
 
+/// The offset here of a Kafka consumer that is at `offset` of `partition` in the region with the number `region`.
+pub(crate) fn translated_offset(context: &Context<'_>, call: Call) -> Next {
+    fn number<N: std::str::FromStr>(call: &Call, name: &str) -> Result<N, ApiError> {
+        let parsed = call.query_param(name).and_then(|text| text.parse().ok());
+        parsed.ok_or_else(|| {
+            ApiError::new(400, format!("query parameter {name} is missing or out of range; pass a number"))
+        })
+    }
+    let mut topic = topic_in_namespace(context, &call)?;
+    if context.directory().partitions(&topic).is_some() {
+        topic = topic.with_partition(number(&call, "partition")?);
+    }
+    let op = TopicOp::TranslateOffset(base::RegionId(number(&call, "region")?), number(&call, "offset")?);
+    Step::command(command(topic, op), |_, reply| match reply {
+        AdminReply::Translated { offset, leader_epoch } => {
+            Ok(Step::Reply(json(&object!({ "offset": offset, "leaderEpoch": leader_epoch }))))
+        }
+        _ => Err(unexpected()),
+    })
+}
+
 pub(crate) fn terminate(context: &Context<'_>, call: Call) -> Next {
     query_message_id(single(context, &call)?, TopicOp::Terminate)
 }

@@ -2,11 +2,12 @@
 
 use crate::broker::Broker;
 use crate::replication::accept::open_link;
-use crate::replication::policy_sync;
 use crate::replication::policy_sync::schemas::{TransferScope, is_known_version};
 use crate::replication::switchover::confirm_by_record;
+use crate::replication::{kafka, policy_sync};
 use crate::usage::reports::{USAGE_KEY, UsageReports};
 use api::io::RegionEvent;
+use api::nodes::KAFKA_KEYS;
 use base::{NamespaceName, NodeId, Now};
 use context::primary::Routing;
 use topic::replication::links::RegionState;
@@ -17,6 +18,7 @@ impl Broker {
         match event {
             RegionEvent::Up { region } => {
                 self.core.record_region_up(&region, now);
+                self.announcer.handle_region_up(now.mono, &self.core);
                 self.router(now)
                     .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
                 policy_sync::send_all_records(&region, &self.core, &mut self.out);
@@ -37,6 +39,11 @@ impl Broker {
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, version, .. } } if key == USAGE_KEY => {
                 let mut reports = UsageReports::new(&self.core, &mut self.limits, &mut self.sessions.usage);
                 reports.handle_from_region(now, &from, NodeId(version), &value.unwrap_or_default());
+            }
+            RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } }
+                if key.starts_with(KAFKA_KEYS) =>
+            {
+                kafka::receive(from, &key, value.unwrap_or_default(), &mut self.router(now));
             }
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } => {
                 if let Some(namespace) = confirm_by_record(&key, value.as_deref(), &mut self.core) {
@@ -61,6 +68,11 @@ impl Broker {
     /// Applies a namespace's primary record to its topics and parked lookups.
     pub(super) fn apply_primary(&mut self, now: Now, namespace: &NamespaceName) {
         self.router(now).with_topics(|name| name.namespace() == namespace, |topic, env| topic.apply_primary(env));
+        if matches!(self.core.producer_routing(namespace), Routing::Switchover(..) | Routing::Remote(_)) {
+            self.router(now).with_persistent_topics(base::TopicName::is_coordinator, |topic, _| {
+                topic.coordinator.abort_open(namespace)
+            });
+        }
         if matches!(self.core.consumer_routing(namespace), Routing::Local | Routing::Remote(_)) {
             self.with_clients(now, |clients, env| clients.lookups.release_lookups(namespace, env));
         }

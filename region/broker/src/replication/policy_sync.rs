@@ -7,8 +7,8 @@
 //! **Invariants**
 //! - I1  a record is stored only for a namespace, or a topic, that replicates with the region it came from.
 //! - I2  a record replaces exactly the version it was merged with; after a concurrent write it is merged again.
-//! - I3  region-local data (local policies of namespaces and topics, bundles, a partitioned topic's properties) is never
-//!   overwritten.
+//! - I3  region-local data (local policies of namespaces and topics, bundles, a partitioned topic's properties other than
+//!   Kafka's) is never overwritten.
 //! - I4  another region's record does not recreate what was deleted here; only a local creation does.
 //!
 //! **Out of scope**  Creating tenants: each region decides who may use it. Deletion: each region deletes for itself.

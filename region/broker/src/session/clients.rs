@@ -217,7 +217,9 @@ impl Clients {
 
             Request::Txn(request) => self.transactions.handle(conn, *request, env),
             Request::ProducerTxn(request) => crate::session::producer_txns::handle(conn, *request, env),
-            Request::ListNodes { request_id } => crate::session::nodes::list(conn, request_id, env),
+            Request::ListNodes { request_id, namespace } => {
+                crate::session::nodes::list(conn, request_id, &namespace, env)
+            }
             Request::Offsets(request) => crate::session::offsets::handle(conn, *request, env),
             Request::Group(request) => crate::session::groups::handle(conn, *request, env),
             Request::RenewCredentials(credentials) => auth.on_auth_response(conn, credentials, rechecks, env),

@@ -32,7 +32,7 @@ mod groups;
 pub(crate) mod handles;
 pub(crate) mod listing;
 pub(crate) mod lookup;
-mod nodes;
+pub(crate) mod nodes;
 mod offsets;
 mod producer_txns;
 pub(crate) mod schema;

@@ -1,26 +1,34 @@
-//! The list of the region's nodes.
+//! The list of the nodes that serve a namespace.
 
 use crate::session::env::SessionEnv;
 use api::event::ClientEvent;
 use api::io::ConnId;
 use api::nodes::{NodeAddresses, NodeList};
+use base::NamespaceName;
 use context::BrokerContext;
+use context::primary::Routing;
 
 /// Needs no permission: lookups give the same addresses to any tenant.
-pub(crate) fn list(conn: ConnId, request_id: u64, env: &mut SessionEnv<'_>) {
+pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env: &mut SessionEnv<'_>) {
     let core = &env.router.core;
+    let primary = match core.consumer_routing(namespace) {
+        Routing::Remote(name) => core.region_number(name).zip(core.kafka_regions.get(name)),
+        _ => None,
+    };
     let list = NodeList {
         request_id,
-        region: core.options.region_name.clone(),
+        region: primary.map_or(core.options.region, |(region, _)| region),
+        is_remote: primary.is_some(),
+        leader_epoch: api::leader_epoch::current(core.directory.primary(namespace)),
         own: core.options.node,
-        keep_address: core.keep_client_address,
-        nodes: live_nodes(core),
+        keep_address: core.keep_client_address && primary.is_none(),
+        nodes: primary.map_or_else(|| live_nodes(core), |(_, nodes)| nodes.clone()),
     };
     env.router.out.emit(conn, ClientEvent::Nodes(Box::new(list)));
 }
 
 /// In the order of their ids. This node is described by its options, because the view may still hold its previous record.
-fn live_nodes(core: &BrokerContext) -> Vec<NodeAddresses> {
+pub(crate) fn live_nodes(core: &BrokerContext) -> Vec<NodeAddresses> {
     let own = &core.options;
     let mut nodes = vec![NodeAddresses {
         id: own.node,

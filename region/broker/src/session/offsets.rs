@@ -6,6 +6,7 @@ use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use api::offsets::{KAFKA_TOPIC, OffsetQuery, OffsetsRequest};
 use base::{SubscriptionName, TopicName};
+use context::primary::Routing;
 use tenancy::Operation;
 use topic::call::TopicCall;
 use topic::call::offsets::OffsetsCall;
@@ -15,7 +16,7 @@ pub(crate) fn handle(conn: ConnId, request: OffsetsRequest, env: &mut SessionEnv
     let OffsetsRequest { request_id, topic, query, create } = request;
     let call = OffsetsCall { conn, request_id, query };
     let name = match query {
-        OffsetQuery::Bounds => env.authorize_topic(conn, &topic, Operation::Lookup),
+        OffsetQuery::Bounds | OffsetQuery::EpochEnd(_) => env.authorize_topic(conn, &topic, Operation::Lookup),
         OffsetQuery::DeleteBefore(_) => env.authorize_topic(conn, &topic, Operation::TruncateTopic),
         OffsetQuery::Offset(_) | OffsetQuery::Time(_) | OffsetQuery::LargestTime => {
             let reader = reader_name(conn, env);
@@ -45,6 +46,10 @@ fn creation_rule(name: &TopicName, create: bool, env: &SessionEnv<'_>) -> Result
             ErrorCode::NotAllowed,
             format!("topic {name} has no offsets; use a persistent topic of your own"),
         ));
+    }
+    let routing = env.router.core.consumer_routing(name.namespace());
+    if routing != Routing::Local {
+        return Err((ErrorCode::NotReady, routing.reason(name.namespace(), true)));
     }
     let mut rule = env.creation_rule(name, create, OwnershipCheck::NotDone)?;
     if let (CreateTopic::IfAbsent { properties }, true) = (&mut rule, create) {

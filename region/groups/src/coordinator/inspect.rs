@@ -65,10 +65,10 @@ fn status(coordinator: &mut Coordinator, name: &str, catalog: &dyn Catalog) -> O
     let (group, table) = (&coordinator.groups.get(name)?.group, &mut coordinator.table);
     let mut stored = Offsets { group: name, table, catalog, bytes: &mut 0, traffic: &mut 0 };
     let Ok(GroupReply::Offsets(found)) = stored.fetch(None) else { return None };
-    let offset = |(partition, CommittedOffset { offset, metadata, .. }): (Partition, _)| {
+    let offset = |(partition, CommittedOffset { offset, metadata, region, .. }): (Partition, _)| {
         let row = table.get(&rows::offset_key(name, &partition)).and_then(OffsetRow::decode);
         let committed_at = row.map_or(0, |row| row.committed_ms);
-        GroupOffset { topic: partition.topic, partition: partition.index, offset, metadata, committed_at }
+        GroupOffset { topic: partition.topic, partition: partition.index, offset, metadata, committed_at, region }
     };
     let member_count = group.members.len() + group.consumer.as_ref().map_or(0, |own| own.members.len());
     Some(GroupStatus { member_count, offsets: found.into_iter().map(offset).collect(), ..summary(group.summary(name)) })

@@ -135,7 +135,7 @@ impl Fixture {
     }
 
     /// Forms generation 1, in which each member is assigned its first id. The leader is first.
-    fn form(&mut self, joins: Vec<Join>) -> Vec<Member> {
+    pub(super) fn form(&mut self, joins: Vec<Join>) -> Vec<Member> {
         let requests: Vec<u64> = joins.into_iter().map(|join| self.send(GroupOp::Join(join))).collect();
         self.advance(INITIAL_REBALANCE_DELAY);
         let members: Vec<Member> = self.joined(requests[0]).members.into_iter().map(|(member, _)| member).collect();
@@ -147,7 +147,7 @@ impl Fixture {
         members
     }
 
-    fn heartbeat(&mut self, member: &Member, generation: i32) -> Result<(), GroupError> {
+    pub(super) fn heartbeat(&mut self, member: &Member, generation: i32) -> Result<(), GroupError> {
         self.call(GroupOp::Heartbeat { member: member.clone(), generation }).map(|_| ())
     }
 
@@ -195,7 +195,8 @@ fn partition(topic: &str) -> Partition {
 }
 
 pub(super) fn commit(member: &Member, generation: i32, topics: &[&str], offset: i64) -> GroupOp {
-    let offsets = topics.iter().map(|topic| (partition(topic), CommittedOffset { offset, metadata: String::new() }));
+    let offsets =
+        topics.iter().map(|topic| (partition(topic), CommittedOffset { offset, ..CommittedOffset::default() }));
     GroupOp::Commit { member: member.clone(), generation, offsets: offsets.collect() }
 }
 

@@ -64,6 +64,7 @@ impl PendingTakeovers {
             | TopicCall::AckFor { .. }
             | TopicCall::LastMessage { .. }
             | TopicCall::Offsets(_)
+            | TopicCall::GroupSync(..)
             | TopicCall::Admin { .. }
             | TopicCall::Txn(_)
             | TopicCall::Coordinator(_)

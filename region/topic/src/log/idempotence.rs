@@ -1,7 +1,7 @@
 //! The sequence numbers of Kafka's idempotent producers, by producer id. Independent of the deduplication policy.
 //!
 //! A producer numbers its records from 0 in each epoch, modulo 2^31. A batch is new if it continues that sequence, and a duplicate
-//! if it lies within what was accepted before. Only entries that were published in this region count.
+//! if it lies within what was accepted before. Replicated entries count too, so a retry is recognized in another region.
 //!
 //! **Invariants**
 //! - I1  accepted batches have no gaps, so a batch is never stored after an earlier one of a known producer was rejected.
@@ -48,6 +48,9 @@ struct Stored {
     progress: Progress,
     /// The first sequence number and offset of its last batches in this epoch, newest first.
     recent: VecDeque<(u32, u64)>,
+    /// Its last batch was published in another region.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_remote: bool,
 }
 
 impl Stored {
@@ -106,10 +109,11 @@ impl Idempotence {
     pub(crate) fn observe(&mut self, batch: ProducerSequence, index: u64) {
         let id = batch.producer_id;
         let progress = Progress::after(self.stored.get(&id).map(|stored| stored.progress), batch);
-        let stored = self.stored.entry(id).or_insert_with(|| Stored { progress, recent: VecDeque::new() });
+        let stored =
+            self.stored.entry(id).or_insert_with(|| Stored { progress, recent: VecDeque::new(), is_remote: false });
         stored.recent.truncate(if stored.progress.epoch == batch.epoch { RECENT_MAX - 1 } else { 0 });
         stored.recent.push_front((batch.first, (index + 1).saturating_sub(batch.records.into())));
-        stored.progress = progress;
+        (stored.progress, stored.is_remote) = (progress, false);
         if self.pushed.get(&id).is_some_and(|pushed| (pushed.epoch, pushed.next) == (progress.epoch, progress.next)) {
             self.pushed.remove(&id);
         }
@@ -119,6 +123,27 @@ impl Idempotence {
             let oldest_kept = *indexes.select_nth_unstable(PRODUCERS_MAX / 10).1;
             self.stored.retain(|_, stored| stored.last_offset() >= oldest_kept);
         }
+    }
+
+    /// Records a replicated batch, unless it is a late one of a producer that has continued elsewhere.
+    pub(crate) fn observe_replicated(&mut self, batch: ProducerSequence, index: u64) {
+        if self.is_advanced_by(batch) {
+            self.observe(batch, index);
+            self.stored.entry(batch.producer_id).and_modify(|stored| stored.is_remote = true);
+        }
+    }
+
+    /// Whether the batches that are missing before this one may be in the region that its producer comes from.
+    pub(crate) fn continues_remote(&self, batch: ProducerSequence) -> bool {
+        let is_remote = self.stored.get(&batch.producer_id).is_some_and(|stored| stored.is_remote);
+        is_remote && !self.pushed.contains_key(&batch.producer_id) && self.is_advanced_by(batch)
+    }
+
+    fn is_advanced_by(&self, batch: ProducerSequence) -> bool {
+        self.stored.get(&batch.producer_id).is_none_or(|Stored { progress: known, .. }| {
+            let is_ahead = batch.first.wrapping_sub(known.next) & SEQUENCE_MASK < HISTORY_MAX;
+            batch.epoch > known.epoch || (batch.epoch == known.epoch && is_ahead)
+        })
     }
 
     /// The first offset of a durable batch, if it is one of its producer's last ones.
@@ -162,6 +187,18 @@ mod tests {
         let check = |first, records| state.check(batch(1, first, records)).ok();
         assert_eq!([check(3, 1), check(SEQUENCE_MASK - 1, 5)], [Some(DedupResult::New), Some(DedupResult::Duplicate)]);
         assert_eq!([check(4, 1), check(2, 2), check(SEQUENCE_MASK - 2, 1)], [None; 3]);
+    }
+
+    #[test]
+    fn a_producer_continues_once_after_unreplicated_batches_and_those_change_nothing_later() {
+        let mut state = Idempotence::default();
+        state.observe_replicated(batch(1, 0, 2), 1);
+        assert_eq!(state.check(batch(1, 0, 2)), Ok(DedupResult::Duplicate));
+        assert!(state.continues_remote(batch(1, 5, 1)));
+        state.observe(batch(1, 5, 1), 2);
+        state.observe_replicated(batch(1, 2, 3), 5);
+        assert_eq!(state.check(batch(1, 6, 1)), Ok(DedupResult::New));
+        assert!(!state.continues_remote(batch(1, 7, 1)));
     }
 
     #[test]

@@ -12,13 +12,14 @@
 
 use crate::log::dedup::{Arrival, Chunk, Dedup, Sequence};
 use crate::log::idempotence::Idempotence;
+use crate::log::origin_offset;
 use crate::log::tombstones::Tombstones;
 use base::lazy_box::LazyBox;
 use base::{Position, RegionId};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use bytes::Bytes;
-use cursors::OriginIndex;
+use cursors::{OffsetMap, OriginIndex};
 use entry::kafka::{self, ProducerSequence};
 use entry::{EntryFormat, EntryView};
 use link::OriginTracker;
@@ -49,6 +50,8 @@ pub struct LogState {
     pub origin_index: OriginIndex,
     /// Each remote region's positions of replicated entries, as it reported them.
     pub remote_indexes: BTreeMap<RegionId, OriginIndex>,
+    /// Only in a replicated topic of a region with a Kafka port.
+    pub(crate) offsets: Option<Box<OffsetMap>>,
     /// Replicated subscriptions that were deleted here: other regions may still have them.
     pub tombstones: LazyBox<Tombstones>,
     /// When the last entry of each region was stored here; not saved.
@@ -69,6 +72,8 @@ struct SavedState {
     names: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     elsewhere: BTreeMap<u8, String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    offsets: Option<Box<OffsetMap>>,
     #[serde(flatten)]
     ended: Tombstones,
 }
@@ -85,6 +90,7 @@ impl LogState {
             origins: OriginTracker::new(),
             origin_index: OriginIndex::new(own),
             remote_indexes: BTreeMap::new(),
+            offsets: None,
             tombstones: LazyBox::default(),
             received_ms: BTreeMap::new(),
             observed: Position::EARLIEST,
@@ -123,6 +129,7 @@ impl LogState {
             origins,
             origin_index,
             remote_indexes,
+            offsets: saved.offsets,
             tombstones,
             received_ms: BTreeMap::new(),
             observed: position,
@@ -137,7 +144,9 @@ impl LogState {
         let text = |(region, index): (&RegionId, &OriginIndex)| (region.0, STANDARD_NO_PAD.encode(index.encode()));
         let elsewhere = self.remote_indexes.iter().map(text).collect();
         let (next_index, ended, idempotence) = (self.next_index, self.tombstones.clone(), self.idempotence.clone());
-        let mut saved = SavedState { format: FORMAT, next_index, dedup, idempotence, origins, names, elsewhere, ended };
+        let offsets = self.offsets.clone();
+        let mut saved =
+            SavedState { format: FORMAT, next_index, dedup, idempotence, origins, names, elsewhere, offsets, ended };
         // Strings, numbers and byte lists always serialise.
         let mut bytes = serde_json::to_vec(&saved).unwrap_or_default();
         if bytes.len() > CHECKPOINT_BYTES_MAX {
@@ -167,14 +176,33 @@ impl LogState {
     }
 
     fn observe_idempotent(&mut self, batch: Option<ProducerSequence>, head: &StoredHead) {
-        if let Some(batch) = batch.filter(|_| head.origin.is_none()) {
-            self.idempotence.observe(batch, head.index);
+        match (batch, head.origin) {
+            (Some(batch), None) => self.idempotence.observe(batch, head.index),
+            (Some(batch), Some(_)) => self.idempotence.observe_replicated(batch, head.index),
+            (None, _) => (),
+        }
+    }
+
+    /// Starts the map of offsets at the end of the log, unless there is one.
+    pub(crate) fn track_offsets(&mut self) -> &mut OffsetMap {
+        let (own, origins) = (self.origin_index.own_region(), &self.origins);
+        self.offsets
+            .get_or_insert_with(|| Box::new(OffsetMap::new(own, self.next_index, origins.iter().next().is_some())))
+    }
+
+    /// Called before the entry changes any other state.
+    fn observe_offsets(&mut self, head: &StoredHead, origin_offset: Option<u64>) {
+        if self.offsets.is_some() || origin_offset.is_some() {
+            let own = (self.origin_index.own_region(), Some(head.first_index()));
+            let (origin, first) = head.origin.map_or(own, |origin| (origin.region, origin_offset));
+            self.track_offsets().observe(head.first_index()..head.index + 1, origin, first, head.broker_timestamp_ms);
         }
     }
 
     /// Applies a replayed entry. `track`: whether producer names are remembered.
     pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, hints: &EntryView, track: Track) {
         assert!(entry.position > self.observed, "LogState I1: {} after {}", entry.position, self.observed);
+        self.observe_offsets(head, head.origin.and_then(|_| origin_offset::of_head(&entry.data.head)));
         self.observed = entry.position;
         self.next_index = head.index + 1;
         self.last = Some(last_entry(entry.position, head, hints));
@@ -201,6 +229,7 @@ impl LogState {
     /// Applies an entry that this broker just stored; its head and hints are known from the publish.
     pub(crate) fn observe_stored(&mut self, position: Position, stored: &StoredEntry<'_>) {
         assert!(position > self.observed, "LogState I1: {position} after {}", self.observed);
+        self.observe_offsets(&stored.head, stored.origin_offset);
         self.observed = position;
         self.next_index = stored.head.index + 1;
         let broker_ms = stored.head.broker_timestamp_ms;
@@ -242,6 +271,7 @@ pub struct StoredEntry<'a> {
     /// `Some` if deduplication is on and the sequence id counts in this region.
     pub sequence: Option<Sequence<'a>>,
     pub idempotent: Option<ProducerSequence>,
+    pub origin_offset: Option<u64>,
 }
 
 /// Whether deduplication by producer name applies. Kafka's producers have no names.

@@ -54,6 +54,7 @@ impl NonPersistentTopic {
             | TopicOp::Digest(_)
             | TopicOp::Acked(_)
             | TopicOp::Terminate
+            | TopicOp::TranslateOffset(..)
             | TopicOp::GetKey { .. }
             | TopicOp::Delayed(_)
             | TopicOp::Transactions

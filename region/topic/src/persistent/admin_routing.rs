@@ -9,6 +9,7 @@ use crate::call::reply::{fail, reply};
 use crate::coordinator::CoordinatorInput;
 use crate::data_path::{DataPath, data_path};
 use crate::log::COMPACTION_CURSOR;
+use crate::offsets::translate;
 use crate::stats::drain_status::{drain_status, origin_watermarks};
 use crate::{Topic, TopicEnv};
 use api::admin_command::{AdminReply, FailureKind, TopicOp};
@@ -71,10 +72,8 @@ impl Topic {
             TopicOp::Acked(request) => {
                 admin_ack_check(id, &request, path.log, path.subs, &path.replication.replicated, env);
             }
-            TopicOp::Drain => {
-                let status = drain_status(path.log, path.subs, path.replication, path.publishing, env);
-                reply(env.out, id, AdminReply::Drain(Box::new(status)));
-            }
+            TopicOp::Drain => self.admin_drain(id, env),
+            TopicOp::TranslateOffset(from, at) => reply(env.out, id, translate(from, at, path.log, env.core)),
             TopicOp::Heard => reply(env.out, id, AdminReply::Heard(origin_watermarks(path.log, env))),
             TopicOp::Terminate => admin.admin_terminate(id, path.log, path.publishing, env),
             TopicOp::GetKey { key } => compaction.get_key(id, key, path.log, env),
@@ -85,5 +84,11 @@ impl Topic {
             TopicOp::Compact => compaction.admin_compact(id, path.log, env),
             TopicOp::Compaction => reply(env.out, id, AdminReply::Compaction(compaction.status())),
         }
+    }
+
+    fn admin_drain(&self, id: AdminId, env: &mut TopicEnv<'_>) {
+        let of_messages = || drain_status(&self.log, &self.subs, &self.replication, &self.publishing, env);
+        let status = self.groups.drain_status(&self.log, env.core).unwrap_or_else(of_messages);
+        reply(env.out, id, AdminReply::Drain(Box::new(status)));
     }
 }

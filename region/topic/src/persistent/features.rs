@@ -69,6 +69,7 @@ pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     path.log.apply_offload(env);
     topic.delayed.settle(path, env);
     topic.coordinator.settle(path, env);
+    topic.offset_sync.settle(path.log, &path.replication.links, env);
 }
 
 /// Offers a completion to each component until one takes it.
@@ -101,7 +102,7 @@ pub(super) fn end(topic: &mut Topic, reason: &str, env: &mut TopicEnv<'_>) {
 pub(super) fn next_deadline(topic: &Topic) -> Option<Mono> {
     let transactions = earliest(topic.transactions.next_deadline(), topic.coordinator.next_deadline());
     let groups = earliest(topic.groups.next_deadline(), topic.legacy_groups.next_deadline());
-    earliest(transactions, earliest(topic.delayed.next_deadline(), groups))
+    earliest(earliest(transactions, topic.offset_sync.next_deadline()), earliest(topic.delayed.next_deadline(), groups))
 }
 
 pub(super) fn on_deadline(topic: &mut Topic, env: &mut TopicEnv<'_>) {

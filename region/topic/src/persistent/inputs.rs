@@ -175,6 +175,7 @@ impl Topic {
             },
             TopicCall::Coordinator(call) => self.coordinator.handle(CoordinatorInput::Call(call), env),
             TopicCall::Group(call) => self.groups.handle(*call, &self.log, env),
+            TopicCall::GroupSync(from, frame) => self.groups.handle_frame((from, &frame), &self.log, env),
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, origin } => {
                 self.replication.handle_link_open(from, link, origin, &mut self.log, &mut self.subs, env)
@@ -286,7 +287,9 @@ impl Topic {
 
     /// Handles a region's reply to a sync frame on our link.
     pub fn handle_sync_reply(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        if !self.delayed.handle_sync((from, link), payload, &mut data_path!(self), env) {
+        if crate::offset_sync::handle_report(from, payload, &mut self.log, &self.replication.links, env.core) {
+            self.checkpointing.checkpoint_later(&self.log, env.now.mono);
+        } else if !self.delayed.handle_sync((from, link), payload, &mut data_path!(self), env) {
             self.replication.handle_sync_reply(from, link, payload, &mut self.log, &mut self.subs, env);
         }
     }

@@ -52,6 +52,7 @@ impl Topic {
             legacy_groups: Default::default(),
             locator: Default::default(),
             groups: Default::default(),
+            offset_sync: Default::default(),
             offsets: Default::default(),
             account: Box::default(),
             replication: Replication::default(),

@@ -9,9 +9,11 @@ use crate::publishing::queue::{NewEntry, Source};
 use crate::publishing::{AcceptedPublish, Publishing};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
+use api::event::BrokerError;
 use api::producer_txn::ProducerEpoch;
 use api::request::PublishRequest;
 use api::txn::Access;
+use context::BrokerContext;
 use context::limits::{Charge, Throttle};
 use entry::{EntryView, kafka};
 
@@ -31,7 +33,7 @@ impl Publishing {
             let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch });
             log.txns.check_producer(producer.unwrap_or_default(), Access::Publish, self.role_of(key))
         });
-        let result = sequence.map_or(Ok(DedupResult::New), |sequence| log.state.idempotence.check(sequence));
+        let result = sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core));
         let (txn, result) = match txn.transpose().and_then(|txn| Ok((txn, result?))) {
             Ok(checked) => checked,
             Err(error) => {
@@ -52,5 +54,18 @@ impl Publishing {
         }
         let entry = NewEntry::new(request.body.clone(), hints, None, txn, env.core);
         Ok(Some(AcceptedPublish { source, entry, is_conflict: false }))
+    }
+}
+
+/// A producer that has moved here without a switchover may have left batches behind. librdkafka would not survive their rejection.
+fn check_sequence(
+    batch: kafka::ProducerSequence,
+    log: &TopicLog,
+    core: &BrokerContext,
+) -> Result<DedupResult, BrokerError> {
+    let is_unplanned = || core.primary_record(log.name.namespace()).is_none_or(|record| record.step == 0);
+    match log.state.idempotence.check(batch) {
+        Err(_) if log.state.idempotence.continues_remote(batch) && is_unplanned() => Ok(DedupResult::New),
+        checked => checked,
     }
 }

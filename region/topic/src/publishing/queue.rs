@@ -18,10 +18,10 @@ mod overdue;
 
 use crate::TopicEnv;
 use crate::accounting::account::Account;
-use crate::log::TopicLog;
 use crate::log::dedup::{Chunk, Sequence};
 use crate::log::state::batch_index;
 use crate::log::state::{LastEntry, StoredEntry, sequence_of};
+use crate::log::{TopicLog, origin_offset};
 use crate::publishing::Publishing;
 use crate::publishing::queue::geo_durability::{ProducerResponse, ResponseKind};
 use crate::publishing::receipts::Receipts;
@@ -97,6 +97,7 @@ pub(crate) struct NewEntry {
     sequence: Option<OwnedSequence>,
     traced: Option<Box<Traced>>,
     txn: Option<TxnId>,
+    pub(super) origin_offset: Option<u64>,
 }
 
 impl NewEntry {
@@ -108,7 +109,16 @@ impl NewEntry {
         core: &BrokerContext,
     ) -> Self {
         let (batch_index, traced) = (batch_index(hints), Traced::find(core, hints, &body));
-        Self { format: hints.format, messages: hints.num_messages, body, batch_index, sequence, traced, txn }
+        Self {
+            format: hints.format,
+            messages: hints.num_messages,
+            body,
+            batch_index,
+            sequence,
+            traced,
+            txn,
+            origin_offset: None,
+        }
     }
 }
 
@@ -131,6 +141,7 @@ pub struct PendingEntry {
     batch_index: i32,
     sequence: Option<OwnedSequence>,
     idempotent: Option<ProducerSequence>,
+    origin_offset: Option<u64>,
     traced: Option<Box<Traced>>,
     txn: Option<TxnId>,
 }
@@ -255,9 +266,12 @@ impl PublishQueue {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), String> {
-        let NewEntry { format, messages, body, batch_index, sequence, traced, txn } = entry;
+        let NewEntry { format, messages, body, batch_index, sequence, traced, txn, origin_offset } = entry;
         let (bytes, idempotent) = (body.len() as u64, kafka::sequence_of(format, &body));
-        let sent = sequence.as_ref().and_then(OwnedSequence::sent_as);
+        let sent =
+            sequence.as_ref().and_then(OwnedSequence::sent_as).or_else(|| origin_offset.map(origin_offset::as_key));
+        self.next_index =
+            self.next_index.max(origin_offset.unwrap_or_else(|| origin_offset::lowest_own(log, env.core)));
         let (head, encoded) = self.head(env.now.wall_ms, (format, messages), origin, sent, txn);
         self.next_ctx += 1;
         let ctx = self.next_ctx;
@@ -277,7 +291,7 @@ impl PublishQueue {
             return Err(format!("the log rejected an entry: {refused}"));
         }
         (self.next_index, self.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
-        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, idempotent, traced, txn });
+        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, idempotent, origin_offset, traced, txn });
         self.pending.push_back(PendingPublish { source, bytes, stored, since: env.now.mono, on_close: None });
         Ok(())
     }
@@ -423,6 +437,7 @@ impl Publishing {
                 // Skip if deduplication was disabled meanwhile.
                 sequence: stored.sequence.as_ref().filter(|_| is_dedup_on).map(OwnedSequence::as_ref),
                 idempotent: stored.idempotent,
+                origin_offset: stored.origin_offset,
             };
             log.state.observe_stored(position, &now);
             if let Some(txns) = log.txns.if_used() {

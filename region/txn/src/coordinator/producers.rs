@@ -40,6 +40,13 @@ impl Producers {
         Ok(Self { ids })
     }
 
+    /// Aborts a namespace's open transactions, as an operator would (I3).
+    pub fn abort_open(&self, namespace: &base::NamespaceName, coordinator: &mut Coordinator) {
+        for (_, row) in self.ids.of_namespace(namespace).filter(|(_, row)| row.phase == Phase::Begun) {
+            apply_decision(&IdRow { phase: Phase::Initialized { by: None }, ..row.clone() }, coordinator);
+        }
+    }
+
     /// Returns the response, unless that follows as an effect of the coordinator.
     pub fn handle(&mut self, call: &ProducerCall, coordinator: &mut Coordinator, now: Now) -> Option<ProducerOutcome> {
         if let Err(error) = coordinator.check_backlog() {

@@ -2,10 +2,12 @@
 //!
 //! **Out of scope**  Storing and retrying (`policy_sync`); the field-by-field merge (`tenancy`).
 
+use api::offsets::{KAFKA_CONFIG_PREFIX, KAFKA_CONFIG_VERSION, KAFKA_TOPIC};
 use base::{NamespaceName, RegionName, TenantName, TopicName};
 use context::{BrokerContext, primary};
 use parity::Divergence;
 use serde::Serialize;
+use std::collections::BTreeMap;
 use tenancy::keys::Key;
 use tenancy::{PartitionedRecord, PolicyRecord, TenantInfo, TopicPolicyRecord};
 
@@ -105,11 +107,25 @@ fn merge_partitions(from: &RegionName, topic: &TopicName, value: &[u8], core: &B
         return Err(Divergence::Partitioning { partitioned: from, plain: &core.options.region_name }.explain(topic));
     }
     let ours = core.directory.partitioned(topic);
-    if ours.is_some_and(|ours| ours.partitions >= theirs.partitions) {
+    let mut properties = ours.map(|ours| ours.properties.clone()).unwrap_or_default(); // I3
+    if kafka_configs(&theirs.properties) > kafka_configs(&properties) {
+        properties.retain(|name, _| !is_kafka_config(name));
+        properties.extend(theirs.properties.clone().into_iter().filter(|(name, _)| is_kafka_config(name)));
+    } else if ours.is_some_and(|ours| ours.partitions >= theirs.partitions) {
         return Ok(None);
     }
-    let properties = ours.map(|ours| ours.properties.clone()).unwrap_or_default(); // I3
+    let partitions = theirs.partitions.max(ours.map_or(0, |ours| ours.partitions));
     let created_ms = ours.unwrap_or(&theirs).created_ms;
-    let merged = PartitionedRecord { partitions: theirs.partitions, created_ms, properties };
+    let merged = PartitionedRecord { partitions, created_ms, properties };
     serde_json::to_vec(&merged).map(Some).map_err(text_of)
+}
+
+fn is_kafka_config(property: &str) -> bool {
+    property.starts_with(KAFKA_CONFIG_PREFIX) || [KAFKA_TOPIC, KAFKA_CONFIG_VERSION].contains(&property)
+}
+
+/// The properties that Kafka clients have set, after their version; `None` if they have set none. The greater ones win.
+fn kafka_configs(properties: &BTreeMap<String, String>) -> Option<(u64, Vec<(&String, &String)>)> {
+    let version = properties.get(KAFKA_CONFIG_VERSION).or_else(|| properties.get(KAFKA_TOPIC))?.parse().unwrap_or(0);
+    Some((version, properties.iter().filter(|(name, _)| is_kafka_config(name)).collect()))
 }

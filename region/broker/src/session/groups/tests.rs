@@ -74,7 +74,7 @@ fn partition(topic: &str, index: i32) -> Partition {
 }
 
 fn commit(partitions: &[(&str, i32)], offset: i64) -> GroupOp {
-    let committed = CommittedOffset { offset, metadata: "m".repeat(4_000) };
+    let committed = CommittedOffset { offset, metadata: "m".repeat(4_000), ..CommittedOffset::default() };
     let offsets = partitions.iter().map(|(topic, index)| (partition(topic, *index), committed.clone())).collect();
     GroupOp::Commit { member: Member::default(), generation: -1, offsets }
 }

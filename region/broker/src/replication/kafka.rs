@@ -1,0 +1,101 @@
+//! What regions exchange for Kafka clients: the addresses of their nodes, and the frames of their group coordinators.
+//!
+//! Both travel as records that are never stored and that reach every node. Older versions ignore their keys.
+//!
+//! **Tests**  `chaos/live/python/kafka/regions.py`.
+
+use crate::router::TopicRouter;
+use api::group::coordinator_topic;
+use api::io::{BrokerEffect, ConnId};
+use api::nodes::{KAFKA_GROUPS_KEY, KAFKA_NODES_KEY, NodeAddresses};
+use base::{Mono, NamespaceName, RegionName};
+use bytes::Bytes;
+use context::BrokerContext;
+use context::outbox::Outbox;
+use membership::Owner;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use topic::call::TopicCall;
+use topic::group_host::peer_regions;
+use topic::log::replay::CreateTopic;
+use wire::region::RegionFrame;
+use wire::stored::EntryFormat;
+
+const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Serialize, Deserialize)]
+struct Announcement {
+    nodes: Vec<NodeAddresses>,
+    /// The host is detected, and may be unreachable for clients.
+    is_host_detected: bool,
+}
+
+/// Sends the addresses of this region's live nodes.
+#[derive(Debug, Default)]
+pub(crate) struct NodeAnnouncer {
+    due: Option<Mono>,
+}
+
+impl NodeAnnouncer {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.due
+    }
+
+    pub(crate) fn handle_region_up(&mut self, now: Mono, core: &BrokerContext) {
+        self.due = core.options.has_kafka_port().then_some(now);
+    }
+
+    pub(crate) fn on_deadline(
+        &mut self,
+        now: Mono,
+        nodes: fn(&BrokerContext) -> Vec<NodeAddresses>,
+        core: &BrokerContext,
+        out: &mut Outbox,
+    ) {
+        let Some(due) = self.due.as_mut().filter(|due| **due <= now) else { return };
+        *due = now + ANNOUNCE_INTERVAL;
+        if !core.is_gateway || core.check_format(EntryFormat::Kafka).is_err() {
+            return;
+        }
+        let announcement = Announcement { nodes: nodes(core), is_host_detected: core.keep_client_address };
+        let (writer, value) = (core.options.region, serde_json::to_vec(&announcement).ok().map(Bytes::from));
+        for to in core.regions_up.iter().cloned() {
+            let frame =
+                RegionFrame::Policy { key: KAFKA_NODES_KEY.to_owned(), version: 0, writer, value: value.clone() };
+            out.effect(BrokerEffect::Region { to, group: 0, frame });
+        }
+    }
+}
+
+pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut TopicRouter<'_>) {
+    if let Some(Ok(namespace)) = key.strip_prefix(KAFKA_GROUPS_KEY).map(NamespaceName::parse) {
+        pass_to_coordinator(&from, &namespace, value, router);
+    } else if key == KAFKA_NODES_KEY
+        && let Ok(Announcement { mut nodes, is_host_detected }) = serde_json::from_slice(&value)
+    {
+        if let Some(host) = registered_host(&from, router.core).filter(|_| is_host_detected) {
+            for address in nodes.iter_mut().flat_map(|node| [&mut node.kafka, &mut node.kafka_tls]).flatten() {
+                address.replace_range(..address.rfind(':').unwrap_or(0), &host);
+            }
+        }
+        router.core.kafka_regions.insert(from, nodes);
+    }
+}
+
+/// The host to which Pulsar clients are redirected.
+fn registered_host(region: &RegionName, core: &BrokerContext) -> Option<String> {
+    let urls = core.broker_urls(region, ConnId(0));
+    Some(urls.plain.or(urls.tls)?.split_once("://")?.1.rsplit_once(':')?.0.to_owned())
+}
+
+/// Every node but the coordinator's drops the frame.
+fn pass_to_coordinator(from: &RegionName, namespace: &NamespaceName, frame: Bytes, router: &mut TopicRouter<'_>) {
+    let from = router.core.region_number(from).filter(|from| peer_regions(namespace, router.core).contains(from));
+    let Some((from, topic)) = from.zip(coordinator_topic(namespace)) else { return };
+    if router.core.owner_of(&topic) == Owner::Unowned {
+        router.load_or_assign(&topic);
+    } else {
+        router.call(&topic, CreateTopic::IfAbsent { properties: BTreeMap::new() }, TopicCall::GroupSync(from, frame));
+    }
+}

@@ -1,0 +1,310 @@
+//! Replicates committed offsets to the coordinators of other regions, and hands the members over in a switchover (ADR 0029).
+//!
+//! A region that serves clients sends its changed rows, one batch at a time until it is confirmed. It sends all rows when it starts
+//! and once an hour, so nothing about a peer is stored. An offset keeps the region whose log it refers to; the later commit wins.
+//!
+//! **Invariants**
+//! - I1  a batch is confirmed only when it is durable.
+//! - I2  a standby region has no members. After a failover they join again, and so fetch translated offsets.
+//! - I3  a batch has about [`BATCH_BYTES`], and at most [`CHANGED_MAX`] keys wait for a region.
+//!
+//! **Tests**  `replication/tests.rs`.
+
+mod frame;
+#[cfg(test)]
+mod tests;
+
+use super::{Coordinator, read_groups};
+use crate::consumer::store::PREFIX as CONSUMERS;
+use crate::offsets::row_bytes;
+use crate::rows::{self, OffsetRow};
+use crate::{Catalog, Incarnation};
+use api::group::{GroupError, Partition};
+use base::{Mono, Now, RegionId};
+use frame::{Frame, Item};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use table::{Change, Version};
+
+const BATCH_BYTES: usize = 128 << 10;
+const CHANGED_MAX: usize = 100_000;
+/// The members of a larger group are not handed over, and join again.
+const MEMBERS_BYTES_MAX: usize = 1 << 20;
+const SEND_INTERVAL: Duration = Duration::from_millis(50);
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+const SWITCHOVER_RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// Also keeps other regions from expiring the offsets of a group that has members here.
+const RESEND_INTERVAL: Duration = Duration::from_secs(3_600);
+
+/// What a region does for the namespace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RegionRole {
+    /// Not known yet, after a start.
+    Unconfirmed,
+    /// It is the primary region, or there is none.
+    Serving,
+    /// It is the source of a switchover to this region.
+    Leaving(RegionId),
+    /// It is the target of a switchover.
+    Joining,
+    Standby,
+}
+
+#[derive(Debug, Default)]
+struct Peer {
+    /// The keys to send, each with the time of its change.
+    changed: BTreeMap<Vec<u8>, u64>,
+    /// Groups of which all offsets are to be sent.
+    unsent_groups: BTreeSet<String>,
+    in_flight: Option<(u64, Vec<u8>)>,
+    send_at: Mono,
+    resend_at: Mono,
+}
+
+impl Peer {
+    fn is_behind(&self) -> bool {
+        self.in_flight.is_some() || !self.changed.is_empty() || !self.unsent_groups.is_empty()
+    }
+}
+
+/// The replication of one [`Coordinator`].
+#[derive(Debug)]
+pub struct GroupReplication {
+    own: RegionId,
+    role: RegionRole,
+    peers: BTreeMap<RegionId, Peer>,
+    /// Starts with the coordinator's epoch, so that a confirmation for its predecessor matches no batch.
+    last_batch: u64,
+    /// The last batch of each region, until it is durable (I1).
+    received: BTreeMap<RegionId, (u64, Version)>,
+}
+
+impl GroupReplication {
+    pub fn new(own: RegionId, coordinator: &mut Coordinator) -> Self {
+        coordinator.table.watch(rows::OFFSETS);
+        let (role, last_batch) = (RegionRole::Unconfirmed, coordinator.ids.epoch << 16);
+        Self { own, role, peers: BTreeMap::new(), last_batch, received: BTreeMap::new() }
+    }
+
+    /// Applies the namespace's current state. `regions` are its other ones.
+    pub fn configure(&mut self, role: RegionRole, regions: &[RegionId], coordinator: &mut Coordinator, now: Now) {
+        let sends = matches!(role, RegionRole::Serving | RegionRole::Leaving(_));
+        self.peers.retain(|region, _| sends && regions.contains(region));
+        regions.iter().filter(|_| sends).for_each(|region| _ = self.peers.entry(*region).or_default());
+        match (std::mem::replace(&mut self.role, role), role) {
+            (before, _) if before == role => (),
+            (_, RegionRole::Standby) => {
+                coordinator.table.write(&[rows::GROUPS, CONSUMERS].map(Change::RemovePrefix)); // I2
+                reload(coordinator, now);
+            }
+            (_, RegionRole::Leaving(to)) => {
+                if let Some(peer) = self.peers.get_mut(&to) {
+                    peer.changed.extend(coordinator.table.rows(rows::GROUPS).map(|(key, _)| (key.to_vec(), 0)));
+                    peer.send_at = now.mono;
+                }
+            }
+            // The switchover was rolled back, so its target refuses a batch with members.
+            (RegionRole::Leaving(to), _) => _ = self.peers.entry(to).and_modify(|peer| *peer = Peer::default()),
+            (RegionRole::Joining, _) => reload(coordinator, now),
+            _ => (),
+        }
+    }
+
+    /// Whether the region lacks offsets, or the members in a switchover.
+    pub fn is_behind(&self, region: RegionId) -> bool {
+        self.peers.get(&region).is_some_and(Peer::is_behind)
+    }
+
+    /// Whether members may still commit here.
+    pub fn serves_members(&self, coordinator: &Coordinator) -> bool {
+        self.role == RegionRole::Serving && coordinator.groups.values().any(|slot| !slot.group.is_idle())
+    }
+
+    pub fn next_deadline(&self) -> Option<Mono> {
+        self.peers.values().map(|peer| if peer.is_behind() { peer.send_at } else { peer.resend_at }).min()
+    }
+
+    fn collect_changes(&mut self, coordinator: &mut Coordinator, now: Now) {
+        let changed = coordinator.table.take_changed();
+        for peer in self.peers.values_mut() {
+            if peer.changed.len() + changed.len() <= CHANGED_MAX {
+                peer.changed.extend(changed.iter().map(|key| (key.clone(), now.wall_ms)));
+            } else {
+                peer.unsent_groups.extend(changed.iter().filter_map(|key| rows::group_of(key)).map(str::to_owned));
+                if peer.unsent_groups.len() > CHANGED_MAX {
+                    peer.resend_at = now.mono; // I3
+                }
+            }
+            if peer.resend_at <= now.mono {
+                peer.resend_at = now.mono + RESEND_INTERVAL;
+                peer.unsent_groups = coordinator.groups.keys().cloned().collect();
+            }
+        }
+    }
+
+    /// The frames that are due. Any of them may be lost.
+    pub fn take_frames(
+        &mut self,
+        coordinator: &mut Coordinator,
+        catalog: &dyn Catalog,
+        now: Now,
+    ) -> Vec<(RegionId, Vec<u8>)> {
+        self.collect_changes(coordinator, now);
+        let durable = self.received.extract_if(.., |_, (_, version)| coordinator.table.is_durable(*version));
+        let mut frames: Vec<_> = durable.map(|(to, (batch, _))| (to, Frame::Confirm(batch).encode())).collect();
+        for (region, peer) in self.peers.iter_mut().filter(|(_, peer)| peer.is_behind() && peer.send_at <= now.mono) {
+            if peer.in_flight.is_none() {
+                self.last_batch = self.last_batch.wrapping_add(1);
+                let items = Export { own: self.own, to: *region, coordinator, catalog, now }.next_batch(peer);
+                peer.in_flight = Some((self.last_batch, Frame::Batch(self.last_batch, items).encode()));
+            }
+            let is_target = self.role == RegionRole::Leaving(*region);
+            peer.send_at = now.mono + if is_target { SWITCHOVER_RETRY_INTERVAL } else { RETRY_INTERVAL };
+            frames.extend(peer.in_flight.iter().map(|(_, frame)| (*region, frame.clone())));
+        }
+        frames
+    }
+
+    pub fn handle_frame(
+        &mut self,
+        (from, frame): (RegionId, &[u8]),
+        coordinator: &mut Coordinator,
+        catalog: &dyn Catalog,
+        now: Now,
+    ) {
+        self.collect_changes(coordinator, now);
+        let has_members = |items: &[Item]| items.iter().any(|item| !item.key.starts_with(rows::OFFSETS));
+        match Frame::decode(frame) {
+            Some(Frame::Confirm(batch)) => {
+                if let Some(peer) = self.peers.get_mut(&from)
+                    && let Some((_, sent)) = peer.in_flight.take_if(|(sent, _)| *sent == batch)
+                {
+                    let can_wait = self.role == RegionRole::Serving && sent.len() < BATCH_BYTES / 2;
+                    peer.send_at = if can_wait { now.mono + SEND_INTERVAL } else { now.mono };
+                }
+            }
+            Some(Frame::Batch(batch, items)) if self.role == RegionRole::Joining || !has_members(&items) => {
+                let (offsets, members): (Vec<_>, _) =
+                    items.iter().partition(|item| item.key.starts_with(rows::OFFSETS));
+                for item in offsets {
+                    self.import(item, coordinator, catalog, now);
+                }
+                // They are not sent on.
+                coordinator.table.take_changed();
+                let members: Vec<_> = members.into_iter().filter_map(member_change).collect();
+                let version = coordinator.table.write(&members);
+                // A repeated batch must not postpone its confirmation.
+                if self.received.get(&from).is_none_or(|(known, _)| *known != batch) {
+                    self.received.insert(from, (batch, version));
+                }
+            }
+            Some(Frame::Batch(..)) | None => (),
+        }
+    }
+
+    fn import(&self, item: &Item, coordinator: &mut Coordinator, catalog: &dyn Catalog, now: Now) {
+        let Item { key, value, time_ms } = item;
+        let Some((name, partition)) = rows::group_of(key).zip(rows::partition_of(key)) else { return };
+        let (mut slot, step) = coordinator.take(name, now);
+        let stored = coordinator.table.get(key);
+        let old_bytes = stored.map_or(0, |old| row_bytes(key, old));
+        let order = |row: &OffsetRow| (row.committed_ms, row.committed.offset);
+        let old = stored.and_then(OffsetRow::decode).as_ref().map(order);
+        if let Some(mut row) = OffsetRow::decode(value) {
+            // The topic's record may still be on its way.
+            row.incarnation = catalog.incarnation(&partition).unwrap_or(Incarnation { log: 0, ..row.incarnation });
+            row.committed.region.take_if(|region| *region == self.own);
+            let value = row.encode();
+            if old < Some(order(&row)) && row_bytes(key, &value) <= old_bytes + step.room {
+                slot.offset_bytes = slot.offset_bytes + row_bytes(key, &value) - old_bytes;
+                coordinator.table.write(&[Change::Put(key, &value)]);
+            }
+            slot.group.used_ms = slot.group.used_ms.max(*time_ms);
+        } else if self.role != RegionRole::Serving || (slot.group.is_idle() && old <= Some((*time_ms, i64::MAX))) {
+            slot.offset_bytes -= old_bytes;
+            coordinator.table.write(&[Change::Remove(key)]);
+        }
+        coordinator.finish(name.to_owned(), slot, step);
+    }
+}
+
+fn member_change(item: &Item) -> Option<Change<'_>> {
+    let is_known = [rows::GROUPS, CONSUMERS].iter().any(|prefix| item.key.starts_with(prefix));
+    is_known.then(|| {
+        if item.value.is_empty() { Change::RemovePrefix(&item.key) } else { Change::Put(&item.key, &item.value) }
+    })
+}
+
+/// Replaces the groups in memory with those of the table, with new sessions.
+fn reload(coordinator: &mut Coordinator, now: Now) {
+    let version = coordinator.table.write(&[]);
+    let Some(stored) = read_groups(&mut coordinator.table, version, now) else { return };
+    let old = std::mem::take(&mut coordinator.groups);
+    let waiting = old.values().flat_map(|slot| slot.group.members.values()).filter_map(|member| member.waiting);
+    coordinator.responses.extend(waiting.map(|to| (to, Err(GroupError::NotCoordinator))));
+    (coordinator.bytes, coordinator.timers) = (0, BTreeSet::new());
+    for (name, mut slot) in stored {
+        // It may have members elsewhere, so its offsets must not expire before the next resend.
+        slot.group.used_ms = now.wall_ms;
+        coordinator.keep(name, slot, now);
+    }
+}
+
+/// Reads rows for another region.
+struct Export<'a> {
+    own: RegionId,
+    to: RegionId,
+    coordinator: &'a Coordinator,
+    catalog: &'a dyn Catalog,
+    now: Now,
+}
+
+impl Export<'_> {
+    fn next_batch(&self, peer: &mut Peer) -> Vec<Item> {
+        let (mut items, mut bytes) = (Vec::new(), 0);
+        while bytes < BATCH_BYTES {
+            if let Some((key, changed_ms)) = peer.changed.pop_first() {
+                let before = items.len();
+                match rows::partition_of(&key) {
+                    Some(partition) => items.extend(self.offset(&key, &partition, changed_ms)),
+                    None => items.extend(self.members(&key).into_iter().flatten()),
+                }
+                bytes += key.len() + size(&items[before..]);
+            } else if let Some(group) = peer.unsent_groups.pop_first() {
+                let prefix = rows::key(rows::OFFSETS, &group);
+                peer.changed.extend(self.coordinator.table.rows(&prefix).map(|(key, _)| (key.to_vec(), 0)));
+            } else {
+                break;
+            }
+        }
+        items
+    }
+
+    fn offset(&self, key: &[u8], partition: &Partition, changed_ms: u64) -> Option<Item> {
+        if !self.catalog.is_replicated(partition, self.to) {
+            return None;
+        }
+        let Some(value) = self.coordinator.table.get(key) else {
+            return Some(Item { key: key.to_vec(), value: Vec::new(), time_ms: changed_ms });
+        };
+        let current = self.catalog.incarnation(partition)?;
+        let mut row = OffsetRow::decode(value).filter(|row| current.continues(row.incarnation))?;
+        row.committed.region.get_or_insert(self.own);
+        let group = &self.coordinator.groups.get(rows::group_of(key)?)?.group;
+        let time_ms = if group.is_idle() { group.used_ms } else { self.now.wall_ms };
+        Some(Item { key: key.to_vec(), value: row.encode(), time_ms })
+    }
+
+    /// All rows of a group's members, so that they are stored together.
+    fn members(&self, key: &[u8]) -> Option<Vec<Item>> {
+        let (table, consumers) = (&self.coordinator.table, rows::key(CONSUMERS, rows::group_of(key)?));
+        let all = [(key, table.get(key)?), (&consumers, &[])].into_iter().chain(table.rows(&consumers));
+        let items: Vec<_> =
+            all.map(|(key, value)| Item { key: key.to_vec(), value: value.to_vec(), time_ms: 0 }).collect();
+        (size(&items) <= MEMBERS_BYTES_MAX).then_some(items)
+    }
+}
+
+fn size(items: &[Item]) -> usize {
+    items.iter().map(|item| item.key.len() + item.value.len()).sum()
+}

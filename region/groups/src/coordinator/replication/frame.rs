@@ -1,0 +1,52 @@
+//! The frames between the coordinators of two regions: a kind, a batch number, and the items of a batch.
+
+use crate::rows::{put, take};
+use bytes::{Buf, BufMut};
+
+const BATCH: u8 = 1;
+const CONFIRM: u8 = 2;
+
+/// A row of the table.
+pub(super) struct Item {
+    pub key: Vec<u8>,
+    /// Empty if the row is deleted.
+    pub value: Vec<u8>,
+    /// When an offset was deleted, or else when its group was last in use.
+    pub time_ms: u64,
+}
+
+pub(super) enum Frame {
+    Batch(u64, Vec<Item>),
+    Confirm(u64),
+}
+
+impl Frame {
+    pub(super) fn encode(&self) -> Vec<u8> {
+        let (kind, batch, items) = match self {
+            Self::Batch(batch, items) => (BATCH, batch, &items[..]),
+            Self::Confirm(batch) => (CONFIRM, batch, &[][..]),
+        };
+        let mut out = vec![kind];
+        out.put_u64(*batch);
+        for item in items {
+            put(&mut out, &item.key);
+            put(&mut out, &item.value);
+            out.put_u64(item.time_ms);
+        }
+        out
+    }
+
+    /// `None` if it is truncated or of an unknown kind.
+    pub(super) fn decode(mut input: &[u8]) -> Option<Self> {
+        let (kind, batch, mut items) = (input.try_get_u8().ok()?, input.try_get_u64().ok()?, Vec::new());
+        while !input.is_empty() {
+            let (key, value) = (take(&mut input)?.to_vec(), take(&mut input)?.to_vec());
+            items.push(Item { key, value, time_ms: input.try_get_u64().ok()? });
+        }
+        match kind {
+            BATCH => Some(Self::Batch(batch, items)),
+            CONFIRM => Some(Self::Confirm(batch)),
+            _ => None,
+        }
+    }
+}

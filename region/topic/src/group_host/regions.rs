@@ -1,0 +1,64 @@
+//! Connects the replication of a namespace's groups to its primary record and to the other regions.
+
+use super::Namespace;
+use crate::TopicEnv;
+use api::io::BrokerEffect;
+use api::nodes::KAFKA_GROUPS_KEY;
+use base::{NamespaceName, RegionId, RegionName};
+use context::BrokerContext;
+use context::primary::Routing;
+use groups::{Coordinator, GroupReplication, RegionRole};
+use wire::region::RegionFrame;
+
+pub(super) fn role(namespace: &NamespaceName, core: &BrokerContext) -> RegionRole {
+    let own = &core.options.region_name;
+    match core.consumer_routing(namespace) {
+        Routing::Local => RegionRole::Serving,
+        Routing::Unconfirmed => RegionRole::Unconfirmed,
+        Routing::Switchover(from, to) if from == own => {
+            to.and_then(|to| core.region_number(to)).map_or(RegionRole::Unconfirmed, RegionRole::Leaving)
+        }
+        Routing::Switchover(_, to) if to == Some(own) => RegionRole::Joining,
+        Routing::Switchover(..) | Routing::Remote(_) => RegionRole::Standby,
+    }
+}
+
+/// The namespace's other regions.
+pub fn peer_regions(namespace: &NamespaceName, core: &BrokerContext) -> Vec<RegionId> {
+    let own = &core.options.region_name;
+    let all = core.directory.namespace(namespace).map(|policies| &policies.replication_clusters);
+    let others = all.filter(|all| all.contains(own)).into_iter().flatten().filter(|region| *region != own);
+    others.filter_map(|region| core.region_number(region)).collect()
+}
+
+/// A region of an older version, or without a Kafka port, has announced no nodes and gets no groups.
+fn kafka_region(region: RegionId, core: &BrokerContext) -> Option<&RegionName> {
+    core.region_names.get(&region).filter(|name| core.kafka_regions.contains_key(*name))
+}
+
+/// The region that a switchover from here must wait for.
+pub(super) fn switchover_target(namespace: &NamespaceName, core: &BrokerContext) -> Option<RegionId> {
+    let RegionRole::Leaving(to) = role(namespace, core) else { return None };
+    kafka_region(to, core).map(|_| to)
+}
+
+/// Applies the region's role, handles a frame if there is one, and sends those that are due.
+pub(super) fn exchange(
+    (replication, coordinator): (&mut GroupReplication, &mut Coordinator),
+    name: &NamespaceName,
+    received: Option<(RegionId, &[u8])>,
+    env: &mut TopicEnv<'_>,
+) {
+    let (core, catalog) = (env.core, Namespace { name, caller: None, core: env.core });
+    replication.configure(role(name, core), &peer_regions(name, core), coordinator, env.now);
+    if let Some(frame) = received {
+        replication.handle_frame(frame, coordinator, &catalog, env.now);
+    }
+    for (region, frame) in replication.take_frames(coordinator, &catalog, env.now) {
+        if let Some(to) = kafka_region(region, core).filter(|to| core.is_region_up(to)).cloned() {
+            let (key, writer) = (format!("{KAFKA_GROUPS_KEY}{name}"), core.options.region);
+            let frame = RegionFrame::Policy { key, version: 0, writer, value: Some(frame.into()) };
+            env.out.effect(BrokerEffect::Region { to, group: 0, frame });
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! The offset that a replicated entry has in its origin region.
+//!
+//! The head stores it as a deduplication key without a producer. No version reads the key of a replicated entry for anything else,
+//! so older versions store, skip and pass on such a head.
+
+use crate::log::TopicLog;
+use context::BrokerContext;
+use tenancy::Publishers;
+use wire::stored::{DedupKey, StoredHead};
+
+pub(crate) fn as_key(offset: u64) -> DedupKey<'static> {
+    DedupKey { highest_sequence_id: offset, producer: "" }
+}
+
+/// Of the entry's first message, from its head in any region; `None` if a region without a Kafka port has replicated it.
+pub(crate) fn of_head(head: &[u8]) -> Option<u64> {
+    match StoredHead::decode_with_dedup_key(head).ok()? {
+        (head @ StoredHead { origin: None, .. }, _) => Some(head.first_index()),
+        (_, key) => key.filter(|key| key.producer.is_empty()).map(|key| key.highest_sequence_id),
+    }
+}
+
+/// The lowest offset for a message that is published here. The only writer skips the offsets that a former one has used up.
+pub(crate) fn lowest_own(log: &TopicLog, core: &BrokerContext) -> u64 {
+    let end = log.state.offsets.as_ref().map_or(0, |map| map.remote_end());
+    let is_only_writer =
+        || core.primary_record(log.name.namespace()).is_some_and(|record| record.publishers == Publishers::Home);
+    if end > log.state.next_index && is_only_writer() { end } else { 0 }
+}
