@@ -141,3 +141,33 @@ fn metadata_is_returned_and_not_needed_for_a_lookup() {
     region.call(Endpoint::Register, "s", &json!({ "schema": "\"int\"", "metadata": metadata })).unwrap();
     assert_eq!(region.call(Endpoint::Lookup, "s", &json!({ "schema": "\"int\"" })).unwrap()["metadata"], metadata);
 }
+
+/// What a successful request about `t-value` does to a topic with this schema from a Pulsar client.
+fn topic_change(existing: &Value, endpoint: Endpoint, schema: &Value) -> Option<Schema> {
+    let (schema_data, kind) = (Bytes::from(existing.to_string()), wire::pulsar::schema::Type::Avro);
+    let topic = TopicSchemas {
+        adoptable: vec![("0@0".to_owned(), schema_data.clone())],
+        strategy: tenancy::SchemaCompatibility::Backward,
+        latest: Some(Schema { schema_data, r#type: kind as i32, ..Schema::default() }),
+    };
+    let body = json!({ "schema": schema.to_string() }).to_string().into();
+    let request = Request { endpoint, subject: "t-value".into(), body, ..Request::default() };
+    let outcome = handle(&Snapshot { records: Vec::new(), topic: Some(topic) }, &request);
+    outcome.response.unwrap();
+    outcome.topic_schema
+}
+
+#[test]
+fn only_a_subject_without_versions_deletes_the_topic_schema() {
+    let existing = json!({ "type": "record", "name": "R", "fields": [] });
+    assert_eq!(topic_change(&existing, Endpoint::Register, &json!(["null", existing])), None);
+    assert_eq!(topic_change(&existing, Endpoint::DeleteSubject, &Value::Null), Some(Schema::default()));
+}
+
+#[test]
+fn a_topic_schema_that_was_not_adopted_is_not_replaced() {
+    let named = |name| json!({ "type": "record", "name": name, "fields": [{ "name": "a", "type": "int" }] });
+    let next = json!({ "type": "record", "name": "R", "fields": [] });
+    assert!(is_from_registry(&topic_change(&named("R"), Endpoint::Register, &next).unwrap()));
+    assert_eq!(topic_change(&named("a-b"), Endpoint::Register, &next), None);
+}

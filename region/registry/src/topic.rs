@@ -25,7 +25,7 @@ pub struct TopicSchemas {
     /// The [adoptable](is_adoptable) definitions, oldest first, each with a key that a later registration does not repeat.
     pub adoptable: Vec<(String, Bytes)>,
     pub strategy: Strategy,
-    pub is_empty: bool,
+    pub latest: Option<Schema>,
 }
 
 pub fn is_from_registry(schema: &Schema) -> bool {
@@ -48,12 +48,10 @@ impl TopicSchemas {
             Strategy::AlwaysCompatible => (LEVEL, "NONE"),
             other => (LEVEL, LEVELS.into_iter().find(|level| json!(other) == *level).unwrap_or("FULL")),
         }]);
-        let before = registry
-            .setting(Setting::Adopted, subject)
-            .and_then(|values| values.get(SOURCES)?.as_str().map(str::to_owned));
+        let before = adopted_keys(registry, subject);
         let (mut sources, was_empty) = (Vec::<&str>::new(), registry.versions(subject, false).is_empty());
         for (key, text) in &self.adoptable {
-            let is_new = !before.iter().flat_map(|keys| keys.split(' ')).any(|source| source == key);
+            let is_new = !before.split(' ').any(|source| source == key);
             if is_new && registry.appended.iter().map(Bytes::len).sum::<usize>() > ADOPTED_BYTES_MAX {
                 continue;
             }
@@ -77,16 +75,34 @@ impl TopicSchemas {
         );
     }
 
-    /// The subject's latest version as a topic schema, or a deletion if there is none that Pulsar can express.
-    pub(crate) fn next_version(&self, registry: &Registry, subject: &str) -> Option<Schema> {
-        let latest = registry.versions(subject, false).pop().and_then(|version| {
-            let (kind, data) = registry.parse(&version.definition).ok()?.for_pulsar();
-            let properties = vec![KeyValue { key: ID_PROPERTY.to_owned(), value: version.id.to_string() }];
-            let (name, fits) =
-                (subject.strip_suffix("-value")?.to_owned(), json!(data).to_string().len() <= SCHEMA_BYTES_MAX);
-            let schema = Schema { name, schema_data: data.into(), r#type: kind as i32, properties };
-            (fits && schemas::validate(&schema).is_ok()).then_some(schema)
-        });
-        latest.or_else(|| (!self.is_empty).then(Schema::default))
+    /// Whether the subject knows the topic's latest schema, so that registrations are checked against it.
+    fn is_latest_adopted(&self, registry: &Registry, subject: &str) -> bool {
+        let latest = self.adoptable.last().filter(|_| self.latest.as_ref().is_some_and(is_adoptable));
+        latest.is_none_or(|(key, text)| {
+            adopted_keys(registry, subject).split(' ').any(|source| source == key)
+                && Submission::avro(String::from_utf8_lossy(text).into()).define(registry, false).is_ok()
+        })
     }
+
+    /// The subject's latest version as a topic schema, or a deletion if it has no versions. `None` leaves the topic alone.
+    pub(crate) fn next_version(&self, registry: &Registry, subject: &str) -> Option<Schema> {
+        if !self.is_latest_adopted(registry, subject) {
+            return None;
+        }
+        let Some(version) = registry.versions(subject, false).pop() else {
+            return self.latest.is_some().then(Schema::default);
+        };
+        let (kind, data) = registry.parse(&version.definition).ok()?.for_pulsar();
+        let properties = vec![KeyValue { key: ID_PROPERTY.to_owned(), value: version.id.to_string() }];
+        let (name, fits) =
+            (subject.strip_suffix("-value")?.to_owned(), json!(data).to_string().len() <= SCHEMA_BYTES_MAX);
+        let schema = Schema { name, schema_data: data.into(), r#type: kind as i32, properties };
+        (fits && schemas::validate(&schema).is_ok()).then_some(schema)
+    }
+}
+
+/// The keys of the topic's schemas that the subject has seen, separated by spaces.
+fn adopted_keys(registry: &Registry, subject: &str) -> String {
+    let values = registry.setting(Setting::Adopted, subject);
+    values.and_then(|values| values.get(SOURCES)?.as_str().map(str::to_owned)).unwrap_or_default()
 }

@@ -157,6 +157,15 @@ def pulsar_clients_share_the_schema(server):
     assert server.ask("GET", f"/admin/v2/schemas/{ACME}/shared/schema")[0] == 404
 
 
+def disabled_auto_update_keeps_the_topic_schema(server):
+    policy = f"/admin/v2/namespaces/{ACME}/isAllowAutoUpdateSchema"
+    server.http("POST", policy, False)
+    for schema in (avro(ID), avro(ID, NOTE)):
+        boss(server).register_schema("fixed-value", schema)
+        assert json.loads(topic_schema(server, "fixed")["data"])["fields"] == [ID]
+    server.http("POST", policy, True)
+
+
 def logins_and_permissions(server):
     server.http("PUT", f"/admin/v2/persistent/{ACME}/own")
     server.http("POST", f"/admin/v2/persistent/{ACME}/own/permissions/carol", ["produce"])
@@ -190,4 +199,5 @@ def limits(server):
 if __name__ == "__main__":
     node = PasswordServer(sys.argv[1])
     checks = [versions_config_and_deletion, avro_serializer, json_serializer, protobuf_serializer]
-    run_checks([*checks, pulsar_clients_share_the_schema, logins_and_permissions, limits], [node], node)
+    checks += [pulsar_clients_share_the_schema, disabled_auto_update_keeps_the_topic_schema]
+    run_checks([*checks, logins_and_permissions, limits], [node], node)

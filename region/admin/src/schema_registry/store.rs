@@ -128,10 +128,15 @@ impl Store {
     }
 }
 
-/// `None` if Pulsar clients use a type of schema that the registry lacks: the subject then leaves the topic alone.
+/// `None` if Pulsar clients use a type of schema that the registry lacks, or if clients may not update the schema: the subject
+/// then leaves the topic alone.
 fn topic_schemas(core: &BrokerContext, topic: &TopicName) -> Option<TopicSchemas> {
     let latest = core.schemas.latest(topic).map(|stored| &stored.schema);
     if latest.is_some_and(|schema| !registry::is_adoptable(schema) && !registry::is_from_registry(schema)) {
+        return None;
+    }
+    let policies = core.directory.effective(topic)?;
+    if latest.is_some() && !policies.allow_auto_update_schema {
         return None;
     }
     let newest = core.schemas.versions(topic).unwrap_or(&NO_VERSIONS).values().rev().take(ADOPTED_MAX);
@@ -142,9 +147,5 @@ fn topic_schemas(core: &BrokerContext, topic: &TopicName) -> Option<TopicSchemas
     };
     let mut adoptable: Vec<_> = adoptable.map(keyed).collect();
     adoptable.reverse();
-    Some(TopicSchemas {
-        adoptable,
-        strategy: core.directory.effective(topic)?.schema_compatibility,
-        is_empty: latest.is_none(),
-    })
+    Some(TopicSchemas { adoptable, strategy: policies.schema_compatibility, latest: latest.cloned() })
 }

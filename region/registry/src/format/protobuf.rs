@@ -1,6 +1,7 @@
 //! Protobuf, given as the text of a `.proto` file or as a Base64-encoded `FileDescriptorProto`.
 
 mod compatibility;
+mod expansion;
 mod link;
 mod print;
 
@@ -13,6 +14,8 @@ use serde_json::json;
 
 /// The file name of a schema that is not imported.
 const ROOT_NAME: &str = "default";
+/// What the parser may copy for a schema and its imports.
+const COPIED_BYTES_MAX: usize = 256 << 10;
 
 pub(super) struct Protobuf {
     file: FileDescriptorProto,
@@ -40,6 +43,13 @@ fn parse(name: &str, text: &str) -> Result<FileDescriptorProto, String> {
 
 impl Protobuf {
     pub(super) fn new(text: &str, imports: &[Source<'_>]) -> Result<Self, String> {
+        let texts = imports.iter().map(|import| import.text).chain([text]);
+        if texts.map(expansion::copied_bytes).fold(0, usize::saturating_add) > COPIED_BYTES_MAX {
+            return Err(format!(
+                "its `extensions` and `extend` statements, with those of its imports, repeat more than {COPIED_BYTES_MAX} \
+                 bytes of options and names; use fewer ranges or fields"
+            ));
+        }
         let mut file = parse(ROOT_NAME, text)?;
         let mut imports =
             imports.iter().map(|import| parse(import.name, import.text)).collect::<Result<Vec<_>, _>>()?;

@@ -163,3 +163,34 @@ fn a_damaged_schema_is_refused_or_reads_itself() {
         }
     }
 }
+
+/// Repeats 1 KiB of options.
+fn extension_ranges(message: &str, copies: usize) -> String {
+    let ranges = (1..=copies).map(|number| number.to_string()).collect::<Vec<_>>().join(",");
+    let options = r#"[(a) = { b: ';\'}"'; ] }, (c) = "\\" /** "; **/"#;
+    format!("message {message} {{ message N {{}} // it's\n extensions {ranges}, 999 to max {options:1023}]; }}")
+}
+
+#[test]
+fn what_the_protobuf_parser_copies_is_limited() {
+    let is_over = |text: &str, imports: &[Source<'_>]| {
+        Parsed::new(Format::Protobuf, text, imports).is_err_and(|error| error.contains("repeat more than"))
+    };
+    parse(Format::Protobuf, &extension_ranges("M", 256));
+    assert!(is_over(&extension_ranges("M", 257), &[]));
+    assert!(is_over(&extension_ranges("M", 128), &[Source { name: "i", text: &extension_ranges("I", 129) }]));
+
+    let extend = |count: usize| {
+        let fields: Vec<_> = (1..=count).map(|number| format!("optional group G{number} = {number} {{}}")).collect();
+        format!("message {0} {{ extensions 1 to max; }} extend {0} {{ {1} }}", "M".repeat(254), fields.concat())
+    };
+    parse(Format::Protobuf, &extend(1024));
+    assert!(is_over(&extend(1025), &[]));
+}
+
+#[test]
+fn mentions_of_extensions_copy_nothing() {
+    let text = format!("; extensions {}1 to 2 [a = {}];", "1,".repeat(600), "b".repeat(600));
+    let fields = format!("optional string extensions = 1 [default = '{text}']; optional M extend = 2;");
+    parse(Format::Protobuf, &format!("/* {text} */ message M {{ // {text}\n {fields} }}"));
+}
