@@ -6,8 +6,8 @@
 //! - I1  a partition's batches reach its topic in the order of their requests.
 //! - I2  every batch gets exactly one outcome: the topic responds in order, or closes the producer.
 //! - I3  one step decompresses at most one batch, so a request full of small bombs does not hold its thread.
-//! - I4  if a new producer's first batch is lost with its partition, the batches in flight behind it fail too. The topic accepts
-//!   any sequence from an unknown producer, so they would overtake the retry.
+//! - I4  if a producer's first batch here is lost with its partition, the batches in flight behind it fail too. The topic accepts
+//!   any sequence from an unknown producer, and a gap from one that has failed over, so they would overtake the retry.
 //! - I5  from version 12, the first batch of a transaction waits until its partition is added, and so do the batches behind it.
 
 use crate::errors::{self, Error};
@@ -79,8 +79,8 @@ struct Producer {
     /// The epoch of the last addition. Each transaction has its own.
     added_for: Option<ProducerEpoch>,
     slots: VecDeque<Slot>,
-    /// The last slot of a batch with sequence number 0.
-    first_batch: Option<Slot>,
+    /// The slot and sequence number of the first idempotent batch, or of the last one that restarted at 0.
+    first_batch: Option<(Slot, u32)>,
 }
 
 impl Producer {
@@ -107,8 +107,8 @@ pub(crate) struct Producers {
     ids: BTreeMap<String, BTreeMap<i32, u64>>,
     by_id: BTreeMap<u64, Producer>,
     pending: VecDeque<Pending>,
-    /// How many more batches of a partition fail unless they start a sequence (I4).
-    blocked: BTreeMap<(String, i32), u8>,
+    /// The sequence number of a partition's lost first batch, and how many more batches behind it fail (I4).
+    blocked: BTreeMap<(String, i32), (u32, u8)>,
     /// The rest of the newest request.
     unchecked: VecDeque<Unchecked>,
     /// The number of the first pending request.
@@ -194,8 +194,11 @@ impl Producers {
             return false;
         }
         let key = (topic.to_owned(), index);
-        let Some(left) = self.blocked.remove(&key).filter(|_| first_sequence(batch) > Some(0)) else { return false };
-        self.blocked.extend((left > 1).then_some((key, left - 1)));
+        let Some((lost, left)) = self.blocked.remove(&key).filter(|(lost, _)| first_sequence(batch) > Some(*lost))
+        else {
+            return false;
+        };
+        self.blocked.extend((left > 1).then_some((key, (lost, left - 1))));
         true
     }
 
@@ -230,8 +233,10 @@ impl Producers {
     fn publish(&mut self, id: u64, batch: Checked, slot: Slot, out: &mut Output) {
         let Some(producer) = self.by_id.get_mut(&id) else { return };
         producer.slots.push_back(slot);
-        if first_sequence(&batch.body) == Some(0) {
-            producer.first_batch = Some(slot);
+        if let Some(sequence) = first_sequence(&batch.body)
+            && (sequence == 0 || producer.first_batch.is_none())
+        {
+            producer.first_batch = Some((slot, sequence));
         }
         producer.unsent.push_back(batch); // I1
         producer.flush(id, &mut self.tasks, out);
@@ -274,11 +279,14 @@ impl Producers {
         if self.ids.get_mut(&topic).is_some_and(|ids| ids.remove(&index).is_some() && ids.is_empty()) {
             self.ids.remove(&topic);
         }
-        if error.kind.is_retriable() && first_batch.is_some_and(|first| slots.contains(&first)) {
+        if error.kind.is_retriable()
+            && let Some((first, sequence)) = first_batch
+            && slots.contains(&first)
+        {
             if self.blocked.len() >= HANDLES_MAX {
                 self.blocked.pop_first();
             }
-            self.blocked.insert((topic, index), FOLLOWERS_MAX); // I4
+            self.blocked.insert((topic, index), (sequence, FOLLOWERS_MAX)); // I4
         }
         let outcome = Err(error);
         slots.into_iter().for_each(|slot| self.complete(slot, &outcome)); // I2

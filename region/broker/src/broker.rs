@@ -209,7 +209,7 @@ impl Broker {
         for namespace in self.primaries.take_timed_out(now.mono, &mut self.core) {
             self.apply_primary(now, &namespace);
         }
-        self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &self.core, &mut self.out);
+        self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &mut self.core, &mut self.out);
         self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
         self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
         let router = &mut router!(self, now);

@@ -313,6 +313,11 @@ impl BrokerContext {
         ))
     }
 
+    /// Whether this node has a Kafka port, and every node of the region can read Kafka's data.
+    pub fn serves_kafka(&self) -> bool {
+        self.options.has_kafka_port() && self.entry_formats().contains(EntryFormat::Kafka)
+    }
+
     /// Whether entries of clients are refused for lack of space.
     pub fn is_log_full(&self) -> bool {
         self.log_full

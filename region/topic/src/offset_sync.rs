@@ -1,12 +1,12 @@
 //! Exchanges the layout of a topic's offsets with other regions, and translates their offsets (`cursors::OffsetMap`).
 //!
 //! A report is an `AckSyncReply` frame, whose unknown contents older versions ignore. It replaces the previous one, and is repeated
-//! on every new link. Only nodes with a Kafka port report.
+//! on every new link. Only topics that track origin offsets report.
 //!
 //! **Tests**  `chaos/live/python/kafka/regions.py`.
 
 use crate::TopicEnv;
-use crate::log::TopicLog;
+use crate::log::{TopicLog, origin_offset};
 use crate::replication::links::{Links, send};
 use api::leader_epoch::{self, LeaderEpochs};
 use base::lazy_box::LazyBox;
@@ -54,7 +54,7 @@ impl OffsetSync {
     }
 
     pub(crate) fn settle(&mut self, log: &mut TopicLog, links: &Links, env: &mut TopicEnv<'_>) {
-        if log.settings.remote_regions.is_empty() || !env.core.options.has_kafka_port() {
+        if log.settings.remote_regions.is_empty() || !origin_offset::is_tracked(log, env.core) {
             return self.0 = LazyBox::default();
         }
         let (state, end) = (&mut *self.0, log.state.track_offsets().layout().end());

@@ -207,7 +207,7 @@ impl Publishing {
         notice_delay(&hints, log, env);
         let sequence = self.track_replicated(&hints, &data.body, log);
         let mut entry = NewEntry::new(data.body.clone(), &hints, sequence, None, env.core);
-        if hints.format == entry::EntryFormat::Kafka || env.core.options.has_kafka_port() {
+        if hints.format == entry::EntryFormat::Kafka || crate::log::origin_offset::is_tracked(log, env.core) {
             entry.origin_offset = crate::log::origin_offset::of_head(&data.head);
         }
         self.queue.append(Source::Link, Some(origin), entry, log, env).map(|()| true)

@@ -46,6 +46,14 @@ impl Directory {
         self.topics.get(namespace).is_some_and(|topics| !topics.kafka.is_empty())
     }
 
+    /// Whether the namespace has a topic with [`KAFKA_TOPIC`], or a group coordinator.
+    pub fn uses_kafka(&self, namespace: &NamespaceName) -> bool {
+        let topics = self.topics.get(namespace);
+        topics.is_some_and(|topics| {
+            !topics.kafka.is_empty() || topics.persistent.contains_key(TopicName::GROUP_COORDINATOR)
+        })
+    }
+
     /// Whether the topic or its partitioned topic has [`KAFKA_TOPIC`].
     pub fn is_kafka_topic(&self, topic: &TopicName) -> bool {
         topic.is_persistent()

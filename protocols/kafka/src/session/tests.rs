@@ -237,15 +237,18 @@ fn pipelined_requests_are_answered_in_order_also_when_a_producer_is_closed() {
 #[test]
 fn a_batch_does_not_overtake_the_lost_first_batch_of_its_producer() {
     let numbered = |first| produce_as(0, Some(ProducerSequence { producer_id: 7, epoch: 0, first, records: 1 }));
-    let mut session = active();
-    let effects = send(&mut session, &numbered(0));
-    let producer_id = open_producer(&mut session, &effects);
-    event(&mut session, ClientEvent::ProducerClosed { producer_id });
-    assert_eq!(receipts(&send(&mut session, &numbered(1))), [(0, Code::NotLeaderOrFollower.code(), -1)]);
-    let effects = send(&mut session, &numbered(0));
-    open_producer(&mut session, &effects);
-    let effects = send(&mut session, &numbered(1));
-    assert!(matches!(effects[..], [Effect::Request(ClientRequest::Publish(_))]), "{effects:?}");
+    // After a failover, the first batch continues a sequence.
+    for first in [0, 40] {
+        let mut session = active();
+        let effects = send(&mut session, &numbered(first));
+        let producer_id = open_producer(&mut session, &effects);
+        event(&mut session, ClientEvent::ProducerClosed { producer_id });
+        assert_eq!(receipts(&send(&mut session, &numbered(first + 1))), [(0, Code::NotLeaderOrFollower.code(), -1)]);
+        let effects = send(&mut session, &numbered(first));
+        open_producer(&mut session, &effects);
+        let effects = send(&mut session, &numbered(first + 1));
+        assert!(matches!(effects[..], [Effect::Request(ClientRequest::Publish(_))]), "{effects:?}");
+    }
 }
 
 #[test]

@@ -125,7 +125,7 @@ fn route_of(request: &HttpRequest) -> (Vec<String>, Result<RouteMatch, ApiError>
 }
 
 /// Charges an authorized request to its tenant's limits. Super users and the tenant record, which holds the rate, are exempt.
-/// Key lookups count as requests in progress, but not against the rate.
+/// Key lookups and the offset translations of Kafka's OffsetFetch count as requests in progress, but not against the rate.
 fn charge_tenant(
     context: &Context<'_>,
     slot: (&mut TenantLimiter, HttpId),
@@ -137,7 +137,8 @@ fn charge_tenant(
         || context.core.authorization.is_super_user(Some(identity.caller()));
     let (Ok(tenant), false) = (call.tenant(), is_exempt) else { return Ok(()) };
     let (limiter, id) = slot;
-    limiter.acquire(context, id, tenant, !call.is_data_request())
+    let is_rated = !call.is_data_request() && !call.pattern.ends_with("/translatedOffset");
+    limiter.acquire(context, id, tenant, is_rated)
 }
 
 /// The only place that authenticates admin requests.

@@ -125,6 +125,17 @@ fn lookups_do_not_count_against_the_admin_rate() {
 }
 
 #[test]
+fn offset_translations_do_not_count_against_the_admin_rate() {
+    let mut fixture = remote_topics();
+    fixture.ok(Post, "/admin/v2/tenants/acme", r#"{"allowedClusters":["east"],"adminRate":1}"#);
+    fixture.set_role(Some("consumer"));
+    let path = "/admin/v2/persistent/acme/orders/t/translatedOffset?redirect=false&region=2&offset=5";
+    for _ in 0..10 {
+        assert_eq!(get(&mut fixture, path, |_, _| AdminReply::Translated { offset: 5, leader_epoch: 0 }).status, 200);
+    }
+}
+
+#[test]
 fn the_console_gets_json() {
     let (mut fixture, path) = (remote_topics(), "/admin/v2/meridian/console/key/persistent/acme/orders/t?key=k");
     assert_eq!(get(&mut fixture, path, |_, _| value(1, Some("v"))).json()["message"]["payload"], "dg==");

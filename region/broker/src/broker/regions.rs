@@ -43,6 +43,7 @@ impl Broker {
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } }
                 if key.starts_with(KAFKA_KEYS) =>
             {
+                self.announcer.handle_record(&from, &key);
                 kafka::receive(from, &key, value.unwrap_or_default(), &mut self.router(now));
             }
             RegionEvent::Frame { from, frame: RegionFrame::Policy { key, value, .. } } => {

@@ -2,7 +2,7 @@
 //!
 //! Both travel as records that are never stored and that reach every node. Older versions ignore their keys.
 //!
-//! **Tests**  `chaos/live/python/kafka/regions.py`.
+//! **Tests**  `topic_tests/kafka_regions.rs`, `chaos/live/python/kafka/regions.py`.
 
 use crate::router::TopicRouter;
 use api::group::coordinator_topic;
@@ -20,9 +20,10 @@ use topic::call::TopicCall;
 use topic::group_host::peer_regions;
 use topic::log::replay::CreateTopic;
 use wire::region::RegionFrame;
-use wire::stored::EntryFormat;
 
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
+/// A connected region that misses this many announcements was rolled back, or has closed its Kafka port.
+const MISSED_MAX: u32 = 30;
 
 #[derive(Serialize, Deserialize)]
 struct Announcement {
@@ -31,10 +32,12 @@ struct Announcement {
     is_host_detected: bool,
 }
 
-/// Sends the addresses of this region's live nodes.
+/// Sends the addresses of this region's live nodes, and expires those of other regions.
 #[derive(Debug, Default)]
 pub(crate) struct NodeAnnouncer {
     due: Option<Mono>,
+    /// The intervals that each region has been connected for since its last announcement.
+    missed: BTreeMap<RegionName, u32>,
 }
 
 impl NodeAnnouncer {
@@ -46,16 +49,32 @@ impl NodeAnnouncer {
         self.due = core.options.has_kafka_port().then_some(now);
     }
 
+    /// Called with the key of each record for [`receive`].
+    pub(crate) fn handle_record(&mut self, from: &RegionName, key: &str) {
+        if key == KAFKA_NODES_KEY {
+            self.missed.remove(from);
+        }
+    }
+
+    fn expire(&mut self, core: &mut BrokerContext) {
+        core.kafka_regions.retain(|region, _| {
+            let missed = self.missed.entry(region.clone()).or_default();
+            *missed += u32::from(core.regions_up.contains(region));
+            *missed < MISSED_MAX
+        });
+    }
+
     pub(crate) fn on_deadline(
         &mut self,
         now: Mono,
         nodes: fn(&BrokerContext) -> Vec<NodeAddresses>,
-        core: &BrokerContext,
+        core: &mut BrokerContext,
         out: &mut Outbox,
     ) {
         let Some(due) = self.due.as_mut().filter(|due| **due <= now) else { return };
         *due = now + ANNOUNCE_INTERVAL;
-        if !core.is_gateway || core.check_format(EntryFormat::Kafka).is_err() {
+        self.expire(core);
+        if !core.is_gateway || !core.serves_kafka() {
             return;
         }
         let announcement = Announcement { nodes: nodes(core), is_host_detected: core.keep_client_address };

@@ -20,6 +20,7 @@ mod geo_status;
 mod inactive;
 mod incoming;
 mod kafka_produce;
+mod kafka_regions;
 mod ledgers;
 mod log_ops;
 mod many_topics;

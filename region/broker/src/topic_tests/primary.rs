@@ -18,7 +18,7 @@ use wire::pulsar::{
 const TO_WEST: &str = "pulsar://west:6650,east:6650";
 pub(super) const TO_EAST: &str = "pulsar://east:6650,west:6650";
 
-fn namespace() -> NamespaceName {
+pub(super) fn namespace() -> NamespaceName {
     NamespaceName::parse("acme/orders").unwrap()
 }
 
@@ -53,7 +53,7 @@ pub(super) fn set_primary(regions: &mut Regions, at: usize, primary: usize) {
     regions.settle();
 }
 
-fn start_switchover(regions: &mut Regions) {
+pub(super) fn start_switchover(regions: &mut Regions) {
     let until_ms = regions.brokers[EAST].now.wall_ms + 10_000;
     change_primary(regions, EAST, PrimaryTransition::BeginSwitchover { to: region(WEST), until_ms });
 }

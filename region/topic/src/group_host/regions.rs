@@ -36,10 +36,10 @@ fn kafka_region(region: RegionId, core: &BrokerContext) -> Option<&RegionName> {
     core.region_names.get(&region).filter(|name| core.kafka_regions.contains_key(*name))
 }
 
-/// The region that a switchover from here must wait for.
+/// The region that a switchover from here must wait for. It sends confirmations only to a region that serves Kafka.
 pub(super) fn switchover_target(namespace: &NamespaceName, core: &BrokerContext) -> Option<RegionId> {
     let RegionRole::Leaving(to) = role(namespace, core) else { return None };
-    kafka_region(to, core).map(|_| to)
+    kafka_region(to, core).filter(|_| core.serves_kafka()).map(|_| to)
 }
 
 /// Applies the region's role, handles a frame if there is one, and sends those that are due.

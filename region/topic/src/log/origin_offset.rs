@@ -1,18 +1,24 @@
 //! The offset that a replicated entry has in its origin region.
 //!
-//! The head stores it as a deduplication key without a producer. No version reads the key of a replicated entry for anything else,
-//! so older versions store, skip and pass on such a head.
+//! The head stores it as a deduplication key without a producer. No version reads the key of a replicated entry for anything else.
+//! But the oldest versions can read neither this version 2 head nor gaps between indexes, so only topics that Kafka clients may use
+//! get them ([`is_tracked`]).
 
 use crate::log::TopicLog;
 use context::BrokerContext;
 use tenancy::Publishers;
 use wire::stored::{DedupKey, StoredHead};
 
+/// Whether all replicated entries of the topic keep their origin offsets. A Kafka batch always does, and starts the tracking.
+pub(crate) fn is_tracked(log: &TopicLog, core: &BrokerContext) -> bool {
+    core.serves_kafka() && (log.state.offsets.is_some() || core.directory.uses_kafka(log.name.namespace()))
+}
+
 pub(crate) fn as_key(offset: u64) -> DedupKey<'static> {
     DedupKey { highest_sequence_id: offset, producer: "" }
 }
 
-/// Of the entry's first message, from its head in any region; `None` if a region without a Kafka port has replicated it.
+/// Of the entry's first message, from its head in any region; `None` if a region has replicated it without tracking.
 pub(crate) fn of_head(head: &[u8]) -> Option<u64> {
     match StoredHead::decode_with_dedup_key(head).ok()? {
         (head @ StoredHead { origin: None, .. }, _) => Some(head.first_index()),

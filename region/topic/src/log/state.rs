@@ -50,7 +50,7 @@ pub struct LogState {
     pub origin_index: OriginIndex,
     /// Each remote region's positions of replicated entries, as it reported them.
     pub remote_indexes: BTreeMap<RegionId, OriginIndex>,
-    /// Only in a replicated topic of a region with a Kafka port.
+    /// Only in a replicated topic that Kafka clients may use.
     pub(crate) offsets: Option<Box<OffsetMap>>,
     /// Replicated subscriptions that were deleted here: other regions may still have them.
     pub tombstones: LazyBox<Tombstones>,

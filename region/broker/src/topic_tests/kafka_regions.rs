@@ -1,0 +1,94 @@
+//! Tests of replication where a namespace or a region does not use Kafka.
+
+use super::primary::{namespace, regions, set_primary, start_switchover};
+use super::replicated::{EAST, Regions, WEST, region};
+use crate::fixture::{TestBroker, options};
+use api::admin_command::{AdminCommand, AdminReply, TopicOp};
+use api::client::ConnInfo;
+use api::event::ClientEvent;
+use api::group::{CommittedOffset, GroupOp, GroupReply, GroupRequest, Isolation, Member, Partition, coordinator_topic};
+use api::io::{BrokerInput, ClientInput, ConnId, RegionEvent};
+use api::nodes::{KAFKA_GROUPS_KEY, KAFKA_NODES_KEY};
+use api::request::ClientRequest;
+use base::RegionId;
+use context::BrokerOptions;
+use std::time::Duration;
+use wire::region::RegionFrame;
+
+fn with_kafka_ports() -> Regions {
+    Regions::with_options(&BrokerOptions { kafka_address: Some("broker-1:9092".to_owned()), ..options() })
+}
+
+fn receive(regions: &mut Regions, at: usize, key: String, value: &'static str) {
+    let writer = regions.brokers[1 - at].broker.core().options.region;
+    let frame = RegionFrame::Policy { key, version: 0, writer, value: Some(value.into()) };
+    regions.brokers[at].handle(BrokerInput::Region(RegionEvent::Frame { from: region(1 - at), frame }));
+    regions.settle();
+}
+
+/// Any frame for the coordinator creates its topic.
+fn create_coordinator(regions: &mut Regions, at: usize) {
+    receive(regions, at, format!("{KAFKA_GROUPS_KEY}{}", namespace()), "");
+}
+
+fn commit(broker: &mut TestBroker) {
+    let (conn, info) = (ConnId(9), ConnInfo { peer: "10.0.0.9:1".to_owned(), tls_common_name: None, tls: false });
+    broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }));
+    let offsets = vec![(Partition { topic: "t".to_owned(), index: 0 }, CommittedOffset::default())];
+    let op = GroupOp::Commit { member: Member::default(), generation: -1, offsets };
+    let group =
+        GroupRequest { request_id: 1, namespace: namespace(), group: "g".to_owned(), op, isolation: Isolation::None };
+    for request in [ClientRequest::Authenticate(Box::default()), ClientRequest::Group(Box::new(group))] {
+        broker.handle(BrokerInput::Client(ClientInput::Request { conn, request }));
+        broker.advance(Duration::ZERO);
+    }
+    let events = broker.events.remove(&9).unwrap();
+    let Some(ClientEvent::Group(response)) = events.last() else { panic!("{events:?}") };
+    assert_eq!(response.outcome, Ok(GroupReply::Each(vec![Ok(())])));
+}
+
+#[test]
+fn origin_offsets_are_tracked_only_in_a_namespace_that_uses_kafka() {
+    for (uses_kafka, expected) in [(false, 0), (true, 2)] {
+        let mut regions = with_kafka_ports();
+        if uses_kafka {
+            create_coordinator(&mut regions, EAST);
+            create_coordinator(&mut regions, WEST);
+        }
+        regions.consume(WEST, 2, wire::pulsar::command_subscribe::SubType::Shared, false);
+        regions.publish(EAST, &["a0", "a1", "a2"]);
+        for _ in 0..5 {
+            regions.settle();
+        }
+        let replies = regions.brokers[WEST].topic_op(TopicOp::TranslateOffset(RegionId(1), 2));
+        assert!(matches!(replies[..], [AdminReply::Translated { offset, .. }] if offset == expected), "{replies:?}");
+    }
+}
+
+#[test]
+fn a_switchover_from_a_region_without_a_kafka_port_does_not_wait_for_groups() {
+    let mut regions = regions();
+    set_primary(&mut regions, EAST, EAST);
+    receive(&mut regions, EAST, KAFKA_NODES_KEY.to_owned(), r#"{"nodes":[],"is_host_detected":false}"#);
+    commit(&mut regions.brokers[EAST]);
+    start_switchover(&mut regions);
+    regions.settle();
+    let topic = coordinator_topic(&namespace()).unwrap();
+    let replies = regions.brokers[EAST].command(AdminCommand::Topic { topic, op: TopicOp::Drain });
+    assert!(matches!(&replies[..], [AdminReply::Drain(drain)] if drain.untold == 0), "{replies:?}");
+}
+
+#[test]
+fn the_nodes_of_a_region_expire_only_if_it_is_connected_and_does_not_announce_them() {
+    let is_known = |regions: &Regions| regions.brokers[EAST].broker.core().kafka_regions.contains_key(&region(WEST));
+    let mut regions = with_kafka_ports();
+    for _ in 0..70 {
+        regions.settle();
+    }
+    regions.cut();
+    regions.brokers[EAST].advance(Duration::from_secs(50));
+    assert!(is_known(&regions));
+    regions.connect();
+    regions.brokers[EAST].advance(Duration::from_secs(31));
+    assert!(!is_known(&regions));
+}
