@@ -22,7 +22,7 @@ mod attachments;
 mod cursors;
 pub(crate) mod internal_stats;
 mod keys;
-mod maintenance;
+pub(crate) mod maintenance;
 mod metering;
 pub(crate) mod offload;
 mod phase;

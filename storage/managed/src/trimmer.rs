@@ -153,6 +153,21 @@ impl Trimmer {
         planned
     }
 
+    /// The end of the closed ledgers up to `last` that only retention keeps; `None` while a trim is being committed (I1).
+    pub(crate) fn plan_despite_retention(
+        &self,
+        now: Now,
+        last: Position,
+        chain: &Chain,
+        cursors: &Cursors,
+        options: &ManagedOptions,
+    ) -> Option<Position> {
+        if self.in_flight.is_some() {
+            return None;
+        }
+        plan(chain, self.floor(cursors, options).at_most(last), &[], options, now, None).up_to
+    }
+
     fn floor(&self, cursors: &Cursors, options: &ManagedOptions) -> Floor {
         let seeded = options.seeded;
         if seeded.has(SeededBug::TrimIgnoresCursors) {

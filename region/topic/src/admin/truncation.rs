@@ -108,8 +108,6 @@ impl Admin {
         }
         if env.now.mono >= until {
             compaction.set_truncating(false, env.now.mono);
-            log.ledger.end_retention(env.now, Position::EARLIEST, &mut log.ledger_fx);
-            crate::offsets::release_deleted(env.now, log);
             let cause = match regions_behind(end.unwrap_or(last), log).next() {
                 Some(region) => format!("region {region} still lacks them"),
                 None => "the storage is slow".to_owned(),
@@ -122,7 +120,7 @@ impl Admin {
         }
         if let Some(end) = end {
             advance_all_to(end, log, subs, account, replication, checkpointing, env);
-            log.ledger.end_retention(env.now, end, &mut log.ledger_fx);
+            log.ledger.trim_despite_retention(env.now, end, &mut log.ledger_fx);
         }
         self.pending.truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
     }

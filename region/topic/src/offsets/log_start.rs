@@ -37,6 +37,6 @@ impl LogStart {
 /// Lets the log trim the deleted entries.
 pub(crate) fn release_deleted(now: Now, log: &mut TopicLog) {
     if let Some(start) = LogStart::of(log) {
-        log.ledger.end_retention(now, start.after, &mut log.ledger_fx);
+        managed::end_retention(&mut log.ledger, now, start.after, &mut log.ledger_fx);
     }
 }

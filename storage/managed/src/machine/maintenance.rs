@@ -66,6 +66,18 @@ impl ManagedLedger {
         self.settle(now, fx);
     }
 
+    /// Starts one trim of the closed ledgers up to `last` that only retention keeps, unless a trim is in progress.
+    /// [`crate::RecordStore::trimmed_up_to`] shows when it is durable and how far it went.
+    pub fn trim_despite_retention(&mut self, now: Now, last: Position, fx: &mut Fx) {
+        if self.is_open()
+            && let Some(last) =
+                self.trimmer.plan_despite_retention(now, last, &self.chain, &self.cursors, &self.cx.options)
+        {
+            self.begin_trim(now, last, fx);
+            self.settle(now, fx);
+        }
+    }
+
     /// Starts a trim or a rollover if the plan calls for one.
     pub(super) fn trim(&mut self, now: Now, fx: &mut Fx) {
         if !self.trimmer.wants_check() || self.deletions.is_full() {
@@ -235,4 +247,10 @@ impl ManagedLedger {
         self.phase = Phase::Deleting(Removal::new(to_delete));
         self.settle(now, fx);
     }
+}
+
+/// From now on, retention does not keep the entries up to `last`; cursors and holds still do. Not durable.
+pub fn end_retention(log: &mut ManagedLedger, now: Now, last: Position, fx: &mut Fx) {
+    log.trimmer.end_retention(last);
+    log.trim_now(now, fx);
 }

@@ -15,12 +15,6 @@ impl ManagedLedger {
         }
     }
 
-    /// Retention no longer keeps the entries up to `last`; cursors and holds still do. Not durable.
-    pub fn end_retention(&mut self, now: Now, last: Position, fx: &mut Fx) {
-        self.trimmer.end_retention(last.min(self.chain.last_confirmed()));
-        self.trim_now(now, fx);
-    }
-
     /// Sets the exact size of a closed ledger. Recovery reads only the tail and therefore estimates it.
     pub fn correct_bytes(&mut self, now: Now, ledger: LedgerId, bytes: u64, fx: &mut Fx) {
         let is_wrong = self.chain.info(ledger).is_some_and(|info| info.closed_ms.is_some() && info.bytes != bytes);

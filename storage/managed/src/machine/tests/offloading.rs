@@ -148,7 +148,7 @@ fn trimmed_ledgers_are_left_to_the_collector_and_older_versions_can_read_the_rec
     let (mut t, ledgers) = log_with(9);
     apply(&mut t, rule(Some(0), Duration::ZERO));
     assert!(stored_record(&mut t).starts_with(r#"{"format":7,"epoch":"not damaged"#));
-    t.log.end_retention(t.now, Position::LATEST, &mut t.fx);
+    t.log.trim_despite_retention(t.now, Position::LATEST, &mut t.fx);
     t.drive();
     assert_eq!((counts(&t), keys_under(&mut t, keys::DELETED)), ((0, 0), ledgers[..2].to_vec()));
     assert!(stored_record(&mut t).starts_with(r#"{"epoch":1,"#));

@@ -120,7 +120,7 @@ fn the_next_index_survives_the_trimming_of_every_entry() {
     // This owner adds nothing: it learns the index from its replay.
     rig.reopen();
     assert_eq!(rig.log.resume_index(18), 18);
-    rig.log.end_retention(rig.now, Position::LATEST, &mut rig.fx);
+    rig.log.trim_despite_retention(rig.now, Position::LATEST, &mut rig.fx);
     rig.drive();
     rig.reopen();
     assert_eq!((rig.log.chain().entries(), rig.log.resume_index(0)), (0, 18));

@@ -175,7 +175,7 @@ fn a_million_ledgers_fit_and_a_rollover_writes_only_the_newest() {
     println!("a million ledgers: {bytes} bytes, {most} written by one rollover");
     assert!(bytes < GROWTH_BYTES_MAX / 6, "{bytes}");
 
-    rig.log.end_retention(rig.now, rig.log.chain().last_confirmed(), &mut rig.fx);
+    rig.log.trim_despite_retention(rig.now, rig.log.chain().last_confirmed(), &mut rig.fx);
     rig.drive();
     assert_eq!(rig.log.store().trimmed_up_to(), Position::new(ledgers[255].id, 49_999), "one transaction trims 256");
 }
