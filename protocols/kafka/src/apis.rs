@@ -82,6 +82,7 @@ pub(crate) static APIS: &[Api] = &[
         Text, Text, Fixed(10), Since(3, &Fixed(4)), Since(3, &Text), Since(3, &Text),
         by_partition![Fixed(12), Since(2, &Fixed(4)), Text],
     ]),
+    api(ApiKey::DescribeProducers, 0..=0, &[TOPIC_INDEXES]),
     api(ApiKey::DescribeTransactions, 0..=0, &[TEXTS]),
     api(ApiKey::ListTransactions, 0..=1, &[TEXTS, Array(&Fixed(8)), Since(1, &Fixed(8))]),
     api(ApiKey::OffsetForLeaderEpoch, 2..=4, &[Since(3, &Fixed(4)), by_partition![Fixed(12)]]),

@@ -202,6 +202,7 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::AddOffsetsToTxn => encoded(header, transactions::add_offsets(scope, &request.decode()?, version)),
         ApiKey::TxnOffsetCommit => encoded(header, transactions::commit_offsets(scope, request.decode()?, version)),
         ApiKey::EndTxn => transactions::end(scope, &request.decode()?, header),
+        ApiKey::DescribeProducers => encoded(header, transactions::producers::describe(scope, request.decode()?)),
         ApiKey::DescribeTransactions => encoded(header, listing::describe(scope, request.decode()?)),
         ApiKey::ListTransactions => encoded(header, listing::list(scope, request.decode()?)),
 

@@ -15,11 +15,13 @@ const LATEST: i64 = -1;
 const NONE: i64 = -1;
 
 pub(crate) fn list(scope: &Scope, request: ListOffsetsRequest, version: i16) -> Task<ListOffsetsResponse> {
+    // Streams and Connect restore up to the end of `read_uncommitted`, so it must cover a commit behind an open transaction.
+    let latest = if request.isolation_level == 0 { OffsetQuery::DurableBounds } else { OffsetQuery::Bounds };
     let topics = request.topics.into_iter().map(|ListOffsetsTopic { name, partitions, .. }| {
         let found = scope.existing(&name).then(move |found| {
             Task::all(partitions.into_iter().map(|wanted| {
                 let log = found.clone().and_then(|(topic, count)| log_of(&topic, count, wanted.partition_index));
-                partition(log, &wanted, version >= 4)
+                partition(log, &wanted, latest, version >= 4)
             }))
         });
         found.map(|partitions| ListOffsetsTopicResponse::default().with_name(name).with_partitions(partitions))
@@ -30,10 +32,12 @@ pub(crate) fn list(scope: &Scope, request: ListOffsetsRequest, version: i16) -> 
 fn partition(
     log: Result<String, Error>,
     wanted: &ListOffsetsPartition,
+    latest: OffsetQuery,
     has_epoch: bool,
 ) -> Task<ListOffsetsPartitionResponse> {
     let ListOffsetsPartition { partition_index, timestamp, .. } = *wanted;
     let query = match timestamp {
+        LATEST => latest,
         LARGEST_TIME => OffsetQuery::LargestTime,
         time => u64::try_from(time).map_or(OffsetQuery::Bounds, OffsetQuery::Time),
     };

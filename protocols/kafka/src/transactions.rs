@@ -4,6 +4,7 @@
 //! epoch. The version of each request tells which flow the client uses.
 
 pub(crate) mod listing;
+pub(crate) mod producers;
 
 use crate::commits::partition;
 use crate::errors::Error;

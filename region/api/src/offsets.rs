@@ -30,6 +30,10 @@ pub struct OffsetsRequest {
 pub enum OffsetQuery {
     /// Nothing. Needs the permission to look the topic up; the others need `consume`.
     Bounds,
+    /// Like `Bounds`, but the end follows the messages of open transactions.
+    DurableBounds,
+    /// The idempotent producers. Needs the same permission as `Bounds`.
+    Producers,
     /// The entry that holds this offset.
     Offset(u64),
     /// The first record with at least this timestamp, in Unix milliseconds.
@@ -62,6 +66,8 @@ pub struct OffsetsResponse {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offsets {
     pub bounds: LogBounds,
+    /// For `Producers`.
+    pub producers: Vec<ProducerInfo>,
     /// For `Offset` from `start` to `end`: a consumer that starts after this position gets every readable message from that offset
     /// on, and few before it.
     pub start_after: Option<Position>,
@@ -75,6 +81,13 @@ pub struct TimedOffset {
     pub offset: u64,
     /// Unix milliseconds.
     pub time_ms: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ProducerInfo {
+    pub producer: crate::producer_txn::ProducerEpoch,
+    pub last_sequence: u32,
+    pub is_in_transaction: bool,
 }
 
 /// An entry with its head, which has its format and offsets.

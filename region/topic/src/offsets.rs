@@ -25,7 +25,7 @@ use api::admin_command::AdminReply;
 use api::event::ErrorCode;
 use api::io::BrokerEffect;
 use api::job::Job;
-use api::offsets::{LogBounds, OffsetQuery, Offsets, TimedOffset};
+use api::offsets::{LogBounds, OffsetQuery, Offsets, ProducerInfo, TimedOffset};
 use base::lazy_box::LazyBox;
 use base::{Position, RegionId};
 use compacted::{CompactedRead, LiveEntry};
@@ -119,6 +119,8 @@ impl OffsetQueries {
         // After a restart the state has not observed the entries that were trimmed.
         let last = log.state.observed().max(log.ledger.chain().dropped_up_to());
         let unstable = log.txns.as_used().and_then(|txns| txns.first_unstable()).filter(|first| *first <= last);
+        let unstable =
+            unstable.filter(|_| !matches!(call.query, OffsetQuery::DurableBounds | OffsetQuery::EpochEnd(_)));
         let step = match (unstable, self.state.unstable) {
             (None, _) => query.begin(log.state.next_index, last, log),
             (Some(first), Some((known, end))) if first == known => {
@@ -235,7 +237,10 @@ impl OffsetQueries {
                     if let OffsetQuery::EpochEnd(epoch) = query.call.query {
                         bounds.end = bounds.end.min(epoch_end(epoch, bounds.start, log, env.core).unwrap_or(u64::MAX));
                     }
-                    break Ok(Offsets { bounds, start_after, found, epochs: leader_epochs(log, env.core) });
+                    let producers =
+                        if query.call.query == OffsetQuery::Producers { producers_of(log) } else { Vec::new() };
+                    env.out.work.add(producers.len() as u64);
+                    break Ok(Offsets { bounds, producers, start_after, found, epochs: leader_epochs(log, env.core) });
                 }
                 Step::Failed(reason) | Step::Found(Err(reason)) => {
                     let text = format!("the offsets of topic {} cannot be read now; try again: {reason}", log.name);
@@ -270,7 +275,11 @@ impl Query {
         let start = start_offset(log).min(end);
         (self.bounds, self.last) = (LogBounds { start, end }, last);
         match self.call.query {
-            OffsetQuery::Offset(offset) if offset == end => Step::Done { start_after: Some(last), found: None },
+            OffsetQuery::DurableBounds | OffsetQuery::Producers => BOUNDS_ONLY,
+            // A consumer may start behind an open transaction, and waits for its end.
+            OffsetQuery::Offset(offset) if (end..=log.state.next_index).contains(&offset) => {
+                Step::Done { start_after: Some(last), found: None }
+            }
             OffsetQuery::Offset(offset) if (start..end).contains(&offset) => self.locate(offset, log),
             OffsetQuery::DeleteBefore(offset) if offset <= Some(end) => {
                 self.bounds.start = offset.unwrap_or(end).max(start);
@@ -328,6 +337,14 @@ impl Query {
 
 fn failed(reason: impl ToString) -> Step {
     Step::Failed(reason.to_string())
+}
+
+fn producers_of(log: &TopicLog) -> Vec<ProducerInfo> {
+    let info = |(producer, last_sequence)| {
+        let is_in_transaction = log.txns.of_producer(producer).is_some_and(|txn| log.txns.has_entries(txn));
+        ProducerInfo { producer, last_sequence, is_in_transaction }
+    };
+    log.state.idempotence.last_sequences().map(info).collect()
 }
 
 fn first_offset_of(entry: &Entry) -> Option<u64> {

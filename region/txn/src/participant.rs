@@ -224,6 +224,12 @@ impl Participant {
         Err((ErrorCode::NotAllowed, text))
     }
 
+    /// The newest transaction of a producer's epoch. A repeated registration can reopen an older one until it is resolved.
+    pub fn of_producer(&self, producer: ProducerEpoch) -> Option<TxnId> {
+        let last = TxnId { coordinator: u64::MAX, sequence: u64::MAX };
+        self.by_producer.range((producer, TxnId::default())..=(producer, last)).next_back().map(|(_, txn)| *txn)
+    }
+
     /// Like [`Self::check`], for the transaction of a producer's epoch, which it returns.
     ///
     /// # Errors
@@ -234,10 +240,7 @@ impl Participant {
         access: Access,
         role: Option<&str>,
     ) -> Result<TxnId, BrokerError> {
-        // The newest, because a repeated registration can arrive after its transaction has finished.
-        let last = TxnId { coordinator: u64::MAX, sequence: u64::MAX };
-        let newest = self.by_producer.range((producer, TxnId::default())..=(producer, last)).next_back();
-        newest.map(|(_, txn)| *txn).filter(|txn| self.check(*txn, access, role).is_ok()).ok_or_else(|| {
+        self.of_producer(producer).filter(|txn| self.check(*txn, access, role).is_ok()).ok_or_else(|| {
             let ProducerEpoch { id, epoch } = producer;
             let text = format!(
                 "producer {id} has no open transaction on this topic in epoch {epoch}: it has ended, timed out or was \

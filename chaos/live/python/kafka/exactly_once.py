@@ -100,7 +100,6 @@ class Pipeline(ExitStack):
                 self.restart_processors()
             self.await_progress(f"without node {number}")
             node.start()
-        self.restart_processors()
         self.await_progress("at the end")
 
 

@@ -16,7 +16,9 @@ pub(crate) fn handle(conn: ConnId, request: OffsetsRequest, env: &mut SessionEnv
     let OffsetsRequest { request_id, topic, query, create } = request;
     let call = OffsetsCall { conn, request_id, query };
     let name = match query {
-        OffsetQuery::Bounds | OffsetQuery::EpochEnd(_) => env.authorize_topic(conn, &topic, Operation::Lookup),
+        OffsetQuery::Bounds | OffsetQuery::DurableBounds | OffsetQuery::Producers | OffsetQuery::EpochEnd(_) => {
+            env.authorize_topic(conn, &topic, Operation::Lookup)
+        }
         OffsetQuery::DeleteBefore(_) => env.authorize_topic(conn, &topic, Operation::TruncateTopic),
         OffsetQuery::Offset(_) | OffsetQuery::Time(_) | OffsetQuery::LargestTime => {
             let reader = reader_name(conn, env);

@@ -12,6 +12,7 @@
 
 use crate::log::dedup::DedupResult;
 use api::event::{BrokerError, ErrorCode};
+use api::producer_txn::ProducerEpoch;
 use entry::kafka::ProducerSequence;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
@@ -150,6 +151,13 @@ impl Idempotence {
     pub(crate) fn offset_of(&self, batch: ProducerSequence) -> Option<u64> {
         let stored = self.stored.get(&batch.producer_id).filter(|stored| stored.progress.epoch == batch.epoch)?;
         stored.recent.iter().find(|(first, _)| *first == batch.first).map(|(_, offset)| *offset)
+    }
+
+    /// Each producer with the sequence number of its last durable record.
+    pub(crate) fn last_sequences(&self) -> impl Iterator<Item = (ProducerEpoch, u32)> + '_ {
+        self.stored.iter().map(|(&id, Stored { progress, .. })| {
+            (ProducerEpoch { id, epoch: progress.epoch }, progress.next.wrapping_sub(1) & SEQUENCE_MASK)
+        })
     }
 
     /// Keeps only the durable state, after adds with an unknown outcome.

@@ -82,6 +82,9 @@ public final class KafkaTransactions {
             expect(TransactionState.ONGOING, open.state());
             expect(Set.of(RULES), open.topicPartitions());
             expect(List.of("rules"), ongoing(admin));
+            var writer = admin.describeProducers(List.of(RULES)).partitionResult(RULES).get().activeProducers().get(0);
+            expect(open.producerId(), writer.producerId());
+            expect(0L, writer.currentTransactionStartOffset().orElseThrow());
             producer.commitTransaction();
             expect(TransactionState.COMPLETE_COMMIT, describe(admin).state());
             expect(open.producerEpoch() + 1, describe(admin).producerEpoch());
