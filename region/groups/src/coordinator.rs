@@ -28,6 +28,7 @@ use crate::offsets::{Offsets, row_bytes};
 use crate::rows::{self, OffsetRow};
 use crate::share::ShareGroups;
 use crate::{Catalog, Outcome, Requester};
+use api::group::consumer::ConsumerOp;
 use api::group::{GroupDescription, GroupError, GroupOp, GroupReply, GroupState};
 use api::share_group::ShareOp;
 use base::{Mono, Now};
@@ -154,7 +155,9 @@ impl Coordinator {
         }
         let (mut slot, mut step) = self.take(&name, now);
         match op {
-            GroupOp::Share(_) if slot.exists() => self.responses.push((to, Err(GroupError::NotFound))),
+            GroupOp::Share(_) if slot.exists() && !self.share.contains(&name) => {
+                self.responses.push((to, Err(GroupError::NotFound)))
+            }
             GroupOp::Share(op) => self.handle_share(to, &name, op, catalog, now),
             GroupOp::Describe if self.share.contains(&name) => self.responses.push((to, self.share.describe(&name))),
             GroupOp::Join(join) => {
@@ -233,6 +236,7 @@ impl Coordinator {
             }
             // These are never refused, so members keep their sessions while the log is slow.
             GroupOp::Heartbeat { .. } | GroupOp::Leave(_) | GroupOp::Describe => Ok(()),
+            GroupOp::Consumer(ConsumerOp::Heartbeat(beat)) if beat.topics.is_none() && beat.regex.is_none() => Ok(()),
             _ if is_backlogged => Err(GroupError::Unavailable),
             _ => Ok(()),
         }

@@ -142,6 +142,9 @@ impl ShareGroups {
             self.remove_member(name, &id);
             return Ok(ShareReply::Heartbeat { epoch: known_epoch, interval, assignment: None });
         }
+        if topics.is_some() {
+            self.forget_deleted_topics(name, table, catalog);
+        }
         let group = self.groups.get(name);
         let old = group.and_then(|group| group.members.get(&id));
         // An older epoch means that a response was lost.
@@ -171,6 +174,14 @@ impl ShareGroups {
         group.epoch = group.epoch.max(epoch);
         group.members.insert(id, member);
         Ok(ShareReply::Heartbeat { epoch, interval, assignment })
+    }
+
+    fn forget_deleted_topics(&mut self, name: &str, table: &mut Table, catalog: &dyn Catalog) {
+        let Some(known) = self.groups.get(name).map(|group| &group.topics) else { return };
+        let existing: BTreeSet<_> = known.iter().filter(|topic| catalog.topic(topic).is_some()).cloned().collect();
+        if existing.len() < known.len() {
+            self.store(name, existing, table);
+        }
     }
 
     /// Adds the topics that exist, if that leaves room for `reserved` bytes.

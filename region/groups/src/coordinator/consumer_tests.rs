@@ -245,3 +245,13 @@ fn random_clients_never_share_a_partition_and_converge() {
         assert_eq!(all_owned(&clients), clients.iter().flat_map(wanted).collect());
     }
 }
+
+#[test]
+fn a_member_keeps_its_session_while_the_log_is_backlogged() {
+    let (fixture, mut client) = (&mut Fixture::new(), Client::new("a", &["t"]));
+    assert_eq!(client.beat(fixture), Ok(4));
+    fixture.coordinator.waiting_count += crate::limits::WAITING_MAX;
+    assert_eq!(client.commit(fixture), Err(GroupError::Unavailable));
+    client.0.topics = None;
+    assert_eq!(client.beat(fixture).err(), None);
+}

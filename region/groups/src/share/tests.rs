@@ -92,3 +92,10 @@ fn random_requests_and_restarts_keep_the_invariants() {
         }
     }
 }
+
+#[test]
+fn deleted_topics_do_not_count_towards_the_limit() {
+    let (mut groups, mut table) = (ShareGroups::default(), Table::new(2_000));
+    groups.store("g", (1..TOPICS_MAX).map(|n| n.to_string()).chain(["missing".to_owned()]).collect(), &mut table);
+    assert_eq!(groups.handle("g", beat(1, 0, Some("t")), &mut table, &Topics(1), Mono(0)).err(), None);
+}

@@ -3,6 +3,7 @@
 use super::*;
 use crate::coordinator::tests::Fixture;
 use api::group::{CommittedOffset, Member};
+use api::share_group::ShareOp;
 use base::Rng;
 
 fn partition(index: i32) -> Partition {
@@ -66,4 +67,13 @@ fn offsets_follow_the_outcome_through_crashes() {
             assert!(txns.are_stable("g", Some(&[partition(2)])) && txns.are_stable("f", None));
         }
     }
+}
+
+#[test]
+fn a_share_group_that_took_the_name_during_a_transaction_can_be_deleted() {
+    let (mut fixture, mut txns) = (Fixture::new(), TxnOffsets::default());
+    add(&mut fixture, &mut txns, TxnId::default(), -1, 2).unwrap().unwrap();
+    fixture.call(GroupOp::Share(ShareOp::AddTopics(["t".to_owned()].into()))).unwrap();
+    txns.end(TxnId::default(), Decision::Commit, &mut fixture.coordinator, &fixture.topics, fixture.now);
+    assert_eq!(fixture.call(GroupOp::Share(ShareOp::Delete)), Ok(GroupReply::Done));
 }
