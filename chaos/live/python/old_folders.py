@@ -34,6 +34,8 @@ def check(what, server, held):
         assert ledgers[0]["bookkeeperDeleted"], (what, ledgers)
     for group, state in held.get("groups", {}).items():
         check_group(what, server, group, state)
+    for schema_id, schema in held.get("registry", {}).items():
+        assert server.http("GET", f"/schema-registry/schemas/ids/{schema_id}")["schema"] == schema, what
     for subscription, texts in held["unread"].items():
         check_unread(what, client, *subscription.split(), texts)
     for name, values in held.get("compacted", {}).items():
@@ -67,7 +69,7 @@ def check_unread(what, client, topic, name, texts):
 
 def check_group(what, server, group, state):
     """A Kafka consumer continues at its group's offset."""
-    consumer = Consumer({"bootstrap.servers": server.addresses["kafka"], "group.id": group})
+    consumer = Consumer({"bootstrap.servers": server.addresses["kafka"], "group.id": group, "auto.offset.reset": "earliest"})
     consumer.subscribe([state["topic"]])
     records = consumer.consume(len(state["texts"]), 30)
     got = [(record.offset(), record.value().decode()) for record in records]

@@ -21,6 +21,7 @@ use std::collections::BTreeMap;
 
 /// Resource types.
 const TOPIC: i8 = 2;
+const BROKER: i8 = 4;
 const GROUP: i8 = 32;
 /// Kafka's config source `DYNAMIC_GROUP_CONFIG`.
 const GROUP_SOURCE: i8 = 8;
@@ -43,6 +44,7 @@ pub(crate) fn describe(scope: &Scope, request: DescribeConfigsRequest) -> Task<D
         let configs = match resource.resource_type {
             TOPIC => load(scope, &resource.resource_name).map(|loaded| Ok(loaded?.1)),
             GROUP => group::describe(scope, &resource.resource_name),
+            BROKER => Task::Done(Ok(settings::of_broker())),
             _ => Task::Done(Ok(Vec::new())),
         };
         configs.map(move |configs| {
@@ -51,7 +53,9 @@ pub(crate) fn describe(scope: &Scope, request: DescribeConfigsRequest) -> Task<D
             let is_wanted = |one: &Config| keys.is_empty() || keys.iter().any(|key| key == one.name);
             let configs = configs.into_iter().flatten().filter(is_wanted).map(|one| {
                 let source = if one.is_own && resource.resource_type == GROUP { GROUP_SOURCE } else { one.source() };
-                let config = DescribeConfigsResourceResult::default().with_config_source(source);
+                let config = DescribeConfigsResourceResult::default()
+                    .with_config_source(source)
+                    .with_config_type(one.type_code());
                 config.with_name(one.name.into()).with_value(Some(one.value.into())).with_documentation(None)
             });
             DescribeConfigsResult::default()

@@ -80,7 +80,12 @@ def removed_tail(server, clients):
             assert connection.finish_fetch("tail") == (0, 3, b"")
 
 
+def broker_configs(_, clients):
+    configs = result(clients.admin.describe_configs([ConfigResource("broker", "1")]))
+    assert configs["default.replication.factor"].value == "1"
+
+
 if __name__ == "__main__":
     node = KafkaServer(sys.argv[1])
-    checks = [kafka_to_pulsar, pulsar_to_kafka, compacted_topic, removed_tail, *standard.CHECKS]
+    checks = [kafka_to_pulsar, pulsar_to_kafka, compacted_topic, removed_tail, broker_configs, *standard.CHECKS]
     run_checks(checks, [node], node, Clients(node.ports["kafka"]))

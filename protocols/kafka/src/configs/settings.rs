@@ -61,6 +61,24 @@ impl Config {
     pub(crate) fn source(&self) -> i8 {
         if self.is_own { 1 } else { 5 }
     }
+
+    /// Kafka's config type: boolean, string, long, double, list, or unknown.
+    pub(crate) fn type_code(&self) -> i8 {
+        match SETTINGS.iter().find(|(name, ..)| *name == self.name) {
+            Some((CLEANUP_POLICY, ..)) => 7,
+            Some((.., Values::OneOf(["true", "false"]))) => 1,
+            Some((.., Values::OneOf(_))) => 2,
+            Some((.., Values::From(_))) => 5,
+            Some((.., Values::Ratio)) => 6,
+            None => 0,
+        }
+    }
+}
+
+/// The broker configs from which tools derive the settings of their topics.
+pub(crate) fn of_broker() -> Vec<Config> {
+    let configs = [("default.replication.factor", "1"), ("min.insync.replicas", "1"), ("delete.topic.enable", "true")];
+    configs.map(|(name, value)| Config { name, value: value.to_owned(), is_own: false }).into()
 }
 
 /// Every config, with the topic's own value where it has one.
