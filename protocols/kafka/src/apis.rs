@@ -1,6 +1,6 @@
 //! The supported APIs: their versions, and the fields of their requests for [`crate::layout`].
 //!
-//! The newest version of each is the last one that needs no topic ids, transactions or member epochs.
+//! Produce and Fetch end at the last versions that name topics, because an id can differ between regions.
 
 use crate::layout::Field::{self, Array, Data, Fixed, Optional, Since, Struct, Text, Until};
 use kafka_protocol::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};

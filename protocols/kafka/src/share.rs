@@ -8,7 +8,7 @@
 //! | `messages` | ShareFetch and ShareAcknowledge in one form |
 //! | `members`, `offsets` | handlers without state, for membership and administration |
 //!
-//! **Tests**  `share/tests.rs`, `session/tests/share.rs`, and stock clients in `chaos/live/python/kafka/share_groups.py` and `share_failover.py`.
+//! **Tests**  `share/tests.rs`, `session/tests/share.rs`, and stock clients in `chaos/live/python/kafka`.
 
 mod consumer;
 mod locks;

@@ -103,7 +103,6 @@ impl Pending {
         match (self.store.check_limits(context.core, &outcome, &erased), self.request.endpoint) {
             (Ok(()), _)
             | (_, Endpoint::DeleteSubject | Endpoint::DeleteVersion | Endpoint::DeleteConfig | Endpoint::DeleteMode) => {
-                ()
             }
             // A read must not fail because the topic's schemas cannot be adopted.
             (Err(_), endpoint) if endpoint != Endpoint::Register && self.store.topic.take().is_some() => {

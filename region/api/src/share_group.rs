@@ -3,7 +3,7 @@
 //! A group's progress is a durable Shared subscription of its name on each partition. The namespace's coordinator knows only its
 //! members and topics. Its configs are properties of the namespace, so every node and region has them.
 
-use crate::admin_command::StartAt;
+use crate::position::StartAt;
 use crate::topic_id::TopicInfo;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -11,9 +11,10 @@
 //! | `format` | parsing, canonical forms and compatibility of Avro, JSON Schema and Protobuf |
 //! | `request`, `error` | parameters, and Confluent's error codes |
 //!
+//! An id is derived from the schema's content, so regions agree on it without communication, also after a restore.
+//! Any list of records can be replayed, so the lists of several regions can be merged.
+//!
 //! **Invariants**
-//! - I1  an id is derived from the schema's content, so regions agree on it without communication, also after a restore.
-//! - I2  any list of records can be replayed, so the lists of several regions can be merged.
 //! - I3  erasing the oldest obsolete records changes no response.
 //!
 //! **Out of scope**  Storage, permissions and quotas (`admin::schema_registry`).

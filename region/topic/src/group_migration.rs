@@ -6,7 +6,7 @@
 //! - I1  a coordinator's first own row follows the imported ones, so an interrupted import is repeated and a complete one is not.
 //! - I2  the old topic changes only after that row is durable, and is deleted only if it holds nothing but the table.
 //!
-//! **Tests**  `chaos/live/python/old_folders.py` and `kafka/operations.py`.
+//! **Tests**  `chaos/live/python/old_folders.py` and `chaos/live/python/kafka/operations.py`.
 
 use crate::TopicEnv;
 use crate::log::TopicLog;

@@ -59,7 +59,7 @@ impl OffsetSync {
         }
         let (state, end) = (&mut *self.0, log.state.track_offsets().layout().end());
         let epoch = leader_epoch::current(env.core.directory.primary(log.name.namespace()));
-        let numbers = || links.incoming.iter().map(|(_, receiver)| receiver.link());
+        let numbers = || links.incoming.values().map(|receiver| receiver.link());
         let is_urgent = epoch != state.epoch || !numbers().eq(state.links.iter().copied());
         let has_changed = is_urgent || end != state.end;
         let interval = match env.core.producer_routing(log.name.namespace()) {

@@ -67,7 +67,6 @@ impl Transactions {
             }
             Signal::End(outcome) => log.txns.end(txn, outcome),
             Signal::Registered { .. } | Signal::Ended | Signal::Resolve | Signal::Request(_) | Signal::Response(..) => {
-                ()
             }
         }
     }

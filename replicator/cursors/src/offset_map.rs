@@ -188,7 +188,10 @@ impl OffsetMap {
         let lowest = theirs.sync_points.iter().take(sync_points).next_back().copied().unwrap_or(0);
         self.first_of(from, lowest, start, |origin, mut unread| {
             // I1: its own records are not earlier here.
-            while origin != from.0 {
+            if origin == from.0 {
+                return None;
+            }
+            loop {
                 let run = self.layout.run_from(origin, unread)?;
                 unread = unread.max(run.origin.start);
                 let complete = self.complete(from, origin);
@@ -202,7 +205,6 @@ impl OffsetMap {
                     _ => return Some(run.local_from(unread)),
                 };
             }
-            None
         })
     }
 

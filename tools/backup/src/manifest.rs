@@ -42,7 +42,7 @@ pub(super) struct Contents {
     /// By topic (not by partition), in version order.
     pub(super) schemas: BTreeMap<TopicName, Vec<Schema>>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) registries: crate::registries::Registries,
+    pub(super) registries: std::collections::BTreeMap<base::NamespaceName, Vec<String>>,
     /// By non-partitioned topic or partition.
     pub(super) logs: BTreeMap<TopicName, Log>,
 }

@@ -1,7 +1,8 @@
 //! A share session's consumer of one partition: its permits, the entries that the client has yet to fetch, and its locks.
 //!
+//! Every delivered entry is buffered or locked until it is acknowledged or goes back to the subscription.
+//!
 //! **Invariants**
-//! - I1  every delivered entry is buffered or locked until it is acknowledged or goes back to the subscription.
 //! - I2  an entry that the client does not fetch within [`BUFFER_TIME`] goes back without a higher delivery count.
 
 use super::locks::{AckBatch, Acknowledged, Lock, Locks};
