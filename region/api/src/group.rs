@@ -37,7 +37,7 @@ pub enum Isolation {
     #[default]
     None,
     /// A `Commit` takes effect with this producer's open transaction.
-    InTransaction(crate::producer_txn::ProducerEpoch),
+    InTransaction(ProducerEpoch),
     /// A `FetchOffsets` fails while an open transaction has committed one of its offsets.
     Stable,
 }
@@ -266,4 +266,11 @@ pub enum GroupError {
     FencedProducer,
     /// Retriable: an open transaction has committed one of the offsets.
     UnstableOffsets,
+}
+
+/// One incarnation of a producer. A higher epoch fences the lower ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+pub struct ProducerEpoch {
+    pub id: u64,
+    pub epoch: u16,
 }

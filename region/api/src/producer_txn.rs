@@ -5,6 +5,7 @@
 
 use crate::error::BrokerError;
 use crate::group::Partition;
+pub use crate::group::ProducerEpoch;
 use base::{NamespaceName, NodeId, SubscriptionName, TopicName, TxnId};
 use serde::{Deserialize, Serialize};
 
@@ -12,13 +13,6 @@ use serde::{Deserialize, Serialize};
 pub const TXN_OF_PRODUCER: TxnId = TxnId { coordinator: u64::MAX, sequence: 0 };
 
 pub const TRANSACTIONAL_ID_BYTES_MAX: usize = 512;
-
-/// One incarnation of a producer. A higher epoch fences the lower ones.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct ProducerEpoch {
-    pub id: u64,
-    pub epoch: u16,
-}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ProducerTxnRequest {
