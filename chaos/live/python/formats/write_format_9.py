@@ -1,4 +1,4 @@
-"""Writes the test data of format 9 into OUT: what `kept.py` writes, Kafka transactions, deleted records and a registered schema."""
+"""Writes the test data of format 9 into OUT: what `kept.py` writes, Kafka transactions, deleted records and a schema."""
 
 import os
 import sys
