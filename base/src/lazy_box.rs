@@ -1,10 +1,17 @@
 //! A lazily allocated box, for state that most topics never use.
 
+use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
 /// A state with one shared, immutable default value.
 pub trait Untouched: Default + 'static {
     fn untouched() -> &'static Self;
+}
+
+impl<K: 'static, V: 'static> Untouched for BTreeMap<K, V> {
+    fn untouched() -> &'static Self {
+        const { &Self::new() }
+    }
 }
 
 /// Implements [`Untouched`] with the default value; a static cannot be generic.

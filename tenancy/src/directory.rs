@@ -84,7 +84,8 @@ pub enum DirectoryChange {
 struct NamespaceTopics {
     persistent: BTreeMap<Box<str>, u64>,
     non_persistent: BTreeMap<Box<str>, u64>,
-    by_name_hash: BTreeSet<(u64, Box<str>)>,
+    /// Built by the first search for a topic id, so that it takes no memory without Kafka clients.
+    by_name_hash: std::sync::OnceLock<BTreeSet<(u64, Box<str>)>>,
     /// The topics and partitioned topics whose own record has [`kafka::KAFKA_TOPIC`].
     kafka: BTreeSet<(Box<str>, kafka::Record)>,
     partitioned: BTreeMap<(Domain, Box<str>), PartitionedRecord>,

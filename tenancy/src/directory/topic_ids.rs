@@ -6,6 +6,7 @@
 use super::{Directory, NamespaceTopics};
 use base::{Domain, NamespaceName, TopicName};
 use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
 
 /// Distinguishes a topic from the others of its namespace, and from a deleted one of the same name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -26,8 +27,8 @@ impl TopicInfo {
 }
 
 /// The top bit is clear, so that an id in Base64 never starts with a hyphen, like a command-line flag.
-fn name_hash(topic: &TopicName) -> u64 {
-    Sha256::digest(topic.local()).first_chunk().map_or(0, |first| u64::from_be_bytes(*first) >> 1)
+fn name_hash(local: &str) -> u64 {
+    Sha256::digest(local).first_chunk().map_or(0, |first| u64::from_be_bytes(*first) >> 1)
 }
 
 fn has_id(topic: &TopicName) -> bool {
@@ -37,15 +38,22 @@ fn has_id(topic: &TopicName) -> bool {
 impl NamespaceTopics {
     /// Updates the index of names after a change of the topic's records.
     pub(super) fn reindex(&mut self, topic: &TopicName) {
-        if !has_id(topic) {
-            return;
-        }
-        let (local, entry) = (topic.local(), (name_hash(topic), topic.local().into()));
+        let Some(index) = self.by_name_hash.get_mut().filter(|_| has_id(topic)) else { return };
+        let (local, entry) = (topic.local(), (name_hash(topic.local()), topic.local().into()));
         if self.persistent.contains_key(local) || self.partitioned.contains_key(&(Domain::Persistent, local.into())) {
-            self.by_name_hash.insert(entry);
+            index.insert(entry);
         } else {
-            self.by_name_hash.remove(&entry);
+            index.remove(&entry);
         }
+    }
+
+    fn index(&self, namespace: &NamespaceName) -> &BTreeSet<(u64, Box<str>)> {
+        self.by_name_hash.get_or_init(|| {
+            let plain = self.persistent.keys().map(|local| (Domain::Persistent, local));
+            let all = plain.chain(self.partitioned.keys().map(|(domain, local)| (*domain, local)));
+            let names = all.filter_map(|(domain, local)| TopicName::new(domain, namespace.clone(), local).ok());
+            names.filter(has_id).map(|topic| (name_hash(topic.local()), topic.local().into())).collect()
+        })
     }
 }
 
@@ -57,12 +65,12 @@ impl Directory {
             Some(record) => (record.created_ms.unwrap_or(1), record.partitions),
             None => (self.incarnation(topic)?, 0),
         };
-        Some(TopicInfo { id: TopicId((u128::from(name_hash(topic)) << 64) | u128::from(creation)), partitions })
+        Some(TopicInfo { id: TopicId((u128::from(name_hash(topic.local())) << 64) | u128::from(creation)), partitions })
     }
 
     pub fn topic_by_id(&self, namespace: &NamespaceName, id: TopicId) -> Option<TopicName> {
         let hash = u64::try_from(id.0 >> 64).ok()?;
-        let from = self.topics.get(namespace)?.by_name_hash.range((hash, Box::default())..);
+        let from = self.topics.get(namespace)?.index(namespace).range((hash, Box::default())..);
         from.take_while(|(own, _)| *own == hash)
             .filter_map(|(_, local)| TopicName::new(Domain::Persistent, namespace.clone(), local).ok())
             .find(|topic| self.topic_info(topic).is_some_and(|info| info.id == id))

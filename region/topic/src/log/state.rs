@@ -49,13 +49,13 @@ pub struct LogState {
     pub origins: OriginTracker,
     pub origin_index: OriginIndex,
     /// Each remote region's positions of replicated entries, as it reported them.
-    pub remote_indexes: BTreeMap<RegionId, OriginIndex>,
+    pub remote_indexes: LazyBox<BTreeMap<RegionId, OriginIndex>>,
     /// Only in a replicated topic that Kafka clients may use.
     pub(crate) offsets: Option<Box<OffsetMap>>,
     /// Replicated subscriptions that were deleted here: other regions may still have them.
     pub tombstones: LazyBox<Tombstones>,
     /// When the last entry of each region was stored here; not saved.
-    pub received_ms: BTreeMap<RegionId, u64>,
+    pub received_ms: LazyBox<BTreeMap<RegionId, u64>>,
     observed: Position,
 }
 
@@ -89,10 +89,10 @@ impl LogState {
             idempotence: LazyBox::default(),
             origins: OriginTracker::new(),
             origin_index: OriginIndex::new(own),
-            remote_indexes: BTreeMap::new(),
+            remote_indexes: LazyBox::default(),
             offsets: None,
             tombstones: LazyBox::default(),
-            received_ms: BTreeMap::new(),
+            received_ms: LazyBox::default(),
             observed: Position::EARLIEST,
         }
     }
@@ -108,11 +108,14 @@ impl LogState {
             "" => OriginIndex::unknown(own, origins.iter().map(|origin| origin.region)),
             text => decode_index(own, text)?,
         };
-        let remote_indexes = saved.elsewhere.iter().map(|(region, text)| {
+        let decoded = saved.elsewhere.iter().map(|(region, text)| {
             let region = RegionId(*region);
             Some((region, decode_index(region, text)?))
         });
-        let remote_indexes = remote_indexes.collect::<Option<_>>()?;
+        let mut remote_indexes = LazyBox::<BTreeMap<_, _>>::default();
+        for pair in decoded {
+            remote_indexes.extend([pair?]);
+        }
         let (next_index, dedup) = (saved.next_index, saved.dedup);
         let (mut idempotence, mut tombstones) = (LazyBox::default(), LazyBox::default());
         if !saved.ended.is_empty() {
@@ -131,7 +134,7 @@ impl LogState {
             remote_indexes,
             offsets: saved.offsets,
             tombstones,
-            received_ms: BTreeMap::new(),
+            received_ms: LazyBox::default(),
             observed: position,
         })
     }
