@@ -7,7 +7,7 @@ use crate::scope::{self, Fallible, Scope, log_of};
 use crate::task::Task;
 use api::event::LookupResult;
 use api::group::coordinator_topic;
-use api::nodes::{NodeAddresses, NodeList};
+use api::nodes::{BundleOwners, NodeAddresses, NodeList};
 use base::{NodeId, Rng, TopicName};
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
@@ -34,7 +34,8 @@ struct Cluster {
     id: StrBytes,
     /// This node, or in a standby region any node of the primary.
     own: BrokerId,
-    is_remote: bool,
+    /// In a standby region, the owners that the primary has announced.
+    remote: Option<BundleOwners>,
     leader_epoch: i32,
     brokers: Vec<(NodeAddresses, MetadataResponseBroker)>,
 }
@@ -51,13 +52,19 @@ impl Cluster {
         scope::nodes(scope.namespace.clone()).map(move |list| {
             let id = format!("meridian-{}-{}", scope.namespace.tenant(), scope.namespace.local()).into();
             let Ok(list) = list else {
-                return Arc::new(Self { id, own: NO_BROKER, is_remote: false, leader_epoch: -1, brokers: Vec::new() });
+                return Arc::new(Self { id, own: NO_BROKER, remote: None, leader_epoch: -1, brokers: Vec::new() });
             };
             let broker = |node: &NodeAddresses| Some((node.clone(), Self::broker(node, &list, &scope)?));
             let brokers: Vec<_> = list.nodes.iter().filter_map(broker).collect();
             let any = Rng::new(list.request_id).pick(&brokers).map_or(NO_BROKER, |(_, broker)| broker.node_id);
             let own = if list.is_remote { any } else { broker_id(list.own, &list) };
-            Arc::new(Self { id, own, is_remote: list.is_remote, leader_epoch: list.leader_epoch, brokers })
+            Arc::new(Self {
+                id,
+                own,
+                remote: list.is_remote.then_some(list.owners),
+                leader_epoch: list.leader_epoch,
+                brokers,
+            })
         })
     }
 
@@ -76,14 +83,19 @@ impl Cluster {
         )
     }
 
-    fn owner(&self, found: &LookupResult) -> Result<&MetadataResponseBroker, Error> {
-        if let Some(region) = found.region.as_ref().filter(|_| !self.is_remote) {
+    fn owner(&self, topic: &str, found: &LookupResult) -> Result<&MetadataResponseBroker, Error> {
+        if let Some(region) = found.region.as_ref().filter(|_| self.remote.is_none()) {
             let text = format!("the namespace's primary region is {region}, whose Kafka ports are not known here yet");
             return Err(Error::new(Code::LeaderNotAvailable, text));
         }
+        if let Some(owner) = self.remote.as_ref().and_then(|owners| owners.owner_of(topic))
+            && let Some((_, broker)) = self.brokers.iter().find(|(node, _)| node.id == owner)
+        {
+            return Ok(broker);
+        }
         let is_owner = |(node, broker): &&(NodeAddresses, MetadataResponseBroker)| match found.relay_to {
-            // A standby region does not know the owner. After a wrong guess, the client asks the primary.
-            _ if found.is_local || self.is_remote => broker.node_id == self.own,
+            // A standby region guesses an unannounced owner. After a wrong guess, the client asks the primary.
+            _ if found.is_local || self.remote.is_some() => broker.node_id == self.own,
             Some(target) => node.id == target.node(),
             None => node.urls == found.urls,
         };
@@ -169,10 +181,10 @@ fn topic(found: Fallible<(TopicName, u32)>, name: StrBytes, cluster: &Arc<Cluste
 }
 
 fn partition(log: Result<String, Error>, index: i32, cluster: Arc<Cluster>) -> Task<MetadataResponsePartition> {
-    Task::Done(log).and_then(scope::lookup).map(move |found| {
+    Task::Done(log.clone()).and_then(scope::lookup).map(move |found| {
         let response =
             MetadataResponsePartition::default().with_partition_index(index).with_leader_epoch(cluster.leader_epoch);
-        match found.and_then(|found| Ok(cluster.owner(&found)?.node_id)) {
+        match found.and_then(|found| Ok(cluster.owner(&log?, &found)?.node_id)) {
             Ok(owner) => response.with_leader_id(owner).with_replica_nodes(vec![owner]).with_isr_nodes(vec![owner]),
             Err(_) => response.with_leader_id(NO_BROKER).with_error_code(Code::LeaderNotAvailable.code()),
         }
@@ -233,8 +245,9 @@ fn txn_coordinators(scope: &Scope) -> Task<Vec<Result<MetadataResponseBroker, Er
         Ok(found) if found.region.is_some() => group_coordinator(&scope).map(|found| vec![found]),
         _ => Cluster::load(&scope).then(|cluster| {
             let topics = (0..).map_while(api::txn::coordinator_topic);
-            Task::all(topics.map(|topic| scope::lookup(topic.to_string()))).map(move |all| {
-                let owners = all.into_iter().map(|found| cluster.owner(&found?).cloned());
+            let find = |topic: String| scope::lookup(topic.clone()).map(|found| (topic, found));
+            Task::all(topics.map(|topic| find(topic.to_string()))).map(move |all| {
+                let owners = all.into_iter().map(|(topic, found)| cluster.owner(&topic, &found?).cloned());
                 owners
                     .map(|owner| owner.map_err(|error| Error::new(Code::CoordinatorNotAvailable, error.text)))
                     .collect()
@@ -247,7 +260,8 @@ fn txn_coordinators(scope: &Scope) -> Task<Vec<Result<MetadataResponseBroker, Er
 fn group_coordinator(scope: &Scope) -> Fallible<MetadataResponseBroker> {
     let topic = coordinator_topic(&scope.namespace).map(|topic| topic.to_string()).unwrap_or_default();
     let cluster = Cluster::load(scope);
-    let owner = scope::lookup(topic).and_then(|found| cluster.map(move |cluster| cluster.owner(&found).cloned()));
+    let owner = scope::lookup(topic.clone())
+        .and_then(|found| cluster.map(move |cluster| cluster.owner(&topic, &found).cloned()));
     owner.map(|owner| {
         owner.map_err(|Error { kind, text }| match kind {
             Code::TopicAuthorizationFailed => Error::new(Code::GroupAuthorizationFailed, text),

@@ -1,7 +1,9 @@
 //! The region's nodes, for protocols whose clients route their requests themselves.
 
-use base::{NodeId, RegionId};
+use base::{NodeId, RegionId, TopicName};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use tenancy::{BundleRange, topic_hash};
 use wire::commands::BrokerUrls;
 
 /// Prefix of the records that regions exchange for Kafka clients and never store.
@@ -26,6 +28,31 @@ pub struct NodeList {
     pub keep_address: bool,
     /// The nodes that are up.
     pub nodes: Vec<NodeAddresses>,
+    /// Empty unless `is_remote`.
+    pub owners: BundleOwners,
+}
+
+/// What another region has announced.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RegionNodes {
+    pub nodes: Vec<NodeAddresses>,
+    /// The host is detected, and may be unreachable for clients.
+    pub is_host_detected: bool,
+    /// By namespace, for those that use Kafka and have a primary region.
+    #[serde(default)]
+    pub owners: BTreeMap<String, BundleOwners>,
+}
+
+/// The lower bound, upper bound and owner of a namespace's assigned bundles, ascending.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BundleOwners(pub Vec<(u32, u32, NodeId)>);
+
+impl BundleOwners {
+    pub fn owner_of(&self, topic: &str) -> Option<NodeId> {
+        let hash = topic_hash(&TopicName::parse(topic).ok()?);
+        let &(lower, upper, node) = self.0[..self.0.partition_point(|(lower, ..)| *lower <= hash)].last()?;
+        BundleRange { lower, upper }.contains(hash).then_some(node)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -170,7 +170,7 @@ pub struct BrokerContext {
     pub region_names: BTreeMap<RegionId, RegionName>,
     pub regions_up: FixedSet<RegionName>,
     /// The nodes that other regions with a Kafka port last announced.
-    pub kafka_regions: BTreeMap<RegionName, Vec<api::nodes::NodeAddresses>>,
+    pub kafka_regions: BTreeMap<RegionName, api::nodes::RegionNodes>,
     /// The last known state of the route to each region.
     pub(crate) routes: BTreeMap<RegionName, RegionRoute>,
     /// Namespaces whose primary was this region before startup and is not yet confirmed.

@@ -149,6 +149,8 @@ def aborted_records_and_retries(regions):
     assert committed(west, "gaps", "gaps") == 2
     assert [send_idempotent(west, "gaps", sequence) for sequence in (1, 2)] == [(0, 2), (0, 4)]
     # These clients know only the standby region.
+    assert all(regions.clients("east").leaders("gaps") == west.leaders("gaps") for _ in range(5))
+    assert all(committed(east, "gaps", "gaps") == 2 for _ in range(5))
     assert log(east, "gaps") == {0: 0, 2: 1, 4: 2}
     assert regions.east.http("GET", f"/admin/v2/kafka/{NAMESPACE}/groups/gaps")["partitions"][0]["offset"] == 2
     commit(east, "gaps", "gaps", 5)

@@ -1,4 +1,4 @@
-//! What regions exchange for Kafka clients: the addresses of their nodes, and the frames of their group coordinators.
+//! What regions exchange for Kafka clients: the addresses and bundles of their nodes, and the frames of their group coordinators.
 //!
 //! Both travel as records that are never stored and that reach every node. Older versions ignore their keys.
 //!
@@ -7,13 +7,12 @@
 use crate::router::TopicRouter;
 use api::group::coordinator_topic;
 use api::io::{BrokerEffect, ConnId};
-use api::nodes::{KAFKA_GROUPS_KEY, KAFKA_NODES_KEY, NodeAddresses};
+use api::nodes::{BundleOwners, KAFKA_GROUPS_KEY, KAFKA_NODES_KEY, NodeAddresses, RegionNodes};
 use base::{Mono, NamespaceName, RegionName};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::outbox::Outbox;
 use membership::Owner;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use topic::call::TopicCall;
@@ -24,13 +23,8 @@ use wire::region::RegionFrame;
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 /// A connected region that misses this many announcements was rolled back, or has closed its Kafka port.
 const MISSED_MAX: u32 = 30;
-
-#[derive(Serialize, Deserialize)]
-struct Announcement {
-    nodes: Vec<NodeAddresses>,
-    /// The host is detected, and may be unreachable for clients.
-    is_host_detected: bool,
-}
+/// The bundles in an announcement. A standby region guesses the owners of any others.
+const BUNDLES_MAX: usize = 4_096;
 
 /// Sends the addresses of this region's live nodes, and expires those of other regions.
 #[derive(Debug, Default)]
@@ -77,7 +71,8 @@ impl NodeAnnouncer {
         if !core.is_gateway || !core.serves_kafka() {
             return;
         }
-        let announcement = Announcement { nodes: nodes(core), is_host_detected: core.keep_client_address };
+        let announcement =
+            RegionNodes { nodes: nodes(core), is_host_detected: core.keep_client_address, owners: owners(core) };
         let (writer, value) = (core.options.region, serde_json::to_vec(&announcement).ok().map(Bytes::from));
         for to in core.regions_up.iter().cloned() {
             let frame =
@@ -87,18 +82,29 @@ impl NodeAnnouncer {
     }
 }
 
+/// A standby region announces its owners too, so that they are known at the moment of a switchover.
+fn owners(core: &BrokerContext) -> BTreeMap<String, BundleOwners> {
+    let mut owners = BTreeMap::<_, BundleOwners>::new();
+    let is_wanted = |namespace| core.directory.primary(namespace).is_some() && core.directory.uses_kafka(namespace);
+    let bundles = core.cluster.view().into_iter().flat_map(|view| view.bundles());
+    for ((namespace, range), owner) in bundles.filter(|(bundle, _)| is_wanted(&bundle.0)).take(BUNDLES_MAX) {
+        owners.entry(namespace.to_string()).or_default().0.push((range.lower, range.upper, owner.node));
+    }
+    owners
+}
+
 pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut TopicRouter<'_>) {
     if let Some(Ok(namespace)) = key.strip_prefix(KAFKA_GROUPS_KEY).map(NamespaceName::parse) {
         pass_to_coordinator(&from, &namespace, value, router);
     } else if key == KAFKA_NODES_KEY
-        && let Ok(Announcement { mut nodes, is_host_detected }) = serde_json::from_slice(&value)
+        && let Ok(mut region) = serde_json::from_slice::<RegionNodes>(&value)
     {
-        if let Some(host) = registered_host(&from, router.core).filter(|_| is_host_detected) {
-            for address in nodes.iter_mut().flat_map(|node| [&mut node.kafka, &mut node.kafka_tls]).flatten() {
+        if let Some(host) = registered_host(&from, router.core).filter(|_| region.is_host_detected) {
+            for address in region.nodes.iter_mut().flat_map(|node| [&mut node.kafka, &mut node.kafka_tls]).flatten() {
                 address.replace_range(..address.rfind(':').unwrap_or(0), &host);
             }
         }
-        router.core.kafka_regions.insert(from, nodes);
+        router.core.kafka_regions.insert(from, region);
     }
 }
 

@@ -22,7 +22,8 @@ pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env
         leader_epoch: api::leader_epoch::current(core.directory.primary(namespace)),
         own: core.options.node,
         keep_address: core.keep_client_address && primary.is_none(),
-        nodes: primary.map_or_else(|| live_nodes(core), |(_, nodes)| nodes.clone()),
+        nodes: primary.map_or_else(|| live_nodes(core), |(_, region)| region.nodes.clone()),
+        owners: primary.and_then(|(_, region)| region.owners.get(&namespace.to_string()).cloned()).unwrap_or_default(),
     };
     env.router.out.emit(conn, ClientEvent::Nodes(Box::new(list)));
 }
