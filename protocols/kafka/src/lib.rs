@@ -6,7 +6,10 @@
 //! | `dispatch` | passes each request to its handler |
 //! | `login` | SASL, and the namespace that a login selects |
 //! | `produce`, `fetch` | the data path, with one producer or reader for each partition |
-//! | `metadata`, `offsets`, `groups`, `commits`, `topics`, `configs`, `acls` | handlers without state |
+//! | `throttle` | the throttle time of their responses |
+//! | `metadata`, `topic_pages`, `topics`, `configs`, `acls` | stateless handlers for nodes and topics |
+//! | `offsets`, `epochs`, `records` | stateless handlers for the offsets of a partition |
+//! | `groups`, `consumer_groups`, `commits` | stateless handlers for classic and KIP-848 groups, and their offsets |
 //! | `transactions` | the requests of transactional producers |
 //! | `share` | share groups, with one consumer for each partition |
 //! | `scope` | a connection's namespace, and the calls that handlers make to the node |

@@ -15,7 +15,7 @@
 //! Any list of records can be replayed, so the lists of several regions can be merged.
 //!
 //! **Invariants**
-//! - I3  erasing the oldest obsolete records changes no response.
+//! - I1  erasing the oldest obsolete records changes no response.
 //!
 //! **Out of scope**  Storage, permissions and quotas (`admin::schema_registry`).
 //!
@@ -61,7 +61,7 @@ pub struct Outcome {
     pub records: Vec<Bytes>,
     /// The next version of the topic's schema; the default value is a deletion.
     pub topic_schema: Option<Schema>,
-    /// The numbers of the records that no longer have an effect, ascending (I3).
+    /// The numbers of the records that no longer have an effect, ascending (I1).
     pub obsolete: Vec<u64>,
 }
 

@@ -3,7 +3,7 @@
 //! Every delivered entry is buffered or locked until it is acknowledged or goes back to the subscription.
 //!
 //! **Invariants**
-//! - I2  an entry that the client does not fetch within [`BUFFER_TIME`] goes back without a higher delivery count.
+//! - I1  an entry that the client does not fetch within [`BUFFER_TIME`] goes back without a higher delivery count.
 
 use super::locks::{AckBatch, Acknowledged, Lock, Locks};
 use crate::errors::Error;
@@ -210,7 +210,7 @@ impl Consumer {
 
     pub(super) fn expire(&mut self, now: Mono, out: &mut Output) {
         if self.buffer.front().is_some_and(|(.., at)| *at <= now) {
-            self.return_buffer(out); // I2
+            self.return_buffer(out); // I1
         }
         let expired = self.locks.expire(now);
         self.redeliver(expired, out);
