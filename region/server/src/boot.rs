@@ -24,7 +24,7 @@ use crate::shard::{Executors, Shard};
 use crate::spans::ExporterHandle;
 use crate::tiered::{self, StoreThreads};
 use crate::urls::Urls;
-use crate::watch::{feed_snapshot, watch};
+use crate::watch::{ResponseQueue, feed_snapshot, watch};
 use crate::{cluster, geo, spans, stop, task};
 use admin::{AdminApi, AdminOptions};
 use auth::Authenticator;
@@ -103,9 +103,8 @@ impl Server {
         config.check()?; // The seed node list must contain the resolved name.
         // The certificate needs the host name resolved above.
         let mut certificates = Certificates::open(&config)?;
-        let clock = Clock::start();
-        let listeners = pool.block_on(Listeners::open(&config))?;
-        let (node, inputs) = NodeHandle::channel();
+        let (clock, listeners) = (Clock::start(), pool.block_on(Listeners::open(&config))?);
+        let ((node, inputs), (meta_responses, responses)) = (NodeHandle::channel(), ResponseQueue::channel());
         let (device, log) = open_log(&config, dir_state, node.clone())?;
         let identity = load_identity(&config)?;
         certificates.add_region(identity.clone(), config.region.clone(), identity_dir(&config));
@@ -140,6 +139,7 @@ impl Server {
             clock,
             device,
             meta: storage.meta.handle(),
+            meta_responses,
             geo: geo.clone(),
             pool: pool.handle().clone(),
             node: node.clone(),
@@ -154,7 +154,7 @@ impl Server {
         let server_pool = pool.handle();
         task::spawn(server_pool, "quic-events", geo::forward_events(geo_events, node.clone(), metrics.clone()));
         let contacts = startup.as_ref().map(|startup| (startup.address_book.clone(), me));
-        let view = watch(storage.watch, node.clone(), geo, config.region.clone(), clusters, contacts);
+        let view = watch(storage.watch, responses, node.clone(), geo, config.region.clone(), clusters, contacts);
         task::spawn(server_pool, "meta-watch", view);
         if let Some(startup) = startup {
             spawn_cluster_tasks(startup, &config, &meta, &connections, server_pool);

@@ -52,6 +52,8 @@ pub(crate) struct Executors {
     pub clock: Clock,
     pub device: LogDevice,
     pub meta: MetaHandle,
+    /// Responses reach the node through the watch, which keeps them behind earlier changes.
+    pub meta_responses: mpsc::Sender<Input>,
     pub geo: GeoHandle,
     pub pool: Handle,
     pub node: NodeHandle,
@@ -378,10 +380,10 @@ impl Shard {
     where
         A: Future<Output = MetaResponse> + Send + 'static,
     {
-        let (pending, node) = (ask(self.executors.meta.clone()), self.executors.node.clone());
+        let (pending, responses) = (ask(self.executors.meta.clone()), self.executors.meta_responses.clone());
         task::spawn(&self.executors.pool, "meta-request", async move {
             let response = pending.await;
-            let _ = node.send(ShardInput::Node(Input::Meta { id, response })).await;
+            let _ = responses.send(Input::Meta { id, response }).await;
         });
     }
 

@@ -1,4 +1,8 @@
 //! The metadata watch: feeds the node a snapshot and then every change, and updates peer nodes and regions.
+//!
+//! **Invariants**
+//! - I1  a metadata response reaches the node after the changes that were queued before it. Otherwise a client could be told that
+//!   its topic is created, and then get 404 for it.
 
 use crate::clock::Clock;
 use crate::cluster::startup::{AddressBook, LocalNode};
@@ -6,6 +10,7 @@ use crate::geo::GeoHandle;
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::stop;
 use base::RegionName;
+use futures_util::FutureExt;
 use membership::NodeRecord;
 use meta::Watch;
 use meta_api::MetaEvent;
@@ -13,6 +18,45 @@ use node::{Input, Node};
 use std::collections::BTreeMap;
 use tenancy::ClusterData;
 use tenancy::keys::Key;
+use tokio::sync::mpsc;
+
+const RESPONSES_MAX: usize = 1_024;
+
+/// Metadata responses on their way to the node.
+pub(crate) struct ResponseQueue<R> {
+    queue: mpsc::Receiver<R>,
+    /// Received, and waiting for earlier changes.
+    held: Option<R>,
+}
+
+#[derive(Debug, PartialEq)]
+enum Next<C, R> {
+    Change(C),
+    Response(R),
+}
+
+impl<R> ResponseQueue<R> {
+    pub(crate) fn channel() -> (mpsc::Sender<R>, Self) {
+        let (sender, queue) = mpsc::channel(RESPONSES_MAX);
+        (sender, Self { queue, held: None })
+    }
+
+    /// `change` must be cancel-safe.
+    async fn next<C>(&mut self, change: impl Future<Output = C>) -> Next<C, R> {
+        let mut change = std::pin::pin!(change);
+        let response = match self.held.take() {
+            Some(held) => held,
+            None => tokio::select! {
+                change = &mut change => return Next::Change(change),
+                Some(response) = self.queue.recv() => response,
+            },
+        };
+        // I1. Without `unconstrained`, an exhausted task budget would hide a queued change.
+        let Some(change) = tokio::task::unconstrained(change).now_or_never() else { return Next::Response(response) };
+        self.held = Some(response);
+        Next::Change(change)
+    }
+}
 
 fn apply_cluster_change(clusters: &mut BTreeMap<RegionName, ClusterData>, key: &str, value: Option<&[u8]>) -> bool {
     let Some(Key::Cluster(name)) = Key::parse(key) else { return false };
@@ -69,6 +113,7 @@ pub(crate) fn feed_snapshot(
 
 pub(crate) async fn watch(
     mut watch: Watch,
+    mut responses: ResponseQueue<Input>,
     node: NodeHandle,
     geo: GeoHandle,
     own: RegionName,
@@ -82,8 +127,9 @@ pub(crate) async fn watch(
     }
     watch.items = Vec::new(); // Free the snapshot, which has a record for every topic.
     loop {
-        match watch.events.next().await {
-            Ok(events) => {
+        let input = match responses.next(watch.events.next()).await {
+            Next::Response(response) => response,
+            Next::Change(Ok(events)) => {
                 let changed = events.iter().fold(false, |changed, event| {
                     apply_cluster_change(&mut clusters, &event.key, event.value.as_deref()) | changed
                 });
@@ -95,13 +141,30 @@ pub(crate) async fn watch(
                 if changed {
                     geo.set_peers(&own, &clusters);
                 }
-                if node.send(ShardInput::Node(Input::MetaEvents(events))).await.is_err() {
-                    return;
-                }
+                Input::MetaEvents(events)
             }
             // In a graceful shutdown, the node thread exits before the metadata store.
-            Err(_) if node.is_gone() => return,
-            Err(reason) => stop::storage_failed("the metadata watch ended", &reason),
+            Next::Change(Err(_)) if node.is_gone() => return,
+            Next::Change(Err(reason)) => stop::storage_failed("the metadata watch ended", &reason),
+        };
+        if node.send(ShardInput::Node(input)).await.is_err() {
+            return;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_response_follows_all_changes_that_were_queued_before_it() {
+        let ((responder, mut responses), (sender, mut changes)) = (ResponseQueue::channel(), mpsc::channel(1_000));
+        (0..1_000).for_each(|revision| sender.try_send(revision).unwrap());
+        responder.try_send("committed").unwrap();
+        for revision in 0..1_000 {
+            assert_eq!(responses.next(changes.recv()).await, Next::Change(Some(revision)));
+        }
+        assert_eq!(responses.next(changes.recv()).await, Next::Response("committed"));
     }
 }
