@@ -87,7 +87,7 @@ struct NamespaceTopics {
     /// Built by the first search for a topic id, so that it takes no memory without Kafka clients.
     by_name_hash: std::sync::OnceLock<BTreeSet<(u64, Box<str>)>>,
     /// The topics and partitioned topics whose own record has [`kafka::KAFKA_TOPIC`].
-    kafka: BTreeSet<(Box<str>, kafka::Record)>,
+    kafka: BTreeMap<(Box<str>, kafka::Record), kafka::KafkaCleanup>,
     partitioned: BTreeMap<(Domain, Box<str>), PartitionedRecord>,
     policies: BTreeMap<(Domain, Box<str>), Box<TopicPolicyRecord>>,
 }

@@ -111,7 +111,8 @@ impl OffsetQueries {
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        if matches!(call.query, OffsetQuery::DeleteBefore(_)) && log.keeps_latest_values() {
+        let expires = || env.core.directory.kafka_cleanup(&log.name).is_some_and(|cleanup| cleanup.expires_values);
+        if matches!(call.query, OffsetQuery::DeleteBefore(_)) && log.keeps_latest_values() && !expires() {
             let text = format!("topic {} is compacted; delete its records with tombstones", log.name);
             return call.respond(Err((ErrorCode::NotAllowed, text)), env.out);
         }

@@ -76,7 +76,7 @@ impl Work {
                 Next::End => (),
             }
             match self.next.take() {
-                Some((position, indexes)) if position <= self.read_up_to => self.copy_entry(position, &indexes),
+                Some((position, indexes)) if position <= self.read_up_to => self.copy_entry(position, indexes),
                 Some((position, indexes)) => {
                     self.next = Some((position, indexes));
                     return Need::Entries(position);
@@ -88,10 +88,17 @@ impl Work {
     }
 
     /// An entry is missing if it was trimmed before the topic's first compaction.
-    fn copy_entry(&mut self, position: Position, indexes: &[u32]) {
+    fn copy_entry(&mut self, position: Position, mut indexes: Vec<u32>) {
         while self.entries.pop_front_if(|entry| entry.position < position).is_some() {}
         let Some(entry) = self.entries.pop_front_if(|entry| entry.position == position) else { return };
-        let mut entry = retain(entry, indexes, &mut self.decompressed_bytes);
+        if let Some(live) = entry.live.as_ref().filter(|_| !indexes.is_empty()) {
+            // After its lifetime is raised, the index can name a tombstone that an earlier run has removed.
+            indexes.retain(|index| live.is_unacked(*index));
+            if indexes.is_empty() {
+                return;
+            }
+        }
+        let mut entry = retain(entry, &indexes, &mut self.decompressed_bytes);
         // The entry may wait for many more reads, and must not keep the buffer of this one alive.
         entry.data.head = Bytes::copy_from_slice(&entry.data.head);
         entry.data.body = Bytes::copy_from_slice(&entry.data.body);

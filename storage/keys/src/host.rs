@@ -7,6 +7,7 @@
 //!
 //! **Tests**  `tests/model.rs`.
 
+use crate::resolve::Lifetimes;
 use base::{LedgerId, Mono, Now, Position, RegionId, earliest};
 use bytes::Bytes;
 use compacted::{CompactedRead, LiveEntry, Response, Summary};
@@ -28,6 +29,7 @@ pub trait Host {
     fn region(&self) -> RegionId;
     /// Whether other regions may publish to the topic.
     fn is_replicated(&self) -> bool;
+    fn lifetimes(&self) -> Lifetimes;
     fn log(&self) -> &ManagedLedger;
     /// The last durable position that no open transaction holds back.
     fn stable(&self) -> Position;

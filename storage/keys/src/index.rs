@@ -226,6 +226,7 @@ impl Index {
             first,
             first_opaque: self.coverage.opaque.map(|(first, _)| first),
             is_replicated: io.host.is_replicated() || self.coverage.has_several_origins(),
+            lifetimes: io.host.lifetimes(),
             now_ms: io.host.now().wall_ms,
         };
         self.frozen.append(&mut self.active);

@@ -35,5 +35,5 @@ pub use engine::{Engine, Event, LOOKUP_TIMEOUT, LOOKUPS_MAX};
 pub use host::{Completion, Error, Host, Output, Ticket, Work, whole_entries};
 pub use lookup::{Found, LookupError};
 pub use message::{Unreadable, Value};
-pub use resolve::GRACE_MS;
+pub use resolve::{GRACE_MS, Lifetimes};
 pub use row::Seed;

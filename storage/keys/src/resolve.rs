@@ -19,6 +19,13 @@ pub const GRACE_MS: u64 = 7 * 24 * 3_600_000;
 /// Chunks of one message that are buffered. Beyond that they are kept unexamined.
 const CHUNKS_MAX: usize = 1 << 16;
 
+/// How long the latest message of a key stays, from its publish time. By default values stay, and tombstones do not.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Lifetimes {
+    pub tombstone_ms: u64,
+    pub value_ms: Option<u64>,
+}
+
 /// What a full merge drops.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pruning {
@@ -28,13 +35,23 @@ pub(crate) struct Pruning {
     pub first_opaque: Option<Position>,
     /// Another region may still send an older value of a deleted key.
     pub is_replicated: bool,
+    pub lifetimes: Lifetimes,
     pub now_ms: u64,
 }
 
 impl Pruning {
     /// Whether a row that the merge has kept belongs in the compacted log.
     pub(crate) fn is_visible(&self, row: KeyRow) -> bool {
-        row.kind() != Some(Kind::Tombstone) || self.first_opaque.is_some_and(|first| first < row.position())
+        let (age_ms, follows_opaque) =
+            (self.now_ms.saturating_sub(row.time_ms()), self.first_opaque.is_some_and(|first| first < row.position()));
+        match row.kind() {
+            Some(Kind::Tombstone) => follows_opaque || age_ms < self.lifetimes.tombstone_ms,
+            // A record without a timestamp has the time 0.
+            Some(Kind::Value) => {
+                follows_opaque || row.time_ms() == 0 || self.lifetimes.value_ms.is_none_or(|max| age_ms < max)
+            }
+            Some(Kind::Chunked | Kind::Opaque) | None => true,
+        }
     }
 
     fn is_recent(&self, row: KeyRow) -> bool {

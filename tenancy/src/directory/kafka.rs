@@ -14,6 +14,28 @@ pub const KAFKA_TOPIC: &str = "meridian.kafka";
 /// Kafka's default: seven days.
 pub const KAFKA_RETENTION_MINUTES: i32 = 7 * 24 * 60;
 
+/// Kafka's default for `delete.retention.ms`: one day.
+const TOMBSTONE_MS: u64 = 86_400_000;
+
+/// The configs for compaction that have no Pulsar policy, from a topic's properties.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct KafkaCleanup {
+    /// `delete.retention.ms`.
+    pub tombstone_ms: u64,
+    /// `cleanup.policy=compact,delete`: the retention time also applies to the latest values.
+    pub expires_values: bool,
+}
+
+impl KafkaCleanup {
+    fn of(record: &TopicRecord) -> Self {
+        let config = |name: &str| record.properties.get(name).map_or("", String::as_str);
+        Self {
+            tombstone_ms: config("kafka.delete.retention.ms").parse().unwrap_or(TOMBSTONE_MS),
+            expires_values: ["compact,delete", "delete,compact"].contains(&config("kafka.cleanup.policy")),
+        }
+    }
+}
+
 /// The kind of record that has the property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Record {
@@ -25,20 +47,21 @@ impl Directory {
     /// Tracks whether a changed record has [`KAFKA_TOPIC`].
     pub(super) fn apply_kafka_property(&mut self, topic: &TopicName, record: Record, value: Option<&[u8]>) {
         let parsed = value.and_then(|bytes| serde_json::from_slice::<TopicRecord>(bytes).ok());
-        let is_set = parsed.is_some_and(|parsed| parsed.properties.contains_key(KAFKA_TOPIC));
-        if !topic.is_persistent() || is_set == self.has_kafka_property(topic, record) {
+        let cleanup =
+            parsed.filter(|parsed| parsed.properties.contains_key(KAFKA_TOPIC)).as_ref().map(KafkaCleanup::of);
+        if !topic.is_persistent() || cleanup == self.cleanup_in(topic, record) {
             return;
         }
         self.generation += 1;
-        self.in_namespace(topic, |topics, (_, local)| match is_set {
-            true => topics.kafka.insert((local, record)),
-            false => topics.kafka.remove(&(local, record)),
+        self.in_namespace(topic, |topics, (_, local)| match cleanup {
+            Some(cleanup) => topics.kafka.insert((local, record), cleanup),
+            None => topics.kafka.remove(&(local, record)),
         });
     }
 
-    fn has_kafka_property(&self, topic: &TopicName, record: Record) -> bool {
-        let topics = self.topics.get(topic.namespace()).filter(|topics| !topics.kafka.is_empty());
-        topics.is_some_and(|topics| topics.kafka.contains(&(topic.local().into(), record)))
+    fn cleanup_in(&self, topic: &TopicName, record: Record) -> Option<KafkaCleanup> {
+        let topics = self.topics.get(topic.namespace()).filter(|topics| !topics.kafka.is_empty())?;
+        topics.kafka.get(&(topic.local().into(), record)).copied()
     }
 
     /// Whether any topic of the namespace has [`KAFKA_TOPIC`].
@@ -56,10 +79,15 @@ impl Directory {
 
     /// Whether the topic or its partitioned topic has [`KAFKA_TOPIC`].
     pub fn is_kafka_topic(&self, topic: &TopicName) -> bool {
-        topic.is_persistent()
-            && self.has_kafka_topics(topic.namespace())
-            && (self.has_kafka_property(topic, Record::Topic)
-                || self.has_kafka_property(&topic.partitioned(), Record::Partitioned))
+        self.kafka_cleanup(topic).is_some()
+    }
+
+    /// `None` unless the topic or its partitioned topic has [`KAFKA_TOPIC`].
+    pub fn kafka_cleanup(&self, topic: &TopicName) -> Option<KafkaCleanup> {
+        if !topic.is_persistent() || !self.has_kafka_topics(topic.namespace()) {
+            return None;
+        }
+        self.cleanup_in(&topic.partitioned(), Record::Partitioned).or_else(|| self.cleanup_in(topic, Record::Topic))
     }
 
     /// The retention of a topic if neither it nor its namespace sets one.

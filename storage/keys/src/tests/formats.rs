@@ -153,3 +153,33 @@ fn a_kafka_batch_keeps_its_format_and_only_null_deletes() {
     batch.for_each(&bytes, |record| kept.push(record)).unwrap();
     assert_eq!((&data.head, &kept[..]), (&original.head, &records[2..3]));
 }
+
+fn published_now(world: &World) -> MessageMetadata {
+    MessageMetadata { publish_time: crate::Host::now(&world.topic).wall_ms, ..Default::default() }
+}
+
+#[test]
+fn tombstones_and_values_stay_for_their_lifetimes() {
+    let mut world = world_of([message("undated=1")]);
+    world.topic.lifetimes = crate::Lifetimes { tombstone_ms: 100_000, value_ms: Some(200_000) };
+    world.append(batch(1, published_now(&world), &["a=1", "b=1", "a="]));
+    for expected in [&["undated=1", "b=1", "a="][..], &["undated=1", "b=1"], &["undated=1"]] {
+        world.append(message("=keyless"));
+        world.compact().unwrap();
+        assert_eq!(world.compacted_messages(), expected);
+        assert_eq!((world.get("a"), world.get("b").is_some()), (None, expected.contains(&"b=1")));
+        world.advance(Duration::from_secs(100));
+    }
+}
+
+#[test]
+fn a_longer_lifetime_for_a_removed_tombstone_keeps_no_superseded_value() {
+    let mut world = world_of([]);
+    world.topic.is_replicated = true;
+    world.append(batch(1, published_now(&world), &["a=", "b=1"]));
+    world.compact().unwrap();
+    world.topic.lifetimes.tombstone_ms = GRACE_MS;
+    world.append(message("b=2"));
+    world.compact().unwrap();
+    assert_eq!(world.compacted_messages(), ["b=2"]);
+}

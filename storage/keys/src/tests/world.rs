@@ -20,6 +20,7 @@ pub(super) struct Topic {
     next_ctx: u64,
     pub allowance: usize,
     pub is_replicated: bool,
+    pub lifetimes: crate::Lifetimes,
     /// The last position before an open transaction.
     pub held_at: Option<Position>,
     pub aborted: BTreeSet<Position>,
@@ -47,6 +48,10 @@ impl Host for Topic {
 
     fn region(&self) -> RegionId {
         RegionId(1)
+    }
+
+    fn lifetimes(&self) -> crate::Lifetimes {
+        self.lifetimes
     }
 
     fn is_replicated(&self) -> bool {
@@ -143,6 +148,7 @@ impl World {
             next_ctx: 0,
             allowance,
             is_replicated: false,
+            lifetimes: crate::Lifetimes::default(),
             held_at: None,
             aborted: BTreeSet::new(),
             jobs_run: 0,
