@@ -34,6 +34,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("kafka/offsets_and_quotas.py", 12),
     // An idempotent Kafka producer and a consumer group lose and repeat nothing when nodes are killed.
     timed("kafka/failover.py", 20),
+    // A deletion under Kafka producers leaves no partition that the recreated topic lacks.
+    busy("kafka/deletion.py", 10),
     // Running Kafka clients follow a switchover without repeating a record, and a failover without skipping one.
     timed("kafka/regions.py", 45),
     // Groups with Kafka's consumer protocol follow new topics, and keep their assignments when the coordinator is killed.

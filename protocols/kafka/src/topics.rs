@@ -73,21 +73,21 @@ fn check(scope: &Scope, wanted: &CreatableTopic) -> Result<(TopicName, i32, Chan
     Ok((topic, partitions, changes))
 }
 
+/// One request stores the topic with its configs. Otherwise a retry after a crash would find the topic, and use it without them.
 fn create_topic(scope: Scope, topic: TopicName, partitions: i32, changes: Changes) -> Fallible<Uuid> {
-    let body = json!({ "partitions": partitions, "properties": { KAFKA_TOPIC: "true" } });
-    let created = scope.admin(AdminMethod::Put, (&topic, "/partitions"), &body, Code::InvalidPartitions);
-    let created = created.map(|created| match created {
-        Err(error) if error.text.contains("already exists") => Err(Error { kind: Code::TopicAlreadyExists, ..error }),
-        other => other,
-    });
-    created.and_then(move |_| {
-        store::apply(&scope, &topic, changes).then(move |applied| match applied {
-            Ok(()) => scope::topic_id(&topic).map(|id| Ok(id.unwrap_or_default())),
-            // Otherwise a retry would find the topic, and use it without its configuration. Messages that a client has published
-            // meanwhile are safe, because the deletion is not forced.
-            Err(error) => scope
-                .admin(AdminMethod::Delete, (&topic, "/partitions"), &Value::Null, Code::InvalidRequest)
-                .map(|_| Err(error)),
+    store::initial(&scope, changes).and_then(move |mut body| {
+        body["partitions"] = json!(partitions);
+        body["properties"][KAFKA_TOPIC] = json!("true");
+        scope.admin(AdminMethod::Put, (&topic, "/partitions"), &body, Code::InvalidPartitions).then(move |created| {
+            let Err(error) = created else { return scope::topic_id(&topic).map(|id| Ok(id.unwrap_or_default())) };
+            let causes = [
+                ("already exists", Code::TopicAlreadyExists),
+                ("limit maxTopics", Code::PolicyViolation),
+                ("maxMessageSize", Code::InvalidConfig),
+            ];
+            let cause =
+                causes.into_iter().find(|(text, _)| error.kind == Code::InvalidPartitions && error.text.contains(text));
+            Task::Done(Err(Error { kind: cause.map_or(error.kind, |(_, kind)| kind), ..error }))
         })
     })
 }

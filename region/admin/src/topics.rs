@@ -138,6 +138,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
     let record = PartitionedRecord { created_ms: Some(context.now.wall_ms), ..partitions_of(&call)? };
     crate::cluster::settings::check_partitions(context, record.partitions)?;
     check_limits(context, &topic, record.partitions as usize)?;
+    let policies = crate::policies::topic_policies::initial(context, &call, &topic)?;
     let key = keys::partitioned_key(&topic);
     edit_record(key.clone(), move |context, found| {
         let exists = || ApiError::new(409, format!("This topic already exists: {topic}"));
@@ -151,6 +152,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
         ];
         let mut writes = vec![put_json(key.clone(), &record)?];
         writes.extend(context.core.clear_topic_tombstone(&topic));
+        writes.extend(policies.clone());
         Ok(Edit { compare, writes, response: no_content() })
     })
 }
@@ -378,9 +380,10 @@ fn delete_each(topic: TopicName, existing: Vec<TopicName>) -> Next {
         let writes = vec![Write::Delete { key: key.clone() }, Write::Delete { key: keys::topic_policies_key(&topic) }];
         let gone = not_partitioned(&topic);
         transact(vec![Compare::Exists { key }], writes, gone, move |context| {
-            // Until the record was gone, clients could reconnect and recreate their partitions.
+            // Until the record was gone, clients could reconnect and recreate their partitions. By now they may also have
+            // recreated the topic, with fewer.
             let mut recreated = existing_partitions(context, &topic, count);
-            recreated.retain(|name| context.directory().was_partition(name) && !context.core.is_replicated(name));
+            recreated.retain(|name| !context.core.is_existing_partition(name) && !context.core.is_replicated(name));
             let finish = move |context: &Context<'_>| {
                 schemas::purge_for_topic(context, &topic.clone(), |context| {
                     let mut names = existing;

@@ -279,12 +279,21 @@ impl TopicLog {
         let namespace = tenancy::keys::namespace_key(self.name.namespace());
         self.record.write_at_creation(env.core.clear_topic_tombstone(&self.name));
         let mut log = self.ledger.create_txn();
-        log.compare.extend(
-            is_partition
-                .then(|| meta_api::Compare::Exists { key: tenancy::keys::partitioned_key(&self.name.partitioned()) }),
-        );
+        log.compare.extend(is_partition.then(|| partition_guard(&self.name, env.core)));
         let (id, request) = self.record.create(record, namespace, log);
         env.out.effect(api::io::BrokerEffect::Meta { id, request });
+    }
+}
+
+/// The condition for creating a partition. Kafka's producers recreate a deleted topic at once, and with fewer partitions, so for
+/// their topics it is not enough that a record of that name exists.
+fn partition_guard(name: &TopicName, core: &context::BrokerContext) -> meta_api::Compare {
+    let key = tenancy::keys::partitioned_key(&name.partitioned());
+    match core.version_of(&key) {
+        // No record has this version.
+        _ if !core.is_existing_partition(name) => meta_api::Compare::Version { key, version: u64::MAX },
+        Some(version) if core.directory.is_kafka_topic(name) => meta_api::Compare::Version { key, version },
+        _ => meta_api::Compare::Exists { key },
     }
 }
 

@@ -72,9 +72,9 @@ class Connection:
                 data += part
         return data
 
-    def produce(self, topic, records):
+    def produce(self, topic, records, partition=0):
         """The error code and the base offset."""
-        body = struct.pack(">hhi", -1, -1, 10_000) + partition_zero(topic) + struct.pack(">i", len(records)) + records
+        body = struct.pack(">hhii", -1, -1, 10_000, 1) + string(topic) + struct.pack(">iii", 1, partition, len(records)) + records
         return struct.unpack_from(">hq", self.call(PRODUCE, 3, body), len(partition_zero(topic)))
 
     def start_fetch(self, topic, offset, wait_ms):

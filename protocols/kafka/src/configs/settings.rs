@@ -21,18 +21,24 @@ enum Values {
 const NEVER: &str = "9223372036854775807";
 const FLAG: Values = Values::OneOf(&["true", "false"]);
 
-/// Name, default and values. The first four are topic policies. The others are stored and shown, but have no effect.
+/// Name, default and values. The first four are topic policies, and compaction reads `delete.retention.ms`. The others are
+/// stored and shown, but have no effect.
 const SETTINGS: &[(&str, &str, Values)] = &[
     (CLEANUP_POLICY, "delete", Values::OneOf(&["delete", "compact", "compact,delete", "delete,compact"])),
     (MAX_MESSAGE_BYTES, "5242880", Values::From(1)),
     (RETENTION_BYTES, "-1", Values::From(-1)),
     (RETENTION_MS, "604800000", Values::From(-1)),
+    ("compression.gzip.level", "-1", Values::From(-1)),
+    ("compression.lz4.level", "9", Values::From(1)),
     ("compression.type", "producer", Values::OneOf(&["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"])),
+    ("compression.zstd.level", "3", Values::From(-131_072)),
     ("delete.retention.ms", "86400000", Values::From(0)),
     ("file.delete.delay.ms", "60000", Values::From(0)),
     ("flush.messages", "1", Values::From(1)),
     ("flush.ms", "0", Values::From(0)),
     ("index.interval.bytes", "4096", Values::From(0)),
+    ("local.retention.bytes", "-2", Values::From(-2)),
+    ("local.retention.ms", "-2", Values::From(-2)),
     ("max.compaction.lag.ms", NEVER, Values::From(1)),
     ("message.timestamp.after.max.ms", NEVER, Values::From(0)),
     ("message.timestamp.before.max.ms", NEVER, Values::From(0)),
@@ -41,6 +47,7 @@ const SETTINGS: &[(&str, &str, Values)] = &[
     ("min.compaction.lag.ms", "0", Values::From(0)),
     ("min.insync.replicas", "1", Values::From(1)),
     ("preallocate", "false", FLAG),
+    ("remote.storage.enable", "false", Values::OneOf(&["false"])),
     ("segment.bytes", "1073741824", Values::From(1)),
     ("segment.index.bytes", "10485760", Values::From(1)),
     ("segment.jitter.ms", "0", Values::From(0)),

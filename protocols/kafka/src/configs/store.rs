@@ -58,6 +58,25 @@ pub(crate) fn load(scope: &Scope, topic: &TopicName) -> Fallible<Vec<Config>> {
     })
 }
 
+/// The `policies` and `properties` for the request that creates a topic.
+pub(crate) fn initial(scope: &Scope, changes: Changes) -> Fallible<Value> {
+    if changes.0.is_empty() {
+        return Task::Done(Ok(json!({})));
+    }
+    let target = format!("/admin/v2/namespaces/{}/retention", scope.namespace);
+    let retention = match RETENTION.iter().any(|(name, ..)| changes.0.contains_key(name)) {
+        true => scope
+            .admin_at(Get, &target, &Value::Null, Code::InvalidConfig)
+            .map(|inherited| inherited.map(|inherited| if inherited.is_object() { inherited } else { json!({}) })),
+        false => Task::Done(Ok(Value::Null)),
+    };
+    retention.map(|retention| {
+        let calls = policy_calls(&changes, retention?).into_iter();
+        let policies: Map<_, _> = calls.map(|(_, path, value)| (path.replace('/', ""), value)).collect();
+        Ok(json!({ "policies": policies, "properties": property_call(changes, &Value::Null).2 }))
+    })
+}
+
 pub(crate) fn apply(scope: &Scope, topic: &TopicName, changes: Changes) -> Fallible<()> {
     if changes.0.is_empty() {
         return Task::Done(Ok(()));

@@ -14,7 +14,7 @@ use crate::policies::replication::check_replication;
 use crate::policies::rules::warn_of_negatives;
 use crate::policies::scope::Scope;
 use base::TopicName;
-use meta_api::Compare;
+use meta_api::{Compare, Write};
 use serde_json::{Map, Value};
 use tenancy::{DispatchRate, TopicPolicies, TopicPolicyRecord, keys};
 
@@ -225,6 +225,23 @@ fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Op
         let changed = TopicPolicies { geo_durability: record.policies.geo_durability, ..scope.applied(record) };
         check(context, &topic, policy, &changed)
     })
+}
+
+/// The write of the `policies` in a request that creates a topic, so that a crash cannot leave the topic without them.
+pub(crate) fn initial(context: &Context<'_>, call: &Call, topic: &TopicName) -> Result<Option<Write>, ApiError> {
+    const ALLOWED: [&str; 3] = ["retention", "compactionThreshold", "maxMessageSize"];
+    let before = context.directory().topic_policies(topic).cloned().unwrap_or_default();
+    let (body, mut record) = (call.value(), None);
+    for TopicPolicy { policy, .. } in TABLE.iter().filter(|own| ALLOWED.contains(&own.policy.path)) {
+        let Some(value) = body["policies"].get(policy.path) else { continue };
+        let value = policy.validated::<TopicPolicies>(context, call, value.clone())?;
+        for part in Scope::Plain.parts(record.get_or_insert_with(|| before.clone())) {
+            *part = policy.replaced(part, "", value.as_ref())?;
+            check(context, topic, policy, part)?;
+        }
+    }
+    let record = record.map(|record| record.versioned(&before, context.directory().cluster_name()));
+    record.map(|record| put_json(keys::topic_policies_key(topic), &record)).transpose()
 }
 
 /// Checks a changed policy against the others.
