@@ -49,6 +49,9 @@ pub struct PrimaryRecord {
     pub step: u64,
     /// The primary region; `None`: every region serves all clients.
     pub home: Option<RegionName>,
+    /// The primary region took over in a failover, so its logs may differ from those of other regions.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub failed_over: bool,
     pub phase: PrimaryPhase,
     /// The target of a switchover.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -159,10 +162,11 @@ impl PrimaryRecord {
             }
             PrimaryTransition::Clear => (PrimaryPhase::Settled, None, None, None),
         };
+        let failed_over = term > self.term || (self.failed_over && home == self.home);
         let PrimaryAuthor { writer, by, now_ms } = author;
         let publishers = publishers.unwrap_or(self.publishers);
         let (writer, changed_ms) = (Some(writer), Some(now_ms));
-        Ok(Self { term, step, home, phase, to, until_ms, publishers, writer, changed_ms, by })
+        Ok(Self { term, step, home, failed_over, phase, to, until_ms, publishers, writer, changed_ms, by })
     }
 
     /// Checks that this region may make a planned change (I3).

@@ -8,7 +8,7 @@ use crate::task::Task;
 use api::event::LookupResult;
 use api::group::coordinator_topic;
 use api::nodes::{BundleOwners, NodeAddresses, NodeList};
-use base::{NodeId, Rng, TopicName};
+use base::{NodeId, RegionId, Rng, TopicName};
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use kafka_protocol::messages::find_coordinator_response::Coordinator;
@@ -30,19 +30,22 @@ const GROUP_KEY: i8 = 0;
 const TRANSACTION_KEY: i8 = 1;
 
 /// The nodes that have a Kafka port of the kind that the client uses.
+#[derive(Default)]
 struct Cluster {
     id: StrBytes,
     /// This node, or in a standby region any node of the primary.
     own: BrokerId,
     /// In a standby region, the owners that the primary has announced.
     remote: Option<BundleOwners>,
+    /// Listed in Metadata, although they serve nothing.
+    extra: Vec<MetadataResponseBroker>,
     leader_epoch: i32,
     brokers: Vec<(NodeAddresses, MetadataResponseBroker)>,
 }
 
 /// Once clients can move between regions, ids differ by region: a client keeps its connection to an id whose address changes.
-fn broker_id(node: NodeId, list: &NodeList) -> BrokerId {
-    let first = if list.leader_epoch == 0 { 0 } else { u64::from(list.region.0) * IDS_PER_REGION };
+fn broker_id(region: RegionId, node: NodeId, list: &NodeList) -> BrokerId {
+    let first = if list.leader_epoch == 0 { 0 } else { u64::from(region.0) * IDS_PER_REGION };
     i32::try_from(node.0.saturating_add(first)).map_or(NO_BROKER, BrokerId)
 }
 
@@ -52,24 +55,28 @@ impl Cluster {
         scope::nodes(scope.namespace.clone()).map(move |list| {
             let id = format!("meridian-{}-{}", scope.namespace.tenant(), scope.namespace.local()).into();
             let Ok(list) = list else {
-                return Arc::new(Self { id, own: NO_BROKER, remote: None, leader_epoch: -1, brokers: Vec::new() });
+                return Arc::new(Self { id, own: NO_BROKER, leader_epoch: -1, ..Self::default() });
             };
-            let broker = |node: &NodeAddresses| Some((node.clone(), Self::broker(node, &list, &scope)?));
+            let broker = |node: &NodeAddresses| Some((node.clone(), Self::broker(list.region, node, &list, &scope)?));
             let brokers: Vec<_> = list.nodes.iter().filter_map(broker).collect();
             let any = Rng::new(list.request_id).pick(&brokers).map_or(NO_BROKER, |(_, broker)| broker.node_id);
-            let own = if list.is_remote { any } else { broker_id(list.own, &list) };
-            Arc::new(Self {
-                id,
-                own,
-                remote: list.is_remote.then_some(list.owners),
-                leader_epoch: list.leader_epoch,
-                brokers,
-            })
+            let is_standby = list.region != list.own_region;
+            let own = if is_standby { any } else { broker_id(list.region, list.own, &list) };
+            let extra =
+                list.extra.iter().filter_map(|(region, node)| Self::broker(*region, node, &list, &scope)).collect();
+            let remote = is_standby.then_some(list.owners);
+            Arc::new(Self { id, own, remote, extra, leader_epoch: list.leader_epoch, brokers })
         })
     }
 
-    fn broker(node: &NodeAddresses, list: &NodeList, scope: &Scope) -> Option<MetadataResponseBroker> {
-        let (host, port) = if list.keep_address && node.id == list.own {
+    fn broker(
+        region: RegionId,
+        node: &NodeAddresses,
+        list: &NodeList,
+        scope: &Scope,
+    ) -> Option<MetadataResponseBroker> {
+        let is_own = node.id == list.own && region == list.own_region;
+        let (host, port) = if list.keep_address && is_own {
             (scope.local.0.to_string(), scope.local.1.into())
         } else {
             let (host, port) = if scope.is_tls { &node.kafka_tls } else { &node.kafka }.as_ref()?.rsplit_once(':')?;
@@ -77,7 +84,7 @@ impl Cluster {
         };
         Some(
             MetadataResponseBroker::default()
-                .with_node_id(broker_id(node.id, list))
+                .with_node_id(broker_id(region, node.id, list))
                 .with_host(host.into())
                 .with_port(port),
         )
@@ -121,7 +128,7 @@ pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) ->
         };
         topics.map(move |topics| {
             MetadataResponse::default()
-                .with_brokers(cluster.brokers.iter().map(|(_, broker)| broker.clone()).collect())
+                .with_brokers(cluster.brokers.iter().map(|(_, broker)| broker).chain(&cluster.extra).cloned().collect())
                 .with_cluster_id(Some(cluster.id.clone()))
                 .with_controller_id(cluster.own)
                 .with_topics(topics)

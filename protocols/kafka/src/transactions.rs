@@ -217,8 +217,13 @@ pub(crate) fn commit_offsets(
         _ => Task::Done(0),
     };
     added.then(move |code| if code == 0 { staged } else { Task::Done(vec![code; count]) }).map(|codes| {
-        // Producers know only the errors of the classic group protocol.
-        let known = |code| if code == Code::StaleMemberEpoch.code() { Code::IllegalGeneration.code() } else { code };
+        let known = |code| match Code::try_from_code(code) {
+            // Producers know only the errors of the classic group protocol.
+            Some(Code::StaleMemberEpoch) => Code::IllegalGeneration.code(),
+            // As after a switchover. Kafka Streams replaces a fenced producer, but shuts down on an error that it does not expect here.
+            Some(Code::InvalidProducerIdMapping) => Code::InvalidProducerEpoch.code(),
+            _ => code,
+        };
         let mut codes = codes.into_iter().map(known);
         let topics = request.topics.into_iter().map(|topic| {
             let partitions = topic.partitions.iter().zip(&mut codes).map(|(one, code)| {

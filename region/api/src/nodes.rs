@@ -18,8 +18,10 @@ pub struct NodeList {
     pub request_id: u64,
     /// The region of `nodes`.
     pub region: RegionId,
-    /// That is the namespace's primary region, and not the responding one.
-    pub is_remote: bool,
+    /// The responding region. It differs in a standby region, where `nodes` are those of the namespace's primary.
+    pub own_region: RegionId,
+    /// Nodes that serve nothing, but that clients must keep (ADR 0029).
+    pub extra: Vec<(RegionId, NodeAddresses)>,
     /// See [`crate::leader_epoch::current`].
     pub leader_epoch: i32,
     /// The responding node.
@@ -28,7 +30,7 @@ pub struct NodeList {
     pub keep_address: bool,
     /// The nodes that are up.
     pub nodes: Vec<NodeAddresses>,
-    /// Empty unless `is_remote`.
+    /// Empty except in a standby region.
     pub owners: BundleOwners,
 }
 

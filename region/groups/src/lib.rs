@@ -72,6 +72,11 @@ pub trait Catalog {
     fn may_consume(&self, group: &str, partition: &Partition) -> bool;
     fn may_use(&self, group: &str) -> bool;
 
+    /// Whether the primary region took over in a failover.
+    fn has_failed_over(&self) -> bool {
+        false
+    }
+
     /// This region, once the namespace's leader epochs name regions.
     fn epoch_region(&self) -> Option<base::RegionId> {
         None

@@ -247,6 +247,10 @@ impl Catalog for Namespace<'_> {
         log_of(self.name, partition, self.core).is_none_or(|log| self.may_subscribe(&log, group))
     }
 
+    fn has_failed_over(&self) -> bool {
+        self.core.directory.primary(self.name).is_some_and(|record| record.failed_over)
+    }
+
     fn epoch_region(&self) -> Option<RegionId> {
         self.core.directory.primary(self.name).map(|_| self.core.options.region)
     }

@@ -9,7 +9,7 @@ from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 from failover import KafkaCluster
 from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks, take, values
-from kafka_wire import Connection, batch, crc32c
+from kafka_wire import FIND_COORDINATOR, METADATA, Connection, batch, crc32c, string
 from region import run, until
 from region_clients import HAS_JAVA, KINDS, RunningClients
 
@@ -120,6 +120,26 @@ def topics_and_configs(regions):
     until("east has the changes", lambda: configs(east)["retention.ms"] == "90000" and configs(east)["segment.ms"] != "1234")
 
 
+def recreated_topic(regions):
+    regions.start_in_east()
+    east, partitions = regions.clients("east"), f"/admin/v2/persistent/{NAMESPACE}/again/partitions"
+    east.create("again")
+    east.send("again", values(5))
+    until("west has the old records", lambda: has_offset(regions.west, "again", 4))
+    result(east.admin.delete_topics(["again"]))
+    regions.west.http("DELETE", f"{partitions}?force=true")
+    east.create("again")
+    regions.west.http("PUT", partitions, 1)
+    offsets = east.send("again", values(3, 100))
+    commit(east, "again", "again", offsets[1])
+    until("west has the new records", lambda: has_offset(regions.west, "again", offsets[-1]), 60)
+    regions.geo("switchover", "west")
+    west = regions.clients("west")
+    assert log(west, "again") == dict(zip(offsets, range(100, 103), strict=True))
+    assert committed(west, "again", "again") == offsets[1]
+    assert result(west.admin.describe_configs([ConfigResource("topic", "again")]))["retention.ms"].value == "604800000"
+
+
 def send_idempotent(clients, topic, sequence):
     """The error code and the offset of a batch of producer 77."""
     data = bytearray(batch(b"%d" % sequence))
@@ -127,6 +147,13 @@ def send_idempotent(clients, topic, sequence):
     struct.pack_into(">I", data, 17, crc32c(data[21:]))
     with closing(Connection(clients.leaders(topic)[0])) as connection:
         return connection.produce(topic, bytes(data))
+
+
+def routes(node, topic):
+    """The coordinator and the id of the last partition's leader in 20 responses, which would differ if they were guesses."""
+    calls = ((FIND_COORDINATOR, 0, string("group")), (METADATA, 0, struct.pack(">i", 1) + string(topic)))
+    with closing(Connection(node.ports["kafka"])) as connection:
+        return {connection.call(*call)[-4:] for call in calls * 20}
 
 
 def aborted_records_and_retries(regions):
@@ -149,7 +176,11 @@ def aborted_records_and_retries(regions):
     assert committed(west, "gaps", "gaps") == 2
     assert [send_idempotent(west, "gaps", sequence) for sequence in (1, 2)] == [(0, 2), (0, 4)]
     # These clients know only the standby region.
-    assert all(regions.clients("east").leaders("gaps") == west.leaders("gaps") for _ in range(5))
+    until("the standby names the real owners", lambda: routes(regions.east, "gaps") == routes(regions.west, "gaps"))
+    # They must keep its address, in case the primary is lost.
+    with closing(Connection(regions.east.ports["kafka"])) as connection:
+        metadata = connection.call(METADATA, 1, struct.pack(">i", 0))
+    assert all(string("127.0.0.1") + struct.pack(">i", port) in metadata for port in regions.ports("east", "west"))
     assert all(committed(east, "gaps", "gaps") == 2 for _ in range(5))
     assert log(east, "gaps") == {0: 0, 2: 1, 4: 2}
     assert regions.east.http("GET", f"/admin/v2/kafka/{NAMESPACE}/groups/gaps")["partitions"][0]["offset"] == 2
@@ -185,6 +216,15 @@ def switchover_under_load(regions):
     for name, seen in running.seen.items():
         wrong = [(place, number) for place, number in enumerate(seen) if place != number]
         assert not wrong, f"consumer {name} skipped or repeated: {wrong[:3]}"
+
+
+def fail_back(regions):
+    """A member joins again, and so returns to its committed offset instead of continuing after what it has prefetched."""
+    with regions.clients("west").consumer("prefetching") as member:
+        member.subscribe(["lost"])
+        member.commit(take(member, 2)[0], asynchronous=False)
+        regions.geo("failback", "east")
+        until("the member repeats", lambda: b"1" in [record.value() for record in member.consume(100, 0.1)], 60)
 
 
 def failover_and_failback(regions):
@@ -228,12 +268,15 @@ def failover_and_failback(regions):
 
         regions.east.start()
         regions.east.http("DELETE", rate)
-        regions.geo("failback", "east")
+        fail_back(regions)
         # Paced, because the log counts as in sync again only 250 ms after its last late record.
         for number in range(80, 90):
-            send(number, 1)
+            (last,) = send(number, 1)
             await_numbers(number + 1)
             time.sleep(0.1)
+        # A member that commits here has joined again.
+        for name in (name for name in running.seen if "assigned" not in name):
+            until(f"{name} commits", lambda name=name: committed(clients, f"lost-{name}", "lost") == last + 1, 60)
         counts = {name: len(seen) + 1 for name, seen in running.seen.items()}
         regions.geo("switchover", "west")
         send(90, 1)
@@ -251,4 +294,4 @@ if __name__ == "__main__":
         print("NOT RUN: the Java client could not be made")
     both = Regions(sys.argv[1])
     checks = [added_region_and_two_writers, topics_and_configs, aborted_records_and_retries, switchover_under_load]
-    run_checks([*checks, failover_and_failback], both.nodes["east"] + both.nodes["west"], both)
+    run_checks([*checks, failover_and_failback, recreated_topic], both.nodes["east"] + both.nodes["west"], both)

@@ -4,9 +4,12 @@ use crate::session::env::SessionEnv;
 use api::event::ClientEvent;
 use api::io::ConnId;
 use api::nodes::{NodeAddresses, NodeList};
-use base::NamespaceName;
+use base::{NamespaceName, RegionId};
 use context::BrokerContext;
 use context::primary::Routing;
+use topic::group_host::peer_regions;
+
+const LOST_NODES_LISTED_MS: u64 = 5_000;
 
 /// Needs no permission: lookups give the same addresses to any tenant.
 pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env: &mut SessionEnv<'_>) {
@@ -18,27 +21,49 @@ pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env
     let list = NodeList {
         request_id,
         region: primary.map_or(core.options.region, |(region, _)| region),
-        is_remote: primary.is_some(),
+        own_region: core.options.region,
+        extra: match primary {
+            Some(_) => vec![(core.options.region, own_addresses(core))],
+            None => lost_nodes(namespace, env.now.wall_ms, core),
+        },
         leader_epoch: api::leader_epoch::current(core.directory.primary(namespace)),
         own: core.options.node,
-        keep_address: core.keep_client_address && primary.is_none(),
+        keep_address: core.keep_client_address,
         nodes: primary.map_or_else(|| live_nodes(core), |(_, region)| region.nodes.clone()),
         owners: primary.and_then(|(_, region)| region.owners.get(&namespace.to_string()).cloned()).unwrap_or_default(),
     };
     env.router.out.emit(conn, ClientEvent::Nodes(Box::new(list)));
 }
 
-/// In the order of their ids. This node is described by its options, because the view may still hold its previous record.
-pub(crate) fn live_nodes(core: &BrokerContext) -> Vec<NodeAddresses> {
+/// The other regions' nodes, just after a failover. librdkafka 2.16 can deadlock if one response both moves a partition and
+/// removes the unreachable broker at which it is validating its position.
+fn lost_nodes(namespace: &NamespaceName, now_ms: u64, core: &BrokerContext) -> Vec<(RegionId, NodeAddresses)> {
+    let failover_ms =
+        core.directory.primary(namespace).filter(|record| record.failed_over).and_then(|record| record.changed_ms);
+    if failover_ms.is_none_or(|at| at.abs_diff(now_ms) >= LOST_NODES_LISTED_MS) {
+        return Vec::new();
+    }
+    let announced = |region| Some((region, core.kafka_regions.get(core.region_names.get(&region)?)?));
+    let regions = peer_regions(namespace, core).into_iter().filter_map(announced);
+    regions.flat_map(|(region, own)| own.nodes.iter().map(move |node| (region, node.clone()))).collect()
+}
+
+/// From the options, because the view may still hold this node's previous record.
+fn own_addresses(core: &BrokerContext) -> NodeAddresses {
     let own = &core.options;
-    let mut nodes = vec![NodeAddresses {
+    NodeAddresses {
         id: own.node,
         urls: own.urls.clone(),
         kafka: own.kafka_address.clone(),
         kafka_tls: own.kafka_tls_address.clone(),
-    }];
+    }
+}
+
+/// In the order of their ids.
+pub(crate) fn live_nodes(core: &BrokerContext) -> Vec<NodeAddresses> {
+    let mut nodes = vec![own_addresses(core)];
     if let Some(view) = core.cluster.view() {
-        let others = view.nodes().filter(|(id, ..)| *id != own.node && view.alive(*id).is_some());
+        let others = view.nodes().filter(|(id, ..)| *id != core.options.node && view.alive(*id).is_some());
         nodes.extend(others.map(|(id, record, _)| NodeAddresses {
             id,
             urls: record.broker_urls(),

@@ -7,6 +7,8 @@
 //! - I1  a batch is confirmed only when it is durable.
 //! - I2  a standby region has no members. After a failover they join again, and so fetch translated offsets.
 //! - I3  a batch has about [`BATCH_BYTES`], and at most [`CHANGED_MAX`] keys wait for a region.
+//! - I4  members also join again at a failback. When librdkafka goes back to where the logs diverge, it drops the records that it
+//!   has prefetched before that offset, and must not commit past them.
 //!
 //! **Tests**  `replication/tests.rs`.
 
@@ -267,6 +269,7 @@ impl Export<'_> {
                 let before = items.len();
                 match rows::partition_of(&key) {
                     Some(partition) => items.extend(self.offset(&key, &partition, changed_ms)),
+                    None if self.catalog.has_failed_over() => (), // I4
                     None => items.extend(self.members(&key).into_iter().flatten()),
                 }
                 bytes += key.len() + size(&items[before..]);
