@@ -25,7 +25,7 @@ pub(crate) struct Dispatcher {
     rng: Rng,
     producers: Producers,
     fetcher: Fetcher,
-    share: ShareSession,
+    pub share: ShareSession,
     /// The request in progress, unless it is a Produce or Fetch.
     tasks: Tasks<Response>,
     has_task: bool,
@@ -69,10 +69,14 @@ impl Dispatcher {
         let (header, scope) = (request.header, &self.scope);
         let task = match header.key {
             ApiKey::Produce => {
-                self.producers.handle(header, request.decode()?, scope);
+                let body_bytes = request.body.as_ref().map_or(0, |body| body.len());
+                self.producers.handle(header, request.decode()?, body_bytes, scope);
                 return Ok(());
             }
-            ApiKey::ShareFetch | ApiKey::ShareAcknowledge => return self.share.handle(now, request, scope, out),
+            ApiKey::ShareFetch | ApiKey::ShareAcknowledge => match self.share.handle(now, request, scope, out)? {
+                Some(forwarding) => forwarding,
+                None => return Ok(()),
+            },
             ApiKey::Fetch => {
                 return self.fetcher.handle(now, (header, &request.client_id), &request.decode()?, scope, out);
             }

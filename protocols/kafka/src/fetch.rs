@@ -5,6 +5,7 @@
 //! **Invariants**
 //! - I1  buffered entries stay charged to the connection's window, so the node's limits on unsent bytes cover them.
 //! - I2  partitions that the client does not fetch now cannot fill the window and block the others.
+//! - I3  the first fetch at an offset gets more than its first batch, in which compaction may have left nothing for the client.
 
 mod reader;
 mod response;
@@ -32,6 +33,8 @@ const READ_AHEAD_BYTES: u64 = 3 << 20;
 const MIN_BYTES_MAX: u64 = 1 << 20;
 const RESPONSE_BYTES_MAX: usize = 8 << 20;
 const WAIT_MAX: Duration = Duration::from_secs(60);
+/// How long a fetch waits for a new reader to read the stored batches, whatever its own wait time.
+const FILL_TIME: Duration = Duration::from_millis(200);
 /// A reader that no fetch has named for this long is closed.
 const IDLE_MAX: Duration = Duration::from_secs(30);
 /// Clients of older versions mishandle a response with only an empty batch: kafka-go rewinds, and kafka-python 2.0 throws.
@@ -67,6 +70,8 @@ struct Waiting {
     refusal: Option<Code>,
     /// `None` once it has passed.
     deadline: Option<Mono>,
+    /// Set while a new reader may still be reading (I3).
+    fill_deadline: Option<Mono>,
 }
 
 #[derive(Default)]
@@ -92,7 +97,10 @@ impl Fetcher {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.waiting.as_ref().and_then(|waiting| waiting.deadline), self.sweep_at)
+        earliest(
+            self.waiting.as_ref().and_then(|waiting| earliest(waiting.deadline, waiting.fill_deadline)),
+            self.sweep_at,
+        )
     }
 
     pub(crate) fn handle(
@@ -119,7 +127,8 @@ impl Fetcher {
         let wait = Duration::from_millis(request.max_wait_ms.try_into().unwrap_or(0)).min(WAIT_MAX);
         let bytes_min = u64::try_from(request.min_bytes).unwrap_or(0).min(MIN_BYTES_MAX);
         let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(RESPONSE_BYTES_MAX);
-        self.waiting = Some(Waiting { header, bytes_min, bytes_max, refusal, deadline: Some(now + wait) });
+        self.waiting =
+            Some(Waiting { header, bytes_min, bytes_max, refusal, deadline: Some(now + wait), fill_deadline: None });
         self.sweep_at.get_or_insert(now + IDLE_MAX);
         Ok(())
     }
@@ -192,6 +201,9 @@ impl Fetcher {
                 Finished::Opened(id, opened) => match (self.by_id.get_mut(&id), opened) {
                     (Some(partition), Ok(mut reader)) => {
                         reader.read_ahead(share, out);
+                        if let Some(waiting) = self.waiting.as_mut().filter(|_| reader.is_behind()) {
+                            waiting.fill_deadline = Some(now + FILL_TIME);
+                        }
                         partition.state = State::Open(reader);
                     }
                     (Some(partition), Err(error)) => partition.state = State::Failed(error),
@@ -218,12 +230,21 @@ impl Fetcher {
 
     /// Writes the response once there is enough data, an error, or the wait is over, and then returns an empty one.
     pub(crate) fn take_response(&mut self, now: Mono, out: &mut Output) -> Option<Response> {
+        let share = self.share();
         let waiting = self.waiting.as_mut()?;
+        waiting.fill_deadline.take_if(|at| *at <= now);
         waiting.deadline.take_if(|at| *at <= now);
         let (mut available, mut is_due) = (0, waiting.deadline.is_none() || self.session.wanted.is_empty());
         for wanted in &self.session.wanted {
             match self.by_id.get(&wanted.reader).map(|partition| &partition.state) {
                 Some(State::Opening) => return None,
+                Some(State::Open(reader))
+                    if waiting.fill_deadline.is_some()
+                        && reader.is_behind()
+                        && reader.buffered_bytes < share.min(wanted.bytes_max as u64) =>
+                {
+                    return None; // I3
+                }
                 Some(State::Open(reader)) => available += reader.buffered_bytes + u64::from(reader.has_data()),
                 Some(State::Failed(_)) | None => is_due = true,
             }

@@ -7,6 +7,8 @@ use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::{Decodable, Encodable};
 
 pub(crate) const LENGTH_BYTES: usize = 4;
+/// A request of such a size is read into an allocation of its own, which its batch can keep.
+pub(crate) const OWN_BUFFER_BYTES: std::ops::Range<usize> = 192 << 10..(1 << 20) + (16 << 10);
 
 /// An encoded response, or why the connection must close. A request without a response has an empty one.
 pub(crate) type Response = Result<Bytes, String>;
@@ -19,6 +21,7 @@ pub(crate) struct Header {
 }
 
 /// A request whose lengths have been checked.
+#[derive(Clone, Debug)]
 pub(crate) struct Request {
     pub header: Header,
     pub client_id: Bytes,

@@ -11,7 +11,7 @@
 //! | `offsets`, `epochs`, `records` | stateless handlers for the offsets of a partition |
 //! | `groups`, `consumer_groups`, `commits` | stateless handlers for classic and KIP-848 groups, and their offsets |
 //! | `transactions` | the requests of transactional producers |
-//! | `share` | share groups, with one consumer for each partition |
+//! | `share`, `forwarded` | share groups, with one consumer for each partition; requests between connections |
 //! | `scope` | a connection's namespace, and the calls that handlers make to the node |
 //! | `task` | work that waits for replies, as continuations |
 //! | `apis`, `layout`, `frame`, `errors` | supported versions, bounds of a request, headers, error codes |
@@ -30,6 +30,7 @@ mod dispatch;
 mod epochs;
 mod errors;
 mod fetch;
+mod forwarded;
 mod frame;
 mod groups;
 mod layout;
@@ -47,6 +48,7 @@ mod topic_pages;
 mod topics;
 mod transactions;
 
+pub use forwarded::{ForwardedAck, ShareSessionKey};
 pub use login::{DEFAULT_NAMESPACE, Login};
 pub use session::{Connection, IDLE, Session};
 pub use task::{AdminMethod, AdminReply, AdminRequest, Effect};

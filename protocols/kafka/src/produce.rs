@@ -11,7 +11,7 @@
 //! - I5  from version 12, the first batch of a transaction waits until its partition is added, and so do the batches behind it.
 
 use crate::errors::{self, Error};
-use crate::frame::{Header, Response};
+use crate::frame::{Header, OWN_BUFFER_BYTES, Response};
 use crate::scope::{self, Fallible, Scope};
 use crate::task::{Output, Task, Tasks};
 use crate::throttle::ThrottleTime;
@@ -57,6 +57,8 @@ struct Unchecked {
     topic: StrBytes,
     index: i32,
     records: Bytes,
+    /// The batch is nearly all of its allocation.
+    fills_buffer: bool,
     transactional_id: Option<StrBytes>,
     adds_partition: bool,
 }
@@ -125,7 +127,7 @@ impl Producers {
         self.pending.len() >= REQUESTS_MAX || self.bytes >= BYTES_MAX || !self.unchecked.is_empty()
     }
 
-    pub(crate) fn handle(&mut self, header: Header, request: ProduceRequest, scope: &Scope) {
+    pub(crate) fn handle(&mut self, header: Header, request: ProduceRequest, body_bytes: usize, scope: &Scope) {
         let number = self.first + self.pending.len() as u64;
         let (response, wants_response) = (ProduceResponse::default(), request.acks != 0);
         let mut pending = Pending { header, wants_response, response, missing: 0, bytes: 0 };
@@ -148,6 +150,7 @@ impl Producers {
                         slot,
                         topic: name.clone(),
                         index: one.index,
+                        fills_buffer: OWN_BUFFER_BYTES.contains(&body_bytes) && records.len() > body_bytes / 16 * 15,
                         records,
                         transactional_id: request.transactional_id.clone().map(|id| id.0),
                         adds_partition: header.version >= 12,
@@ -164,13 +167,13 @@ impl Producers {
 
     /// Checks and publishes one batch (I3). Returns false if none is left.
     pub(crate) fn publish_next(&mut self, message_bytes_max: u32, scope: &Scope, out: &mut Output) -> bool {
-        let Some(Unchecked { slot, topic, index, records, transactional_id, adds_partition }) =
+        let Some(Unchecked { slot, topic, index, records, fills_buffer, transactional_id, adds_partition }) =
             self.unchecked.pop_front()
         else {
             return false;
         };
         let is_transactional = transactional_id.is_some();
-        match check_batch(&records, is_transactional, message_bytes_max) {
+        match check_batch(records, fills_buffer, is_transactional, message_bytes_max) {
             Ok(batch) if self.would_overtake(&topic, index, &batch) => {
                 self.complete(slot, &Err(Error::new(Code::NotLeaderOrFollower, "an earlier batch has failed")));
             }
@@ -220,11 +223,14 @@ impl Producers {
         };
         self.by_id.insert(producer_id, producer);
         let opened = scope.log(topic, index).and_then(move |topic| {
+            let log = topic.clone();
             let create = move |request_id| CreateProducer { request_id, producer_id, topic, ..Default::default() };
-            scope::call(|id| ClientRequest::CreateProducer(Box::new(create(id)))).map(|event| match event {
-                Some(ClientEvent::ProducerReady(_)) => Ok(()),
-                other => Err(scope::rejection(other)),
-            })
+            let created =
+                scope::call(|id| ClientRequest::CreateProducer(Box::new(create(id)))).map(|event| match event {
+                    Some(ClientEvent::ProducerReady(_)) => Ok(()),
+                    other => Err(scope::rejection(other)),
+                });
+            scope::at_owner(log, created)
         });
         self.tasks.start(Task::map(opened, move |opened| (producer_id, opened)), out);
         producer_id
@@ -330,15 +336,22 @@ fn check_request(request: &ProduceRequest) -> Result<(), Error> {
 }
 
 /// Returns the batch in an allocation of its own, because the topic caches it.
-fn check_batch(records: &[u8], is_transactional: bool, message_bytes_max: u32) -> Result<Bytes, Error> {
-    let mut records = records.to_vec();
+fn check_batch(
+    mut records: Bytes,
+    fills_buffer: bool,
+    is_transactional: bool,
+    message_bytes_max: u32,
+) -> Result<Bytes, Error> {
     if is_transactional {
-        entry::kafka::clear_transactional(&mut records)?;
+        let mut copy = records.to_vec();
+        entry::kafka::clear_transactional(&mut copy)?;
+        records = copy.into();
+    } else if !fills_buffer {
+        records = Bytes::copy_from_slice(&records);
     }
-    let [batch] = <[Bytes; 1]>::try_from(entry::kafka::split(records.into())?)
+    let [batch] = <[Bytes; 1]>::try_from(entry::kafka::split(records)?)
         .map_err(|_| Error::new(Code::InvalidRecord, "a request must have exactly one record batch for a partition"))?;
-    entry::kafka::validate(&batch, message_bytes_max)?;
-    Ok(batch)
+    Ok(entry::kafka::validate(&batch, message_bytes_max)?)
 }
 
 fn first_sequence(batch: &[u8]) -> Option<u32> {

@@ -3,7 +3,7 @@
 use crate::errors::{self, Error};
 use crate::task::{AdminMethod, AdminRequest, Call, Reply, Task};
 use api::event::{ClientEvent, ErrorCode, LookupResult};
-use api::group::{GroupError, GroupOp, GroupReply, GroupRequest, Isolation};
+use api::group::{GroupError, GroupOp, GroupReply, GroupRequest, Isolation, coordinator_topic};
 use api::nodes::NodeList;
 use api::offsets::{OffsetQuery, Offsets, OffsetsRequest};
 use api::request::{ClientRequest, ListNamespaceRequest};
@@ -129,10 +129,15 @@ impl Scope {
         op: GroupOp,
     ) -> Task<Result<GroupReply, GroupError>> {
         let (namespace, group) = (self.namespace.clone(), group.to_owned());
+        // Clients send a listing to every node.
+        let coordinator = coordinator_topic(&namespace).filter(|_| op != GroupOp::List);
         let request = move |request_id| GroupRequest { request_id, namespace, group, op, isolation };
-        call(|id| ClientRequest::Group(Box::new(request(id)))).map(|event| match event {
-            Some(ClientEvent::Group(response)) => response.outcome,
-            _ => Err(GroupError::Unavailable),
+        call(|id| ClientRequest::Group(Box::new(request(id)))).then(|event| {
+            let Some(ClientEvent::Group(response)) = event else { return Task::Done(Err(GroupError::Unavailable)) };
+            match coordinator.filter(|_| matches!(response.outcome, Err(GroupError::NotCoordinator))) {
+                Some(topic) => request_owner(topic.to_string()).map(|()| response.outcome),
+                None => Task::Done(response.outcome),
+            }
         })
     }
 
@@ -208,7 +213,7 @@ pub(crate) fn log_of(topic: &TopicName, partitions: u32, index: i32) -> Result<S
 pub(crate) fn call(request: impl FnOnce(u64) -> ClientRequest + Send + 'static) -> Task<Option<ClientEvent>> {
     Task::call(Call::Node(Box::new(request)), |reply| match reply? {
         Reply::Node(event) => Some(event),
-        Reply::Admin(_) | Reply::Elapsed => None,
+        Reply::Admin(_) | Reply::Forwarded(_) | Reply::Elapsed => None,
     })
 }
 
@@ -259,10 +264,29 @@ pub(crate) fn lookup(topic: String) -> Fallible<LookupResult> {
     })
 }
 
-pub(crate) fn offsets(topic: String, query: OffsetQuery) -> Fallible<Offsets> {
-    let request = move |request_id| OffsetsRequest { request_id, topic: topic.clone(), query, create: false };
-    throttled(move |id| ClientRequest::Offsets(Box::new(request(id))), RETRIES_MAX).map(|event| match event {
-        Some(ClientEvent::Offsets(response)) => Ok(response.outcome?),
-        other => Err(rejection(other)),
+/// Looks a topic up without waiting, which gives it an owner. A client that asks only a standby region would never cause that.
+fn request_owner(topic: String) -> Task<()> {
+    Task::call(
+        Call::NodeWithin(Duration::ZERO, Box::new(|request_id| ClientRequest::Lookup { request_id, topic })),
+        drop,
+    )
+}
+
+/// Runs a task that needs this node to own the topic.
+pub(crate) fn at_owner<T: Send + 'static>(topic: String, task: Fallible<T>) -> Fallible<T> {
+    task.then(|outcome| match &outcome {
+        Err(error) if error.kind == Code::NotLeaderOrFollower => request_owner(topic).map(|()| outcome),
+        _ => Task::Done(outcome),
     })
+}
+
+pub(crate) fn offsets(topic: String, query: OffsetQuery) -> Fallible<Offsets> {
+    let log = topic.clone();
+    let request = move |request_id| OffsetsRequest { request_id, topic: topic.clone(), query, create: false };
+    let found =
+        throttled(move |id| ClientRequest::Offsets(Box::new(request(id))), RETRIES_MAX).map(|event| match event {
+            Some(ClientEvent::Offsets(response)) => Ok(response.outcome?),
+            other => Err(rejection(other)),
+        });
+    at_owner(log, found)
 }

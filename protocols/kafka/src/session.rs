@@ -12,7 +12,8 @@ mod tests;
 
 use crate::dispatch::{Dispatcher, api_versions};
 use crate::errors::{self, Error};
-use crate::frame::{Header, LENGTH_BYTES, Request, Response};
+use crate::forwarded::ForwardedAck;
+use crate::frame::{Header, LENGTH_BYTES, OWN_BUFFER_BYTES, Request, Response};
 use crate::login::{Login, MECHANISMS, Mechanism, SaslStep};
 use crate::scope::Scope;
 use crate::task::{AdminReply, Effect, Output, Reply};
@@ -117,7 +118,8 @@ impl Session {
     /// The buffer for bytes from the client, and how many more it takes now.
     pub fn input(&mut self) -> (&mut BytesMut, usize) {
         let frame_bytes = self.next_length().filter(|length| *length <= self.request_bytes_max()).unwrap_or(0);
-        let room = (frame_bytes + READ_AHEAD_BYTES).saturating_sub(self.input.len());
+        let extra = if OWN_BUFFER_BYTES.contains(&frame_bytes) { LENGTH_BYTES } else { READ_AHEAD_BYTES };
+        let room = (frame_bytes + extra).saturating_sub(self.input.len());
         (&mut self.input, room)
     }
 
@@ -157,6 +159,30 @@ impl Session {
 
     pub fn handle_timer(&mut self, now: Mono, id: u64) {
         self.handle_reply(now, id, Reply::Elapsed);
+    }
+
+    /// `None` if no connection has the share session.
+    pub fn handle_forwarded_response(&mut self, now: Mono, id: u64, response: Option<Bytes>) {
+        self.handle_reply(now, id, Reply::Forwarded(response));
+    }
+
+    /// Takes another connection's request for this one's share session. The next may follow its [`Effect::ForwardedResponse`].
+    pub fn handle_forwarded(&mut self, request: Box<ForwardedAck>) {
+        if let Phase::Active(dispatcher) = &mut self.phase {
+            dispatcher.share.handle_forwarded(request);
+        }
+    }
+
+    /// The client reads no more responses.
+    pub fn handle_disconnect(&mut self) {
+        if let Phase::Active(dispatcher) = &mut self.phase {
+            dispatcher.share.end_fetch();
+        }
+    }
+
+    /// Whether the share session has records that the client has yet to acknowledge.
+    pub fn has_locked_records(&self) -> bool {
+        matches!(&self.phase, Phase::Active(dispatcher) if dispatcher.share.locked_records() > 0)
     }
 
     fn handle_reply(&mut self, now: Mono, id: u64, reply: Reply) {
@@ -245,6 +271,10 @@ impl Session {
             self.close(format!("a request has {length} bytes, and the limit is {max}"));
         } else if self.has_frame() {
             let frame = self.input.split_to(LENGTH_BYTES + length).freeze().slice(LENGTH_BYTES..);
+            if length >= OWN_BUFFER_BYTES.start {
+                // Otherwise a smaller request could reuse the allocation, and its batch would keep all of it.
+                self.input = BytesMut::from(&self.input[..]);
+            }
             self.idle_at = now + IDLE_TIMEOUT;
             self.handle_frame(now, frame).unwrap_or_else(|reason| self.close(reason));
         } else {

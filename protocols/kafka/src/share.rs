@@ -11,6 +11,7 @@
 //! **Tests**  `share/tests.rs`, `session/tests/share.rs`, and stock clients in `chaos/live/python/kafka`.
 
 mod consumer;
+mod forward;
 mod locks;
 mod members;
 mod messages;

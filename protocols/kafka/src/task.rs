@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - I1  a task has at most [`CALLS_MAX`] calls in flight, however many topics a request names.
 
+use crate::forwarded::{ForwardedAck, ShareSessionKey};
 use api::event::ClientEvent;
 use api::request::ClientRequest;
 use base::Effects;
@@ -22,6 +23,12 @@ pub enum Effect {
     Admin(u64, AdminRequest),
     /// Calls `Session::handle_timer` with this id after this time.
     Timer(u64, Duration),
+    /// From now on, forwarded requests with this key go to this connection's `Session::handle_forwarded`.
+    RegisterShareSession(ShareSessionKey),
+    /// The response goes to `Session::handle_forwarded_response`.
+    Forward(u64, Box<ForwardedAck>),
+    /// The response to the request that was forwarded to this connection.
+    ForwardedResponse(Option<Bytes>),
     /// Returns this many bytes of events to the connection's window.
     Consumed(u64),
     Write(Bytes),
@@ -59,12 +66,14 @@ pub(crate) enum Call {
     /// The same for a request that may get no response. Its reply is then [`Reply::Elapsed`].
     NodeWithin(Duration, Box<dyn FnOnce(u64) -> ClientRequest + Send>),
     Admin(AdminRequest),
+    Forward(Box<ForwardedAck>),
     Sleep(Duration),
 }
 
 pub(crate) enum Reply {
     Node(ClientEvent),
     Admin(AdminReply),
+    Forwarded(Option<Bytes>),
     Elapsed,
 }
 
@@ -206,6 +215,7 @@ impl<T> Tasks<T> {
         out.effects.push(match call {
             Call::Node(request) | Call::NodeWithin(_, request) => Effect::Request(request(call_id)),
             Call::Admin(request) => Effect::Admin(call_id, request),
+            Call::Forward(request) => Effect::Forward(call_id, request),
             Call::Sleep(time) => Effect::Timer(call_id, time),
         });
     }

@@ -1,5 +1,8 @@
 //! I/O for one Kafka client connection: runs its session, and connects it to the socket and the node.
 
+mod request_memory;
+mod share_sessions;
+
 use crate::acceptor::{AcceptedConn, Acceptor};
 use crate::clock::Clock;
 use crate::conn::ConnContext;
@@ -17,6 +20,8 @@ use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use kafka::{AdminMethod, AdminReply, AdminRequest, Connection, Effect, Session};
 use node::Input;
+use request_memory::RequestMemory;
+use share_sessions::{ShareEndpoint, ShareSessions};
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
@@ -24,7 +29,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::sync::oneshot;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{sleep, timeout};
 use transport::SocketReader;
 
@@ -32,6 +37,8 @@ use transport::SocketReader;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the batches of a disconnected client are still processed.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a share session with locked records outlives its connection. franz-go disconnects before its last acknowledgement.
+const SHARE_LINGER: Duration = Duration::from_secs(1);
 const READ_BYTES_MAX: usize = 1 << 20;
 /// How long a connection works on its pipelined requests before other tasks get the thread.
 const TURN: Duration = Duration::from_micros(500);
@@ -42,11 +49,19 @@ pub(crate) struct KafkaHandler {
     context: ConnContext,
     last_conn_id: Arc<AtomicU64>,
     scram_users: Arc<ScramUsers>,
+    share_sessions: ShareSessions,
+    request_memory: Arc<Semaphore>,
 }
 
 impl KafkaHandler {
     pub(crate) fn new(context: ConnContext, last_conn_id: Arc<AtomicU64>, scram_users: Arc<ScramUsers>) -> Self {
-        Self { context, last_conn_id, scram_users }
+        Self {
+            context,
+            last_conn_id,
+            scram_users,
+            share_sessions: ShareSessions::default(),
+            request_memory: RequestMemory::node_limit(),
+        }
     }
 }
 
@@ -57,7 +72,7 @@ impl ConnectionHandler for KafkaHandler {
 }
 
 async fn serve(conn: ConnId, Incoming { stream, from, acceptor, pending }: Incoming, handler: KafkaHandler) {
-    let KafkaHandler { context, scram_users, .. } = handler;
+    let KafkaHandler { context, scram_users, share_sessions, request_memory, .. } = handler;
     let Ok(scram_nonce) = ring::rand::generate(&ring::rand::SystemRandom::new()) else { return };
     let (evicted, Ok(local)) = (pending.evicted(), stream.local_addr()) else { return };
     let accepted = tokio::select! {
@@ -83,9 +98,11 @@ async fn serve(conn: ConnId, Incoming { stream, from, acceptor, pending }: Incom
         clock: acceptor.clock,
         session: Session::new(acceptor.clock.now().mono, connection),
         reader,
+        memory: RequestMemory::new(request_memory),
         inbox: Inbox::new(),
         pending: Some(pending),
         calls: FuturesUnordered::new(),
+        share: ShareEndpoint::new(share_sessions),
         unwritten: VecDeque::new(),
         is_writing: false,
         is_paused: false,
@@ -101,6 +118,12 @@ async fn serve(conn: ConnId, Incoming { stream, from, acceptor, pending }: Incom
     }
 }
 
+enum Completion {
+    Admin(AdminReply),
+    Forwarded(Option<Bytes>),
+    Timer,
+}
+
 struct Client {
     conn: ConnId,
     info: ConnInfo,
@@ -108,11 +131,12 @@ struct Client {
     clock: Clock,
     session: Session,
     reader: SocketReader,
+    memory: RequestMemory,
     inbox: Arc<Inbox>,
     /// Held until the client has authenticated.
     pending: Option<UnauthenticatedConn>,
-    /// Admin requests, and timers, which have no reply.
-    calls: FuturesUnordered<BoxFuture<'static, (u64, Option<AdminReply>)>>,
+    calls: FuturesUnordered<BoxFuture<'static, (u64, Completion)>>,
+    share: ShareEndpoint,
     unwritten: VecDeque<Bytes>,
     /// The socket has not taken all responses yet.
     is_writing: bool,
@@ -140,6 +164,10 @@ impl Client {
 
     /// Writes responses and waits for any input. An error means that the client has disconnected.
     async fn transfer(&mut self) -> io::Result<()> {
+        if !self.memory.resize(self.session.input().0.len()) {
+            self.session.close(request_memory::EXHAUSTED.to_owned());
+            return Ok(());
+        }
         let socket = Arc::clone(self.reader.socket());
         if self.is_writing {
             self.is_writing = !socket.write_now(&mut self.unwritten)?;
@@ -156,6 +184,7 @@ impl Client {
             writable = socket.writable(), if self.is_writing => writable?,
             item = self.inbox.next() => self.handle_inbox(item),
             Some((id, reply)) = self.calls.next() => self.handle_reply(id, reply),
+            Some(request) = self.share.next() => self.session.handle_forwarded(request),
             () = self.clock.sleep_until(deadline) => (),
         }
         Ok(())
@@ -173,28 +202,35 @@ impl Client {
         }
     }
 
-    /// Stores the batches that a client sent before it disconnected.
+    /// Stores the batches that a client sent before it disconnected, and waits for its last acknowledgements.
     async fn drain(&mut self) -> Result<(), NodeGone> {
+        self.session.handle_disconnect();
+        let mut linger = Some(self.clock.now().mono + SHARE_LINGER);
         loop {
             self.unwritten.clear();
             self.is_writing = false;
-            if self.advance().await?.is_some() || !self.session.is_producing() {
+            let is_closed = self.advance().await?.is_some();
+            let awaits_acks = self.share.owes_response() || (linger.is_some() && self.session.has_locked_records());
+            if is_closed || !(self.session.is_producing() || awaits_acks) {
                 return Ok(());
             }
             if !self.is_writing {
                 tokio::select! {
                     item = self.inbox.next() => self.handle_inbox(item),
                     Some((id, reply)) = self.calls.next() => self.handle_reply(id, reply),
+                    Some(request) = self.share.next() => self.session.handle_forwarded(request),
+                    () = self.clock.sleep_until(linger) => linger = None,
                 }
             }
         }
     }
 
-    fn handle_reply(&mut self, id: u64, reply: Option<AdminReply>) {
+    fn handle_reply(&mut self, id: u64, reply: Completion) {
         let now = self.clock.now().mono;
         match reply {
-            Some(reply) => self.session.handle_admin_reply(now, id, reply),
-            None => self.session.handle_timer(now, id),
+            Completion::Admin(reply) => self.session.handle_admin_reply(now, id, reply),
+            Completion::Forwarded(response) => self.session.handle_forwarded_response(now, id, response),
+            Completion::Timer => self.session.handle_timer(now, id),
         }
     }
 
@@ -227,7 +263,15 @@ impl Client {
                     }
                     Effect::Request(request) => requests.push(request),
                     Effect::Admin(id, request) => self.call_admin(id, request),
-                    Effect::Timer(id, time) => self.calls.push(Box::pin(sleep(time).map(move |()| (id, None)))),
+                    Effect::Timer(id, time) => {
+                        self.calls.push(Box::pin(sleep(time).map(move |()| (id, Completion::Timer))))
+                    }
+                    Effect::RegisterShareSession(key) => self.share.register(key),
+                    Effect::Forward(id, request) => {
+                        let response = self.share.forward(request);
+                        self.calls.push(Box::pin(response.map(move |sent| (id, Completion::Forwarded(sent.ok())))));
+                    }
+                    Effect::ForwardedResponse(response) => self.share.respond(response),
                     Effect::Consumed(bytes) => consumed += bytes,
                     Effect::Write(frame) => {
                         self.unwritten.push_back(frame);
@@ -283,7 +327,7 @@ impl Client {
                 Ok(response) => AdminReply { status: response.status, body: response.body.whole().to_vec().into() },
                 Err(_) => AdminReply { status: 503, body: Bytes::new() },
             };
-            (id, Some(reply))
+            (id, Completion::Admin(reply))
         }));
     }
 }

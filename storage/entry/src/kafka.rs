@@ -38,23 +38,26 @@ pub fn split(mut records: Bytes) -> Result<Vec<Bytes>, EntryError> {
     Ok(batches)
 }
 
-/// Checks a new batch in full.
+/// Checks a new batch in full, and returns it for storing. Its maximum timestamp is corrected, because some clients leave it unset.
 ///
 /// # Errors
 /// It is corrupt, transactional or a control batch, or it exceeds a limit ([`EntryError::is_over_limit`]).
-pub fn validate(batch: &Bytes, message_bytes_max: u32) -> Result<(), EntryError> {
+pub fn validate(body: &Bytes, message_bytes_max: u32) -> Result<Bytes, EntryError> {
     let frame_max = body_bytes_max(message_bytes_max) as usize;
-    if batch.len() > frame_max {
+    if body.len() > frame_max {
         return Err(EntryError::BatchTooLarge { max: frame_max, unit: "bytes (maxMessageSize)" });
     }
-    record_batch::verify_checksum(batch)?;
-    let batch = Batch::parse(batch)?;
+    record_batch::verify_checksum(body)?;
+    let batch = Batch::parse(body)?;
     batch.check_header()?;
     if batch.count != batch.offsets {
         return Err(EntryError::InvalidBatch("its last offset delta does not match its number of records"));
     }
-    let (records, mut headers) = (batch.decompress()?, 0);
-    batch.for_each(&records, |record| headers += record.headers.len())?;
+    let (records, mut headers, mut latest_ms) = (batch.decompress()?, 0, -1);
+    batch.for_each(&records, |record| {
+        headers += record.headers.len();
+        latest_ms = record.timestamp_ms.max(latest_ms);
+    })?;
     // Pulsar clients discard a compressed payload that is larger than the limit itself.
     let max = if batch.is_compressed() { message_bytes_max as usize } else { frame_max };
     // Most batches fit even in the worst case, in which every byte becomes a replacement character, and need no trial.
@@ -62,7 +65,7 @@ pub fn validate(batch: &Bytes, message_bytes_max: u32) -> Result<(), EntryError>
     if worst_case > max && batch.to_pulsar(&records, batch.is_compressed())?.len() > max {
         return Err(EntryError::BatchTooLarge { max, unit: "bytes in Pulsar's format (maxMessageSize)" }); // I1
     }
-    Ok(())
+    Ok(record_batch::with_max_timestamp(body, latest_ms))
 }
 
 /// The producer's sequence numbers, if the body is a batch of an idempotent producer. Reads the header only.

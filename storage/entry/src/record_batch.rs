@@ -36,6 +36,7 @@ const MAGIC_AT: usize = 16;
 const CRC_AT: usize = 17;
 const ATTRIBUTES_AT: usize = 21;
 const LAST_DELTA_AT: usize = 23;
+const MAX_TIMESTAMP_AT: usize = 35;
 const MAGIC: u8 = 2;
 
 /// Bits of the attributes.
@@ -111,6 +112,17 @@ pub fn clear_transactional(body: &mut [u8]) -> Result<(), EntryError> {
     body[ATTRIBUTES_AT..LAST_DELTA_AT].copy_from_slice(&(attributes & !TRANSACTIONAL).to_be_bytes());
     write_checksum(body);
     Ok(())
+}
+
+/// Copies a parsed batch only if its header has an earlier time.
+pub(crate) fn with_max_timestamp(body: &Bytes, time_ms: i64) -> Bytes {
+    if (&body[MAX_TIMESTAMP_AT..]).get_i64() >= time_ms {
+        return body.clone();
+    }
+    let mut body = body.to_vec();
+    (&mut body[MAX_TIMESTAMP_AT..]).put_i64(time_ms);
+    write_checksum(&mut body);
+    body.into()
 }
 
 /// Appends a parsed or built batch so that it covers `offsets` offsets from `first`, without a leader epoch.

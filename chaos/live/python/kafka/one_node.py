@@ -6,9 +6,11 @@ from contextlib import closing
 import pulsar
 import standard
 from compaction.compacted_topic import CompactedTopic
+from confluent_kafka import TopicPartition
 from confluent_kafka.admin import ConfigResource
 from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks
 from kafka_wire import Connection
+from region import until
 
 
 def kafka_to_pulsar(server, clients):
@@ -60,16 +62,16 @@ def compacted_topic(server, clients):
         clients.send("table", [{"key": key, "value": value, "partition": 0} for key, value in pairs], {"linger.ms": 100})
     CompactedTopic("public/default/table-partition-0").compact_after_current_run(server)
     assert clients.send("table", [{"key": "f", "value": "1", "partition": 0}]) == [8]
-    live = [(2, b"c", b"1"), (3, b"a", b"2"), (6, b"d", b"2"), (7, b"e", b"1"), (8, b"f", b"1")]
-    # The record at offset 4 is gone. The tombstone may or may not remain.
+    live = [(2, b"c", b"1"), (3, b"a", b"2"), (5, b"b", None), (6, b"d", b"2"), (7, b"e", b"1"), (8, b"f", b"1")]
+    # The record at offset 4 is gone. The tombstone stays for a day.
     for first, expected in ((0, live), (4, live[2:])):
         records = [(each.offset(), each.key(), each.value()) for each in clients.read("table", offset=first)]
-        assert [record for record in records if record != (5, b"b", None)] == expected, records
+        assert records == expected, records
 
 
 def removed_tail(server, clients):
     """The last records are gone. A client that can skip them reaches the end; an older one gets nothing."""
-    clients.create("tail", 1, {"cleanup.policy": "compact"})
+    clients.create("tail", 1, {"cleanup.policy": "compact", "delete.retention.ms": "0"})
     for key, value in (("kept", "1"), ("gone", "1"), ("gone", None)):
         clients.send("tail", [{"key": key, "value": value}])
     CompactedTopic("public/default/tail-partition-0").compact_after_current_run(server)
@@ -80,6 +82,30 @@ def removed_tail(server, clients):
             assert connection.finish_fetch("tail") == (0, 3, b"")
 
 
+def expired_values(server, clients):
+    for topic, policy, offsets in (("windows", "compact,delete", [1]), ("forever", "compact", [0, 1])):
+        clients.create(topic, 1, {"cleanup.policy": policy, "retention.ms": "3600000"})
+        clients.send(topic, [{"key": "old", "value": "1", "timestamp": 1000}])
+        clients.send(topic, [{"key": "new", "value": "1"}])
+        CompactedTopic(f"public/default/{topic}-partition-0").compact_after_current_run(server)
+        assert [record.offset() for record in clients.read(topic)] == offsets
+    assert result(clients.admin.delete_records([TopicPartition("windows", 0, 2)])).low_watermark == 2
+    assert clients.read("windows") == []
+
+
+def first_fetch(server, clients):
+    """It returns the stored batches, even if it may not wait. A busy machine may need several attempts."""
+
+    def fetched():
+        with closing(Connection(server.ports["kafka"])) as connection:
+            connection.start_fetch("stored", 0, 0)
+            return connection.finish_fetch("stored")[2].count(b"payload")
+
+    clients.create("stored")
+    clients.send("stored", [{"value": "payload"}] * 20, {"batch.num.messages": 1})
+    until("a first fetch has all batches", lambda: fetched() == 20)
+
+
 def broker_configs(_, clients):
     configs = result(clients.admin.describe_configs([ConfigResource("broker", "1")]))
     assert configs["default.replication.factor"].value == "1"
@@ -87,5 +113,5 @@ def broker_configs(_, clients):
 
 if __name__ == "__main__":
     node = KafkaServer(sys.argv[1])
-    checks = [kafka_to_pulsar, pulsar_to_kafka, compacted_topic, removed_tail, broker_configs, *standard.CHECKS]
-    run_checks(checks, [node], node, Clients(node.ports["kafka"]))
+    checks = [kafka_to_pulsar, pulsar_to_kafka, compacted_topic, removed_tail, expired_values, first_fetch, broker_configs]
+    run_checks([*checks, *standard.CHECKS], [node], node, Clients(node.ports["kafka"]))

@@ -5,11 +5,11 @@ import subprocess
 import sys
 
 from authentication import ACME, SecuredServer
-from confluent_kafka import AcknowledgeType, KafkaError, KafkaException, ShareConsumer
+from confluent_kafka import AcknowledgeType, KafkaError, KafkaException, ShareConsumer, TopicPartition
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource, ResourceType
 from java_client import FAST_START
 from java_clients import KAFKA_CLASSES
-from kafka_clients import Clients, KafkaServer, error_code, poll, run_checks, values
+from kafka_clients import Clients, KafkaServer, error_code, poll, result, run_checks, values
 from region import until
 
 ONE_BATCH = {"linger.ms": 5000}
@@ -94,6 +94,18 @@ def starts_at_the_end_and_survives_a_kill(server, _):
         client.close()
 
 
+def deleted_records(server, _):
+    clients = Clients(server.ports["kafka"])
+    clients.create("purged")
+    for first in (0, 100):
+        clients.send("purged", values(100, first), ONE_BATCH)
+    result(clients.admin.delete_records([TopicPartition("purged", 0, 170)]))
+    assert start_at_earliest(clients, "late") is None
+    with member(clients, "late", "purged") as consumer:
+        assert process(consumer, 30) == list(range(170, 200))
+    until("the group has no lag", lambda: server.http("GET", "/admin/v2/kafka/public/default/groups/late")["lag"] == 0)
+
+
 def permissions(_, server):
     admin, reader, writer = (server.as_role(ACME, role) for role in ("admin", "reader", "writer"))
     writer.send("tasks", values(3))
@@ -111,4 +123,4 @@ def permissions(_, server):
 if __name__ == "__main__":
     os.makedirs(secured := os.path.join(sys.argv[1], "secured"))
     servers = [KafkaServer(sys.argv[1]), SecuredServer(secured)]
-    run_checks([*if_java(java_clients), starts_at_the_end_and_survives_a_kill, permissions], servers, *servers)
+    run_checks([*if_java(java_clients), starts_at_the_end_and_survives_a_kill, deleted_records, permissions], servers, *servers)

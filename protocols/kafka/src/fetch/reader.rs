@@ -124,6 +124,11 @@ impl Reader {
         self.next < self.delivered
     }
 
+    /// Whether the log has offsets that were not delivered yet.
+    pub(super) fn is_behind(&self) -> bool {
+        self.delivered < self.bounds.end
+    }
+
     pub(super) fn push(&mut self, delivery: Box<StoredDelivery>, bytes: u64, out: &mut Output) {
         self.permits -= i64::from(delivery.permits);
         self.bytes_per_message = Some(bytes.div_ceil(delivery.permits.max(1).into()));
@@ -189,7 +194,7 @@ impl Reader {
 
     /// Reads the bounds again if they are old. They are the high watermark, from which clients compute their lag.
     pub(super) fn refresh(&mut self, now: Mono) -> Option<Fallible<Refreshed>> {
-        let is_behind = self.delivered < self.bounds.end;
+        let is_behind = self.is_behind();
         let is_active = is_behind || self.bounds.end > self.end_at_refresh;
         self.refreshed_at.take_if(|at| now.since(*at) >= if is_active { ACTIVE_REFRESH } else { IDLE_REFRESH })?;
         let (consumer_id, may_have_gap) = (self.id, is_behind && self.buffer.is_empty() && self.reads_empty_batches);

@@ -12,7 +12,7 @@ use crate::task::{Effect, Output, Task};
 use api::admin_command::StartAt;
 use api::client::{Durability, SubType};
 use api::event::ClientEvent;
-use api::offsets::{BY_OFFSET, StoredDelivery};
+use api::offsets::{BY_OFFSET, OffsetQuery, StoredDelivery};
 use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, OrderedNackRequest, RedeliverRequest,
     SubscribeRequest,
@@ -53,6 +53,8 @@ impl Room {
 pub(super) struct Consumer {
     pub id: u64,
     log: String,
+    /// The log's first offset when the consumer was opened. The records before it are deleted.
+    first_offset: u64,
     /// Deliveries, with their charges in the connection's window and their deadlines.
     buffer: VecDeque<(Box<StoredDelivery>, u64, Mono)>,
     pub locks: Locks,
@@ -64,6 +66,23 @@ pub(super) struct Consumer {
 
 fn succeeded(event: Option<ClientEvent>) -> Result<(), Error> {
     if matches!(event, Some(ClientEvent::Success { .. })) { Ok(()) } else { Err(scope::rejection(event)) }
+}
+
+/// Unlike `Ack`, this request gets a response even if the broker has just closed the consumer.
+pub(super) fn store_acks(topic: String, subscription: String, ids: Vec<AckedId>) -> Fallible<()> {
+    let request = move |request_id| AckSubscriptionRequest { request_id, topic, subscription, ids };
+    scope::call(|id| ClientRequest::AckSubscription(Box::new(request(id)))).map(succeeded)
+}
+
+/// The bitset of an entry's unacknowledged records from this offset on; `None` if the entry has no earlier offset.
+fn live_from(offset: u64, delivery: &StoredDelivery) -> Option<Vec<i64>> {
+    let head = StoredHead::decode(&delivery.data.head).ok().filter(|head| head.first_index() < offset)?;
+    let mut live = vec![0; head.messages.div_ceil(64) as usize];
+    for index in (offset - head.first_index()) as usize..head.messages as usize {
+        let before = if delivery.live.is_empty() { -1 } else { delivery.live.get(index / 64).copied().unwrap_or(0) };
+        live[index / 64] |= before & (1 << (index % 64));
+    }
+    Some(live)
 }
 
 impl Consumer {
@@ -90,7 +109,10 @@ impl Consumer {
             create_topic: false,
         };
         let reply = scope::call(|request_id| ClientRequest::Subscribe(Box::new(request(request_id))));
-        reply.map(move |event| succeeded(event).map(|()| Self { id, log, permits: Some(0), ..Self::default() }))
+        scope::offsets(log.clone(), OffsetQuery::DurableBounds).and_then(move |offsets| {
+            let opened = Self { id, log, first_offset: offsets.bounds.start, permits: Some(0), ..Self::default() };
+            reply.map(|event| succeeded(event).map(|()| opened))
+        })
     }
 
     /// The subscription takes the locked entries back.
@@ -113,18 +135,29 @@ impl Consumer {
     pub(super) fn push(
         &mut self,
         now: Mono,
-        delivery: Box<StoredDelivery>,
+        mut delivery: Box<StoredDelivery>,
         bytes: u64,
         rules: LockRules,
         out: &mut Output,
     ) {
         self.permits.take_if(|permits| *permits > 0);
-        if delivery.redeliveries < rules.delivery_limit {
-            return self.buffer.push_back((delivery, bytes, now + BUFFER_TIME));
+        let (consumer_id, position) = (self.id, delivery.position);
+        let mut acknowledge_except = |ack_set| {
+            let acked = AckedIds::Individual(vec![AckedId { position, ack_set }]);
+            out.request(ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked, txn: None }));
+        };
+        let undeleted = live_from(self.first_offset, &delivery);
+        if delivery.redeliveries >= rules.delivery_limit
+            || undeleted.as_ref().is_some_and(|live| live.iter().all(|word| *word == 0))
+        {
+            acknowledge_except(Vec::new());
+            return out.effects.push(Effect::Consumed(bytes));
         }
-        let acked = AckedIds::Individual(vec![AckedId { position: delivery.position, ack_set: Vec::new() }]);
-        out.request(ClientRequest::Ack(AckRequest { consumer_id: self.id, request_id: None, acked, txn: None }));
-        out.effects.push(Effect::Consumed(bytes));
+        if let Some(live) = undeleted {
+            acknowledge_except(live.clone());
+            delivery.live = live;
+        }
+        self.buffer.push_back((delivery, bytes, now + BUFFER_TIME));
     }
 
     /// Locks buffered entries for the client. Batches are sent whole, and the client skips the records that it has not acquired.
@@ -176,11 +209,7 @@ impl Consumer {
             Ok(acknowledged) => acknowledged,
             Err(error) => return Task::Done((Err(error), Vec::new())),
         };
-        // Unlike `Ack`, this request gets a response even if the broker has just closed the consumer.
-        let (topic, subscription) = (self.log.clone(), group.to_owned());
-        let request = move |request_id| AckSubscriptionRequest { request_id, topic, subscription, ids };
-        scope::call(|id| ClientRequest::AckSubscription(Box::new(request(id))))
-            .map(|event| (succeeded(event), unlocked))
+        store_acks(self.log.clone(), group.to_owned(), ids).map(|stored| (stored, unlocked))
     }
 
     /// Returns what is unacknowledged of these entries, with a higher delivery count.

@@ -8,13 +8,15 @@
 //! - I3  a session has at most [`PARTITIONS_MAX`] partitions, and acquires nothing while it holds [`LOCKED_RECORDS_MAX`].
 
 use super::consumer::{Consumer, LockRules, Room};
+use super::forward::{forward, no_session};
 use super::locks::not_acquired;
 use super::messages::{self, Key, Results, ShareRequest};
 use crate::configs::group;
 use crate::errors::{self, Error};
+use crate::forwarded::{ForwardedAck, ShareSessionKey};
 use crate::frame::{Header, Request, Response};
 use crate::scope::{Scope, log_of};
-use crate::task::{Output, Task, Tasks};
+use crate::task::{Effect, Output, Task, Tasks};
 use api::admin_command::StartAt;
 use api::offsets::StoredDelivery;
 use api::share_group::{DELIVERY_LIMIT, LOCK_DURATION, ShareConfigs};
@@ -50,6 +52,7 @@ struct Waiting {
     room: Room,
     deadline: Mono,
     granted: Granted,
+    is_forwarded: bool,
 }
 
 /// The consumers that have been given permits for a request.
@@ -87,11 +90,15 @@ pub(crate) struct ShareSession {
     /// The next response starts after this partition.
     last_served: Key,
     waiting: Option<Waiting>,
+    /// Starts after the request in progress.
+    forwarded: Option<Box<ForwardedAck>>,
+    /// Other connections can find the session. It is registered only once its role is known to have the group's permission.
+    is_registered: bool,
 }
 
 impl ShareSession {
     pub(crate) fn is_waiting(&self) -> bool {
-        self.waiting.is_some()
+        self.waiting.is_some() || self.forwarded.is_some()
     }
 
     pub(crate) fn owns(&self, consumer_id: u64) -> bool {
@@ -105,15 +112,49 @@ impl ShareSession {
         self.consumers.values().filter_map(Consumer::next_deadline).chain(own).min()
     }
 
-    /// Starts a ShareFetch or ShareAcknowledge. An error closes the connection.
+    /// Starts a ShareFetch or ShareAcknowledge, or returns the task that forwards it. An error closes the connection.
     pub(crate) fn handle(
         &mut self,
         now: Mono,
         request: &Request,
         scope: &Scope,
         out: &mut Output,
-    ) -> Result<(), String> {
-        let (header, request) = (request.header, ShareRequest::decode(request)?);
+    ) -> Result<Option<Task<Response>>, String> {
+        let (header, decoded) = (request.header, ShareRequest::decode(request)?);
+        if header.key == ApiKey::ShareAcknowledge && (self.epoch.is_none() || self.names != decoded.names) {
+            return Ok(Some(forward(scope.clone(), request.clone(), decoded)));
+        }
+        self.waiting = Some(self.begin(now, header, decoded, scope, out));
+        Ok(None)
+    }
+
+    pub(crate) fn handle_forwarded(&mut self, request: Box<ForwardedAck>) {
+        self.end_fetch();
+        self.forwarded = Some(request);
+    }
+
+    /// Makes the request in progress respond without records.
+    pub(crate) fn end_fetch(&mut self) {
+        if let Some(waiting) = &mut self.waiting {
+            waiting.room = Room::default();
+        }
+    }
+
+    pub(crate) fn locked_records(&self) -> usize {
+        self.consumers.values().map(|one| one.locks.records).sum()
+    }
+
+    fn begin_forwarded(&mut self, now: Mono, scope: &Scope, out: &mut Output) -> Option<Waiting> {
+        let ForwardedAck { request, refused, .. } = *self.forwarded.take()?;
+        let (header, mut request) = (request.header, ShareRequest::decode(&request).unwrap_or_default());
+        for (key, error) in refused {
+            request.partitions.remove(&key);
+            self.start(Task::Done(Step::Acknowledged(key, Err(error), Vec::new())), out);
+        }
+        Some(Waiting { is_forwarded: true, ..self.begin(now, header, request, scope, out) })
+    }
+
+    fn begin(&mut self, now: Mono, header: Header, request: ShareRequest, scope: &Scope, out: &mut Output) -> Waiting {
         let admitted = self.admit(&request, header.key == ApiKey::ShareFetch, out);
         let room = if admitted.is_ok() && self.epoch.is_some() { request.room } else { Room::default() };
         let results = admitted.map(|()| request.partitions.keys().map(|key| (*key, Default::default())).collect());
@@ -129,8 +170,7 @@ impl ShareSession {
         if !room.is_full() {
             self.start(group::load(scope, &self.names.0).map(Step::Configured), out);
         }
-        self.waiting = Some(Waiting { header, results, room, deadline: now + request.wait, granted: Granted::None });
-        Ok(())
+        Waiting { header, results, room, deadline: now + request.wait, granted: Granted::None, is_forwarded: false }
     }
 
     /// Checks a request against the session, and updates the epoch and the partitions.
@@ -149,13 +189,9 @@ impl ShareSession {
                 }
                 self.close(out);
                 self.names.clone_from(names);
+                self.is_registered = false;
             }
-            (_, None) => {
-                return Err(Error::new(
-                    Code::ShareSessionNotFound,
-                    "the member has no share session on this connection",
-                ));
-            }
+            (_, None) => return Err(no_session()),
             (epoch, Some(next)) if epoch != next && epoch != CLOSE_EPOCH => {
                 let text = format!("the share session expects epoch {next}, and not {epoch}");
                 return Err(Error::new(Code::InvalidShareSessionEpoch, text));
@@ -201,6 +237,10 @@ impl ShareSession {
     fn apply(&mut self, now: Mono, step: Step, waiting: &mut Waiting, scope: &Scope, out: &mut Output) {
         match step {
             Step::Configured(Ok((configs, start))) => {
+                if !std::mem::replace(&mut self.is_registered, true) {
+                    let key = ShareSessionKey(scope.namespace.clone(), self.names.clone());
+                    out.effects.push(Effect::RegisterShareSession(key));
+                }
                 self.rules = LockRules {
                     duration: configs.duration(LOCK_DURATION),
                     delivery_limit: configs.number(DELIVERY_LIMIT),
@@ -232,7 +272,7 @@ impl ShareSession {
                 if let Some(consumer) = self.consumers.get(&key) {
                     consumer.redeliver(unlocked, out);
                 }
-                if let Some(data) = waiting.results.as_mut().ok().and_then(|results| results.get_mut(&key)) {
+                if let Ok(data) = waiting.results.as_mut().map(|results| results.entry(key).or_default()) {
                     (data.acknowledge_error_code, data.acknowledge_error_message) = errors::fields(&outcome);
                 }
             }
@@ -242,7 +282,7 @@ impl ShareSession {
     /// Ends locks that have timed out, and continues the request in progress.
     pub(crate) fn take_response(&mut self, now: Mono, scope: &Scope, out: &mut Output) -> Option<Response> {
         self.consumers.values_mut().for_each(|consumer| consumer.expire(now, out));
-        let mut waiting = self.waiting.take()?;
+        let mut waiting = self.waiting.take().or_else(|| self.begin_forwarded(now, scope, out))?;
         while let Some(Finished(step)) = self.tasks.finished.pop_front() {
             self.unfinished -= 1;
             self.apply(now, step, &mut waiting, scope, out);
@@ -258,12 +298,17 @@ impl ShareSession {
         if self.epoch.is_none() {
             self.close(out);
         }
-        Some(messages::respond(waiting.header, waiting.results, self.rules.duration))
+        let response = messages::respond(waiting.header, waiting.results, self.rules.duration);
+        if waiting.is_forwarded {
+            out.effects.push(Effect::ForwardedResponse(response.ok()));
+            return None;
+        }
+        Some(response)
     }
 
     /// Acquires records, or asks for some. Returns whether the response is due.
     fn fetch(&mut self, now: Mono, waiting: &mut Waiting, out: &mut Output) -> bool {
-        let has_room = self.consumers.values().map(|one| one.locks.records).sum::<usize>() < LOCKED_RECORDS_MAX; // I3
+        let has_room = self.locked_records() < LOCKED_RECORDS_MAX; // I3
         let mut open =
             Vec::from_iter(self.consumers.iter_mut().filter(|(key, _)| has_room && self.fetched.contains(key)));
         let served = open.partition_point(|(key, _)| **key <= self.last_served);

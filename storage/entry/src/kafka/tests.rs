@@ -99,7 +99,9 @@ fn received(data: &EntryData) -> Vec<String> {
 #[test]
 fn a_batch_of_every_codec_is_valid_and_reaches_both_kinds_of_readers() {
     for body in FIXTURES.map(Bytes::from_static).into_iter().chain([snappy(&PLAIN)]) {
-        assert_eq!(validate(&body, LIMIT), Ok(()), "codec {}", body[22]);
+        assert_eq!(validate(&body, LIMIT), Ok(body.clone()), "codec {}", body[22]);
+        let without_maximum = edited(&body, |batch| batch[35..43].fill(0xff));
+        assert_eq!(validate(&without_maximum, LIMIT), Ok(body.clone()));
         let sequence = ProducerSequence { producer_id: 7, epoch: 1, first: 40, records: 3 };
         assert_eq!(sequence_of(EntryFormat::Kafka, &body), Some(sequence));
         let data = stored(EntryFormat::Kafka, 3, body.clone());
@@ -157,7 +159,7 @@ fn damage_is_refused_and_what_is_accepted_can_be_converted() {
 fn limits_are_reported_as_such() {
     let value = vec![7; 1_000];
     let large = repeated(10_000, &Record { value: Some(&value), ..Record::default() });
-    assert_eq!(validate(&snappy(&large), LIMIT), Ok(()), "10 MB that compress well");
+    assert_eq!(validate(&snappy(&large), LIMIT).map(drop), Ok(()), "10 MB that compress well");
     let binary_key = vec![0xff; LIMIT as usize];
     // A zstd frame of run-length blocks of 128 KiB.
     let bomb = [b"\x28\xb5\x2f\xfd\0\x38".to_vec(), b"\x02\0\x10\0".repeat(RECORDS_BYTES_MAX >> 16)].concat();

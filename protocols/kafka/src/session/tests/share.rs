@@ -3,7 +3,7 @@
 use super::*;
 use api::admin_command::StartAt;
 use api::group::{GroupReply, GroupResponse};
-use api::offsets::StoredDelivery;
+use api::offsets::{Offsets, OffsetsResponse, StoredDelivery};
 use api::share_group::{ShareConfigs, ShareReply};
 use api::topic_id::{FoundTopic, TopicId, TopicInfo};
 use base::{EntryData, LedgerId, Position, TopicName};
@@ -19,8 +19,13 @@ fn fetch(session: &mut Session, epoch: i32, accepts_first: bool) -> Vec<Effect> 
     [epoch, 0, 1, 1 << 20, 5, 5].into_iter().for_each(|field| body.put_i32(field));
     let acks = if accepts_first { [&[2_u8][..], &[0; 16], &[2, 1, 0]].concat() } else { vec![1] };
     body.extend([&[2_u8][..], &[0; 16], &[2, 0, 0, 0, 0], &acks[..], &[0, 0, 1, 0]].concat());
-    let mut effects = send(session, &frame(ApiKey::ShareFetch, 1, &body));
+    call(session, &frame(ApiKey::ShareFetch, 1, &body))
+}
+
+fn call(session: &mut Session, frame: &[u8]) -> Vec<Effect> {
+    let mut effects = send(session, frame);
     loop {
+        effects.retain(|effect| !matches!(effect, Effect::RegisterShareSession(_)));
         let reply = match effects.last() {
             Some(Effect::Request(ClientRequest::Group(call))) => {
                 let outcome = Ok(GroupReply::Share(ShareReply::Configs(ShareConfigs::default(), StartAt::Latest)));
@@ -33,6 +38,11 @@ fn fetch(session: &mut Session, epoch: i32, accepts_first: bool) -> Vec<Effect> 
             }
             Some(Effect::Request(ClientRequest::Subscribe(call))) => {
                 ClientEvent::Success { request_id: call.request_id }
+            }
+            Some(Effect::Request(ClientRequest::Offsets(call))) => {
+                let (bounds, producers, epochs) = Default::default();
+                let outcome = Ok(Offsets { bounds, producers, start_after: None, found: None, epochs });
+                ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
             }
             _ => return effects,
         };
@@ -109,4 +119,40 @@ fn an_unfetched_entry_returns_uncounted_and_an_expired_lock_counted() {
     assert!(
         matches!(at_deadline(), Some(Effect::Request(ClientRequest::Redeliver(one))) if one.positions[0].entry.0 == 0)
     );
+}
+
+/// Accepts offset 0 on a second connection, and returns the request that it forwards.
+fn forwarded(is_authorized: bool) -> Box<ForwardedAck> {
+    let mut other = active();
+    let body =
+        [&b"\x02g\x02m\0\0\0\x01\x02"[..], &[0; 16], &[2, 0, 0, 0, 0, 2], &[0; 16], &[2, 1, 0, 0, 0, 0]].concat();
+    let effects = call(&mut other, &frame(ApiKey::ShareAcknowledge, 1, &body));
+    let [Effect::Request(ClientRequest::AckSubscription(check))] = &effects[..] else { panic!("{effects:?}") };
+    assert!(check.ids.is_empty());
+    let (request_id, code, text) = (check.request_id, ErrorCode::Unauthorized, String::new());
+    let reply = if is_authorized {
+        ClientEvent::Success { request_id }
+    } else {
+        ClientEvent::Rejected { request_id, code, text }
+    };
+    let Some(Effect::Forward(id, request)) = event(&mut other, reply).pop() else { panic!() };
+    other.handle_forwarded_response(NOW, id, None);
+    assert_eq!(code_at(&run(&mut other), REQUEST_ERROR), Code::ShareSessionNotFound.code());
+    request
+}
+
+#[test]
+fn another_connection_acknowledges_only_with_its_own_permission() {
+    let (mut session, _) = acquired();
+    session.handle_forwarded(forwarded(false));
+    assert!(matches!(run(&mut session)[..], [Effect::ForwardedResponse(Some(_))]));
+    assert!(session.has_locked_records());
+
+    let (mut session, _) = acquired();
+    session.handle_forwarded(forwarded(true));
+    let [Effect::Request(ClientRequest::AckSubscription(ack))] = &run(&mut session)[..] else { panic!() };
+    assert_eq!(ack.ids.len(), 1);
+    let effects = event(&mut session, ClientEvent::Success { request_id: ack.request_id });
+    assert!(matches!(effects[..], [Effect::ForwardedResponse(Some(_))]), "{effects:?}");
+    assert!(!session.has_locked_records());
 }
