@@ -18,6 +18,7 @@ use base::{Mono, Rng};
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::ApiKey;
 use kafka_protocol::protocol::Encodable;
+use std::time::Duration;
 
 pub(crate) struct Dispatcher {
     scope: Scope,
@@ -29,6 +30,7 @@ pub(crate) struct Dispatcher {
     /// The request in progress, unless it is a Produce or Fetch.
     tasks: Tasks<Response>,
     has_task: bool,
+    has_requested_metadata: bool,
 }
 
 impl Dispatcher {
@@ -44,6 +46,7 @@ impl Dispatcher {
             share: ShareSession::default(),
             tasks: Tasks::default(),
             has_task: false,
+            has_requested_metadata: false,
         }
     }
 
@@ -82,6 +85,11 @@ impl Dispatcher {
             }
             ApiKey::InitProducerId => {
                 encoded(header, transactions::init(scope, &request.decode()?, header.version, &mut self.rng))
+            }
+            ApiKey::Metadata if !self.has_requested_metadata => {
+                self.has_requested_metadata = true;
+                let response = task_for(request, scope)?;
+                metadata::check_primary(scope.clone(), Duration::ZERO).then(|()| response)
             }
             _ => task_for(request, scope)?,
         };

@@ -4,7 +4,7 @@
 
 use crate::errors::{self, Error};
 use crate::scope::{self, Fallible, Scope, log_of};
-use crate::task::Task;
+use crate::task::{Call, Task};
 use api::event::LookupResult;
 use api::group::coordinator_topic;
 use api::nodes::{BundleOwners, NodeAddresses, NodeList};
@@ -22,10 +22,12 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::StrBytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 use uuid::Uuid;
 
 const NO_BROKER: BrokerId = BrokerId(-1);
 const IDS_PER_REGION: u64 = 1_000_000;
+const ANNOUNCEMENT_POLL: Duration = Duration::from_millis(50);
 const GROUP_KEY: i8 = 0;
 const TRANSACTION_KEY: i8 = 1;
 
@@ -109,6 +111,16 @@ impl Cluster {
         let missing = || Error::new(Code::LeaderNotAvailable, "the owner is down, or its Kafka port is not open");
         self.brokers.iter().find(is_owner).map(|(_, broker)| broker).ok_or_else(missing)
     }
+}
+
+/// In a standby region, waits until the primary announces itself again or is overdue. A client may have come here because the
+/// primary has just failed, and must not be left with its nodes alone.
+pub(crate) fn check_primary(scope: Scope, waited: Duration) -> Task<()> {
+    scope::nodes(scope.namespace.clone()).then(move |list| match list.ok().and_then(|list| list.announcement_age) {
+        Some(age) if age >= waited => Task::call(Call::Sleep(ANNOUNCEMENT_POLL), drop)
+            .then(move |()| check_primary(scope, waited + ANNOUNCEMENT_POLL)),
+        _ => Task::Done(()),
+    })
 }
 
 pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) -> Task<MetadataResponse> {

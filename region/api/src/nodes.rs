@@ -1,8 +1,9 @@
 //! The region's nodes, for protocols whose clients route their requests themselves.
 
-use base::{NodeId, RegionId, TopicName};
+use base::{Mono, NodeId, RegionId, TopicName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::time::Duration;
 use tenancy::{BundleRange, topic_hash};
 use wire::commands::BrokerUrls;
 
@@ -20,6 +21,8 @@ pub struct NodeList {
     pub region: RegionId,
     /// The responding region. It differs in a standby region, where `nodes` are those of the namespace's primary.
     pub own_region: RegionId,
+    /// In a standby region, the age of the primary's last announcement, unless the next one is overdue.
+    pub announcement_age: Option<Duration>,
     /// Nodes that serve nothing, but that clients must keep (ADR 0029).
     pub extra: Vec<(RegionId, NodeAddresses)>,
     /// See [`crate::leader_epoch::current`].
@@ -40,6 +43,8 @@ pub struct RegionNodes {
     pub nodes: Vec<NodeAddresses>,
     /// The host is detected, and may be unreachable for clients.
     pub is_host_detected: bool,
+    #[serde(skip)]
+    pub received_at: Mono,
     /// By namespace, for those that use Kafka and have a primary region.
     #[serde(default)]
     pub owners: BTreeMap<String, BundleOwners>,

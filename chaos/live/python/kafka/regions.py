@@ -156,6 +156,11 @@ def routes(node, topic):
         return {connection.call(*call)[-4:] for call in calls * 20}
 
 
+def lists_itself(node):
+    with closing(Connection(node.ports["kafka"])) as connection:
+        return string("127.0.0.1") + struct.pack(">i", node.ports["kafka"]) in connection.call(METADATA, 1, struct.pack(">i", 0))
+
+
 def aborted_records_and_retries(regions):
     regions.start_in_east()
     east = regions.clients("east")
@@ -177,11 +182,8 @@ def aborted_records_and_retries(regions):
     assert [send_idempotent(west, "gaps", sequence) for sequence in (1, 2)] == [(0, 2), (0, 4)]
     # These clients know only the standby region.
     until("the standby names the real owners", lambda: routes(regions.east, "gaps") == routes(regions.west, "gaps"))
-    # They must keep its address, in case the primary is lost.
-    with closing(Connection(regions.east.ports["kafka"])) as connection:
-        metadata = connection.call(METADATA, 1, struct.pack(">i", 0))
-    assert all(string("127.0.0.1") + struct.pack(">i", port) in metadata for port in regions.ports("east", "west"))
-    assert all(committed(east, "gaps", "gaps") == 2 for _ in range(5))
+    until("the standby lists only the primary", lambda: not lists_itself(regions.east))
+    assert all(committed(east, "gaps", "gaps") == 2 for _ in range(2))
     assert log(east, "gaps") == {0: 0, 2: 1, 4: 2}
     assert regions.east.http("GET", f"/admin/v2/kafka/{NAMESPACE}/groups/gaps")["partitions"][0]["offset"] == 2
     commit(east, "gaps", "gaps", 5)
@@ -258,6 +260,7 @@ def failover_and_failback(regions):
         await_numbers(30)
         assert not has_offset(regions.west, "lost", 29)
         regions.east.kill()
+        until("clients can keep the standby's address", lambda: lists_itself(regions.west))
         regions.geo("failover", "west")
         west = regions.clients("west")
         offsets = send(30, 50)

@@ -71,8 +71,12 @@ impl NodeAnnouncer {
         if !core.is_gateway || !core.serves_kafka() {
             return;
         }
-        let announcement =
-            RegionNodes { nodes: nodes(core), is_host_detected: core.keep_client_address, owners: owners(core) };
+        let announcement = RegionNodes {
+            nodes: nodes(core),
+            is_host_detected: core.keep_client_address,
+            owners: owners(core),
+            received_at: now,
+        };
         let (writer, value) = (core.options.region, serde_json::to_vec(&announcement).ok().map(Bytes::from));
         for to in core.regions_up.iter().cloned() {
             let frame =
@@ -104,6 +108,7 @@ pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut To
                 address.replace_range(..address.rfind(':').unwrap_or(0), &host);
             }
         }
+        region.received_at = router.now.mono;
         router.core.kafka_regions.insert(from, region);
     }
 }

@@ -7,8 +7,11 @@ use api::nodes::{NodeAddresses, NodeList};
 use base::{NamespaceName, RegionId};
 use context::BrokerContext;
 use context::primary::Routing;
+use std::time::Duration;
 use topic::group_host::peer_regions;
 
+/// Two of their intervals.
+const ANNOUNCEMENT_OVERDUE: Duration = Duration::from_secs(2);
 const LOST_NODES_LISTED_MS: u64 = 5_000;
 
 /// Needs no permission: lookups give the same addresses to any tenant.
@@ -18,11 +21,15 @@ pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env
         Routing::Remote(name) => core.region_number(name).zip(core.kafka_regions.get(name)),
         _ => None,
     };
+    let announcement_age =
+        primary.map(|(_, region)| env.now.mono.since(region.received_at)).filter(|age| *age < ANNOUNCEMENT_OVERDUE);
     let list = NodeList {
+        announcement_age,
         request_id,
         region: primary.map_or(core.options.region, |(region, _)| region),
         own_region: core.options.region,
         extra: match primary {
+            Some(_) if announcement_age.is_some() => Vec::new(),
             Some(_) => vec![(core.options.region, own_addresses(core))],
             None => lost_nodes(namespace, env.now.wall_ms, core),
         },
