@@ -164,8 +164,8 @@ impl Client {
 
     /// Writes responses and waits for any input. An error means that the client has disconnected.
     async fn transfer(&mut self) -> io::Result<()> {
-        if !self.memory.resize(self.session.input().0.len()) {
-            self.session.close(request_memory::EXHAUSTED.to_owned());
+        if let Err(reason) = self.memory.resize(self.clock.now().mono, self.session.input().0.len()) {
+            self.session.close(reason.to_owned());
             return Ok(());
         }
         let socket = Arc::clone(self.reader.socket());
@@ -177,7 +177,7 @@ impl Client {
         }
         // `readable` may be ready without a yield, and a fast client must not starve other tasks.
         tokio::task::consume_budget().await;
-        let deadline = self.session.next_deadline();
+        let deadline = base::earliest(self.session.next_deadline(), self.memory.deadline);
         let can_read = self.session.input().1 > 0;
         tokio::select! {
             readable = self.reader.readable(), if can_read => readable.and_then(|()| self.read())?,

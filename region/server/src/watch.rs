@@ -10,7 +10,6 @@ use crate::geo::GeoHandle;
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::stop;
 use base::RegionName;
-use futures_util::FutureExt;
 use membership::NodeRecord;
 use meta::Watch;
 use meta_api::MetaEvent;
@@ -25,8 +24,8 @@ const RESPONSES_MAX: usize = 1_024;
 /// Metadata responses on their way to the node.
 pub(crate) struct ResponseQueue<R> {
     queue: mpsc::Receiver<R>,
-    /// Received, and waiting for earlier changes.
-    held: Option<R>,
+    /// Received, and waiting for this many earlier changes.
+    held: Option<(R, usize)>,
 }
 
 #[derive(Debug, PartialEq)]
@@ -41,20 +40,36 @@ impl<R> ResponseQueue<R> {
         (sender, Self { queue, held: None })
     }
 
-    /// `change` must be cancel-safe.
-    async fn next<C>(&mut self, change: impl Future<Output = C>) -> Next<C, R> {
-        let mut change = std::pin::pin!(change);
-        let response = match self.held.take() {
+    async fn next<W: Changes>(&mut self, changes: &mut W) -> Next<W::Item, R> {
+        let (response, ahead) = match self.held.take() {
             Some(held) => held,
             None => tokio::select! {
-                change = &mut change => return Next::Change(change),
-                Some(response) = self.queue.recv() => response,
+                change = changes.next() => return Next::Change(change),
+                Some(response) = self.queue.recv() => (response, changes.queued()), // I1
             },
         };
-        // I1. Without `unconstrained`, an exhausted task budget would hide a queued change.
-        let Some(change) = tokio::task::unconstrained(change).now_or_never() else { return Next::Response(response) };
-        self.held = Some(response);
-        Next::Change(change)
+        let Some(ahead) = ahead.checked_sub(1) else { return Next::Response(response) };
+        self.held = Some((response, ahead));
+        Next::Change(changes.next().await)
+    }
+}
+
+/// A cancel-safe queue of changes.
+trait Changes {
+    type Item;
+    fn queued(&self) -> usize;
+    fn next(&mut self) -> impl Future<Output = Self::Item> + Send;
+}
+
+impl Changes for Watch {
+    type Item = Result<Vec<MetaEvent>, meta::WatchClosed>;
+
+    fn queued(&self) -> usize {
+        self.events.queued()
+    }
+
+    fn next(&mut self) -> impl Future<Output = Self::Item> + Send {
+        self.events.next()
     }
 }
 
@@ -127,7 +142,7 @@ pub(crate) async fn watch(
     }
     watch.items = Vec::new(); // Free the snapshot, which has a record for every topic.
     loop {
-        let input = match responses.next(watch.events.next()).await {
+        let input = match responses.next(&mut watch).await {
             Next::Response(response) => response,
             Next::Change(Ok(events)) => {
                 let changed = events.iter().fold(false, |changed, event| {
@@ -157,14 +172,28 @@ pub(crate) async fn watch(
 mod tests {
     use super::*;
 
+    impl Changes for mpsc::Receiver<u64> {
+        type Item = Option<u64>;
+
+        fn queued(&self) -> usize {
+            self.len()
+        }
+
+        fn next(&mut self) -> impl Future<Output = Self::Item> + Send {
+            self.recv()
+        }
+    }
+
     #[tokio::test]
-    async fn a_response_follows_all_changes_that_were_queued_before_it() {
-        let ((responder, mut responses), (sender, mut changes)) = (ResponseQueue::channel(), mpsc::channel(1_000));
+    async fn a_response_follows_earlier_changes_and_does_not_wait_for_later_ones() {
+        let ((responder, mut responses), (sender, mut changes)) =
+            (ResponseQueue::channel(), mpsc::channel::<u64>(1_000));
         (0..1_000).for_each(|revision| sender.try_send(revision).unwrap());
         responder.try_send("committed").unwrap();
         for revision in 0..1_000 {
-            assert_eq!(responses.next(changes.recv()).await, Next::Change(Some(revision)));
+            assert_eq!(responses.next(&mut changes).await, Next::Change(Some(revision)));
         }
-        assert_eq!(responses.next(changes.recv()).await, Next::Response("committed"));
+        sender.try_send(1_000).unwrap();
+        assert_eq!(responses.next(&mut changes).await, Next::Response("committed"));
     }
 }

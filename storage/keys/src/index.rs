@@ -222,11 +222,14 @@ impl Index {
         let first = if io.horizon().is_some() { Position::EARLIEST } else { io.host.log().chain().first() };
         self.coverage.opaque.take_if(|(_, last)| *last < first);
         self.coverage.last_sealed.take_if(|last| *last < first);
+        // Readers get a value until a compaction removes it, and its lifetime may be raised before that.
+        let mut lifetimes = io.host.lifetimes();
+        lifetimes.value_ms.take_if(|_| task != Task::Compaction);
         let pruning = Pruning {
             first,
             first_opaque: self.coverage.opaque.map(|(first, _)| first),
             is_replicated: io.host.is_replicated() || self.coverage.has_several_origins(),
-            lifetimes: io.host.lifetimes(),
+            lifetimes,
             now_ms: io.host.now().wall_ms,
         };
         self.frozen.append(&mut self.active);

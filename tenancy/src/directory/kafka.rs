@@ -24,6 +24,8 @@ pub struct KafkaCleanup {
     pub tombstone_ms: u64,
     /// `cleanup.policy=compact,delete`: the retention time also applies to the latest values.
     pub expires_values: bool,
+    /// `retention.ms`, or 0. No younger value expires, because a change of configs writes the retention policy first.
+    pub value_ms_min: u64,
 }
 
 impl KafkaCleanup {
@@ -31,6 +33,7 @@ impl KafkaCleanup {
         let config = |name: &str| record.properties.get(name).map_or("", String::as_str);
         Self {
             tombstone_ms: config("kafka.delete.retention.ms").parse().unwrap_or(TOMBSTONE_MS),
+            value_ms_min: config("kafka.retention.ms").parse().map_or(0, i64::cast_unsigned),
             expires_values: ["compact,delete", "delete,compact"].contains(&config("kafka.cleanup.policy")),
         }
     }

@@ -3,7 +3,8 @@
 //! The receiving connection checks its own permissions, and the I/O layer passes the request to the session's connection.
 //!
 //! **Invariants**
-//! - I1  a request is forwarded only if its role may use the group, and the group's subscription in each of its partitions.
+//! - I1  a request is forwarded only if its role may use the group. It acknowledges only in the partitions that this role
+//!   may consume.
 
 use super::consumer::store_acks;
 use super::messages::{self, ShareRequest};

@@ -71,6 +71,11 @@ pub(crate) struct Watchers {
 }
 
 impl WatchReceiver {
+    /// The deliveries that [`Self::next`] returns without waiting.
+    pub fn queued(&self) -> usize {
+        self.queue.len()
+    }
+
     /// The next events, in revision order; a revision is never split over two calls. Cancel-safe.
     ///
     /// # Errors

@@ -1,19 +1,25 @@
 //! Bounds the memory of large requests that have arrived in part, over all Kafka connections of a node.
 
+use base::Mono;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// A connection's first unit is free, so the requests of clients with default settings are never refused.
 const UNIT_BYTES: usize = 2 << 20;
 const UNITS_MAX: usize = 128;
+/// The clients' default request time-out.
+const HOLD_MAX: Duration = Duration::from_secs(30);
 
-pub(super) const EXHAUSTED: &str =
+const TOO_SLOW: &str = "a request of more than 2 MiB has not arrived within 30 s; lower max.request.size";
+const EXHAUSTED: &str =
     "unfinished requests of more than 2 MiB have used up the node's 256 MiB for them; retry, or lower max.request.size";
 
 /// One connection's share.
 pub(super) struct RequestMemory {
     node: Arc<Semaphore>,
     held: Vec<OwnedSemaphorePermit>,
+    pub deadline: Option<Mono>,
 }
 
 impl RequestMemory {
@@ -22,15 +28,20 @@ impl RequestMemory {
     }
 
     pub(super) fn new(node: Arc<Semaphore>) -> Self {
-        Self { node, held: Vec::new() }
+        Self { node, held: Vec::new(), deadline: None }
     }
 
-    /// Returns false if the node has no room. Waiting instead could deadlock connections that each hold a part.
-    pub(super) fn resize(&mut self, buffered_bytes: usize) -> bool {
+    /// An error closes the connection. Waiting for room could deadlock connections that each hold a part.
+    pub(super) fn resize(&mut self, now: Mono, buffered_bytes: usize) -> Result<(), &'static str> {
         let units = buffered_bytes / UNIT_BYTES;
         self.held.truncate(units);
         self.held.extend((self.held.len()..units).map_while(|_| Arc::clone(&self.node).try_acquire_owned().ok()));
-        self.held.len() == units
+        self.deadline = (units > 0).then(|| self.deadline.unwrap_or(now + HOLD_MAX));
+        match self.deadline {
+            Some(deadline) if deadline <= now => Err(TOO_SLOW),
+            _ if self.held.len() < units => Err(EXHAUSTED),
+            _ => Ok(()),
+        }
     }
 }
 
@@ -39,11 +50,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_large_requests_are_refused_and_only_while_the_node_is_full() {
+    fn large_requests_are_refused_on_a_full_node_or_when_they_stall() {
         let node = RequestMemory::node_limit();
         let (mut first, mut second) = (RequestMemory::new(Arc::clone(&node)), RequestMemory::new(node));
-        assert!(first.resize(UNITS_MAX * UNIT_BYTES));
-        assert!(second.resize(UNIT_BYTES - 1) && !second.resize(UNIT_BYTES));
-        assert!(first.resize(0) && second.resize(UNITS_MAX * UNIT_BYTES));
+        let (now, all) = (Mono(0), UNITS_MAX * UNIT_BYTES);
+        assert_eq!(first.resize(now, all), Ok(()));
+        assert_eq!([UNIT_BYTES - 1, UNIT_BYTES].map(|bytes| second.resize(now, bytes)), [Ok(()), Err(EXHAUSTED)]);
+        assert_eq!([first.resize(now, 0), second.resize(now, all)], [Ok(()); 2]);
+        assert_eq!(second.resize(now + HOLD_MAX, all), Err(TOO_SLOW));
     }
 }

@@ -32,7 +32,9 @@ impl keys::Host for TopicHost<'_, '_> {
     fn lifetimes(&self) -> keys::Lifetimes {
         let cleanup = self.env.core.directory.kafka_cleanup(&self.log.name).unwrap_or_default();
         let minutes = u64::try_from(self.log.settings.policies.storage.retention.minutes).ok();
-        let value_ms = minutes.filter(|minutes| cleanup.expires_values && *minutes > 0).map(|minutes| minutes * 60_000);
+        let value_ms = minutes
+            .filter(|minutes| cleanup.expires_values && *minutes > 0)
+            .map(|minutes| (minutes * 60_000).max(cleanup.value_ms_min));
         keys::Lifetimes { tombstone_ms: cleanup.tombstone_ms, value_ms }
     }
 
