@@ -153,6 +153,10 @@ fn another_connection_acknowledges_only_with_its_own_permission() {
     let [Effect::Request(ClientRequest::AckSubscription(ack))] = &run(&mut session)[..] else { panic!() };
     assert_eq!(ack.ids.len(), 1);
     let effects = event(&mut session, ClientEvent::Success { request_id: ack.request_id });
-    assert!(matches!(effects[..], [Effect::ForwardedResponse(Some(_))]), "{effects:?}");
+    // An unlocked entry always goes back, with whatever is unacknowledged of it.
+    assert!(
+        matches!(effects[..], [Effect::Request(ClientRequest::Redeliver(_)), Effect::ForwardedResponse(Some(_))]),
+        "{effects:?}"
+    );
     assert!(!session.has_locked_records());
 }
