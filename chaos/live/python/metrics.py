@@ -56,7 +56,9 @@ def main():
             if name != other:
                 own.http("PUT", f"/admin/v2/clusters/{other}", its.http("GET", f"/admin/v2/clusters/{other}"))
         own.http("PUT", "/admin/v2/tenants/acme", {"adminRoles": [], "allowedClusters": list(regions)})
-        own.http("PUT", "/admin/v2/namespaces/acme/orders", {"replication_clusters": list(regions)})
+        own.http("PUT", "/admin/v2/namespaces/acme/orders", {"replication_clusters": [name]})
+    for own in regions.values():
+        own.http("POST", "/admin/v2/namespaces/acme/orders/replication", list(regions))
     client.create_producer("persistent://acme/orders/geo").send(b"over there")
 
     def read():

@@ -16,15 +16,15 @@ OPEN = {"status.html", "livez", "readyz", "admin/v2/brokers/health", "admin/v2/b
 # What super users alone may do: Pulsar answers 401 to others, not 403.
 SUPER = {"WriteTenant", "ListTenants", "ReadCluster", "WriteCluster", "ReadBroker", "WriteBroker"}
 ANY_ROLE = {"ListClusters"}
-PRODUCE = {"Lookup", "GetSchema", "PutSchema", "ListTopics", "ReadStats"}
+PRODUCE = {"Lookup", "GetSchema", "PutSchema", "ListTopics", "ReadStats", "ReadRegistry"}
 CONSUME = {"Lookup", "GetSchema", "ListTopics", "ReadStats", "ListSubscriptions", "CreateSubscription", "Unsubscribe", "Peek",
-           "ReadMessages", "SkipMessages", "ExpireMessages", "ResetCursor"}
+           "ReadMessages", "SkipMessages", "ExpireMessages", "ResetCursor", "ReadRegistry", "Consume"}
 # What a tenant's own admins may do beside that.
 ADMIN = {"CreateTopic", "DeleteTopic", "UpdateTopic", "UnloadTopic", "TerminateTopic", "TruncateTopic", "CompactTopic",
          "OffloadTopic", "DeleteSchema", "ReadTopicPolicies", "WriteTopicPolicies", "ReadTopicPermissions",
          "WriteTopicPermissions", "CreateNamespace", "DeleteNamespace", "UnloadNamespace", "ReadNamespacePolicies",
          "WriteNamespacePolicies", "ReadNamespacePermissions", "WriteNamespacePermissions", "ClearNamespaceBacklog",
-         "ListNamespaces", "ReadTenant"}
+         "ListNamespaces", "ReadTenant", "ManageRegistry"}
 FILLED = {"domain": "persistent", "tenant": "acme", "namespace": "orders", "topic": "known", "subscription": "inbox",
           "cluster": "standalone", "role": "somebody", "bundle": "0x00000000_0x40000000", "policy": "retention",
           "name": "x", "value": "1", "key": "k", "broker": "b"}
@@ -34,7 +34,7 @@ TOPIC = "persistent://acme/orders/known"
 def routes():
     """The rows of region/admin/src/table/: method, pattern, operation ("open" and "any" for those without one)."""
     source = "".join(file.read_text() for file in sorted(pathlib.Path(__file__).parents[3].glob("region/admin/src/table/*.rs")))
-    row = re.compile(r'(Get|Put|Post|Delete) "([^"]*)" (open|any|metrics|\(\w+ (\w+)\)) [\w:]+;')
+    row = re.compile(r'(Get|Put|Post|Delete) "([^"]*)" (open|any|metrics|\(\w+ (\w+)\)) [\w:!()]+;')
     groups = re.findall(r'rows! \{ "([^"]*)";(.*?)\n\};', source, re.S)
     found = [(METHODS[m.group(1)], prefix + m.group(2), m.group(4) or m.group(3))
              for prefix, body in groups for m in row.finditer(body)]
@@ -64,6 +64,13 @@ class Door:
         self.connection.request(method, path, body=None if method == "GET" else body, headers=headers)
         answer = self.connection.getresponse()
         return answer.status, parse(answer.read()), dict(answer.getheaders())
+
+
+def reason_of(pattern, body):
+    """The text of an error that has no other content. The schema registry uses Confluent's fields."""
+    fields = ["message", "error_code"] if pattern.startswith("schema-registry") else ["reason"]
+    assert set(body) == set(fields), (pattern, body)
+    return body[fields[0]]
 
 
 def check_the_rules_are_complete(rows):
@@ -96,9 +103,9 @@ def check_bad_credentials(region, rows, bad):
             status, body, answered = door.ask(method, path_of(pattern), authorization)
             assert status == 401, (name, method, pattern, status, body)
             assert answered.get("www-authenticate", answered.get("WWW-Authenticate")), (name, method, pattern, answered)
-            assert set(body) == {"reason"} and "acme" not in body["reason"], (name, method, pattern, body)
+            assert "acme" not in reason_of(pattern, body), (name, method, pattern, body)
             secret = bad.get(name)
-            assert not secret or secret not in body["reason"], (name, body)
+            assert not secret or secret not in reason_of(pattern, body), (name, body)
     for method, path in (("GET", "/admin/v2/nonsense"), ("PATCH", "/admin/v2/tenants"), ("POST", "/lookup/v2/x")):
         status, body, _ = Door(region).ask(method, path)
         assert status in (401, 405), (method, path, status, body)
@@ -135,7 +142,7 @@ def check_refusals_do_not_tell(door, rows, token):
         told = set()
         for names in places:
             status, body, _ = door.ask(method, path_of(pattern, **names), f"Bearer {token}")
-            reason = body["reason"]
+            reason = reason_of(pattern, body)
             for kind in ("subscription", "topic", "namespace", "tenant"):
                 reason = reason.replace({**FILLED, **names}[kind], kind.upper())
             told.add((status, reason))
