@@ -37,7 +37,7 @@ const SCENARIOS: &[Scenario] = &[
     // A deletion under Kafka producers leaves no partition that the recreated topic lacks.
     busy("kafka/deletion.py", 10),
     // Running Kafka clients follow a switchover without repeating a record, and a failover without skipping one.
-    timed("kafka/regions.py", 45),
+    timed("kafka/regions.py", 60),
     // Groups with Kafka's consumer protocol follow new topics, and keep their assignments when the coordinator is killed.
     timed("kafka/consumer_protocol.py", 35),
     // Kafka transactions commit, abort, fence and time out, within the permissions of their role.

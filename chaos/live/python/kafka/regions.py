@@ -269,6 +269,7 @@ def failover_and_failback(regions):
         commit(west, "stopped", "lost", offsets[-1] + 1)
         unread = set(range(80)) - set(log(west, "lost").values())
 
+        running.forget_broker(regions.east.ports["kafka"])
         regions.east.start()
         regions.east.http("DELETE", rate)
         fail_back(regions)

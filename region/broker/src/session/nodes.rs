@@ -43,10 +43,13 @@ pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env
 }
 
 /// The other regions' nodes, just after a failover. librdkafka 2.16 can deadlock if one response both moves a partition and
-/// removes the unreachable broker at which it is validating its position.
+/// removes the unreachable broker at which it is validating its position (confluentinc/librdkafka#5476).
 fn lost_nodes(namespace: &NamespaceName, now_ms: u64, core: &BrokerContext) -> Vec<(RegionId, NodeAddresses)> {
-    let failover_ms =
-        core.directory.primary(namespace).filter(|record| record.failed_over).and_then(|record| record.changed_ms);
+    let failover_ms = core
+        .directory
+        .primary(namespace)
+        .filter(|record| record.failed_over && record.step == 0)
+        .and_then(|record| record.changed_ms);
     if failover_ms.is_none_or(|at| at.abs_diff(now_ms) >= LOST_NODES_LISTED_MS) {
         return Vec::new();
     }
