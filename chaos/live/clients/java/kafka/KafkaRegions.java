@@ -1,7 +1,9 @@
 import java.time.Duration;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -22,6 +24,15 @@ public final class KafkaRegions {
             Runnable producer = () -> produce(settings, arguments[1]);
             new Thread(kind.equals("producer") ? producer : () -> consume(settings, arguments[1], kind)).start();
         }
+    }
+
+    /** Without a listener, a fenced KIP-848 consumer drops its partitions in another thread, and a concurrent `poll` can throw. */
+    private static final class Listener implements ConsumerRebalanceListener {
+        @Override
+        public void onPartitionsRevoked(Collection<TopicPartition> partitions) {}
+
+        @Override
+        public void onPartitionsAssigned(Collection<TopicPartition> partitions) {}
     }
 
     private static void fail(Throwable error) {
@@ -51,7 +62,7 @@ public final class KafkaRegions {
             if (kind.equals("assigned")) {
                 consumer.assign(List.of(new TopicPartition(topic, 0)));
             } else {
-                consumer.subscribe(List.of(topic));
+                consumer.subscribe(List.of(topic), new Listener());
             }
             while (true) {
                 consumer.poll(Duration.ofMillis(100)).forEach(record -> System.out.println(kind + " " + record.value()));
