@@ -41,7 +41,7 @@ def kill_during_a_run(topic, cluster, client, victims):
 def assert_clients_are_served(topic, cluster, client):
     view = client.create_table_view(topic.name, schema=pulsar.schema.StringSchema())
     assert (len(view), view.get("still")) == (len(topic.live()), "written once")
-    view.close()
+    # The view closes with the client. Python client 3.13 can crash just after `view.close()`.
     consumer = client.subscribe(
         topic.name, "s", is_read_compacted=True, initial_position=pulsar.InitialPosition.Earliest, batch_index_ack_enabled=True
     )
