@@ -10,6 +10,7 @@ import { figures } from "./lib/region.js";
 import { link, useRoute } from "./lib/route.js";
 import { Notice, LoadStatus } from "./parts/bits.js";
 import { Backlogs } from "./views/backlogs.js";
+import { FunctionPage } from "./views/function.js";
 import { Login } from "./views/login.js";
 import { Namespace } from "./views/namespace.js";
 import { Nodes } from "./views/nodes.js";
@@ -30,6 +31,7 @@ const VIEWS = [
   { view: "topics", title: "Topics", depth: 2, Page: Topics },
   { view: "topic", under: "topics", title: "Topic", depth: 2, Page: Topic },
   { view: "namespace", under: "topics", title: "Namespace", depth: 2, Page: Namespace },
+  { view: "function", under: "topics", title: "Function", depth: 2, Page: FunctionPage },
   { view: "subscriptions", title: "Subscriptions", depth: 2, Page: Backlogs },
   { view: "transactions", title: "Transactions", depth: 0, Page: Transactions },
   { view: "regions", title: "Regions", depth: 1, Page: Regions },

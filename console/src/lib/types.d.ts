@@ -298,3 +298,47 @@ export interface Stretch {
   lastId?: string | null;
   hasMore: boolean;
 }
+
+/** `parallelism`, `running` and `stopped` count instances. */
+export interface FunctionRow {
+  name: string;
+  pipeline: string | null;
+  runtime: string;
+  inputs: string[];
+  patterns: string[];
+  output: string | null;
+  deadLetterTopic: string | null;
+  subscription: string;
+  parallelism: number;
+  running: number;
+  stopped: number;
+  failed: number;
+  rate: number;
+  /** The latest failure of a message. */
+  lastError: string | null;
+  /** Why an instance is not running. */
+  error: string | null;
+}
+
+export interface FunctionException {
+  exceptionString: string;
+  timestampMs: number;
+}
+
+export interface FunctionInstance {
+  instanceId: number;
+  status: {
+    running: boolean;
+    error: string | null;
+    numRestarts: number;
+    numReceived: number;
+    numSuccessfullyProcessed: number;
+    numUserExceptions: number;
+    numSystemExceptions: number;
+    latestUserExceptions: FunctionException[] | null;
+    latestSystemExceptions: FunctionException[] | null;
+    averageLatency: number;
+    lastInvocationTime: number;
+    workerId: string | null;
+  };
+}

@@ -11,6 +11,7 @@ import { totalSum } from "../lib/sums.js";
 import { Heading, Notice, Tabs, Totals, LoadStatus, primaryRegion } from "../parts/bits.js";
 import { Backlogs } from "./backlogs.js";
 import { CreateTopicButton } from "./create.js";
+import { Functions } from "./functions.js";
 import { KafkaGroups } from "./groups.js";
 import { NamespacePermissions } from "./permissions.js";
 import { NamespacePolicies } from "./policies.js";
@@ -63,6 +64,7 @@ const TABS = [
   { tab: "", title: "Topics", Tab: TopicsTab },
   { tab: "subscriptions", title: "Subscriptions", Tab: SubscriptionsTab },
   { tab: "groups", title: "Kafka groups", Tab: KafkaGroups },
+  { tab: "functions", title: "Functions", Tab: Functions },
   { tab: "policies", title: "Policies", Tab: NamespacePolicies, adminOnly: true },
   { tab: "permissions", title: "Permissions", Tab: NamespacePermissions, adminOnly: true },
 ];

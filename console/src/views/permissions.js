@@ -28,8 +28,8 @@ async function loadGrants(path) {
   return [...grants(own), ...Object.keys(byTopic).flatMap((topic) => grants(byTopic[topic], topic))];
 }
 
-/** Edits `grant`, or adds to the `existing` ones. @param {ActionProps & { grant?: Grant, existing: Grant[] }} props */
-function EditGrant({ base, name, grant, existing, onClose }) {
+/** Edits `grant`, or adds to the `existing` ones. @param {ActionProps & { grant?: Grant, existing: Grant[], isTopic: boolean }} props */
+function EditGrant({ base, name, grant, existing, isTopic, onClose }) {
   /** @param {FormData} fields */
   const run = async (fields) => {
     const role = grant?.role ?? String(fields.get("role")).trim();
@@ -46,7 +46,7 @@ function EditGrant({ base, name, grant, existing, onClose }) {
       <${Field} label="Role" hint="The subject of the client's token, or the common name of its certificate.">
         <input name="role" defaultValue=${grant?.role} readonly=${Boolean(grant)} required ...${VERBATIM} />
       <//>
-      <div class="checks">${[...new Set(["produce", "consume", ...(grant?.actions ?? [])])].map(checkbox)}</div>
+      <div class="checks">${[...new Set(["produce", "consume", ...(isTopic ? [] : ["functions", "packages"]), ...(grant?.actions ?? [])])].map(checkbox)}</div>
     <//>`;
 }
 
@@ -68,6 +68,7 @@ function Permissions({ namespace, topic }) {
   const props = {
     base: topic ? `admin/v2/${topicPath(topic)}` : namespacePath,
     name: topic ? splitTopic(topic)?.local : namespace,
+    isTopic: Boolean(topic),
     existing: rows?.filter((one) => one.topic === topic),
   };
   /** @param {Grant} grant */

@@ -2,7 +2,7 @@
 /** @import { Quota, Throttle, Throttling, ViewProps } from "../lib/types.js" */
 /** @import { Column } from "../parts/table.js" */
 import { ApiError, request, requestAll } from "../lib/api.js";
-import { ago, count, size, span } from "../lib/format.js";
+import { ago, count, counted, size, span } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { link } from "../lib/route.js";
@@ -61,8 +61,34 @@ const USAGE = [
   { title: "Offloaded", kind: "number extra", cell: (row) => size(row.offloadedBytes ?? 0) },
 ];
 
-/** Empty if the server does not record usage. @param {{ name: string }} props */
-function UsagePanel({ name }) {
+/** @type {Column<Usage>[]} */
+const FUNCTION_USAGE = [
+  {
+    title: "Namespace",
+    kind: "wide",
+    cell: (row) =>
+      row.deleted
+        ? USAGE[0].cell(row)
+        : html`<a href=${link("namespace", { name: row.namespace, tab: "functions" })}>${row.namespace}</a>`,
+  },
+  { title: "Invocations", kind: "number", cell: (row) => count(row.functionInvocations ?? 0) },
+  { title: "CPU time", kind: "number", cell: (row) => span(row.functionCpuMs ?? 0) },
+  { title: "Memory, MiB-seconds", kind: "number extra", cell: (row) => count(row.functionMemoryMibSeconds ?? 0) },
+];
+
+/** Empty for a tenant with neither usage nor quotas for functions. @param {{ record: Record<string, number>, usage: Usage[] }} props */
+function FunctionsPanel({ record, usage }) {
+  const [cpu, memory] = [record.maxFunctionCpuMillis ?? -1, record.maxFunctionMemoryBytes ?? -1];
+  const rows = usage.filter((row) => row.functionInvocations || row.functionMemoryMibSeconds);
+  if (!rows.length && cpu < 0 && memory < 0) return null;
+  const quotas = `CPU quota: ${cpu < 0 ? "none" : counted(cpu, "millicore")} · Memory quota: ${memory < 0 ? "none" : size(memory)}`;
+  return html`<${Panel} title="Functions" tools=${html`<span class="dim">${quotas}</span>`}>
+    <${Table} columns=${FUNCTION_USAGE} rows=${rows} empty="No usage recorded yet." />
+  <//>`;
+}
+
+/** Empty if the server does not record usage. @param {{ name: string, record: Record<string, number> }} props */
+function UsagePanel({ name, record }) {
   const load = () =>
     request(`admin/v2/tenants/${encodeURIComponent(name)}/usage`).catch((error) => {
       if (error instanceof ApiError && error.status === 404) return null;
@@ -72,7 +98,8 @@ function UsagePanel({ name }) {
   if (!usage.data) return usage.error && html`<${LoadStatus} of=${usage} />`;
   return html`<${Panel} title="Total usage">
     <${Table} columns=${USAGE} rows=${usage.data.namespaces} empty="No usage recorded yet." />
-  <//>`;
+  <//>
+  <${FunctionsPanel} record=${record} usage=${usage.data.namespaces} />`;
 }
 
 /** @param {string} name */
@@ -119,7 +146,7 @@ export function Tenant({ caller, query }) {
       <${Totals} total=${row.total} topicCount=${row.topicCount} />
       <${Panel} title="Namespaces"><${Table} columns=${NAMESPACES} rows=${namespaces} empty="No namespaces yet." /><//>
       <${Panel} title="Throttling"><${Table} columns=${THROTTLES} rows=${throttles} empty="Not throttled in the last five minutes." /><//>
-      <${UsagePanel} name=${name} />
+      <${UsagePanel} name=${name} record=${record} />
       <div class="columns">
         <${Panel} title="Quotas"><${Table} columns=${QUOTAS} rows=${row.quotas} empty="No tenant quotas are set." /><//>
         <${Panel} title="Configuration"><dl>${Object.entries(record).map(([key, value]) => html`<dt>${key}</dt><dd>${shown(value)}</dd>`)}</dl><//>
