@@ -6,7 +6,7 @@ RUN apt-get update \
 WORKDIR /src
 COPY . .
 RUN program="$(deploy/build-static)" \
-    && install -D "$program" /image/usr/bin/meridian \
+    && install -D -t /image/usr/bin "$program" "$program-worker" \
     && install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt \
     && mkdir /volume
 

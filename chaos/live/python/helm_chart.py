@@ -15,7 +15,7 @@ import kubernetes_validate
 import pulsar
 import yaml
 from pods import Pod, one, publish_names, step_apart
-from region import QUIET, drain, run, until
+from region import BINARY, QUIET, drain, run, until
 
 ROOT = Path(__file__).resolve().parents[3]
 CHART = ROOT / "deploy/helm/meridian"
@@ -136,6 +136,32 @@ def check_values():
     assert "openIDAllowedAudiences=a,b" in files["broker.conf"].splitlines(), files
 
 
+def check_worker() -> None:
+    for worker in ({}, None):
+        objects = render(IMAGE | {"meridian": {"insecure": True, "worker": worker}})
+        assert "Deployment" not in [it["kind"] for it in objects]
+    host = "east-meridian-broker.messages.svc.cluster.local"
+    for values, url, secret_names in (
+        (OPEN, f"http://{host}:8080", set()),
+        (GUARDED, f"https://{host}:8443", {"east-token-admin", "east-tls-broker"}),
+    ):
+        objects = render(values | {"meridian": values["meridian"] | {"worker": {"enabled": True}}})
+        pod = one(objects, "Deployment")["spec"]["template"]
+        selector = one(objects, "StatefulSet")["spec"]["selector"]["matchLabels"]
+        assert not selector.items() <= pod["metadata"]["labels"].items(), "the nodes' Services must not select workers"
+        assert one(objects, "PodMonitor")["spec"]["podMetricsEndpoints"][1]["path"] == "/metrics/functions"
+        [container] = pod["spec"]["containers"]
+        options = dict(word.split("=") for word in container["args"][1:])
+        assert options["--admin-url"] == url, options
+        mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
+        volumes = {mounts[volume["name"]]: volume["secret"] for volume in pod["spec"]["volumes"] if "secret" in volume}
+        assert {secret["secretName"] for secret in volumes.values()} == secret_names
+        files = {f"{path}/{item['path']}" for path, secret in volumes.items() for item in secret["items"]}
+        assert files == {value for value in options.values() if value.startswith("/etc/")}, options
+        # An unknown option before --help is an error.
+        subprocess.run([Path(BINARY).with_name("meridian-worker"), *container["args"], "--help"], check=True, capture_output=True)
+
+
 def secrets(folder):
     """What the user brings: a key for tokens, and a certificate for the names that docs/guides/install.md asks for."""
     assert run("token", "keygen", "--out", str(folder / "SECRETKEY"))[0] == 0
@@ -242,6 +268,7 @@ def main(folder):
         return
     apart = shutil.which("openssl") and step_apart(folder)
     check_values()
+    check_worker()
     objects = render(GUARDED)
     check_wiring(objects)
     if not apart:

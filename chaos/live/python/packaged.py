@@ -87,14 +87,28 @@ def unpack(folder):
     package = said(build, BINARY, folder / "a b", env={**os.environ, "DPKG_DEB_COMPRESSOR_TYPE": "none"})
     assert said("dpkg-deb", "--field", package, "Version") == run("--version")[1].split()[1] + "-1"
     for mode, owner, *_, path in map(str.split, said("dpkg-deb", "--contents", package).splitlines()):
-        runs = path.endswith("/") or path == "./usr/bin/meridian"
+        runs = path.endswith("/") or path.startswith("./usr/bin/")
         assert (mode[1:], owner) == ("rwxr-xr-x" if runs else "rw-r--r--", "root/root"), (path, mode, owner)
     said("dpkg-deb", "--raw-extract", package, root)
+    assert said(root / "usr/bin/meridian-worker", "--version").split()[1] == run("--version")[1].split()[1]
     said("md5sum", "--check", "--quiet", "DEBIAN/md5sums", cwd=root)
     assert (root / (root / "DEBIAN/conffiles").read_text().strip("/\n")).is_file()
     for script in ("postinst", "prerm", "postrm"):
         said("sh", "-n", root / "DEBIAN" / script)
     return root
+
+
+def check_worker(folder: Path, start: list[str]) -> None:
+    """The packaged server finds its worker, and takes it along when only the server gets SIGTERM."""
+    with server(folder / "worker", start, str(folder / "none"), WORKER__ENABLED="true") as process:
+        address = re.search(r" http=(\S+)", first_line(process))[1]
+        listing = ("admin", "--admin-url", f"http://{address}", "functions", "list")
+        until("the worker responds", lambda: run(*listing)[0] == 0)
+        children = [pid for file in Path(f"/proc/{process.pid}/task").glob("*/children") for pid in file.read_text().split()]
+        [worker] = [exe for pid in children if (exe := Path(f"/proc/{pid}/exe")).readlink().name == "meridian-worker"]
+        process.terminate()
+        assert process.wait(30) == 0
+        assert not worker.exists()
 
 
 def check_unit(folder, text):
@@ -126,6 +140,7 @@ def main(folder):
     assert "\nStartLimitIntervalSec=0\n" in text.split("[Service]")[0], "systemd must keep restarting the server"
     start, reload = (shlex.split(unit[key].replace("$$", "$")) for key in ("ExecStart", "ExecReload"))
     check_life(folder / "unit", Manager(str(folder / "notify")), start, reload)
+    check_worker(folder, start)
     check_unit(folder, text)
 
 

@@ -11,6 +11,27 @@ meridian:
   identitySecret: ""
   # Added to the node's TOML file, for settings that Pulsar's broker.conf has no name for: {node: {watchdog_ms: 0}}.
   config: {}
+  # Pods that run functions. They keep no data and open no port.
+  worker:
+    enabled: false
+    replicaCount: 2
+    # REPOSITORY:TAG. Empty: the nodes' image, which has no Python or Java.
+    image: ""
+    # With authentication: a Secret whose key TOKEN is a super user's token. Empty: RELEASE-token-ROLE, for auth.superUsers.client.
+    tokenSecret: ""
+    # With TLS: the key of the CA in the nodes' TLS Secret. Empty: trust the public CAs.
+    caKey: ca.crt
+    # Options of `meridian-worker run`, such as --memory, --secrets-dir and --process-functions.
+    extraArgs: []
+    resources:
+      requests:
+        memory: 1Gi
+        cpu: 500m
+    nodeSelector: {}
+    tolerations: []
+    topologySpreadConstraints: []
+    extraVolumes: []
+    extraVolumeMounts: []
 
 # Empty: that of the release.
 namespace: ""

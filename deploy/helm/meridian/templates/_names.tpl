@@ -64,3 +64,13 @@ component: {{ .Values.broker.component | quote }}
 {{- $number := regexFind "^[0-9.]+" $text }}
 {{- with get $units (trimPrefix $number $text) }}{{ mulf $number . | int64 }}{{ end }}
 {{- end }}
+
+{{- define "meridian.image" -}}
+{{- $image := .Values.images.broker -}}
+{{ $image.repository | default .Values.defaultPulsarImageRepository }}:{{ $image.tag | default .Values.defaultPulsarImageTag | default .Chart.AppVersion | include "meridian.text" }}
+{{- end }}
+
+{{- define "meridian.podSecurity" -}}
+{{- $user := dict "runAsNonRoot" true "runAsUser" 10000 "runAsGroup" 10000 "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{ mergeOverwrite $user .Values.broker.securityContext | toYaml }}
+{{- end }}

@@ -25,4 +25,16 @@ spec:
       {{- with .Values.broker.podMonitor.metricRelabelings }}
       metricRelabelings: {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if (.Values.meridian.worker).enabled }}
+    - port: http
+      path: /metrics/functions
+      interval: {{ .Values.broker.podMonitor.interval }}
+      scrapeTimeout: {{ .Values.broker.podMonitor.scrapeTimeout }}
+      honorLabels: true
+      relabelings:
+        # Every node reports the whole region, so one is enough.
+        - {action: keep, regex: .*-0, sourceLabels: [__meta_kubernetes_pod_name]}
+        - {action: replace, targetLabel: job, replacement: functions}
+        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+    {{- end }}
 {{- end }}

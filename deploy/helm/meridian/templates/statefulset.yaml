@@ -31,8 +31,7 @@ spec:
       terminationGracePeriodSeconds: {{ int $broker.gracePeriod }}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      {{- $user := dict "runAsNonRoot" true "runAsUser" 10000 "runAsGroup" 10000 "seccompProfile" (dict "type" "RuntimeDefault") }}
-      securityContext: {{- mergeOverwrite $user $broker.securityContext | toYaml | nindent 8 }}
+      securityContext: {{- include "meridian.podSecurity" . | nindent 8 }}
       {{- range $key, $value := pick $broker "nodeSelector" "priorityClassName" "serviceAccountName" "tolerations" "topologySpreadConstraints" "initContainers" }}
       {{- with $value }}
       {{ $key }}: {{- toYaml . | nindent 8 }}
@@ -54,7 +53,7 @@ spec:
       {{- end }}
       containers:
         - name: meridian
-          image: "{{ $image.repository | default .Values.defaultPulsarImageRepository }}:{{ $image.tag | default .Values.defaultPulsarImageTag | default .Chart.AppVersion | include "meridian.text" }}"
+          image: {{ include "meridian.image" . | quote }}
           imagePullPolicy: {{ $image.pullPolicy | default .Values.defaultPullPolicy }}
           args:
             - server
