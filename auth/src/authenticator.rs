@@ -7,7 +7,7 @@
 //!
 //! **Out of scope**  Authorization; TLS itself: the caller passes the common name of a verified certificate.
 
-use crate::{AuthError, AuthMethod, BasicUsers, FetchedKeys, OpenIdVerifier, Principal, TokenVerifier};
+use crate::{AuthError, AuthMethod, BasicUsers, FetchedKeys, InternalKey, OpenIdVerifier, Principal, TokenVerifier};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
@@ -31,6 +31,8 @@ pub struct Providers {
     pub tls: TlsAuth,
     /// The role of clients that use none of the enabled methods.
     pub anonymous_role: Option<String>,
+    /// Signs and verifies the tokens of workers and functions.
+    pub internal: Option<InternalKey>,
 }
 
 /// Authenticates clients.
@@ -70,6 +72,10 @@ impl Authenticator {
         wall_ms: u64,
     ) -> Result<Principal, AuthError> {
         let Self::On(providers) = self else { return Ok(Principal::new(ANONYMOUS_ROLE, AuthMethod::Anonymous)) };
+        let internal = providers.internal.as_ref().filter(|_| method == "token");
+        if let Some(outcome) = internal.and_then(|key| key.verify(data, wall_ms)) {
+            return outcome;
+        }
         match (method, &providers.basic, providers.tls) {
             ("token", _, _) if providers.accepts_tokens() => {
                 let not_text = AuthError::TokenMalformed { rule: "it is not text" };

@@ -1,5 +1,7 @@
 //! The authenticated identity of a client.
 
+use base::NamespaceName;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -30,6 +32,33 @@ impl AuthMethod {
     }
 }
 
+/// Where a function may produce and consume without a grant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FunctionScope {
+    Tenant,
+    Namespace,
+}
+
+/// A deployed function.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FunctionIdentity {
+    pub namespace: NamespaceName,
+    pub name: String,
+    /// Names its state topic.
+    pub id: String,
+    pub scope: FunctionScope,
+}
+
+/// The holder of a token that the region issued.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum InternalIdentity {
+    /// A server's own worker, which counts as a super user.
+    Worker,
+    Function(FunctionIdentity),
+}
+
 /// An authenticated identity: the role that grants refer to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Principal {
@@ -44,13 +73,15 @@ pub struct Principal {
     pub token_id: Option<String>,
     /// The token's issue time (`iat`), in Unix milliseconds; `None` if absent.
     pub issued_at_ms: Option<u64>,
+    /// Set for a token that the region issued itself.
+    pub internal: Option<Box<InternalIdentity>>,
 }
 
 impl Principal {
     /// A principal without expiry or token metadata.
     pub fn new(role: &str, method: AuthMethod) -> Self {
         let (role, other_roles) = (role.to_owned(), BTreeSet::new());
-        Self { role, other_roles, expires_at_ms: None, method, token_id: None, issued_at_ms: None }
+        Self { role, other_roles, expires_at_ms: None, method, token_id: None, issued_at_ms: None, internal: None }
     }
 
     /// Every role whose permissions count, the primary one first.

@@ -23,6 +23,7 @@ fn token(role: &str) -> String {
 fn authenticator(anonymous_role: Option<&str>) -> Authenticator {
     let keys = vec![TokenKey::Hmac(secret())];
     Authenticator::On(Providers {
+        internal: None,
         token: Some(TokenVerifier::new(TokenVerifierConfig::new(keys)).unwrap()),
         open_id: None,
         basic: Some(BasicUsers::parse(ALICE).unwrap()),

@@ -260,8 +260,14 @@ fn configured_keys_and_issuers_are_offered_together() {
     let secret: Vec<u8> = (0..40).collect();
     let by_keys = TokenVerifier::new(TokenVerifierConfig::new(vec![TokenKey::Hmac(secret.clone())])).unwrap();
     let open_id = Some(OpenIdVerifier::new(config()).unwrap());
-    let providers =
-        Providers { token: Some(by_keys), open_id, basic: None, tls: TlsAuth::Disabled, anonymous_role: None };
+    let providers = Providers {
+        token: Some(by_keys),
+        open_id,
+        basic: None,
+        tls: TlsAuth::Disabled,
+        anonymous_role: None,
+        internal: None,
+    };
     let mut on = Authenticator::On(providers);
     let key = EncodingKey::from_secret(&secret);
     let own = jsonwebtoken::encode(&Header::new(Algorithm::HS256), &json!({"sub": "own"}), &key).unwrap();

@@ -23,7 +23,7 @@ pub(crate) struct ServerArgs {
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// TOML file with sections [server], [node], [topics], [rates], [admin], [deduplication], [replication], [auth],
-    /// [tls], [encryption], [offload], [audit], [metrics] and [tracing]
+    /// [tls], [encryption], [offload], [audit], [metrics], [tracing] and [worker]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// A Pulsar broker.conf or standalone.conf; unknown keys are listed once in the log
@@ -75,6 +75,15 @@ pub(crate) struct ServerArgs {
     /// CA certificates for verifying clients, which can then authenticate by certificate
     #[arg(long, value_name = "FILE")]
     tls_client_ca: Option<String>,
+    /// Run functions: starts meridian-worker from the directory of this binary
+    #[arg(long)]
+    worker: bool,
+    /// Also run functions as processes, which have no sandbox; implies --worker
+    #[arg(long)]
+    process_functions: bool,
+    /// An argument for `meridian-worker run`; may be repeated
+    #[arg(long, value_name = "ARG", allow_hyphen_values = true)]
+    worker_arg: Vec<String>,
     /// Allow a non-loopback address without authentication
     #[arg(long)]
     insecure: bool,
@@ -207,7 +216,14 @@ impl ServerArgs {
         if self.tls_cert.is_some() {
             settings.set("tls", "enabled", "true", "--tls-cert")?;
         }
-        settings.finish()
+        let (mut config, ignored) = settings.finish()?;
+        if !self.worker_arg.is_empty() {
+            if !config.worker.is_enabled() {
+                return Err(ConfigError::new("--worker-arg", "this server runs no worker: add --worker"));
+            }
+            config.worker.args.clone_from(&self.worker_arg);
+        }
+        Ok((config, ignored))
     }
 
     /// Each flag that overrides a setting, with the setting's section and key, and the value if the flag is given.
@@ -231,6 +247,8 @@ impl ServerArgs {
             ("--tls-key", "tls", "key_file", self.tls_key.clone()),
             ("--tls-client-ca", "tls", "trust_certs_file", self.tls_client_ca.clone()),
             ("--tls", "tls", "automatic", switch(self.tls)),
+            ("--worker", "worker", "enabled", switch(self.worker)),
+            ("--process-functions", "worker", "process_functions", switch(self.process_functions)),
         ]
     }
 }

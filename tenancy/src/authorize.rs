@@ -14,17 +14,19 @@
 //!   transaction coordinators, and for consumer groups, which count as subscriptions of their coordinator's topic.
 //! - I4  in a suspended tenant no client produces or consumes, and its own roles may only read its record. Only callers that
 //!   would otherwise be allowed learn of the suspension.
+//! - I5  a function's token counts as grants to produce and consume in its scope and, despite I3, on its own state topic.
 //!
 //! **Out of scope**  Authentication (`auth`); not-found errors, which are checked only after authorization.
 //!
 //! **Tests**  `tests/authorize.rs`: the whole matrix of operations × principals.
 
-use crate::caller::{Authorization, Caller};
+use crate::caller::{Authorization, Caller, is_super_user};
 use crate::directory::Directory;
+use crate::directory::functions::FunctionTopic;
 use crate::operation::{Needs, Object, Operation};
 use crate::tenant::TenantInfo;
 use crate::values::SubscriptionAuthMode;
-use auth::{Access, Action, Principal, ROLES_MAX};
+use auth::{Access, Action, FunctionScope, InternalIdentity, Principal, ROLES_MAX};
 use base::{ErrorClass, NamespaceName, TenantName, TopicName};
 
 /// An authorization denial.
@@ -79,7 +81,10 @@ fn check_permissions(
     let Authorization::Enforced { super_users } = rules else { return Ok(()) };
     let Some(Caller { principal, original }) = caller else { return Err(deny(None, op, on)) };
     let allowed = |one: &Principal| {
-        op.applies_to(on) && one.roles().any(|role| super_users.contains(role) || allows(directory, role, op, on))
+        op.applies_to(on)
+            && (is_super_user(super_users, one)
+                || one.roles().any(|role| allows(directory, role, op, on))
+                || allows_function(directory, one, op, on))
     };
     if let Some(original) = original.filter(|original| !allowed(original)) {
         return Err(deny(Some(original), op, on));
@@ -104,6 +109,29 @@ fn allows(directory: &Directory, role: &str, op: Operation, on: Object<'_>) -> b
         Needs::Authenticated => true,
         Needs::TenantAdmin => administers(directory, role, on),
         Needs::Any(actions) => administers(directory, role, on) || is_granted(directory, role, op, actions, on),
+    }
+}
+
+/// I5.
+fn allows_function(directory: &Directory, principal: &Principal, op: Operation, on: Object<'_>) -> bool {
+    let Some(InternalIdentity::Function(function)) = principal.internal.as_deref() else { return false };
+    let (Needs::Any([Action::Produce | Action::Consume, ..]), Some(namespace)) = (op.needs(), on.namespace()) else {
+        return false;
+    };
+    let is_own = *namespace == function.namespace;
+    if is_system(op, on) || on.topic().is_some_and(TopicName::is_system) {
+        return is_own && on.topic().and_then(FunctionTopic::of) == Some(FunctionTopic::State(&function.id));
+    }
+    match (function.scope, on.subscription().zip(directory.namespace(namespace))) {
+        (FunctionScope::Tenant, _) => namespace.tenant() == function.namespace.tenant(),
+        (FunctionScope::Namespace, None) => is_own,
+        // No admin of the tenant deployed it, so the rules that protect other roles' subscriptions apply.
+        (FunctionScope::Namespace, Some((subscription, policies))) => {
+            let is_prefixed = policies.subscription_auth_mode == SubscriptionAuthMode::None
+                || subscription.as_str().starts_with(&principal.role)
+                || subscription.as_str().starts_with(&format!("{namespace}/{}", function.name));
+            is_own && is_prefixed && policies.grants.subscription_access(&principal.role, subscription) == Access::Open
+        }
     }
 }
 
@@ -190,6 +218,9 @@ fn missing_grant_text(actions: &[Action], namespace: &NamespaceName, role: &str,
             ),
             remedy,
         ),
+        None if matches!(actions, [Action::Functions | Action::Packages]) => {
+            (format!("it needs the permission {needed} on the namespace"), remedy)
+        }
         None => (format!("it needs {needed} on the topic or the namespace"), remedy),
     }
 }

@@ -14,7 +14,7 @@
 
 use crate::directory::Directory;
 use crate::revocation::RevokedToken;
-use auth::Principal;
+use auth::{InternalIdentity, Principal};
 use base::ErrorClass;
 use std::collections::BTreeSet;
 
@@ -162,6 +162,11 @@ impl Authorization {
         let (Self::Enforced { super_users }, Some(Caller { principal, original })) = (self, caller) else {
             return false;
         };
-        original.into_iter().chain([principal]).all(|one| one.roles().any(|role| super_users.contains(role)))
+        original.into_iter().chain([principal]).all(|one| is_super_user(super_users, one))
     }
+}
+
+pub(crate) fn is_super_user(super_users: &BTreeSet<String>, principal: &Principal) -> bool {
+    matches!(principal.internal.as_deref(), Some(InternalIdentity::Worker))
+        || principal.roles().any(|role| super_users.contains(role))
 }

@@ -12,6 +12,7 @@
 //!
 //! **Out of scope**  Reading or writing the store; authorization (`authorize`).
 
+pub(crate) mod functions;
 mod groups;
 pub(crate) mod kafka;
 mod region;
@@ -158,8 +159,7 @@ impl Directory {
         }
     }
 
-    /// Takes one change of the store: the key and its new value, `None` when it was deleted. Applying the same change
-    /// again changes nothing.
+    /// Applies one change of the store, idempotently: the key and its new value, `None` when it was deleted.
     pub fn apply(&mut self, key: &str, value: Option<&[u8]>) -> DirectoryChange {
         let Some(parsed) = Key::parse(key) else { return DirectoryChange::Unrelated };
         let outcome = match parsed {
@@ -346,8 +346,7 @@ impl Directory {
         twin.is_ok_and(|twin| self.has_topic(&twin) || self.partitions(&twin).is_some())
     }
 
-    /// Topics of a namespace in `domain`, partitions one by one, sorted, those after `after` (which need not exist), at
-    /// most `limit`. System topics are among them.
+    /// Up to `limit` topics, partitions and system topics of a namespace, sorted, after `after` (which need not exist).
     pub fn topics_of(
         &self,
         namespace: &NamespaceName,
@@ -435,6 +434,7 @@ impl Directory {
     pub fn effective(&self, topic: &TopicName) -> Option<EffectivePolicies> {
         let own = self.topic_policies(topic).map(TopicPolicyRecord::effective).unwrap_or_default();
         let policies = self.with_kafka_defaults(topic, &own, self.resolve(topic.namespace(), &own)?);
+        let policies = self.with_function_rules(topic, policies);
         Some(if topic.is_group_coordinator() { groups::without_message_policies(policies) } else { policies })
     }
 

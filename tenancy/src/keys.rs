@@ -76,6 +76,8 @@ pub const MASTER_KEY: &str = "/encryption/master";
 pub const USAGE: &str = "/usage/";
 /// Suffix of a topic's usage mark, which makes it sort right after the key of the topic's log.
 pub const USAGE_MARK: &str = "!usage";
+/// The secret behind the tokens of workers and functions.
+pub const TOKEN_SECRET: &str = "/secrets/internal-tokens";
 /// All counters.
 pub const COUNTERS: &str = "/counters/";
 /// The counter of ledger numbers, for `MetaRequest::Reserve`.
@@ -287,6 +289,11 @@ pub fn usage_mark_key(topic: &TopicName) -> String {
 /// One node's usage counters for a namespace.
 pub fn usage_key(namespace: &NamespaceName, node: NodeId) -> String {
     format!("{USAGE}{namespace}/{node}")
+}
+
+/// The usage of a namespace's functions. No node has the number 0, and earlier versions ignore the record's fields.
+pub fn function_usage_key(namespace: &NamespaceName) -> String {
+    usage_key(namespace, NodeId(0))
 }
 
 /// Reads a [`usage_key`].

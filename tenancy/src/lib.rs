@@ -48,6 +48,7 @@ pub use bundle::{BUNDLES_DEFAULT, BUNDLES_MAX, BundleRange, Bundles, SplitError,
 pub use caller::{Authorization, Caller, CallerError, Interface, OwnedCaller, ProxyRules, admit};
 pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
+pub use directory::functions::{FunctionTopic, RESTORING_FUNCTIONS};
 pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC, KafkaCleanup};
 pub use directory::topic_ids::{TopicId, TopicInfo};
 pub use directory::{Directory, DirectoryChange, PartitionedRecord, TopicRecord};

@@ -169,6 +169,9 @@ operations! {
     WriteRegistry: "register a schema in", Namespace, PRODUCE;
     /// Delete subjects, change config and mode, back up and restore.
     ManageRegistry: "manage the schema registry of", Namespace, Needs::TenantAdmin;
+    /// Deploy, inspect, trigger and delete functions, and read and write their state.
+    ManageFunctions: "manage the functions of", Namespace, Needs::Any(&[Action::Functions]);
+    ManagePackages: "manage the packages of", Namespace, Needs::Any(&[Action::Packages]);
     // Tenants.
     ListNamespaces: "list the namespaces of", Tenant, Needs::TenantAdmin;
     ReadTenant: "read", Tenant, Needs::TenantAdmin;
@@ -182,6 +185,8 @@ operations! {
     /// Settings, metrics, load, internal state.
     ReadBroker: "read the state of", Broker, Needs::SuperUser;
     WriteBroker: "change the settings of", Broker, Needs::SuperUser;
+    /// Take relayed requests, and report usage and spans.
+    RunWorker: "run a worker for", Broker, Needs::SuperUser;
 }
 
 impl Operation {

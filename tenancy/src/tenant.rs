@@ -43,6 +43,11 @@ pub struct TenantInfo {
     /// Storage quota for all its topics in this region, counting one replica.
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_stored_bytes: Option<u64>,
+    /// CPU of all its function instances, in thousandths of a core. Workers enforce this and the next.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_function_cpu_millis: Option<u64>,
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_function_memory_bytes: Option<u64>,
     /// Publish limit of each of its producers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub producer_publish_rate: Option<PublishRate>,

@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may stop at the first surprise")]
 
-use auth::{Action, AuthMethod, Grants, Principal};
+use auth::{Action, AuthMethod, FunctionIdentity, FunctionScope, Grants, InternalIdentity, Principal};
 use base::{NamespaceName, RegionName, SubscriptionName, TenantName, TopicName};
 use proptest::prelude::{prop_assert_eq, proptest};
 use proptest::sample::select;
@@ -127,12 +127,18 @@ fn allowed(what: Operation) -> &'static [&'static str] {
         | O::WriteNamespacePermissions
         | O::ClearNamespaceBacklog
         | O::ManageRegistry
+        | O::ManageFunctions
+        | O::ManagePackages
         | O::ListNamespaces
         | O::ReadTenant => ADMINS,
         O::ListClusters => &ROLES,
-        O::WriteTenant | O::ListTenants | O::ReadCluster | O::WriteCluster | O::ReadBroker | O::WriteBroker => {
-            &["super"]
-        }
+        O::WriteTenant
+        | O::ListTenants
+        | O::ReadCluster
+        | O::WriteCluster
+        | O::ReadBroker
+        | O::WriteBroker
+        | O::RunWorker => &["super"],
     }
 }
 
@@ -397,4 +403,38 @@ fn one_role_must_have_both_the_grant_and_the_place_on_the_subscriptions_list() {
     let on = Object::Subscription(&orders, &closed);
     let denied = authorize(&world(), Some((&token).into()), &rules(), Operation::Consume, on).unwrap_err();
     assert_eq!(denied.who(), "role 'nobody' (and 2 more in its token)");
+}
+
+#[test]
+fn a_function_produces_and_consumes_in_its_scope_and_its_role_name_alone_does_not() {
+    let (directory, cluster) = (world(), RegionName::parse("east").unwrap());
+    let named = principal("function:acme/orders/f");
+    let internal = |identity| Principal { internal: Some(Box::new(identity)), ..named.clone() };
+    let [narrow, wide] = [FunctionScope::Namespace, FunctionScope::Tenant].map(|scope| {
+        let (namespace, name) = (NamespaceName::parse("acme/orders").unwrap(), "f".to_owned());
+        internal(InternalIdentity::Function(FunctionIdentity { namespace, name, id: "0".repeat(16), scope }))
+    });
+    let worker = internal(InternalIdentity::Worker);
+    let may = |what, on: Object<'_>| {
+        [&named, &narrow, &wide, &worker].map(|one| authorize(&directory, Some(one.into()), &rules(), what, on).is_ok())
+    };
+    for (name, sub, by_narrow, by_wide) in [
+        ("acme/orders/t", "closed", false, true),
+        ("acme/other/t", "s", false, true),
+        ("globex/orders/t", "s", false, false),
+        ("acme/orders/__transaction_functions_state_0000000000000000", "closed", true, true),
+        ("acme/orders/__transaction_functions_state_0000000000000001", "s", false, false),
+        ("acme/other/__transaction_functions_state_0000000000000000", "s", false, false),
+        ("acme/orders/__transaction_functions", "s", false, false),
+        ("acme/orders/__transaction_kafka_groups", "s", false, false),
+    ] {
+        let on = Object::Subscription(&topic(name), &subscription(sub));
+        assert_eq!(may(Operation::Consume, on), [false, by_narrow, by_wide, true], "{name} {sub}");
+    }
+    let (name, sub) = (topic("acme/orders/t"), subscription("s"));
+    for what in Operation::ALL {
+        let on = objects(&name, &sub, &cluster).into_iter().find(|on| what.applies_to(*on)).unwrap();
+        let by_client = allowed(*what).iter().any(|role| ["producer", "consumer"].contains(role));
+        assert_eq!(may(*what, on), [allowed(*what).contains(&"nobody"), by_client, by_client, true], "{what:?}");
+    }
 }

@@ -4,6 +4,7 @@ pub(crate) mod compressed;
 pub(crate) mod report;
 pub(crate) mod response;
 pub(crate) mod warnings;
+pub(crate) mod worker_call;
 
 use crate::http::report::Report;
 use crate::metrics::MetricsPage;
@@ -71,6 +72,8 @@ pub enum HttpBody {
     Report(Report),
     /// The result of a check of the object store, which the I/O layer has yet to run.
     StoreCheck,
+    /// The response of a call that the I/O layer has yet to complete.
+    Worker(Box<worker_call::WorkerCall>),
 }
 
 impl HttpBody {
@@ -78,7 +81,7 @@ impl HttpBody {
     pub fn whole(&self) -> &[u8] {
         match self {
             Self::Whole(bytes) => bytes,
-            Self::Compressed(_) | Self::Metrics(_) | Self::Report(_) | Self::StoreCheck => &[],
+            Self::Compressed(_) | Self::Metrics(_) | Self::Report(_) | Self::StoreCheck | Self::Worker(_) => &[],
         }
     }
 }

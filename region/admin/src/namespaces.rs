@@ -25,7 +25,7 @@ use base::{Domain, Mono, NamespaceName, RegionName};
 use membership::View;
 use meta_api::{Compare, Write};
 use std::collections::BTreeSet;
-use tenancy::{BundleRange, PolicyRecord, keys};
+use tenancy::{BundleRange, FunctionTopic, PolicyRecord, keys};
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
@@ -91,17 +91,23 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     }
     let directory = context.directory();
     let domains = [Domain::Persistent, Domain::NonPersistent];
-    let full = directory.topic_count(&namespace) > 0
+    // Its consumer groups and its functions go with it.
+    let next = |after: Option<&str>| directory.topics_of(&namespace, Domain::Persistent, after, 1).pop();
+    let topics = std::iter::successors(next(None), |last| next(Some(last.local())));
+    let own: Vec<_> =
+        topics.take_while(|topic| topic.is_group_coordinator() || FunctionTopic::of(topic).is_some()).collect();
+    let full = next(own.last().map(base::TopicName::local)).is_some()
+        || !directory.topics_of(&namespace, Domain::NonPersistent, None, 1).is_empty()
         || domains.iter().any(|domain| !directory.partitioned_of(&namespace, *domain, None, 1).is_empty());
     if full {
         return Err(not_empty(&namespace));
     }
-    // Its consumer groups go with it.
-    let Some(groups) = api::group::coordinator_topic(&namespace).filter(|topic| directory.has_topic(topic)) else {
+    if own.is_empty() {
         return delete_record(context, namespace, |_| Ok(Step::Reply(no_content())));
-    };
+    }
+    let deletions = own.into_iter().map(|topic| command(topic, TopicOp::Delete { force: Force::Yes })).collect();
     Step::command(AdminCommand::BeginNamespaceDeletion { namespace: namespace.clone() }, move |_, _| {
-        Step::commands(vec![command(groups, TopicOp::Delete { force: Force::Yes })], move |context, replies| {
+        Step::commands(deletions, move |context, replies| {
             check_deleted(replies)?;
             delete_record(context, namespace, |_| Ok(Step::Reply(no_content())))
         })

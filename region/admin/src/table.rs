@@ -25,6 +25,7 @@ macro_rules! rows {
 
 mod console;
 mod encryption;
+mod functions;
 mod groups;
 mod kafka;
 mod namespace;
@@ -63,6 +64,9 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     topic::DELAYED,
     kafka::KAFKA,
     transactions::TRANSACTIONS,
+    functions::FUNCTIONS,
+    functions::PACKAGES,
+    functions::WORKERS,
     unsupported::UNSUPPORTED,
 ];
 

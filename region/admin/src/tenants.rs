@@ -1,6 +1,7 @@
 //! Tenant endpoints: admin roles, allowed clusters and limits.
 
 pub(crate) mod encryption;
+pub(crate) mod function_usage;
 pub(crate) mod usage;
 
 use crate::handler::call::Call;

@@ -37,4 +37,5 @@ mod topics;
 mod transactions;
 mod usage;
 mod waiting;
+mod workers;
 mod yielding;

@@ -9,15 +9,11 @@ fn unsupported(what: &str, instead: &str) -> Next {
 }
 
 pub(crate) fn functions(_context: &Context<'_>, _call: Call) -> Next {
-    unsupported("functions and no workers for them", "run the code as a client that consumes and produces")
+    unsupported("functions route with this method and path", "use those in docs/reference/functions-api.md")
 }
 
 pub(crate) fn connectors(_context: &Context<'_>, _call: Call) -> Next {
     unsupported("sinks and sources", "run the connector as a client in a process of its own")
-}
-
-pub(crate) fn packages(_context: &Context<'_>, _call: Call) -> Next {
-    unsupported("store of packages", "keep them in a repository of your own")
 }
 
 pub(crate) fn scalable_topics(_context: &Context<'_>, _call: Call) -> Next {

@@ -20,7 +20,7 @@ use api::io::ConnId;
 use base::{NamespaceName, RegionId, RegionName, TopicName};
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tenancy::{ClusterData, PrimaryRecord, ServedBy};
+use tenancy::{ClusterData, FunctionTopic, PrimaryRecord, ServedBy};
 use wire::commands::BrokerUrls;
 
 /// How long a region that starts as primary waits for another region to report the current primary.
@@ -211,6 +211,7 @@ impl BrokerContext {
     pub fn http_lookup(&self, topic: &TopicName) -> HttpLookup {
         let namespace = topic.namespace();
         match self.consumer_routing(namespace) {
+            _ if FunctionTopic::of(topic).is_some() => HttpLookup::Local,
             Routing::Remote(primary) if self.replicates_all(topic) => {
                 let data = self.directory.cluster(primary);
                 let http_url = pick_address(data.and_then(|data| data.service_url.as_ref()), ConnId(0));

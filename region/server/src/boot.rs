@@ -13,7 +13,9 @@ use crate::config::{ConfigError, DeduplicationConfig, ServerConfig, StoreConfig}
 use crate::conn::ConnContext;
 use crate::data_dir::{self, DataDirState};
 use crate::geo::GeoHandle;
+use crate::http::Renderer;
 use crate::http::pages::Pages;
+use crate::http::worker_calls::WorkerCalls;
 use crate::issuers::{IssuerClient, Issuers};
 use crate::listener::Ports;
 use crate::lock::DataLock;
@@ -21,13 +23,15 @@ use crate::metrics::{ServerMetrics, metadata, volume};
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::protocols::HandlerContext;
 use crate::shard::{Executors, Shard};
-use crate::spans::ExporterHandle;
+use crate::spans::{ExporterHandle, FunctionSpans};
 use crate::tiered::{self, StoreThreads};
 use crate::urls::Urls;
 use crate::watch::{ResponseQueue, feed_snapshot, watch};
+use crate::workers::hub::Hub;
+use crate::workers::supervisor::{self, Supervisor};
 use crate::{cluster, geo, spans, stop, task};
 use admin::{AdminApi, AdminOptions};
-use auth::Authenticator;
+use auth::{Authenticator, InternalKey};
 use base::{NodeId, RegionId, RegionName, Rng};
 use bookie::{Bookie, BookieOptions, LedgerListing};
 use broker::Broker;
@@ -68,6 +72,7 @@ pub struct Server {
     pool: Runtime,
     audit: AuditThread,
     last_spans: ExporterHandle,
+    worker: Option<Supervisor>,
     /// Released last, in this order.
     _guards: (StoreThreads, DataLock),
 }
@@ -77,6 +82,7 @@ struct Storage {
     number: RegionId,
     ledgers: LedgerListing,
     watch: Watch,
+    internal_key: Option<InternalKey>,
 }
 
 impl Server {
@@ -96,11 +102,9 @@ impl Server {
         config.check()?;
         let secrets = (config.authenticator()?, crate::master_key::keyring(&config)?);
         let (issuer_client, offload) = (IssuerClient::of(&config)?, tiered::configure(&config)?);
-        let (lock, dir_state) = lock_data_dir(&config)?;
+        let (worker, (lock, dir_state)) = (supervisor::binary(&config)?, lock_data_dir(&config)?);
         let pool = io_threads().map_err(io_error("start threads"))?;
-        config.clamp_message_size();
-        let name_detected = config.detect_host(&pool);
-        config.check()?; // The seed node list must contain the resolved name.
+        let name_detected = complete_config(&mut config, &pool)?;
         // The certificate needs the host name resolved above.
         let mut certificates = Certificates::open(&config)?;
         let (clock, listeners) = (Clock::start(), pool.block_on(Listeners::open(&config))?);
@@ -109,10 +113,8 @@ impl Server {
         let identity = load_identity(&config)?;
         certificates.add_region(identity.clone(), config.region.clone(), identity_dir(&config));
         let seed = seed_of(clock.now().wall_ms, std::process::id());
-        let mut startup = match config.node.is_multi_node() {
-            true => Some(pool.block_on(ClusterStartup::start(&config, &identity, random_cookie(), dir_state))?),
-            false => None,
-        };
+        let join = || pool.block_on(ClusterStartup::start(&config, &identity, random_cookie(), dir_state));
+        let mut startup = config.node.is_multi_node().then(join).transpose()?;
         let mut storage = pool.block_on(open_metadata(&config, &identity, startup.as_mut()))?;
         if startup.is_none() {
             dir_state.check_log_present(&config, storage.ledgers.known.len())?;
@@ -125,8 +127,8 @@ impl Server {
         pool.block_on(records::publish_own_cluster(&meta, &config, &urls, me.shared, &mut storage.watch.items))?;
 
         let options = broker_options(&config, &urls, storage.number, me, offload.as_ref());
-        let broker =
-            Broker::new(broker_context(&config, options, secrets, name_detected), Rng::new(seed).fork("broker"));
+        let core = broker_context(&config, options, secrets, storage.internal_key.clone(), name_detected);
+        let broker = Broker::new(core, Rng::new(seed).fork("broker"));
         let bookie = Bookie::new(me.node, bookie_options(me), log);
         let (mut machines, mut first) = build_node(&config, clock, me.node, (broker, bookie), &storage.ledgers);
         let clusters = feed_snapshot(&mut machines, clock, &storage.watch, &mut first);
@@ -135,6 +137,7 @@ impl Server {
         let (metrics, log, audit) = open_audit(&config, clock)?;
         let (spans, last_spans) = spans::start(&config, me.node, &metrics, pool.handle());
         let (store, threads) = tiered::start(offload, &config.region, me.peer_id(), (&meta, &metrics, pool.handle()))?;
+        let renderer = Renderer { metrics: metrics.clone(), store, workers: worker_calls(&config, clock, &spans) };
         let executors = Executors {
             clock,
             device,
@@ -146,7 +149,7 @@ impl Server {
             issuers: Issuers::start(issuer_client, &config, pool.handle(), &node),
             audit: log,
             spans,
-            store: store.clone(),
+            store: renderer.store.clone(),
             peers: startup.as_ref().map(|startup| Arc::clone(&startup.endpoint)),
         };
         let shard = Shard::new(machines, executors, first, metrics.clone());
@@ -160,12 +163,15 @@ impl Server {
             spawn_cluster_tasks(startup, &config, &meta, &connections, server_pool);
             pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
-        let context = HandlerContext::new(connections, &metrics, server_pool, pages, store, config.scram_users()?);
+        let context = HandlerContext::new(connections, server_pool, pages, renderer, config.scram_users()?);
         let ports = listeners.serve(certificates.ports().as_ref(), &context);
         spawn_size_monitors(&config, &meta, &metrics, server_pool);
         task::spawn(server_pool, "certificates", certificates.watch(clock, metrics));
+        let worker = worker.map(|binary| supervisor::command(binary, &config, &urls, me.node));
+        let worker = worker.map(|command| Supervisor::start(command, storage.internal_key, clock, server_pool));
         let (region, data, quic, _guards) = (config.region, config.data, urls.quic, (threads, lock));
-        Ok(Self { region, ports, quic, data, node, thread, meta: storage.meta, pool, audit, last_spans, _guards })
+        let meta = storage.meta;
+        Ok(Self { region, ports, quic, data, node, thread, meta, pool, audit, last_spans, worker, _guards })
     }
 
     /// The line that reports readiness; scripts wait for it.
@@ -173,8 +179,11 @@ impl Server {
         format!("ready region={}{} quic={} data={}", self.region, self.ports, self.quic, self.data.display())
     }
 
-    /// Closes topics, flushes queued writes and stops the threads; waits at most 8 s.
+    /// Closes topics, flushes queued writes and stops the threads; waits at most 8 s, after at most 5 s for the worker.
     pub fn stop(self) {
+        if let Some(worker) = self.worker {
+            self.pool.block_on(worker.stop());
+        }
         self.node.send_blocking(ShardInput::Shutdown);
         let (done, finished) = std::sync::mpsc::sync_channel(1);
         let (thread, audit) = (self.thread, self.audit);
@@ -193,6 +202,18 @@ impl Server {
         drop(self.meta);
         self.pool.shutdown_timeout(Duration::from_secs(1));
     }
+}
+
+/// Returns whether the host name was detected.
+fn complete_config(config: &mut ServerConfig, pool: &Runtime) -> Result<bool, ConfigError> {
+    config.clamp_message_size();
+    let name_detected = config.detect_host(pool);
+    config.check().map(|()| name_detected) // The seed node list must contain the resolved name.
+}
+
+fn worker_calls(config: &ServerConfig, clock: Clock, spans: &Option<Arc<spans::SpanQueue>>) -> Arc<WorkerCalls> {
+    let hub = Hub::new(config.worker.is_enabled(), clock.now().wall_ms);
+    Arc::new(WorkerCalls::new(hub, spans.as_ref().map(FunctionSpans::of)))
 }
 
 /// Creates the server metrics and starts the audit log, which reports to them.
@@ -321,9 +342,13 @@ fn broker_context(
     config: &ServerConfig,
     options: BrokerOptions,
     secrets: (Authenticator, Keyring),
+    internal_key: Option<InternalKey>,
     name_detected: bool,
 ) -> BrokerContext {
-    let (authenticator, keyring) = secrets;
+    let (mut authenticator, keyring) = secrets;
+    if let Authenticator::On(providers) = &mut authenticator {
+        providers.internal = internal_key;
+    }
     let clients_stay = name_detected && !options.shared;
     let mut core = BrokerContext::new(options, defaults(config), authenticator, config.authorization());
     core.proxies = config.auth.proxies.clone();
@@ -458,7 +483,8 @@ async fn open_metadata(
         records::create_defaults(&handle, &config.region).await?;
     }
     let ledgers = records::list_ledgers(&handle, number).await?;
+    let internal_key = records::internal_key(&handle, config).await;
     let prefixes = Broker::watched_prefixes();
     let watch = handle.watch(&prefixes).await.map_err(|error| BootError::Storage(error.to_string()))?;
-    Ok(Storage { meta, number, ledgers, watch })
+    Ok(Storage { meta, number, ledgers, watch, internal_key })
 }

@@ -13,6 +13,7 @@ mod schema_registry;
 mod sessions;
 mod shares;
 mod websocket;
+pub(crate) mod worker_calls;
 
 use crate::acceptor::{AcceptedConn, Acceptor};
 use crate::conn::ConnContext;
@@ -21,7 +22,7 @@ use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::metrics::{Encoding, ServerMetrics};
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::tiered::StoreHandle;
-use admin::{HttpBody, HttpRequest, HttpResponse, Method, Scheme};
+use admin::{HttpBody, HttpRequest, HttpResponse, Method, Scheme, WorkerCall};
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
@@ -103,6 +104,7 @@ impl ConnectionHandler for HttpHandler {
 pub(crate) struct Renderer {
     pub metrics: ServerMetrics,
     pub store: StoreHandle,
+    pub workers: Arc<worker_calls::WorkerCalls>,
 }
 
 /// State shared by the requests of one connection.
@@ -173,6 +175,8 @@ async fn respond(state: ConnState, request: Request) -> Response {
     let Some(method) = method_of(&parts.method) else {
         return error_response(StatusCode::METHOD_NOT_ALLOWED, "use GET, PUT, POST or DELETE");
     };
+    let (body, deferred) =
+        if WorkerCall::defers_body(parts.uri.path()) { (Body::empty(), Some(body)) } else { (body, None) };
     let body = match tokio::time::timeout(BODY_TIME_MAX, to_bytes(body, BODY_BYTES_MAX)).await {
         Ok(Ok(body)) => body,
         Ok(Err(_)) => return error_response(StatusCode::PAYLOAD_TOO_LARGE, "a request body has at most 1 MiB"),
@@ -211,17 +215,24 @@ async fn respond(state: ConnState, request: Request) -> Response {
     }
     match pages.filter(|_| pages::is_console_path(&request.path)) {
         Some(pages) => pages.handle(PageRequest::new(request, parts.headers, node, renderer)).await,
-        None => call_admin(&node, &renderer, request, Encoding::accepted_by(&parts.headers)).await,
+        None => {
+            let mut original = Request::from_parts(parts, deferred.unwrap_or_else(|| request.body.clone().into()));
+            let response = call_admin(&node, &renderer, request, &mut original).await;
+            worker_calls::discard_body(original).await;
+            response
+        }
     }
 }
 
-/// Sends a request to the admin API and waits for its response.
-async fn call_admin(node: &NodeHandle, renderer: &Renderer, request: HttpRequest, encoding: Encoding) -> Response {
+/// Sends a request to the admin API and waits for its response. A worker gets the `original`, with its body.
+async fn call_admin(node: &NodeHandle, renderer: &Renderer, request: HttpRequest, original: &mut Request) -> Response {
+    let encoding = Encoding::accepted_by(original.headers());
     let (reply, admin_response) = oneshot::channel();
     if node.send(ShardInput::Http { request, reply }).await.is_err() {
         return error_response(StatusCode::SERVICE_UNAVAILABLE, "the server is stopping");
     }
     match tokio::time::timeout(RESPONSE_TIMEOUT, admin_response).await {
+        Ok(Ok(HttpResponse { body: HttpBody::Worker(call), .. })) => renderer.workers.complete(*call, original).await,
         Ok(Ok(response)) => header_case::apply(render(response.decompressed(), renderer, encoding).await).await,
         Ok(Err(_)) => error_response(StatusCode::SERVICE_UNAVAILABLE, "the request was dropped; try again"),
         Err(_) => error_response(StatusCode::GATEWAY_TIMEOUT, "no answer within 30 s; the outcome is unknown"),

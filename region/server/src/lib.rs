@@ -45,6 +45,7 @@ mod tiered;
 mod urls;
 mod watch;
 pub mod watchdog;
+mod workers;
 mod write_buffer;
 
 pub use boot::Server;

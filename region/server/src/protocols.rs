@@ -11,8 +11,6 @@ use crate::http::pages::Pages;
 use crate::http::{self, HttpHandler, Renderer};
 use crate::kafka::KafkaHandler;
 use crate::listener::ConnectionHandler;
-use crate::metrics::ServerMetrics;
-use crate::tiered::StoreHandle;
 use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -40,31 +38,21 @@ pub(crate) struct HandlerContext {
     connections: ConnContext,
     /// The connection id counter of all protocols.
     last_conn_id: Arc<AtomicU64>,
-    metrics: ServerMetrics,
     pub pool: Handle,
     pages: Option<Arc<dyn Pages>>,
-    store: StoreHandle,
+    renderer: Renderer,
     scram_users: Arc<auth::ScramUsers>,
 }
 
 impl HandlerContext {
     pub(crate) fn new(
         connections: ConnContext,
-        metrics: &ServerMetrics,
         pool: &Handle,
         pages: Option<Arc<dyn Pages>>,
-        store: StoreHandle,
+        renderer: Renderer,
         scram_users: Arc<auth::ScramUsers>,
     ) -> Self {
-        Self {
-            connections,
-            last_conn_id: Arc::default(),
-            metrics: metrics.clone(),
-            pool: pool.clone(),
-            pages,
-            store,
-            scram_users,
-        }
+        Self { connections, last_conn_id: Arc::default(), pool: pool.clone(), pages, renderer, scram_users }
     }
 }
 
@@ -129,9 +117,8 @@ pub(crate) static HTTP: Registration = Registration {
     // Connections without a complete request must not use up all connection slots.
     handshake_limits: HandshakeLimits { total_max: http::CONNECTIONS_MAX / 4, per_address_max: 512 },
     tls_config: ServerTls::for_web,
-    handler: |HandlerContext { connections, last_conn_id, metrics, pool, pages, store, .. }| {
-        let renderer = Renderer { metrics: metrics.clone(), store: store.clone() };
-        Arc::new(HttpHandler::new(connections, Arc::clone(last_conn_id), renderer, pool.clone(), pages.clone()))
+    handler: |HandlerContext { connections, last_conn_id, pool, pages, renderer, .. }| {
+        Arc::new(HttpHandler::new(connections, Arc::clone(last_conn_id), renderer.clone(), pool.clone(), pages.clone()))
     },
 };
 

@@ -59,7 +59,7 @@ pub(crate) struct Executors {
     pub node: NodeHandle,
     pub issuers: Issuers,
     pub audit: AuditLog,
-    pub spans: Option<crate::spans::SpanQueue>,
+    pub spans: Option<Arc<crate::spans::SpanQueue>>,
     pub store: StoreHandle,
     /// `None` in a single-node region.
     pub peers: Option<Arc<PeerEndpoint>>,

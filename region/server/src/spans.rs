@@ -15,8 +15,9 @@ use crate::task;
 use api::spans::Spans;
 use base::NodeId;
 use collector::{Collector, ExportError};
-use std::sync::Arc;
+use otlp::{FunctionSpan, SpanGroup};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
@@ -32,7 +33,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 const PARTIAL_SUCCESS_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Spans with their queue permits.
-type QueuedSpans = (Box<Spans>, OwnedSemaphorePermit);
+type QueuedSpans = (SpanGroup, OwnedSemaphorePermit);
 
 /// The node thread's end of the queue. Queued spans are still sent after it is dropped.
 #[derive(Debug)]
@@ -40,6 +41,22 @@ pub(crate) struct SpanQueue {
     sender: mpsc::Sender<QueuedSpans>,
     capacity: Arc<Semaphore>,
     overflowed: Arc<AtomicU64>,
+}
+
+/// The end of the queue for the spans of workers. It does not keep the exporter running.
+#[derive(Debug)]
+pub(crate) struct FunctionSpans(Weak<SpanQueue>);
+
+impl FunctionSpans {
+    pub(crate) fn of(queue: &Arc<SpanQueue>) -> Self {
+        Self(Arc::downgrade(queue))
+    }
+
+    pub(crate) fn offer(&self, spans: Vec<FunctionSpan>) {
+        if let Some(queue) = self.0.upgrade() {
+            spans.into_iter().for_each(|span| queue.push(SpanGroup::Function(Box::new(span))));
+        }
+    }
 }
 
 /// Waits for the exporter to finish.
@@ -64,7 +81,7 @@ pub(crate) fn start(
     node: NodeId,
     metrics: &ServerMetrics,
     pool: &Handle,
-) -> (Option<SpanQueue>, ExporterHandle) {
+) -> (Option<Arc<SpanQueue>>, ExporterHandle) {
     let (running, ended) = std::sync::mpsc::sync_channel(0);
     let Some(traces) = &config.traces else { return (None, ExporterHandle(ended)) };
     let (queue, queued) = SpanQueue::new();
@@ -83,7 +100,7 @@ pub(crate) fn start(
         Box::pin(exporter.run(queued)).await;
         drop(running);
     });
-    (Some(queue), ExporterHandle(ended))
+    (Some(Arc::new(queue)), ExporterHandle(ended))
 }
 
 impl SpanQueue {
@@ -93,7 +110,11 @@ impl SpanQueue {
     }
 
     pub(crate) fn offer(&self, spans: Box<Spans>) {
-        let count = u32::try_from(spans.spans.len()).unwrap_or(u32::MAX);
+        self.push(SpanGroup::Entry(spans));
+    }
+
+    fn push(&self, spans: SpanGroup) {
+        let count = u32::try_from(spans.count()).unwrap_or(u32::MAX);
         let permits = Arc::clone(&self.capacity).try_acquire_many_owned(count).ok();
         if permits.is_none_or(|permits| self.sender.try_send((spans, permits)).is_err()) {
             self.overflowed.fetch_add(count.into(), Ordering::Relaxed); // I1
@@ -113,12 +134,12 @@ impl Exporter {
     async fn run(mut self, mut queued: mpsc::Receiver<QueuedSpans>) {
         self.update_metrics();
         while let Some((first, _)) = queued.recv().await {
-            let (mut count, mut batch, until) = (first.spans.len(), vec![*first], Instant::now() + BATCH_WAIT);
+            let (mut count, mut batch, until) = (first.count(), vec![first], Instant::now() + BATCH_WAIT);
             while count < BATCH_SPANS
                 && let Ok(Some((more, _))) = timeout_at(until, queued.recv()).await
             {
-                count += more.spans.len();
-                batch.push(*more);
+                count += more.count();
+                batch.push(more);
             }
             let accepted = self.export(batch, count as u64).await;
             self.exported += accepted;
@@ -129,7 +150,7 @@ impl Exporter {
     }
 
     /// Returns the number of spans that the collector accepted.
-    async fn export(&mut self, batch: Vec<Spans>, count: u64) -> u64 {
+    async fn export(&mut self, batch: Vec<SpanGroup>, count: u64) -> u64 {
         let request = otlp::request(&self.resource, batch);
         let mut pauses = RETRY_DELAYS.into_iter();
         loop {

@@ -98,6 +98,9 @@ impl TopicSettings {
         if name.is_group_coordinator() {
             return Err("the log of a group coordinator stays on the disks".to_owned());
         }
+        if tenancy::FunctionTopic::of(name).is_some() {
+            return Err("the system topics of functions stay on the disks".to_owned());
+        }
         offload_rules::rule(core, name.namespace(), &self.policies.storage.offload)
     }
 

@@ -1,6 +1,6 @@
 //! What consumer groups need of the directory: the incarnations of topics, and the exceptions for their coordinator's topic.
 
-use super::{Directory, NamespaceTopics};
+use super::{Directory, NamespaceTopics, functions};
 use crate::effective::EffectivePolicies;
 use base::TopicName;
 use serde::Deserialize;
@@ -19,10 +19,11 @@ pub(super) fn incarnation_of(record: &[u8]) -> u64 {
 }
 
 impl NamespaceTopics {
-    /// Without the topic of the group coordinator, which belongs to the namespace itself.
+    /// Without the group coordinator's topic and the catalog and code of functions, which belong to the namespace itself.
     pub(super) fn count(&self) -> usize {
-        let own = self.persistent.contains_key(TopicName::GROUP_COORDINATOR);
-        self.persistent.len() + self.non_persistent.len() - usize::from(own)
+        let own = [TopicName::GROUP_COORDINATOR, functions::CATALOG, functions::CODE];
+        let own = own.into_iter().filter(|name| self.persistent.contains_key(*name));
+        self.persistent.len() + self.non_persistent.len() - own.count()
     }
 }
 

@@ -64,6 +64,7 @@ fn denied_error(operation: Operation, denied: &Denied) -> ApiError {
         | Operation::ReadCluster
         | Operation::WriteCluster
         | Operation::ReadBroker
+        | Operation::RunWorker
         | Operation::WriteBroker => 401,
         _ => 403,
     };

@@ -38,11 +38,11 @@ pub(crate) fn request_line(method: Method, found: Option<(&Route, &Params)>) -> 
     format!("{word} /{}", parts.collect::<Vec<_>>().join("/"))
 }
 
-/// Whether a request changes state. Some reads use POST because they need a body.
+/// Whether a request changes state. Some reads use POST because they need a body, and workers poll with it.
 pub(crate) fn is_change(method: Method, operation: Operation) -> bool {
     let is_read =
         matches!(operation, Operation::GetSchema | Operation::ReadStats | Operation::ReadMessages | Operation::Peek);
-    method != Method::Get && !is_read
+    method != Method::Get && !is_read && operation != Operation::RunWorker
 }
 
 /// The event for rejected credentials.

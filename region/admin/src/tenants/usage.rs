@@ -8,6 +8,7 @@ use crate::handler::call::Call;
 use crate::handler::record::{meta_error, no_tenant};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, text};
+use crate::tenants::function_usage::FunctionUsage;
 use api::usage::Usage;
 use base::{NamespaceName, TenantName};
 use meta_api::{MetaRequest, MetaResponse};
@@ -17,8 +18,29 @@ use tenancy::keys;
 
 const RECORDS_PER_PAGE: u32 = 1_000;
 
-type Namespaces = BTreeMap<NamespaceName, Usage>;
+type Namespaces = BTreeMap<NamespaceName, Totals>;
 type Tenants = BTreeMap<TenantName, Namespaces>;
+
+/// The counters of topics and of functions.
+#[derive(Clone, Copy, Default)]
+struct Totals(Usage, FunctionUsage);
+
+impl Totals {
+    fn decode(record: &[u8]) -> Option<Self> {
+        Some(Self(Usage::decode(record)?, serde_json::from_slice(record).ok()?))
+    }
+
+    fn fields(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        self.0.fields().chain(self.1.fields())
+    }
+}
+
+impl std::ops::AddAssign for Totals {
+    fn add_assign(&mut self, more: Self) {
+        self.0 += more.0;
+        self.1.include(more.1);
+    }
+}
 
 #[derive(Clone, Copy)]
 enum Format {
@@ -61,7 +83,7 @@ impl UsageScan {
         Step::meta(request, move |context, response| {
             let MetaResponse::Range { mut items, more } = response else { return Err(read_error(&prefix, response)) };
             for (key, record) in &items {
-                let Some(((namespace, _), usage)) = keys::read_usage_key(key).zip(Usage::decode(&record.value)) else {
+                let Some(((namespace, _), usage)) = keys::read_usage_key(key).zip(Totals::decode(&record.value)) else {
                     return Err(ApiError::new(500, format!("metadata record {key} is damaged: usage is not known")));
                 };
                 *self.tenants.entry(namespace.tenant().clone()).or_default().entry(namespace).or_default() += usage;
@@ -97,12 +119,12 @@ fn read_error(prefix: &str, response: MetaResponse) -> ApiError {
 }
 
 fn shown(context: &Context<'_>, tenant: &TenantName, namespaces: &Namespaces) -> Value {
-    let with_counters = |mut object: Value, usage: &Usage| {
+    let with_counters = |mut object: Value, usage: &Totals| {
         usage.fields().for_each(|(name, value)| object[name] = value.into());
         object
     };
     let (directory, schemas) = (context.directory(), &context.core.schemas);
-    let (mut sum, mut rows) = (Usage::default(), Vec::new());
+    let (mut sum, mut rows) = (Totals::default(), Vec::new());
     for (namespace, usage) in namespaces {
         sum += *usage;
         let deleted = directory.namespace(namespace).is_none();
@@ -120,7 +142,7 @@ fn shown(context: &Context<'_>, tenant: &TenantName, namespaces: &Namespaces) ->
 /// One row for each namespace and no sums, so that every column can be added up.
 fn csv(region: &str, tenants: &Tenants) -> String {
     let mut table = "region,tenant,namespace".to_owned();
-    table.extend(Usage::default().fields().map(|(name, _)| format!(",{name}")));
+    table.extend(Totals::default().fields().map(|(name, _)| format!(",{name}")));
     for (namespace, usage) in tenants.values().flatten() {
         table += "\r\n";
         table += &[region, namespace.tenant().as_str(), &namespace.to_string()].map(cell).join(",");

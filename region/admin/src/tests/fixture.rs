@@ -193,7 +193,8 @@ impl Fixture {
         let open_id = Some(OpenIdVerifier::new(issuers).unwrap());
         // The password is "a".
         let basic = Some(BasicUsers::parse("super:$apr1$saltsalt$OEnK0QmmvoDzFw9W2yFYT/").unwrap());
-        let providers = Providers { token: None, open_id, basic, tls, anonymous_role };
+        let internal = Some(auth::InternalKey::new(b"east"));
+        let providers = Providers { token: None, open_id, basic, tls, anonymous_role, internal };
         let rules = Authorization::Enforced { super_users: BTreeSet::from(["super".to_owned()]) };
         let mut core = BrokerContext::new(options, BrokerDefaults::standalone(), Authenticator::On(providers), rules);
         core.proxies.roles.insert("proxy".to_owned());
@@ -330,6 +331,7 @@ impl Fixture {
             HttpBody::Compressed(packed) => panic!("this fixture has no producers: {packed:?}"),
             HttpBody::Whole(bytes) => String::from_utf8(bytes.to_vec()).unwrap(),
             HttpBody::StoreCheck => "{}".to_owned(),
+            HttpBody::Worker(call) => format!("{call:?}"),
             HttpBody::Metrics(page) => page.into_chunks().collect(),
             HttpBody::Report(report) => String::from_utf8(report.write(&crate::ProcessUsage::default)).unwrap(),
         };

@@ -48,9 +48,13 @@ fn may(role: &str, access: Access) -> bool {
     }
     let (super_only, any_role) = match operation {
         O::ListClusters => (false, true),
-        O::WriteTenant | O::ListTenants | O::ReadCluster | O::WriteCluster | O::ReadBroker | O::WriteBroker => {
-            (true, false)
-        }
+        O::WriteTenant
+        | O::ListTenants
+        | O::ReadCluster
+        | O::WriteCluster
+        | O::ReadBroker
+        | O::WriteBroker
+        | O::RunWorker => (true, false),
         _ => (false, false),
     };
     let produce = matches!(
@@ -172,7 +176,7 @@ fn the_wrong_method_is_405_and_an_unknown_path_404() {
 #[test]
 fn an_unsupported_feature_is_501() {
     let mut fixture = Fixture::seeded();
-    assert_eq!(fixture.rejected(Method::Get, "/admin/v3/functions/acme/orders", "").0, 501);
+    assert_eq!(fixture.rejected(Method::Get, "/admin/v3/sinks/acme/orders", "").0, 501);
 }
 
 #[test]

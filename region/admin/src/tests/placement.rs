@@ -184,11 +184,10 @@ fn health_needs_no_tenant_and_waits_until_a_new_node_counts_as_alive() {
 fn unsupported_features_are_named() {
     let mut fixture = Fixture::seeded();
     for (method, path, named) in [
-        (Post, "/admin/v3/functions/a/b/f/start", "functions"),
-        (Put, "/admin/v2/worker/rebalance", "workers"),
+        (Post, "/admin/v3/functions/upload", "functions"),
+        (Put, "/admin/v2/worker/rebalance", "functions"),
         (Get, "/admin/v3/sink/builtinsinks", "sinks"),
         (Delete, "/admin/v3/sources/a/b/s", "sources"),
-        (Put, "/admin/v3/packages/function/a/b/p/1/metadata", "packages"),
         (Get, "/proxy-stats/topics", "proxy"),
     ] {
         let (status, reason) = fixture.rejected(method, path, "");

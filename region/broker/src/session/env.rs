@@ -94,6 +94,8 @@ impl SessionEnv<'_> {
             return Ok(fresh);
         }
         let policies = directory.effective_of_namespace(name.namespace());
+        // A worker that reconnects must not bring a deleted function topic back.
+        let may_create = may_create && tenancy::FunctionTopic::of(name).is_none();
         let allowed = may_create && policies.as_ref().is_some_and(|p| p.auto_topic_creation.allow_auto_topic_creation);
         if exists {
             // An idle non-persistent topic may be closing right now.

@@ -135,7 +135,9 @@ impl Lookups {
         let directory = &env.router.core.directory;
         match (name.partition(), directory.partitions(name)) {
             (Some(_), _) => return Ok(Partitions::Known(0)),
-            _ if name.is_group_coordinator() => return Ok(Partitions::Known(0)),
+            _ if name.is_group_coordinator() || tenancy::FunctionTopic::of(name).is_some() => {
+                return Ok(Partitions::Known(0));
+            }
             _ if name.is_coordinator() && directory.defaults().transactions => {
                 if !env.router.core.is_format_6_enabled() {
                     return Err((ErrorCode::NotAllowed, api::txn::NEEDS_UPGRADE.to_owned()));

@@ -15,7 +15,7 @@ use api::request::{
     AccessMode, AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer,
     ListTopicsRequest, OrderedNackRequest, PublishRequest, RedeliverRequest, SeekRequest, SubscribeRequest,
 };
-use auth::{AuthMethod, Principal};
+use auth::{AuthMethod, FunctionIdentity, FunctionScope, InternalIdentity, Principal};
 use base::{Domain, EntryId, LedgerId, NamespaceName, NodeId, Position, RegionName};
 use bytes::Bytes;
 use wire::pulsar::{KeyValue, Schema};
@@ -118,6 +118,8 @@ variants! {
     Domain { 1 Persistent, 2 NonPersistent, }
     Durability { 1 Durable, 2 NonDurable, }
     Force { 1 No, 2 Yes, }
+    FunctionScope { 1 Tenant, 2 Namespace, }
+    InternalIdentity { 1 Worker, 2 Function(function), }
     KeyOrder { 1 Strict, 2 Relaxed, }
     KeySharedMode { 1 AutoSplit, 2 Sticky(ranges), }
     Redirected { 1 Producer(id), 2 Consumer(id), }
@@ -129,7 +131,8 @@ records! {
     RemoteId { conn, index }
     AuthenticatedClient { info, principal, original, is_original_verified }
     ConnInfo { peer, tls_common_name, tls }
-    Principal { role, other_roles, expires_at_ms, method, token_id, issued_at_ms }
+    Principal { role, other_roles, expires_at_ms, method, token_id, issued_at_ms, internal }
+    FunctionIdentity { namespace, name, id, scope }
 
     ListTopicsRequest { namespace, domain, pattern }
     CreateProducer {

@@ -7,6 +7,7 @@ use crate::boot_error::BootError;
 use crate::cluster::handler::list_nodes;
 use crate::config::{ConfigError, ServerConfig};
 use crate::urls::Urls;
+use auth::{InternalKey, TokenKey};
 use base::{LedgerId, NodeId, RegionId, RegionName};
 use bookie::LedgerListing;
 use membership::NodeRecord;
@@ -98,6 +99,26 @@ pub(super) async fn region_number(
     };
     put_if_absent(meta, key, &data).await?;
     Ok(number)
+}
+
+/// The key for the tokens of workers and functions; `None` without authentication, or if the metadata store is full (I1).
+///
+/// A configured secret key is part of it, so that a copy of the data directory alone cannot sign tokens.
+pub(super) async fn internal_key(meta: &MetaHandle, config: &ServerConfig) -> Option<InternalKey> {
+    if !config.auth.authentication_enabled {
+        return None;
+    }
+    let fresh: [u8; 32] = ring::rand::generate(&ring::rand::SystemRandom::new()).ok()?.expose();
+    let stored = async {
+        put_if_absent(meta, keys::TOKEN_SECRET.to_owned(), &fresh).await?;
+        get::<[u8; 32]>(meta, keys::TOKEN_SECRET).await
+    };
+    let warn = |error| tracing::warn!("functions cannot authenticate on this node until it restarts: {error}");
+    let mut secret = stored.await.map_err(warn).ok()??.0.to_vec();
+    if let Some(TokenKey::Hmac(configured)) = config.auth.token_keys.first() {
+        secret.extend(configured.trim_ascii());
+    }
+    Some(InternalKey::new(&secret))
 }
 
 /// A number from 1 to 255, derived deterministically from the name.

@@ -172,6 +172,7 @@ impl ServerConfig {
             basic: auth.users()?,
             tls,
             anonymous_role: auth.anonymous_user_role.clone(),
+            internal: None,
         };
         if !providers.has_any_method() {
             let rule =

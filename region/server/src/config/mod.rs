@@ -88,6 +88,21 @@ pub struct ServerConfig {
     pub traces: Option<TracesConfig>,
     /// A warning about OpenTelemetry variables that are ignored.
     pub traces_warning: Option<String>,
+    pub worker: WorkerConfig,
+}
+
+/// The worker that the server runs as a child process.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct WorkerConfig {
+    pub enabled: bool,
+    pub process_functions: bool,
+    pub args: Vec<String>,
+}
+
+impl WorkerConfig {
+    pub fn is_enabled(&self) -> bool {
+        self.enabled || self.process_functions
+    }
 }
 
 /// Deduplication defaults for topics whose policies do not override them.
@@ -171,6 +186,7 @@ impl ServerConfig {
             network_gbps: None,
             traces: None,
             traces_warning: None,
+            worker: WorkerConfig::default(),
         }
     }
 

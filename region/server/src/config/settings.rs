@@ -20,6 +20,7 @@ mod server;
 mod tls;
 mod traces;
 mod value;
+mod worker;
 
 use super::traces::RawTracesConfig;
 use super::{ConfigError, ServerConfig, broker_conf, file, security_keys};
@@ -88,6 +89,7 @@ impl Setting {
         [server::ROWS, REGION_ROWS.as_slice(), auth::ROWS, encryption::ROWS, offload::ROWS]
             .into_iter()
             .chain(rest)
+            .chain([worker::ROWS])
             .flatten()
     }
 

@@ -1,7 +1,6 @@
 //! Extension point for the console under `/ui`, which the embedding binary provides.
 
 use super::Renderer;
-use crate::metrics::Encoding;
 use crate::node_handle::NodeHandle;
 use admin::{HttpRequest, Method};
 use axum::http::HeaderMap;
@@ -54,10 +53,13 @@ impl PageRequest {
         &self.request.body
     }
 
-    /// Sends a GET to this node's admin API on behalf of the same client.
+    /// Sends a GET to this node's admin API on behalf of the same client. The path may have a query.
     pub async fn get(&self, path: &str) -> Response {
-        let (path, query, body) = (path.to_owned(), String::new(), Bytes::new());
+        let mut original = axum::extract::Request::default();
+        *original.uri_mut() = path.parse().unwrap_or_default();
+        let (path, query) = path.split_once('?').unwrap_or((path, ""));
+        let (path, query, body) = (path.to_owned(), query.to_owned(), Bytes::new());
         let request = HttpRequest { method: Method::Get, path, query, body, ..self.request.clone() };
-        super::call_admin(&self.node, &self.renderer, request, Encoding::Identity).await
+        super::call_admin(&self.node, &self.renderer, request, &mut original).await
     }
 }

@@ -3,15 +3,56 @@
 //! **Tests**  A live scenario reads them with the official `opentelemetry-proto`.
 
 use crate::config::TracesConfig;
-use api::spans::{SpanKind, Spans};
+use api::spans::{SpanKind, Spans, truncated};
 use base::{NodeId, RegionName};
 use bytes::Bytes;
 use prost::Message;
+use serde::{Deserialize, Deserializer, de};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 const KIND_PRODUCER: i32 = 4;
 const KIND_CONSUMER: i32 = 5;
 const FLAG_SAMPLED: u32 = 1;
+const STATUS_ERROR: i32 = 2;
+
+/// Spans that are queued together.
+#[derive(Debug)]
+pub(super) enum SpanGroup {
+    Entry(Box<Spans>),
+    Function(Box<FunctionSpan>),
+}
+
+impl SpanGroup {
+    pub(super) fn count(&self) -> usize {
+        match self {
+            Self::Entry(entry) => entry.spans.len(),
+            Self::Function(_) => 1,
+        }
+    }
+}
+
+/// One invocation of a function, as a worker reports it.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct FunctionSpan {
+    #[serde(deserialize_with = "hexadecimal")]
+    trace_id: u128,
+    #[serde(deserialize_with = "hexadecimal")]
+    span_id: u64,
+    #[serde(deserialize_with = "hexadecimal")]
+    parent_span_id: u64,
+    function: String,
+    topic: String,
+    message_id: String,
+    start_us: u64,
+    end_us: u64,
+    error: Option<String>,
+}
+
+fn hexadecimal<'de, D: Deserializer<'de>, N: TryFrom<u128>>(input: D) -> Result<N, D::Error> {
+    let number = u128::from_str_radix(&String::deserialize(input)?, 16).map_err(de::Error::custom)?;
+    number.try_into().map_err(|_| de::Error::custom("a span ID has 16 hexadecimal digits"))
+}
 
 #[derive(Message)]
 struct ExportRequest {
@@ -70,8 +111,18 @@ struct Span {
     end_time_unix_nano: u64,
     #[prost(message, repeated, tag = "9")]
     attributes: Vec<KeyValue>,
+    #[prost(message, optional, tag = "15")]
+    status: Option<Status>,
     #[prost(fixed32, tag = "16")]
     flags: u32,
+}
+
+#[derive(Message)]
+struct Status {
+    #[prost(string, tag = "2")]
+    message: String,
+    #[prost(int32, tag = "3")]
+    code: i32,
 }
 
 #[derive(Clone, Message)]
@@ -127,9 +178,13 @@ pub(super) fn resource(config: &TracesConfig, region: &RegionName, node: NodeId)
 }
 
 /// The body of a request.
-pub(super) fn request(resource: &Resource, batch: Vec<Spans>) -> Bytes {
+pub(super) fn request(resource: &Resource, batch: Vec<SpanGroup>) -> Bytes {
+    let encoded = batch.into_iter().flat_map(|group| match group {
+        SpanGroup::Entry(entry) => spans(*entry).collect(),
+        SpanGroup::Function(span) => vec![function_span(*span)],
+    });
     let scope = Some(Scope { name: "meridian".to_owned(), version: VERSION.to_owned() });
-    let scope_spans = vec![ScopeSpans { scope, spans: batch.into_iter().flat_map(spans).collect() }];
+    let scope_spans = vec![ScopeSpans { scope, spans: encoded.collect() }];
     let resource_spans = vec![ResourceSpans { resource: Some(resource.clone()), scope_spans }];
     ExportRequest { resource_spans }.encode_to_vec().into()
 }
@@ -183,7 +238,31 @@ fn spans(Spans { step, topic, position, start_ms, duration, bytes, spans }: Span
             start_time_unix_nano: start,
             end_time_unix_nano: end,
             attributes: shared.iter().cloned().chain([text("messaging.message.id", id)]).collect(),
+            status: None,
             flags: FLAG_SAMPLED,
         }
     })
+}
+
+fn function_span(span: FunctionSpan) -> Span {
+    let error = span.error.filter(|error| !error.is_empty());
+    Span {
+        trace_id: span.trace_id.to_be_bytes().into(),
+        span_id: span.span_id.to_be_bytes().into(),
+        trace_state: String::new(),
+        parent_span_id: span.parent_span_id.to_be_bytes().into(),
+        name: format!("process {}", span.function),
+        kind: KIND_CONSUMER,
+        start_time_unix_nano: span.start_us.saturating_mul(1000),
+        end_time_unix_nano: span.end_us.saturating_mul(1000),
+        attributes: vec![
+            text("messaging.system", "pulsar"),
+            text("messaging.operation.name", "process"),
+            text("messaging.destination.name", span.topic),
+            text("messaging.message.id", span.message_id),
+            text("meridian.function", span.function),
+        ],
+        status: error.map(|error| Status { message: truncated(&error), code: STATUS_ERROR }),
+        flags: FLAG_SAMPLED,
+    }
 }

@@ -17,6 +17,7 @@ use cursors::OriginLookup;
 use link::LinkPhase;
 use parity::{Divergence, Lag, TopicLink};
 use std::collections::BTreeMap;
+use tenancy::FunctionTopic;
 
 /// The topic's links, including differences that do not show as replication lag.
 pub(crate) fn link_statuses(
@@ -79,6 +80,9 @@ fn find_divergence(
         return found(Divergence::BothKinds { region: own }, Lag::default());
     }
     if link.is_deleted_there {
+        if matches!(FunctionTopic::of(&log.name), Some(FunctionTopic::State(_))) {
+            return None; // Its function is deleted, and its ID is never used again.
+        }
         let needed = Some(needed_up_to(None, log, subs)).filter(|needed| !needed.is_zero())?;
         return found(Divergence::Deleted { deleted: remote, kept: own }, needed);
     }

@@ -116,6 +116,8 @@ const NO_EFFECT: &str = "namespace.migrated namespace.latency_stats_sample_rate 
     namespace.dispatcherPauseOnAckStatePersistentEnabled topic.dispatcherPauseOnAckStatePersistent \
     namespace.entryFilters topic.entryFilters namespace.allowed_topic_property_keys_for_metrics \
     namespace.scalableTopicAutoScalePolicy namespace.is_allow_auto_update_schema_with_replicator";
+/// Workers enforce these, not the broker.
+const FOR_WORKERS: &str = "tenant.maxFunctionCpuMillis tenant.maxFunctionMemoryBytes";
 const NO_POLICIES: &str = "namespace.properties namespace.deleted tenant.fields";
 
 fn store(broker: &mut TestBroker, place: &str, value: &Value) {
@@ -233,7 +235,8 @@ fn every_accepted_policy_has_a_test_and_a_row_in_the_docs() {
             "docs/reference/policy-effects.md has no row for {name}"
         );
     }
-    let places = shown.map(|(_, places)| places).chain([NO_EFFECT, NO_POLICIES]).flat_map(str::split_whitespace);
+    let places =
+        shown.map(|(_, places)| places).chain([NO_EFFECT, FOR_WORKERS, NO_POLICIES]).flat_map(str::split_whitespace);
     let known: Vec<&str> = places.map(|place| place.trim_end_matches("[]")).collect();
     let mut fields =
         [fields_of::<TenantInfo>("tenant"), fields_of::<Policies>("namespace"), fields_of::<TopicPolicies>("topic")]

@@ -57,6 +57,8 @@ impl Lookups {
     ) -> bool {
         let namespace = topic.namespace();
         match env.router.core.consumer_routing(namespace) {
+            // Workers read them in every region.
+            _ if tenancy::FunctionTopic::of(topic).is_some() => false,
             Routing::Local => Self::respond_with_registered_url(conn, request_id, namespace, env),
             Routing::Remote(primary) => {
                 let stays =

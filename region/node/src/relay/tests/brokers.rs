@@ -19,7 +19,14 @@ const AUTH_CHECK: Duration = Duration::from_secs(5);
 fn opened(client: AuthenticatedClient) -> (Pair, Broker, Vec<RemoteEvent>) {
     let standard = BrokerOptions::standard(RegionName::parse("east").unwrap(), RegionId(1));
     let options = BrokerOptions { auth_check: AUTH_CHECK, ..standard };
-    let providers = Providers { token: None, open_id: None, basic: None, tls: TlsAuth::Enabled, anonymous_role: None };
+    let providers = Providers {
+        token: None,
+        open_id: None,
+        basic: None,
+        tls: TlsAuth::Enabled,
+        anonymous_role: None,
+        internal: None,
+    };
     let authenticator = Authenticator::On(providers);
     let authorization = Authorization::Enforced { super_users: ["admin".to_owned()].into() };
     let mut context = BrokerContext::new(options, BrokerDefaults::standalone(), authenticator, authorization);

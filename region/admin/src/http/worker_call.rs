@@ -1,0 +1,41 @@
+//! Authorized requests for or from a worker, which the I/O layer completes.
+
+use auth::FunctionScope;
+
+/// What the I/O layer does with the request and its body.
+#[derive(Clone, Debug)]
+pub enum WorkerCall {
+    Relay(RelayedRequest),
+    /// `start` differs after each start of the worker, or is empty.
+    Poll {
+        worker: String,
+        start: String,
+    },
+    Reply {
+        request: u64,
+        status: u16,
+    },
+    Spans,
+}
+
+/// A request that a worker serves.
+#[derive(Clone, Debug)]
+pub struct RelayedRequest {
+    /// Whose share of the relay it uses: its tenant, or without one its route.
+    pub account: String,
+    /// `None`: any worker.
+    pub worker: Option<String>,
+    pub role: String,
+    pub scope: FunctionScope,
+}
+
+impl WorkerCall {
+    /// Whether the admin API needs no body for this path, which is then read only once the request is authorized.
+    pub fn defers_body(path: &str) -> bool {
+        let segments: Vec<&str> = path.split('/').filter(|segment| !segment.is_empty()).take(4).collect();
+        matches!(
+            segments[..],
+            ["admin", "v3", "functions" | "packages", _] | ["admin", "v2", "worker", "peers" | "reply" | "spans"]
+        )
+    }
+}

@@ -1,0 +1,111 @@
+//! The usage of functions, which workers report: one record for each namespace, beside those of the nodes.
+//!
+//! **Invariants**
+//! - I1  a report is added in one transaction, so that a worker can repeat a rejected one.
+
+use crate::handler::call::Call;
+use crate::handler::record::{TRIES_MAX, decode, meta_error, put_json};
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, no_content};
+use base::NamespaceName;
+use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use tenancy::keys;
+
+/// Below the metadata store's limit for one transaction.
+const ROWS_MAX: usize = 1_000;
+
+/// The stored counters. A node's record has none of them, and reads as zero.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct FunctionUsage {
+    #[serde(rename = "functionInvocations")]
+    invocations: u64,
+    #[serde(rename = "functionCpuMs")]
+    cpu_ms: u64,
+    #[serde(rename = "functionMemoryMibSeconds")]
+    memory_mib_seconds: u64,
+}
+
+impl FunctionUsage {
+    pub(super) fn fields(self) -> [(&'static str, u64); 3] {
+        [
+            ("functionInvocations", self.invocations),
+            ("functionCpuMs", self.cpu_ms),
+            ("functionMemoryMibSeconds", self.memory_mib_seconds),
+        ]
+    }
+
+    pub(super) fn include(&mut self, more: Self) {
+        // `Usage::decode` reads every field of a record as a signed number.
+        let sum = |one: u64, other| one.saturating_add(other).min(i64::MAX.cast_unsigned());
+        self.invocations = sum(self.invocations, more.invocations);
+        self.cpu_ms = sum(self.cpu_ms, more.cpu_ms);
+        self.memory_mib_seconds = sum(self.memory_mib_seconds, more.memory_mib_seconds);
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Row {
+    namespace: NamespaceName,
+    invocations: u64,
+    cpu_ms: u64,
+    memory_mib_seconds: u64,
+}
+
+/// One attempt to add a report: it reads each record, then writes them all.
+#[derive(Default)]
+struct Addition {
+    amounts: Vec<(String, FunctionUsage)>,
+    compare: Vec<Compare>,
+    writes: Vec<Write>,
+    tries: u32,
+}
+
+pub(crate) fn add(_context: &Context<'_>, call: Call) -> Next {
+    let rows: Vec<Row> = call.required("list of usage amounts")?;
+    if rows.len() > ROWS_MAX {
+        return Err(ApiError::bad_value(format!("a usage report has at most {ROWS_MAX} rows: split it")));
+    }
+    let mut amounts: BTreeMap<String, FunctionUsage> = BTreeMap::new();
+    for Row { namespace, invocations, cpu_ms, memory_mib_seconds } in rows {
+        let amount = FunctionUsage { invocations, cpu_ms, memory_mib_seconds };
+        amounts.entry(keys::function_usage_key(&namespace)).or_default().include(amount);
+    }
+    if amounts.is_empty() {
+        return Ok(Step::Reply(no_content()));
+    }
+    Addition { amounts: amounts.into_iter().collect(), ..Addition::default() }.read_next()
+}
+
+impl Addition {
+    fn read_next(mut self) -> Next {
+        let Some((key, mut sum)) = self.amounts.get(self.writes.len()).cloned() else { return self.commit() };
+        Step::meta(MetaRequest::Get { key: key.clone() }, move |_, response| {
+            self.compare.push(match response {
+                MetaResponse::Value(Some(found)) => {
+                    sum.include(decode(&found.value, &key)?);
+                    Compare::Version { key: key.clone(), version: found.version }
+                }
+                MetaResponse::Value(None) => Compare::Absent { key: key.clone() },
+                other => return Err(meta_error(&key, other)),
+            });
+            self.writes.push(put_json(key, &sum)?);
+            self.read_next()
+        })
+    }
+
+    /// I1.
+    fn commit(self) -> Next {
+        let Self { amounts, compare, writes, tries } = self;
+        Step::meta(MetaRequest::Txn { compare, writes }, move |_, response| match response {
+            MetaResponse::Committed { .. } => Ok(Step::Reply(no_content())),
+            MetaResponse::Conflict { .. } if tries < TRIES_MAX => {
+                Self { amounts, tries: tries + 1, ..Self::default() }.read_next()
+            }
+            other => Err(meta_error(keys::USAGE, other)),
+        })
+    }
+}

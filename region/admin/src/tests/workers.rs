@@ -1,0 +1,108 @@
+//! Tests of the routes for workers and functions, and of the tokens and topics that they create.
+
+use super::fixture::Fixture;
+use crate::Method::{self, Delete, Get, Post, Put};
+use base::TopicName;
+use serde_json::json;
+
+const VIEW: &str = "/admin/v2/worker/view";
+const CATALOG: &str = "acme/orders/__transaction_functions";
+const STATE: &str = "acme/orders/__transaction_functions_state_0123456789abcdef";
+
+fn create(fixture: &mut Fixture, topic: &str) -> u16 {
+    fixture.exec(Put, &format!("/admin/v2/worker/topics/{topic}"), "").status
+}
+
+fn status_with(fixture: &mut Fixture, token: &str, method: Method, path: &str) -> u16 {
+    let request =
+        crate::HttpRequest { authorization: Some(format!("Bearer {token}")), ..fixture.request(method, path, "") };
+    let id = fixture.send(request);
+    fixture.response_to(id).unwrap().status
+}
+
+#[test]
+fn a_relayed_request_needs_its_grant_and_carries_the_callers_scope() {
+    let (mut fixture, function) = (Fixture::seeded(), "/admin/v3/functions/acme/orders/f");
+    fixture.ok(Post, "/admin/v2/namespaces/acme/orders/permissions/dev", r#"["functions"]"#);
+    assert_eq!(fixture.rejected(Get, "/admin/v3/functions/acme/missing", "").0, 404);
+    assert_eq!(fixture.rejected(Get, "/admin/v2/worker/peers/a%2Fb/status", "").0, 400);
+    for (role, scope) in [("super", "Tenant"), ("boss", "Tenant"), ("dev", "Namespace")] {
+        fixture.set_role(Some(role));
+        let call = fixture.exec(Post, function, "").body;
+        assert!(call.contains(&format!(r#"account: "acme", worker: None, role: "{role}", scope: {scope}"#)), "{call}");
+    }
+    assert_eq!(fixture.rejected(Get, "/admin/v3/packages/function/acme/orders", "").0, 403);
+    fixture.authenticate_metrics();
+    assert_eq!(fixture.rejected(Get, "/metrics/functions?nodeOnly=true", "").0, 403);
+}
+
+#[test]
+fn the_view_has_the_namespaces_with_a_complete_catalog() {
+    let mut fixture = Fixture::seeded();
+    fixture.ok(Post, "/admin/v2/tenants/acme", r#"{"allowedClusters":["east"],"maxFunctionCpuMillis":500}"#);
+    assert_eq!(fixture.get(VIEW)["namespaces"], json!([]));
+    let topics = [CATALOG, CATALOG, "acme/orders/other", "acme/missing/__transaction_functions"];
+    assert_eq!(topics.map(|topic| create(&mut fixture, topic)), [204, 204, 412, 404]);
+    let view = fixture.get(VIEW);
+    assert_eq!(
+        view["namespaces"],
+        json!([{ "name": "acme/orders", "clusters": ["east"], "primary": null, "moving": false }])
+    );
+    assert_eq!(view["tenants"], json!({ "acme": { "cpuMillis": 500, "memoryBytes": null, "suspended": false } }));
+    fixture.ok(Put, "/admin/v2/namespaces/acme/orders/property/meridian.restore.functions/true", "");
+    assert_eq!(fixture.get(VIEW)["namespaces"], json!([]));
+}
+
+#[test]
+fn function_topics_ignore_message_policies_and_go_with_their_namespace() {
+    let (mut fixture, namespace) = (Fixture::seeded(), "/admin/v2/namespaces/acme/own");
+    fixture.ok(
+        Put,
+        namespace,
+        r#"{"message_ttl_in_seconds":1,"deduplicationEnabled":true,"max_producers_per_topic":1}"#,
+    );
+    for topic in [CATALOG, STATE].map(|topic| topic.replace("orders", "own")) {
+        assert_eq!(create(&mut fixture, &topic), 204);
+        let policies = fixture.broker.core().directory.effective(&TopicName::parse(&topic).unwrap()).unwrap();
+        assert_eq!((policies.storage.message_ttl_s, policies.limits.producers_per_topic), (None, None));
+        assert!(policies.storage.compaction_threshold_bytes.is_some() && !policies.deduplication_enabled);
+    }
+    for other in ["A", "z"].map(|name| format!("/admin/v2/persistent/acme/own/{name}")) {
+        fixture.ok(Put, &other, "");
+        assert_eq!(fixture.rejected(Delete, namespace, "").0, 409);
+        fixture.ok(Delete, &other, "");
+    }
+    fixture.ok(Delete, namespace, "");
+    assert_eq!(fixture.get(VIEW)["namespaces"], json!([]));
+}
+
+#[test]
+fn a_function_token_opens_its_state_and_no_administration_until_it_is_revoked() {
+    let mut fixture = Fixture::seeded();
+    assert_eq!([CATALOG, STATE].map(|topic| create(&mut fixture, topic)), [204; 2]);
+    let request = r#"{"function":"acme/orders/f","id":"0123456789abcdef","scope":"tenant"}"#;
+    assert_eq!(fixture.rejected(Post, "/admin/v2/worker/token", &request.replace("0123", "")).0, 412);
+    let response = fixture.ok(Post, "/admin/v2/worker/token", request).json();
+    let token = response["token"].as_str().unwrap();
+    let [state, catalog] = [STATE, CATALOG].map(|topic| format!("/admin/v2/persistent/{topic}/stats"));
+    let paths = [&state, &catalog, "/admin/v3/functions/acme/orders", VIEW];
+    assert_eq!(paths.map(|path| status_with(&mut fixture, token, Get, path)), [200, 403, 403, 401]);
+    let subject = tenancy::RevocationTarget::Subject("function:acme/orders/f".to_owned());
+    fixture.put(tenancy::keys::revoked_key(&subject), "{}".into());
+    assert_eq!(status_with(&mut fixture, token, Get, &state), 401);
+}
+
+#[test]
+fn concurrent_usage_reports_are_all_added() {
+    let mut fixture = Fixture::seeded();
+    let row = |namespace| json!({ "namespace": namespace, "invocations": 1, "cpuMs": 10, "memoryMibSeconds": 100 });
+    let report = json!(["acme/orders", "acme/gone", "acme/orders"].map(row)).to_string();
+    let posts = std::iter::repeat_n(("/admin/v2/worker/usage".to_owned(), report), 3);
+    assert_eq!(fixture.post_together(posts), [204; 3]);
+    let usage = fixture.get("/admin/v2/tenants/acme/usage");
+    assert_eq!(
+        [&usage["functionInvocations"], &usage["functionCpuMs"], &usage["functionMemoryMibSeconds"]],
+        [9, 90, 900]
+    );
+    assert!(fixture.ok(Get, "/admin/v2/tenants/acme/usage?format=csv", "").body.ends_with(",6,60,600\r\n"));
+}

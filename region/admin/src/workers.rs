@@ -1,0 +1,153 @@
+//! The endpoints that workers call, and the admission of requests that are relayed to them (docs/internals/worker.md).
+//!
+//! **Out of scope**  Bodies, and the queue of relayed requests (`server`).
+//!
+//! **Tests**  `tests/workers.rs`.
+
+use crate::handler::access::{Access, Target, is_allowed, is_operator};
+use crate::handler::call::Call;
+use crate::handler::commands::command;
+use crate::handler::record::require_namespace;
+use crate::handler::step::{Context, Next, Step};
+use crate::http::response::{ApiError, json, no_content};
+use crate::{HttpBody, HttpResponse, RelayedRequest, Scheme, WorkerCall};
+use api::admin_command::{AdminReply, FailureKind, TopicOp};
+use auth::{Authenticator, FunctionIdentity, FunctionScope, InternalIdentity};
+use base::NamespaceName;
+use context::BrokerContext;
+use context::primary::Routing;
+use serde::Deserialize;
+use serde_json::json;
+use std::collections::BTreeMap;
+use tenancy::{FunctionTopic, Operation};
+
+const TOKEN_LIFETIME_MS: u64 = 3_600_000;
+const WORKER_ID_BYTES_MAX: usize = 64;
+
+/// The status is for the audit log: the request is accepted, and its outcome is not known yet.
+fn accept(call: WorkerCall) -> Next {
+    Ok(Step::Reply(HttpResponse { status: 202, body: HttpBody::Worker(Box::new(call)), ..no_content() }))
+}
+
+pub(crate) fn relay(context: &Context<'_>, call: Call) -> Next {
+    if call.params.contains_key("namespace") {
+        require_namespace(context, &call.namespace()?)?;
+    }
+    let as_admin = Access::On(Operation::ListNamespaces, Target::Tenant);
+    let is_admin = is_operator(context, &call) || is_allowed(context, as_admin, &call);
+    accept(WorkerCall::Relay(RelayedRequest {
+        account: call.params.get("tenant").map_or(call.pattern, String::as_str).to_owned(),
+        worker: call.params.get("worker").map(|id| worker_id(id)).transpose()?,
+        role: call.identity.as_ref().map_or("", |identity| identity.caller().role()).to_owned(),
+        scope: if is_admin { FunctionScope::Tenant } else { FunctionScope::Namespace },
+    }))
+}
+
+fn worker_id(text: &str) -> Result<String, ApiError> {
+    let is_valid = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
+    if is_valid && (1..=WORKER_ID_BYTES_MAX).contains(&text.len()) {
+        return Ok(text.to_owned());
+    }
+    let reason =
+        format!("worker ID '{text:.80}' is invalid: use 1 to {WORKER_ID_BYTES_MAX} letters, digits, '.', '_' and '-'");
+    Err(ApiError::new(400, reason))
+}
+
+pub(crate) fn poll(_context: &Context<'_>, call: Call) -> Next {
+    let [worker, start] = ["worker", "start"].map(|name| call.query_param(name).unwrap_or_default());
+    accept(WorkerCall::Poll { worker: worker_id(worker)?, start: start.to_owned() })
+}
+
+pub(crate) fn reply(_context: &Context<'_>, call: Call) -> Next {
+    let [request, status] = ["request", "status"].map(|name| call.query_param(name).unwrap_or_default());
+    match (request.parse(), status.parse()) {
+        (Ok(request), Ok(status @ 200..600)) => accept(WorkerCall::Reply { request, status }),
+        _ => Err(ApiError::new(400, "a reply needs the query request=N&status=S, with a status from 200 to 599")),
+    }
+}
+
+pub(crate) fn spans(_context: &Context<'_>, _call: Call) -> Next {
+    accept(WorkerCall::Spans)
+}
+
+pub(crate) fn view(context: &Context<'_>, call: Call) -> Next {
+    let (core, directory) = (context.core, context.directory());
+    let (mut namespaces, mut tenants) = (Vec::new(), BTreeMap::new());
+    for name in directory.namespaces_with_functions() {
+        let Some((policies, tenant)) = directory.namespace(name).zip(directory.tenant(name.tenant())) else { continue };
+        namespaces.push(json!({
+            "name": name,
+            "clusters": policies.replication_clusters,
+            "primary": core.primary_record(name).and_then(|record| record.home.as_ref()),
+            "moving": matches!(core.consumer_routing(name), Routing::Switchover(..) | Routing::Unconfirmed),
+        }));
+        tenants.entry(name.tenant().as_str()).or_insert_with(|| {
+            let (cpu, memory) = (tenant.max_function_cpu_millis, tenant.max_function_memory_bytes);
+            json!({ "cpuMillis": cpu, "memoryBytes": memory, "suspended": tenant.is_suspended() })
+        });
+    }
+    Ok(Step::Reply(json(&json!({
+        "region": directory.cluster_name(),
+        "tracing": core.options.traces,
+        "nodes": node_urls(core, call.scheme),
+        "namespaces": namespaces,
+        "tenants": tenants,
+    }))))
+}
+
+fn node_urls(core: &BrokerContext, scheme: Scheme) -> Vec<&String> {
+    let pick = |http, https| if scheme == Scheme::Https { https } else { Some(http) };
+    let Some(view) = core.cluster.view() else {
+        return Vec::from_iter(pick(&core.options.http_url, core.options.https_url.as_ref()));
+    };
+    let nodes = view.live_nodes().filter_map(|node| view.node(node));
+    nodes.filter_map(|node| pick(&node.http_url, node.https_url.as_ref())).collect()
+}
+
+pub(crate) fn create_topic(context: &Context<'_>, call: Call) -> Next {
+    let topic = call.topic()?;
+    require_namespace(context, topic.namespace())?;
+    match FunctionTopic::of(&topic) {
+        None => {
+            let reason = format!("{topic} is not a system topic of functions: create it under /admin/v2/persistent");
+            return Err(ApiError::bad_value(reason));
+        }
+        Some(_) if context.directory().has_topic(&topic) => return Ok(Step::Reply(no_content())),
+        Some(FunctionTopic::State(_)) => crate::topics::check_limits(context, &topic, 1)?,
+        Some(FunctionTopic::Catalog | FunctionTopic::Code) => (),
+    }
+    let create = command(topic.clone(), TopicOp::Create { properties: BTreeMap::new() });
+    Step::commands(vec![create], move |_, mut replies| match replies.pop() {
+        Some(AdminReply::Failed(failure)) if failure.kind != FailureKind::AlreadyExists => Err(failure.into()),
+        _ => Step::reply_when(move |core| core.directory.has_topic(&topic), no_content()),
+    })
+    .map(Step::without_redirect)
+}
+
+#[derive(Deserialize)]
+struct TokenRequest {
+    function: String,
+    id: String,
+    scope: FunctionScope,
+}
+
+pub(crate) fn token(context: &Context<'_>, call: Call) -> Next {
+    let TokenRequest { function, id, scope } = call.required("token request")?;
+    let (namespace, name) = function.rsplit_once('/').unwrap_or_default();
+    if name.is_empty() || name.contains(char::is_control) || !FunctionTopic::is_id(&id) {
+        return Err(ApiError::bad_value(
+            "a token needs function as TENANT/NAMESPACE/NAME, and an id of 16 hexadecimal digits",
+        ));
+    }
+    let function = FunctionIdentity { namespace: NamespaceName::parse(namespace)?, name: name.to_owned(), id, scope };
+    let (now_ms, expires_ms) = (context.now.wall_ms, context.now.wall_ms + TOKEN_LIFETIME_MS);
+    let token = match &context.core.authenticator {
+        Authenticator::Off => None,
+        Authenticator::On(providers) => {
+            let reason = "this node started without the region's token secret: see its log, and restart it";
+            let key = providers.internal.as_ref().ok_or_else(|| ApiError::new(503, reason))?;
+            Some(key.issue(InternalIdentity::Function(function), now_ms, Some(expires_ms)))
+        }
+    };
+    Ok(Step::Reply(json(&json!({ "token": token, "expiresAt": expires_ms }))))
+}
