@@ -7,7 +7,6 @@
 use super::catalog::{Catalog, is_present, tier};
 use super::compacted::{self, CompactedReader};
 use super::cut::{Cut, LogSnapshot, Span};
-use super::groups;
 use super::manifest::{Contents, Log, Manifest, Schema, Segment, Subscription};
 use super::meter::{Meter, OnProgress};
 use super::names::BackupId;
@@ -19,6 +18,7 @@ use super::segment::SegmentBuilder;
 use super::settings::topic_of;
 use super::store::{Listing, ObjectStore};
 use super::transactions::await_outcomes;
+use super::{functions, groups};
 use crate::manifest::Summary;
 use crate::options::CreateOptions;
 use crate::options::{RegionOptions, Repository};
@@ -226,12 +226,12 @@ impl BackupJob<'_> {
             ));
         }
         let begun_ms = clock::wall_ms();
-        let mut first = self.snapshots(self.logs().await?).await?;
+        let mut first = self.snapshots(self.logs().await?.0).await?;
         // Before the ends of the logs, so that the backup has whatever a group wrote for the records that it has passed.
         let commits = groups::read(&self.region, first.keys().collect()).await?;
         let created: BTreeMap<_, _> = first.iter().map(|(name, log)| (name.clone(), log.created_ms)).collect();
         // Listed before the settings are read, so that each log has its topic in them.
-        let mut names = self.logs().await?;
+        let (mut names, mut notes) = self.logs().await?;
         let (settings, file) = self.region.settings(self.options.tenant.as_ref().map(|tenant| vec![tenant])).await?;
         if let Some(tenant) = self.options.tenant.as_ref().filter(|tenant| !settings.tenants.contains_key(tenant)) {
             return Err(Failure::refused(format!("Tenant does not exist: {tenant}")));
@@ -240,7 +240,7 @@ impl BackupJob<'_> {
         let mut second = self.snapshots(names).await?;
         let cut_ms = clock::wall_ms();
 
-        let mut notes = Box::pin(await_outcomes(&self.region, &mut second)).await.map_err(unreadable)?;
+        notes.extend(Box::pin(await_outcomes(&self.region, &mut second)).await.map_err(unreadable)?);
         notes.extend(self.options.without.iter().map(|part| format!("of {part} only the settings are kept")));
         if second.values().any(|snapshot| !snapshot.has_all_acks) {
             notes.push(
@@ -275,10 +275,16 @@ impl BackupJob<'_> {
         Ok((Manifest { id, region, tenant, begun_ms, cut_ms, notes, contents }, trimmed_early))
     }
 
-    async fn logs(&self) -> Result<Vec<TopicName>, Failure> {
+    /// Also returns notes on logs that the caller may not read.
+    async fn logs(&self) -> Result<(Vec<TopicName>, Vec<String>), Failure> {
         let mut names = self.region.logs(self.options.tenant.as_ref()).await?;
         names.retain(|name| !self.options.without.iter().any(|part| part.covers(name)));
-        Ok(names)
+        let mut notes = Vec::new();
+        if self.region.denies_functions(&names).await? {
+            notes = functions::notes(&names, "only a super user can back them up");
+            names.retain(|name| !functions::is_function_topic(name));
+        }
+        Ok((names, notes))
     }
 
     async fn snapshots(&self, names: Vec<TopicName>) -> Result<BTreeMap<TopicName, LogSnapshot>, Failure> {

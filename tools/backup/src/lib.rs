@@ -15,6 +15,7 @@ mod catalog;
 mod compacted;
 mod create;
 mod cut;
+mod functions;
 mod groups;
 mod maintenance;
 mod manifest;

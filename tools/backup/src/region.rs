@@ -87,7 +87,7 @@ impl Region {
         Ok(self.api.find(&encryption_of(tenant)).await?["state"].as_str().is_some_and(|state| state != "off"))
     }
 
-    /// The non-partitioned persistent topics and the partitions, of one tenant or of all.
+    /// The non-partitioned persistent topics and the partitions, with those of functions, of one tenant or of all.
     pub(super) async fn logs(&self, tenant: Option<&TenantName>) -> Result<Vec<TopicName>, Failure> {
         let tenants = match tenant {
             Some(tenant) => vec![tenant.clone()],
@@ -96,9 +96,19 @@ impl Region {
         let paths = tenants.iter().map(|tenant| format!("/admin/v2/namespaces/{}", encode(tenant.as_str())));
         let namespaces: Vec<NamespaceName> = self.list(paths.collect()).await?;
         let path = |name: &NamespaceName| {
-            format!("/admin/v2/persistent/{}/{}", encode(name.tenant().as_str()), encode(name.local()))
+            let (tenant, local) = (encode(name.tenant().as_str()), encode(name.local()));
+            format!("/admin/v2/persistent/{tenant}/{local}?includeSystemTopic=true")
         };
-        self.list(namespaces.iter().filter(|name| name.to_string() != "pulsar/system").map(path).collect()).await
+        let mut logs: Vec<TopicName> =
+            self.list(namespaces.iter().filter(|name| name.to_string() != "pulsar/system").map(path).collect()).await?;
+        logs.retain(|topic| !topic.is_system() || crate::functions::is_function_topic(topic));
+        Ok(logs)
+    }
+
+    /// Whether these include topics of functions, and the caller is no super user.
+    pub(super) async fn denies_functions(&self, topics: impl IntoIterator<Item = &TopicName>) -> Result<bool, Failure> {
+        Ok(topics.into_iter().any(crate::functions::is_function_topic)
+            && matches!(self.api.request("GET", "/admin/v2/tenants", None).await?.status, 401 | 403))
     }
 
     async fn list<T: DeserializeOwned>(&self, paths: Vec<String>) -> Result<Vec<T>, Failure> {

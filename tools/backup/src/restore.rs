@@ -29,7 +29,7 @@ use super::manifest::{Contents, Schema};
 use super::meter::{Meter, OnProgress};
 use super::region::{REQUESTS_MAX, Region, in_topic, with_retry};
 use super::settings::Settings;
-use super::{first_lines, maintenance, note};
+use super::{first_lines, functions, maintenance, note};
 use crate::manifest::Size;
 use crate::options::{Existing, RestoreOptions};
 use crate::options::{RegionOptions, Repository};
@@ -91,6 +91,9 @@ pub async fn restore(
     let found = existing_settings(&region, &mut image).await?;
     let known = region.api.clusters().await?;
     image.adapt_to_region(&region.name, &strings(&known).collect(), &found);
+    if region.denies_functions(image.contents.logs.keys()).await? {
+        image.notes.extend(functions::leave_out(&mut image.contents.logs, "only a super user can restore them"));
+    }
     image.notes.iter().for_each(|text| note(text));
     let Image { contents, flags, .. } = image;
     let restoring = Restorer { meter: Meter::new(on_progress), region, catalog, contents };
@@ -177,12 +180,17 @@ impl Restorer<'_> {
             with_retry(async || crate::registries::restore(&self.region, &self.contents.registries, false).await)
                 .await?;
             let versions = self.versions(schemas::register).await?;
-            let fills = stream::iter(&self.contents.logs).map(async |(topic, log)| {
-                let versions = versions.get(&topic.partitioned());
-                // I2
-                with_retry(async || fill::log(self, topic, log, versions).await).await.map_err(in_topic(topic))
-            });
-            sent = fills.buffer_unordered(self.region.jobs).try_fold(0, async |sum, sent| Ok(sum + sent)).await?;
+            // Catalogs come last: a function must find its code, its state and its subscriptions.
+            for catalogs in [false, true] {
+                let logs = self.contents.logs.iter().filter(|(topic, _)| functions::is_catalog(topic) == catalogs);
+                let fills = stream::iter(logs).map(async |(topic, log)| {
+                    let versions = versions.get(&topic.partitioned());
+                    // I2
+                    with_retry(async || fill::log(self, topic, log, versions).await).await.map_err(in_topic(topic))
+                });
+                sent =
+                    fills.buffer_unordered(self.region.jobs).try_fold(sent, async |sum, sent| Ok(sum + sent)).await?;
+            }
             self.set(claim.marked(wanted, Stage::Filled)).await?;
         }
         self.set(claim.topics_first(wanted)).await?;

@@ -33,6 +33,8 @@ pub(super) struct Claim {
     groups: BTreeSet<String>,
     tenants: BTreeSet<TenantName>,
     namespaces: BTreeSet<NamespaceName>,
+    /// The namespaces whose functions are restored.
+    with_functions: BTreeSet<NamespaceName>,
 }
 
 impl Claim {
@@ -84,6 +86,7 @@ impl Claim {
             found.tenants.get(name).is_none_or(is_started)
                 && found.namespaces.keys().filter(|one| one.tenant() == *name).all(is_own)
         };
+        let of_functions = of_logs.iter().filter(|topic| crate::functions::is_function_topic(topic));
         let claim = Self {
             stage,
             flags: flags.to_owned(),
@@ -96,6 +99,7 @@ impl Claim {
                 .collect(),
             tenants: wanted.settings.tenants.iter().filter(is_own_tenant).map(|(name, _)| name.clone()).collect(),
             namespaces: wanted.settings.namespaces.keys().filter(|name| is_own(name)).cloned().collect(),
+            with_functions: of_functions.map(|topic| topic.namespace().clone()).collect(),
         };
         if conflicts.is_empty() { Ok(claim) } else { Err(conflicts) }
     }
@@ -128,7 +132,10 @@ impl Claim {
                 Stage::Filling => Some(format!("filling {role} {}", self.flags)),
                 Stage::Filled => Some(format!("filled {role} {}", self.flags)),
             };
-            let properties = keys(json!({ MARK: mark }));
+            let mut properties = keys(json!({ MARK: mark }));
+            if self.with_functions.contains(name) {
+                properties.insert(tenancy::RESTORING_FUNCTIONS.to_owned(), json!(mark.map(|_| "true")));
+            }
             marked
                 .namespaces
                 .insert(name.clone(), Namespace { bundles: namespace.bundles, properties, ..Namespace::default() });

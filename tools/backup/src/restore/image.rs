@@ -66,6 +66,9 @@ impl Image {
             let count = settings.tenants.len();
             return Err(Failure::usage(format!("--into takes one tenant, and these are {count}: add --tenant")));
         }
+        if !settings.tenants.contains_key(tenant) {
+            self.notes.extend(crate::functions::leave_out(logs, "they would use the original tenant's topics"));
+        }
         let namespace = |name: &NamespaceName| NamespaceName::new(tenant.as_str(), name.local());
         let topic = |name: &TopicName| {
             TopicName::parse(&format!("{}://{}/{}", name.domain().as_str(), namespace(name.namespace())?, name.local()))
@@ -103,7 +106,9 @@ impl Image {
                 *regions = json!(strings(regions).map(here).collect::<BTreeSet<_>>());
             }
         }
-        settings.namespaces.values_mut().for_each(|namespace| drop(namespace.properties.remove(MARK)));
+        for namespace in settings.namespaces.values_mut() {
+            namespace.properties.retain(|name, _| name != MARK && name != tenancy::RESTORING_FUNCTIONS);
+        }
         if was_replicated && !self.replicates {
             self.notes
                 .push("what was replicated stays in this region: --replicate sends it to the others too".to_owned());
