@@ -19,7 +19,7 @@ import org.apache.pulsar.common.io.SinkConfig;
 import org.apache.pulsar.common.io.SourceConfig;
 import org.apache.pulsar.common.policies.data.AuthAction;
 
-/** What Meridian does not have: each method, with arguments that the client accepts, must fail with the broker's 501. */
+/** What a server without a worker lacks: each method, with arguments that the client accepts, must fail with the broker's 501. */
 final class AbsentLeg extends Leg {
     private static final String NAMESPACE = "tour-namespace";
     private static final String NAME = "tour-name";
@@ -31,6 +31,8 @@ final class AbsentLeg extends Leg {
 
     @Override
     void walk() {
+        // Functions and packages of a missing namespace get 404.
+        stop(Calls.ASIDE, () -> namespaces.createNamespace(TENANT + "/" + NAMESPACE, 1));
         for (Object api : List.of(admin.functions(), admin.sinks(), admin.sources(), admin.packages(), admin.worker(),
             admin.scalableTopics(), admin.proxyStats(), admin.metadataMigration())) {
             var type = api.getClass().getInterfaces()[0];
@@ -43,6 +45,7 @@ final class AbsentLeg extends Leg {
                 stop("absent-" + type.getSimpleName(), () -> methods.forEach(method -> refused(api, method)));
             }
         }
+        stop(Calls.ASIDE, () -> namespaces.deleteNamespace(TENANT + "/" + NAMESPACE));
     }
 
     private void refused(Object api, Method method) {
