@@ -3,6 +3,7 @@
 pub(crate) mod format;
 mod listeners;
 mod records;
+mod supervisor;
 
 use crate::audit::{AuditLog, AuditThread};
 use crate::boot_error::{BootError, io_error};
@@ -28,7 +29,6 @@ use crate::tiered::{self, StoreThreads};
 use crate::urls::Urls;
 use crate::watch::{ResponseQueue, feed_snapshot, watch};
 use crate::workers::hub::Hub;
-use crate::workers::supervisor::{self, Supervisor};
 use crate::{cluster, geo, spans, stop, task};
 use admin::{AdminApi, AdminOptions};
 use auth::{Authenticator, InternalKey};
@@ -49,6 +49,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
+use supervisor::Supervisor;
 use tenancy::BrokerDefaults;
 use tokio::runtime::{Builder, Handle, Runtime};
 

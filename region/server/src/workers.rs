@@ -1,10 +1,9 @@
 //! The node's side of its cooperation with `meridian-worker` (docs/internals/worker.md).
 //!
-//! **Out of scope**  Authorization (`admin`), HTTP (`http::worker_calls`).
+//! **Out of scope**  Authorization (`admin`), HTTP (`http::worker_calls`), the child process (`boot::supervisor`).
 
 pub(crate) mod bodies;
 pub(crate) mod hub;
-pub(crate) mod supervisor;
 
 use axum::http::StatusCode;
 
