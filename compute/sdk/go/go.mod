@@ -1,0 +1,3 @@
+module meridian/function
+
+go 1.24
