@@ -16,6 +16,7 @@ mod convention_tests;
 mod doctor;
 mod explain;
 mod finding;
+mod functions_cmd;
 mod geo;
 mod get;
 mod identity;
@@ -65,6 +66,8 @@ enum Command {
     Consume(consume::ConsumeArgs),
     /// Print the latest value of a key
     Get(get::GetArgs),
+    /// Create, build and test a function on this machine
+    Functions(functions_cmd::FunctionsArgs),
     /// Back up a region or a tenant to a directory or an S3 bucket; list, verify and prune backups
     Backup(Box<backup_cmd::BackupArgs>),
     /// Restore a backup, or the history that a lost region has offloaded
@@ -126,6 +129,7 @@ fn main() -> ExitCode {
         Command::Produce(args) => produce::run(&args),
         Command::Consume(args) => consume::run(&args),
         Command::Get(args) => get::run(&args),
+        Command::Functions(args) => functions_cmd::run(&args),
         Command::Backup(args) => backup_cmd::run(&args),
         Command::Restore(args) => backup_cmd::restore(&args),
         Command::Bench(args) => bench::run(args),

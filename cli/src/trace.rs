@@ -1,22 +1,26 @@
 //! `meridian trace`: a message's origin, its replicas, and its delivery state in each subscription.
 //!
-//! Queries one region, then the other regions that have the message.
+//! Queries one region, then the other regions that have the message. `lineage` follows it through functions.
 //!
 //! **Out of scope**  Id formats (`id`), text output (`render`), OpenTelemetry spans (`server`).
 
+mod lineage;
 mod render;
+mod search;
 
 use crate::finding::{one_line, print_json};
 use api::insight::ReplicationStatus;
-use base::{Position, TopicName};
+use base::TopicName;
 use client::access::Security;
 use client::http::encode;
 use client::message_id::MessageId;
-use client::node::{NodeClient, parse_topic, read, topic_path};
+use client::node::{NodeClient, parse_topic, read};
 use client::runtime::block_on;
 use exit::Failure;
 use futures_util::future::join_all;
+use lineage::Lineage;
 use render::RegionTrace;
+use search::Message;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use term::flags::RegionArgs;
@@ -53,21 +57,21 @@ type RemoteTraces = BTreeMap<String, Result<RegionTrace, String>>;
 
 /// Runs the command.
 pub(crate) fn run(args: &TraceArgs) -> Result<(), Failure> {
-    let (here, others) = block_on(follow(args)).map_err(|failure| failure.map_reason(one_line))?;
+    let (here, others, lineage) = block_on(follow(args)).map_err(|failure| failure.map_reason(one_line))?;
     if !args.output.is_json() {
-        return term::output(
-            &render::lines(&here, &others).iter().map(|line| one_line(line)).collect::<Vec<_>>().join("\n"),
-        );
+        let lines = render::lines(&here, &others).into_iter().chain(lineage.lines());
+        return term::output(&lines.map(|line| one_line(&line)).collect::<Vec<_>>().join("\n"));
     }
     let mut all = json!(here);
     let to_json = |to_json: &Result<RegionTrace, String>| {
         to_json.as_ref().map_or_else(|reason| json!({ "error": reason }), |to_json| json!(to_json))
     };
     all["elsewhere"] = others.iter().map(|(region, result)| (region.clone(), to_json(result))).collect();
+    lineage.add_to(&mut all);
     print_json(&all)
 }
 
-async fn follow(args: &TraceArgs) -> Result<(RegionTrace, RemoteTraces), Failure> {
+async fn follow(args: &TraceArgs) -> Result<(RegionTrace, RemoteTraces, Lineage), Failure> {
     let id = MessageId::parse(&args.id).map_err(Failure::usage)?;
     let named = args.topic.as_ref().or(args.of.as_ref()).map(|topic| parse_topic(topic)).transpose()?;
     let node = args.region.node()?;
@@ -76,7 +80,8 @@ async fn follow(args: &TraceArgs) -> Result<(RegionTrace, RemoteTraces), Failure
         (Some(topic), _) => topic,
         (None, _) => owner(&node, id).await?,
     };
-    let response = node.request(&path(&topic, id.position, id.index)).await?;
+    let message = Message { topic: topic.clone(), position: id.position, index: id.index };
+    let response = node.request(&message.path()).await?;
     if response.status == 405 && topic.is_persistent() {
         let reason = format!(
             "{topic} has partitions, and the id names none: write LEDGER:ENTRY:PARTITION, or name the partition"
@@ -90,17 +95,13 @@ async fn follow(args: &TraceArgs) -> Result<(RegionTrace, RemoteTraces), Failure
         !args.local
             && matches!(state, ReplicationStatus::Origin | ReplicationStatus::Confirmed | ReplicationStatus::Unknown)
     };
-    let (node, path) = (&node, &path(&topic, name, id.index));
+    let (node, path) = (&node, &Message { position: name, ..message.clone() }.path());
     let queries = here.journey.regions.iter().filter(|(_, state)| may_have(state)).map(|(region, _)| async move {
         (region.clone(), query_region(node, region, path).await.map_err(|failure| failure.to_string()))
     });
     let others = join_all(queries).await.into_iter().collect();
-    Ok((here, others))
-}
-
-fn path(topic: &TopicName, position: Position, index: Option<u32>) -> String {
-    let query = index.map(|index| format!("?index={index}")).unwrap_or_default();
-    format!("/admin/v2/meridian/message/{}/{}/{}{query}", topic_path(topic), position.ledger, position.entry)
+    let lineage = Box::pin(Lineage::of(node, &message, &here.journey)).await;
+    Ok((here, others, lineage))
 }
 
 async fn owner(node: &NodeClient, id: MessageId) -> Result<TopicName, Failure> {

@@ -31,6 +31,7 @@ pub(super) async fn perform(
     }
     let response = match action {
         Action::Unsupported(reason) => return Err(Failure::with_code(64, reason)),
+        Action::Worker(action) => return super::functions::perform(api, action, &request, form).await,
         Action::Export => return manifest::export(api, &request, form).await,
         Action::Apply => return manifest::apply(api, &request, form).await,
         Action::Peek => return messages::peek(api, &request, form).await,

@@ -22,12 +22,13 @@ pub(crate) fn completions(program: Command, shell: clap_complete::Shell) -> Resu
 }
 
 fn command(verb: &'static Verb) -> Command {
+    let format = Arg::new("output").long("output").short('o').value_parser(["table", "json", "yaml"]);
     Command::new(first(&verb.names))
         .visible_aliases(verb.names.split('|').skip(1))
         .about(&verb.help)
         .args(verb.fields.iter().map(flag))
         .args(["context", "admin-url"].map(|name| Arg::new(name).long(name)))
-        .arg(Arg::new("output").long("output").short('o').value_parser(["table", "json", "yaml"]))
+        .args(verb.field("--output").is_none().then_some(format))
         .arg(Arg::new("json").long("json").action(ArgAction::SetTrue))
         .args(verb.arguments().map(Arg::new))
 }

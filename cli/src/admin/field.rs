@@ -111,6 +111,8 @@ impl Field {
             Kind::List | Kind::Choices(_) => " A,B",
             Kind::Pair => " KEY=VALUE",
             Kind::Pairs => " KEY=VALUE,…",
+            Kind::Json => " JSON",
+            Kind::Bool => " BOOL",
             Kind::File => " FILE",
             Kind::Number | Kind::Fraction => " N",
             Kind::Numbers => " N,M",

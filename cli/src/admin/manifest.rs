@@ -3,7 +3,7 @@
 use crate::admin::show;
 use crate::admin::show::OutputFormat;
 use client::admin::api::{Api, entries, strings};
-use client::admin::manifest::{self, Outcome, Step, plan_steps};
+use client::admin::manifest::{self, Outcome, Step, plan_with_pipelines};
 use client::admin::request::Request;
 use exit::Failure;
 use serde_json::{Value, json};
@@ -24,7 +24,8 @@ pub(super) async fn apply(api: &Api, request: &Request, form: OutputFormat) -> R
     let file =
         request.local["file"].as_str().ok_or_else(|| Failure::usage("name the file: meridian admin apply FILE"))?;
     let wanted = manifest::load(file)?;
-    let mut steps = plan_steps(api, file, &wanted).await?;
+    let plan = || plan_with_pipelines(api, file, &wanted, request.is("prune"));
+    let mut steps = plan().await?;
     let diff = |steps: &[Step]| steps.iter().map(Step::to_string).collect::<Vec<_>>();
     let (shown, will_apply) = (diff(&steps), !request.is("dry") && !steps.is_empty());
     if form == OutputFormat::Table {
@@ -35,7 +36,7 @@ pub(super) async fn apply(api: &Api, request: &Request, form: OutputFormat) -> R
             term::error_line(&term::escape_controls(&shown.join("\n")));
         }
         term::confirm("Make these changes?", "--yes or --dry-run")?;
-        steps = plan_steps(api, file, &wanted).await?;
+        steps = plan().await?;
         if diff(&steps) != shown {
             return Err(Failure::refused(
                 "another client has changed the region meanwhile: apply again. Nothing was changed",

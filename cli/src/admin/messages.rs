@@ -123,7 +123,7 @@ fn print(messages: &[Message], form: OutputFormat) -> Result<(), Failure> {
 }
 
 /// Text as it is, anything else as a hex dump.
-fn readable(payload: &[u8]) -> String {
+pub(super) fn readable(payload: &[u8]) -> String {
     let line = |(row, bytes): (usize, &[u8])| {
         let hex: String = bytes.iter().map(|byte| format!("{byte:02x} ")).collect();
         let letters: String =

@@ -7,6 +7,7 @@ mod actions;
 mod command_line;
 mod completions;
 mod field;
+mod functions;
 mod help;
 mod kafka_groups;
 mod listings;
@@ -44,6 +45,11 @@ pub(crate) fn find_command(word: &str) -> Option<String> {
     [word.to_owned(), format!("{word}s")].into_iter().find(|word| all.iter().any(|names| verbs::is_among(names, word)))
 }
 
+pub(crate) fn has_verb(noun: &str, word: &str) -> bool {
+    let nouns = verbs::NOUNS.iter().filter(|own| verbs::is_among(own.names, noun));
+    nouns.flat_map(|noun| (noun.verbs)()).any(|verb| verbs::is_among(&verb.names, word))
+}
+
 /// Runs one command.
 pub(crate) fn run(args: AdminArgs) -> Result<(), Failure> {
     CommandLine::of(args).and_then(execute).map_err(|failure| failure.map_reason(term::escape_controls))
@@ -54,6 +60,10 @@ fn execute(CommandLine { common, format, invocation }: CommandLine) -> Result<()
         Invocation::Help(page) => return term::output(&page),
         Invocation::Run { noun, verb, words } => (noun, verb, words),
     };
+    // Before parsing, since the tables omit the flags of such verbs.
+    if let verbs::Action::Unsupported(reason) = verb.action {
+        return Err(Failure::with_code(64, reason));
+    }
     let usage_error = |what| Failure::usage(format!("{what}\nusage: {}", help::usage(noun, &verb)));
     let request = request::read(&verb, &words, clock::wall_ms()).map_err(usage_error)?;
     let mut access =

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. Per second: publish-messages, publish-bytes, dispatch-messages, dispatch-bytes, \
      replication-messages, replication-bytes, producer-messages, producer-bytes, lookups, connects, admin-requests. \
      Maximums: burst (seconds), topics, producers, consumers, connections, stored-bytes, message-size, \
-     subscriptions-per-topic, unacked. Share among tenants: weight. Shared with the other regions: regions=all";
+     subscriptions-per-topic, unacked, function-cpu (cores), function-memory. Share among tenants: weight. Shared with the other regions: regions=all";
 
 /// Quota name, record field, nested field for a rate, and value type.
 const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
@@ -39,6 +39,8 @@ const QUOTAS: &[(&str, &str, Option<&str>, Kind)] = &[
     ("message-size", "maxMessageSize", None, Kind::Bytes),
     ("subscriptions-per-topic", "maxSubscriptionsPerTopic", None, Kind::Number),
     ("unacked", "maxUnackedMessagesPerSubscription", None, Kind::Number),
+    ("function-cpu", "maxFunctionCpuMillis", None, Kind::Fraction),
+    ("function-memory", "maxFunctionMemoryBytes", None, Kind::Bytes),
     ("weight", "shareWeight", None, Kind::Number),
     ("regions", "quotasOverAllRegions", None, Kind::Choice("all=true own=false")),
 ];
@@ -120,7 +122,12 @@ fn set_quotas(record: &mut Value, words: &Value) -> Result<(), String> {
         let value = if text.eq_ignore_ascii_case("none") {
             Value::Null
         } else {
-            value::read(*kind, text, 0).map_err(invalid)?
+            let value = value::read(*kind, text, 0).map_err(invalid)?;
+            // Cores are stored in thousandths.
+            value
+                .as_f64()
+                .filter(|_| *kind == Kind::Fraction)
+                .map_or(value, |cores| json!((cores * 1000.0).round() as i64))
         };
         // For the other quotas the server treats 0 as unlimited, the opposite of what the user would expect.
         let is_count = ["maxTopics", "maxProducers", "maxConsumers", "maxConnections"].contains(name);
@@ -156,6 +163,8 @@ mod tests {
         set_quotas(&mut record, &json!({ "Publish-Bytes": "2M", "topics": "NONE", "producers": "0" })).unwrap();
         let rate = json!({ "publishThrottlingRateInMsg": 5, "publishThrottlingRateInByte": 2 << 20 });
         assert_eq!(record, json!({ "publishRate": rate, "maxTopics": null, "maxProducers": 0 }));
+        set_quotas(&mut record, &json!({ "function-cpu": "0.25" })).unwrap();
+        assert_eq!(record["maxFunctionCpuMillis"], 250);
     }
 
     #[test]

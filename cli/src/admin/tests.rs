@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 fn line(text: &str) -> Result<CommandLine, String> {
-    let args = AdminArgs { words: text.split(' ').map(str::to_owned).collect(), ..AdminArgs::default() };
+    let args =
+        AdminArgs { words: text.split(' ').map(|word| word.replace('\'', "")).collect(), ..AdminArgs::default() };
     CommandLine::of(args).map_err(|failure| failure.to_string())
 }
 
@@ -28,7 +29,8 @@ fn every_verb_has_its_own_names_and_flags_and_its_help_has_examples_that_parse()
         for verb in &verbs {
             let page = help::of_verb(noun, verb);
             assert!(verb.names.split('|').all(|name| names.insert(name)), "{page}");
-            let mut flags = BTreeSet::from(["-o", "-h"]);
+            let mut flags = BTreeSet::from(["-h"]);
+            assert!(verb.field("-o").is_none() || verb.prints.is_empty(), "{page}");
             for field in &verb.fields {
                 assert!(field.flags.split(' ').all(|flag| flags.insert(flag)) && !field.help.is_empty(), "{page}");
                 assert!(field.target != Target::Path || verb.path.contains(&format!("{{{}}}", field.key)), "{page}");
@@ -138,6 +140,13 @@ fn flags_choose_the_path_and_build_the_body() {
             Value::Null,
         ),
         ("transactions pending-ack-stats -t persistent://a/b/c -s s", "/pendingAckStats/a/b/c/s", Value::Null),
+        ("packages delete Function://a/b/c", "/packages/function/a/b/c/latest", Value::Null),
+        ("packages list-versions sink://a/b/c@1", "/packages/sink/a/b/c", Value::Null),
+        (
+            "functions create -o json --auto-ack False --ram 1K",
+            "/",
+            json!({ "output": "json", "autoAck": false, "resources": { "ram": 1024 } }),
+        ),
         ("schemas get a/b/c -v 2", "/schemas/a/b/c/schema/2", Value::Null),
     ] {
         let request = request(text).unwrap();
@@ -220,7 +229,10 @@ fn usage_errors_are_explained() {
         ("namespaces delete a/", "not TENANT/NAMESPACE"),
         ("namespaces unload a/b -d x:1", "needs --bundle"),
         ("resource-quotas get -n a/b", "--namespace and --bundle"),
-        ("functions list", "not built yet"),
+        ("sinks list", "not built yet"),
+        ("functions create --user-config [1]", "write a JSON object"),
+        ("packages delete a/b/c", "not a package name"),
+        ("packages delete function://a/b/c@", "not a package name"),
     ] {
         let error = request(line).unwrap_err();
         assert!(error.contains(part), "{line}: {error}");

@@ -10,6 +10,8 @@ use serde_json::Value;
 
 const COUNTERS: &str =
     "msgIn bytesIn msgOut bytesOut bytesReplicatedIn bytesReplicatedOut bytesEgress storedBytes offloadedBytes";
+/// Shown only if they are not zero.
+const FUNCTION_COUNTERS: [&str; 3] = ["functionInvocations", "functionCpuMs", "functionMemoryMibSeconds"];
 
 pub(super) async fn print(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {
     if request.is("csv") {
@@ -25,12 +27,17 @@ fn table(usage: &Value) -> Vec<String> {
         Value::Array(tenants) => tenants.iter().collect(),
         tenant => std::iter::once(tenant).chain(tenant["namespaces"].as_array().into_iter().flatten()).collect(),
     };
-    let counters = || COUNTERS.split(' ');
+    let is_used = |counter: &&str| rows.iter().any(|row| row[counter].as_u64() > Some(0));
+    let counters = || COUNTERS.split(' ').chain(FUNCTION_COUNTERS.into_iter().filter(is_used));
     let mut lines = vec![std::iter::once("name").chain(counters()).map(str::to_owned).collect::<Vec<_>>()];
-    for row in rows {
+    for row in &rows {
         let name = scalar(row.get("namespace").unwrap_or_else(|| &row["tenant"]));
         let name = if row["deleted"] == true { format!("{name} (deleted)") } else { name };
-        lines.push(std::iter::once(name).chain(counters().map(|counter| scalar(&row[counter]))).collect());
+        lines.push(
+            std::iter::once(name)
+                .chain(counters().map(|counter| row.get(counter).map_or_else(|| "0".to_owned(), scalar)))
+                .collect(),
+        );
     }
     let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..lines[0].len()).map(width).collect();

@@ -27,6 +27,7 @@ macro_rules! verbs {
 
 mod encryption;
 pub(super) mod flags;
+mod functions;
 mod kafka_groups;
 mod namespaces;
 mod policies;
@@ -58,6 +59,9 @@ pub(super) const NOUNS: &[Noun] = &[
     noun("schemas", topics::schemas, "Message schemas of topics"),
     noun("transactions", transactions::all, "Open transactions and their coordinators"),
     noun("kafka-groups|groups", kafka_groups::all, "Groups of Kafka consumers, with their offsets and lag"),
+    noun("functions", functions::functions, "Functions that process messages, and their state"),
+    noun("packages", functions::packages, "Versioned code for functions"),
+    noun("functions-worker", functions::workers, "The workers that run functions"),
     noun("resourcegroups", region::resource_groups, "Rates that several namespaces share"),
     noun("resource-quotas", region::resource_quotas, "Expected load of bundles"),
     noun("ns-isolation-policy", region::isolation, "Which nodes serve which namespaces"),
@@ -82,7 +86,7 @@ fn grouped<const N: usize>(groups: [(&'static str, Vec<Verb>); N]) -> Vec<Verb> 
 }
 
 /// pulsar-admin nouns for features that Meridian does not have.
-pub(super) const UNSUPPORTED_NOUNS: &str = "functions|functions-worker|sinks|sink|sources|source|packages|proxy-stats";
+pub(super) const UNSUPPORTED_NOUNS: &str = "sinks|sink|sources|source|proxy-stats";
 
 /// One command.
 #[derive(Debug)]
@@ -112,6 +116,8 @@ pub(super) enum Permission {
     Client,
     Producer,
     Consumer,
+    Functions,
+    Packages,
     Admin,
     Super,
     /// Depends on the scope of the file.
@@ -155,6 +161,24 @@ pub(super) enum Action {
     ResetOffsets,
     Export,
     Apply,
+    Worker(WorkerAction),
+}
+
+/// What a command does with a request that a worker serves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum WorkerAction {
+    Send,
+    /// Sends it to the function that the flags name.
+    Call,
+    List,
+    Deploy,
+    Logs,
+    Trigger,
+    QueryState,
+    PutState,
+    Download,
+    UploadPackage,
+    DownloadPackage,
 }
 
 /// Whether `word` is one of `a|b`.

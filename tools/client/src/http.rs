@@ -2,7 +2,10 @@
 //!
 //! Requests never go through a proxy: `HTTP_PROXY` is usually set to reach the internet, not a region's nodes.
 
+mod form;
 mod warning;
+
+pub use form::Form;
 
 use crate::access::{Caller, Security, WebUrl};
 use crate::stream::explain_tls;
@@ -20,6 +23,10 @@ use std::time::Duration;
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
 /// Default response timeout.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(35);
+/// The largest file that is uploaded or downloaded.
+pub const TRANSFER_BYTES_MAX: usize = 128 << 20;
+/// Default response timeout of a transfer, during which a worker may compile a function.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(600);
 const REDIRECTS_MAX: usize = 5;
 /// Well below the time after which servers and load balancers close an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -84,7 +91,8 @@ pub struct HttpClient {
 #[derive(Clone, Copy)]
 struct RequestParts<'a> {
     method: &'a str,
-    body: &'a str,
+    content_type: &'a str,
+    body: &'a Bytes,
 }
 
 impl HttpClient {
@@ -122,8 +130,22 @@ impl HttpClient {
     /// # Errors
     /// Exit code 69 if no server is reachable or the response cannot be read.
     pub async fn send(&self, method: &str, path: &str, body: Option<&Value>) -> Result<HttpResponse, Failure> {
-        let body = body.map(Value::to_string).unwrap_or_default();
-        let parts = RequestParts { method, body: &body };
+        let body = body.map(Value::to_string).unwrap_or_default().into();
+        self.follow(path, RequestParts { method, content_type: "application/json", body: &body }).await
+    }
+
+    /// Like [`Self::send`], with the limits for uploading a form or downloading a file.
+    pub async fn transfer(&self, method: &str, path: &str, form: Option<&Form>) -> Result<HttpResponse, Failure> {
+        let client = Client::new(Config {
+            response_timeout: self.caller.timeout.unwrap_or(TRANSFER_TIMEOUT),
+            response_bytes_max: TRANSFER_BYTES_MAX,
+            ..self.client.config().clone()
+        });
+        let (content_type, body) = &form.map(Form::encode).unwrap_or_default();
+        Self { client, ..self.clone() }.follow(path, RequestParts { method, content_type, body }).await
+    }
+
+    async fn follow(&self, path: &str, parts: RequestParts<'_>) -> Result<HttpResponse, Failure> {
         let (mut url, mut path) = (self.url.clone(), path.to_owned());
         for _ in 0..REDIRECTS_MAX {
             let response = self.send_once(&url, &path, parts).await?;
@@ -148,14 +170,14 @@ impl HttpClient {
             }
             (url, path) = (next, rest.to_owned());
         }
-        Err(Failure::refused(format!("{method} {path}: more than {REDIRECTS_MAX} redirects")))
+        Err(Failure::refused(format!("{} {path}: more than {REDIRECTS_MAX} redirects", parts.method)))
     }
 
     async fn send_once(
         &self,
         url: &WebUrl,
         path: &str,
-        RequestParts { method, body }: RequestParts<'_>,
+        RequestParts { method, content_type, body }: RequestParts<'_>,
     ) -> Result<HttpResponse, Failure> {
         if let Err(error) = path.parse::<PathAndQuery>() {
             return Err(Failure::refused(format!("{method} {path}: {error}")));
@@ -170,9 +192,9 @@ impl HttpClient {
                 request = request.header(AUTHORIZATION, header);
             }
             if !body.is_empty() || matches!(method, "PUT" | "POST") {
-                request = request.header(CONTENT_TYPE, "application/json");
+                request = request.header(CONTENT_TYPE, content_type);
             }
-            let sent = match request.body(Bytes::copy_from_slice(body.as_bytes())) {
+            let sent = match request.body(body.clone()) {
                 Ok(request) => self.client.send(request).await,
                 Err(error) => {
                     last = unreachable(&error);

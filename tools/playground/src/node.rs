@@ -148,8 +148,9 @@ impl Node {
             std::env::current_exe().map_err(|error| Failure::io("cannot find the current executable", error))?;
         let log = std::fs::File::options().create(true).append(true).open(self.log());
         let log = log.map_err(|error| Failure::io(format!("cannot write {}", self.log().display()), error))?;
-        let mut command = Command::new(binary);
+        let mut command = Command::new(&binary);
         command.arg("server").arg("--config").arg(self.spec.dir.join("node.toml")).arg("--stop-with-stdin");
+        command.args(binary.with_file_name("meridian-worker").is_file().then_some("--worker"));
         // The playground's own settings must win over the user's environment.
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("MERIDIAN_")) {
             command.env_remove(name);

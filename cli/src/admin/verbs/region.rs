@@ -273,6 +273,7 @@ pub(in crate::admin) fn files() -> Vec<Verb> {
     let apply = [
         local("--file -f", "file", Text, "The file, if it is not given as the argument; - is standard input"),
         local("--dry-run", "dry", ON, "Show the changes and make none"),
+        local("--prune", "prune", ON, "Delete the steps that the file's pipelines no longer have, with their state"),
         YES,
     ];
     verbs! {

@@ -2,7 +2,7 @@
 
 use crate::admin::request::Request;
 use crate::clock;
-use crate::http::{HttpClient, HttpResponse};
+use crate::http::{Form, HttpClient, HttpResponse};
 use crate::notice::Notice;
 use exit::Failure;
 use serde_json::Value;
@@ -42,13 +42,15 @@ impl Api {
                 Err(failure) => failure.is_unreachable() && method == "GET",
             };
             if !is_transient || clock::now() >= until {
-                for warning in response.iter().flat_map(HttpResponse::warnings) {
-                    Notice::ServerWarning(&warning).emit();
-                }
-                return response;
+                return response.inspect(emit_warnings);
             }
             tokio::time::sleep(RETRY_DELAY).await;
         }
+    }
+
+    /// Like [`Self::request`] for an upload or a download, without retries.
+    pub async fn transfer(&self, method: &str, path: &str, form: Option<&Form>) -> Result<HttpResponse, Failure> {
+        Box::pin(self.http.transfer(method, path, form)).await.inspect(emit_warnings)
     }
 
     pub async fn send(&self, request: &Request) -> Result<Value, Failure> {
@@ -82,6 +84,10 @@ impl Api {
     pub async fn clusters(&self) -> Result<Value, Failure> {
         Ok(strings(&self.get("/admin/v2/clusters").await?).filter(|name| *name != "global").collect())
     }
+}
+
+fn emit_warnings(response: &HttpResponse) {
+    response.warnings().for_each(|warning| Notice::ServerWarning(&warning).emit());
 }
 
 pub fn ensure_success(response: HttpResponse) -> Result<HttpResponse, Failure> {

@@ -5,7 +5,8 @@
 //!
 //! **Invariants**
 //! - I1  nothing changes until the whole file is parsed and compared with the region: only [`execute`] writes.
-//! - I2  anything the file omits is unchanged; no step deletes a tenant, a namespace, a topic or a schema.
+//! - I2  anything the file omits is unchanged, except the pruned steps of a pipeline;
+//!   no step deletes a tenant, a namespace, a topic or a schema.
 //! - I3  applying a file again produces no steps.
 
 mod fetch;
@@ -21,12 +22,14 @@ mod tests;
 pub use steps::{Outcome, Step};
 
 use super::api::{Api, entries};
-use super::yaml;
+use super::pipeline::plan::{Change, Options};
+use super::{pipeline, yaml};
 use crate::admin::request::Request;
 use crate::http::encode;
 use exit::Failure;
 use serde_json::json;
 use serde_json::{Map, Value};
+use std::path::Path;
 use std::time::Duration;
 
 /// The backoff for a lagging node doubles up to this: five seconds in total.
@@ -55,15 +58,28 @@ pub async fn export(api: &Api, scope: &Value) -> Result<Value, Failure> {
 /// # Errors
 /// If the file cannot be read, or with its first validation errors.
 pub fn load(file: &str) -> Result<Value, Failure> {
+    read(&layout::FILE, file)
+}
+
+/// Like [`load`], for the settings of one function.
+pub fn load_function(file: &str) -> Result<Value, Failure> {
+    read(&layout::FUNCTION, file)
+}
+
+fn read(shape: &'static shape::Shape, file: &str) -> Result<Value, Failure> {
     let text = yaml::read_text(file)?;
-    shape::read(&layout::FILE, &text).map_err(|errors| {
+    shape::read(shape, &text).map_err(|errors| {
         invalid_file(file, &yaml::invisible_character(&text).into_iter().chain(errors).collect::<Vec<_>>())
     })
 }
 
 /// Executes a complete plan (I1) and records the outcome in each step.
 pub async fn execute(api: &Api, steps: &mut [Step]) {
+    let (steps, functions) = steps.split_at_mut(steps.partition_point(|step| step.operations.is_empty()));
     steps::execute(steps, &async |request| send(api, request).await).await;
+    if steps.iter().all(|step| step.outcome == Outcome::Applied) {
+        Box::pin(steps::deploy(api, functions)).await;
+    }
 }
 
 /// Retries on 404, which changes nothing: a node may not yet see an object that another node just created.
@@ -98,6 +114,23 @@ pub async fn plan_steps(api: &Api, file: &str, wanted: &Value) -> Result<Vec<Ste
         }
     }
     if plan.errors.is_empty() { Ok(plan.steps) } else { Err(invalid_file(file, &plan.errors)) }
+}
+
+/// [`plan_steps`], followed by the changes to pipelines. `prune` allows deleting the functions of removed steps.
+pub async fn plan_with_pipelines(api: &Api, file: &str, wanted: &Value, prune: bool) -> Result<Vec<Step>, Failure> {
+    let pipelines = pipeline::chain::expand(&wanted["pipelines"]).map_err(|error| invalid_file(file, &[error]))?;
+    let mut steps = Box::pin(plan_steps(api, file, wanted)).await?;
+    let directory = Path::new(file).parent().unwrap_or_else(|| Path::new(""));
+    for pipeline in &pipelines {
+        let creation = format!("namespace {}", pipeline.namespace);
+        let is_new_namespace = steps.iter().any(|step| step.description == creation);
+        let changes = pipeline::plan::changes(api, pipeline, Options { directory, prune, is_new_namespace }).await;
+        let explain = |reason: &str| format!("{file}: pipeline {}: {reason}\nNothing was changed", pipeline.name);
+        for Change { description, from, to, operations } in changes.map_err(|failure| failure.map_reason(explain))? {
+            steps.push(Step { description, from, to, operations, ..Step::default() });
+        }
+    }
+    Ok(steps)
 }
 
 fn invalid_file(file: &str, errors: &[String]) -> Failure {

@@ -46,6 +46,15 @@ pub fn argument(name: &str, text: &str) -> Result<String, String> {
                 rest.ok_or_else(|| format!("'{text}' is not a topic name: write persistent://tenant/namespace/topic"))?;
             Ok(if name == "topic" { format!("{domain}/{rest}") } else { rest })
         }
+        "package" | "package-name" => {
+            let (kind, rest) = text.split_once("://").unwrap_or_default();
+            let (kind, (rest, version)) = (kind.to_ascii_lowercase(), rest.split_once('@').unwrap_or((rest, "latest")));
+            let version = (name == "package").then_some(version);
+            let parts = [kind.as_str()].into_iter().chain(rest.split('/')).chain(version);
+            joined(parts.collect(), 4 + usize::from(version.is_some())).ok_or_else(|| {
+                format!("'{text}' is not a package name: write function://TENANT/NAMESPACE/NAME@VERSION")
+            })
+        }
         _ if text.is_empty() => Err(format!("{name} is empty")),
         // Servers decode this one twice.
         "sub" => Ok(encode(&text.replace('%', "%25").replace('+', "%2B"))),

@@ -19,6 +19,10 @@ pub enum Kind {
     Pairs,
     /// A file with an object in JSON or YAML.
     File,
+    /// A JSON object.
+    Json,
+    /// `true` or `false`.
+    Bool,
     Number,
     Numbers,
     Fraction,
@@ -91,6 +95,10 @@ pub fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String> {
         Kind::Choices(words) => items().map(|item| choose(words, item)).collect(),
         Kind::Pair => pair(text).map(|(key, value)| json!({ key: value })),
         Kind::Pairs => items().map(pair).collect(),
+        Kind::Json => {
+            serde_json::from_str(text).map(Value::Object).map_err(|error| format!("write a JSON object: {error}"))
+        }
+        Kind::Bool => Ok(json!(choose("true false", text)? == "true")),
         Kind::Number => integer(text).map(Value::from),
         Kind::Numbers => items().map(integer).collect(),
         Kind::Fraction => match text.parse::<f64>() {
@@ -163,6 +171,7 @@ fn message_id(text: &str) -> Result<Value, String> {
 
 // The choices that flags and manifests share.
 pub const ACTION_WORDS: &str = "produce consume functions sources sinks packages";
+pub const GUARANTEES: &str = "ATLEAST_ONCE ATMOST_ONCE EFFECTIVELY_ONCE MANUAL";
 pub const SUBSCRIPTION_TYPES: &str = "Exclusive Shared Failover Key_Shared";
 pub const QUOTA_POLICIES: &str = "producer_request_hold producer_exception consumer_backlog_eviction";
 pub const DELETE_MODES: &str = "delete_when_no_subscriptions delete_when_subscriptions_caught_up";

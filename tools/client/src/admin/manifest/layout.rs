@@ -1,10 +1,12 @@
 //! The manifest file format. A policy is named after the last segment of its admin API path and has the API's keys.
 
 use super::shape::Absence::{Blank, Fault, Means, Stays};
-use super::shape::Shape::{Any, Checked, Derived, Flag, Fraction, List, Named, Number, Record, Set, Text, Word};
+use super::shape::Shape::{Any, Checked, Derived, Flag, Fraction, List, Named, Number, Open, Record, Set, Text, Word};
 use super::shape::{Key, Shape, Validation};
 use super::stored::tenant_keys;
-use crate::admin::value::{ACTION_WORDS, DELETE_MODES, Kind, QUOTA_POLICIES, STRATEGIES, SUBSCRIPTION_TYPES};
+use crate::admin::value::{
+    ACTION_WORDS, DELETE_MODES, GUARANTEES, Kind, QUOTA_POLICIES, STRATEGIES, SUBSCRIPTION_TYPES,
+};
 use base::{NamespaceName, SubscriptionName, TenantName, TopicName};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -43,6 +45,7 @@ pub(super) const FILE: Shape = record! {
     "version" Number(Kind::Number, 1, 1) => Means("1");
     "resourceGroups" Named(non_empty, &GROUP);
     "tenants" Named(|name| to_validation(TenantName::parse(name)), &Derived(tenant_keys, keys! { "namespaces" NAMESPACES; }));
+    "pipelines" List(&PIPELINE);
 };
 pub(super) const GROUP: Shape = record! {
     "publishRateInMsgs" Number(Kind::Number, -1, INT) => Means("-1");
@@ -172,6 +175,24 @@ const OF_TOPIC: &[Key] = keys! {
     "maxUnackedMessagesOnSubscription" COUNT;
     "schemaValidationEnforced" Flag;
     "dispatchRateOfSubscription" Named(subscription, &DISPATCH);
+};
+
+const PIPELINE: Shape = record! {
+    "name" NAME => Fault; "namespace" Text; "input" Text; "inputs" List(&Text); "topicsPattern" Text; "output" Text;
+    "defaults" FUNCTION;
+    "steps" List(&Open(&[keys! { "name" NAME => Fault; "input" Text; }, OF_FUNCTION])) => Fault;
+};
+pub(super) const FUNCTION: Shape = Open(&[keys! { "name" Text; }, OF_FUNCTION]);
+/// The settings that the client reads or converts.
+const OF_FUNCTION: &[Key] = keys! {
+    "tenant" Text; "namespace" Text; "fqfn" Text; "className" Text; "wasm" Text; "py" Text; "jar" Text; "go" Text;
+    "inputs" List(&Text); "topicsPattern" Text; "output" Text; "deadLetterTopic" Text; "logTopic" Text; "subName" Text;
+    "inputSpecs" FREE_FORM; "customSerdeInputs" FREE_FORM; "customSchemaInputs" FREE_FORM; "customSchemaOutputs" FREE_FORM;
+    "userConfig" FREE_FORM; "secrets" FREE_FORM;
+    "processingGuarantees" Word(GUARANTEES);
+    "subscriptionPosition" Word("Latest Earliest");
+    "resources" record! { "cpu" Fraction; "ram" BYTES; "disk" BYTES; };
+    "windowConfig" Open(&[keys! { "lateDataTopic" Text; }]);
 };
 
 /// The full name of a topic whose key in the file is `new` or `non-persistent://new`.

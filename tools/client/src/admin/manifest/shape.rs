@@ -32,6 +32,8 @@ pub(super) enum Shape {
     Named(fn(&str) -> Validation, &'static Shape),
     /// A record with fixed keys, in groups.
     Record(&'static [&'static [Key]]),
+    /// A record that passes other keys on, for the server to validate.
+    Open(&'static [&'static [Key]]),
     /// A record with the keys of a stored type, plus extra keys.
     Derived(fn() -> &'static [Key], &'static [Key]),
     Checked(fn(&Value) -> Validation, &'static Shape),
@@ -71,7 +73,7 @@ impl Key {
 impl Shape {
     pub(super) fn keys(&self) -> impl Iterator<Item = &'static Key> + use<> {
         let groups = match *self {
-            Self::Record(groups) => groups.to_vec(),
+            Self::Record(groups) | Self::Open(groups) => groups.to_vec(),
             Self::Derived(stored, more) => vec![stored(), more],
             _ => Vec::new(),
         };
@@ -84,7 +86,9 @@ impl Shape {
             |inner: &Self| value.as_array().into_iter().flatten().map(|item| inner.normalize(item)).collect::<Vec<_>>();
         match self {
             _ if value.is_null() => Value::Null,
-            Self::Text | Self::Flag | Self::Word(_) | Self::Number(..) | Self::Fraction | Self::Any => value.clone(),
+            Self::Text | Self::Flag | Self::Word(_) | Self::Number(..) | Self::Fraction | Self::Any | Self::Open(_) => {
+                value.clone()
+            }
             Self::Checked(_, inner) => inner.normalize(value),
             Self::List(inner) => items(inner).into(),
             Self::Set(inner) => {
@@ -163,7 +167,8 @@ impl Reader<'_> {
             return rule(self.key).map(|()| *inner);
         }
         let names = || outer.keys().map(|key| key.name);
-        outer.keys().find(|key| key.name == self.key).map(|key| key.shape).ok_or_else(|| {
+        let other = matches!(outer, Shape::Open(_)).then_some(&Shape::Any);
+        outer.keys().find(|key| key.name == self.key).map(|key| key.shape).or(other).ok_or_else(|| {
             match suggestion(self.key, names()) {
                 near if near.is_empty() => format!("unknown key; there are {}", names().collect::<Vec<_>>().join(", ")),
                 near => format!("unknown key{near}"),
@@ -198,7 +203,7 @@ impl<'de> Visitor<'de> for Reader<'_> {
             }
             Shape::Any => Value::deserialize(from),
             Shape::List(shape) | Shape::Set(shape) => from.deserialize_seq(Self { shape, ..self }),
-            Shape::Named(..) | Shape::Record(_) | Shape::Derived(..) => from.deserialize_map(self),
+            Shape::Named(..) | Shape::Record(_) | Shape::Open(_) | Shape::Derived(..) => from.deserialize_map(self),
             Shape::Checked(rule, shape) => {
                 let before = self.errors.borrow().len();
                 let value = Self { shape, ..self }.visit_some(from)?;

@@ -1,6 +1,7 @@
 //! Plan execution: namespaces concurrently, the steps of each in order, until one is rejected.
 
-use crate::admin::api::REQUESTS_MAX;
+use crate::admin::api::{Api, REQUESTS_MAX};
+use crate::admin::pipeline::operation::Operation;
 use crate::admin::request::Request;
 use crate::http::HttpResponse;
 use exit::Failure;
@@ -18,6 +19,8 @@ pub struct Step {
     pub(super) from: Value,
     pub(super) to: Value,
     pub(super) requests: Vec<Request>,
+    /// Replaces `requests` in a change to a pipeline. Such steps follow all others.
+    pub(super) operations: Vec<Operation>,
     /// The server validates it against a value that a later step may change, e.g. retention against backlog quotas.
     pub(super) is_dependent: bool,
     pub outcome: Outcome,
@@ -108,6 +111,20 @@ pub(super) async fn execute(steps: &mut [Step], send: &impl AsyncFn(&Request) ->
             step.execute(send).await;
             progressed |= step.outcome == Outcome::Applied;
         }
+    }
+}
+
+/// Executes changes to pipelines in order, until one fails.
+pub(super) async fn deploy(api: &Api, steps: &mut [Step]) {
+    for step in steps {
+        for operation in &step.operations {
+            if let Err(failure) = operation.execute(api).await {
+                let outcome = if failure.is_unreachable() { Outcome::Unknown } else { Outcome::Rejected };
+                step.outcome = outcome(failure.to_string());
+                return;
+            }
+        }
+        step.outcome = Outcome::Applied;
     }
 }
 
