@@ -120,29 +120,29 @@ def check_changes(cli: Cli, producer: pulsar.Producer, consumer: pulsar.Consumer
         until("the message waits", lambda: f"acme/orders/{step}: not processed yet" in cli.text(trace))
 
     # A new first step takes over the input's backlog.
-    hold("a", b"1")
+    hold("a", b"m1")
     assert "2 of 2 changes applied" in cli.apply("bac")
     cli.text("admin functions start --fqfn acme/orders/a")
-    assert consumer.receive(20_000).data() == b"1bac"
+    assert consumer.receive(20_000).data() == b"m1bac"
 
     # A removed step stays until it has processed its backlog.
-    hold("a", b"2")
+    hold("a", b"m2")
     assert "--prune" in cli.apply("bc", code=CONFIG)
     assert "backlog of 1" in cli.apply("bc", "--yes --prune", REFUSED)
     cli.text("admin functions start --fqfn acme/orders/a")
     cli.wait_running("acme/orders/a", 1)
     assert "- function acme/orders/a" in cli.apply("bc", "--yes --prune")
-    assert consumer.receive(20_000).data() == b"2bac"
+    assert consumer.receive(20_000).data() == b"m2bac"
     assert cli.json(f"admin topics subscriptions {PREFIX}p-a-input") == []
 
     # The first step is removed, and the second gets new code.
     Path("app/c.py").write_text(CODE.format("C"))
     assert '~ function acme/orders/c: {"code"' in cli.apply("bc", "--dry-run")
     cli.apply("c", "--yes --prune")
-    producer.send(b"3")
-    assert consumer.receive(20_000).data() == b"3C"
+    producer.send(b"m3")
+    assert consumer.receive(20_000).data() == b"m3C"
 
-    hold("c", b"4")
+    hold("c", b"m4")
     assert "has a backlog of 1, so it is kept" in cli.apply("", "--yes --prune")
     assert cli.json("admin functions list --tenant acme --namespace orders") == []
 

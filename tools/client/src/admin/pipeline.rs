@@ -7,7 +7,8 @@
 //! **Invariants**
 //! - I1  a step's subscriptions exist before an earlier step writes to them.
 //! - I2  a step leaves its generated topic only when that has no producer and no backlog.
-//! - I3  no subscription with a backlog is deleted. Steps have `cleanupSubscription: false`, so the worker deletes none.
+//!
+//! No subscription with a backlog is deleted. Steps have `cleanupSubscription: false`, so the worker deletes none.
 
 pub(super) mod chain;
 pub(super) mod operation;

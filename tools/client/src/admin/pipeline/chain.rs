@@ -171,7 +171,7 @@ impl Pipeline {
         }
         config["tenant"] = json!(self.namespace.tenant().as_str());
         config["namespace"] = json!(self.namespace.local());
-        (config["pipeline"], config["cleanupSubscription"]) = (json!(self.name), json!(false)); // I3
+        (config["pipeline"], config["cleanupSubscription"]) = (json!(self.name), json!(false));
         let set = entries(&config).filter(|(_, value)| !value.is_null());
         Ok(Function { config: set.map(|(key, value)| (key, value.clone())).collect(), wiring })
     }
