@@ -514,7 +514,7 @@ record:n,namespaces:p,throttles:l,gaps:i,row:r.at(0)}}function Qa(e){return Arra
       <${Q} title="Throttling"><${N} columns=${za} rows=${i} empty="Not throttled in the last five minutes." /><//>
       <${Xa} name=${n} record=${s} />
       <div class="columns">
-        <${Q} title="Quotas"><${N} columns=${Ha} rows=${a.quotas} empty="No tenant quotas are set." /><//>
+        <${Q} title="Quotas"><${N} columns=${Ha} rows=${a.quotas} empty="No messaging quotas are set." /><//>
         <${Q} title="Configuration"><dl>${Object.entries(s).map(([l,p])=>c`<dt>${l}</dt><dd>${Qa(p)}</dd>`)}</dl><//>
       </div>`}`}var Ya=50;function Za({path:e,row:t,onClose:n}){let o=()=>b(`${e}/${t.messageId}`,{method:"DELETE"}).then(()=>"The message was cancelled.");return c`
     <${H} title="Cancel the delayed message" verb="Cancel delivery" name=${t.messageId} run=${o} onClose=${n}>

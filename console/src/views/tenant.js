@@ -148,7 +148,7 @@ export function Tenant({ caller, query }) {
       <${Panel} title="Throttling"><${Table} columns=${THROTTLES} rows=${throttles} empty="Not throttled in the last five minutes." /><//>
       <${UsagePanel} name=${name} record=${record} />
       <div class="columns">
-        <${Panel} title="Quotas"><${Table} columns=${QUOTAS} rows=${row.quotas} empty="No tenant quotas are set." /><//>
+        <${Panel} title="Quotas"><${Table} columns=${QUOTAS} rows=${row.quotas} empty="No messaging quotas are set." /><//>
         <${Panel} title="Configuration"><dl>${Object.entries(record).map(([key, value]) => html`<dt>${key}</dt><dd>${shown(value)}</dd>`)}</dl><//>
       </div>`
     }`;
