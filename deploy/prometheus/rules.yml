@@ -171,3 +171,26 @@ groups:
           severity: warning
         annotations:
           summary: 'group {{ $labels.group }} makes no progress on {{ $labels.topic }}, with a lag of {{ $value }}'
+  - name: meridian-functions
+    rules:
+      - alert: MeridianWorkersDown
+        expr: up{job="functions"} == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'no worker responds through {{ $labels.instance }}'
+      - alert: MeridianFunctionDown
+        expr: max by (cluster, fqfn, instance_id) (meridian_function_up) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'instance {{ $labels.instance_id }} of {{ $labels.fqfn }} is not running'
+      - alert: MeridianFunctionFailing
+        expr: sum by (cluster, fqfn) (rate(pulsar_function_user_exceptions_total[5m]) + rate(pulsar_function_system_exceptions_total[5m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'messages keep failing in {{ $labels.fqfn }}'

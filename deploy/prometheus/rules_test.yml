@@ -295,3 +295,33 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: east, namespace: a/b, topic: t, group: stuck}
             exp_annotations: {summary: 'group stuck makes no progress on t, with a lag of 7'}
+  - name: functions that are down or keep failing, but not one that restarts or fails once
+    interval: 1m
+    input_series:
+      - {series: 'up{job="functions", instance="east-0"}', values: 1x20}
+      - {series: 'up{job="functions", instance="west-0"}', values: 0x20}
+      - {series: 'meridian_function_up{cluster="east", fqfn="a/b/f", instance_id="0"}', values: 1 0 1x18}
+      - {series: 'meridian_function_up{cluster="east", fqfn="a/b/f", instance_id="1"}', values: 0x20}
+      - {series: 'pulsar_function_user_exceptions_total{cluster="east", fqfn="a/b/f"}', values: 0+1x20}
+      - {series: 'pulsar_function_system_exceptions_total{cluster="east", fqfn="a/b/f"}', values: 0x20}
+      - {series: 'pulsar_function_user_exceptions_total{cluster="east", fqfn="a/b/once"}', values: 0 1x19}
+      - {series: 'pulsar_function_system_exceptions_total{cluster="east", fqfn="a/b/once"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: MeridianWorkersDown, eval_time: 4m}
+      - alertname: MeridianWorkersDown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: functions, instance: west-0}
+            exp_annotations: {summary: no worker responds through west-0}
+      - {alertname: MeridianFunctionDown, eval_time: 4m}
+      - alertname: MeridianFunctionDown
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, fqfn: a/b/f, instance_id: "1"}
+            exp_annotations: {summary: instance 1 of a/b/f is not running}
+      - {alertname: MeridianFunctionFailing, eval_time: 10m}
+      - alertname: MeridianFunctionFailing
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, fqfn: a/b/f}
+            exp_annotations: {summary: messages keep failing in a/b/f}

@@ -16,6 +16,7 @@ from typing import Any
 
 import dashboards
 import yaml
+from functions.plain import FLAGS, deploy
 from region import joined, until
 from scraped import KEPT, NAMESPACE, PLACES, Prometheus, exchange
 
@@ -69,9 +70,11 @@ def main() -> None:
     folder = Path(sys.argv[1])
     with ExitStack() as stack:
         os.environ["MERIDIAN_AUDIT__ENABLED"] = "true"
-        regions = joined(folder)
+        regions = joined(folder, *FLAGS)
         for region in regions.values():
             stack.callback(region.kill)
+        for region in regions.values():
+            deploy(region, "public/default/echo", "def process(input):\n    return input\n", inputs=["in"])
         prometheus = Prometheus(program, folder / "prometheus", regions, [RULES])
         stack.enter_context(prometheus.process)
         stack.callback(prometheus.process.kill)

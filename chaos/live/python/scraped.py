@@ -29,7 +29,7 @@ SPELLINGS = re.compile(r"pulsar_entry_size_le_\d+_[km]b .* abbreviated units|pul
 
 
 class Prometheus:
-    """Scrapes with the labels that Pulsar's Helm chart adds."""
+    """Scrapes with the labels that Pulsar's Helm chart adds. With rules, it also scrapes the metrics of functions."""
 
     def __init__(self, program: str, folder: Path, regions: dict[str, Region], rules: Sequence[Path] = ()) -> None:
         targets = [
@@ -38,7 +38,8 @@ class Prometheus:
         ]
         folder.mkdir()
         job = {"job_name": "broker", "scrape_interval": "1s", "static_configs": targets}
-        config = {"global": {"evaluation_interval": "1s"}, "rule_files": list(map(str, rules)), "scrape_configs": [job]}
+        jobs = [job, job | {"job_name": "functions", "metrics_path": "/metrics/functions"}] if rules else [job]
+        config = {"global": {"evaluation_interval": "1s"}, "rule_files": list(map(str, rules)), "scrape_configs": jobs}
         (folder / "prometheus.yml").write_text(json.dumps(config))
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         flags = ["--config.file=prometheus.yml", "--storage.tsdb.path=data", f"--web.listen-address={self.address}"]
