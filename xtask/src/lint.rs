@@ -1,6 +1,6 @@
 //! The checks that run no test: formatting, tidy, the Python linters, the console's checks and clippy.
 
-use crate::metadata::{Metadata, Package};
+use crate::metadata::{COMPUTE, Metadata, Package};
 use crate::steps::{self, Outcome, Steps};
 use crate::{python, tidy};
 use std::path::Path;
@@ -16,7 +16,7 @@ pub(crate) fn run(root: &Path, metadata: &Metadata, steps: &Steps) -> Outcome {
             steps.run("ruff and mypy", || environment.clone().and_then(|| python_linters(root)));
             environment
         });
-        steps.run("format", || steps::execute(steps::cargo(root).args(["fmt", "--all", "--check"])));
+        steps.run("format", || format(root).and_then(|| format(&root.join(COMPUTE))));
         steps.run("tidy", || match tidy::run(root) {
             Ok(code) if code == ExitCode::SUCCESS => Outcome::Passed,
             Ok(_) => Outcome::Failed(1),
@@ -29,8 +29,13 @@ pub(crate) fn run(root: &Path, metadata: &Metadata, steps: &Steps) -> Outcome {
             clippy(root, &["--workspace", "--all-targets"])
                 .and_then(|| clippy(root, &["--workspace", "--test", "scenarios"]))
         });
+        steps.run("clippy, worker", || clippy(&root.join(COMPUTE), &["--locked", "--workspace", "--all-targets"]));
         python.join().unwrap_or(Outcome::Failed(1))
     })
+}
+
+fn format(workspace: &Path) -> Outcome {
+    steps::execute(steps::cargo(workspace).args(["fmt", "--all", "--check"]))
 }
 
 fn clippy(root: &Path, selection: &[&str]) -> Outcome {
@@ -43,8 +48,9 @@ fn python_linters(root: &Path) -> Outcome {
     let run = |tool, arguments: &[&str]| {
         steps::execute(Command::new(python::tool(root, tool)).args(arguments).current_dir(root))
     };
-    run("ruff", &["check", "chaos/live", "examples"])
-        .and_then(|| run("ruff", &["format", "--check", "chaos/live", "examples"]))
+    let ruff = |verb: &[&str]| run("ruff", &[verb, &["chaos/live", "examples", "compute/process/python"]].concat());
+    ruff(&["check"])
+        .and_then(|| ruff(&["format", "--check"]))
         .and_then(|| run("mypy", &["--config-file", "chaos/live/mypy.ini"]))
 }
 

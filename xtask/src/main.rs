@@ -5,6 +5,7 @@
 
 mod bugs;
 mod clients;
+mod compute;
 mod lint;
 mod metadata;
 mod oldest;

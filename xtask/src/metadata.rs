@@ -5,6 +5,9 @@ use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 use std::path::{Path, PathBuf};
 
+/// The directory of the worker's workspace.
+pub(crate) const COMPUTE: &str = "compute";
+
 /// The parts of the `cargo metadata` output that xtask reads.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Metadata {
@@ -54,6 +57,16 @@ pub(crate) enum Scope {
 }
 
 impl Metadata {
+    /// Like [`Self::read`], with the packages of the worker's workspace added.
+    ///
+    /// # Errors
+    /// If either workspace cannot be read.
+    pub(crate) fn read_with_compute(root: &Path, scope: Scope) -> Result<Self> {
+        let mut all = Self::read(root, scope)?;
+        all.packages.extend(Self::read(&root.join(COMPUTE), scope)?.packages);
+        Ok(all)
+    }
+
     /// Runs `cargo metadata`.
     ///
     /// # Errors

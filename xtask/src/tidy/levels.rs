@@ -38,6 +38,11 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Io, &["term", "backup", "offload-io"]),
     (Kind::Io, &["server", "live", "bench", "playground"]),
     (Kind::Io, &["meridian", "xtask"]),
+    // The worker's workspace is above all others, so that the server cannot depend on it.
+    (Kind::Pure, &["functions"]),
+    (Kind::Io, &["messaging", "wasm", "process"]),
+    (Kind::Io, &["project"]),
+    (Kind::Io, &["meridian-worker"]),
 ];
 
 /// Dependencies that the levels allow but only tests may have.
@@ -98,7 +103,8 @@ pub(super) fn check(packages: &[Package]) -> Vec<Finding> {
         };
         let broken = package.dependencies.iter().filter_map(|edge| {
             let (name, in_tests) = (edge.name.as_str(), edge.kind.as_deref() == Some("dev"));
-            if kind != Kind::Io && IO_CRATES.contains(&name) {
+            let does_io = IO_CRATES.contains(&name) || matches!(level_of(name), Some((_, Kind::Io)));
+            if kind != Kind::Io && does_io {
                 return Some(format!("depends on {name}, but must not do I/O"));
             }
             if !in_tests && ONLY_IN_TESTS.iter().any(|(of, names)| *of == package.name && names.contains(&name)) {
@@ -177,6 +183,12 @@ mod tests {
     fn tokio_is_rejected_in_a_core_crate_but_not_in_an_io_crate() {
         assert_eq!(check(&packages("broker", &[("tokio", Some("dev"))])).len(), 1);
         assert_eq!(check(&packages("server", &[("tokio", None)])), []);
+    }
+
+    #[test]
+    fn the_server_cannot_use_functions_and_functions_cannot_do_io() {
+        assert_eq!(check(&packages("meridian", &[("functions", None)])).len(), 1);
+        assert_eq!(check(&packages("functions", &[("base", None), ("client", None)])).len(), 1);
     }
 
     #[test]
