@@ -1,0 +1,1 @@
+"""Runs one Pulsar function inside the sandbox. It imports `pulsar` only for the features that need it."""
