@@ -78,7 +78,7 @@ pub(crate) struct ServerArgs {
     /// Run functions: starts meridian-worker from the directory of this binary
     #[arg(long)]
     worker: bool,
-    /// Also run functions as processes, which have no sandbox; implies --worker
+    /// Also run Python and Java functions, as restricted processes; implies --worker
     #[arg(long)]
     process_functions: bool,
     /// An argument for `meridian-worker run`; may be repeated

@@ -83,7 +83,14 @@ pub(crate) fn view(context: &Context<'_>, call: Call) -> Next {
         }));
         tenants.entry(name.tenant().as_str()).or_insert_with(|| {
             let (cpu, memory) = (tenant.max_function_cpu_millis, tenant.max_function_memory_bytes);
-            json!({ "cpuMillis": cpu, "memoryBytes": memory, "suspended": tenant.is_suspended() })
+            let mut view = json!({ "cpuMillis": cpu, "memoryBytes": memory, "suspended": tenant.is_suspended() });
+            if let Some(bytes) = tenant.max_message_size.filter(|bytes| *bytes > 0) {
+                view["messageBytes"] = bytes.into();
+            }
+            if core.check_storage_quota(name.tenant()).is_err() {
+                view["storageFull"] = true.into();
+            }
+            view
         });
     }
     Ok(Step::Reply(json(&json!({

@@ -12,7 +12,7 @@
 //! - I2  only the active consumer is sent anything, and it is connected.
 //! - I3  the result of a read that a rewind invalidated is ignored.
 //! - I4  after a rewind, nothing is sent while a transaction holds a cumulative acknowledgement. If it aborted, the consumer's next
-//!   one would cover messages that it never got.
+//!   one would cover messages that it never got. A function's consumer also waits for individual ones.
 //!
 //! **Out of scope**  Redelivery of single entries: these types rewind instead. The election (`elect`).
 //!
@@ -251,7 +251,17 @@ impl SingleActive {
     fn ready(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
         let active = self.active.filter(|active| members.can_take(env, *active))?; // I2
         let free = self.reading.is_none() && self.handover.is_none() && !self.awaits_transaction(members.cursor, env);
-        (free && self.pace.may_continue(env)).then_some(active)
+        (free && !self.function_awaits_predecessor(active, members, env) && self.pace.may_continue(env))
+            .then_some(active)
+    }
+
+    /// I4. A function acknowledges individually while chunked messages interleave, and cumulatively otherwise.
+    fn function_awaits_predecessor(&self, key: ConsumerKey, members: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
+        let is_function = |consumer: &Consumer| {
+            consumer.spec.metadata.iter().any(|(name, value)| name == "application" && value == "pulsar-function")
+        };
+        env.txns.as_used().is_some_and(|txns| txns.acks().has_individual_from(members.cursor, self.read_from))
+            && members.consumers.get(key).is_some_and(is_function)
     }
 
     /// I4

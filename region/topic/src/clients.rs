@@ -30,6 +30,12 @@ pub struct Clients {
     pub takeovers: PendingTakeovers,
 }
 
+/// A tenant at its quota must be able to delete functions. The worker refuses its uploads instead.
+fn is_held_to_storage_quota(log: &TopicLog) -> bool {
+    use tenancy::FunctionTopic;
+    !matches!(FunctionTopic::of(&log.name), Some(FunctionTopic::Catalog | FunctionTopic::Code))
+}
+
 impl Clients {
     /// Closes all producers because the tenant reached its storage quota. They get the reason when they reconnect.
     pub(crate) fn enforce_storage_quota(
@@ -38,7 +44,7 @@ impl Clients {
         publishing: &mut Publishing,
         env: &mut TopicEnv<'_>,
     ) {
-        if log.is_ready() {
+        if log.is_ready() && is_held_to_storage_quota(log) {
             self.takeovers.record_departure();
             publishing.disconnect_producers(env);
         }

@@ -200,7 +200,7 @@ fn continue_ending(path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> bool {
                 } else {
                     env.out.work.add(acks.len() as u64);
                     path.log.txns.release_acks(txn, cursor);
-                    path.log.has_grown |= acks.iter().any(|ack| ack.is_cumulative); // A dispatcher may wait for it.
+                    path.log.has_grown = true; // A dispatcher may wait for it.
                 }
             }
             EndStep::Redeliver(cursor, acks) => {

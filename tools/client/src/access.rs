@@ -160,7 +160,10 @@ impl ClientConfig {
     }
 
     /// The first source that sets a value wins.
-    fn of(sources: Vec<ClientSettings>) -> Result<Self, Failure> {
+    ///
+    /// # Errors
+    /// If a URL or the credentials are invalid.
+    pub fn of(sources: Vec<ClientSettings>) -> Result<Self, Failure> {
         let first =
             |pick: fn(&ClientSettings) -> &Option<String>| sources.iter().find_map(|source| pick(source).clone());
         let service = first(|settings| &settings.service_url).unwrap_or_else(|| SERVICE_URL.to_owned());

@@ -8,7 +8,9 @@ use tenancy::Policies;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandRedeliverUnacknowledgedMessages, MessageIdData, MessageMetadata};
+use wire::pulsar::{
+    CommandRedeliverUnacknowledgedMessages, CommandSubscribe, KeyValue, MessageIdData, MessageMetadata,
+};
 
 const NOTHING: [&str; 0] = [];
 
@@ -156,6 +158,28 @@ fn a_new_consumer_waits_for_the_outcome_of_a_pending_cumulative_acknowledgement(
         assert_eq!(txn.ack_id(&mut broker, 2, AckType::Cumulative, id), "acked");
         broker.close(2);
         assert_eq!(consume(&mut broker, 3, SubType::Exclusive), NOTHING);
+        if commits {
+            txn.commit(&mut broker)
+        } else {
+            txn.abort(&mut broker)
+        }
+        assert_eq!(received(&mut broker, 3), expected);
+    }
+}
+
+#[test]
+fn a_new_consumer_of_a_function_also_waits_for_individual_acknowledgements() {
+    for (commits, expected) in [(true, &["b", "c"][..]), (false, &["a", "b", "c"])] {
+        let mut broker = consumed(SubType::Exclusive, |_| ());
+        let txn = Txn::begin(&mut broker);
+        assert_eq!(txn.ack(&mut broker, 2, 0), "acked");
+        broker.close(2);
+        broker.connect(3);
+        let metadata = vec![KeyValue { key: "application".into(), value: "pulsar-function".into() }];
+        broker.subscribe(3, CommandSubscribe { metadata, ..CommandSubscribe::default() });
+        broker.lines(3);
+        broker.flow(3, 10);
+        assert_eq!(received(&mut broker, 3), NOTHING);
         if commits {
             txn.commit(&mut broker)
         } else {

@@ -34,7 +34,9 @@ impl Clients {
         if path.replication.replicated.redirect_new_producer(&spec, path.log, env) {
             return;
         }
-        if let Err(text) = env.core.check_storage_quota(path.log.name.tenant()) {
+        if let Err(text) = env.core.check_storage_quota(path.log.name.tenant())
+            && super::is_held_to_storage_quota(path.log)
+        {
             env.limits.throttles.record(env.now, &path.log.name, ThrottleReason::Stored, env.now.mono);
             return reject_producer(&spec, ErrorCode::BacklogQuotaExceeded, &text, env);
         }

@@ -69,6 +69,11 @@ impl PendingAcks {
         self.up_to.get(&cursor).map(|(_, ack)| ack.position)
     }
 
+    /// Whether an individual acknowledgement is pending at or after this position.
+    pub fn has_individual_from(&self, cursor: CursorId, position: Position) -> bool {
+        self.each.range((cursor, position, TXN_MIN)..).next().is_some_and(|((found, ..), _)| *found == cursor)
+    }
+
     /// The cursors of a transaction, each with its cumulative and its individual acknowledgements.
     pub fn of(&self, txn: TxnId) -> impl Iterator<Item = (CursorId, Option<&TxnAck>, &[Position])> {
         self.by_txn.range((txn, CursorId(0))..=(txn, CursorId(u64::MAX))).map(move |((_, cursor), each)| {

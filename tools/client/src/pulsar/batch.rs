@@ -135,7 +135,7 @@ impl Batcher {
 }
 
 /// `String.hashCode()` without its sign.
-fn java_string_hash(text: &str) -> u32 {
+pub fn java_string_hash(text: &str) -> u32 {
     text.encode_utf16().fold(0u32, |hash, unit| hash.wrapping_mul(31).wrapping_add(u32::from(unit))) & 0x7fff_ffff
 }
 

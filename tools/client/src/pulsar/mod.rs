@@ -18,7 +18,7 @@ mod producer;
 mod reconnect;
 mod subscriber;
 
-pub use batch::{Batch, Batcher, Outgoing};
+pub use batch::{Batch, Batcher, Outgoing, java_string_hash};
 pub use connection::{Connection, Incoming, producer_command, server_error};
 pub use consumer::{Consumer, ConsumerOptions};
 pub use message::{MessageId, Received};
