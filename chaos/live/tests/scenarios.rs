@@ -28,6 +28,28 @@ const SCENARIOS: &[Scenario] = &[
     busy("transactions/offloaded.py", 10),
     // The Go client's transactions work on three nodes.
     waiting("transactions/go_client.py", 10),
+    // The routes, tokens and system topics that workers rely on.
+    waiting("worker_contract.py", 16),
+    // Functions follow Pulsar's model: inputs, guarantees, retries, state, windows, updates and deletion.
+    busy("functions/model.py", 25),
+    // Counts, order and windows of functions stay exact while workers and nodes are killed.
+    timed("functions/exactly_once.py", 45),
+    // Functions and their state follow a switchover and a failover, and are restored from a backup.
+    timed("functions/failover.py", 30),
+    // Bad functions are named and contained, within their tenant's permissions and quotas.
+    busy("functions/isolation.py", 20),
+    // The CLI manages functions and packages, applies pipelines, and traces a message through them.
+    busy("functions/pipelines.py", 25),
+    // Pulsar's Python functions run unchanged, in a sandbox.
+    busy("functions/python_runtime.py", 30),
+    // Pulsar's Java functions and its admin client work, with state.
+    busy("functions/java_runtime.py", 45),
+    // Each SDK goes from `init` to a tested function.
+    busy("functions/sdks.py", 15),
+    busy("functions/sdk_python.py", 70),
+    busy("functions/sdk_javascript.py", 90),
+    // The console draws pipelines, and controls functions.
+    busy("ui/pipelines.py", 30),
     // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
     waiting("kafka/one_node.py", 20),
     // Kafka offsets by record time, deleted records, and throttle times.

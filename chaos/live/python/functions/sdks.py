@@ -1,6 +1,6 @@
 """`meridian functions init`, `build` and `test` work in every language, and every SDK makes every host call.
 
-Usage: sdks.py OUT [LANGUAGE…]"""
+Usage: sdks.py OUT [LANGUAGE…]. The default is Rust and Go: the others compile for long, and have their own scenarios."""
 
 import json
 import os
@@ -119,7 +119,7 @@ def check(project: Path, language: str) -> None:
 
 
 def main(directory: Path, languages: list[str]) -> None:
-    for language in languages or COMPILERS:
+    for language in languages or ["rust", "go"]:
         if has_rust() if language == "rust" else shutil.which(COMPILERS[language], path=PATH):
             check(directory / f"my {language}", language)
             print(f"{language} passed", flush=True)

@@ -1,0 +1,8 @@
+"""The checks of sdks.py for JavaScript."""
+
+import sys
+from pathlib import Path
+
+from sdks import main
+
+main(Path(sys.argv[1]).resolve(), ["javascript"])

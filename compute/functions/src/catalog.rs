@@ -1,0 +1,92 @@
+//! The records in a namespace's catalog topic, as JSON. They are a data format: add only fields that have a default.
+
+use crate::name::FunctionName;
+use crate::spec::Spec;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+pub const FUNCTIONS: &str = "function/";
+pub const PACKAGES: &str = "package/";
+pub const DELETED: &str = "deleted/";
+/// In a catalog or a state: the regions that have been sent all its rows.
+pub const REGIONS: &str = "regions";
+
+/// The size of a file's pieces in the code topic.
+pub const PIECE_BYTES: usize = 512 << 10;
+
+/// A file in the code topic. Functions and packages with the same content share it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Code {
+    pub sha256: String,
+    pub bytes: usize,
+}
+
+impl Code {
+    pub fn piece_keys(&self) -> impl DoubleEndedIterator<Item = String> {
+        (0..self.bytes.div_ceil(PIECE_BYTES)).map(|index| format!("{}/{index}", self.sha256))
+    }
+}
+
+/// The topics that a function may use without a grant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Scope {
+    Namespace,
+    Tenant,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct FunctionRecord {
+    /// New each time a function of this name is created.
+    pub id: String,
+    /// The time of the last update in Unix milliseconds, so that updates in two regions differ.
+    pub version: u64,
+    pub created_ms: u64,
+    /// Where it runs while its namespace has no primary region.
+    pub region: String,
+    pub scope: Scope,
+    /// Pulsar's FunctionConfig, normalized.
+    pub config: Value,
+    pub code: Code,
+    pub stopped: BTreeSet<u32>,
+    /// Requested restarts, by instance.
+    pub restarts: BTreeMap<u32, u64>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PackageRecord {
+    pub metadata: Value,
+    pub code: Code,
+}
+
+/// What each region must remove after a function is deleted.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DeletedRecord {
+    pub id: String,
+    pub name: FunctionName,
+    pub scope: Scope,
+    /// Increases within a catalog.
+    pub deleted_ms: u64,
+    pub subscription: String,
+    /// The partitions on which the subscription is deleted.
+    pub topics: Vec<String>,
+}
+
+/// A record with its parsed settings.
+#[derive(Debug)]
+pub struct Function {
+    pub name: FunctionName,
+    pub record: FunctionRecord,
+    pub spec: Spec,
+}
+
+impl Function {
+    /// Changes whenever the instance must be restarted.
+    pub fn generation(&self, instance: u32) -> String {
+        let record = &self.record;
+        format!("{}/{}/{}", record.id, record.version, record.restarts.get(&instance).unwrap_or(&0))
+    }
+}

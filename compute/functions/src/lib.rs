@@ -1,0 +1,17 @@
+//! The logic of functions, without I/O.
+//!
+//! `spec` validates settings, `catalog` is their stored form, and `placement` decides where instances run. A runtime implements
+//! `guest::Guest`, and user code acts through a `host::Host`, directly or in the encoding of `abi`.
+//!
+//! **Out of scope**  Running user code (`wasm`, `process`); topics (`messaging`); tasks and the REST API (`meridian-worker`).
+
+pub mod abi;
+pub mod catalog;
+pub mod guest;
+pub mod host;
+pub mod message;
+pub mod name;
+pub mod placement;
+pub mod spec;
+pub mod state;
+pub mod window;

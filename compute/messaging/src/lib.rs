@@ -1,0 +1,34 @@
+//! The worker's client of the Pulsar protocol.
+//!
+//! Nothing here reconnects or resends. After an error, the owner drops its [`Client`] with everything that it opened, and starts
+//! again from what the region has stored. Unlike the command-line tools' client, producers, consumers and transactions share
+//! connections and work concurrently, and an idle client takes a few kilobytes.
+//!
+//! **Tests**  `chaos/live/python/functions/exactly_once.py`, `chaos/live/python/functions/model.py`.
+
+mod acks;
+mod connection;
+mod consumer;
+mod decode;
+mod encode;
+mod error;
+mod follower;
+mod inbox;
+mod lookup;
+mod producer;
+mod schema;
+mod task;
+mod transaction;
+
+pub use consumer::{Consumer, ConsumerOptions};
+pub use decode::{Received, Ticket};
+pub use encode::input_position;
+pub use error::Error;
+pub use follower::{Follower, RowWriter};
+pub use lookup::Client;
+pub use producer::{Publisher, Receipt};
+pub use task::{Task, lock};
+pub use transaction::{Coordinator, Transaction};
+
+/// A ledger and an entry.
+pub type Position = (u64, u64);

@@ -1,0 +1,70 @@
+//! The metrics of all functions of the region, in Prometheus's text format.
+
+use super::http::{Reply, Response};
+use super::reports::{Observed, observe};
+use crate::stats::Report;
+use crate::worker::Worker;
+use functions::placement::Assignment;
+
+/// A name, a help text and a value.
+type Metric = (&'static str, &'static str, fn(&Report) -> f64);
+
+const METRICS: [Metric; 11] = [
+    ("meridian_function_up", "Whether an instance that should run does.", |r| f64::from(r.running)),
+    ("pulsar_function_received_total", "Messages received.", |r| r.total.received as f64),
+    ("pulsar_function_processed_successfully_total", "Successful invocations.", |r| r.total.processed as f64),
+    ("pulsar_function_user_exceptions_total", "Failed invocations.", |r| r.total.user_errors as f64),
+    ("pulsar_function_system_exceptions_total", "Failures outside user code.", |r| r.total.system_errors as f64),
+    ("pulsar_function_last_invocation", "Time of the last invocation, in Unix milliseconds.", |r| {
+        r.last_invocation_ms as f64
+    }),
+    ("meridian_function_dead_letters_total", "Messages moved to the dead-letter topic.", |r| r.dead_letters as f64),
+    ("meridian_function_restarts_total", "Restarts after a failure.", |r| r.restarts as f64),
+    ("meridian_function_cpu_seconds_total", "CPU time.", |r| r.cpu_ns as f64 / 1e9),
+    ("meridian_function_memory_bytes", "Memory of the code, the state and buffered messages.", |r| {
+        r.memory_bytes as f64
+    }),
+    ("meridian_function_state_bytes", "Size of the state.", |r| r.state_bytes as f64),
+];
+/// Of all tenants together.
+const USER_SERIES_MAX: usize = 50_000;
+
+pub(super) async fn render(worker: &Worker) -> Reply {
+    let cluster = format!("cluster=\"{}\"", worker.region.view().region);
+    let mut instances = Vec::new();
+    for Observed { function, assignments, reports } in observe(worker, "").await {
+        // None of these names can have a quote or a backslash.
+        let (fqfn, namespace, name) = (&function.name, &function.name.namespace, &function.name.local);
+        let labels =
+            format!(r#"{cluster},tenant="{}",namespace="{namespace}",name="{name}",fqfn="{fqfn}""#, namespace.tenant());
+        let expected = reports
+            .into_iter()
+            .zip(assignments)
+            .filter(|(_, at)| matches!(at, Assignment::Worker(_) | Assignment::Blocked(_)));
+        instances.extend(expected.map(|(report, _)| (format!("{labels},instance_id=\"{}\"", report.instance), report)));
+    }
+    let head = |name: &str, kind: &str, help: &str| format!("# HELP {name} {help}\n# TYPE {name} {kind}\n");
+    let mut text = head("meridian_workers", "gauge", "Live workers.");
+    text += &format!("meridian_workers{{{cluster}}} {}\n", worker.region.workers().len());
+    for (name, help, value) in METRICS {
+        text += &head(name, if name.ends_with("_total") { "counter" } else { "gauge" }, help);
+        text.extend(instances.iter().map(|(labels, report)| format!("{name}{{{labels}}} {}\n", value(report))));
+    }
+    let name = "pulsar_function_process_latency_ms";
+    text += &head(name, "summary", "Duration of successful invocations.");
+    for (labels, Report { total, .. }) in &instances {
+        text += &format!(
+            "{name}_sum{{{labels}}} {}\n{name}_count{{{labels}}} {}\n",
+            total.latency_ns as f64 / 1e6,
+            total.processed
+        );
+    }
+    text += &head("meridian_function_user_metric", "gauge", "The last value that the function recorded.");
+    let series =
+        instances.iter().flat_map(|(labels, report)| report.metrics.iter().map(move |metric| (labels, metric)));
+    for (labels, (metric, value)) in series.take(USER_SERIES_MAX) {
+        let metric = metric.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
+        text += &format!("meridian_function_user_metric{{{labels},metric=\"{metric}\"}} {value}\n");
+    }
+    Ok(Response::new("text/plain; version=0.0.4; charset=utf-8", text))
+}

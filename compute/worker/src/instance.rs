@@ -1,0 +1,93 @@
+//! One instance of a function.
+//!
+//! An instance is a series of *sessions*. A session has its own connections, and ends at the first error. The next one starts
+//! from the subscription and the state as the region has them, so recovery is the same after any failure, and on any worker.
+
+mod commit;
+mod context;
+mod inputs;
+mod java;
+mod outbox;
+mod retries;
+mod runner;
+mod session;
+mod span;
+mod store;
+
+pub(crate) use context::Instance;
+pub(crate) use inputs::{create_subscriptions, partitions_of};
+
+use functions::spec::Runtime;
+use messaging::Error;
+use runner::Runner;
+use session::Session;
+use std::time::Duration;
+
+const RESTART_DELAY_MIN: Duration = Duration::from_millis(100);
+const RESTART_DELAY_MAX: Duration = Duration::from_secs(5);
+/// The end of a session of this length is not a repeated failure.
+const HEALTHY_TIME: Duration = Duration::from_secs(10);
+
+/// Runs until the instance is stopped.
+pub(crate) async fn run(instance: Instance) {
+    let record = |used: Duration| instance.stats.report().cpu_ns += used.as_nanos() as u64;
+    let work = crate::cpu::limit(
+        Box::pin(restart_sessions(&instance)),
+        instance.spec().limits.cpu_millis,
+        &instance.slots,
+        record,
+    );
+    tokio::select! {
+        () = work => (),
+        () = async { tokio::time::sleep(instance.stopped().await).await } => (),
+    }
+    let mut report = instance.stats.report();
+    (report.running, report.memory_bytes) = (false, 0);
+}
+
+async fn restart_sessions(instance: &Instance) {
+    let (mut runner, mut pace, mut delay) = (None, commit::Pace::default(), RESTART_DELAY_MIN);
+    loop {
+        let (started, commits) = (client::clock::now(), pace.commits);
+        let Err(error) = Box::pin(run_session(instance, &mut runner, &mut pace)).await else { return };
+        tracing::debug!(function = %instance.function.name, instance = instance.index, "restarting: {error}");
+        instance.stats.report().record_system_error(&error.to_string());
+        let was_healthy = started.elapsed() > HEALTHY_TIME || pace.commits > commits;
+        delay = if was_healthy { RESTART_DELAY_MIN } else { (delay * 3 / 2).min(RESTART_DELAY_MAX) };
+        if tokio::time::timeout(delay, instance.stopped()).await.is_ok() {
+            return;
+        }
+    }
+}
+
+async fn run_session<'a>(
+    instance: &'a Instance,
+    runner: &mut Option<Runner<'a>>,
+    pace: &mut commit::Pace,
+) -> Result<(), Error> {
+    instance
+        .worker
+        .settings
+        .check_grants(instance.function.name.namespace.tenant().as_str(), &instance.spec().limits)?;
+    let id = &instance.function.record.id;
+    let login = instance.log_in(id).await?;
+    let session = async {
+        if instance.spec().runtime == Runtime::Java {
+            return Box::pin(java::run(instance, &login.client)).await;
+        }
+        let runner = match runner {
+            Some(runner) => runner,
+            None => {
+                let started = Box::pin(Runner::start(instance)).await?;
+                Box::pin(inputs::skip_backlog_if_wanted(instance, &login)).await?;
+                runner.insert(started)
+            }
+        };
+        let session = Box::pin(Session::open(instance, &login.client, runner, pace)).await?;
+        Box::pin(session.run()).await
+    };
+    tokio::select! {
+        result = session => result,
+        never = instance.renew_token(id, |token| login.client.set_token(token)) => match never {},
+    }
+}

@@ -1,0 +1,170 @@
+//! Makes the work of a batch durable.
+//!
+//! **Invariants**
+//! - I1  an input is acknowledged only after its outputs and state changes are durable.
+//! - I2  outside a transaction, the state changes only after the outputs are durable. A function that uses the state to skip
+//!   repeated inputs therefore loses no output.
+
+use super::Instance;
+use super::outbox::Outbox;
+use super::store::Store;
+use client::clock::now;
+use functions::placement::stable_hash;
+use functions::state::Change;
+use messaging::{Client, Consumer, Coordinator, Error, Receipt, Ticket};
+use std::time::Duration;
+use tokio::task::JoinSet;
+
+const IN_FLIGHT_MAX: usize = 64;
+const IN_FLIGHT_BYTES_MAX: usize = 8 << 20;
+const BATCH_BYTES: usize = 512 << 10;
+const TRANSACTION_BYTES: usize = 8 << 20;
+/// The transaction of a killed worker holds its topics back for this long.
+const TRANSACTION_TIMEOUT: Duration = Duration::from_secs(4);
+const SLOWDOWN_MAX: u32 = 6;
+
+/// Adapts transactions to a publish quota or a slow disk, across sessions.
+#[derive(Default)]
+pub(super) struct Pace {
+    pub commits: u64,
+    /// Each step doubles the timeout, and quarters the size.
+    slowdown: u32,
+}
+
+impl Pace {
+    fn timeout(&self) -> Duration {
+        TRANSACTION_TIMEOUT * (1 << self.slowdown)
+    }
+
+    fn record(&mut self, took: Duration) {
+        if took > self.timeout() / 2 {
+            self.slowdown = (self.slowdown + 1).min(SLOWDOWN_MAX);
+        } else if took < self.timeout() / 32 {
+            self.slowdown = self.slowdown.saturating_sub(1);
+        }
+    }
+}
+
+pub(super) struct Committer<'a> {
+    subscription: &'a str,
+    pub store: Option<Store>,
+    coordinator: Option<Coordinator>,
+    pace: &'a mut Pace,
+    /// Commits without state or transaction, which overlap with further work. Each returns its size.
+    in_flight: JoinSet<Result<usize, Error>>,
+    pub in_flight_bytes: usize,
+}
+
+impl<'a> Committer<'a> {
+    pub(super) async fn open(
+        instance: &'a Instance,
+        client: &Client,
+        store: Option<Store>,
+        pace: &'a mut Pace,
+    ) -> Result<Self, Error> {
+        let seed = stable_hash(&instance.function.record.id) ^ u64::from(instance.index);
+        let coordinator =
+            if instance.spec().is_transactional() { Some(Coordinator::find(client, seed).await?) } else { None };
+        Ok(Self {
+            subscription: &instance.spec().subscription,
+            store,
+            coordinator,
+            pace,
+            in_flight: JoinSet::new(),
+            in_flight_bytes: 0,
+        })
+    }
+
+    pub(super) fn batch_bytes_max(&self) -> usize {
+        if self.coordinator.is_some() { TRANSACTION_BYTES >> (2 * self.pace.slowdown) } else { BATCH_BYTES }
+    }
+
+    pub(super) async fn commit(
+        &mut self,
+        outbox: &mut Outbox<'_>,
+        changes: Vec<Change>,
+        consumer: &Consumer,
+        acks: Vec<Ticket>,
+    ) -> Result<(), Error> {
+        if outbox.bytes == 0 && changes.is_empty() && acks.is_empty() {
+            return Ok(());
+        }
+        if self.coordinator.is_some() {
+            return Box::pin(self.transact(outbox, changes, consumer, acks)).await;
+        }
+        let (bytes, mut receipts) = (outbox.bytes, outbox.flush(None));
+        if !changes.is_empty() {
+            Receipt::all(std::mem::take(&mut receipts)).await?; // I2
+            if let Some(Store { writer, follower }) = &mut self.store {
+                writer.write(changes, follower).await?;
+            }
+        }
+        let acknowledge = consumer.ack(acks, None);
+        self.in_flight_bytes += bytes;
+        self.in_flight.spawn(async move {
+            Receipt::all(receipts).await?; // I1
+            acknowledge.await.map(|()| bytes)
+        });
+        while self.in_flight.len() >= IN_FLIGHT_MAX || self.in_flight_bytes > IN_FLIGHT_BYTES_MAX {
+            self.next_completion().await?;
+        }
+        Ok(())
+    }
+
+    async fn transact(
+        &mut self,
+        outbox: &mut Outbox<'_>,
+        changes: Vec<Change>,
+        consumer: &Consumer,
+        acks: Vec<Ticket>,
+    ) -> Result<(), Error> {
+        let Some(coordinator) = &self.coordinator else { return Ok(()) };
+        let mut store = self.store.as_mut().filter(|_| !changes.is_empty());
+        let mut topics = outbox.queued_partitions();
+        topics.extend(store.iter().map(|store| store.writer.topic().to_owned()));
+        let started = now();
+        let attempt = async {
+            let transaction =
+                coordinator.begin(self.pace.timeout(), &topics, self.subscription, &consumer.topics_of(&acks)).await?;
+            let mut receipts = outbox.flush(Some(&transaction));
+            if let Some(Store { writer, follower }) = &mut store {
+                receipts.extend(writer.send(changes, &follower.rows, Some(&transaction)));
+            }
+            // I1. An instance that takes over a partition then finds these changes before its own first row in the state topic.
+            let last = Receipt::all(receipts).await?;
+            consumer.ack(acks, Some(&transaction)).await?;
+            transaction.commit().await.map(|()| last)
+        };
+        let result = attempt.await;
+        self.pace.record(started.elapsed());
+        let last = result?;
+        self.pace.commits += 1;
+        if let Some(store) = store {
+            store.follower.reach(last).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until a commit completes, or the state fails. Cancel-safe.
+    pub(super) async fn next_completion(&mut self) -> Result<(), Error> {
+        let state_failure = async {
+            match &self.store {
+                Some(store) => store.follower.watch(|| ()).await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            Some(done) = self.in_flight.join_next() => self.in_flight_bytes -= done.map_err(Error::failed)??,
+            error = state_failure => return Err(error),
+        }
+        self.pace.commits += 1;
+        Ok(())
+    }
+
+    pub(super) async fn drain(&mut self) -> Result<(), Error> {
+        while !self.in_flight.is_empty() {
+            self.next_completion().await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,156 @@
+//! The messages that an instance publishes with its next commit, and their producers.
+
+use crate::region::Region;
+use base::TopicName;
+use functions::message::{Output, Schema};
+use functions::spec::{Order, Spec};
+use messaging::{Client, Error, Publisher, Receipt, Transaction};
+use std::collections::BTreeMap;
+
+/// For one invocation. Beyond this number, producers are also closed after a commit.
+const TOPICS_MAX: usize = 256;
+
+/// Why messages were not taken.
+pub(super) enum Refusal {
+    /// The invocation fails.
+    Message(String),
+    /// The session ends.
+    Session(Error),
+}
+
+pub(super) struct Outbox<'a> {
+    spec: &'a Spec,
+    region: &'a Region,
+    client: Client,
+    output_schema: Option<Schema>,
+    /// By full name; `None` is the output topic.
+    publishers: BTreeMap<Option<String>, Publisher>,
+    pub bytes: usize,
+}
+
+impl<'a> Outbox<'a> {
+    /// `defined` is the schema that the function's code has for its output.
+    pub(super) async fn open(
+        spec: &'a Spec,
+        region: &'a Region,
+        client: &Client,
+        defined: Option<Schema>,
+    ) -> Result<Self, Error> {
+        let mut outbox = Self {
+            spec,
+            region,
+            client: client.clone(),
+            output_schema: defined,
+            publishers: BTreeMap::new(),
+            bytes: 0,
+        };
+        let Some(topic) = &spec.output else { return Ok(outbox) };
+        if let (None, Some(kind)) = (&outbox.output_schema, spec.output_schema) {
+            outbox.output_schema = Some(match client.schema(&topic.to_string(), None).await? {
+                Some(registered) if registered.kind == kind => registered,
+                _ if matches!(kind, "JSON" | "AVRO" | "PROTOBUF" | "PROTOBUF_NATIVE") => {
+                    return Err(format!(
+                        "{topic} has no {kind} schema; register one with `meridian admin schemas upload`"
+                    )
+                    .into());
+                }
+                _ => Schema { kind: kind.to_owned(), definition: String::new() },
+            });
+        }
+        outbox.publishers.insert(None, region.publisher(client, topic, outbox.output_schema.as_ref()).await?);
+        Ok(outbox)
+    }
+
+    /// Takes all messages or none, and leaves `outputs` empty.
+    pub(super) async fn add(&mut self, outputs: &mut Vec<Output>) -> Result<(), Refusal> {
+        outputs.retain(|output| output.topic.is_some() || self.spec.output.is_some());
+        if let Err(refusal) = self.prepare(outputs).await {
+            outputs.clear();
+            return Err(refusal);
+        }
+        for output in outputs.drain(..) {
+            if let Some(publisher) = self.publishers.get_mut(&output.topic) {
+                self.bytes += output.bytes();
+                publisher.queue(output);
+            }
+        }
+        Ok(())
+    }
+
+    async fn prepare(&mut self, outputs: &mut [Output]) -> Result<(), Refusal> {
+        let publishers_max = self.publishers.len() + TOPICS_MAX;
+        for output in outputs {
+            let named = output
+                .topic
+                .as_deref()
+                .map(TopicName::parse)
+                .transpose()
+                .map_err(|error| Refusal::Message(error.to_string()))?;
+            if let Some(topic) = &named {
+                self.check_destination(topic, output).map_err(Refusal::Message)?;
+                // One producer per topic keeps the order.
+                output.topic = (named != self.spec.output).then(|| topic.to_string());
+            }
+            if !self.publishers.contains_key(&output.topic)
+                && let Some(topic) = named.as_ref().or(self.spec.output.as_ref())
+            {
+                if self.publishers.len() >= publishers_max {
+                    return Err(Refusal::Message(format!("one invocation publishes to at most {TOPICS_MAX} topics")));
+                }
+                let schema = self.output_schema.as_ref().filter(|_| output.topic.is_none());
+                let publisher =
+                    Box::pin(self.region.publisher(&self.client, topic, schema)).await.map_err(|error| {
+                        if error.is_permanent() && named.is_some() {
+                            Refusal::Message(error.to_string())
+                        } else {
+                            Refusal::Session(error)
+                        }
+                    })?;
+                self.publishers.insert(output.topic.clone(), publisher);
+            }
+            self.publishers[&output.topic].check(output).map_err(Refusal::Message)?;
+        }
+        Ok(())
+    }
+
+    fn check_destination(&self, topic: &TopicName, output: &Output) -> Result<(), String> {
+        if topic.is_system() {
+            return Err(format!("topic {topic} is reserved; use another name"));
+        }
+        // An Exclusive subscription ignores delays.
+        if self.spec.consumes(topic) && (output.deliver_at_ms == 0 || self.spec.order == Order::Partition) {
+            return Err(format!(
+                "the function would feed itself: it consumes {topic}; publish to another topic, or with a delay and without ordering"
+            ));
+        }
+        Ok(())
+    }
+
+    pub(super) fn queued_partitions(&self) -> Vec<String> {
+        self.publishers.values().flat_map(Publisher::queued_partitions).collect()
+    }
+
+    pub(super) fn flush(&mut self, transaction: Option<&Transaction>) -> Vec<Receipt> {
+        self.bytes = 0;
+        self.publishers.values_mut().flat_map(|publisher| publisher.flush(&self.spec.batching, transaction)).collect()
+    }
+
+    pub(super) fn has_too_many_topics(&self) -> bool {
+        self.publishers.len() > TOPICS_MAX
+    }
+
+    pub(super) fn needs_pruning(&self) -> bool {
+        self.has_too_many_topics() || !self.publishers.values().all(Publisher::is_open)
+    }
+
+    /// Closes the producers that have failed or lack new partitions. They open again on demand. Nothing may be in flight.
+    pub(super) async fn prune(&mut self) -> Result<(), Error> {
+        let keeps_some = !self.has_too_many_topics();
+        for (name, publisher) in std::mem::take(&mut self.publishers) {
+            if keeps_some && publisher.is_open() && publisher.has_all_partitions(&self.client).await? {
+                self.publishers.insert(name, publisher);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,347 @@
+//! The loop of a WebAssembly or Python instance: process the messages that have arrived, then commit them as one batch.
+//!
+//! **Invariants**
+//! - I1  a failed invocation changes no state and publishes nothing but its log.
+//! - I2  with ordering, nothing is processed while a failed input waits, so acknowledgements have no gaps.
+//!
+//! **Tests**  `chaos/live/python/functions/model.py`, `chaos/live/python/functions/exactly_once.py`.
+
+use super::Instance;
+use super::commit::{Committer, Pace};
+use super::inputs::Inputs;
+use super::outbox::{Outbox, Refusal};
+use super::retries::{Retries, Work};
+use super::runner::Runner;
+use super::store::Store;
+use client::clock::{now, wall_ms};
+use functions::message::{MessageId, Output};
+use functions::spec::{Guarantee, Order};
+use functions::window::{WindowSpec, Windows};
+use messaging::{Client, Error, Received, Ticket};
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+/// While messages wait, a batch lasts four times as long as the last commit, within these bounds.
+const BATCH_TIME_MIN: Duration = Duration::from_millis(50);
+const BATCH_TIME_MAX: Duration = Duration::from_secs(1);
+/// The longest that an instance keeps a thread between invocations.
+const SLICE: Duration = Duration::from_micros(500);
+const DISCOVERY_INTERVAL: Duration = Duration::from_secs(5);
+/// Messages that need a round trip before they are processed share one, up to this size.
+const TAKEN_BYTES_MAX: usize = 64 << 10;
+/// They must also be processed within the time that an instance has to stop.
+const TAKEN_WORK_MS: f64 = 100.0;
+/// With the guarantee `MANUAL`.
+const UNACKNOWLEDGED_MAX: usize = 50_000;
+const MIXED_BATCHES: &str =
+    "keys may be out of order, because a producer puts several in one batch; batch by key, or use retainOrdering";
+
+pub(super) struct Session<'a, 'r> {
+    instance: &'a Instance,
+    runner: &'r mut Runner<'a>,
+    inputs: Inputs,
+    outbox: Outbox<'a>,
+    committer: Committer<'r>,
+    windows: Option<Windows>,
+    retries: Retries,
+    /// Retries and new messages take turns.
+    has_retried: bool,
+    taken: VecDeque<Received>,
+    /// For the next commit.
+    acks: Vec<Ticket>,
+    unacknowledged: BTreeMap<(String, MessageId), Ticket>,
+    /// Empty between invocations.
+    outputs: Vec<Output>,
+}
+
+impl<'a, 'r> Session<'a, 'r> {
+    pub(super) async fn open(
+        instance: &'a Instance,
+        client: &Client,
+        runner: &'r mut Runner<'a>,
+        pace: &'r mut Pace,
+    ) -> Result<Self, Error> {
+        let (spec, mut inputs, mut store) = (instance.spec(), Inputs::new(instance, client), None);
+        let outbox = Outbox::open(spec, &instance.worker.region, client, runner.output_schema.clone()).await?;
+        // Subscribing comes before loading the state: from then on, no other instance commits work on an exclusive partition.
+        let partitions = inputs.discover(instance).await?;
+        runner.host.roll_back();
+        runner.host.state = Default::default();
+        if runner.may_use_state || spec.window.is_some() {
+            let (opened, state) = Store::open(instance, client).await?;
+            (store, runner.host.state) = (Some(opened), state);
+        }
+        let mut windows =
+            spec.window.clone().map(|window| Windows::load(window, instance.index, &runner.host.state)).transpose()?;
+        expect(&mut windows, partitions.into_iter().map(Into::into));
+        let committer = Committer::open(instance, client, store, pace).await?;
+        let (retries, taken, acks, unacknowledged, outputs) = Default::default();
+        Ok(Self {
+            instance,
+            runner,
+            inputs,
+            outbox,
+            committer,
+            windows,
+            retries,
+            has_retried: false,
+            taken,
+            acks,
+            unacknowledged,
+            outputs,
+        })
+    }
+
+    pub(super) async fn run(mut self) -> Result<(), Error> {
+        let mut commit_time = Duration::ZERO;
+        let mut discovery = Box::pin(tokio::time::sleep(DISCOVERY_INTERVAL));
+        loop {
+            let blocked = self.publish_status();
+            let due_ms = self.retries.due_at().or_else(|| self.windows.as_ref()?.due_at());
+            let delay = if !blocked && !self.taken.is_empty() {
+                Some(0)
+            } else {
+                due_ms.map(|due| due.saturating_sub(wall_ms()))
+            };
+            // Messages that are acknowledged already are processed before the instance stops.
+            let may_stop = self.taken.is_empty() || self.instance.spec().guarantee != Guarantee::AtMostOnce;
+            tokio::select! {
+                biased;
+                _ = self.instance.stopped(), if may_stop => return self.committer.drain().await,
+                result = self.committer.next_completion() => {
+                    result?;
+                    continue;
+                }
+                () = &mut discovery => {
+                    self.prune_producers().await?;
+                    let added = Box::pin(self.inputs.discover(self.instance)).await?;
+                    expect(&mut self.windows, added.into_iter().map(Into::into));
+                    discovery.as_mut().reset((now() + DISCOVERY_INTERVAL).into());
+                }
+                result = self.inputs.consumer.wait(!blocked) => if result.is_err() {
+                    return self.committer.drain().await.and(result);
+                },
+                () = std::future::ready(()), if delay == Some(0) => (),
+                () = tokio::time::sleep(Duration::from_millis(delay.unwrap_or(0))), if delay.is_some() => (),
+            }
+            if self.outbox.needs_pruning() {
+                self.prune_producers().await?;
+            }
+            self.process_batch((4 * commit_time).clamp(BATCH_TIME_MIN, BATCH_TIME_MAX)).await?;
+            let commit_started = now();
+            let mut changes = self.runner.host.state.take_changes();
+            changes.extend(self.windows.iter_mut().flat_map(Windows::save));
+            self.committer
+                .commit(&mut self.outbox, changes, &self.inputs.consumer, std::mem::take(&mut self.acks))
+                .await?;
+            commit_time = commit_started.elapsed();
+        }
+    }
+
+    async fn prune_producers(&mut self) -> Result<(), Error> {
+        self.committer.drain().await?;
+        Box::pin(self.outbox.prune()).await
+    }
+
+    /// Updates the stats, and returns whether the instance takes no new messages.
+    fn publish_status(&mut self) -> bool {
+        let waiting = self.retries.bytes + self.windows.as_ref().map_or(0, Windows::bytes);
+        self.runner.record_usage(self.inputs.consumer.buffered_bytes() + self.committer.in_flight_bytes + waiting);
+        let (blocker, mut report) = (self.blocker(), self.instance.stats.report());
+        (report.running, report.error) = (
+            true,
+            blocker.or_else(|| self.inputs.has_mixed_batches.then_some(MIXED_BATCHES)).unwrap_or_default().to_owned(),
+        );
+        blocker.is_some()
+    }
+
+    fn blocker(&self) -> Option<&'static str> {
+        let spec = self.instance.spec();
+        // I2
+        if self.retries.is_full() || (spec.order != Order::None && self.retries.due_at().is_some()) {
+            Some("new messages wait behind one that fails; update the function, or set maxMessageRetries")
+        } else if self.windows.as_ref().is_some_and(|windows| windows.bytes() as u64 > spec.limits.memory_bytes / 4) {
+            Some("new messages wait, because open windows take a quarter of the function's memory; raise --ram")
+        } else if self.unacknowledged.len() >= UNACKNOWLEDGED_MAX {
+            Some("new messages wait, because the function leaves 50,000 unacknowledged; acknowledge them sooner")
+        } else {
+            None
+        }
+    }
+
+    async fn process_batch(&mut self, duration: Duration) -> Result<(), Error> {
+        let (started, mut input_bytes) = (now(), 0);
+        let (mut slice_started, mut now_ms) = (started, wall_ms());
+        loop {
+            let before = now();
+            let bytes = input_bytes.max(self.outbox.bytes + self.runner.host.state.written_bytes());
+            let is_late = before - started > duration;
+            if is_late || bytes >= self.committer.batch_bytes_max() || self.outbox.has_too_many_topics() {
+                return Ok(());
+            }
+            if before - slice_started > SLICE {
+                tokio::task::yield_now().await;
+                (slice_started, now_ms) = (now(), wall_ms());
+            }
+            let Some(mut work) = self.next_work(now_ms).await? else { return Ok(()) };
+            input_bytes += work.bytes();
+            if self.windows.is_some() && work.window.is_none() {
+                Box::pin(self.add_to_window(work, now_ms)).await?;
+                continue;
+            }
+            match self.attempt(&mut work).await? {
+                Ok(()) => {
+                    self.succeed(work);
+                    let mut report = self.instance.stats.report();
+                    report.total.processed += 1;
+                    report.total.latency_ns += before.max(slice_started).elapsed().as_nanos() as u64;
+                    report.last_invocation_ms = now_ms;
+                }
+                Err(reason) => Box::pin(self.fail(work, &reason)).await?,
+            }
+            if !self.runner.host.logs.is_empty() {
+                self.runner.take_logs(&mut self.outputs);
+                // A log topic that refuses messages does not stop the function.
+                drop(self.outbox.add(&mut self.outputs).await);
+            }
+        }
+    }
+
+    async fn next_work(&mut self, now_ms: u64) -> Result<Option<Work>, Error> {
+        if !std::mem::take(&mut self.has_retried)
+            && let Some(work) = self.retries.take_due(now_ms)
+        {
+            self.has_retried = true;
+            return Ok(Some(work));
+        }
+        if self.windows.as_ref().and_then(Windows::due_at).is_some_and(|due| (1..=now_ms).contains(&due)) {
+            // A partition is not idle just because this instance was busy.
+            expect(&mut self.windows, self.inputs.consumer.queued_partitions());
+        }
+        let is_due =
+            |windows: &&Windows| self.retries.due_at().is_none() && windows.due_at().is_some_and(|due| due <= now_ms);
+        if let Some((bounds, messages)) = self.windows.as_ref().filter(is_due).and_then(Windows::peek) {
+            return Ok(Some(Work { messages, window: Some(bounds), ticket: None, failures: 0 }));
+        }
+        let received = if self.blocker().is_some() { None } else { self.receive().await? };
+        let Some(mut received) = received else { return Ok(self.retries.take_due(now_ms)) };
+        self.inputs.consumer.resolve_schema(&mut received).await?;
+        if self.instance.spec().order == Order::Key && self.instance.spec().parallelism > 1 {
+            self.inputs.observe_key(&received.message);
+        }
+        self.instance.stats.report().total.received += 1;
+        let ticket = (self.instance.spec().guarantee != Guarantee::AtMostOnce).then_some(received.ticket);
+        Ok(Some(Work { messages: vec![received.message], window: None, ticket, failures: 0 }))
+    }
+
+    async fn receive(&mut self) -> Result<Option<Received>, Error> {
+        let (spec, consumer) = (self.instance.spec(), &mut self.inputs.consumer);
+        let acks_first = spec.guarantee == Guarantee::AtMostOnce;
+        // The key of a message may have just moved here from an instance that changed its state.
+        let shared_state = self.committer.store.as_ref().filter(|_| spec.order == Order::Key && spec.parallelism > 1);
+        if !acks_first && shared_state.is_none() {
+            return Ok(consumer.try_next());
+        }
+        if self.taken.is_empty() && self.instance.stop.borrow().is_none() {
+            let latency_ms = self.instance.stats.report().total.average_latency_ms();
+            let (count_max, mut bytes) =
+                (1 + latency_ms.map_or(0, |each| (TAKEN_WORK_MS / each.max(0.001)) as usize), 0);
+            while bytes < TAKEN_BYTES_MAX
+                && self.taken.len() < count_max
+                && let Some(received) = consumer.try_next()
+            {
+                bytes += received.message.bytes();
+                self.taken.push_back(received);
+            }
+            if acks_first {
+                consumer.ack(self.taken.iter().map(|received| received.ticket.clone()).collect(), None).await?;
+            }
+            if let Some(store) = shared_state.filter(|_| bytes > 0) {
+                Box::pin(store.follower.catch_up()).await?;
+            }
+        }
+        Ok(self.taken.pop_front())
+    }
+
+    async fn add_to_window(&mut self, work: Work, now_ms: u64) -> Result<(), Error> {
+        let topic = self.instance.spec().window.as_ref().and_then(WindowSpec::late_topic);
+        let late = work.messages.into_iter().filter_map(|message| self.windows.as_mut()?.add(message, now_ms));
+        self.outputs
+            .extend(late.map(|message| Output { topic: topic.map(ToString::to_string), ..Output::copy_of(&message) }));
+        self.publish().await??;
+        self.acks.extend(work.ticket);
+        Ok(())
+    }
+
+    /// The inner error fails the invocation, and the outer one ends the session.
+    async fn attempt(&mut self, work: &mut Work) -> Result<Result<(), String>, Error> {
+        let mut result = work.messages.iter().try_for_each(|message| self.inputs.check_schema(message));
+        if result.is_ok() {
+            result = self.runner.invoke(work, &mut self.outputs).await?;
+        }
+        if result.is_ok() { self.publish().await } else { Ok(result) }
+    }
+
+    async fn publish(&mut self) -> Result<Result<(), String>, Error> {
+        match self.outbox.add(&mut self.outputs).await {
+            Ok(()) => Ok(Ok(())),
+            Err(Refusal::Message(reason)) => Ok(Err(reason)),
+            Err(Refusal::Session(error)) => Err(error),
+        }
+    }
+
+    fn succeed(&mut self, mut work: Work) {
+        let acknowledged = self.runner.host.accept();
+        if self.instance.spec().guarantee == Guarantee::Manual {
+            let keys = work.messages.iter().map(|message| (message.topic.to_string(), message.id));
+            self.unacknowledged.extend(keys.zip(work.ticket.take()));
+            self.acks.extend(acknowledged.iter().filter_map(|key| self.unacknowledged.remove(key)));
+        }
+        self.finish(work);
+    }
+
+    fn finish(&mut self, work: Work) {
+        self.acks.extend(work.ticket);
+        self.windows.iter_mut().for_each(Windows::complete);
+    }
+
+    async fn fail(&mut self, mut work: Work, reason: &str) -> Result<(), Error> {
+        // I1
+        self.runner.host.roll_back();
+        self.outputs.clear();
+        work.failures += 1;
+        let (spec, stats, reason) = (self.instance.spec(), &self.instance.stats, functions::host::shortened(reason));
+        let input = work
+            .messages
+            .last()
+            .map(|message| format!("message {} of {}", message.id, message.topic))
+            .unwrap_or_default();
+        stats.report().record_user_error(&format!("{input}: {reason}"));
+        let mut is_finished = spec.guarantee == Guarantee::AtMostOnce;
+        if let Some((_, topic)) = spec.dead_letters.as_ref().filter(|(retries, _)| work.failures > *retries) {
+            self.outputs
+                .extend(work.messages.iter().map(|message| Output::dead_letter(message, topic.to_string(), reason)));
+            match self.publish().await? {
+                Ok(()) => {
+                    stats.report().dead_letters += work.messages.len() as u64;
+                    is_finished = true;
+                }
+                Err(refusal) => {
+                    stats.report().record_user_error(&format!("{input} cannot become a dead letter: {refusal}"))
+                }
+            }
+        }
+        if is_finished {
+            self.finish(work)
+        } else {
+            self.retries.add(work, wall_ms())
+        }
+        Ok(())
+    }
+}
+
+fn expect(windows: &mut Option<Windows>, partitions: impl Iterator<Item = std::sync::Arc<str>>) {
+    if let Some(windows) = windows {
+        partitions.for_each(|partition| windows.expect(partition, wall_ms()));
+    }
+}
