@@ -230,4 +230,5 @@ def main(folder):
     check_settings(folder)
 
 
-main(sys.argv[1])
+if __name__ == "__main__":
+    main(sys.argv[1])

@@ -162,6 +162,8 @@ impl Spec {
         if spec.window.is_some() {
             spec.order = Order::Partition;
         }
+        // The next function of a pipeline may order by key too.
+        spec.batching.by_key |= spec.order == Order::Key;
         spec.check()?;
         Ok(spec)
     }

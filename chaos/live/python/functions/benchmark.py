@@ -18,7 +18,9 @@ from fixture import FOLDER, Functions, Worker, eventually, module
 from guests import ROOT
 from region import Region, run
 
-JAVA = "public class Copy implements java.util.function.UnaryOperator<byte[]> { public byte[] apply(byte[] b) { return b; } }"
+JAVA = """public class Copy implements java.util.function.Function<byte[], byte[]> {
+    public byte[] apply(byte[] value) { return value; }
+}"""
 MESSAGES = {1024: 300_000, 100: 600_000}
 IDLE_FUNCTIONS = 1000
 

@@ -1,14 +1,17 @@
 """Pulsar's function model on one node: inputs, outputs, guarantees, retries, state, windows, updates and deletion."""
 
 import json
+import os
 import threading
 import time
 
 import pulsar
 from fixture import FOLDER, Functions, eventually, module, receive, run_checks, texts
 from region import Region
+from traced import PARENT, Collector
 
 COMMANDS, COPY, JOIN = module("commands"), module("copy"), module("join")
+COLLECTOR = Collector()
 
 
 def message_and_context(f: Functions) -> None:
@@ -47,6 +50,15 @@ def patterns_and_new_partitions(f: Functions) -> None:
     assert sorted(texts(out, 2)) == ["part-partition-2", "sensor-1"]
     f.call("DELETE", "many")
     assert f.admin("GET", "sensor-1/subscriptions") == f.admin("GET", "part/subscriptions") == []
+
+
+def traces(f: Functions) -> None:
+    f.create("one", COPY, output="two-in")
+    f.create("two", COPY, forwardSourceMessageProperty=False)
+    f.send("one-in", ["x"], properties={"traceparent": f"00-{7:032x}-{PARENT}-01"})
+    spans = {span.raw.name: span for span in COLLECTOR.of(7, 7)}
+    one, two = (spans[f"process public/default/{name}"] for name in ("one", "two"))
+    assert (one.parent, two.parent, spans[f"store {f.topic('two-out')}"].parent) == (PARENT, one.id, two.id)
 
 
 def schemas(f: Functions) -> None:
@@ -189,9 +201,10 @@ def restart_of_the_server(f: Functions) -> None:
 
 
 if __name__ == "__main__":
+    os.environ["OTEL_EXPORTER_OTLP_ENDPOINT"] = COLLECTOR.url
     functions = Functions(Region(FOLDER, "standalone", "--worker", f"--worker-arg=--secrets-dir={FOLDER}/secrets"))
     checks = [message_and_context, patterns_and_new_partitions, schemas, failed_messages, other_guarantees, state_and_deletion]
     checks += [order_is_kept_until_an_update_fixes_the_function, windows, updates_lose_and_repeat_nothing, restart_of_the_server]
-    run_checks([limits_of_topics, *checks], functions)
+    run_checks([limits_of_topics, traces, *checks], functions)
     functions.client.close()
     functions.node.stop()

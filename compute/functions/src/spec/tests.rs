@@ -27,7 +27,8 @@ fn the_stored_form_is_stable_and_has_one_spelling() {
     );
     let spec = Spec::parse(&stored).unwrap();
     assert_eq!((spec.guarantee, spec.order, spec.inputs.len()), (Guarantee::EffectivelyOnce, Order::Partition, 2));
-    assert!(spec.warnings.is_empty());
+    assert!(spec.warnings.is_empty() && !spec.batching.by_key);
+    assert!(Spec::parse(&config(&json!({"retainKeyOrdering": true})).unwrap()).unwrap().batching.by_key);
 }
 
 #[test]
