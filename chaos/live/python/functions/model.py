@@ -77,8 +77,9 @@ def schemas(f: Functions) -> None:
 
 def failed_messages(f: Functions) -> None:
     for guarantee in ("ATLEAST_ONCE", "EFFECTIVELY_ONCE"):
-        out, dead = f.subscribe(f"{guarantee}-out"), f.subscribe(f"{guarantee}-DLQ")
         f.create(guarantee, COMMANDS, processingGuarantees=guarantee, maxMessageRetries=2)
+        f.admin("DELETE", f"{guarantee}-DLQ?force=true")
+        out, dead = f.subscribe(f"{guarantee}-out"), f.subscribe(f"{guarantee}-DLQ")
         failing = f"count n;publish {guarantee}-out never;fail"
         f.send(f"{guarantee}-in", ["count n", failing, "count n"])
         (letter,) = receive(dead, 1)

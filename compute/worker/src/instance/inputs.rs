@@ -50,22 +50,28 @@ pub(crate) async fn create_subscriptions(client: &Client, spec: &Spec, old: Opti
         topics.extend(partitions_of(client, input).await?);
     }
     topics.retain(|topic| old.is_none_or(|old| old.subscription != spec.subscription || !old.consumes(topic)));
-    let options = options(spec, "deployment".to_owned(), from);
-    for topic in
-        spec.dead_letters.iter().map(|(_, topic)| topic).chain(spec.window.iter().filter_map(WindowSpec::late_topic))
-    {
-        let unprocessed = ConsumerOptions {
-            subscription: UNPROCESSED.to_owned(),
-            from: InitialPosition::Earliest,
-            ..options.clone()
-        };
-        match create(client, &client.partitions(topic).await?, &unprocessed).await {
-            // The topic may belong to a tenant that has granted only `produce`.
-            Err(error) if error.is(ServerError::AuthorizationError) => (),
-            other => other?,
-        }
+    for topic in spec.destinations() {
+        keep_unprocessed(client, spec, topic).await?;
     }
-    create(client, &topics, &options).await
+    create(client, &topics, &options(spec, "deployment".to_owned(), from)).await
+}
+
+/// Creates the subscription [`UNPROCESSED`], if `topic` takes the function's dead letters or late messages.
+pub(super) async fn keep_unprocessed(client: &Client, spec: &Spec, topic: &TopicName) -> Result<(), Error> {
+    let kept =
+        [spec.dead_letters.as_ref().map(|(_, topic)| topic), spec.window.as_ref().and_then(WindowSpec::late_topic)];
+    if !kept.contains(&Some(topic)) {
+        return Ok(());
+    }
+    let options = ConsumerOptions {
+        subscription: UNPROCESSED.to_owned(),
+        ..options(spec, "deployment".to_owned(), InitialPosition::Earliest)
+    };
+    match create(client, &client.partitions(topic).await?, &options).await {
+        // The topic may belong to a tenant that has granted only `produce`.
+        Err(error) if error.is(ServerError::AuthorizationError) => Ok(()),
+        other => other,
+    }
 }
 
 async fn create(client: &Client, topics: &[TopicName], options: &ConsumerOptions) -> Result<(), Error> {

@@ -98,14 +98,18 @@ impl<'a> Outbox<'a> {
                     return Err(Refusal::Message(format!("one invocation publishes to at most {TOPICS_MAX} topics")));
                 }
                 let schema = self.output_schema.as_ref().filter(|_| output.topic.is_none());
-                let publisher =
-                    Box::pin(self.region.publisher(&self.client, topic, schema)).await.map_err(|error| {
-                        if error.is_permanent() && named.is_some() {
-                            Refusal::Message(error.to_string())
-                        } else {
-                            Refusal::Session(error)
-                        }
-                    })?;
+                let open = async {
+                    // The topic may have been deleted since the deployment.
+                    super::inputs::keep_unprocessed(&self.client, self.spec, topic).await?;
+                    self.region.publisher(&self.client, topic, schema).await
+                };
+                let publisher = Box::pin(open).await.map_err(|error| {
+                    if error.is_permanent() && named.is_some() {
+                        Refusal::Message(error.to_string())
+                    } else {
+                        Refusal::Session(error)
+                    }
+                })?;
                 self.publishers.insert(output.topic.clone(), publisher);
             }
             self.publishers[&output.topic].check(output).map_err(Refusal::Message)?;
