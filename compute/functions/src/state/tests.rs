@@ -75,3 +75,12 @@ fn a_late_value_of_a_lost_region_replaces_no_newer_value_or_deletion() {
     assert_eq!(rows.under("").collect::<Vec<_>>(), [("kept", &"new".into()), ("other", &"old".into())]);
     assert_eq!(rows.publish_time_for(&[("other".into(), None)], 5), 11);
 }
+
+#[test]
+fn the_stored_rows_keep_their_format() {
+    let mut state = State::new(SharedRows::default(), "east/0".to_owned(), u64::MAX);
+    assert_eq!((state.increment("n", 2), state.put("é", b"v")), (Ok(2), Ok(())));
+    state.accept();
+    let expected = [("s/1/n/east/0", "\x01\0\0\0\0\0\0\0\x02"), ("s/2/é/", "\x01v")];
+    assert_eq!(state.take_changes(), expected.map(|(key, value)| (key.to_owned(), Some(value.into()))));
+}
