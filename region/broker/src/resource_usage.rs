@@ -1,10 +1,10 @@
 //! Each tenant's open producers, consumers and connections on this broker.
 
 use api::event::{BrokerError, ErrorCode};
-use base::TenantName;
+use base::{TenantName, TopicName};
 use context::remote_counts::RemoteCounts;
 use std::collections::{BTreeMap, BTreeSet};
-use tenancy::{Directory, LimitReached, Resource, TenantUsage};
+use tenancy::{Directory, FunctionTopic, LimitReached, Resource, TenantUsage};
 
 /// Counters of every tenant that has something open.
 #[derive(Debug, Default)]
@@ -18,8 +18,12 @@ pub(crate) struct ResourceUsage {
 impl ResourceUsage {
     /// # Errors
     /// [`LimitReached`] with the limit and how to raise it; nothing is taken then.
-    fn take(&mut self, directory: &Directory, tenant: &TenantName, resource: Resource) -> Result<(), LimitReached> {
-        let limits = directory.tenant(tenant).map(tenancy::TenantInfo::limits).unwrap_or_default();
+    fn take(&mut self, directory: &Directory, topic: &TopicName, resource: Resource) -> Result<(), LimitReached> {
+        // Workers are counted but never refused, so that a tenant can stop the function that has used up a limit.
+        let is_exempt = matches!(FunctionTopic::of(topic), Some(FunctionTopic::Catalog | FunctionTopic::Code));
+        let tenant = topic.tenant();
+        let limits =
+            directory.tenant(tenant).filter(|_| !is_exempt).map(tenancy::TenantInfo::limits).unwrap_or_default();
         let usage = self.tenants.entry(tenant.clone()).or_insert_with(|| TenantUsage::new(tenant.clone()));
         usage.try_take(resource, &limits, self.remote.elsewhere(tenant, resource))?;
         self.remote.track(tenant, directory);
@@ -35,16 +39,16 @@ impl ResourceUsage {
         &mut self,
         directory: &Directory,
         touched: &mut BTreeSet<TenantName>,
-        tenant: &TenantName,
+        topic: &TopicName,
         resource: Resource,
     ) -> Result<(), BrokerError> {
-        if !touched.contains(tenant) {
-            let taken = self.take(directory, tenant, Resource::Connections);
+        if !touched.contains(topic.tenant()) {
+            let taken = self.take(directory, topic, Resource::Connections);
             taken.map_err(|limit| (ErrorCode::NotAllowed, limit.to_string()))?;
-            touched.insert(tenant.clone());
+            touched.insert(topic.tenant().clone());
         }
         let code = if resource == Resource::Producers { ErrorCode::ProducerBusy } else { ErrorCode::ConsumerBusy };
-        self.take(directory, tenant, resource).map_err(|limit| (code, limit.to_string()))
+        self.take(directory, topic, resource).map_err(|limit| (code, limit.to_string()))
     }
 
     /// The tenants that have something open.

@@ -11,7 +11,7 @@ use api::event::BrokerError;
 use api::io::ConnId;
 use api::protocol::WireProtocol;
 use auth::AuditCaller;
-use base::{Mono, Now, TenantName, earliest};
+use base::{Mono, Now, TenantName, TopicName, earliest};
 use context::BrokerOptions;
 use context::scheduling::SchedulingClass;
 use std::collections::{BTreeMap, BTreeSet};
@@ -155,10 +155,10 @@ impl Sessions {
         &mut self,
         conn: ConnId,
         directory: &Directory,
-        tenant: &TenantName,
+        topic: &TopicName,
         resource: Resource,
     ) -> Result<(), BrokerError> {
         let Some(session) = self.by_conn.get_mut(&conn) else { return Ok(()) };
-        self.usage.admit(directory, &mut session.tenants, tenant, resource)
+        self.usage.admit(directory, &mut session.tenants, topic, resource)
     }
 }

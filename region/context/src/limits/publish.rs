@@ -53,7 +53,8 @@ impl Limits {
                 of_producer.into_iter().chain(of_path).fold(pooled, Mono::max)
             }
         };
-        if pass_at <= now.mono {
+        // A throttled tenant must be able to stop the function that uses up its rate.
+        if pass_at <= now.mono || tenancy::FunctionTopic::of(topic) == Some(tenancy::FunctionTopic::Catalog) {
             return Ok(());
         }
         let waits = [

@@ -196,7 +196,7 @@ impl Consumers {
                 Self::check_type_enabled(&policies, &name, spec.consumer.sub_type)?;
                 env.router.limits.subscribes.try_take(env.now.mono, &name, &spec.consumer, policies.rates.subscribe)?;
             }
-            env.sessions.admit(conn, &env.router.core.directory, name.tenant(), Resource::Consumers)?;
+            env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Consumers)?;
         }
         let (key, subscription) = (spec.consumer.key, spec.name.clone());
         let call = TopicCall::Subscribe(Box::new(spec));

@@ -155,7 +155,7 @@ impl Producers {
         let schema = request.schema.take();
         env.require_schema(&name, schema.as_ref())?;
         let spec = self.producer_spec(conn, request, env)?;
-        env.sessions.admit(conn, &env.router.core.directory, name.tenant(), Resource::Producers)?;
+        env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Producers)?;
         let key = spec.key;
         let call = TopicCall::Produce(Box::new(spec));
         match schema {
