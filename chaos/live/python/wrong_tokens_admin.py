@@ -14,7 +14,7 @@ METHODS = {"Get": "GET", "Put": "PUT", "Post": "POST", "Delete": "DELETE"}
 # What needs no token, all of it: a new open route is a decision to be written down here as well.
 OPEN = {"status.html", "livez", "readyz", "admin/v2/brokers/health", "admin/v2/brokers/ready"}
 # What super users alone may do: Pulsar answers 401 to others, not 403.
-SUPER = {"WriteTenant", "ListTenants", "ReadCluster", "WriteCluster", "ReadBroker", "WriteBroker"}
+SUPER = {"WriteTenant", "ListTenants", "ReadCluster", "WriteCluster", "ReadBroker", "WriteBroker", "RunWorker"}
 ANY_ROLE = {"ListClusters"}
 PRODUCE = {"Lookup", "GetSchema", "PutSchema", "ListTopics", "ReadStats", "ReadRegistry"}
 CONSUME = {"Lookup", "GetSchema", "ListTopics", "ReadStats", "ListSubscriptions", "CreateSubscription", "Unsubscribe", "Peek",
@@ -24,7 +24,7 @@ ADMIN = {"CreateTopic", "DeleteTopic", "UpdateTopic", "UnloadTopic", "TerminateT
          "OffloadTopic", "DeleteSchema", "ReadTopicPolicies", "WriteTopicPolicies", "ReadTopicPermissions",
          "WriteTopicPermissions", "CreateNamespace", "DeleteNamespace", "UnloadNamespace", "ReadNamespacePolicies",
          "WriteNamespacePolicies", "ReadNamespacePermissions", "WriteNamespacePermissions", "ClearNamespaceBacklog",
-         "ListNamespaces", "ReadTenant", "ManageRegistry"}
+         "ListNamespaces", "ReadTenant", "ManageRegistry", "ManageFunctions", "ManagePackages"}
 FILLED = {"domain": "persistent", "tenant": "acme", "namespace": "orders", "topic": "known", "subscription": "inbox",
           "cluster": "standalone", "role": "somebody", "bundle": "0x00000000_0x40000000", "policy": "retention",
           "name": "x", "value": "1", "key": "k", "broker": "b"}
