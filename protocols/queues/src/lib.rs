@@ -1,0 +1,1 @@
+//! The exchanges, bindings and queues of one virtual host, for both versions of AMQP.
