@@ -18,7 +18,8 @@ enum Kind {
 const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["base"]),
     (Kind::Pure, &["wire", "auth", "crypt", "table"]),
-    (Kind::Pure, &["entry", "tenancy", "ledger", "bookie", "meta-api", "service"]),
+    (Kind::Pure, &["service"]),
+    (Kind::Pure, &["entry", "tenancy", "ledger", "bookie", "meta-api"]),
     (Kind::Pure, &["offload"]),
     (Kind::Pure, &["cursors", "link", "parity", "managed", "membership", "schemas", "selector", "offloader"]),
     (Kind::Pure, &["runs", "registry", "mqtt", "queues"]),
