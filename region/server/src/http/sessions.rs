@@ -266,6 +266,9 @@ fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> http_protocol
         "POST" => Verb::Post,
         _ => Verb::Other,
     };
+    let event_headers = request.headers().iter().filter_map(|(name, value)| {
+        Some((name.as_str().strip_prefix("ce-")?.to_owned(), String::from_utf8_lossy(value.as_bytes()).into_owned()))
+    });
     http_protocol::Request {
         client: format!("{}-{}", conn.0, peer.address),
         verb,
@@ -280,6 +283,7 @@ fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> http_protocol
         authorization: text(header::AUTHORIZATION.as_str()),
         original_principal: text(ORIGINAL_PRINCIPAL),
         content_type: text(header::CONTENT_TYPE.as_str()),
+        event_headers: event_headers.collect(),
     }
 }
 
