@@ -16,6 +16,8 @@ const ALL_PUBLISH_BYTES_MAX: usize = 64 << 20;
 /// Unwritten output at which a client gets no more messages, and the same for all clients.
 const WRITABLE_BYTES: usize = 256 << 10;
 const ALL_WRITABLE_BYTES: usize = 128 << 20;
+/// Another node reports what it has written in steps of this size.
+const WRITABLE_BYTES_MIN: usize = 16 << 10;
 /// How much a client that reads nothing may be sent in later turns, before it is closed.
 const OVERRUN_BYTES_MAX: usize = 8 << 20;
 
@@ -133,7 +135,8 @@ impl Connections {
         client.output.extend_from_slice(bytes);
         client.unwritten += bytes.len();
         self.unwritten += bytes.len();
-        client.is_full |= client.unwritten >= WRITABLE_BYTES || self.unwritten >= ALL_WRITABLE_BYTES;
+        client.is_full |= client.unwritten >= WRITABLE_BYTES
+            || (client.unwritten > WRITABLE_BYTES_MIN && self.unwritten >= ALL_WRITABLE_BYTES);
     }
 
     /// Returns whether the client has become writable.
@@ -142,7 +145,7 @@ impl Connections {
         let bytes = bytes.min(client.unwritten);
         (client.unwritten, client.overrun) = (client.unwritten - bytes, client.overrun.saturating_sub(bytes));
         self.unwritten -= bytes;
-        let max = if self.unwritten >= ALL_WRITABLE_BYTES { 0 } else { WRITABLE_BYTES / 2 }; // I2
+        let max = if self.unwritten >= ALL_WRITABLE_BYTES { WRITABLE_BYTES_MIN } else { WRITABLE_BYTES / 2 }; // I2
         client.unwritten <= max && std::mem::take(&mut client.is_full)
     }
 

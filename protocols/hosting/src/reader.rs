@@ -65,7 +65,7 @@ impl Reader {
     }
 
     pub(crate) fn is_busy(&self) -> bool {
-        self.consumers.iter().any(|consumer| consumer.held.confirmed < consumer.held.queued())
+        self.consumers.iter().any(|consumer| consumer.held.has_acks())
     }
 
     pub(crate) fn poll(&mut self, cx: &mut Context) -> Result<(), Error> {
@@ -105,7 +105,7 @@ impl Reader {
 
     fn poll_syncs(&mut self, cx: &mut Context) {
         let is_complete = |one: &mut Consumer| match self.is_reading {
-            true => one.backlog.is_complete(self.spec.mode, &mut one.handle, cx),
+            true => one.backlog.is_complete(self.spec.mode, one.held.has_acks(), &mut one.handle, cx),
             false => one.backlog.unread.is_some(),
         };
         if !self.syncs.is_empty() && self.consumers.iter_mut().all(is_complete) {

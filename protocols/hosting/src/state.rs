@@ -147,6 +147,9 @@ impl StateLog {
             return replay.apply(header, piece).map(|()| None).map_err(corrupt);
         }
         if header.epoch > self.header.epoch {
+            if header.epoch.primary > cx.config.replication.primary {
+                return Err(format!("another region has become the primary of {}", cx.config.namespace));
+            }
             // A replay would prefer that history to the one that this host's clients rely on.
             self.header.epoch = header.epoch;
             self.start_epoch(topics, cx);

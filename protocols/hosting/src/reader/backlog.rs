@@ -43,11 +43,13 @@ impl Backlog {
 
     pub(super) fn record_entry(&mut self, is_new: bool, now: Mono) {
         self.unread = self.unread.map(|unread| unread.saturating_sub(is_new.into()));
-        (self.progress_at, self.check_at) = (now, now + STALL_TIME);
+        (self.progress_at, self.check_at, self.is_blocked) = (now, now + STALL_TIME, false);
     }
 
     /// Whether no more of the counted entries are to be expected soon.
-    pub(super) fn is_complete(&mut self, mode: Mode, handle: &mut Handle, cx: &mut Context) -> bool {
+    pub(super) fn is_complete(&mut self, mode: Mode, has_acks: bool, handle: &mut Handle, cx: &mut Context) -> bool {
+        // Acknowledgements end a block by the limit of unacknowledged messages.
+        self.is_blocked &= !has_acks;
         if !handle.is_open() {
             self.progress_at = cx.now.mono;
         }

@@ -125,7 +125,7 @@ impl Consumer {
 
     /// I1. Counts and acknowledgements take turns.
     fn send_request(&mut self, cx: &mut Context) {
-        let has_acks = self.held.confirmed < self.held.queued();
+        let has_acks = self.held.has_acks();
         if self.request.is_some() || !(has_acks || self.backlog.is_wanted) || !cx.is_due(self.request_at) {
             return;
         }

@@ -50,6 +50,10 @@ impl Held {
         self.confirmed + self.queue.len() as u64
     }
 
+    pub(super) fn has_acks(&self) -> bool {
+        !self.queue.is_empty()
+    }
+
     pub(super) fn chunks_of(&self, position: Position) -> &[Position] {
         self.chunks.get(&position).map_or(&[], Vec::as_slice)
     }

@@ -75,7 +75,7 @@ impl MemoryTopics {
             events.extend(
                 unread.extract_if(.., is_due).take(count).map(|at| Event::Message(*id, topic.log[&at].clone())),
             );
-            if !syncs.is_empty() && !(*is_reading && unread.iter().any(is_due)) {
+            if !(syncs.is_empty() || (*is_reading && unread.iter().any(is_due))) {
                 let unread = unread.iter().copied().filter(is_due).count() as u64;
                 events.extend(syncs.drain(..).map(|ticket| Event::Synced { ticket, unread }));
             }
