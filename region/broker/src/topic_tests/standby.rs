@@ -206,3 +206,17 @@ fn a_go_producer_that_waits_for_the_primary_region_is_refused_in_time_or_served_
     change_primary(&mut regions, WEST, PrimaryTransition::Failover { home: region(WEST) });
     assert_eq!(regions.brokers[WEST].lines(3), ["producer 10 q"]);
 }
+
+#[test]
+fn a_java_producer_that_keeps_coming_back_is_redirected_without_an_error() {
+    let mut regions = deduplicating();
+    connect_as(&mut regions.brokers[WEST], 4, "Pulsar-Java-v5.0.1");
+    regions.brokers[EAST].close(1);
+    regions.brokers[WEST].produce(4, CommandProducer { epoch: Some(2), ..named(9, "p") });
+    regions.settle();
+    let said = regions.brokers[WEST].take_commands(4);
+    let [Command::ProducerSuccess(success), Command::TopicMigrated(_), Command::CloseProducer(_)] = &said[..] else {
+        panic!("{said:?}")
+    };
+    assert_eq!(success.last_sequence_id, Some(2), "sequence_query I1");
+}

@@ -105,8 +105,10 @@ impl ReplicatedSubs {
         if !log.settings.policies.deduplication_enabled || (is_go && spec.epoch > 0) {
             return redirect_if_remote(&log.name, LastSequenceId::Known(None), spec, env);
         }
+        // The Java client picks a region of the URL at random, so repeated errors would raise its backoff too.
+        let is_java_retry = env.out.library(spec.key.conn) == ClientLibrary::Java && spec.epoch > 1;
         if let Routing::Remote(primary) = env.core.producer_routing(log.name.namespace())
-            && is_go
+            && (is_go || is_java_retry)
             && log.settings.remote_regions.contains(primary)
             && self.state.sequence_queries.add(env.now.mono, spec)
         {

@@ -1,7 +1,8 @@
 //! Creating a producer through a standby region while deduplication is on.
 //!
 //! A producer takes its next sequence id from its first success response, and only the primary region knows that id. Most clients
-//! follow a redirect that comes with an error. The Go client gives up instead, so the standby region fetches the id for it.
+//! follow a redirect that comes with an error. The Go client gives up instead, so the standby region fetches the id for it,
+//! and for a Java client that keeps coming back.
 //!
 //! **Invariants**
 //! - I1  a success response carries the primary region's last sequence id, read while no producer there had the name.
