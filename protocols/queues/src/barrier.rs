@@ -1,0 +1,97 @@
+//! The requests that wait for a queue to catch up (I3).
+//!
+//! They pass in rounds: the earlier publishes become durable, the queue syncs with its topic, and the requests are answered.
+
+use crate::api::{Caller, ConsumeSpec, ConsumerHandle};
+use service::Ticket;
+use std::collections::VecDeque;
+
+pub(crate) enum Operation {
+    Declare(Caller),
+    Delete {
+        caller: Caller,
+        if_unused: bool,
+        if_empty: bool,
+    },
+    /// An operator's has no caller.
+    Purge(Option<Caller>),
+    Consume(Caller, ConsumeSpec),
+    Get {
+        caller: Caller,
+        is_auto_ack: bool,
+    },
+    Drain(ConsumerHandle),
+}
+
+impl Operation {
+    pub(crate) fn caller(&self) -> Option<Caller> {
+        match *self {
+            Self::Declare(caller)
+            | Self::Delete { caller, .. }
+            | Self::Consume(caller, _)
+            | Self::Get { caller, .. } => Some(caller),
+            Self::Purge(caller) => caller,
+            Self::Drain(_) => None,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Stage {
+    #[default]
+    Idle,
+    /// `left` of the publishes up to this number are not yet durable.
+    Publishing {
+        through: u64,
+        left: usize,
+    },
+    /// A purge empties the window.
+    Purging,
+    Syncing(Ticket),
+    /// The queue delivers, expires and drops what it can, for at most this many steps.
+    Settling(usize),
+}
+
+#[derive(Default)]
+pub(crate) struct Barrier {
+    pub stage: Stage,
+    pub round: VecDeque<Operation>,
+    pub next_round: VecDeque<Operation>,
+    /// A round is due even without requests, to count the messages of other producers.
+    pub needs_count: bool,
+    /// The queue did not read throughout the sync, so the window may lack messages.
+    pub was_paused: bool,
+    /// Messages are discarded as they arrive.
+    pub is_purging: bool,
+    pub purged: u64,
+    last_publish: u64,
+    unfinished_publishes: usize,
+}
+
+impl Barrier {
+    /// Returns the number for `on_published`.
+    pub(crate) fn on_publish(&mut self) -> u64 {
+        self.unfinished_publishes += 1;
+        self.last_publish += 1;
+        self.last_publish
+    }
+
+    pub(crate) fn on_published(&mut self, number: u64) {
+        self.unfinished_publishes -= 1;
+        if let Stage::Publishing { through, left } = &mut self.stage {
+            *left -= usize::from(number <= *through);
+        }
+    }
+
+    pub(crate) fn start_round_if_due(&mut self) {
+        if self.stage == Stage::Idle && (std::mem::take(&mut self.needs_count) || !self.next_round.is_empty()) {
+            self.round = std::mem::take(&mut self.next_round);
+            self.stage = Stage::Publishing { through: self.last_publish, left: self.unfinished_publishes };
+        }
+    }
+
+    pub(crate) fn abort(&mut self) -> Vec<Operation> {
+        (self.stage, self.is_purging, self.purged) = (Stage::Idle, false, 0);
+        self.round.drain(..).chain(self.next_round.drain(..)).collect()
+    }
+}
