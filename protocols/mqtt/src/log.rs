@@ -1,0 +1,169 @@
+//! The topic that holds all messages: pending publishes, the consumer, and its position.
+
+use base::{Mono, earliest};
+use serde::{Deserialize, Serialize};
+use service::{ClientId, ConsumerId, ConsumerSpec, Env, Error, Message, MessageId, Mode, Received, Start, Ticket};
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+/// Also the name of the subscription.
+pub(crate) const TOPIC: &str = "mqtt";
+const INBOX_BYTES_MAX: usize = 16 << 20;
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The state and the subscription are replicated separately. This lets a checkpoint reach a standby region before the
+/// acknowledgement of its messages.
+const ACK_DELAY: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy)]
+pub(crate) enum Sender {
+    Client(ClientId),
+    Will((u64, u64)),
+}
+
+/// How far a partition has been routed. It is part of a stored row.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    id: MessageId,
+    /// The highest so far. It identifies new messages after a restore from a backup, where ids start again.
+    publish_time_ms: u64,
+}
+
+/// By partition.
+pub(crate) type Positions = BTreeMap<u32, Progress>;
+
+#[derive(Default)]
+pub(crate) struct Log {
+    pending: BTreeMap<Ticket, Sender>,
+    consumer: Option<ConsumerId>,
+    pub(crate) is_subscribed: bool,
+    /// Why the consumer failed, until there is a new one.
+    pub(crate) error: Option<String>,
+    retry_at: Option<Mono>,
+    has_failed: bool,
+    is_reading: bool,
+    /// How often the consumer was paused or lost.
+    pub(crate) interruptions: u64,
+    inbox: VecDeque<Received>,
+    inbox_bytes: usize,
+    pub(crate) received: u64,
+    pub(crate) positions: Positions,
+    /// What was routed before this consumer started, for partitions that it has not read beyond that.
+    covered: Positions,
+    /// The last messages taken since the last checkpoint, and those of the checkpoint that is not durable yet.
+    unsaved: BTreeMap<u32, MessageId>,
+    saving: BTreeMap<u32, MessageId>,
+    acks: VecDeque<(Mono, MessageId)>,
+}
+
+impl Log {
+    pub(crate) fn publish(&mut self, message: Message, sender: Sender, env: &mut dyn Env) -> Ticket {
+        let client = if let Sender::Client(client) = sender { Some(client) } else { None };
+        let ticket = env.publish(TOPIC, message, client);
+        self.pending.insert(ticket, sender);
+        ticket
+    }
+
+    pub(crate) fn on_done(&mut self, ticket: Ticket) -> Option<Sender> {
+        self.pending.remove(&ticket)
+    }
+
+    pub(crate) fn is_pending(&self, ticket: Ticket) -> bool {
+        self.pending.contains_key(&ticket)
+    }
+
+    pub(crate) fn pending(&self) -> impl DoubleEndedIterator<Item = Ticket> {
+        self.pending.keys().copied()
+    }
+
+    /// Creates the topic and the consumer, if they are missing. The previous consumer's messages are routed first.
+    pub(crate) fn open(&mut self, env: &mut dyn Env) {
+        if self.consumer.is_some() || self.retry_at.is_some() || !self.inbox.is_empty() {
+            return;
+        }
+        self.covered = self.positions.clone();
+        (self.unsaved, self.saving, self.acks) = Default::default();
+        let (topic, subscription) = (TOPIC.to_owned(), TOPIC.to_owned());
+        let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic: true };
+        self.consumer = Some(env.subscribe(spec));
+    }
+
+    pub(crate) fn on_subscribed(&mut self) {
+        (self.is_subscribed, self.error) = (true, None);
+    }
+
+    pub(crate) fn on_failed(&mut self, error: Error, now: Mono) {
+        self.retry_at = (!self.is_subscribed).then_some(now + RETRY_DELAY);
+        (self.consumer, self.is_subscribed, self.is_reading) = (None, false, false);
+        self.interruptions += 1;
+        self.has_failed = true;
+        self.error = Some(error.text);
+    }
+
+    /// Why the last attempt to subscribe was refused, until the next one.
+    pub(crate) fn refusal(&self) -> Option<&str> {
+        self.retry_at.and(self.error.as_deref())
+    }
+
+    pub(crate) fn on_message(&mut self, received: Received) {
+        self.received += 1;
+        self.inbox_bytes += received.message.size();
+        self.inbox.push_back(received);
+    }
+
+    pub(crate) fn unrouted(&self) -> usize {
+        self.inbox.len()
+    }
+
+    /// The consumer, unless it is paused.
+    pub(crate) fn reader(&self) -> Option<ConsumerId> {
+        self.consumer.filter(|_| self.is_reading)
+    }
+
+    /// Takes the next message. `None` also if that was routed before.
+    pub(crate) fn take(&mut self) -> Option<Received> {
+        let received = self.inbox.pop_front()?;
+        self.inbox_bytes -= received.message.size();
+        let Received { id, publish_time_ms, .. } = received;
+        self.unsaved.insert(id.partition, id);
+        let covers = |old: &Progress| id <= old.id && publish_time_ms <= old.publish_time_ms;
+        // The first consumer of a run gets the messages of that run for the first time, whatever their ids.
+        let is_new = received.is_own && !self.has_failed;
+        if !is_new && self.covered.get(&id.partition).is_some_and(covers) {
+            return None;
+        }
+        self.covered.remove(&id.partition);
+        let progress = self.positions.entry(id.partition).or_insert(Progress { id, publish_time_ms });
+        *progress = Progress { id, publish_time_ms: publish_time_ms.max(progress.publish_time_ms) };
+        Some(received)
+    }
+
+    pub(crate) fn has_unsaved(&self) -> bool {
+        !self.unsaved.is_empty()
+    }
+
+    pub(crate) fn on_checkpoint_written(&mut self) {
+        self.saving = std::mem::take(&mut self.unsaved);
+    }
+
+    pub(crate) fn on_checkpoint_durable(&mut self, now: Mono) {
+        self.acks.extend(std::mem::take(&mut self.saving).into_values().map(|id| (now + ACK_DELAY, id)));
+    }
+
+    pub(crate) fn advance(&mut self, env: &mut dyn Env) {
+        let now = env.now().mono;
+        self.retry_at.take_if(|at| *at <= now);
+        while let Some((_, id)) = self.acks.pop_front_if(|(at, _)| *at <= now) {
+            self.consumer.into_iter().for_each(|consumer| env.ack_through(consumer, id));
+        }
+        let has_room = self.inbox_bytes < if self.is_reading { INBOX_BYTES_MAX } else { INBOX_BYTES_MAX / 2 };
+        if let Some(consumer) = self.consumer.filter(|_| self.is_subscribed && has_room != self.is_reading) {
+            self.is_reading = has_room;
+            self.interruptions += u64::from(!has_room);
+            env.set_reading(consumer, has_room);
+        }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.retry_at, self.acks.front().map(|(at, _)| *at))
+    }
+}
