@@ -43,6 +43,8 @@ mod rows;
 mod sessions;
 mod subscribe;
 mod subscriptions;
+#[cfg(test)]
+mod tests;
 mod topic;
 mod trie;
 mod wills;

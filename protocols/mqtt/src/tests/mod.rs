@@ -1,0 +1,9 @@
+//! Tests of the whole service on a simulated host.
+
+mod bad_input;
+mod crashes;
+mod fixture;
+mod limits;
+mod messages;
+mod permissions;
+mod sessions;
