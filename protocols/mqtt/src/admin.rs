@@ -225,7 +225,7 @@ fn find_retained(
     let (mut cursor, mut budget) = (Cursor { after: after.to_owned(), is_done: false }, Budget::slice());
     let mut messages: Vec<Publication> = Vec::new();
     while budget.remains()
-        && let Some(message) = ns.retained.next(filter, u64::MAX, &mut cursor, &mut budget, env)
+        && let Some((_, message)) = ns.retained.next(filter, u64::MAX, &mut cursor, &mut budget, env)
     {
         if let Some(last) = messages.get(limit - 1) {
             cursor.after.clone_from(&last.topic);

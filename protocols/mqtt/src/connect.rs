@@ -149,7 +149,7 @@ fn open_session(
     }
     ns.sessions.timers.set(id, None);
     let Some(session) = ns.sessions.get_mut(id) else { return false };
-    (session.client, session.will_at, session.ends_at) = (Some(client), None, None);
+    (session.client, session.ends_at) = (Some(client), None);
     session.window.rewind();
     session.shared.keys().for_each(|group| ns.groups.set_connected(*group, id, true));
     // The session comes first: after a crash, a will without it would be published.

@@ -47,7 +47,7 @@ fn fill_window(ns: &mut Namespace, id: u64, receive_max: u16, budget: &mut Budge
     let session = ns.sessions.get_mut(id).filter(|session| session.window.has_room(receive_max))?;
     let scan = session.scans.first().filter(|(place, ..)| ns.queues.front(id).is_none_or(|front| *place < front));
     let entry = if let Some((place, subscription, cursor)) = scan {
-        let Some(publication) = ns.retained.next(&subscription.name, place, cursor, budget, env) else {
+        let Some((revision, publication)) = ns.retained.next(&subscription.name, place, cursor, budget, env) else {
             if cursor.is_done {
                 session.scans.remove(&subscription.name);
             }
@@ -58,7 +58,7 @@ fn fill_window(ns: &mut Namespace, id: u64, receive_max: u16, budget: &mut Budge
         if is_durable {
             ns.checkpoints.schedule(env.now().mono);
         }
-        let body = ns.queues.add_body(publication, false);
+        let body = ns.queues.add_body(publication, Some(revision));
         let entry = ns.queues.push_taken(Entry { holder: id, body, options, slot: None, is_durable });
         ns.queues.release_body(body);
         entry

@@ -14,6 +14,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque, btree_map};
 /// What an entry and a body each count, besides the message.
 const OVERHEAD_BYTES: usize = 128;
 
+/// Identifies one value of a retained message.
+pub(crate) type Revision = (u64, u64);
+
 /// The place of an entry in its session's window.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Slot {
@@ -45,6 +48,7 @@ pub(crate) struct Body {
     pub(crate) publication: Publication,
     /// Reading it from the log has paid for one delivery.
     pub(crate) is_prepaid: bool,
+    revision: Option<Revision>,
     references: usize,
     is_stored: bool,
 }
@@ -78,6 +82,7 @@ pub(crate) struct Queues {
     queues: FixedMap<u64, Queue>,
     entries: BTreeMap<u64, Entry>,
     bodies: BTreeMap<u64, Body>,
+    retained_bodies: BTreeMap<Revision, u64>,
     /// Ranks and holders.
     by_size: BTreeSet<(u32, u64)>,
     /// Queues without a holder, whose entries are freed in slices.
@@ -130,11 +135,16 @@ impl Queues {
         self.bodies.contains_key(&id)
     }
 
-    /// The caller holds a reference until it calls `release_body`.
-    pub(crate) fn add_body(&mut self, publication: Publication, is_prepaid: bool) -> u64 {
-        let id = self.new_id();
+    /// The caller holds a reference until it calls `release_body`. The subscribers of a retained message share its body.
+    pub(crate) fn add_body(&mut self, publication: Publication, revision: Option<Revision>) -> u64 {
+        if let Some(&id) = revision.and_then(|revision| self.retained_bodies.get(&revision)) {
+            self.bodies.entry(id).and_modify(|body| body.references += 1);
+            return id;
+        }
+        let (id, is_prepaid) = (self.new_id(), revision.is_none());
+        self.retained_bodies.extend(revision.zip(Some(id)));
         self.body_bytes += publication.size();
-        self.bodies.insert(id, Body { publication, is_prepaid, references: 1, is_stored: false });
+        self.bodies.insert(id, Body { publication, is_prepaid, revision, references: 1, is_stored: false });
         id
     }
 
@@ -143,6 +153,9 @@ impl Queues {
         body.get_mut().references -= 1;
         if body.get().references == 0 {
             let body = body.remove();
+            if let Some(revision) = &body.revision {
+                self.retained_bodies.remove(revision);
+            }
             self.body_bytes -= body.publication.size();
             self.obsolete_rows.extend(body.is_stored.then(|| Table::Bodies.key(id)));
         }
@@ -328,7 +341,7 @@ impl Queues {
         if let btree_map::Entry::Vacant(vacant) = self.bodies.entry(entry.body) {
             let publication: Publication = rows::decode(env.get(&Table::Bodies.key(entry.body))?)?;
             self.body_bytes += publication.size();
-            vacant.insert(Body { publication, is_prepaid: false, references: 0, is_stored: true });
+            vacant.insert(Body { publication, is_prepaid: false, revision: None, references: 0, is_stored: true });
         }
         let is_taken = entry.slot.is_some();
         self.insert(id, entry, is_taken);

@@ -2,6 +2,7 @@
 
 use crate::limits::{Budget, NAMESPACE_RETAINED_BYTES_MAX};
 use crate::mapping::Publication;
+use crate::queues::Revision;
 use crate::rows::{self, Table};
 use crate::subscriptions::Subscription;
 use crate::topic;
@@ -146,7 +147,7 @@ impl Retained {
         cursor: &mut Cursor,
         budget: &mut Budget,
         env: &dyn Env,
-    ) -> Option<Publication> {
+    ) -> Option<(Revision, Publication)> {
         let literal = filter.split(['+', '#']).next().unwrap_or_default();
         let (prefix, from) = (key(literal), [key(&cursor.after), vec![0]].concat());
         // `a/#` also matches `a`, which sorts before the prefix.
@@ -161,9 +162,9 @@ impl Retained {
             let is_match = topic::covers(filter, name) && rows::decode(value).is_some_and(is_wanted);
             if is_match || !budget.remains() {
                 name.clone_into(&mut cursor.after);
-                let (_, publication): (Stamp, Publication) = is_match.then(|| rows::decode(value))??;
+                let (stamp, publication): (Stamp, Publication) = is_match.then(|| rows::decode(value))??;
                 budget.spend_on_bytes(value.len());
-                return Some(publication);
+                return Some(((stamp.run, stamp.id), publication));
             }
         }
         cursor.is_done = true;

@@ -130,7 +130,7 @@ impl Router {
         }
         // A slice would keep its whole batch in memory.
         publication.payload = Bytes::copy_from_slice(&publication.payload);
-        Some(Stage::Queueing { body: ns.queues.add_body(publication, true) })
+        Some(Stage::Queueing { body: ns.queues.add_body(publication, None) })
     }
 }
 

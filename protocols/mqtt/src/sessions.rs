@@ -50,7 +50,6 @@ pub(crate) struct Session {
     pub(crate) subscriptions: usize,
     pub(crate) subscription_bytes: usize,
     pub(crate) uses_no_local: bool,
-    pub(crate) will_at: Option<Mono>,
     pub(crate) ends_at: Option<Mono>,
     pub(crate) discards: Discards,
     /// Why it was last disconnected, or a subscription refused.
@@ -151,8 +150,8 @@ impl Sessions {
                     None => interval_ms.max(grace_ms.clamp(5000, 30_000)),
                 })
         };
-        session.will_at = record.will.map(|_| after(record.will_delay_s));
+        let will_at = record.will.map(|_| after(record.will_delay_s));
         session.ends_at = (record.expiry_s != NEVER).then(|| after(record.expiry_s));
-        self.timers.set(id, earliest(session.will_at, session.ends_at));
+        self.timers.set(id, earliest(will_at, session.ends_at));
     }
 }

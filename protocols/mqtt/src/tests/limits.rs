@@ -87,3 +87,15 @@ fn a_crash_within_a_sliced_checkpoint_loses_and_repeats_nothing() {
     let client = broker.connect(persistent("a"));
     assert!(broker.payloads(client) == sent);
 }
+
+#[test]
+fn subscribers_share_one_copy_of_a_retained_message() {
+    let mut broker = Broker::new();
+    broker.publish(retained("t", &"x".repeat(100_000)));
+    let clients = [(); 10].map(|()| broker.subscriber(clean(""), "t"));
+    assert!(broker.get("")["queuedBytes"].as_u64() < Some(200_000));
+    broker.publish(retained("t", "new"));
+    let late = broker.subscriber(clean(""), "t");
+    assert_eq!(broker.payloads(late), ["new"]);
+    assert_eq!(clients.map(|client| broker.messages(client).len()), [2; 10]);
+}
