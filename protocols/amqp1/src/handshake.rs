@@ -24,12 +24,17 @@ pub fn is_header(input: &[u8]) -> bool {
 
 /// Its input includes the protocol header.
 pub fn handshake() -> Box<dyn Handshake> {
-    Box::new(Expecting::FirstHeader)
+    Box::new(Expecting::FirstHeader { has_certificate: false })
+}
+
+/// Also offers SASL EXTERNAL. Qpid Proton chooses it whenever it is offered, even if it has only a password.
+pub fn handshake_with_certificate() -> Box<dyn Handshake> {
+    Box::new(Expecting::FirstHeader { has_certificate: true })
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Expecting {
-    FirstHeader,
+    FirstHeader { has_certificate: bool },
     SaslInit,
     PlainResponse,
     Authentication,
@@ -66,8 +71,10 @@ impl Expecting {
     /// `None` if the next step can follow at once.
     fn step(&mut self, input: &mut BytesMut, output: &mut Vec<u8>) -> Result<Option<Step>> {
         match self {
-            Self::FirstHeader | Self::SecondHeader if input.len() < HEADER_BYTES => Ok(Some(Step::NeedMore)),
-            Self::FirstHeader | Self::SecondHeader => Ok(self.read_header(&input.split_to(HEADER_BYTES), output)),
+            Self::FirstHeader { .. } | Self::SecondHeader if input.len() < HEADER_BYTES => Ok(Some(Step::NeedMore)),
+            Self::FirstHeader { .. } | Self::SecondHeader => {
+                Ok(self.read_header(&input.split_to(HEADER_BYTES), output))
+            }
             Self::SaslInit | Self::PlainResponse => match Frame::read(input, Layer::Sasl)? {
                 Some(frame) => self.read_sasl(&frame.parse()?.0, output),
                 None => Ok(Some(Step::NeedMore)),
@@ -85,10 +92,14 @@ impl Expecting {
     }
 
     fn read_header(&mut self, header: &[u8], output: &mut Vec<u8>) -> Option<Step> {
-        let is_first = *self == Self::FirstHeader;
+        let is_first = *self != Self::SecondHeader;
         if is_first && header == SASL_HEADER {
             output.extend_from_slice(SASL_HEADER);
-            write_sasl(output, SASL_MECHANISMS, &Symbols(&["PLAIN", "ANONYMOUS", "EXTERNAL"]));
+            let mechanisms: &[&str] = match self {
+                Self::FirstHeader { has_certificate: true } => &["EXTERNAL", "PLAIN", "ANONYMOUS"],
+                _ => &["PLAIN", "ANONYMOUS"],
+            };
+            write_sasl(output, SASL_MECHANISMS, &Symbols(mechanisms));
             *self = Self::SaslInit;
             return None;
         }
@@ -121,7 +132,7 @@ impl Expecting {
 
     fn fail(self, sasl_code: u8, error: &Error, output: &mut Vec<u8>) {
         match self {
-            Self::FirstHeader | Self::SecondHeader => {
+            Self::FirstHeader { .. } | Self::SecondHeader => {
                 output.extend_from_slice(AMQP_HEADER);
                 write_refusal(output, &error);
             }

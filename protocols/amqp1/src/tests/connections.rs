@@ -41,6 +41,16 @@ fn each_mechanism_gives_its_login_and_the_hostname_its_namespace() {
 }
 
 #[test]
+fn external_is_offered_only_to_a_client_with_a_certificate() {
+    let offers = [crate::handshake(), crate::handshake_with_certificate()].map(|mut handshake| {
+        let mut output = Vec::new();
+        handshake.advance(&mut SASL_HEADER.into(), &mut output);
+        String::from_utf8_lossy(&output).contains("EXTERNAL")
+    });
+    assert_eq!(offers, [false, true]);
+}
+
+#[test]
 fn a_refusal_is_a_sasl_outcome_or_a_close() {
     let refuse = |input: &[u8]| {
         let (mut handshake, mut output) = (crate::handshake(), Vec::new());
