@@ -41,7 +41,7 @@ pub fn service_permissions(
         Some(Caller { principal, original: None }) if !is_system => granted(policies, principal, namespace),
         Some(_) | None => None,
     };
-    let creation = policies.auto_topic_creation.as_ref().unwrap_or(&directory.defaults().auto_topic_creation);
+    let creation = policies.auto_topic_creation.as_ref().unwrap_or_else(|| &directory.defaults().auto_topic_creation);
     granted
         .map(|granted| Permissions { may_create_topics: creation.allow_auto_topic_creation, ..granted })
         .unwrap_or_default()

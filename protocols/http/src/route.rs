@@ -61,7 +61,7 @@ impl Request {
     }
 
     /// Whether this is a cross-site request. Those require a token, to prevent request forgery.
-    fn is_cross_site(&self) -> bool {
+    pub fn is_cross_site(&self) -> bool {
         let name = |authority: &str| match authority.rsplit_once(':') {
             Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name.to_ascii_lowercase(),
             _ => authority.to_ascii_lowercase(),
@@ -74,7 +74,7 @@ impl Request {
 
     /// Credentials from the Authorization header, else the `token` parameter (browsers cannot set WebSocket headers), else the
     /// certificate.
-    pub(crate) fn credentials(&self) -> Credentials {
+    pub fn credentials(&self) -> Credentials {
         let token = Query::parse(&self.query).text("token").map(|token| {
             let bare = token.strip_prefix("Bearer ").unwrap_or(token);
             format!("Bearer {bare}")

@@ -1,10 +1,11 @@
 //! What operators see of a service.
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// An authorized request for a path under `/admin/v2/meridian/{mqtt,amqp}/TENANT/NAMESPACE`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdminRequest {
     /// `DELETE`; otherwise `GET`.
     pub is_delete: bool,

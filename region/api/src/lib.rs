@@ -9,6 +9,7 @@ mod error;
 pub mod event;
 pub mod group;
 pub mod group_admin;
+pub mod hosted;
 pub mod insight;
 pub mod io;
 pub mod job;

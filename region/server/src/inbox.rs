@@ -1,4 +1,4 @@
-//! The queue of events from the nodes to the session of one HTTP or Kafka client.
+//! The queue of events from the nodes to the session of one client of the internal API.
 //!
 //! **Invariants**
 //! - I1  queued events are limited to [`QUEUED_BYTES_MAX`] per node; a session that exceeds it is closed.

@@ -48,7 +48,7 @@ pub(crate) enum ShardInput {
     RemoteOpened {
         id: RemoteId,
         owner: NodeId,
-        guard: mpsc::Sender<()>,
+        guard: Option<mpsc::Sender<()>>,
     },
     Requests {
         conn: ConnId,

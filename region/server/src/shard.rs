@@ -61,6 +61,7 @@ pub(crate) struct Executors {
     pub audit: AuditLog,
     pub spans: Option<Arc<crate::spans::SpanQueue>>,
     pub store: StoreHandle,
+    pub hosts: Arc<crate::services::Hosts>,
     /// `None` in a single-node region.
     pub peers: Option<Arc<PeerEndpoint>>,
 }
@@ -363,6 +364,9 @@ impl Shard {
                 self.flush(conn);
                 self.with_write_buffer(conn, WriteBuffer::close);
                 self.api_clients.push(conn, InboxItem::Closed(reason));
+            }
+            ClientEffect::StartHost { conn, spec } => {
+                self.api_clients.insert(conn, self.executors.hosts.start(conn, *spec, &self.executors.pool));
             }
             ClientEffect::PauseReads { conn } => {
                 self.with_write_buffer(conn, WriteBuffer::pause);

@@ -29,6 +29,10 @@ impl ServiceTopic {
         })
     }
 
+    pub fn is_state(topic: &TopicName) -> bool {
+        matches!(Self::of(topic), Some(Self::State(_)))
+    }
+
     pub fn kind(self) -> Kind {
         let (Self::State(kind) | Self::Data(kind)) = self;
         kind
@@ -58,7 +62,10 @@ pub(super) fn with_rules(directory: &Directory, topic: &TopicName, policies: Eff
     let backlog_quotas = (policies.backlog_by_age, policies.backlog_by_bytes);
     let mut policies = functions::without_restrictions(directory, policies);
     match own {
-        ServiceTopic::State(_) => policies.geo_durability = GeoDurability::Async,
+        ServiceTopic::State(_) => {
+            policies.geo_durability = GeoDurability::Async;
+            (policies.rates.topic_dispatch, policies.rates.subscription_dispatch) = Default::default();
+        }
         ServiceTopic::Data(_) => (policies.backlog_by_age, policies.backlog_by_bytes) = backlog_quotas,
     }
     let primary = directory.primary(topic.namespace()).and_then(|record| record.home.as_ref());

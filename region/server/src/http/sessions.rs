@@ -259,7 +259,7 @@ impl SessionRegistry {
     }
 }
 
-fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> http_protocol::Request {
+pub(super) fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> http_protocol::Request {
     let text = |name: &str| text_of(request.headers(), name).map(str::to_owned);
     let verb = match request.method().as_str() {
         "GET" => Verb::Get,

@@ -176,7 +176,10 @@ impl Consumers {
             let same = handle.topic == name && handle.subscription == subscription;
             return self.repeat_consumer(conn, &request, same, env);
         }
-        check_handles(open)?;
+        let is_host = env.sessions.is_host(conn);
+        check_handles(open, is_host)?;
+        // A host reads its state on the same terms as a backup.
+        let is_backup = is_backup || (is_host && tenancy::ServiceTopic::is_state(&name));
         if !is_backup && let Err((code, text)) = env.take_connection(conn, &name) {
             let (request_id, consumer_id) = (request.request_id, request.consumer_id);
             env.reject_paced(conn, ClientEvent::ConsumerRejected { request_id, consumer_id, code, text });
@@ -194,7 +197,8 @@ impl Consumers {
         if !is_backup {
             if let Some(policies) = env.router.core.directory.effective(&name) {
                 Self::check_type_enabled(&policies, &name, spec.consumer.sub_type)?;
-                env.router.limits.subscribes.try_take(env.now.mono, &name, &spec.consumer, policies.rates.subscribe)?;
+                let rate = if is_host { tenancy::Rate::NONE } else { policies.rates.subscribe };
+                env.router.limits.subscribes.try_take(env.now.mono, &name, &spec.consumer, rate)?;
             }
             env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Consumers)?;
         }

@@ -21,6 +21,10 @@ pub(super) const ROWS: &[Setting] = settings! {
     "tls" "https_port" "webServicePortTls" (port config.tls.https_port)
     /// TLS port for Kafka clients. `automatic` and `enabled` do not open it. [default: none]
     "tls" "kafka_port" "kafkaPortTls" (port config.tls.kafka_port)
+    /// TLS port for MQTT clients, usually 8883. `automatic` and `enabled` do not open it. [default: none]
+    "tls" "mqtt_port" "mqttPortTls" (port config.tls.mqtt_port)
+    /// TLS port for AMQP clients, usually 5671. `automatic` and `enabled` do not open it. [default: none]
+    "tls" "amqp_port" "amqpPortTls" (port config.tls.amqp_port)
     /// Server certificate and its intermediates, PEM or DER. The flag also opens 6651 and 8443, as `enabled` does.
     "tls" "certificate_file" "tlsCertificateFilePath" (path config.tls.certificate)
     /// Private key. [default: the certificate file]
