@@ -3,6 +3,7 @@
 //! They pass in rounds: the earlier publishes become durable, the queue syncs with its topic, and the requests are answered.
 
 use crate::api::{Caller, ConsumeSpec, ConsumerHandle};
+use base::Mono;
 use service::Ticket;
 use std::collections::VecDeque;
 
@@ -61,9 +62,13 @@ pub(crate) struct Barrier {
     pub needs_count: bool,
     /// The queue did not read throughout the sync, so the window may lack messages.
     pub was_paused: bool,
+    /// When the queue pauses to end the sync, which would last for a whole backlog if consumers kept the window short.
+    pub sync_deadline: Mono,
     /// Messages are discarded as they arrive.
     pub is_purging: bool,
     pub purged: u64,
+    /// The entries that the sync has not brought.
+    pub unread: u64,
     last_publish: u64,
     unfinished_publishes: usize,
 }
@@ -88,6 +93,10 @@ impl Barrier {
             self.round = std::mem::take(&mut self.next_round);
             self.stage = Stage::Publishing { through: self.last_publish, left: self.unfinished_publishes };
         }
+    }
+
+    pub(crate) fn pause_at(&self) -> Option<Mono> {
+        matches!(self.stage, Stage::Syncing(_)).then_some(self.sync_deadline)
     }
 
     pub(crate) fn abort(&mut self) -> Vec<Operation> {

@@ -17,13 +17,26 @@ pub struct Error {
     pub kind: ErrorKind,
     /// It may be longer than a short string.
     pub text: String,
+    is_queue_full: bool,
+}
+
+impl Error {
+    pub(crate) fn queue_full(queue: &str) -> Self {
+        let text = format!("queue '{queue}' is at its maximum length; retry later");
+        Self { kind: ErrorKind::LimitExceeded, text, is_queue_full: true }
+    }
+
+    /// Whether a queue has refused the message because of `x-overflow`.
+    pub fn is_queue_full(&self) -> bool {
+        self.is_queue_full
+    }
 }
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
 impl ErrorKind {
     pub(crate) fn because(self, text: impl Into<String>) -> Error {
-        Error { kind: self, text: text.into() }
+        Error { kind: self, text: text.into(), is_queue_full: false }
     }
 }
 

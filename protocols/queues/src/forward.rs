@@ -4,7 +4,7 @@ use crate::api::QueueId;
 use crate::channels::Channels;
 use crate::dead_letter::{self, Reason};
 use crate::definition::Overflow;
-use crate::error::{ErrorKind, Result};
+use crate::error::{Error, Result};
 use crate::limits::{
     PENDING_BYTES_PER_SOURCE_MAX, READ_AHEAD_MESSAGES, STEP_MESSAGES, TURN_WORK, WRITING_BYTES_PER_QUEUE_MAX,
 };
@@ -73,8 +73,7 @@ fn refuse(parts: &mut Parts, id: QueueId, job: JobId, message: Arc<service::Mess
         parts.counters.dead_letters_dropped += 1;
         return publish::finish_write(parts, job, Ok(()), env);
     };
-    let error =
-        ErrorKind::LimitExceeded.because(format!("queue '{}' is at its maximum length; retry later", queue.name()));
+    let error = Error::queue_full(queue.name());
     let settings = &queue.definition.settings;
     if settings.overflow == Overflow::RejectPublishDlx
         && settings.dead_letter_exchange.is_some()

@@ -108,6 +108,7 @@ impl VirtualHost {
     /// of its messages are not yet durable, or the definitions are still loading.
     pub fn must_wait(&mut self, client: ClientId) -> bool {
         let parts = &mut self.parts;
+        parts.channels.charge(client, 1, 0);
         parts.channels.must_wait(client, parts.store.is_loaded(), parts.outbox.is_congested())
     }
 

@@ -228,13 +228,13 @@ pub(crate) fn rest(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
         || queue.backlog.stored().messages > 0
         || queue.length() + queue.unsettled >= READ_AHEAD_MESSAGES as u64;
     if may_lag && !is_counting {
-        queue.count_at.get_or_insert(
-            now.mono + if settings.max_length.is_some() { LIMITED_COUNT_INTERVAL } else { COUNT_INTERVAL },
-        );
+        let interval = if settings.max_length.is_some() { LIMITED_COUNT_INTERVAL } else { COUNT_INTERVAL };
+        queue.count_at.get_or_insert_with(|| now.mono + interval);
     }
     let head_expiry = queue.window.head().map(|head| queue.expiry_of(head)).filter(|ms| *ms != u64::MAX);
     let head_expires_at = head_expiry.map(|ms| now.mono + Duration::from_millis(ms.saturating_sub(now.wall_ms).max(1)));
-    if let Some(at) = [expires_at, queue.count_at, head_expires_at].into_iter().flatten().min() {
+    let pause_at = queue.barrier.pause_at().filter(|at| now.mono < *at);
+    if let Some(at) = [expires_at, pause_at, queue.count_at, head_expires_at].into_iter().flatten().min() {
         parts.schedule.wake_at(id, at);
     }
 }

@@ -15,6 +15,9 @@ use service::{Env, Ticket};
 use std::time::Duration;
 
 const SETTLING_STEPS: usize = 10_000;
+const SYNC_TIME: Duration = Duration::from_secs(1);
+/// A priority queue reads its backlog before the first delivery.
+const SORTING_TIME: Duration = Duration::from_secs(10);
 const DRAIN_RETRY: Duration = Duration::from_millis(50);
 
 /// What becomes of an operation whose turn has come.
@@ -70,6 +73,8 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
         parts.schedule.spend(STEP_MESSAGES);
         return parts.schedule.wake(id);
     }
+    let is_sorting = queue.definition.settings.max_priority.is_some() && queue.rotation.consumers.is_empty();
+    barrier.sync_deadline = env.now().mono + if is_sorting { SORTING_TIME } else { SYNC_TIME };
     barrier.was_paused = false;
     queue.regulate(&mut parts.cache, env);
     queue.backlog.on_sync();
@@ -85,6 +90,7 @@ pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64) {
         queue.inherited.iter_mut().for_each(|inherited| inherited.count = unread);
     } else if queue.barrier.stage == Stage::Syncing(ticket) {
         (queue.barrier.stage, queue.barrier.is_purging) = (Stage::Settling(SETTLING_STEPS), false);
+        queue.barrier.unread = unread;
     } else {
         return;
     }
@@ -141,6 +147,13 @@ fn execute(parts: &mut Parts, id: QueueId, operation: &Operation, is_idle: bool,
         }
         Operation::Purge(caller) => {
             let messages = std::mem::take(&mut queue.barrier.purged);
+            if queue.barrier.unread > 0 {
+                let remedy = "check its topic's limit of unacknowledged messages, quotas and open transactions";
+                return invalid(format!(
+                    "the purge of queue '{}' stopped after {messages} messages; {remedy}",
+                    queue.name()
+                ));
+            }
             if let Some((caller, reader)) = caller.zip(queue.reader) {
                 parts.outbox.reply_after(&[env.flush_acks(reader)], caller, Reply::Removed { messages });
             }

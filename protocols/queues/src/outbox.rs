@@ -35,7 +35,7 @@ pub(crate) struct Job {
     pub purpose: Purpose,
     pub bytes: usize,
     pub writes_left: usize,
-    /// The first failure.
+    /// The first failure. A full queue, which publishers may ignore, hides no other.
     pub error: Option<Error>,
 }
 
@@ -104,7 +104,7 @@ impl Outbox {
     /// Returns the job after its last write.
     pub(crate) fn finish_write(&mut self, id: JobId, result: Result<()>) -> Option<Job> {
         let job = self.jobs.get_mut(&id)?;
-        job.error = job.error.take().or_else(|| result.err());
+        job.error = job.error.take().into_iter().chain(result.err()).min_by_key(Error::is_queue_full);
         job.writes_left -= 1;
         if job.writes_left > 0 {
             return None;

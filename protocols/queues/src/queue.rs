@@ -186,8 +186,8 @@ impl Queue {
         let needs_all = settings.max_priority > Some(0) || settings.max_bytes.is_some() || self.rotation.has_starved();
         let has_room =
             dead < DEAD_LETTERS_MAX >> shift && (ready + dead == 0 || cache.window_entries < WINDOW_ENTRIES_MAX);
-        let is_reading =
-            self.phase == Phase::Open && (self.barrier.is_purging || (has_room && (is_short || needs_all)));
+        let wants_more = (is_short || needs_all) && self.barrier.pause_at().is_none_or(|at| env.now().mono < at);
+        let is_reading = self.phase == Phase::Open && (self.barrier.is_purging || (has_room && wants_more));
         self.barrier.was_paused |= !is_reading;
         if let Some(reader) = self.reader.filter(|_| is_reading != self.is_reading) {
             env.set_reading(reader, is_reading);

@@ -1,1 +1,10 @@
-//! Tests.
+//! Tests of the virtual host on a simulated host. The cache and the read-ahead are small here (`limits`).
+
+mod consumers;
+mod crashes;
+mod dead_letters;
+mod fixture;
+mod lifecycle;
+mod mapping;
+mod permissions;
+mod routing;
