@@ -43,7 +43,16 @@ impl Connection {
         let (container, role, frame_bytes_max) = (open.container.to_owned(), info.role.clone(), open.frame_bytes_max);
         let keep_alive = open.idle_timeout.map(|timeout| IDLE_TIMEOUT.min(timeout / 2));
         Self {
-            peer: Peer { client, container, role, frame_bytes_max, budget, awaited: None, failure: None },
+            peer: Peer {
+                client,
+                container,
+                role,
+                frame_bytes_max,
+                budget,
+                awaited: None,
+                unfinished: None,
+                failure: None,
+            },
             deadline: now + keep_alive.unwrap_or(IDLE_TIMEOUT),
             is_disconnected: false,
             address: info.peer.clone(),
@@ -74,7 +83,8 @@ impl Connection {
             if let Some(error) = self.peer.failure.take() {
                 self.close(Some(&error), env);
             }
-            if !self.transactions.has_work() && (self.peer.awaited.is_some() || !Frame::is_ready(&self.input)) {
+            let has_work = self.transactions.has_work() || self.peer.unfinished.is_some();
+            if !has_work && (self.peer.awaited.is_some() || !Frame::is_ready(&self.input)) {
                 break self.peer.awaited.is_some();
             }
             if vhost.must_wait(self.peer.client) {
@@ -103,10 +113,18 @@ impl Connection {
             }
             return Ok(());
         }
+        if let Some((number, rest)) = context.peer.unfinished.take()
+            && let Some(session) = self.sessions.get_mut(&number)
+        {
+            return session.on_disposition(&rest, transactions, context);
+        }
         let Some(frame) = Frame::read(&mut self.input, Layer::Amqp)? else { return Ok(()) };
         let ((fields, payload), number) = (frame.parse()?, frame.channel);
         match (fields.descriptor, self.sessions.entry(number)) {
-            (CLOSE, _) => self.close(None, env),
+            (CLOSE, _) => {
+                self.sessions.values_mut().for_each(|session| session.release_links(transactions, context));
+                self.close(None, env);
+            }
             _ if number > CHANNEL_MAX => {
                 let text = format!("channel {number} exceeds the channel-max of {CHANNEL_MAX}; use more connections");
                 return Err(Error::new(condition::FRAMING_ERROR, text));

@@ -4,6 +4,7 @@ use crate::address::Address;
 use crate::budget::Budget;
 use crate::codec::encode::{Composite, Encode};
 use crate::codec::frame::{Layer, write_frame};
+use crate::codec::performative::Disposition;
 use crate::error::{Error, Result, condition};
 use queues::{ChannelId, Message, Published, Request, VirtualHost};
 use service::{ClientId, Env};
@@ -19,6 +20,8 @@ pub(crate) struct Peer {
     pub(crate) budget: Budget,
     /// The link whose reply the connection waits for.
     pub(crate) awaited: Option<ChannelId>,
+    /// The session and the disposition that need another step before the next frame is read.
+    pub(crate) unfinished: Option<(u16, Disposition)>,
     /// The connection must close with this error.
     pub(crate) failure: Option<Error>,
 }

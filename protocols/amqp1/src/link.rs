@@ -13,7 +13,7 @@ use crate::sender::Sender;
 use crate::setup::{self, Progress, Setup};
 use crate::transactions::Transactions;
 use crate::window::Window;
-use queues::{ChannelId, Notice, Outcome, Reply, Request};
+use queues::{ChannelId, Notice, Reply, Request};
 
 pub(crate) enum State {
     /// With the attach frame.
@@ -121,8 +121,7 @@ impl Link {
             self.state = State::Detached;
             return;
         }
-        // JMS clients release their prefetched messages only after the detach. These must not count as failed deliveries.
-        self.stop(Outcome::Release, window, transactions, context);
+        self.stop(window, transactions, context);
         let unsubscribe = self.setup.durable.take().filter(|_| is_closed).map(|queue| deletion(queue, true));
         let delete_node = || self.setup.temporary.take_if(|_| is_closed).map(|queue| deletion(queue, false));
         if let Some(request) = unsubscribe.or_else(delete_node) {
@@ -148,7 +147,7 @@ impl Link {
 
     /// Frees everything that the link has in the virtual host, except a durable subscription.
     pub(crate) fn release(&mut self, window: &mut Window, transactions: &mut Transactions, context: &mut Context<'_>) {
-        self.stop(Outcome::Requeue, window, transactions, context);
+        self.stop(window, transactions, context);
         if let Some(queue) = self.setup.temporary.take() {
             context.vhost.request(self.channel, LINK_TOKEN, deletion(queue, false), context.env);
         }
@@ -157,15 +156,9 @@ impl Link {
         *self.setup = Setup::default();
     }
 
-    fn stop(
-        &mut self,
-        outcome: Outcome,
-        window: &mut Window,
-        transactions: &mut Transactions,
-        context: &mut Context<'_>,
-    ) {
+    fn stop(&mut self, window: &mut Window, transactions: &mut Transactions, context: &mut Context<'_>) {
         match std::mem::replace(&mut self.state, State::Detached) {
-            State::Sender(sender) => sender.close(outcome, window, context),
+            State::Sender(sender) => sender.close(window, context),
             State::Receiver(receiver) => receiver.close(transactions, context),
             _ => (),
         }

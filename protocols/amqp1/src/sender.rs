@@ -150,8 +150,9 @@ impl Sender {
         Some((self.unsettled.remove(&id)?, outcome))
     }
 
-    /// Cancels the consumer, and settles its deliveries with `outcome`.
-    pub(crate) fn close(self, outcome: queues::Outcome, window: &mut Window, context: &mut Context<'_>) {
+    /// Cancels the consumer, and releases its deliveries. They do not count as failed: JMS clients report those that the
+    /// application has seen, and leave the prefetched ones unsettled.
+    pub(crate) fn close(self, window: &mut Window, context: &mut Context<'_>) {
         context.vhost.cancel(self.consumer, context.env);
         if !self.unsent.is_empty() {
             window.blocked.retain(|handle| *handle != self.handle);
@@ -161,7 +162,7 @@ impl Sender {
         }
         for (id, tag) in self.unsettled {
             window.unsettled.remove(&id);
-            context.vhost.settle(self.channel, tag, outcome, context.env);
+            context.vhost.settle(self.channel, tag, queues::Outcome::Release, context.env);
         }
     }
 

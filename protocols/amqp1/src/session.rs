@@ -15,6 +15,8 @@ use queues::{ChannelId, Notice, Outcome};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
+const SETTLEMENTS_PER_STEP: usize = 4;
+
 pub(crate) struct Session {
     window: Window,
     links: BTreeMap<u32, Link>,
@@ -44,6 +46,10 @@ impl Session {
         if !std::mem::replace(&mut self.has_ended, true) {
             context.send(self.window.session, END, &[&error]);
         }
+        self.release_links(transactions, context);
+    }
+
+    pub(crate) fn release_links(&mut self, transactions: &mut Transactions, context: &mut Context<'_>) {
         self.window.blocked.clear();
         for mut link in std::mem::take(&mut self.links).into_values() {
             link.release(&mut self.window, transactions, context);
@@ -154,7 +160,7 @@ impl Session {
         Ok(())
     }
 
-    fn on_disposition(
+    pub(crate) fn on_disposition(
         &mut self,
         disposition: &Disposition,
         transactions: &mut Transactions,
@@ -167,7 +173,15 @@ impl Session {
         if last.wrapping_sub(first) > u32::MAX / 2 {
             return Err(Error::invalid_field("the last delivery of a disposition precedes its first"));
         }
-        while let Some((id, handle)) = self.window.pop_unsettled(first, last) {
+        // Deliveries that start between two steps must stay unsettled.
+        let Some(last) = self.window.last_delivered(first, last) else { return Ok(()) };
+        for _ in 0..SETTLEMENTS_PER_STEP {
+            let Some((id, handle)) = self.window.pop_unsettled(first, last) else {
+                if !is_settled {
+                    context.send(self.window.session, DISPOSITION, &[&SENDER, &first, &last, &true, &state]);
+                }
+                return Ok(());
+            };
             let Link { state: State::Sender(sender), channel, .. } = attached(&mut self.links, handle)? else {
                 continue;
             };
@@ -180,9 +194,7 @@ impl Session {
                 context.vhost.settle(*channel, tag, Outcome::Requeue, context.env);
             })?;
         }
-        if !is_settled {
-            context.send(self.window.session, DISPOSITION, &[&SENDER, &first, &last, &true, &state]);
-        }
+        context.peer.unfinished = Some((self.window.session, Disposition { last, ..*disposition }));
         Ok(())
     }
 

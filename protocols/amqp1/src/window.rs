@@ -80,6 +80,12 @@ impl Window {
         context.send_with_payload(self.session, &Composite(TRANSFER, fields), payload);
     }
 
+    /// The last id of a range that has been assigned.
+    pub(crate) fn last_delivered(&self, first: u32, last: u32) -> Option<u32> {
+        let assigned = self.next_delivery_id.wrapping_sub(first).checked_sub(1).filter(|span| *span <= u32::MAX / 2)?;
+        Some(first.wrapping_add(assigned.min(last.wrapping_sub(first))))
+    }
+
     /// Removes the first unsettled delivery in a range, and returns its id and handle.
     pub(crate) fn pop_unsettled(&mut self, first: u32, last: u32) -> Option<(u32, u32)> {
         let (&id, _) = self.unsettled.range(first..).next().or_else(|| self.unsettled.first_key_value())?;

@@ -205,6 +205,7 @@ impl Transfer {
     }
 }
 
+#[derive(Clone, Copy)]
 pub(crate) struct Disposition {
     pub(crate) role: bool,
     pub(crate) first: u32,

@@ -74,6 +74,26 @@ fn outcomes_remove_or_return_messages_and_only_failures_count() {
 }
 
 #[test]
+fn one_disposition_settles_a_long_range() {
+    let mut fixture = Fixture::new(1);
+    fixture.fill("q", &["a"; 50]);
+    assert_eq!(fixture.remaining("q").messages().len(), 50);
+    fixture.exchange(&[settle(1, 1 << 30, &Outcome::Accepted), detach(0)]);
+    assert_eq!(fixture.remaining("q").messages(), [("a", 0)]);
+}
+
+#[test]
+fn an_orderly_end_does_not_count_as_a_failed_delivery() {
+    let mut fixture = Fixture::new(1);
+    fixture.fill("q", &["a"]);
+    fixture.remaining("q");
+    for end in [d::END, d::CLOSE] {
+        assert_eq!(fixture.exchange(&[frame(end, &[])]).kinds(), [end]);
+        assert_eq!(fixture.remaining("q").messages(), [("a", 0)]);
+    }
+}
+
+#[test]
 fn a_dynamic_queue_ends_with_its_link_or_session() {
     for end in [detach(1), frame(d::DETACH, &[&1u32]), frame(d::END, &[])] {
         let mut fixture = Fixture::new(1);
