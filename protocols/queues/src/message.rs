@@ -23,6 +23,8 @@ pub struct Message {
     /// 2 is persistent, which messages of other protocols are. Every message is stored, whatever its mode.
     pub delivery_mode: Option<u8>,
     pub priority: Option<u8>,
+    /// What the publisher means by no priority. It is stored, as the priority, only if a priority queue needs it.
+    pub default_priority: Option<u8>,
     pub message_id: Option<Value>,
     pub correlation_id: Option<Value>,
     pub reply_to: Option<String>,
@@ -54,6 +56,7 @@ impl Message {
 
     /// Records the publisher's version, whose consumers then get CloudEvents attributes unchanged.
     pub fn set_dialect(&mut self, dialect: Dialect) {
+        self.default_priority = (dialect == Dialect::V10).then_some(4);
         if self.headers.iter().any(|header| dialect.translate(header).is_some()) {
             self.extensions.push((DIALECT.to_owned(), dialect.name().to_owned()));
         }

@@ -172,6 +172,11 @@ pub(crate) fn send(parts: &mut Parts, targets: Targets, mut message: Message, pu
         let queue = delay_queue(parts, env);
         enqueue(parts, queue, job, Arc::new(mapping::encode(&delayed)), env);
     }
+    let ranks =
+        |id: &QueueId| parts.queues.get(*id).is_some_and(|queue| queue.definition.settings.max_priority.is_some());
+    if message.priority.is_none() {
+        message.priority = message.default_priority.filter(|_| targets.queues.iter().any(ranks));
+    }
     let stored = Arc::new(encode_routed(&mut message));
     targets.queues.into_iter().for_each(|queue| enqueue(parts, queue, job, stored.clone(), env));
 }

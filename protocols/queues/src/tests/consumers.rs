@@ -177,3 +177,14 @@ fn a_publisher_waits_while_a_large_fan_out_is_written() {
     assert_eq!((waits, take_notices(|_| true)), ([false, true], vec![Notice::Resumed(f.channel.client)]));
     assert_eq!((f.metric("messages_ready"), f.metric("pending_bytes")), (80, 0));
 }
+
+#[test]
+fn a_message_of_1_0_without_a_priority_ranks_as_4() {
+    let mut f = Fixture::with_queue(&[("x-max-priority", Value::I32(9))]);
+    for (n, priority) in [(3, Some(3)), (4, None), (5, Some(5))] {
+        let mut message = Message { priority, ..numbered("q", n) };
+        message.set_dialect(crate::Dialect::V10);
+        f.publish("", message).unwrap();
+    }
+    assert_eq!(f.take_all("q"), [5, 4, 3]);
+}
