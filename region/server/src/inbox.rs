@@ -88,6 +88,14 @@ impl Inbox {
         }
     }
 
+    /// Frees the memory of an empty inbox.
+    pub(crate) fn shrink(&self) {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        if state.queue.is_empty() {
+            *state = InboxState { is_closed: state.is_closed, ..InboxState::default() };
+        }
+    }
+
     pub(crate) fn take(&self) -> Option<InboxItem> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let item = state.queue.pop_front()?;

@@ -107,7 +107,7 @@ impl ServiceHandler {
             && let Some(suppressed) = self.log_limiter.should_log(clock.now().mono, from.ip(), &reason)
         {
             let protocol = self.kind.name();
-            tracing::warn!(client = %from, protocol, suppressed, reason = ?reason, "closed a connection");
+            tracing::warn!(client = %from, protocol, suppressed, reason = reason.as_str(), "closed a connection");
         }
         Box::pin(session.close()).await;
         unless_evicted(&evicted, channel.close()).await;

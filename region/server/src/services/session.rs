@@ -66,6 +66,7 @@ impl Session {
     /// The next event, or the reason why the session in use has ended. Cancel-safe.
     pub(super) async fn next(&self) -> Result<ClientEvent, String> {
         loop {
+            self.inbox.shrink();
             match self.inbox.next().await {
                 // Each attempt to attach counts as the response, and an attached client is not pinged.
                 InboxItem::Event(_, ClientEvent::Ping) => (),

@@ -38,7 +38,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "tls" "require_client_certificate" "tlsRequireTrustedClientCertOnConnect" (flag config.tls.client_auth.required)
     /// Accept client certificates from unknown CAs. They grant no role.
     "tls" "allow_insecure_connection" "tlsAllowInsecureConnection" (flag config.tls.client_auth.allow_untrusted)
-    /// Versions for the Pulsar and Kafka ports. Older ones are not supported. [default: `TLSv1.2`, `TLSv1.3`]
+    /// Versions for all TLS ports but HTTPS. Older ones are not supported. [default: `TLSv1.2`, `TLSv1.3`]
     "tls" "protocols" "tlsProtocols" {
         List,
         |s, v| s.config.tls.pulsar_rules.set_versions(&names(v), &mut s.config.tls.ignored),
@@ -50,7 +50,7 @@ pub(super) const ROWS: &[Setting] = settings! {
         |s, v| s.config.tls.web_rules.set_versions(&names(v), &mut s.config.tls.ignored),
         |_| String::new()
     }
-    /// Cipher suites for the Pulsar and Kafka ports, by Java or OpenSSL name. Unknown ones are logged and ignored.
+    /// Cipher suites for all TLS ports but HTTPS, by Java or OpenSSL name. Unknown ones are logged and ignored.
     /// [default: all supported]
     "tls" "ciphers" "tlsCiphers" {
         List,
