@@ -74,16 +74,6 @@ pub enum HttpBody {
     StoreCheck,
     /// The response of a call that the I/O layer has yet to complete.
     Worker(Box<worker_call::WorkerCall>),
-    /// The response of a service, which the I/O layer has yet to request from its host.
-    Service(Box<ServiceCall>),
-}
-
-/// An authorized request for a namespace's MQTT or AMQP service, whose host may be another node.
-#[derive(Clone, Debug)]
-pub struct ServiceCall {
-    pub kind: service::Kind,
-    pub namespace: base::NamespaceName,
-    pub request: service::AdminRequest,
 }
 
 impl HttpBody {
@@ -91,12 +81,7 @@ impl HttpBody {
     pub fn whole(&self) -> &[u8] {
         match self {
             Self::Whole(bytes) => bytes,
-            Self::Compressed(_)
-            | Self::Metrics(_)
-            | Self::Report(_)
-            | Self::StoreCheck
-            | Self::Worker(_)
-            | Self::Service(_) => &[],
+            Self::Compressed(_) | Self::Metrics(_) | Self::Report(_) | Self::StoreCheck | Self::Worker(_) => &[],
         }
     }
 }

@@ -39,7 +39,7 @@ mod workers;
 pub use http::compressed::CompressedPayload;
 pub use http::report::Report;
 pub use http::worker_call::{RelayedRequest, WorkerCall};
-pub use http::{HttpBody, HttpId, HttpRequest, HttpResponse, Method, Scheme, ServiceCall};
+pub use http::{HttpBody, HttpId, HttpRequest, HttpResponse, Method, Scheme};
 pub use metrics::MetricsPage;
 pub use metrics::process::{ProcessUsage, ResourceUsage};
 pub use state_machine::peer_requests::Requester;

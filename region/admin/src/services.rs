@@ -1,14 +1,15 @@
-//! Admission of requests for a namespace's MQTT and AMQP services (ADR 0031).
+//! Requests for a namespace's MQTT and AMQP services, which go to the owner of the state topic (ADR 0031).
 //!
-//! **Out of scope**  Finding the host (`server`); the responses (`mqtt::admin`, `amqp::admin`).
+//! **Out of scope**  The responses (`mqtt::admin`, `amqp::admin`).
 //!
 //! **Tests**  `tests/services.rs`.
 
 use crate::handler::call::Call;
+use crate::handler::commands::unexpected;
 use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
-use crate::{HttpBody, HttpResponse, ServiceCall};
+use api::admin_command::{AdminCommand, AdminReply};
 use base::NamespaceName;
 use serde_json::{Value, json};
 use service::{AdminRequest, Kind};
@@ -30,12 +31,16 @@ fn forward(context: &Context<'_>, call: Call, mut request: AdminRequest) -> Next
     let segments = rest.split('/').skip(1).map(|word| word.strip_prefix(':').map_or(word, |name| call.param(name)));
     request.path = segments.map(str::to_owned).collect();
     request.query = call.query;
-    if !ServiceTopic::state(kind, &namespace).is_some_and(|topic| context.directory().has_topic(&topic)) {
+    let Some(topic) = ServiceTopic::state(kind, &namespace).filter(|topic| context.directory().has_topic(topic)) else {
         return Ok(Step::Reply(json(&without_service(kind, &namespace, &request)?)));
-    }
-    // The status is for the audit log: the request is accepted, and its outcome is not known yet.
-    let body = HttpBody::Service(Box::new(ServiceCall { kind, namespace, request }));
-    Ok(Step::Reply(HttpResponse { status: 202, body, ..no_content() }))
+    };
+    let step = Step::command(AdminCommand::Service { topic, request }, |_, reply| match reply {
+        AdminReply::Service(Ok(Value::Null)) => Ok(Step::Reply(no_content())),
+        AdminReply::Service(Ok(body)) => Ok(Step::Reply(json(&body))),
+        AdminReply::Service(Err((status, reason))) => Err(ApiError::new(status, reason)),
+        _ => Err(unexpected()),
+    });
+    step.map(Step::without_redirect)
 }
 
 /// The response for a namespace that has never used the protocol.

@@ -84,6 +84,9 @@ pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize
             format!("Can't create topic {topic}: {} has fewer partitions; raise their number", topic.partitioned());
         return Err(ApiError::bad_value(reason));
     }
+    if matches!(tenancy::ServiceTopic::of(topic), Some(tenancy::ServiceTopic::State(_))) {
+        return Ok(());
+    }
     let directory = context.directory();
     let policies = directory.effective_of_namespace(topic.namespace());
     let limit = policies.and_then(|policies| policies.limits.topics_per_namespace);

@@ -125,7 +125,7 @@ impl ServerMetrics {
     /// Renders a response body. The metrics page gets these metrics appended and `encoding` applied. `None`: too many scrapes.
     pub(crate) async fn body(&self, answer: HttpBody, encoding: Encoding) -> Option<Body> {
         match answer {
-            HttpBody::Compressed(_) | HttpBody::StoreCheck | HttpBody::Worker(_) | HttpBody::Service(_) => {
+            HttpBody::Compressed(_) | HttpBody::StoreCheck | HttpBody::Worker(_) => {
                 unreachable!("the caller resolves these bodies")
             }
             HttpBody::Whole(bytes) => Some(Body::from(bytes)),

@@ -105,11 +105,7 @@ fn render(body: HttpBody) -> Bytes {
     match body {
         HttpBody::Whole(bytes) => bytes,
         HttpBody::Report(report) => report.write(&ProcessUsage::default).into(),
-        HttpBody::Compressed(_)
-        | HttpBody::Metrics(_)
-        | HttpBody::StoreCheck
-        | HttpBody::Worker(_)
-        | HttpBody::Service(_) => {
+        HttpBody::Compressed(_) | HttpBody::Metrics(_) | HttpBody::StoreCheck | HttpBody::Worker(_) => {
             unreachable!("sim: no application requests such a body")
         }
     }

@@ -331,7 +331,6 @@ impl Fixture {
             HttpBody::Compressed(packed) => panic!("this fixture has no producers: {packed:?}"),
             HttpBody::Whole(bytes) => String::from_utf8(bytes.to_vec()).unwrap(),
             HttpBody::StoreCheck => "{}".to_owned(),
-            HttpBody::Service(call) => format!("{call:?}"),
             HttpBody::Worker(call) => format!("{call:?}"),
             HttpBody::Metrics(page) => page.into_chunks().collect(),
             HttpBody::Report(report) => String::from_utf8(report.write(&crate::ProcessUsage::default)).unwrap(),
