@@ -8,7 +8,7 @@ use crate::handler::call::Call;
 use crate::handler::commands::unexpected;
 use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
-use crate::http::response::{ApiError, json, no_content};
+use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminCommand, AdminReply};
 use base::NamespaceName;
 use serde_json::{Value, json};
@@ -35,7 +35,6 @@ fn forward(context: &Context<'_>, call: Call, mut request: AdminRequest) -> Next
         return Ok(Step::Reply(json(&without_service(kind, &namespace, &request)?)));
     };
     let step = Step::command(AdminCommand::Service { topic, request }, |_, reply| match reply {
-        AdminReply::Service(Ok(Value::Null)) => Ok(Step::Reply(no_content())),
         AdminReply::Service(Ok(body)) => Ok(Step::Reply(json(&body))),
         AdminReply::Service(Err((status, reason))) => Err(ApiError::new(status, reason)),
         _ => Err(unexpected()),
@@ -47,7 +46,8 @@ fn forward(context: &Context<'_>, call: Call, mut request: AdminRequest) -> Next
 fn without_service(kind: Kind, namespace: &NamespaceName, request: &AdminRequest) -> Result<Value, ApiError> {
     match request.path.as_slice() {
         [] => Ok(json!({})),
-        [_] if request.is_delete => Ok(json!({ "deleted": 0 })),
+        [_] if request.is_delete => Ok(json!({ "deleted": 0, "next": null })),
+        [list] if list == "route" => Ok(json!({ "queues": [] })),
         [_] => Ok(json!({ "items": [], "next": null })),
         [list, name, ..] => {
             let (object, protocol) = (list.trim_end_matches('s'), kind.name().to_uppercase());
