@@ -254,6 +254,10 @@ const SCENARIOS: &[Scenario] = &[
     busy("ui/console_actions.py", 40),
     // Key lookup, delayed messages and transactions work through HTTP, the CLI and the console on three nodes.
     busy("ui/keys_delays_transactions.py", 25),
+    // MQTT and AMQP in the admin API, the CLI and the console, on three nodes and with hostile names.
+    busy("services/operations.py", 20),
+    // A restore brings back sessions, retained messages, bindings and queue contents.
+    waiting("services/restored.py", 8),
     // The console asks other nodes only with the permissions of its visitor.
     waiting("console_doors.py", 4),
     // Metrics are Prometheus text with the names of dashboards.
