@@ -72,7 +72,7 @@ impl Confirms {
                 cx.send(channel, &method!(Basic, basic::Nack { delivery_tag, multiple: false, requeue: false }));
             }
             // The queue was declared to drop such messages.
-            (Err(error), None) if error.text.contains("is at its maximum length") && !is_commit => (),
+            (Err(error), None) if error.is_queue_full() && !is_commit => (),
             (Err(error), None) => return Err(Exception::from(error).during(BASIC_PUBLISH)),
         }
         Ok(())
