@@ -56,7 +56,8 @@ pub(super) fn referral(topic: &TopicName, subscription: &str) -> Option<Finding>
     let (whole, namespace) = (topic.partitioned(), topic.namespace());
     let (protocol, command) = match (whole.local(), subscription) {
         ("mqtt", "mqtt") => ("MQTT", format!("session {namespace} CLIENT-ID")),
-        (queue, "amqp") => ("AMQP", format!("queue {namespace} {}", quoted(&queue))),
+        // A queue's name is percent-encoded in that of its topic.
+        (local, "amqp") => ("AMQP", format!("queue {namespace} {}", quoted(&tenancy::keys::decode(local)?))),
         _ => return None,
     };
     let cause = format!("the {protocol} service consumes this subscription on behalf of its clients");
