@@ -15,6 +15,7 @@
 pub(crate) mod functions;
 mod groups;
 pub(crate) mod kafka;
+pub(crate) mod queues;
 mod region;
 pub(crate) mod services;
 pub(crate) mod topic_ids;

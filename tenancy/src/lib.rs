@@ -52,6 +52,7 @@ pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
 pub use directory::functions::{FunctionTopic, RESTORING_FUNCTIONS};
 pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC, KafkaCleanup};
+pub use directory::queues::{is_retired_topic, is_temporary_topic};
 pub use directory::services::{RESTORING_SERVICES, ServiceTopic};
 pub use directory::topic_ids::{TopicId, TopicInfo};
 pub use directory::{Directory, DirectoryChange, PartitionedRecord, TopicRecord};

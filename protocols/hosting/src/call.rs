@@ -30,7 +30,8 @@ impl Call {
     pub(crate) fn poll(&mut self, ids: &mut Ids, cx: &mut Context) {
         if self.id.is_none() && cx.is_due(self.send_at) {
             let (id, method) = (*self.id.insert(ids.next()), self.method);
-            let query = if method == Method::Delete { "redirect=false&force=true" } else { "redirect=false" };
+            let query =
+                if method == Method::Delete { "redirect=false&force=true&retire=true" } else { "redirect=false" };
             cx.effects.push(Effect::Http { id, method, path: self.path.clone(), query });
         }
     }

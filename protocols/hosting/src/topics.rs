@@ -8,7 +8,7 @@ use crate::writer::{Publish, Writer};
 use api::event::ClientEvent;
 use base::Mono;
 use base::timers::Timers;
-use service::{ConsumerId, ConsumerSpec, Error, Event, Ticket};
+use service::{ConsumerId, ConsumerSpec, Error, Event, Ticket, queue_names};
 use std::collections::{BTreeMap, BTreeSet};
 
 const POLLS_PER_TURN_MAX: usize = 256;
@@ -120,6 +120,12 @@ impl TopicTasks {
     pub(crate) fn unsubscribe(&mut self, id: ConsumerId, delete_topic: bool, cx: &mut Context) -> Option<Ticket> {
         let ConsumerSpec { topic, subscription, .. } = self.with_reader(id, cx, |reader| reader.spec.clone())?;
         self.finish(id.0, Ok(()), cx);
+        // An idle producer would delay the deletion of a retired topic.
+        if let Some(writer) = self.writers.get(&topic).copied().filter(|_| subscription == queue_names::SUBSCRIPTION)
+            && matches!(self.tasks.get(&writer).map(Box::as_ref), Some(Task::Writer(own)) if !own.is_busy())
+        {
+            self.finish(writer, Ok(()), cx);
+        }
         let ticket = self.run(&topic, cx, |_| Step::Unsubscribe { subscription, delete_topic });
         self.deletions.insert(topic, self.last_task);
         Some(ticket)

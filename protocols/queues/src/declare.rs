@@ -105,7 +105,8 @@ pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: 
     }
     let is_generated = spec.name.is_empty();
     let name = if is_generated {
-        names::generate(names::GENERATED_PREFIX, env)
+        let is_durable = spec.is_durable && !spec.is_exclusive;
+        names::generate(if is_durable { names::GENERATED_PREFIX } else { names::TEMPORARY_QUEUE_PREFIX }, env)
     } else {
         names::check_unreserved("queue", &spec.name).map(|()| spec.name.clone())?
     };
@@ -141,7 +142,10 @@ pub(crate) fn subscription(
     }
     names::check_length("topic", &spec.topic)?;
     names::check_length("subscription", &spec.name)?;
-    let location = Location { topic: names::topic(&spec.topic, env), subscription: names::subscription(&spec.name) };
+    let location = Location {
+        topic: names::topic(&spec.topic, env),
+        subscription: names::subscription(&spec.name, spec.is_durable),
+    };
     names::check_length("subscription", &location.subscription)?;
     spec.no_local
         .iter()

@@ -4,6 +4,8 @@ use crate::error::{ErrorKind, Result, invalid};
 use crate::limits::NAME_BYTES_MAX;
 use base::{Domain, TopicName};
 use service::Env;
+use service::queue_names::TEMPORARY_SUBSCRIPTION_PREFIX;
+pub(crate) use service::queue_names::{SUBSCRIPTION, TEMPORARY_QUEUE_PREFIX};
 
 /// The pseudo-queue of direct reply-to.
 pub const DIRECT_REPLY_TO: &str = "amq.rabbitmq.reply-to";
@@ -13,7 +15,6 @@ pub(crate) const GENERATED_PREFIX: &str = "amq.gen-";
 /// The queue in which the messages of delayed exchanges wait. No client can name it.
 pub(crate) const DELAY_QUEUE: &str = "amq.delayed";
 pub(crate) const DELAY_TOPIC: &str = "__transaction_amqp_delayed";
-pub(crate) const SUBSCRIPTION: &str = "amqp";
 
 /// The name of the queue of a topic subscription.
 pub fn subscription_queue(name: &str) -> String {
@@ -60,6 +61,7 @@ pub(crate) fn topic(name: &str, env: &dyn Env) -> String {
 }
 
 /// The prefix keeps a client from taking over, and then deleting, the subscription of a queue or of another protocol.
-pub(crate) fn subscription(name: &str) -> String {
-    format!("{SUBSCRIPTION}-{}", escape(name, |_| false))
+pub(crate) fn subscription(name: &str, is_durable: bool) -> String {
+    let name = escape(name, |_| false);
+    if is_durable { format!("{SUBSCRIPTION}-{name}") } else { format!("{TEMPORARY_SUBSCRIPTION_PREFIX}{name}") }
 }

@@ -139,7 +139,7 @@ pub enum Start {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerSpec {
     pub topic: String,
-    /// Durable, and replicated with the namespace.
+    /// Durable, and replicated with the namespace unless its name is temporary ([`crate::queue_names`]).
     pub subscription: String,
     pub mode: Mode,
     pub start: Start,
@@ -179,7 +179,7 @@ pub trait Topics {
     fn sync(&mut self, consumer: ConsumerId) -> Ticket;
 
     /// Closes the consumer and deletes its subscription. With `delete_topic`, also deletes the topic if it has no other
-    /// subscription or producer.
+    /// subscription or producer. A replicated topic goes later, once no region uses it.
     fn unsubscribe(&mut self, consumer: ConsumerId, delete_topic: bool) -> Ticket;
 }
 

@@ -10,6 +10,7 @@ mod env;
 mod handshake;
 mod inspect;
 mod message;
+pub mod queue_names;
 pub mod testing;
 
 pub use client::{Access, Action, ClientId, ClientInfo, FilterRule, Permissions};

@@ -295,6 +295,13 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         // It may just have been removed automatically, and it held no data.
         return Ok(Step::Reply(no_content()));
     }
+    let is_plain = topic.is_persistent() && !topic.is_system() && topic.partition().is_none() && !is_partitioned;
+    if call.flag("retire") && is_plain && context.core.is_replicated(&topic) {
+        return crate::policies::topic_policies::edit(context, &call, |_, record| {
+            record.policies.is_retired = Some(true);
+            Ok(())
+        });
+    }
     Step::command(command(topic.clone(), TopicOp::Delete { force: force(&call) }), move |_, _| {
         let gone = topic.clone();
         Step::wait(

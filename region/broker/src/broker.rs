@@ -224,6 +224,7 @@ impl Broker {
             self.primaries.start(router);
             self.maintenance.loader.step(router);
         }
+        router.with_table(|topics, env| topics.abandoned.on_deadline(&topics.by_slot, env));
         while self.maintenance.inactive.expire_next(&mut router!(self, now)) {
             self.settle(now); // Sets the topic's next deadline.
         }

@@ -1,6 +1,6 @@
 //! The system topics of the MQTT and AMQP services (ADR 0031): their names, and the policies that do not apply to them.
 
-use super::{Directory, functions};
+use super::{Directory, functions, queues};
 use crate::effective::EffectivePolicies;
 use crate::geo_durability::GeoDurability;
 use crate::values::Retention;
@@ -58,7 +58,7 @@ impl Directory {
 
 /// Only the service removes entries from its topics. They have one writer, so they are replicated only with a primary region.
 pub(super) fn with_rules(directory: &Directory, topic: &TopicName, policies: EffectivePolicies) -> EffectivePolicies {
-    let Some(own) = ServiceTopic::of(topic) else { return policies };
+    let Some(own) = ServiceTopic::of(topic) else { return queues::with_rules(directory, topic, policies) };
     let backlog_quotas = (policies.backlog_by_age, policies.backlog_by_bytes);
     let mut policies = functions::without_restrictions(directory, policies);
     match own {

@@ -24,6 +24,7 @@ fn query_all(
 ) -> Next {
     let mut topics = context.directory().topics_of(namespace, Domain::Persistent, None, usize::MAX);
     topics.retain(|topic| matches!(op, TopicOp::Drain) || !topic.is_group_coordinator());
+    topics.retain(|topic| !tenancy::is_temporary_topic(topic));
     let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
     Step::commands(commands, move |context, replies| {
         let mut results = Vec::with_capacity(topics.len());

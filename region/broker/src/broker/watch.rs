@@ -137,9 +137,12 @@ impl Broker {
                 }
             }
             DirectoryChange::Primary(namespace) => {
-                // The topics of services are replicated only with a primary region.
+                // The topics of services are replicated only with a primary region, and temporary ones expire in a standby.
                 router.with_topics(
-                    |name| name.namespace() == namespace && tenancy::ServiceTopic::of(name).is_some(),
+                    |name| {
+                        name.namespace() == namespace
+                            && (tenancy::ServiceTopic::of(name).is_some() || tenancy::is_temporary_topic(name))
+                    },
                     |topic, env| topic.handle_policies_changed(env),
                 );
                 if self.primaries.handle_change(now, namespace, router.core) {

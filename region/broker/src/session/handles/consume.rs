@@ -11,7 +11,7 @@ use api::client::HANDLES_MAX;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::properties::is_own_property;
+use api::properties::{REPLICATED, is_own_property};
 use api::request::{
     AckRequest, AckSubscriptionRequest, BACKUP_READER, OrderedNackRequest, RedeliverRequest, SeekRequest,
     SubscribeRequest,
@@ -302,7 +302,17 @@ impl Consumers {
         };
         let (durability, start, mut properties) = (request.durability, request.start, request.properties);
         properties.retain(|name, _| !is_own_property(name));
-        Ok(SubscribeSpec { name, durability, consumer, start, properties, replicated: request.replicated })
+        // The property overrides the policy that replicates all subscriptions.
+        let is_temporary = service::queue_names::is_temporary_subscription(topic.local(), name.as_str());
+        properties.extend(is_temporary.then(|| (REPLICATED.to_owned(), "0".to_owned())));
+        Ok(SubscribeSpec {
+            name,
+            durability,
+            consumer,
+            start,
+            properties,
+            replicated: request.replicated && !is_temporary,
+        })
     }
 
     fn register_consumer(
