@@ -84,6 +84,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("kafka/share_groups.py", 20),
     // A share group loses no record, and repeats no accepted one, when nodes and a region are killed.
     timed("kafka/share_failover.py", 25),
+    // Keys, headers, payloads and CloudEvents cross every pair of protocols.
+    waiting("services/message_model.py", 8),
     // Compaction frees storage and survives kills, on three nodes with encryption.
     busy("compaction/space_and_kills.py", 20),
     // Two regions agree on the latest value of a key after a failover.
