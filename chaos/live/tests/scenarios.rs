@@ -256,6 +256,14 @@ const SCENARIOS: &[Scenario] = &[
     busy("ui/console_actions.py", 40),
     // Key lookup, delayed messages and transactions work through HTTP, the CLI and the console on three nodes.
     busy("ui/keys_delays_transactions.py", 25),
+    // Qpid Proton uses the features of AMQP 1.0, and bad input harms no other client.
+    waiting("amqp1/one_node.py", 8),
+    // AMQP 1.0 clients log in with tokens, and reach only what their role may.
+    waiting("amqp1/logins.py", 3),
+    // A queue and a durable subscription lose no accepted message when their host is killed.
+    waiting("amqp1/host_failure.py", 10),
+    // A Qpid JMS program works with default settings.
+    busy("amqp1/jms.py", 7),
     // MQTT and AMQP in the admin API, the CLI and the console, on three nodes and with hostile names.
     busy("services/operations.py", 20),
     // A restore brings back sessions, retained messages, bindings and queue contents.
