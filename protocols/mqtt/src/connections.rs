@@ -1,6 +1,7 @@
 //! Connections: unprocessed input, responses that wait for storage, and timers.
 
 use crate::access::Identity;
+use crate::barrier::Waiter;
 use crate::checkpoints::Checkpoints;
 use crate::encode::{self, Encoder};
 use crate::failure::Failure;
@@ -98,7 +99,7 @@ impl Responses {
 /// Stops the processing of input until a barrier has passed, or at most until a deadline.
 #[derive(Clone, Copy)]
 pub(crate) struct Hold {
-    pub(crate) barrier: Option<u64>,
+    pub(crate) waiter: Option<Waiter>,
     pub(crate) until: Mono,
 }
 

@@ -31,8 +31,8 @@ pub(crate) fn on_disconnect(
 pub(crate) fn close(ns: &mut Namespace, client: ClientId, failure: Option<&Failure>, env: &mut dyn Env) {
     let Some(connection) = ns.connections.remove(client) else { return };
     ns.checkpoints.remove_waiter(client);
-    if let Some(barrier) = connection.input.hold.and_then(|hold| hold.barrier) {
-        ns.barrier.remove_waiter(barrier, client);
+    if let Some(waiter) = connection.input.hold.and_then(|hold| hold.waiter) {
+        ns.barrier.remove_waiter(waiter, client);
     }
     match failure {
         Some(failure) if connection.session.is_none() => env.write(client, &connection.encoder.refusal(failure)),

@@ -69,6 +69,14 @@ pub(crate) fn process(ns: &mut Namespace, client: ClientId, budget: &mut Budget,
     }
 }
 
+pub(crate) fn end_hold(ns: &mut Namespace, client: ClientId) {
+    if let Some(waiter) = ns.connections.get(client).and_then(|connection| connection.input.hold?.waiter) {
+        ns.barrier.remove_waiter(waiter, client);
+    }
+    ns.connections.hold(client, None);
+    ns.connections.wake(client);
+}
+
 /// Processes the buffered packets of a connection that is about to be taken over, which may end with DISCONNECT.
 pub(crate) fn drain(ns: &mut Namespace, client: ClientId, env: &mut dyn Env) {
     run(ns, client, false, &mut Budget::slice(), env);
@@ -108,12 +116,11 @@ fn step(
         return Ok(Status::Waiting);
     };
     let input = &mut connection.input;
-    if let Some(Hold { barrier, until }) = input.hold {
-        if may_wait && until > env.now().mono && !barrier.is_some_and(|barrier| ns.barrier.has_passed(barrier)) {
+    if let Some(Hold { waiter, until }) = input.hold {
+        if may_wait && until > env.now().mono && !waiter.is_some_and(|waiter| ns.barrier.has_passed(waiter.barrier)) {
             return Ok(Status::Waiting);
         }
-        barrier.into_iter().for_each(|barrier| ns.barrier.remove_waiter(barrier, client));
-        ns.connections.hold(client, None);
+        end_hold(ns, client);
         return Ok(Status::Progressed);
     }
     budget.spend(connection.identity.cost());
@@ -131,9 +138,8 @@ fn step(
     let size = frame.size;
     if may_wait && needs_barrier(frame.first_byte) && input.ordered_bytes < size {
         input.ordered_bytes = input.buffer.len();
-        let barrier = ns.barrier.request();
-        ns.barrier.add_waiter(barrier, client);
-        ns.connections.hold(client, Some(Hold { barrier: Some(barrier), until: env.now().mono + BARRIER_TIMEOUT }));
+        let waiter = Some(ns.barrier.add_waiter(client, &ns.log));
+        ns.connections.hold(client, Some(Hold { waiter, until: env.now().mono + BARRIER_TIMEOUT }));
         return Ok(Status::Waiting);
     }
     let packet = decode::packet(connection.encoder.protocol, frame.first_byte, frame.body)?;

@@ -28,12 +28,25 @@ pub(crate) struct Progress {
     publish_time_ms: u64,
 }
 
+/// Orders the publishes of this run, and can be derived again when they are read: the publish time, and a count within it.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Sequence(u64, u64);
+
+impl Sequence {
+    fn next(self, publish_time_ms: u64) -> Self {
+        Self(publish_time_ms, if publish_time_ms == self.0 { self.1 + 1 } else { 0 })
+    }
+}
+
 /// By partition.
 pub(crate) type Positions = BTreeMap<u32, Progress>;
 
 #[derive(Default)]
 pub(crate) struct Log {
     pending: BTreeMap<Ticket, Sender>,
+    pub(crate) last_published: Sequence,
+    last_taken: Sequence,
+    is_partitioned: bool,
     consumer: Option<ConsumerId>,
     pub(crate) is_subscribed: bool,
     /// Why the consumer failed, until there is a new one.
@@ -59,6 +72,7 @@ impl Log {
     pub(crate) fn publish(&mut self, message: Message, sender: Sender, env: &mut dyn Env) -> Ticket {
         let client = if let Sender::Client(client) = sender { Some(client) } else { None };
         let ticket = env.publish(TOPIC, message, client);
+        self.last_published = self.last_published.next(env.now().wall_ms);
         self.pending.insert(ticket, sender);
         ticket
     }
@@ -106,6 +120,7 @@ impl Log {
 
     pub(crate) fn on_message(&mut self, received: Received) {
         self.received += 1;
+        self.is_partitioned |= received.id.partition > 0;
         self.inbox_bytes += received.message.size();
         self.inbox.push_back(received);
     }
@@ -119,8 +134,15 @@ impl Log {
         self.consumer.filter(|_| self.is_reading)
     }
 
+    /// Of the next message, if this run published it and the log has a total order.
+    pub(crate) fn next_sequence(&self) -> Option<Sequence> {
+        let next = self.inbox.front().filter(|next| next.is_own && !self.is_partitioned)?;
+        Some(self.last_taken.next(next.publish_time_ms))
+    }
+
     /// Takes the next message. `None` also if that was routed before.
     pub(crate) fn take(&mut self) -> Option<Received> {
+        self.last_taken = self.next_sequence().unwrap_or(self.last_taken);
         let received = self.inbox.pop_front()?;
         self.inbox_bytes -= received.message.size();
         let Received { id, publish_time_ms, .. } = received;

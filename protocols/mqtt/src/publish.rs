@@ -74,7 +74,7 @@ pub(crate) fn on_publish(
         if connection.input.burst_bytes >= BURST_BYTES {
             connection.input.burst_bytes = 0;
             ns.counters.pauses += 1;
-            ns.connections.hold(client, Some(Hold { barrier: None, until: now + pause }));
+            ns.connections.hold(client, Some(Hold { waiter: None, until: now + pause }));
         }
     }
     Ok(())

@@ -1,5 +1,6 @@
 //! Takes each message from the log to the retained messages and to the queues of its subscribers.
 
+use crate::input;
 use crate::limits::{Budget, QUEUE_BYTES_MAX, QUEUE_BYTES_MAX_QOS_0, SUBSCRIPTION_IDS_MAX};
 use crate::mapping::{self, Publication};
 use crate::namespace::Namespace;
@@ -78,6 +79,11 @@ impl Router {
 
     fn start(&mut self, ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) -> Option<Stage> {
         budget.spend(1);
+        if let Some(client) = ns.barrier.preceding(&ns.log) {
+            input::end_hold(ns, client);
+            input::process(ns, client, budget, env);
+            return None;
+        }
         let received = ns.log.take()?;
         budget.spend(received.message.size() / 1024 + received.message.properties.len() / 8);
         let origin = mapping::origin(&received.message);

@@ -4,7 +4,7 @@ use super::fixture::{Broker, NONE, bytes, clean, message, persistent, retained, 
 use mqtt_proto::v5::{self, Packet};
 use mqtt_proto::{Pid, QoS};
 use serde_json::json;
-use service::ErrorKind;
+use service::{ErrorKind, Event};
 
 fn user(pairs: &[(&str, &str)]) -> Vec<v5::UserProperty> {
     pairs.iter().map(|&(name, value)| v5::UserProperty { name: name.into(), value: value.into() }).collect()
@@ -174,4 +174,21 @@ fn a_deleted_log_or_one_with_new_ids_loses_no_later_message() {
     broker.produce("t", "restored", &[]);
     let client = broker.connect(persistent("a"));
     assert_eq!(broker.payloads(client), ["restored"]);
+}
+
+#[test]
+fn a_subscription_starts_between_the_messages_of_another_client() {
+    let mut broker = Broker::new();
+    let publisher = broker.connect(clean("a"));
+    for _ in 0..20 {
+        let client = broker.connect(clean("b"));
+        let input = [
+            (publisher, bytes(message("t", "before", 0))),
+            (client, bytes(subscription("t", 0))),
+            (publisher, bytes(message("t", "after", 0))),
+        ];
+        broker.host.env.events.extend(input.map(|(sender, packet)| Event::Data(sender, packet.into())));
+        assert_eq!(broker.code(client), 0);
+        assert_eq!(broker.payloads(client), ["after"]);
+    }
 }
