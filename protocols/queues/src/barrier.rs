@@ -70,6 +70,8 @@ pub(crate) struct Barrier {
     /// The entries that the sync has not brought.
     pub unread: u64,
     last_publish: u64,
+    /// The last publish that a sync has covered.
+    pub synced_through: u64,
     unfinished_publishes: usize,
 }
 
@@ -93,6 +95,13 @@ impl Barrier {
             self.round = std::mem::take(&mut self.next_round);
             self.stage = Stage::Publishing { through: self.last_publish, left: self.unfinished_publishes };
         }
+    }
+
+    /// Whether the round only gets messages, and the last sync is recent and covers all publishes.
+    pub(crate) fn can_reuse_sync(&self, now: Mono) -> bool {
+        let only_gets =
+            !self.round.is_empty() && self.round.iter().all(|operation| matches!(operation, Operation::Get { .. }));
+        only_gets && self.synced_through == self.last_publish && now < self.sync_deadline
     }
 
     pub(crate) fn pause_at(&self) -> Option<Mono> {

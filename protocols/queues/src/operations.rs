@@ -59,7 +59,15 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
         barrier.next_round.extend(queue.deferred.drain(..));
     }
     barrier.start_round_if_due();
-    if matches!(barrier.stage, Stage::Publishing { left: 0, .. }) && parts.store.is_durable(queue.version) {
+    if let Stage::Publishing { left: 0, through } = barrier.stage
+        && parts.store.is_durable(queue.version)
+    {
+        if queue.window.ready_count() > 0 && barrier.can_reuse_sync(env.now().mono) {
+            // A request that finds the window empty after all goes into the next round.
+            (barrier.stage, barrier.was_paused) = (Stage::Settling(SETTLING_STEPS), true);
+            return;
+        }
+        barrier.synced_through = through;
         barrier.is_purging = barrier.round.iter().any(|operation| matches!(operation, Operation::Purge(_)));
         barrier.stage = Stage::Purging;
     }
