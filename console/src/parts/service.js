@@ -25,7 +25,7 @@ export const itemLink = (service, item) =>
   html`<a class="name" href=${serviceLink(service, { item })}><bdi>${item}</bdi></a>`;
 
 /** @param {string} title @param {string} key @returns {Column<any>} */
-export const textColumn = (title, key, kind = "half name") => ({
+export const textColumn = (title, key, kind = "third name") => ({
   title,
   kind,
   cell: (row) => html`<bdi>${row[key]}</bdi>`,

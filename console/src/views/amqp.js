@@ -45,12 +45,12 @@ const bindingColumns = (service) => [
   textColumn("Exchange", "source"),
   {
     title: "Routing key",
-    kind: "half name",
+    kind: "third name",
     cell: (row) => html`<bdi>${row.routingKey}</bdi> <bdi class="dim">${pairs(row.arguments)}</bdi>`,
   },
   {
     title: "Destination",
-    kind: "half name",
+    kind: "third name",
     cell: ({ destination, destinationType }) =>
       destinationType === "queue"
         ? itemLink(service, destination)
@@ -75,7 +75,7 @@ function Queues(props) {
 
 const CONSUMER_COLUMNS = [
   textColumn("Consumer", "name"),
-  textColumn("Selector", "selector", "half name extra"),
+  textColumn("Selector", "selector", "third name extra"),
   textColumn("Connection", "connection", "extra"),
   countColumn("Prefetch", "prefetch"),
   countColumn("Unacked", "unacknowledged"),
@@ -125,7 +125,7 @@ function Queue({ service, name }) {
 
 const EXCHANGE_COLUMNS = [
   textColumn("Exchange", "name"),
-  textColumn("Alternate exchange", "alternateExchange", "half name extra"),
+  textColumn("Alternate exchange", "alternateExchange", "third name extra"),
   textColumn("Type", "type", ""),
   FEATURE_COLUMN,
   countColumn("Bindings", "bindings"),
@@ -156,7 +156,7 @@ function Connections(props) {
     textColumn("Id", "id", "extra"),
     textColumn("Address", "peer", ""),
     textColumn("Name", "name"),
-    textColumn("Role", "role", "half name extra"),
+    textColumn("Role", "role", "third name extra"),
     { title: "Protocol", kind: "extra", cell: (row) => `${row.protocol}${row.tls ? ", TLS" : ""}` },
     {
       title: "Action",

@@ -34,8 +34,8 @@ const sharing = (group) =>
 function Sessions(props) {
   /** @type {Column<any>[]} */
   const columns = [
-    { title: "Client id", kind: "half", cell: (row) => itemLink(props.service, row.clientId) },
-    textColumn("Role", "role", "half name extra"),
+    { title: "Client id", kind: "third", cell: (row) => itemLink(props.service, row.clientId) },
+    textColumn("Role", "role", "third name extra"),
     { title: "State", cell: stateOf },
     countColumn("Subscriptions", "subscriptionCount", "extra"),
     countColumn("Queued", "queuedMessages"),
@@ -52,7 +52,7 @@ const SUBSCRIPTION_COLUMNS = [
   textColumn("Subscription", "filter"),
   {
     title: "Options",
-    kind: "half extra",
+    kind: "third extra",
     cell: (row) => sharing(row.group) ?? flags(row, { noLocal: "no local", retainAsPublished: "retain as published" }),
   },
   countColumn("QoS", "qos"),
@@ -97,7 +97,7 @@ function Matches({ topic, ...props }) {
   const columns = [
     {
       title: "Client id",
-      kind: "half",
+      kind: "third",
       cell: (row) => (row.clientId ? itemLink(props.service, row.clientId) : sharing(row.group)),
     },
     textColumn("Filter", "filter"),
@@ -130,7 +130,7 @@ const RETAINED_COLUMNS = [
   textColumn("Topic", "topic"),
   {
     title: "Payload",
-    kind: "half name",
+    kind: "third name",
     cell: (row) => html`<bdi>${row.payload ?? `Base64: ${row.payloadBase64}`}</bdi>`,
   },
   countColumn("QoS", "qos", "extra"),

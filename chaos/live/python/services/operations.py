@@ -172,8 +172,9 @@ def visit(page, link, cell, screenshot):
     expect(page.get_by_role("cell", name=cell, exact=True)).to_be_visible()
     for width in (390, 1280):
         page.set_viewport_size({"width": width, "height": 800})
-        page.screenshot(path=f"{FOLDER}/screenshots/{screenshot}-{width}.png", full_page=True)
+        page.screenshot(path=f"{FOLDER}/screenshots/{screenshot}-{width}.png")
         assert page.evaluate("document.documentElement.scrollWidth") <= width, screenshot
+        assert page.locator("thead").bounding_box()["height"] < 70, f"a column of {screenshot} has collapsed"
 
 
 def mqtt_views(setup, page):
