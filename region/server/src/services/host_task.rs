@@ -4,9 +4,9 @@ use super::host_clients::{FromClient, HostClients};
 use crate::audit::AuditLog;
 use crate::clock::{Clock, DeadlineTimer};
 use crate::inbox::{Inbox, InboxItem};
-use crate::metrics::ServerMetrics;
+use crate::metrics::{Encoding, ServerMetrics};
 use crate::node_handle::{NodeGone, NodeHandle, ShardInput};
-use admin::{HttpRequest, Scheme};
+use admin::{HttpBody, HttpRequest, HttpResponse, Scheme};
 use api::event::ClientEvent;
 use api::hosted::{HostEvent, HostRequest, HostSpec, NamespaceRegions, ServiceEvent, ServiceId};
 use api::io::{ClientInput, ConnId};
@@ -254,13 +254,12 @@ impl HostTask {
             tls_common_name: None,
             body: Bytes::new(),
         };
-        let (reply, response) = oneshot::channel::<admin::HttpResponse>();
+        let (reply, response) = oneshot::channel();
+        let metrics = self.context.metrics.clone();
 
         self.calls.push(Box::pin(async move {
-            match tokio::time::timeout(CALL_TIME_MAX, response).await {
-                Ok(Ok(response)) => Input::HttpResponse(id, response.status, response.body.whole().to_vec().into()),
-                Ok(Err(_)) | Err(_) => Input::HttpResponse(id, 503, Bytes::new()),
-            }
+            let (status, body) = receive(response, &metrics).await.unwrap_or_else(|| (503, Bytes::new()));
+            Input::HttpResponse(id, status, body)
         }));
         ShardInput::Http { request, reply }
     }
@@ -275,4 +274,14 @@ impl HostTask {
             }
         }
     }
+}
+
+/// The status and body of a response of the admin API, which leaves the rendering of stats to its caller.
+async fn receive(response: oneshot::Receiver<HttpResponse>, metrics: &ServerMetrics) -> Option<(u16, Bytes)> {
+    let HttpResponse { status, body, .. } = tokio::time::timeout(CALL_TIME_MAX, response).await.ok()?.ok()?;
+    if !matches!(body, HttpBody::Report(_)) {
+        return Some((status, Bytes::copy_from_slice(body.whole())));
+    }
+    let rendered = metrics.body(body, Encoding::Identity).await?;
+    Some((status, axum::body::to_bytes(rendered, usize::MAX).await.ok()?))
 }
