@@ -264,6 +264,16 @@ const SCENARIOS: &[Scenario] = &[
     waiting("amqp1/host_failure.py", 10),
     // A Qpid JMS program works with default settings.
     busy("amqp1/jms.py", 7),
+    // AMQP 0-9-1 with pika: routing, acknowledgements, queue arguments and RabbitMQ's errors.
+    waiting("amqp/features.py", 3),
+    // pika with tokens, client certificates and missing permissions.
+    waiting("amqp/logins.py", 2),
+    // Malformed AMQP 0-9-1 and misbehaving clients harm no other client.
+    busy("amqp/bad_input.py", 4),
+    // Every confirmed AMQP message is delivered while nodes are killed.
+    waiting("amqp/failover.py", 15),
+    // An unchanged Celery worker.
+    waiting("amqp/celery_worker.py", 8),
     // MQTT and AMQP in the admin API, the CLI and the console, on three nodes and with hostile names.
     busy("services/operations.py", 20),
     // A restore brings back sessions, retained messages, bindings and queue contents.
