@@ -49,7 +49,7 @@ impl Assembly {
         }
         let (size, limit) = (u64::from_be_bytes(reader.array()?), cx.env.message_bytes_max());
         if size > limit as u64 {
-            let reason = format!("message size {size} is larger than configured max size {limit}");
+            let reason = format!("message size {size} is larger than configured max size {limit} (max_message_size)");
             return Err(Code::PRECONDITION_FAILED.because(reason));
         }
         let message = &mut self.publish.message;
