@@ -326,6 +326,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("cli/produce_consume.py", 20),
     // `produce` and `consume` continue after an unload, a lost node and a switchover.
     waiting("cli/reconnect.py", 25),
+    // AMQP queues count, purge, sort and retry their backlogs, also through kill -9.
+    busy("amqp/queues.py", 10),
     // Every admin example runs and an export sets up an empty region.
     busy("admin_verbs.py", 66),
     // Encrypted tenants leave no message on any disk and go with their keys.
