@@ -27,12 +27,11 @@ use crate::acceptor::AcceptedConn;
 use crate::handshake_limiter::{HandshakeLimiter, HandshakeLimits, UnauthenticatedConn};
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::log_limiter::LogLimiter;
+use crate::task;
 use admission::Admission;
 use api::client::ConnInfo;
 use api::io::ConnId;
 use channel::{Channel, Io};
-use futures_util::future::BoxFuture;
-use host_task::HostContext;
 use rustix::net::sockopt;
 use service::Kind;
 use session::Session;
@@ -40,7 +39,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::Semaphore;
 
 /// High enough for a fleet of devices that reconnects through one load balancer.
 pub(crate) const HANDSHAKE_LIMITS: HandshakeLimits = HandshakeLimits { total_max: 8192, per_address_max: 4096 };
@@ -61,15 +60,6 @@ pub(crate) struct ServiceHandler {
     log_limiter: LogLimiter,
 }
 
-/// A connection before its protocol's handshake.
-struct Opened {
-    channel: Channel,
-    from: SocketAddr,
-    info: ConnInfo,
-    web: WebCredentials,
-    pending: UnauthenticatedConn,
-}
-
 impl ServiceHandler {
     pub(crate) fn new(kind: Kind, hosts: &Arc<Hosts>, last_conn_id: &Arc<AtomicU64>) -> Arc<Self> {
         Arc::new(Self {
@@ -83,62 +73,79 @@ impl ServiceHandler {
     }
 
     /// Serves a connection that has been upgraded to WebSocket.
-    pub(crate) async fn serve_websocket(&self, io: impl Io, from: SocketAddr, info: ConnInfo, web: WebCredentials) {
+    pub(crate) async fn serve_websocket(
+        self: Arc<Self>,
+        io: impl Io,
+        from: SocketAddr,
+        info: ConnInfo,
+        web: WebCredentials,
+    ) {
         let pending = self.websocket_limiter.admit(from.ip());
-        self.run(Box::new(Opened { channel: Channel::websocket(io), from, info, web, pending })).await;
+        self.admit(Channel::websocket(io), from, (info, web), pending).await;
     }
 
-    /// The steps before and after [`connection::run`] are boxed, so that an idle connection does not hold their state.
-    async fn run(&self, opened: Box<Opened>) {
-        let Opened { mut channel, from, info, web, pending } = *opened;
-        let conn = ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1);
-        let HostContext { node, clock, .. } = &*self.hosts.context;
-        let mut session = Session::new(conn, node.clone());
-        let (evicted, mut pending) = (pending.evicted(), Some(pending));
-        let admission = Admission::new(self.kind, &mut channel, &mut session, (info, web), &mut pending);
-        let Some(admitted) = unless_evicted(&evicted, admission.run(&self.hosts, &self.large_handshakes)).await else {
-            return Box::pin(session.close()).await;
-        };
-        let outcome = match admitted {
-            Ok(input) => connection::run(&mut channel, &mut session, input, *clock).await,
-            Err(error) => error,
-        };
-        if let Some(reason) = outcome
-            && let Some(suppressed) = self.log_limiter.should_log(clock.now().mono, from.ip(), &reason)
+    async fn serve_tcp(self: Arc<Self>, Incoming { stream, from, acceptor, pending }: Incoming) {
+        if let Err(error) = sockopt::set_tcp_keepidle(&stream, KEEPALIVE_IDLE)
+            .and_then(|()| sockopt::set_socket_keepalive(&stream, true))
         {
-            let protocol = self.kind.name();
-            tracing::warn!(client = %from, protocol, suppressed, reason = reason.as_str(), "closed a connection");
+            tracing::debug!("cannot enable TCP keepalive: {error}");
         }
-        Box::pin(session.close()).await;
-        unless_evicted(&evicted, channel.close()).await;
+        let evicted = pending.evicted();
+        let accepted = tokio::select! {
+            accepted = acceptor.accept(stream, from) => accepted,
+            () = evicted.notified() => None,
+        };
+        let Some(AcceptedConn { reader, tls, tls_common_name }) = accepted else { return };
+        let info = ConnInfo { peer: from.to_string(), tls_common_name, tls };
+        self.admit(Channel::tcp(reader), from, (info, WebCredentials::default()), pending).await;
+    }
+
+    /// An attached client continues in a new task, which is much smaller than this one.
+    async fn admit(
+        self: Arc<Self>,
+        mut channel: Channel,
+        from: SocketAddr,
+        client: (ConnInfo, WebCredentials),
+        pending: UnauthenticatedConn,
+    ) {
+        let conn = ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1);
+        let mut session = Session::new(conn, self.hosts.context.node.clone());
+        let (evicted, mut pending) = (pending.evicted(), Some(pending));
+        let admission = Admission::new(self.kind, &mut channel, &mut session, client, &mut pending);
+        let outcome = tokio::select! {
+            outcome = admission.run(&self.hosts, &self.large_handshakes) => outcome,
+            () = evicted.notified() => return session.close().await,
+        };
+        match outcome {
+            Ok(input) => task::spawn_unnamed(async move {
+                let error = connection::run(&mut channel, &mut session, input, self.hosts.context.clock).await;
+                self.log_error(from, error);
+                Box::pin(session.close()).await;
+                Box::pin(channel.close()).await;
+            }),
+            Err(error) => {
+                self.log_error(from, error);
+                session.close().await;
+                tokio::select! {
+                    () = channel.close() => (),
+                    () = evicted.notified() => (),
+                }
+            }
+        }
+    }
+
+    fn log_error(&self, from: SocketAddr, error: Option<String>) {
+        if let Some(reason) = error.as_deref()
+            && let Some(suppressed) =
+                self.log_limiter.should_log(self.hosts.context.clock.now().mono, from.ip(), reason)
+        {
+            tracing::warn!(client = %from, protocol = self.kind.name(), suppressed, reason, "closed a connection");
+        }
     }
 }
 
 impl ConnectionHandler for Arc<ServiceHandler> {
     fn serve(&self, incoming: Incoming) -> ConnectionFuture {
-        let handler = Self::clone(self);
-        Box::pin(async move {
-            let Some(opened) = Box::pin(accept(incoming)).await else { return };
-            handler.run(opened).await;
-        })
+        Box::pin(Self::clone(self).serve_tcp(incoming))
     }
-}
-
-async fn accept(Incoming { stream, from, acceptor, pending }: Incoming) -> Option<Box<Opened>> {
-    sockopt::set_tcp_keepidle(&stream, KEEPALIVE_IDLE).ok()?;
-    sockopt::set_socket_keepalive(&stream, true).ok()?;
-    let evicted = pending.evicted();
-    let AcceptedConn { reader, tls, tls_common_name } =
-        unless_evicted(&evicted, acceptor.accept(stream, from)).await??;
-    let info = ConnInfo { peer: from.to_string(), tls_common_name, tls };
-    Some(Box::new(Opened { channel: Channel::tcp(reader), from, info, web: WebCredentials::default(), pending }))
-}
-
-fn unless_evicted<'a, T>(evicted: &'a Notify, step: impl Future<Output = T> + Send + 'a) -> BoxFuture<'a, Option<T>> {
-    Box::pin(async move {
-        tokio::select! {
-            outcome = step => Some(outcome),
-            () = evicted.notified() => None,
-        }
-    })
 }
