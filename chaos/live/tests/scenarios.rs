@@ -86,6 +86,14 @@ const SCENARIOS: &[Scenario] = &[
     timed("kafka/share_failover.py", 25),
     // Keys, headers, payloads and CloudEvents cross every pair of protocols.
     waiting("services/message_model.py", 8),
+    // MQTT and AMQP clients log in over TCP, TLS and WebSocket, and are closed when they lose their permissions.
+    waiting("services/logins.py", 5),
+    // Quotas, usage accounting and namespace deletion apply to MQTT and AMQP clients.
+    waiting("services/tenant_quotas.py", 12),
+    // Any node forwards clients to a service's host, and another node takes over from a killed one.
+    busy("services/forwarding.py", 8),
+    // Sessions, retained messages, wills, bindings and queues follow a switchover and a failover.
+    waiting("services/primary_region.py", 22),
     // Compaction frees storage and survives kills, on three nodes with encryption.
     busy("compaction/space_and_kills.py", 20),
     // Two regions agree on the latest value of a key after a failover.
