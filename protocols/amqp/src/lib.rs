@@ -32,6 +32,13 @@ pub fn handshake() -> Box<dyn service::Handshake> {
     Box::<handshake::Negotiation>::default()
 }
 
+/// The same for a client with a certificate, to which AMQP 1.0 also offers SASL EXTERNAL.
+pub fn handshake_with_certificate() -> Box<dyn service::Handshake> {
+    let mut negotiation = Box::<handshake::Negotiation>::default();
+    negotiation.has_certificate = true;
+    negotiation
+}
+
 pub fn service() -> Box<dyn service::Service> {
     Box::<server::Server>::default()
 }

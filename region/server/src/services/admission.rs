@@ -58,6 +58,7 @@ impl<'a> Admission<'a> {
     ) -> Self {
         let handshake = match kind {
             Kind::Mqtt => mqtt::handshake(),
+            Kind::Amqp if info.tls_common_name.is_some() => amqp::handshake_with_certificate(),
             Kind::Amqp => amqp::handshake(),
         };
 
