@@ -50,6 +50,12 @@ const SCENARIOS: &[Scenario] = &[
     busy("functions/sdk_javascript.py", 90),
     // The console draws pipelines, and controls functions.
     busy("ui/pipelines.py", 30),
+    // paho uses the features of MQTT 3.1, 3.1.1 and 5.
+    waiting("mqtt/features.py", 4),
+    // Invalid MQTT packets, a reconnect storm and stalled subscribers harm no other client.
+    busy("mqtt/bad_input.py", 4),
+    // MQTT sessions move between nodes, and kills lose no message and repeat none with QoS 2.
+    timed("mqtt/failover.py", 22),
     // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
     waiting("kafka/one_node.py", 20),
     // Kafka offsets by record time, deleted records, and throttle times.
