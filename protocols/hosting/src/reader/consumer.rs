@@ -163,6 +163,8 @@ impl Consumer {
 
     fn handle_entry(&mut self, entry: OwnedDelivery, cx: &mut Context) {
         let OwnedDelivery { position, ack_set, origin, body, .. } = entry;
+        // After a reconnect, a held entry may come again under an id of a higher generation (ADR 0023).
+        let (_, position) = cursors::decode_id(position);
         let (metadata, payload) = PayloadView::parse(&body)
             .map_or_else(|_| (Default::default(), body.clone()), |view| (view.metadata, view.payload));
         let permits = match ack_set.is_empty() {
