@@ -145,7 +145,9 @@ impl Consumer {
         let Reply::Event(event) = reply else { return self.backlog.handle_reply(id, &reply, spec, cx) };
         let outcome = match event {
             ClientEvent::Entry(entry) if id == self.handle.id => return self.handle_entry(*entry, cx),
-            ClientEvent::LastMessage { acknowledged, .. } => return self.reloads.acknowledged = Some(acknowledged),
+            ClientEvent::LastMessage { acknowledged, .. } => {
+                return self.reloads.acknowledged = Some(cursors::decode_id(acknowledged).1);
+            }
             ClientEvent::Acked { outcome, .. } if self.request == Some(id) => outcome.map(|()| self.held.confirm()),
             ClientEvent::ConsumerStats { outcome, .. } if self.request == Some(id) => outcome
                 .map(|report| self.backlog.record_count(report.backlog.saturating_sub(self.held.len()), cx.now.mono)),
