@@ -290,6 +290,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("amqp/celery_worker.py", 8),
     // MQTT and AMQP in the admin API, the CLI and the console, on three nodes and with hostile names.
     busy("services/operations.py", 20),
+    // Deleted queues leave no topic, subscription or message in any region, through an outage and every kind of move.
+    waiting("services/queue_churn.py", 35),
     // A restore brings back sessions, retained messages, bindings and queue contents.
     waiting("services/restored.py", 8),
     // The console asks other nodes only with the permissions of its visitor.
