@@ -31,7 +31,7 @@ pub fn service_permissions(
 ) -> Permissions {
     let is_suspended = directory.tenant(namespace.tenant()).is_some_and(TenantInfo::is_suspended);
     let Some(policies) = directory.namespace(namespace).filter(|_| !is_suspended) else {
-        return Permissions::default();
+        return Permissions::default(); // I2
     };
     let as_admin =
         authorize(directory, caller, rules, Operation::WriteNamespacePermissions, Object::Namespace(namespace));

@@ -86,6 +86,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn input_of_a_closed_client_reaches_the_host_one_window_at_a_time() {
+        // I2
         let (mut session, mut host) = attached(vec![ServiceEvent::Write("fails".into())]);
         let ((mut client, server), inbox) = (duplex(1 << 20), session.inbox.clone());
         client.write_all(&vec![0; WINDOW_BYTES + 7]).await.unwrap();
