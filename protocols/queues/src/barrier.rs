@@ -66,6 +66,8 @@ pub(crate) struct Barrier {
     pub sync_deadline: Mono,
     /// Messages are discarded as they arrive.
     pub is_purging: bool,
+    /// The purge spares what the service publishes later: it takes long, and an operator's request returns at once.
+    pub purge_through_ms: u64,
     pub purged: u64,
     /// The entries that the sync has not brought.
     pub unread: u64,

@@ -34,9 +34,7 @@ pub(crate) fn exchange(parts: &mut Parts, client: ClientId, spec: ExchangeSpec, 
         access.check_namespace(Action::Produce, name, env)?;
     }
     check_limit(parts.exchanges.by_name.len(), EXCHANGES_MAX, "exchanges per virtual host")?;
-    if settings.is_durable {
-        parts.store.put(store::EXCHANGE, name, &settings);
-    }
+    parts.store.put(store::EXCHANGE, name, &settings);
     parts.exchanges.insert(spec.name, settings);
     Ok(())
 }
@@ -58,7 +56,7 @@ pub(crate) fn delete_exchange(
     Ok(())
 }
 
-/// Returns whether the destination is durable.
+/// Returns whether the destination survives a restart.
 fn check_binding(parts: &Parts, client: ClientId, spec: &BindingSpec, env: &mut dyn Env) -> Result<bool> {
     let access = Access::of(parts, client)?;
     check_not_default(&spec.source)?;
@@ -66,19 +64,19 @@ fn check_binding(parts: &Parts, client: ClientId, spec: &BindingSpec, env: &mut 
         Destination::Queue(name) => {
             access.check_namespace(Action::Consume, &spec.source, env)?;
             parts.queues.routable(name).ok_or_else(|| not_found("queue", name))?;
-            Ok(access.consumable_queue(name, env)?.definition.settings.is_durable)
+            Ok(access.consumable_queue(name, env)?.definition.survives_restart())
         }
         Destination::Exchange(name) => {
             check_not_default(name)?;
             access.check_rewire(&spec.source, env)?;
-            Ok(parts.exchanges.get(name)?.settings.is_durable)
+            parts.exchanges.get(name).map(|_| true)
         }
     }
 }
 
 pub(crate) fn bind(parts: &mut Parts, client: ClientId, spec: BindingSpec, env: &mut dyn Env) -> Result<()> {
-    let is_durable = check_binding(parts, client, &spec, env)?;
-    parts.exchanges.bind(Binding::new(spec), is_durable, &mut parts.store)
+    let survives_restart = check_binding(parts, client, &spec, env)?;
+    parts.exchanges.bind(Binding::new(spec), survives_restart, &mut parts.store)
 }
 
 pub(crate) fn unbind(parts: &mut Parts, client: ClientId, spec: BindingSpec, env: &mut dyn Env) -> Result<()> {
@@ -170,7 +168,7 @@ pub(crate) fn subscription(
         may_create_topic: access.may_create_topics() && !is_temporary,
         // The last subscription of a temporary topic deletes it.
         owns_topic: is_temporary,
-        was_consumed: false,
+        ..QueueDefinition::default()
     };
     access.check_consume(&definition, env)?;
     let existing =

@@ -3,6 +3,7 @@
 use crate::api::{ExchangeSpec, QueueSpec, SubscriptionSpec};
 use crate::error::{Result, invalid};
 use crate::limits::NAME_BYTES_MAX;
+use crate::names;
 use crate::value::{Table, Value, field};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -28,6 +29,17 @@ pub(crate) struct QueueDefinition {
     pub owns_topic: bool,
     /// After a restart, its messages count as redelivered.
     pub was_consumed: bool,
+    /// Unlike `was_consumed`, it ignores `basic.get`, as auto-delete does.
+    pub had_consumer: bool,
+}
+
+impl QueueDefinition {
+    /// A restart may be only a move by the load balancer, so a transient queue that its clients can name again survives too.
+    pub(crate) fn survives_restart(&self) -> bool {
+        let is_temporary =
+            self.is_exclusive || self.subscription.is_some() || self.name.starts_with(names::GENERATED_PREFIX);
+        self.settings.is_durable || !is_temporary
+    }
 }
 
 /// What a redeclaration must repeat, under the names that clients use.

@@ -94,7 +94,7 @@ impl Exchanges {
         self.by_destination.get(destination).into_iter().flat_map(BTreeMap::keys)
     }
 
-    pub(crate) fn bind(&mut self, binding: Binding, is_destination_durable: bool, store: &mut Store) -> Result<()> {
+    pub(crate) fn bind(&mut self, binding: Binding, survives_restart: bool, store: &mut Store) -> Result<()> {
         let (name, source) = (&binding.source, &self.get(&binding.source)?.settings);
         if self.by_destination.get(&binding.destination).is_some_and(|own| own.contains_key(&binding)) {
             return Ok(());
@@ -108,15 +108,16 @@ impl Exchanges {
         check_limit(self.bindings.len(), BINDINGS_MAX, "bindings per virtual host")?;
         check_limit(self.bytes, BINDING_BYTES_MAX, "bytes of bindings per virtual host")?;
         let number = self.bindings.last_key_value().map_or(0, |(last, _)| last + 1);
-        let is_durable = source.is_durable && is_destination_durable;
-        if is_durable {
+        // After a restart, the row shows that an auto-delete exchange has lost a binding.
+        let has_row = survives_restart || source.is_auto_delete;
+        if has_row {
             store.put(store::BINDING, number.to_be_bytes(), &binding);
         }
-        self.index(number, binding, is_durable);
+        self.index(number, binding, has_row);
         Ok(())
     }
 
-    pub(crate) fn index(&mut self, number: u64, binding: Binding, is_durable: bool) {
+    pub(crate) fn index(&mut self, number: u64, binding: Binding, has_row: bool) {
         let binding = Arc::new(binding);
         let Some(source) = self.by_name.get_mut(&binding.source) else { return };
         if source.settings.kind == ExchangeKind::Topic {
@@ -125,7 +126,7 @@ impl Exchanges {
         source.by_key.entry(binding.key.clone()).or_default().insert(binding.clone());
         self.by_destination.entry(binding.destination.clone()).or_default().insert(binding.clone(), number);
         self.bytes += binding.size();
-        self.bindings.insert(number, (binding, is_durable));
+        self.bindings.insert(number, (binding, has_row));
     }
 
     /// Also deletes each auto-delete exchange that loses its last binding.
@@ -138,6 +139,12 @@ impl Exchanges {
                 bindings.extend(self.take(&binding.source, store));
             }
         }
+    }
+
+    pub(crate) fn unbind_missing_queues(&mut self, exists: impl Fn(&str) -> bool, store: &mut Store) {
+        let missing =
+            self.by_destination.iter().filter(|(to, _)| matches!(to, Destination::Queue(name) if !exists(name)));
+        self.unbind(missing.flat_map(|(_, bindings)| bindings.keys().cloned()).collect(), store);
     }
 
     pub(crate) fn delete(&mut self, name: &str, store: &mut Store) {
@@ -169,9 +176,7 @@ impl Exchanges {
     /// Removes an exchange, and returns the bindings from and to it.
     fn take(&mut self, name: &str, store: &mut Store) -> Vec<Arc<Binding>> {
         let Some(exchange) = self.by_name.remove(name) else { return Vec::new() };
-        if exchange.settings.is_durable {
-            store.remove(store::EXCHANGE, name);
-        }
+        store.remove(store::EXCHANGE, name);
         let incoming = self.bindings_to(&Destination::Exchange(name.to_owned())).cloned();
         exchange.by_key.into_values().flatten().chain(incoming).collect()
     }

@@ -1,6 +1,7 @@
 //! A queue's writes: routed messages into its own topic, and its dead letters towards other queues.
 
 use crate::api::QueueId;
+use crate::barrier::Stage;
 use crate::channels::Channels;
 use crate::dead_letter::{self, Reason};
 use crate::definition::Overflow;
@@ -22,6 +23,10 @@ use std::time::Duration;
 const CONGESTION_PAUSE: Duration = Duration::from_millis(100);
 
 pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
+    // A purge is emptying the window, which later messages must not enter yet.
+    if parts.queues.get(id).is_some_and(|queue| queue.barrier.stage == Stage::Purging) {
+        return parts.schedule.wake(id);
+    }
     // A step delivers one message, so writing more would let publishers outrun consumers that could keep up.
     let can_deliver = |queue: &Queue| queue.window.ready_count() > 0 && queue.rotation.waiting().next().is_some();
     let count = if parts.queues.get(id).is_some_and(can_deliver) { 1 } else { STEP_MESSAGES };

@@ -10,6 +10,7 @@ use crate::parts::Parts;
 use crate::queue::{Inherited, Phase};
 use crate::store::{self, Waiter};
 use crate::{forward, publish};
+use base::earliest;
 use service::{ConsumerId, ConsumerSpec, Env, Mode, Start};
 use std::time::Duration;
 
@@ -17,11 +18,20 @@ const RETRY: Duration = Duration::from_secs(2);
 /// How often a queue with a backlog counts it, without and with a maximum length.
 const COUNT_INTERVAL: Duration = Duration::from_secs(10);
 const LIMITED_COUNT_INTERVAL: Duration = Duration::from_secs(1);
+/// How long an auto-delete queue waits for the consumers that a restart has disconnected.
+const RECONNECT_TIME: Duration = Duration::from_secs(600);
 const OPEN_WORK: usize = 50;
 
 pub(crate) fn load(parts: &mut Parts, env: &mut dyn Env) {
+    if parts.store.is_loaded() {
+        return;
+    }
     for (key, value) in parts.store.load(env) {
         load_row(parts, &key, &value, env);
+    }
+    if parts.store.is_loaded() {
+        parts.exchanges.unbind_missing_queues(|name| parts.queues.named(name).is_some(), &mut parts.store);
+        parts.store.commit(env);
     }
 }
 
@@ -38,8 +48,10 @@ fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], env: &mut dyn Env) -> O
             let queue = parts.queues.insert(serde_json::from_slice(value).ok()?, env.now().mono);
             let id = queue.id;
             parts.schedule.wake(id);
-            if !queue.definition.settings.is_durable {
+            if !queue.definition.survives_restart() {
                 delete(parts, id, "at a restart", env);
+            } else if queue.definition.settings.is_auto_delete && queue.definition.had_consumer {
+                queue.auto_delete_at = Some(env.now().mono + RECONNECT_TIME);
             }
         }
         (&store::BINDING, number) => {
@@ -214,15 +226,16 @@ pub(crate) fn delete(parts: &mut Parts, id: QueueId, cause: &str, env: &mut dyn 
     }
 }
 
-/// Sets the timers of a queue that has nothing more to do, or deletes it after `x-expires`.
+/// Sets the timers of a queue that has nothing more to do, or deletes it if it has been unused for too long.
 pub(crate) fn rest(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
     let (Some(queue), now) = (parts.queues.get_mut(id), env.now()) else { return };
     let settings = &queue.definition.settings;
     let is_counting = queue.barrier.stage != Stage::Idle;
-    let is_unused = queue.rotation.members().len() == 0 && !is_counting;
-    let expires_at = settings.expires_ms.filter(|_| is_unused).map(|ms| queue.used_at + Duration::from_millis(ms));
+    let is_unused = queue.rotation.members().len() == 0 && !is_counting && !queue.may_have_dead_letters();
+    let expires_at = settings.expires_ms.map(|ms| queue.used_at + Duration::from_millis(ms));
+    let expires_at = earliest(expires_at, queue.auto_delete_at).filter(|_| is_unused);
     if expires_at.is_some_and(|at| at <= now.mono) {
-        return delete(parts, id, "after x-expires", env);
+        return delete(parts, id, "because it was unused", env);
     }
     let may_lag = !queue.is_reading
         || queue.backlog.stored().messages > 0

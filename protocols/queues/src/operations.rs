@@ -32,12 +32,11 @@ enum Verdict {
 pub(crate) fn submit(parts: &mut Parts, id: QueueId, operation: Operation, env: &mut dyn Env) -> Result<()> {
     let Some(queue) = parts.queues.get_mut(id) else { return Ok(()) };
     check_limit(queue.barrier.next_round.len(), REQUESTS_PER_QUEUE_MAX, "concurrent requests per queue")?;
-    let is_consuming =
-        matches!(operation, Operation::Get { .. } | Operation::Consume(_, ConsumeSpec { is_browser: false, .. }));
-    if is_consuming
-        && !std::mem::replace(&mut queue.definition.was_consumed, true)
-        && queue.definition.settings.is_durable
-    {
+    let definition = &mut queue.definition;
+    let before = (definition.had_consumer, definition.was_consumed);
+    definition.had_consumer |= matches!(operation, Operation::Consume(_, ConsumeSpec { is_browser: false, .. }));
+    definition.was_consumed |= definition.had_consumer || matches!(operation, Operation::Get { .. });
+    if before != (definition.had_consumer, definition.was_consumed) && definition.survives_restart() {
         queue.record(&mut parts.store, env);
     }
     match operation {
@@ -69,7 +68,7 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
         }
         barrier.synced_through = through;
         barrier.is_purging = barrier.round.iter().any(|operation| matches!(operation, Operation::Purge(_)));
-        barrier.stage = Stage::Purging;
+        (barrier.stage, barrier.purge_through_ms) = (Stage::Purging, env.now().wall_ms);
     }
     let (Stage::Purging, Some(reader)) = (barrier.stage, queue.reader) else { return };
     if barrier.is_purging && queue.window.ready_count() > 0 {

@@ -86,6 +86,8 @@ pub(crate) struct Queue {
     pub deferred: Vec<Operation>,
     pub count_at: Option<Mono>,
     pub used_at: Mono,
+    /// After a restart, it is deleted then unless a consumer has returned.
+    pub auto_delete_at: Option<Mono>,
 }
 
 impl Queue {
@@ -107,9 +109,16 @@ impl Queue {
         }
     }
 
-    /// The messages that wait for a consumer.
+    /// The messages that wait for a consumer. It is an estimate if other producers send batches.
     pub(crate) fn length(&self) -> u64 {
-        self.window.ready_count() as u64 + self.backlog.stored().messages
+        self.window.ready_count() as u64 + self.backlog.estimate()
+    }
+
+    /// Includes messages that may turn out to be expired when they are read.
+    pub(crate) fn may_have_dead_letters(&self) -> bool {
+        let is_head_unread = self.window.ready_count() == 0 && self.backlog.stored().messages > 0;
+        self.definition.settings.dead_letter_exchange.is_some()
+            && (is_head_unread || self.window.dead_count() > 0 || self.forwarding_bytes > 0)
     }
 
     /// A count that may be too high is not acted on while reading can still correct it.
@@ -119,10 +128,12 @@ impl Queue {
         is_certain && self.is_too_long()
     }
 
+    /// An unread batch counts as one message, so that nothing is dropped on an estimate.
     pub(crate) fn is_too_long(&self) -> bool {
-        let settings = &self.definition.settings;
+        let (settings, stored) = (&self.definition.settings, self.backlog.stored());
         settings.overflow == Overflow::DropHead
-            && settings.is_exceeded_by(self.length(), self.window.bytes + self.backlog.stored().bytes)
+            && settings
+                .is_exceeded_by(self.window.ready_count() as u64 + stored.messages, self.window.bytes + stored.bytes)
     }
 
     /// Writes its row. Its requests wait until that is durable.
@@ -136,13 +147,17 @@ impl Queue {
             return;
         };
         let body_bytes = message.payload.len() as u64;
-        self.backlog.on_read(if is_own { body_bytes } else { 0 });
+        if is_own {
+            self.backlog.on_read_own(body_bytes);
+        } else {
+            self.backlog.on_read_other(id);
+        }
         let is_redelivered = self.inherited.as_mut().is_some_and(|inherited| {
             let is_counted = inherited.count > 0;
             inherited.count -= u64::from(is_counted);
             is_counted || (!is_own && publish_time_ms <= inherited.before_ms)
         });
-        if self.barrier.is_purging {
+        if self.barrier.is_purging && !(is_own && publish_time_ms > self.barrier.purge_through_ms) {
             self.barrier.purged += 1;
             return env.ack(reader, id);
         }

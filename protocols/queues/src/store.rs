@@ -87,9 +87,6 @@ impl Store {
 
     /// The next rows of the previous run.
     pub(crate) fn load(&mut self, env: &dyn Env) -> Vec<(Vec<u8>, Vec<u8>)> {
-        if self.is_loaded {
-            return Vec::new();
-        }
         let mut rest = env.rows(&[], &self.next_to_load).map(|(key, value)| (key.to_vec(), value.to_vec()));
         let rows = rest.by_ref().take(LOADED_ROWS_PER_TURN).collect();
         match rest.next() {

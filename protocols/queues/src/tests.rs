@@ -7,4 +7,5 @@ mod fixture;
 mod lifecycle;
 mod mapping;
 mod permissions;
+mod restarts;
 mod routing;

@@ -54,6 +54,20 @@ def a_deep_backlog_is_counted_limited_and_purged(node):
     assert consume(channel, "deep", 2) == [100, 1]
 
 
+def batches_are_counted_by_their_messages(node):
+    channel, client = amqp_channel(node), node.client()
+    producer = client.create_producer("batched", batching_enabled=True, batching_max_publish_delay_ms=60_000)
+    declare(channel, "batched")
+    for _ in range(BACKLOG // 100):
+        for _ in range(100):
+            producer.send_async(b"0", lambda *_: None)
+        producer.flush()
+    client.close()
+    fill(channel, "batched", range(5))
+    assert count(channel, "batched") == BACKLOG + 5
+    assert channel.queue_purge("batched").method.message_count == BACKLOG + 5
+
+
 def priorities_order_more_messages_than_fit_in_memory(node):
     channel = amqp_channel(node, confirms=False)
     declare(channel, "ranked", max_priority=2)
@@ -91,6 +105,10 @@ def retries_delays_and_limits_survive_a_crash(node):
     channel.exchange_declare("later", "x-delayed-message", durable=True, arguments={"x-delayed-type": "fanout"})
     channel.queue_bind("due", "later")
     temporary = channel.queue_declare("", exclusive=True).method.queue
+    channel.exchange_declare("transient", "fanout")
+    channel.queue_declare("transient")
+    channel.queue_bind("transient", "transient")
+    channel.basic_publish("transient", "", b"1")
     fill(channel, "full", range(2))
     fill(channel, "work", range(50))
     channel.basic_publish("later", "", b"delayed", pika.BasicProperties(headers={"x-delay": 1000}))
@@ -101,6 +119,8 @@ def retries_delays_and_limits_survive_a_crash(node):
     node.start()
 
     channel, retried = amqp_channel(node), set()
+    channel.basic_publish("transient", "", b"2")
+    assert consume(channel, "transient", 2) == [1, 2]
     try:
         fill(channel, "full", [2])
         raise AssertionError("a full queue took a message")
@@ -154,6 +174,7 @@ def an_unload_keeps_a_queue_and_deleting_its_topic_ends_it(node):
 
 CHECKS = [
     a_deep_backlog_is_counted_limited_and_purged,
+    batches_are_counted_by_their_messages,
     priorities_order_more_messages_than_fit_in_memory,
     the_limit_of_unacknowledged_messages_bounds_the_window_only,
     retries_delays_and_limits_survive_a_crash,

@@ -83,9 +83,10 @@ fn temporary_queues_leave_nothing_behind() {
         f.fill("own", 0..3);
         (0..seed % 17).for_each(|_| _ = f.host.step());
         if seed % 2 == 0 {
-            f.crash()
+            f.crash();
+            f.elapse(600_000);
         } else {
-            f.reconnect()
+            f.reconnect();
         }
         assert_eq!((f.topics(), f.host.env.rows(&[], &[]).count()), (vec![], 0), "seed {seed}");
         assert_eq!(["bindings", "pending_bytes", "cache_bytes"].map(|name| f.metric(name)), [0; 3], "seed {seed}");
@@ -104,6 +105,31 @@ fn an_unused_queue_expires() {
     assert_eq!(f.topics(), ["q"]);
     f.elapse(1);
     assert_eq!(f.count("q"), Err(NotFound));
+}
+
+#[test]
+fn a_queue_expires_only_after_forwarding_its_dead_letters() {
+    let mut f = Fixture::with_queue(&[
+        ("x-message-ttl", Value::I32(1_000)),
+        ("x-expires", Value::I32(1_000)),
+        ("x-dead-letter-exchange", "".into()),
+        ("x-dead-letter-routing-key", "due".into()),
+    ]);
+    f.declare(durable("due", &[]));
+    f.fill("q", 0..500);
+    f.elapse(1_000);
+    assert_eq!((f.count("due"), f.count("q")), (Ok(500), Err(NotFound)));
+}
+
+#[test]
+fn a_purge_spares_what_is_published_while_it_reads_the_backlog() {
+    let mut f = Fixture::with_queue(&[]);
+    f.fill("q", 0..2_000);
+    f.admin(true, "queues/q/messages", &[]);
+    f.host.step();
+    f.host.env.now.wall_ms += 1;
+    assert_eq!(f.publish("", numbered("q", -1)), Ok(true));
+    assert_eq!(f.take_all("q"), [-1]);
 }
 
 #[test]
