@@ -37,7 +37,7 @@ pub enum Declare {
     Exact,
     /// Only checks that it exists.
     Passive,
-    /// Creates it, or accepts the existing one as it is.
+    /// Creates it, or accepts the existing one as it is. A new queue uses the default dead-letter queue.
     IfMissing,
 }
 

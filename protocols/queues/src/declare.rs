@@ -115,6 +115,7 @@ pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: 
         is_exclusive: spec.is_exclusive,
         may_create_topic: true,
         owns_topic: is_generated,
+        keeps_rejected: spec.mode == Declare::IfMissing && spec.name != names::DEAD_LETTER_QUEUE,
         ..QueueDefinition::default()
     };
     if !(is_generated && spec.is_exclusive) {
@@ -163,6 +164,7 @@ pub(crate) fn subscription(
             is_auto_delete: !spec.is_durable,
             ..QueueSettings::default()
         },
+        keeps_rejected: spec.is_durable && spec.topic != names::DEAD_LETTER_QUEUE && access.may_create_topics(),
         subscription: Some(spec),
         is_exclusive,
         may_create_topic: access.may_create_topics() && !is_temporary,

@@ -4,7 +4,7 @@ use crate::api::QueueId;
 use crate::barrier::Stage;
 use crate::channels::Channels;
 use crate::dead_letter::{self, Reason};
-use crate::definition::Overflow;
+use crate::definition::{Location, Overflow, QueueDefinition, QueueSettings};
 use crate::error::{Error, Result};
 use crate::limits::{
     PENDING_BYTES_PER_SOURCE_MAX, READ_AHEAD_MESSAGES, STEP_MESSAGES, TURN_WORK, WRITING_BYTES_PER_QUEUE_MAX,
@@ -15,7 +15,7 @@ use crate::parts::Parts;
 use crate::publish::{self, DELAYED_BY, Targets};
 use crate::queue::Queue;
 use crate::value::{Value, set_field};
-use crate::{mapping, routing};
+use crate::{mapping, names, routing};
 use service::Env;
 use std::sync::Arc;
 use std::time::Duration;
@@ -102,6 +102,9 @@ pub(crate) fn send_dead_letter(parts: &mut Parts, id: QueueId, env: &mut dyn Env
         return parts.schedule.wake_at(id, env.now().mono + CONGESTION_PAUSE);
     }
     let Some((entry, message)) = queue.window.pop_dead(&parts.cache, env) else { return };
+    if queue.definition.keeps_rejected && parts.queues.named(names::DEAD_LETTER_QUEUE).is_none() {
+        create_dead_letter_queue(parts, env);
+    }
     parts.cache.remove(entry.slot);
     parts.schedule.wake(id);
     let mut message = Arc::unwrap_or_clone(message);
@@ -114,6 +117,18 @@ pub(crate) fn send_dead_letter(parts: &mut Parts, id: QueueId, env: &mut dyn Env
             publish::finish_write(parts, job, Err(error), env);
         }
     }
+}
+
+fn create_dead_letter_queue(parts: &mut Parts, env: &mut dyn Env) {
+    let name = names::DEAD_LETTER_QUEUE.to_owned();
+    let definition = QueueDefinition {
+        location: Location { topic: name.clone(), subscription: names::SUBSCRIPTION.to_owned() },
+        name,
+        settings: QueueSettings { is_durable: true, ..QueueSettings::default() },
+        may_create_topic: true,
+        ..QueueDefinition::default()
+    };
+    parts.queues.insert(definition, env.now().mono).record(&mut parts.store, env);
 }
 
 fn route(parts: &mut Parts, id: QueueId, message: &mut Message, reason: Reason, env: &dyn Env) -> Result<Targets> {
@@ -142,7 +157,9 @@ fn route_dead_letter(
 ) -> Result<Targets> {
     dead_letter::record(message, &source.definition, reason, env.now().wall_ms);
     let mut route = routing::route(&parts.exchanges, &[&message.exchange], message)?;
-    if message.exchange.is_empty() && source.definition.settings.dead_letter_key.is_none() {
+    if source.definition.keeps_rejected {
+        route.queues = vec![names::DEAD_LETTER_QUEUE];
+    } else if message.exchange.is_empty() && source.definition.settings.dead_letter_key.is_none() {
         // The key is the publisher's choice, who could otherwise reach any queue.
         route.queues = vec![source.name()];
     }

@@ -15,6 +15,8 @@ pub(crate) const GENERATED_PREFIX: &str = "amq.gen-";
 /// The queue in which the messages of delayed exchanges wait. No client can name it.
 pub(crate) const DELAY_QUEUE: &str = "amq.delayed";
 pub(crate) const DELAY_TOPIC: &str = "__transaction_amqp_delayed";
+/// The default dead-letter queue, under the name that ActiveMQ's users know.
+pub(crate) const DEAD_LETTER_QUEUE: &str = "ActiveMQ.DLQ";
 
 /// The name of the queue of a topic subscription.
 pub fn subscription_queue(name: &str) -> String {

@@ -229,6 +229,9 @@ impl Queue {
     pub(crate) fn discard(&mut self, entry: Entry, reason: Reason, cache: &mut Cache, env: &mut dyn Env) {
         match self.definition.settings.dead_letter_exchange {
             Some(_) => self.window.push_dead(entry, reason),
+            None if self.definition.keeps_rejected && reason == Reason::Rejected => {
+                self.window.push_dead(entry, reason)
+            }
             None => self.ack(&entry, cache, env),
         }
     }

@@ -51,6 +51,7 @@ public final class JmsProgram {
         run("headers", JmsProgram::headers);
         run("selectors and browsers", JmsProgram::selectorsAndBrowsers);
         run("redelivery", JmsProgram::redelivery);
+        run("dead letters", (connection, session) -> deadLetters(arguments[0], session));
         run("transactions", JmsProgram::transactions);
         run("topics", JmsProgram::topics);
         run("durable subscriptions", JmsProgram::durableSubscriptions);
@@ -156,6 +157,20 @@ public final class JmsProgram {
             again.acknowledge();
         }
         expect(session.createConsumer(queue));
+    }
+
+    private static void deadLetters(String url, Session session) throws JMSException {
+        Queue queue = session.createQueue("poison");
+        send(session, queue, "bad", "good");
+        ConnectionFactory limited = new JmsConnectionFactory(url + "?jms.redeliveryPolicy.maxRedeliveries=1");
+        try (JMSContext context = limited.createContext(JMSContext.SESSION_TRANSACTED)) {
+            JMSConsumer consumer = context.createConsumer(queue);
+            for (String text : List.of("bad", "bad", "good")) {
+                equal(text, consumer.receive(TIMEOUT_MS).getBody(String.class));
+                context.rollback();
+            }
+        }
+        equal("bad", take(session.createConsumer(session.createQueue("ActiveMQ.DLQ"))).getBody(String.class));
     }
 
     private static void transactions(Connection connection, Session session) throws JMSException {
