@@ -5,10 +5,10 @@ use crate::channel::Channel;
 use crate::context::Context;
 use crate::exception::{Code, Exception, Result};
 use crate::frame::{self, Frame, Kind, method};
-use crate::limits::{CLOSE_TIMEOUT, FRAME_BYTES_MAX, LINGER_TIMEOUT};
+use crate::limits::{CLOSE_TIMEOUT, FRAME_BYTES_MAX, LINGER_TIMEOUT, STALL_TIMEOUT};
 use crate::requests::invalid_method;
 use amq_protocol::protocol::{channel, connection};
-use base::Mono;
+use base::{Mono, earliest};
 use bytes::{Buf, BytesMut};
 use queues::Notice;
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,6 +40,8 @@ pub(crate) struct Connection {
     budget: Budget,
     last_input: Mono,
     deadline: Option<Mono>,
+    /// See [`STALL_TIMEOUT`].
+    stall_deadline: Option<Mono>,
 }
 
 impl Connection {
@@ -57,12 +59,13 @@ impl Connection {
             unflushed: BTreeSet::new(),
             budget,
             last_input: now,
+            stall_deadline: None,
             deadline: (!heartbeat(cx).is_zero()).then(|| now + heartbeat(cx) / 2),
         }
     }
 
     pub(crate) fn deadline(&self) -> Option<Mono> {
-        self.deadline
+        earliest(self.deadline, self.stall_deadline)
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -80,6 +83,12 @@ impl Connection {
     pub(crate) fn on_data(&mut self, bytes: &[u8], cx: &mut Context<'_>) {
         self.last_input = cx.env.now().mono;
         self.input.extend_from_slice(bytes);
+        self.run(cx);
+    }
+
+    /// Runs before the next deliveries, which would fill the socket ahead of a waiting `basic.get`.
+    pub(crate) fn on_writable(&mut self, cx: &mut Context<'_>) {
+        self.stall_deadline = None;
         self.run(cx);
     }
 
@@ -106,6 +115,8 @@ impl Connection {
         }
         if !self.is_open() {
             self.close(None, cx);
+        } else if self.stall_deadline.is_some_and(|at| at <= now) {
+            self.close(Some("the client sends basic.get, but does not read its messages"), cx);
         } else if now.since(self.last_input) >= 2 * interval {
             self.close(Some(&format!("missed heartbeats from the client; the interval is {interval:?}")), cx);
         } else {
@@ -130,6 +141,9 @@ impl Connection {
             self.is_paused = !self.is_paused;
             cx.env.set_paused(cx.peer.id, self.is_paused);
         }
+        let next = Frame::parse(&self.input, cx.peer.hello.frame_max);
+        let is_stalled = self.is_paused && matches!(next, Ok(Some(frame)) if self.awaits_socket(frame, cx));
+        self.stall_deadline = is_stalled.then(|| self.stall_deadline.unwrap_or(cx.env.now().mono + STALL_TIMEOUT));
     }
 
     /// Sends `connection.close`, and releases everything that the client holds.
@@ -154,7 +168,7 @@ impl Connection {
             _ => cx.env.close(cx.peer.id, error),
         }
         cx.host.detach(cx.peer.id, cx.env);
-        self.deadline = None;
+        (self.deadline, self.stall_deadline) = (None, None);
     }
 
     fn flush_confirms(&mut self, cx: &mut Context<'_>) {
@@ -195,8 +209,12 @@ impl Connection {
     fn must_wait(&self, frame: Frame<'_>, cx: &mut Context<'_>) -> bool {
         self.state == State::Open
             && (self.channels.get(&frame.channel).is_some_and(|channel| channel.is_busy())
-                || (frame.method_id() == frame::BASIC_GET && !self.is_detached && !cx.env.is_writable(cx.peer.id))
+                || self.awaits_socket(frame, cx)
                 || cx.host.must_wait(cx.peer.id))
+    }
+
+    fn awaits_socket(&self, frame: Frame<'_>, cx: &Context<'_>) -> bool {
+        frame.method_id() == frame::BASIC_GET && self.is_open() && !cx.env.is_writable(cx.peer.id)
     }
 
     fn on_frame(&mut self, frame: Frame<'_>, cx: &mut Context<'_>) -> Result {

@@ -172,7 +172,7 @@ impl Negotiation {
             }
             (Stage::Open, 0, AMQPClass::Connection(Open(open))) => {
                 let hello = postcard::to_extend(&self.hello, vec![HELLO_TAG]).expect("plain fields").into();
-                Ok(Some(Step::Attach { namespace: namespace(open.virtual_host.as_str()), hello }))
+                Ok(Some(Step::Attach { namespace: amqp1::namespace_of(open.virtual_host.as_str()), hello }))
             }
             (_, 0, AMQPClass::Connection(Close(_))) => {
                 frame::put_method(output, 0, &method!(Connection, connection::CloseOk {}));
@@ -219,12 +219,4 @@ fn login(mechanism: &str, response: &[u8]) -> Result<Login> {
         _ => return Err(Code::COMMAND_INVALID.because(format!("unknown mechanism '{mechanism}'; use {MECHANISMS}"))),
     };
     login.ok_or_else(|| Code::ACCESS_REFUSED.because(format!("the {mechanism} response lacks a user name or password")))
-}
-
-fn namespace(virtual_host: &str) -> Option<String> {
-    match virtual_host.strip_prefix('/').unwrap_or(virtual_host) {
-        "" => None,
-        name if name.contains('/') => Some(name.to_owned()),
-        name => Some(format!("public/{name}")),
-    }
 }

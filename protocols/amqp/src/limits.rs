@@ -20,3 +20,5 @@ pub(crate) const CHANNEL_BYTES: usize = 1 << 10;
 pub(crate) const CLOSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the remaining input of a disconnected client may wait for its queues.
 pub(crate) const LINGER_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a `basic.get` may wait for a full socket while input is paused. A disconnect goes unnoticed meanwhile.
+pub(crate) const STALL_TIMEOUT: Duration = Duration::from_secs(60);

@@ -19,7 +19,7 @@ pub(crate) struct Server {
 
 impl Service for Server {
     fn handle(&mut self, event: Event, env: &mut dyn Env) {
-        let Self { host, v091, v1, runnable } = self;
+        let Self { host, v091, v1, .. } = self;
         match event {
             Event::Attached(id, info) if info.hello.first() == Some(&amqp1::HELLO_TAG) => {
                 v1.attach(id, info, host, env)
@@ -31,7 +31,8 @@ impl Service for Server {
             Event::Detached(id) => v091.with(id, host, env, Connection::on_detached),
             Event::Writable(id) => {
                 host.handle(event, env);
-                runnable.insert(id);
+                v091.with(id, host, env, Connection::on_writable);
+                v1.writable(id, host, env);
             }
             Event::Stopping(reason) => {
                 v091.stop(&reason, env);

@@ -77,6 +77,11 @@ impl Connection {
         }
     }
 
+    pub(crate) fn on_writable(&mut self, vhost: &mut VirtualHost, env: &mut dyn Env) {
+        let context = &mut Context { peer: &mut self.peer, vhost, env };
+        self.sessions.values_mut().for_each(|session| session.resume_senders(context));
+    }
+
     /// Works on commits and frames until it has to wait.
     pub(crate) fn run(&mut self, vhost: &mut VirtualHost, env: &mut dyn Env) {
         let is_paused = loop {

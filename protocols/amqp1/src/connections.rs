@@ -69,6 +69,12 @@ impl Connections {
         self.run(client, vhost, env);
     }
 
+    pub fn writable(&mut self, client: ClientId, vhost: &mut VirtualHost, env: &mut dyn Env) {
+        if let Some(connection) = self.by_client.get_mut(&client) {
+            connection.on_writable(vhost, env);
+        }
+    }
+
     pub fn notify(&mut self, notice: Notice, vhost: &mut VirtualHost, env: &mut dyn Env) {
         let client = notice.client();
         let Some(connection) = self.by_client.get_mut(&client) else { return };
@@ -105,14 +111,6 @@ impl Connections {
 
     pub fn next_deadline(&self) -> Option<Mono> {
         self.timers.first().map(|(deadline, _)| *deadline)
-    }
-
-    pub fn len(&self) -> usize {
-        self.by_client.len()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.by_client.is_empty()
     }
 
     pub fn ids(&self, after: Option<ClientId>) -> impl Iterator<Item = ClientId> {

@@ -29,4 +29,4 @@ mod transactions;
 mod window;
 
 pub use connections::Connections;
-pub use handshake::{HELLO_TAG, handshake, handshake_with_certificate, is_header};
+pub use handshake::{HELLO_TAG, handshake, handshake_with_certificate, is_header, namespace_of};

@@ -119,15 +119,21 @@ impl Session {
         Ok(())
     }
 
-    fn on_flow(&mut self, flow: &Flow, context: &mut Context<'_>) -> Result {
-        self.window.on_flow(flow);
+    /// Sends the messages that have waited for the window. Those that the socket cannot take stay in the memory budget.
+    pub(crate) fn resume_senders(&mut self, context: &mut Context<'_>) {
         while self.window.is_open()
+            && context.env.is_writable(context.peer.client)
             && let Some(handle) = self.window.blocked.pop_front()
         {
-            if let State::Sender(sender) = &mut attached(&mut self.links, handle)?.state {
+            if let Some(Link { state: State::Sender(sender), .. }) = self.links.get_mut(&handle) {
                 sender.resume(&mut self.window, context);
             }
         }
+    }
+
+    fn on_flow(&mut self, flow: &Flow, context: &mut Context<'_>) -> Result {
+        self.window.on_flow(flow);
+        self.resume_senders(context);
         let link = flow.handle.map(|handle| attached(&mut self.links, handle)).transpose()?;
         match link.map(|link| &mut link.state) {
             Some(State::Sender(sender)) => sender.on_flow(flow, &self.window, context),

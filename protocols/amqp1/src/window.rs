@@ -26,7 +26,7 @@ pub(crate) struct Window {
     /// The transfer frames that the client still takes.
     frames_left: u32,
     next_delivery_id: u32,
-    /// The handles of the links that wait for the window. Only the first may be in the middle of a message.
+    /// The handles of the links that wait for the window, and then for the socket.
     pub(crate) blocked: VecDeque<u32>,
     /// The handle for each id of an unsettled delivery to the client.
     pub(crate) unsettled: BTreeMap<u32, u32>,

@@ -82,3 +82,14 @@ fn gets_wait_for_a_client_that_does_not_read() {
         assert!(host.client(client).is_paused);
     }
 }
+
+#[test]
+fn a_client_that_leaves_behind_a_waiting_get_releases_its_messages() {
+    let (mut host, client) = start(1);
+    host.send(client, &[publish("q", 300 << 10), command!(1, Basic, basic::Get).repeat(20_000)].concat());
+    host.detach(client);
+    host.settle();
+    host.elapse(std::time::Duration::from_secs(60));
+    let other = connect(&mut host);
+    assert_eq!(call(&mut host, other, &[command!(1, Basic, basic::Get)]).messages.len(), 1);
+}

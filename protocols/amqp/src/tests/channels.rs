@@ -127,3 +127,13 @@ fn a_message_of_another_protocol_is_cut_to_fit_its_frames() {
         [("small", "1".into()), ("x-correlation-id", Value::Text(long)), ("x-omitted-headers", Value::I64(2))];
     assert_eq!(output.messages[0].headers, expected.map(|(name, value)| (name.to_owned(), value)));
 }
+
+#[test]
+fn a_consumer_that_fills_the_socket_does_not_starve_a_get() {
+    let (mut host, client) = start(1);
+    call(&mut host, client, &[publish("q", 300 << 10).repeat(6), declare("r")]);
+    host.send(client, &command!(1, Basic, basic::Consume, queue = short("q"), no_ack = true));
+    host.settle();
+    call(&mut host, client, &[command!(1, Basic, basic::Get)]);
+    assert!(call(&mut host, client, &[]).methods.contains(&method!(Basic, basic::GetEmpty {})));
+}

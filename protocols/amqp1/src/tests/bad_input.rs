@@ -147,3 +147,24 @@ fn a_mutated_handshake_fails_or_gives_a_hello_that_the_service_accepts() {
         }
     }
 }
+
+#[test]
+fn every_format_code_is_delivered_or_rejected() {
+    let mut fixture = Fixture::new(1);
+    fixture.fill("q", &[]);
+    let mut accepted = 0;
+    for code in 0..=u8::MAX {
+        for (width, byte) in [0, 1, 2, 4, 8, 16].into_iter().flat_map(|width| [(width, 0), (width, 0xff)]) {
+            let value = [vec![code], vec![byte; width]].concat();
+            let message = Described(d::APPLICATION_PROPERTIES, &Map::of(&[("p", &Raw(&value))])).to_bytes();
+            let response = fixture.exchange(&[transfer(0, 0, NULL, &message)]);
+            match response.outcomes()[..] {
+                [d::ACCEPTED] => accepted += 1,
+                _ => assert_eq!(response.condition(d::DISPOSITION), Some(condition::DECODE_ERROR), "{value:x?}"),
+            }
+        }
+    }
+    let delivered = fixture.remaining("q");
+    assert_eq!(delivered.payloads().into_iter().flat_map(Sections::parse).count(), accepted);
+    assert!(accepted > 50, "{accepted}");
+}

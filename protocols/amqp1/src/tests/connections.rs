@@ -24,6 +24,7 @@ fn each_mechanism_gives_its_login_and_the_hostname_its_namespace() {
     let init = |name, response: &dyn Encode| [SASL_HEADER, &sasl(d::SASL_INIT, &[&Symbol(name), response])].concat();
     for (start, login, hostname, expected) in [
         (Vec::new(), Login::Implicit, "localhost", None),
+        (Vec::new(), Login::Implicit, "vhost:shop", Some("public/shop")),
         (init("ANONYMOUS", NULL), Login::Implicit, "vhost:/", None),
         (init("EXTERNAL", NULL), Login::Implicit, "vhost:/a/b", Some("a/b")),
         (init("PLAIN", &secret), password.clone(), "vhost:a/b", Some("a/b")),

@@ -24,6 +24,10 @@ impl Service for TestService {
             Event::Attached(client, info) => self.connections.attach(client, info, &mut self.vhost, env),
             Event::Data(client, bytes) => self.connections.data(client, bytes, &mut self.vhost, env),
             Event::Detached(client) => self.connections.detached(client, &mut self.vhost, env),
+            Event::Writable(client) => {
+                self.vhost.handle(event, env);
+                self.connections.writable(client, &mut self.vhost, env);
+            }
             event => self.vhost.handle(event, env),
         }
     }

@@ -117,3 +117,33 @@ fn a_durable_subscription_survives_a_crash_and_ends_when_its_link_is_closed() {
     assert_eq!(fixture.exchange(&[attach_source(1, NULL), credit(1, 0, 9)]).messages(), [("a", 0)]);
     assert_eq!(fixture.exchange(&[detach(1), attach_source(1, NULL)]).condition(d::DETACH), Some(condition::NOT_FOUND));
 }
+
+#[test]
+fn messages_that_waited_for_the_window_also_wait_for_the_socket() {
+    let (mut fixture, body) = (Fixture::new(1), "x".repeat(100_000));
+    fixture.fill("q", &[body.as_str(); 8]);
+    fixture.open(&[&"id"]);
+    fixture.exchange(&[begin(0)]);
+    for handle in 0..8 {
+        fixture
+            .exchange(&[consumer(handle, "q"), frame(d::FLOW, &[&0u32, &0u32, &0u32, &0u32, &handle, &0u32, &1u32])]);
+    }
+    let rounds = [frame(d::FLOW, &[&0u32, &99u32, &0u32, &0u32]), Vec::new(), Vec::new()];
+    assert_eq!(rounds.map(|input| fixture.exchange(&[input]).messages().len()), [3, 3, 2]);
+}
+
+#[test]
+fn a_refused_message_moves_to_the_default_dead_letter_queue_and_ends_there() {
+    let undeliverable = Outcome::Modified { has_failed: true, is_undeliverable_here: true };
+    for (address, durability, expected) in [("q", 0u32, 2), ("topic://t", 2, 2), ("topic://t", 0, 0)] {
+        let mut fixture = Fixture::new(1);
+        fixture.exchange(&[attach_source(1, &Composite(d::SOURCE, &[&address, &durability])), credit(1, 0, 9)]);
+        fixture.fill(address, &["a", "b"]);
+        assert_eq!(fixture.exchange(&[settle(0, 0, &undeliverable), settle(1, 1, &Outcome::Rejected)]).messages(), []);
+        fixture.host.crash();
+        assert_eq!(fixture.remaining("ActiveMQ.DLQ").messages().len(), expected, "{address}");
+        fixture.exchange(&[settle(0, 1, &Outcome::Rejected)]);
+        fixture.host.crash();
+        assert_eq!(fixture.remaining("ActiveMQ.DLQ").messages(), []);
+    }
+}
