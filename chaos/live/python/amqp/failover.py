@@ -6,6 +6,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
+from pika.adapters.utils.connection_workflow import AMQPConnectorException
 from pika.exceptions import AMQPConnectionError, NackError
 from region import until
 from services.fixtures import ThreeNodes, amqp_channel, run_checks
@@ -23,7 +24,8 @@ class Load:
         def reconnect():
             nodes = itertools.cycle(self.nodes)
             while not self.stop.wait(0.05):
-                with suppress(AMQPConnectionError):
+                # The second is a handshake that times out during a takeover.
+                with suppress(AMQPConnectionError, AMQPConnectorException):
                     client(amqp_channel(next(nodes)), *arguments)
 
         self.tasks.append(self.pool.submit(reconnect))

@@ -1,13 +1,16 @@
-"""Qpid Proton with tokens: the choice of the namespace, wrong tokens and missing permissions."""
+"""Qpid Proton with tokens and client certificates: the choice of the namespace, wrong tokens and missing permissions."""
 
 import os
 import sys
+from contextlib import closing
 
-from proton import ConnectionException, Message
-from proton.utils import LinkDetached
+from certificates import CLIENT, SERVER, Authority
+from proton import SSL, ConnectionException, Message, SSLDomain
+from proton.utils import BlockingConnection, LinkDetached
 from proton_clients import bodies, connect, send, take_all
 from pytest import raises
-from services.fixtures import Server, run_checks
+from region import free_ports
+from services.fixtures import TIMEOUT, Server, run_checks
 from tokens import Keys
 
 ACME, GLOBEX = "acme/orders", "globex/events"
@@ -16,8 +19,14 @@ BOTH = ["produce", "consume"]
 
 class SecuredServer(Server):
     def __init__(self, folder):
-        self.keys = Keys(folder, "secret")
-        super().__init__(folder, "standalone", "--config", self.keys.config(os.path.join(folder, "server.toml")))
+        self.keys, self.authority = Keys(folder, "secret"), Authority(folder)
+        certificate, key = self.authority.issue("server", SERVER)
+        config = self.keys.config(os.path.join(folder, "server.toml"))
+        with open(config, "a") as file:
+            file.write(f'[tls]\ncertificate_file = "{certificate}"\nkey_file = "{key}"\n')
+            file.write(f'trust_certs_file = "{self.authority.certificate}"\n')
+        [self.tls_port] = free_ports(1)
+        super().__init__(folder, "standalone", "--config", config, "--amqp-tls-port", str(self.tls_port))
         self.token = self.keys.token("admin")
         for namespace, role in ((ACME, "alice"), (GLOBEX, "bob")):
             self.http("PUT", f"/admin/v2/tenants/{namespace.split('/')[0]}", {"allowedClusters": ["standalone"]})
@@ -49,6 +58,34 @@ def wrong_credentials_are_refused(server):
             send(connection, "same")
 
 
+def tls_takes_a_token_or_a_client_certificate(server):
+    if not SSL.present():
+        print("NOT RUN: Qpid Proton was built without OpenSSL's headers")
+        return
+
+    def secure(credentials=None, **options):
+        domain = SSLDomain(SSLDomain.MODE_CLIENT)
+        domain.set_trusted_ca_db(server.authority.certificate)
+        domain.set_peer_authentication(SSLDomain.VERIFY_PEER_NAME)
+        if credentials:
+            domain.set_credentials(*credentials, None)
+        url, host = f"amqps://127.0.0.1:{server.tls_port}", f"vhost:{ACME}"
+        return closing(BlockingConnection(url, TIMEOUT, ssl_domain=domain, sni="localhost", virtual_host=host, **options))
+
+    alice, bob = (server.authority.issue(role, CLIENT) for role in ("alice", "bob"))
+    for options in (
+        {"user": "alice", "password": f"token:{server.keys.token('alice')}"},
+        {"credentials": alice, "allowed_mechs": "EXTERNAL"},
+        {"credentials": alice, "sasl_enabled": False},
+    ):
+        with secure(**options) as connection:
+            send(connection, "secret", Message("a", user_id=b"alice"))
+            assert bodies(take_all(connection, "secret")) == ["a"]
+    for credentials in (bob, None):
+        with raises(ConnectionException, match="unauthorized-access"), secure(credentials) as connection:
+            send(connection, "secret")
+
+
 def permissions_apply_to_links_and_messages(server):
     server.grant(ACME, "carol", ["consume"])
     with server.login(ACME, "carol") as carol:
@@ -70,6 +107,7 @@ if __name__ == "__main__":
     checks = [
         the_login_or_the_hostname_names_the_namespace,
         wrong_credentials_are_refused,
+        tls_takes_a_token_or_a_client_certificate,
         permissions_apply_to_links_and_messages,
     ]
     run_checks(checks, [node], node)
