@@ -49,6 +49,7 @@ impl Call {
                 return None;
             }
             (_, 307 | 409 | 429 | 500..) => ErrorKind::Unavailable,
+            _ if body["reason"].as_str().is_some_and(|text| text.contains(" its limit ")) => ErrorKind::QuotaExceeded,
             _ => ErrorKind::NotAllowed,
         };
         let text = body["reason"].as_str().map_or_else(|| format!("{} failed with {status}", self.path), str::to_owned);

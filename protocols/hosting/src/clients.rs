@@ -3,10 +3,11 @@
 //! **Invariants**
 //! - I1  clients with input take turns, and a client's events stay in order.
 //! - I2  a client without pending publishes or unwritten output is never held back by the others.
+//! - I3  the input of a closed connection is processed, unless too much of it waits or it waits for the client to read.
 
 use crate::io::Effect;
 use bytes::Bytes;
-use service::{ClientId, Event};
+use service::{ClientId, ClientInfo, Event};
 use std::collections::{BTreeMap, VecDeque};
 
 const DATA_BYTES_MAX: usize = 16 << 10;
@@ -20,6 +21,10 @@ const ALL_WRITABLE_BYTES: usize = 128 << 20;
 const WRITABLE_BYTES_MIN: usize = 16 << 10;
 /// How much a client that reads nothing may be sent in later turns, before it is closed.
 const OVERRUN_BYTES_MAX: usize = 8 << 20;
+/// The waiting input of all closed connections.
+const DETACHED_BYTES_MAX: usize = 64 << 20;
+/// Roughly the memory of a waiting event. Smaller reads are joined.
+const EVENT_BYTES: usize = 256;
 
 #[derive(Default)]
 struct Client {
@@ -31,6 +36,8 @@ struct Client {
     publishing: usize,
     /// Processed input that has not been reported.
     consumed: usize,
+    /// Its share of [`DETACHED_BYTES_MAX`], which is positive once the connection is closed.
+    detached: usize,
     is_full: bool,
     is_paused: bool,
     is_scheduled: bool,
@@ -43,6 +50,7 @@ pub(crate) struct Connections {
     with_output: Vec<ClientId>,
     unwritten: usize,
     publishing: usize,
+    detached: usize,
 }
 
 impl Connections {
@@ -60,12 +68,37 @@ impl Connections {
 
     pub(crate) fn push(&mut self, id: ClientId, event: Event) {
         self.change(id, |client| {
+            if let (Some(Event::Data(_, last)), Event::Data(_, data)) =
+                (client.input.back_mut().map(Box::as_mut), &event)
+                && last.len() < EVENT_BYTES
+            {
+                return *last = [&last[..], data].concat().into();
+            }
             // New permissions must not wait behind input that is held back.
             let is_data = |waiting: &Event| matches!(waiting, Event::Data(..));
             let is_urgent = matches!(event, Event::PermissionsChanged(..));
             let index = is_urgent.then(|| client.input.iter().position(|waiting| is_data(waiting))).flatten();
             client.input.insert(index.unwrap_or(client.input.len()), Box::new(event));
         });
+    }
+
+    /// I3. No message in the discarded input was acknowledged.
+    pub(crate) fn detach(&mut self, id: ClientId) {
+        let Some(client) = self.all.get_mut(&id) else { return };
+        let size = |event: &Event| match event {
+            Event::Data(_, bytes) | Event::Attached(_, ClientInfo { hello: bytes, .. }) => EVENT_BYTES + bytes.len(),
+            _ => EVENT_BYTES,
+        };
+        if self.detached >= DETACHED_BYTES_MAX {
+            if matches!(client.input.front().map(Box::as_ref), Some(Event::Attached(..))) {
+                return drop(self.remove(id));
+            }
+            client.input.retain(|event| !matches!(**event, Event::Data(..)));
+        }
+        let bytes = EVENT_BYTES + client.input.iter().map(|event| size(event)).sum::<usize>();
+        client.detached += bytes;
+        self.detached += bytes;
+        self.push(id, Event::Detached(id));
     }
 
     pub(crate) fn has_input(&self) -> bool {
@@ -78,6 +111,9 @@ impl Connections {
             let id = self.scheduled.pop_front()?;
             let Some(client) = self.all.get_mut(&id) else { continue };
             client.is_scheduled = false;
+            if client.detached > 0 && client.is_full && client.is_paused {
+                client.input.retain(|event| !matches!(**event, Event::Data(..))); // I3
+            }
             let max = if self.publishing > ALL_PUBLISH_BYTES_MAX { 0 } else { PUBLISH_BYTES_MAX }; // I2
             let event = match client.input.front_mut().map(Box::as_mut) {
                 Some(Event::Data(..)) if client.is_paused || client.publishing > max => continue,
@@ -152,6 +188,7 @@ impl Connections {
     fn remove(&mut self, id: ClientId) -> Option<Bytes> {
         let client = self.all.remove(&id)?;
         self.unwritten -= client.unwritten;
+        self.detached -= client.detached;
         Some(client.output.into())
     }
 
@@ -179,6 +216,9 @@ impl Connections {
             if client.unwritten - output.len() >= WRITABLE_BYTES {
                 client.overrun += output.len();
             }
+            if client.detached > 0 {
+                self.change(id, |_| ()); // I3
+            }
             effects.push(Effect::Write(id, output.into()));
         }
     }
@@ -200,11 +240,38 @@ mod tests {
             clients.add(id);
             clients.push(id, Event::Data(id, vec![0; 2 * DATA_BYTES_MAX].into()));
         }
-        clients.push(ClientId(3), Event::Detached(ClientId(3)));
+        clients.detach(ClientId(3));
         clients.start_publish(ClientId(3), ALL_PUBLISH_BYTES_MAX + 1);
         assert_eq!(turns(&mut clients), [1, 2, 1, 2]);
         clients.complete_publish(ClientId(3), ALL_PUBLISH_BYTES_MAX + 1);
         assert_eq!(turns(&mut clients), [3, 3, 0]);
+    }
+
+    #[test]
+    fn closed_connections_keep_a_bounded_amount_of_input() {
+        let (mut clients, data) = (Connections::default(), Bytes::from(vec![0; DETACHED_BYTES_MAX / 64]));
+        for id in (1..1000).map(ClientId) {
+            clients.add(id);
+            clients.push(id, Event::Attached(id, ClientInfo::default()));
+            clients.push(id, Event::Data(id, data.clone()));
+            clients.detach(id);
+        }
+        assert_eq!(turns(&mut clients).into_iter().max(), Some(64), "Connections I3");
+        assert_eq!((clients.all.len(), clients.detached), (0, 0));
+    }
+
+    #[test]
+    fn a_closed_connection_ends_although_its_service_waits_for_it_to_read() {
+        let (mut clients, id) = (Connections::default(), ClientId(1));
+        clients.add(id);
+        clients.set_paused(id, true);
+        (0..2 * EVENT_BYTES).for_each(|_| clients.push(id, Event::Data(id, "x".into())));
+        assert_eq!(clients.all[&id].input.len(), 2, "small reads are joined");
+        clients.detach(id);
+        assert!(turns(&mut clients).is_empty());
+        clients.write(id, &vec![0; WRITABLE_BYTES]);
+        clients.flush(&mut Vec::new(), &mut VecDeque::new());
+        assert_eq!((turns(&mut clients), clients.all.len()), (vec![0], 0), "Connections I3");
     }
 
     #[test]

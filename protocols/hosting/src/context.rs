@@ -150,6 +150,9 @@ pub(crate) fn error_of((code, text): BrokerError) -> Error {
     let kind = match code {
         ErrorCode::TopicNotFound | ErrorCode::SubscriptionNotFound => ErrorKind::NotFound,
         ErrorCode::TooLarge => ErrorKind::TooLarge,
+        // These limits share their codes with other errors, as in Pulsar.
+        ErrorCode::NotAllowed if text.contains(" exceeds the maximum message size") => ErrorKind::TooLarge,
+        ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy if text.contains(" limit") => ErrorKind::QuotaExceeded,
         ErrorCode::TooMany | ErrorCode::BacklogQuotaExceeded => ErrorKind::QuotaExceeded,
         ErrorCode::NotAllowed
         | ErrorCode::Invalid

@@ -1,6 +1,6 @@
 //! One running service.
 //!
-//! **States**  Loading → Running → Stopping → Stopped. Any failure of the state topic stops the host.
+//! **States**  Loading → Running → Draining → Stopping → Stopped. Any failure of the state topic stops the host.
 
 use crate::clients::Connections;
 use crate::context::{Context, Reply};
@@ -20,12 +20,15 @@ const TURN_COST_MAX: usize = 1 << 20;
 const EVENT_COST: usize = 512;
 /// A client's bytes may be many small packets.
 const DATA_COST_FACTOR: usize = 4;
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(250);
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(PartialEq, Eq)]
 enum Phase {
     Loading,
     Running,
+    /// The service gets no more input, but learns which of its changes are durable.
+    Draining(String, Mono),
     Stopping(String, Mono),
     Stopped,
 }
@@ -65,9 +68,12 @@ impl Host {
             }
             Input::Data(id, data) => clients.push(id, Event::Data(id, data)),
             Input::PermissionsChanged(id, permissions) => clients.push(id, Event::PermissionsChanged(id, permissions)),
-            Input::Detached(id) => clients.push(id, Event::Detached(id)),
+            Input::Detached(id) => clients.detach(id),
             Input::Written(id, bytes) => {
                 cx.events.extend(clients.confirm_written(id, bytes).then_some(Event::Writable(id)))
+            }
+            Input::Stop(text) if self.phase == Phase::Running => {
+                self.phase = Phase::Draining(text, now.mono + DRAIN_TIMEOUT)
             }
             Input::Event(LOCAL, ClientEvent::ConnectionError { text, .. }) | Input::Stop(text) => self.stop(text),
             Input::Event(session, event) => self.from_broker.push_back((session, Some(event))),
@@ -92,6 +98,11 @@ impl Host {
         }
         self.env.cx.now = now;
         self.serve_storage();
+        if let Phase::Draining(reason, deadline) = &self.phase
+            && (*deadline <= now.mono || self.env.state.written <= self.env.state.durable)
+        {
+            self.stop(reason.clone());
+        }
         if self.phase == Phase::Running {
             self.serve_clients();
             self.serve_admin();
@@ -108,7 +119,7 @@ impl Host {
             self.stop(error.text);
         }
         if let Phase::Stopping(reason, deadline) = &self.phase
-            && (*deadline <= now.mono || !self.env.topics.is_busy())
+            && (*deadline <= now.mono || self.env.topics.close_idle(&mut self.env.cx))
         {
             let waiting = self
                 .admin_requests
@@ -129,7 +140,7 @@ impl Host {
             _ if !self.from_broker.is_empty() || !self.env.cx.events.is_empty() => now,
             Phase::Running if self.may_serve_clients() || !self.admin_requests.is_empty() => now,
             Phase::Running => self.service.next_deadline(),
-            Phase::Stopping(_, deadline) => Some(deadline),
+            Phase::Draining(_, deadline) | Phase::Stopping(_, deadline) => Some(deadline),
             Phase::Loading => None,
         };
         earliest(own, self.env.topics.next_deadline())
@@ -140,8 +151,9 @@ impl Host {
     }
 
     fn stop(&mut self, reason: String) {
+        let reason = if let Phase::Draining(first, _) = &self.phase { first.clone() } else { reason };
         match self.phase {
-            Phase::Running => self.service.handle(Event::Stopping(reason.clone()), &mut self.env),
+            Phase::Running | Phase::Draining(..) => self.service.handle(Event::Stopping(reason.clone()), &mut self.env),
             Phase::Loading => (),
             Phase::Stopping(..) | Phase::Stopped => return,
         }
@@ -184,7 +196,7 @@ impl Host {
                 if matches!((&event, &self.phase), (Event::Started, Phase::Loading)) {
                     self.phase = Phase::Running;
                 }
-                if self.phase == Phase::Running {
+                if matches!(self.phase, Phase::Running | Phase::Draining(..)) {
                     self.service.handle(event, &mut self.env);
                 }
             }

@@ -52,7 +52,7 @@ pub enum Input {
     Replication(Replication),
     /// A dispatch quota is used up for this long, after [`Effect::ChargeDeliveries`].
     Throttled(Duration),
-    /// Closes the clients, and takes at most a second to finish pending writes.
+    /// Closes the clients, and takes up to about a second to finish pending writes.
     Stop(String),
 }
 

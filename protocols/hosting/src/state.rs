@@ -105,7 +105,8 @@ impl StateLog {
                 let Some((_, through)) = self.trim.check.take_if(|(own, _)| *own == ticket) else {
                     return Ok(Some(Event::Done(ticket, outcome)));
                 };
-                if outcome.is_ok() {
+                // After a refused record, the snapshot may have a gap.
+                if outcome.is_ok() && topics.state_error.is_none() {
                     self.trim.candidate.take_if(|(id, _)| *id == through);
                     topics.with_reader(self.consumer, cx, |reader| reader.ack(through, true));
                 }
@@ -184,6 +185,8 @@ impl StateLog {
             self.header.epoch = Epoch { primary, counter, settings: settings_hash(cx) };
             self.new_epoch = Some(topics.next_ticket());
             self.table.restart_snapshot();
+            // Admin responses now wait for the snapshot, and a switchover waits for one of them.
+            self.written = self.table.write(&[]);
         }
     }
 

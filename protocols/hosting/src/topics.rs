@@ -221,12 +221,19 @@ impl TopicTasks {
         self.timers.next()
     }
 
-    /// Whether messages or acknowledgements are not durable yet.
-    pub(crate) fn is_busy(&self) -> bool {
-        self.tasks.values().any(|task| match &**task {
-            Task::Writer(writer) => writer.is_busy(),
-            Task::Reader(reader) => reader.is_busy(),
-            Task::Operation(_) => false,
-        })
+    /// Closes the readers whose acknowledgements are durable, since a switchover waits for them. Returns whether all messages
+    /// and acknowledgements are durable.
+    pub(crate) fn close_idle(&mut self, cx: &mut Context) -> bool {
+        let (mut idle, mut is_busy) = (Vec::new(), false);
+        for (id, task) in &self.tasks {
+            match &**task {
+                Task::Reader(reader) if reader.is_busy() => is_busy = true,
+                Task::Reader(_) => idle.push(*id),
+                Task::Writer(writer) => is_busy |= writer.is_busy(),
+                Task::Operation(_) => (),
+            }
+        }
+        idle.into_iter().for_each(|id| self.finish(id, Ok(()), cx));
+        !is_busy
     }
 }

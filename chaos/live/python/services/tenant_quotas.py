@@ -3,7 +3,7 @@
 import sys
 import time
 
-from pika.exceptions import AMQPConnectionError
+from pika.exceptions import AMQPConnectionError, ChannelClosedByBroker
 from region import until
 from services.fixtures import Mqtt, Server, amqp_channel, amqp_take, run_checks
 
@@ -45,6 +45,18 @@ def connections(server):
         raise AssertionError("a third connection was accepted")
     channel.connection.close()
     until("the connection is free again", lambda: not tenant.mqtt(check=False).reason.is_failure)
+
+
+def refusals(server):
+    assert Tenant(server, "one", maxProducers=1).mqtt().publish("t") == "Quota exceeded"
+    for quota in ("maxTopics", "maxConsumers"):
+        channel = Tenant(server, quota, **{quota: 1}).amqp()
+        try:
+            channel.queue_declare("second")
+        except ChannelClosedByBroker as error:
+            assert error.reply_code == 406 and quota in error.reply_text, error
+        else:
+            raise AssertionError(f"{quota} allowed a second queue")
 
 
 def publish_rate(server):
@@ -113,4 +125,4 @@ def namespace_deletion(server):
 if __name__ == "__main__":
     node = Server(sys.argv[1])
     checks = [connections, publish_rate, each_delivery_is_billed_and_throttled, a_full_tenant_can_be_drained, namespace_deletion]
-    run_checks(checks, [node], node)
+    run_checks([refusals, *checks], [node], node)
