@@ -39,7 +39,6 @@ impl ResourceUsage {
     pub(crate) fn admit(
         &mut self,
         directory: &Directory,
-
         topic: &TopicName,
         resource: Resource,
     ) -> Result<(), BrokerError> {

@@ -47,7 +47,7 @@ def is_replicated(node):
     return status["untold"] == 0 and not any(behind["messages"] for behind in status["behind"].values())
 
 
-def standby_refuses_clients(regions):
+def state_follows_a_move_right_after_the_first_primary(regions):
     with session(regions.east) as meter:
         meter.subscribe("commands")
     channel = amqp_channel(regions.east)
@@ -55,6 +55,13 @@ def standby_refuses_clients(regions):
     channel.queue_declare("billing", durable=True)
     channel.queue_bind("billing", "orders", "paid.*")
     regions.geo("set-primary", "east")
+    regions.geo("switchover", "west", "--pause", "9s")
+    with session(regions.west) as meter:
+        assert meter.session_present
+    regions.geo("switchover", "east", "--pause", "9s")
+
+
+def standby_refuses_clients(regions):
     until("the standby refuses", lambda: Mqtt(regions.west, check=False).reason == "Use another server")
     try:
         amqp_channel(regions.west)
@@ -102,4 +109,5 @@ def failback(regions):
 
 if __name__ == "__main__":
     both = Regions(sys.argv[1])
-    run_checks([standby_refuses_clients, switchover, failover, failback], both.nodes, both)
+    checks = [state_follows_a_move_right_after_the_first_primary, standby_refuses_clients, switchover, failover, failback]
+    run_checks(checks, both.nodes, both)

@@ -14,9 +14,11 @@ use crate::handler::call::Call;
 use crate::handler::record::{Edit, decode, edit_record, put_json, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json};
+use api::admin_command::AdminCommand;
 use base::{NamespaceName, RegionName};
 use serde::{Deserialize, Serialize};
-use tenancy::{PrimaryAuthor, PrimaryError, PrimaryRecord, PrimaryTransition, Publishers, keys};
+use service::{AdminRequest, Kind};
+use tenancy::{PrimaryAuthor, PrimaryError, PrimaryRecord, PrimaryTransition, Publishers, ServiceTopic, keys};
 
 /// Default and maximum number of records per response.
 const LIMIT_DEFAULT: usize = 1_000;
@@ -103,6 +105,21 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
     let wish: ChangeBody =
         call.required("primary region change ({\"do\":\"leave\"|\"settle\"|\"take\"|\"clear\"|\"learn\", …})")?;
     let by = call.identity.as_ref().map(|identity| identity.caller().role().to_owned());
+    // A service responds once its state is in entries that are replicated, and the switchover then drains those. A service that
+    // cannot run must not prevent the move.
+    let summaries: Vec<_> = Kind::ALL
+        .into_iter()
+        .filter_map(|kind| ServiceTopic::state(kind, &namespace))
+        .filter(|topic| matches!(wish, ChangeBody::Leave { .. }) && context.directory().has_topic(topic))
+        .map(|topic| AdminCommand::Service { topic, request: AdminRequest::default() })
+        .collect();
+    if summaries.is_empty() {
+        return write_change(namespace, wish, by);
+    }
+    Step::commands(summaries, move |_, _| write_change(namespace, wish, by)).map(Step::without_redirect)
+}
+
+fn write_change(namespace: NamespaceName, wish: ChangeBody, by: Option<String>) -> Next {
     let key = keys::primary_key(&namespace);
     edit_record(key.clone(), move |context, found| {
         let current: PrimaryRecord = found.map(|bytes| decode(bytes, &key)).transpose()?.unwrap_or_default();

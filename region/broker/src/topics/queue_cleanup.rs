@@ -30,6 +30,12 @@ const RECONNECT_TIME: Duration = Duration::from_secs(120);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const CHECKS_PER_STEP: usize = 64;
 
+/// The names of queues' subscriptions are reserved only in such a namespace.
+fn uses_amqp(topic: &Topic, env: &TopicEnv<'_>) -> bool {
+    ServiceTopic::state(Kind::Amqp, topic.log.name.namespace())
+        .is_some_and(|state| env.core.directory.has_topic(&state))
+}
+
 /// I2
 fn deletion(name: SubscriptionName) -> TopicOp {
     TopicOp::DeleteSubscription { name, force: Force::No }
@@ -40,8 +46,7 @@ fn deletion(name: SubscriptionName) -> TopicOp {
 pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8], env: &mut TopicEnv<'_>) -> Option<()> {
     let ControlFrame::Declined { subscription, deleted } = ControlFrame::decode(reply).ok()? else { return None };
     let (namespace, name) = (topic.log.name.namespace(), SubscriptionName::parse(&subscription).ok()?);
-    let is_queue = is_queue_subscription(&subscription)
-        && env.core.directory.has_topic(&ServiceTopic::state(Kind::Amqp, namespace)?);
+    let is_queue = is_queue_subscription(&subscription) && uses_amqp(topic, env);
     let is_from_primary = env.core.primary_record(namespace)?.home.as_ref() == Some(from);
     let sub = topic
         .subs
@@ -86,9 +91,8 @@ impl AbandonedSubscriptions {
         let now = env.now.mono;
         for _ in 0..CHECKS_PER_STEP {
             let Some(key @ (slot, id)) = self.checks.pop_due(now) else { return };
-            let Some((topic, sub)) =
-                topics.get(&slot).and_then(|topic| Some((&topic.log.name, topic.subs.by_id.get(&id)?)))
-            else {
+            let topic = topics.get(&slot).filter(|topic| uses_amqp(topic, env));
+            let Some((topic, sub)) = topic.and_then(|topic| Some((&topic.log.name, topic.subs.by_id.get(&id)?))) else {
                 self.since.remove(&key);
                 continue;
             };

@@ -303,7 +303,8 @@ impl Consumers {
         let (durability, start, mut properties) = (request.durability, request.start, request.properties);
         properties.retain(|name, _| !is_own_property(name));
         // The property overrides the policy that replicates all subscriptions.
-        let is_temporary = service::queue_names::is_temporary_subscription(topic.local(), name.as_str());
+        let is_temporary =
+            env.sessions.is_host(conn) && service::queue_names::is_temporary_subscription(topic.local(), name.as_str());
         properties.extend(is_temporary.then(|| (REPLICATED.to_owned(), "0".to_owned())));
         Ok(SubscribeSpec {
             name,

@@ -205,7 +205,14 @@ impl Hosts {
             DirectoryChange::Tenant(tenant) => self.begin_rechecks(|own| own.tenant() == tenant),
             DirectoryChange::Namespace(namespace) => self.begin_rechecks(|own| own == namespace),
             DirectoryChange::DynamicConfig(_) => self.begin_rechecks(|_| true),
-            DirectoryChange::Primary(_) => (),
+            DirectoryChange::Primary(namespace) => {
+                // Other regions lack the state until the primary's host has run.
+                self.restarts.retain(|service, _| service.namespace != *namespace);
+                // A host must learn of a move before it fails on the producer that the move has closed.
+                if self.by_service.keys().any(|service| service.namespace == *namespace) {
+                    self.due = Some(now);
+                }
+            }
             _ => return,
         }
         self.check_soon(now);

@@ -1,7 +1,8 @@
 //! Tests of the clients and hosts of MQTT and AMQP services.
 
 use crate::fixture::authn::{claims, token_of};
-use crate::fixture::{TOPIC, TestBroker};
+use crate::fixture::clients::earliest;
+use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::{AdminCommand, AdminReply, TopicOp};
 use api::client::ConnInfo;
 use api::event::{ClientEvent, ErrorCode};
@@ -12,6 +13,8 @@ use base::TopicName;
 use service::{Kind, Refusal};
 use std::time::Duration;
 use tenancy::TenantInfo;
+use wire::pulsar::CommandSubscribe;
+use wire::pulsar::command_subscribe::SubType;
 
 const STATE: &str = "persistent://acme/orders/__transaction_mqtt";
 const FIRST_HOST: u64 = (1 << 62) + 1;
@@ -113,4 +116,18 @@ fn deleting_a_namespace_stops_its_host_and_the_creation_of_topics() {
     fixture.advance(SECOND);
     let stop = HostEvent::Stop("namespace acme/orders is being deleted".to_owned());
     assert_eq!(fixture.events[&FIRST_HOST], [ClientEvent::Host(Box::new(stop))]);
+}
+
+#[test]
+fn a_subscription_with_a_temporary_name_is_deleted_only_in_a_namespace_that_uses_amqp() {
+    for (state, left) in [(STATE, 1), ("acme/orders/__transaction_amqp", 0)] {
+        let mut fixture = TestBroker::new(options(), |_| ());
+        assert!(create(&mut fixture, state));
+        fixture.connect(1);
+        fixture
+            .subscribe(1, CommandSubscribe { subscription: "amqp.tmp-1".to_owned(), ..earliest(1, SubType::Shared) });
+        fixture.close(1);
+        fixture.advance(125 * SECOND);
+        assert_eq!(fixture.broker.topics.by_slot.values().map(|topic| topic.subs.by_id.len()).sum::<usize>(), left);
+    }
 }
