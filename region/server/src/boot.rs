@@ -138,9 +138,10 @@ impl Server {
 
         let (metrics, log, audit) = open_audit(&config, clock)?;
         let (spans, last_spans) = spans::start(&config, me.node, &metrics, pool.handle());
-        let (store, threads) = tiered::start(offload, &config.region, me.peer_id(), (&meta, &metrics, pool.handle()))?;
+        let (store, tier) = tiered::start(offload, &config.region, me.peer_id(), (&meta, &metrics, pool.handle()))?;
         let renderer = Renderer { metrics: metrics.clone(), store, workers: worker_calls(&config, clock, &spans) };
-        let hosts = Hosts::new(&config, &node, clock, (&metrics, &log), storage.internal_key.clone());
+        let hosts = Hosts::new(&config, (&node, &pool), clock, (&metrics, &log), storage.internal_key.clone());
+        let hosts = hosts.map_err(io_error("start threads"))?;
         let executors = Executors {
             clock,
             device,
@@ -172,8 +173,7 @@ impl Server {
         task::spawn(pool.handle(), "certificates", certificates.watch(clock, metrics));
         let worker = worker.map(|binary| supervisor::command(binary, &config, &urls, me.node));
         let worker = worker.map(|command| Supervisor::start(command, storage.internal_key, clock, pool.handle()));
-        let (region, data, quic, _guards) = (config.region, config.data, urls.quic, (threads, lock));
-        let meta = storage.meta;
+        let (region, data, quic, meta, _guards) = (config.region, config.data, urls.quic, storage.meta, (tier, lock));
         Ok(Self { region, ports, quic, data, node, thread, meta, pool, audit, last_spans, worker, hosts, _guards })
     }
 
@@ -204,6 +204,7 @@ impl Server {
         }
         self.last_spans.wait();
         drop(self.meta);
+        self.hosts.stop_threads();
         self.pool.shutdown_timeout(Duration::from_secs(1));
     }
 }

@@ -39,6 +39,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
+use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 /// High enough for a fleet of devices that reconnects through one load balancer.
@@ -117,7 +118,7 @@ impl ServiceHandler {
             () = evicted.notified() => return session.close().await,
         };
         match outcome {
-            Ok(input) => task::spawn_unnamed(async move {
+            Ok(input) => task::spawn_unnamed(&self.hosts.pool.clone(), async move {
                 let error = connection::run(&mut channel, &mut session, input, self.hosts.context.clock).await;
                 self.log_error(from, error);
                 Box::pin(session.close()).await;
@@ -147,5 +148,9 @@ impl ServiceHandler {
 impl ConnectionHandler for Arc<ServiceHandler> {
     fn serve(&self, incoming: Incoming) -> ConnectionFuture {
         Box::pin(Self::clone(self).serve_tcp(incoming))
+    }
+
+    fn pool(&self) -> Option<&Handle> {
+        Some(&self.hosts.pool)
     }
 }

@@ -366,7 +366,7 @@ impl Shard {
                 self.api_clients.push(conn, InboxItem::Closed(reason));
             }
             ClientEffect::StartHost { conn, spec } => {
-                self.api_clients.insert(conn, self.executors.hosts.start(conn, *spec, &self.executors.pool));
+                self.api_clients.insert(conn, self.executors.hosts.start(conn, *spec));
             }
             ClientEffect::PauseReads { conn } => {
                 self.with_write_buffer(conn, WriteBuffer::pause);

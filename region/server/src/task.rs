@@ -11,8 +11,8 @@ pub(crate) fn spawn(pool: &Handle, name: &'static str, future: impl Future<Outpu
 }
 
 /// For tasks that are so many that the memory of their spans matters.
-pub(crate) fn spawn_unnamed(future: impl Future<Output = ()> + Send + 'static) {
-    Handle::current().spawn(future);
+pub(crate) fn spawn_unnamed(pool: &Handle, future: impl Future<Output = ()> + Send + 'static) {
+    pool.spawn(future);
 }
 
 /// Spawns a named task into `set` on another runtime; the caller joins it, or aborts it by dropping `set`.

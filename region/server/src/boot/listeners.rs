@@ -71,8 +71,9 @@ impl Listeners {
                     clock: Clock::start(),
                 });
                 let (limiter, handler) = (Arc::clone(&limiter), Arc::clone(&handler));
+                let pool = handler.pool().unwrap_or(&context.pool).clone();
                 let listener = Listener { socket, acceptor, budget: FdBudget::new(own.name), limiter, handler };
-                task::spawn(&context.pool, own.name, listener.run(context.pool.clone()));
+                task::spawn(&pool, own.name, listener.run(pool.clone()));
             }
         }
         self.ports

@@ -39,7 +39,7 @@ impl Session {
     pub(super) async fn open(&mut self, info: ConnInfo) {
         if !self.is_open {
             let (conn, inbox) = (self.conn, Arc::clone(&self.inbox));
-            self.is_open = self.node.send(ShardInput::ApiClientOpened { conn, info, inbox }).await.is_ok();
+            self.is_open = self.node.send_low_priority(ShardInput::ApiClientOpened { conn, info, inbox }).await.is_ok();
         }
     }
 
@@ -50,7 +50,7 @@ impl Session {
             self.last_index += 1;
             self.index = self.last_index;
             let id = RemoteId { conn: self.conn, index: self.index };
-            let _ = self.node.send(ShardInput::RemoteOpened { id, owner, guard: None }).await;
+            let _ = self.node.send_low_priority(ShardInput::RemoteOpened { id, owner, guard: None }).await;
         }
     }
 
@@ -60,7 +60,7 @@ impl Session {
             LOCAL => ShardInput::Requests { conn: id.conn, requests: vec![request] },
             _ => ShardInput::Node(Input::Relay(RelayInput::Client { id, input: RemoteInput::Request(request) })),
         };
-        let _ = self.node.send(input).await;
+        let _ = self.node.send_low_priority(input).await;
     }
 
     /// The next event, or the reason why the session in use has ended. Cancel-safe.
@@ -100,7 +100,7 @@ impl Session {
             self.send_to_host(ServiceInput::Detached).await;
         }
         if self.is_open {
-            let _ = self.node.send(ShardInput::ConnClosed { conn: self.conn }).await;
+            let _ = self.node.send_low_priority(ShardInput::ConnClosed { conn: self.conn }).await;
         }
     }
 }
