@@ -68,11 +68,12 @@ impl Barrier {
         self.waiters.extract_if(..(self.passed + 1, ClientId(0)), |_| true).map(|(_, client)| client)
     }
 
-    pub(crate) fn on_synced(&mut self, synced: Ticket, log: &Log) {
+    pub(crate) fn on_synced(&mut self, synced: Ticket, unread: u64, log: &Log) {
         if let Stage::Reading { ticket, interruptions } = self.stage
             && ticket == synced
         {
-            let is_complete = interruptions == log.interruptions;
+            // The host gives up on messages behind an open transaction or a quota.
+            let is_complete = unread == 0 && interruptions == log.interruptions;
             self.stage = if is_complete { Stage::Routing(log.received) } else { Stage::Publishing(None) };
         }
     }

@@ -91,7 +91,7 @@ impl Responses {
             }
         }
         if self.queue.is_empty() {
-            self.queue.shrink_to(4);
+            self.queue = VecDeque::new();
         }
     }
 }
@@ -196,8 +196,8 @@ impl Connections {
         self.pages * PAGE_BYTES
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (ClientId, &Connection)> {
-        self.connections.iter().map(|(client, connection)| (*client, &**connection))
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (ClientId, &mut Connection)> {
+        self.connections.iter_mut().map(|(client, connection)| (*client, &mut **connection))
     }
 
     pub(crate) fn get(&self, client: ClientId) -> Option<&Connection> {

@@ -2,6 +2,12 @@
 
 const TEXT_CHARS_MAX: usize = 512;
 
+/// A control character or a noncharacter. Clients such as mosquitto's disconnect when they receive one, so one such message
+/// would block their session.
+pub(crate) fn is_disallowed(c: char) -> bool {
+    c.is_control() || ('\u{FDD0}'..='\u{FDEF}').contains(&c) || u32::from(c) & 0xFFFE == 0xFFFE
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Code {
     Malformed = 0x81,
@@ -38,7 +44,7 @@ pub(crate) struct Failure {
 impl Code {
     pub(crate) fn because(self, text: impl AsRef<str>) -> Failure {
         let chars = text.as_ref().chars().take(TEXT_CHARS_MAX);
-        Failure { code: self, text: chars.map(|c| if c.is_control() { ' ' } else { c }).collect() }
+        Failure { code: self, text: chars.map(|c| if is_disallowed(c) { ' ' } else { c }).collect() }
     }
 
     /// Fails with this code unless the rule holds.

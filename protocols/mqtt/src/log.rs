@@ -1,5 +1,6 @@
 //! The topic that holds all messages: pending publishes, the consumer, and its position.
 
+use crate::queues::Queues;
 use base::{Mono, earliest};
 use serde::{Deserialize, Serialize};
 use service::{ClientId, ConsumerId, ConsumerSpec, Env, Error, Message, MessageId, Mode, Received, Start, Ticket};
@@ -38,6 +39,22 @@ impl Sequence {
     }
 }
 
+/// A message that no durable checkpoint covers yet.
+struct Taken {
+    id: MessageId,
+    /// Its entries have the ids from this one up to that of the next message.
+    first_entry: u64,
+    /// It has a receipt or is retained.
+    changes_state: bool,
+}
+
+/// The last message of each partition.
+fn last_ids(taken: impl Iterator<Item = Taken>) -> impl Iterator<Item = MessageId> {
+    let mut ids = BTreeMap::new();
+    ids.extend(taken.map(|taken| (taken.id.partition, taken.id)));
+    ids.into_values()
+}
+
 /// By partition.
 pub(crate) type Positions = BTreeMap<u32, Progress>;
 
@@ -62,9 +79,9 @@ pub(crate) struct Log {
     pub(crate) positions: Positions,
     /// What was routed before this consumer started, for partitions that it has not read beyond that.
     covered: Positions,
-    /// The last messages taken since the last checkpoint, and those of the checkpoint that is not durable yet.
-    unsaved: BTreeMap<u32, MessageId>,
-    saving: BTreeMap<u32, MessageId>,
+    taken: Vec<Taken>,
+    /// How many of them the checkpoint in flight covers.
+    saving: usize,
     acks: VecDeque<(Mono, MessageId)>,
 }
 
@@ -95,7 +112,7 @@ impl Log {
             return;
         }
         self.covered = self.positions.clone();
-        (self.unsaved, self.saving, self.acks) = Default::default();
+        (self.taken, self.saving, self.acks) = Default::default();
         let (topic, subscription) = (TOPIC.to_owned(), TOPIC.to_owned());
         let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic: true };
         self.consumer = Some(env.subscribe(spec));
@@ -141,12 +158,12 @@ impl Log {
     }
 
     /// Takes the next message. `None` also if that was routed before.
-    pub(crate) fn take(&mut self) -> Option<Received> {
+    pub(crate) fn take(&mut self, first_entry: u64) -> Option<Received> {
         self.last_taken = self.next_sequence().unwrap_or(self.last_taken);
         let received = self.inbox.pop_front()?;
         self.inbox_bytes -= received.message.size();
         let Received { id, publish_time_ms, .. } = received;
-        self.unsaved.insert(id.partition, id);
+        self.taken.push(Taken { id, first_entry, changes_state: false });
         let covers = |old: &Progress| id <= old.id && publish_time_ms <= old.publish_time_ms;
         // The first consumer of a run gets the messages of that run for the first time, whatever their ids.
         let is_new = received.is_own && !self.has_failed;
@@ -160,15 +177,38 @@ impl Log {
     }
 
     pub(crate) fn has_unsaved(&self) -> bool {
-        !self.unsaved.is_empty()
+        self.taken.len() > self.saving
     }
 
     pub(crate) fn on_checkpoint_written(&mut self) {
-        self.saving = std::mem::take(&mut self.unsaved);
+        self.saving = self.taken.len();
     }
 
     pub(crate) fn on_checkpoint_durable(&mut self, now: Mono) {
-        self.acks.extend(std::mem::take(&mut self.saving).into_values().map(|id| (now + ACK_DELAY, id)));
+        let saved = self.taken.drain(..std::mem::take(&mut self.saving));
+        self.acks.extend(last_ids(saved).map(|id| (now + ACK_DELAY, id)));
+        self.taken.shrink_to(1024);
+    }
+
+    /// Keeps the last message that was taken in the log until a checkpoint covers it.
+    pub(crate) fn keep_last(&mut self) {
+        self.taken.last_mut().into_iter().for_each(|taken| taken.changes_state = true);
+    }
+
+    /// Acknowledges at once what durable checkpoints cover, and the later messages up to the first that the next run needs.
+    pub(crate) fn ack_finished(&mut self, queues: &Queues, is_last_routed: bool, env: &mut dyn Env) {
+        if !is_last_routed {
+            self.keep_last();
+        }
+        let mut taken = std::mem::take(&mut self.taken);
+        self.saving = 0;
+        if let Some(entry) = taken.first().and_then(|first| queues.first_durable(first.first_entry)) {
+            taken.truncate(taken.partition_point(|one| one.first_entry <= entry) - 1);
+        }
+        let finished = last_ids(taken.into_iter().take_while(|one| !one.changes_state));
+        for id in self.acks.drain(..).map(|(_, id)| id).chain(finished) {
+            self.consumer.into_iter().for_each(|consumer| env.ack_through(consumer, id));
+        }
     }
 
     pub(crate) fn advance(&mut self, env: &mut dyn Env) {

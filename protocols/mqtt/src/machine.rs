@@ -10,6 +10,9 @@ use crate::{admin, connect, delivery, disconnect, input, metrics, publish};
 use base::Mono;
 use service::{AdminRequest, AdminResponse, Env, Event, Metric, Service};
 
+/// Part of the reason for a stop in a planned switchover. Only then is the next primary sure to get the durable state.
+const SWITCHOVER: &str = "is moving from region";
+
 #[derive(Default)]
 pub(crate) struct Machine {
     ns: Namespace,
@@ -101,11 +104,15 @@ impl Machine {
     /// Leaves the sessions and wills as a crash would, since the clients reconnect to the next run.
     fn stop(&mut self, reason: &str, env: &mut dyn Env) {
         let (shutdown, unavailable) = (Code::ShuttingDown.because(reason), Code::Unavailable.because(reason));
-        for (client, connection) in self.ns.connections.iter() {
+        for (client, connection) in self.ns.connections.iter_mut() {
+            connection.responses.flush(client, &self.ns.log, &mut self.ns.checkpoints, env);
             let (encoder, is_open) = (connection.encoder, connection.responses.has_sent_connack);
             env.write(client, &if is_open { encoder.disconnect(&shutdown) } else { encoder.refusal(&unavailable) });
         }
-        if self.ns.checkpoints.next_deadline().is_some() {
+        if reason.contains(SWITCHOVER) {
+            // The positions of a checkpoint mean nothing there, so a further one would only duplicate its messages.
+            self.ns.log.ack_finished(&self.ns.queues, self.router.is_between_messages(), env);
+        } else if self.ns.checkpoints.next_deadline().is_some() {
             self.ns.checkpoints.request();
             self.advance_checkpoint(env);
         }
@@ -138,7 +145,7 @@ impl Service for Machine {
             },
             Event::Subscribed(_) => ns.log.on_subscribed(),
             Event::Message(_, received) => ns.log.on_message(received),
-            Event::Synced { ticket, .. } => ns.barrier.on_synced(ticket, &ns.log),
+            Event::Synced { ticket, unread } => ns.barrier.on_synced(ticket, unread, &ns.log),
             Event::ConsumerFailed(_, error) => ns.log.on_failed(error, env.now().mono),
             Event::Stopping(reason) => self.stop(&reason, env),
             Event::Reloaded(..) => {}

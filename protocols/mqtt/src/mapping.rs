@@ -1,7 +1,7 @@
 //! Converts between MQTT's messages and those of the log (`docs/reference/message-model.md`).
 
 use crate::encode::put_property;
-use crate::failure::{Code, Failure};
+use crate::failure::{Code, Failure, is_disallowed};
 use crate::limits::{MESSAGE_BYTES_MAX, PROPERTY_BYTES_MAX};
 use crate::topic;
 use base64::Engine;
@@ -44,8 +44,10 @@ pub(crate) fn to_message(
     add(UTF8, fields.payload_is_utf8.map(|is_utf8| is_utf8.to_string()));
     add(QOS, (qos != 1).then(|| qos.to_string()));
     add(RETAIN, retain.then(|| true.to_string()));
-    let are_strings = properties.iter().all(|(name, value)| !name.contains('\0') && !value.contains('\0'));
-    Code::Malformed.unless(are_strings, "malformed packet: a property contains U+0000")?;
+    let are_strings =
+        properties.iter().all(|(name, value)| !name.contains(is_disallowed) && !value.contains(is_disallowed));
+    Code::Malformed
+        .unless(are_strings, "malformed packet: a property contains a control character or noncharacter: encode it")?;
     properties.extend(fields.correlation_data.as_ref().map(|data| match str::from_utf8(data) {
         Ok(text) => (CORRELATION_ID.to_owned(), text.to_owned()),
         Err(_) => (CORRELATION_ID_BASE64.to_owned(), STANDARD.encode(data)),
@@ -107,13 +109,17 @@ pub(crate) struct Publication {
     pub(crate) payload: Bytes,
 }
 
+/// Decodes a stored [`Publication`] without copying it.
+pub(crate) type PublicationView<'a> = (Option<u64>, u8, bool, &'a str, &'a [u8], &'a [u8]);
+
 impl Publication {
     /// `None` if the key is not a topic name, or the payload is too large.
     pub(crate) fn new(received: Received) -> Option<Self> {
         let mut message = received.message;
         let topic =
             message.key.take().filter(|key| topic::is_name(key) && message.payload.len() <= MESSAGE_BYTES_MAX)?;
-        let (properties, ttl_ms) = encode_properties(&message);
+        let (properties, ttl_ms) =
+            if message.properties.is_empty() { Default::default() } else { encode_properties(&message) };
         let ttl_ms = ttl_ms.map(|ttl| if ttl == 0 { ZERO_TTL_MS } else { ttl });
         Some(Self {
             expires_at_ms: ttl_ms.map(|ttl| received.publish_time_ms.saturating_add(ttl)),
@@ -140,7 +146,7 @@ fn fits(bytes: &[u8]) -> bool {
 }
 
 fn is_string(text: &str) -> bool {
-    fits(text.as_bytes()) && !text.contains('\0')
+    fits(text.as_bytes()) && !text.contains(is_disallowed)
 }
 
 /// Returns the properties that MQTT can carry, and the time to live.

@@ -108,8 +108,8 @@ pub(crate) fn on_done(
     ns.counters.rejected += 1;
     let Some(connection) = ns.connections.get_mut(client) else { return };
     let code = match error.kind {
-        ErrorKind::QuotaExceeded => Code::QuotaExceeded,
-        ErrorKind::TooLarge | ErrorKind::NotAllowed => Code::ImplementationSpecific,
+        ErrorKind::QuotaExceeded | ErrorKind::TooLarge => Code::QuotaExceeded,
+        ErrorKind::NotAllowed => Code::ImplementationSpecific,
         // A negative acknowledgement is final, whereas the client sends the message again after it reconnects.
         ErrorKind::NotFound | ErrorKind::Unavailable => Code::Busy,
     };

@@ -9,7 +9,7 @@ use crate::rows::{self, Table};
 use base::FixedMap;
 use serde::{Deserialize, Serialize};
 use service::Env;
-use std::collections::{BTreeMap, BTreeSet, VecDeque, btree_map};
+use std::collections::{BTreeMap, BTreeSet, VecDeque, hash_map};
 
 /// What an entry and a body each count, besides the message.
 const OVERHEAD_BYTES: usize = 128;
@@ -81,7 +81,7 @@ impl Queue {
 pub(crate) struct Queues {
     queues: FixedMap<u64, Queue>,
     entries: BTreeMap<u64, Entry>,
-    bodies: BTreeMap<u64, Body>,
+    bodies: FixedMap<u64, Box<Body>>,
     retained_bodies: BTreeMap<Revision, u64>,
     /// Ranks and holders.
     by_size: BTreeSet<(u32, u64)>,
@@ -131,6 +131,11 @@ impl Queues {
         Some((entry, self.bodies.get_mut(&entry.body)?))
     }
 
+    /// The first entry from this id on that must survive a restart.
+    pub(crate) fn first_durable(&self, from: u64) -> Option<u64> {
+        self.entries.range(from..).find(|(_, entry)| entry.is_durable).map(|(id, _)| *id)
+    }
+
     pub(crate) fn has_body(&self, id: u64) -> bool {
         self.bodies.contains_key(&id)
     }
@@ -144,12 +149,12 @@ impl Queues {
         let (id, is_prepaid) = (self.new_id(), revision.is_none());
         self.retained_bodies.extend(revision.zip(Some(id)));
         self.body_bytes += publication.size();
-        self.bodies.insert(id, Body { publication, is_prepaid, revision, references: 1, is_stored: false });
+        self.bodies.insert(id, Box::new(Body { publication, is_prepaid, revision, references: 1, is_stored: false }));
         id
     }
 
     pub(crate) fn release_body(&mut self, id: u64) {
-        let btree_map::Entry::Occupied(mut body) = self.bodies.entry(id) else { return };
+        let hash_map::Entry::Occupied(mut body) = self.bodies.entry(id) else { return };
         body.get_mut().references -= 1;
         if body.get().references == 0 {
             let body = body.remove();
@@ -158,6 +163,9 @@ impl Queues {
             }
             self.body_bytes -= body.publication.size();
             self.obsolete_rows.extend(body.is_stored.then(|| Table::Bodies.key(id)));
+            if self.bodies.len().max(1024) < self.bodies.capacity() / 16 {
+                self.bodies.shrink_to_fit();
+            }
         }
     }
 
@@ -338,10 +346,16 @@ impl Queues {
         if id >= self.saved_below {
             return None;
         }
-        if let btree_map::Entry::Vacant(vacant) = self.bodies.entry(entry.body) {
+        if let hash_map::Entry::Vacant(vacant) = self.bodies.entry(entry.body) {
             let publication: Publication = rows::decode(env.get(&Table::Bodies.key(entry.body))?)?;
             self.body_bytes += publication.size();
-            vacant.insert(Body { publication, is_prepaid: false, revision: None, references: 0, is_stored: true });
+            vacant.insert(Box::new(Body {
+                publication,
+                is_prepaid: false,
+                revision: None,
+                references: 0,
+                is_stored: true,
+            }));
         }
         let is_taken = entry.slot.is_some();
         self.insert(id, entry, is_taken);

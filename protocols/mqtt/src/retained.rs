@@ -1,14 +1,14 @@
 //! Retained messages. They exist only as rows, which a new subscription reads at the pace of its client.
 
 use crate::limits::{Budget, NAMESPACE_RETAINED_BYTES_MAX};
-use crate::mapping::Publication;
+use crate::mapping::{Publication, PublicationView};
 use crate::queues::Revision;
 use crate::rows::{self, Table};
 use crate::subscriptions::Subscription;
 use crate::topic;
 use base::Mono;
 use serde::{Deserialize, Serialize};
-use service::Env;
+use service::{Change, Env};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +18,7 @@ const OVERHEAD_BYTES: usize = 64;
 const STORED_BYTES_MAX: usize = NAMESPACE_RETAINED_BYTES_MAX / 4 * 5;
 const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The start of a row; the [`Publication`] follows.
+/// The start of a row; the [`Publication`] and its [`Source`] follow.
 #[derive(Serialize, Deserialize)]
 struct Stamp {
     run: u64,
@@ -31,6 +31,21 @@ impl Stamp {
     fn is_expired(&self, env: &dyn Env) -> bool {
         self.expires_at_ms.is_some_and(|at| at <= env.now().wall_ms)
     }
+}
+
+#[derive(Serialize, Deserialize)]
+struct Source<'a> {
+    publish_time_ms: u64,
+    /// Empty for a replicated message.
+    region: &'a str,
+}
+
+/// Whether a row takes precedence over a replicated message. Two regions that publish in the same millisecond compare payloads.
+fn is_newer(value: &[u8], other: &Publication, publish_time_ms: u64, region: &str) -> bool {
+    rows::decode(value).is_some_and(|(_, (.., payload), source): (Stamp, PublicationView<'_>, Source<'_>)| {
+        let wins_tie = source.region == region && payload > &other.payload[..];
+        (source.publish_time_ms, wins_tie) > (publish_time_ms, false)
+    })
 }
 
 fn key(name: &str) -> Vec<u8> {
@@ -120,16 +135,29 @@ impl Retained {
         self.expiring -= usize::from(can_expire(value));
     }
 
-    pub(crate) fn set(&mut self, id: u64, publication: &Publication, env: &mut dyn Env) {
+    pub(crate) fn set(
+        &mut self,
+        id: u64,
+        publication: &Publication,
+        publish_time_ms: u64,
+        is_replicated: bool,
+        env: &mut dyn Env,
+    ) {
         let key = key(&publication.topic);
+        if is_replicated && env.get(&key).is_some_and(|old| is_newer(old, publication, publish_time_ms, env.region())) {
+            return;
+        }
         self.discount_row(&key, env);
         if publication.payload.is_empty() || self.bytes + publication.size() > STORED_BYTES_MAX {
             self.dropped += u64::from(!publication.payload.is_empty());
             rows::remove(&key, env);
             return;
         }
-        rows::put(&key, &(Stamp { run: self.run, id, expires_at_ms: publication.expires_at_ms }, publication), env);
-        self.count_row(&key, env.get(&key).unwrap_or_default());
+        let stamp = Stamp { run: self.run, id, expires_at_ms: publication.expires_at_ms };
+        let source = Source { publish_time_ms, region: if is_replicated { "" } else { env.region() } };
+        let value = rows::encode(&(stamp, publication, source));
+        env.update(&[Change::Put(&key, &value)]);
+        self.count_row(&key, &value);
     }
 
     pub(crate) fn remove(&mut self, name: &str, env: &mut dyn Env) {

@@ -84,19 +84,21 @@ impl Router {
             input::process(ns, client, budget, env);
             return None;
         }
-        let received = ns.log.take()?;
+        let received = ns.log.take(ns.queues.next_id())?;
         budget.spend(received.message.size() / 1024 + received.message.properties.len() / 8);
         let origin = mapping::origin(&received.message);
         if origin.is_some_and(|origin| !record_receipt(ns, origin, &received)) {
             return None;
         }
+        let Received { publish_time_ms, is_replicated, .. } = received;
         let Some(publication) = Publication::new(received) else {
             ns.counters.skipped += 1;
             return None;
         };
         if publication.retain {
             budget.spend(4);
-            ns.retained.set(ns.queues.new_id(), &publication, env);
+            ns.log.keep_last();
+            ns.retained.set(ns.queues.new_id(), &publication, publish_time_ms, is_replicated, env);
         }
         self.search.start();
         Some(Stage::Matching { publication, publisher: origin.map(|(session, _)| session) })
@@ -145,6 +147,7 @@ fn record_receipt(ns: &mut Namespace, origin: Origin, received: &Received) -> bo
     // In the other cases, no PUBREL separates two uses of a packet identifier.
     let session = ns.sessions.get(origin.0).filter(|session| session.is_persistent() || session.client.is_some());
     let Some(session) = session.filter(|_| origin.1 != 0 && !received.is_replicated) else { return true };
+    ns.log.keep_last();
     if ns.receipts.contains(origin, &received.message) {
         // The session may be gone in a replay.
         ns.checkpoints.request();

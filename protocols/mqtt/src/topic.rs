@@ -1,19 +1,18 @@
 //! Topic names and topic filters.
 
-use crate::failure::{Code, Failure};
+use crate::failure::{Code, Failure, is_disallowed};
 use crate::limits::LEVELS_MAX;
 
 pub(crate) fn levels(text: &str) -> usize {
     1 + text.bytes().filter(|byte| *byte == b'/').count()
 }
 
-/// Some clients disconnect when they receive a control character, so one such message would block their session.
 fn is_well_formed(text: &str) -> bool {
-    (1..=usize::from(u16::MAX)).contains(&text.len()) && levels(text) <= LEVELS_MAX && !text.contains(char::is_control)
+    (1..=usize::from(u16::MAX)).contains(&text.len()) && levels(text) <= LEVELS_MAX && !text.contains(is_disallowed)
 }
 
 pub(crate) fn is_name(name: &str) -> bool {
-    is_well_formed(name) && !name.contains(['+', '#'])
+    is_well_formed(name) && !name.bytes().any(|byte| matches!(byte, b'+' | b'#'))
 }
 
 pub(crate) fn check_name(name: &str) -> Result<(), Failure> {

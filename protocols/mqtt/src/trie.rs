@@ -3,28 +3,100 @@
 use crate::limits::Budget;
 use base::FixedMap;
 use std::collections::{BTreeMap, HashMap};
-use std::ops::Bound;
+use std::ops::{Bound, RangeBounds};
 
 /// Roughly the memory of a node.
 pub(crate) const NODE_BYTES: usize = 192;
+const FEW_MAX: usize = 4;
 const ROOT: u64 = 0;
 
 struct Node<T> {
-    /// Includes `+` and `#`. Never iterated, so the random hasher has no visible effect.
-    children: HashMap<Box<str>, u64>,
-    /// By subscriber.
-    values: BTreeMap<u64, T>,
+    /// Includes `+` and `#`.
+    children: Children,
+    /// The lowest subscriber. Most filters have no other, and so allocate no map.
+    first: Option<(u64, T)>,
+    others: BTreeMap<u64, T>,
 }
 
 impl<T> Default for Node<T> {
     fn default() -> Self {
-        Self { children: HashMap::new(), values: BTreeMap::new() }
+        Self { children: Children::Few(Vec::new()), first: None, others: BTreeMap::new() }
+    }
+}
+
+impl<T> Node<T> {
+    fn insert(&mut self, subscriber: u64, value: T) {
+        if self.first.as_ref().is_some_and(|(first, _)| *first < subscriber) {
+            self.others.insert(subscriber, value);
+        } else {
+            self.others.extend(self.first.replace((subscriber, value)).filter(|(old, _)| *old != subscriber));
+        }
+    }
+
+    fn remove(&mut self, subscriber: u64) -> Option<T> {
+        let Some((_, value)) = self.first.take_if(|(first, _)| *first == subscriber) else {
+            return self.others.remove(&subscriber);
+        };
+        self.first = self.others.pop_first();
+        Some(value)
+    }
+
+    fn values(&self, from: Bound<u64>) -> impl Iterator<Item = (&u64, &T)> {
+        let range = (from, Bound::Unbounded);
+        let first = self.first.as_ref().filter(|(first, _)| range.contains(first));
+        first.map(|(first, value)| (first, value)).into_iter().chain(self.others.range(range))
+    }
+}
+
+/// Node ids by level. A short list needs less memory than a map, and no hashing.
+enum Children {
+    Few(Vec<(Box<str>, u64)>),
+    /// Never iterated, so the random hasher has no visible effect.
+    Many(HashMap<Box<str>, u64>),
+}
+
+impl Children {
+    fn get(&self, level: &str) -> Option<&u64> {
+        match self {
+            Self::Few(list) => list.iter().find(|(own, _)| **own == *level).map(|(_, id)| id),
+            Self::Many(map) => map.get(level),
+        }
+    }
+
+    fn add(&mut self, level: &str, id: u64) {
+        match self {
+            Self::Few(list) if list.len() < FEW_MAX => {
+                list.reserve_exact(1);
+                list.push((level.into(), id));
+            }
+            Self::Few(list) => *self = Self::Many(list.drain(..).chain([(level.into(), id)]).collect()),
+            Self::Many(map) => _ = map.insert(level.into(), id),
+        }
+    }
+
+    fn remove(&mut self, level: &str) {
+        match self {
+            Self::Few(list) => list.retain(|(own, _)| **own != *level),
+            Self::Many(map) => {
+                map.remove(level);
+                if map.len() < map.capacity() / 8 {
+                    map.shrink_to_fit();
+                }
+            }
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        match self {
+            Self::Few(list) => list.is_empty(),
+            Self::Many(map) => map.is_empty(),
+        }
     }
 }
 
 pub(crate) struct Trie<T> {
     /// Ids are not reused, so the trie may change during a search.
-    nodes: FixedMap<u64, Node<T>>,
+    nodes: FixedMap<u64, Box<Node<T>>>,
     last_id: u64,
 }
 
@@ -63,12 +135,14 @@ impl<T> Trie<T> {
     pub(crate) fn insert(&mut self, filter: &str, subscriber: u64, value: T) {
         let mut id = ROOT;
         for level in filter.split('/') {
-            id = *self.nodes.entry(id).or_default().children.entry(level.into()).or_insert_with(|| {
+            let children = &mut self.nodes.entry(id).or_default().children;
+            id = children.get(level).copied().unwrap_or_else(|| {
                 self.last_id += 1;
+                children.add(level, self.last_id);
                 self.last_id
             });
         }
-        self.nodes.entry(id).or_default().values.insert(subscriber, value);
+        self.nodes.entry(id).or_default().insert(subscriber, value);
     }
 
     pub(crate) fn remove(&mut self, filter: &str, subscriber: u64) -> Option<T> {
@@ -77,15 +151,11 @@ impl<T> Trie<T> {
             path.push((id, level));
             id = *self.nodes.get(&id)?.children.get(level)?;
         }
-        let value = self.nodes.get_mut(&id)?.values.remove(&subscriber);
-        while self.nodes.get(&id).is_some_and(|node| node.values.is_empty() && node.children.is_empty()) {
+        let value = self.nodes.get_mut(&id)?.remove(subscriber);
+        while self.nodes.get(&id).is_some_and(|node| node.first.is_none() && node.children.is_empty()) {
             self.nodes.remove(&id);
             let Some((parent, level)) = path.pop() else { break };
-            let children = &mut self.nodes.get_mut(&parent)?.children;
-            children.remove(level);
-            if children.len() < children.capacity() / 8 {
-                children.shrink_to_fit();
-            }
+            self.nodes.get_mut(&parent)?.children.remove(level);
             id = parent;
         }
         value
@@ -110,7 +180,7 @@ impl<T> Trie<T> {
                     search.0.extend(children.map(|child| (*child, Visit::Children(offset + level.len() + 1))));
                 }
                 Visit::Values(from) => {
-                    for (subscriber, value) in node.values.range((from, Bound::Unbounded)) {
+                    for (subscriber, value) in node.values(from) {
                         found(*subscriber, value);
                         budget.spend(1);
                         if !budget.remains() {
@@ -150,7 +220,7 @@ mod tests {
         let filters = (0..400).map(|id| (id, path(&["a", "$b", "", "+", "#"])));
         let filters: Vec<_> = filters.filter(|(_, filter)| topic::check_filter(filter).is_ok()).collect();
         let mut trie = Trie::default();
-        filters.iter().for_each(|(id, filter)| trie.insert(filter, *id, ()));
+        filters.iter().rev().chain(&filters).for_each(|(id, filter)| trie.insert(filter, *id, ()));
         for _ in 0..200 {
             let name = path(&["a", "$b", "", "é"]);
             let expected = filters.iter().filter(|(_, filter)| topic::covers(filter, &name)).map(|(id, _)| *id);

@@ -9,7 +9,8 @@ const CONNECT_3: &[u8] = b"\x10\x0d\0\x04MQTT\x04\x02\0\0\0\x01a";
 #[test]
 fn each_violation_gets_its_reason_code() {
     let deep = "a/".repeat(10_000);
-    let cases: [(&[u8], u8); 16] = [
+    let cases: [(&[u8], u8); 17] = [
+        (b"\x30\x0b\0\x01a\x07\x26\0\x01k\0\x01\n", 0x81),
         (b"\0\0", 0x81),
         (b"\x30\xff\xff\xff\xff", 0x81),
         (b"\x30\xff\xff\xff\x7f", 0x95),

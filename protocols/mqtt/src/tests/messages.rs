@@ -4,7 +4,7 @@ use super::fixture::{Broker, NONE, bytes, clean, message, persistent, retained, 
 use mqtt_proto::v5::{self, Packet};
 use mqtt_proto::{Pid, QoS};
 use serde_json::json;
-use service::{ErrorKind, Event};
+use service::{ErrorKind, Event, Ticket};
 
 fn user(pairs: &[(&str, &str)]) -> Vec<v5::UserProperty> {
     pairs.iter().map(|&(name, value)| v5::UserProperty { name: name.into(), value: value.into() }).collect()
@@ -36,14 +36,20 @@ fn properties_arrive_unchanged_even_with_reserved_names() {
 fn messages_of_other_protocols_become_valid_packets_or_are_skipped() {
     let mut broker = Broker::new();
     let client = broker.subscriber(clean("a"), "#");
-    ["", "a/#", "a\0"].iter().for_each(|key| broker.produce(key, "x", &[]));
+    ["", "a/#", "a\0", "a\u{FFFF}"].iter().for_each(|key| broker.produce(key, "x", &[]));
     let long = "x".repeat(70_000);
-    let forged =
-        [("meridian.mqtt.qos", "9"), ("meridian.mqtt.utf8", "true"), ("reply-to", "#"), ("a", "\0"), ("b", &long)];
+    let forged = [
+        ("meridian.mqtt.qos", "9"),
+        ("meridian.mqtt.utf8", "true"),
+        ("reply-to", "#"),
+        ("a", "\0"),
+        ("c", "x\ny"),
+        ("b", &long),
+    ];
     broker.produce("t", vec![0xFF], &forged);
     let [got] = &broker.messages(client)[..] else { panic!("one message") };
     assert_eq!((got.qos_pid.qos(), &got.properties.user_properties), (QoS::Level1, &user(&[("reply-to", "#")])));
-    assert_eq!(broker.get("")["skipped"], 3);
+    assert_eq!(broker.get("")["skipped"], 4);
 }
 
 #[test]
@@ -150,7 +156,11 @@ fn a_qos_2_message_that_is_stored_twice_is_delivered_once() {
 fn a_message_that_is_not_stored_is_not_acknowledged() {
     let mut broker = Broker::new();
     let client = broker.connect(clean("a"));
-    for (kind, code, is_closed) in [(ErrorKind::QuotaExceeded, 0x97, false), (ErrorKind::Unavailable, 0x89, true)] {
+    for (kind, code, is_closed) in [
+        (ErrorKind::QuotaExceeded, 0x97, false),
+        (ErrorKind::TooLarge, 0x97, false),
+        (ErrorKind::Unavailable, 0x89, true),
+    ] {
         broker.log().refusal = Some(kind);
         assert_eq!(
             (broker.request(client, message("t", "x", 1)), broker.host.client(client).is_closed),
@@ -191,4 +201,20 @@ fn a_subscription_starts_between_the_messages_of_another_client() {
         assert_eq!(broker.code(client), 0);
         assert_eq!(broker.payloads(client), ["after"]);
     }
+}
+
+#[test]
+fn pubcomp_waits_while_the_log_withholds_earlier_messages() {
+    let mut broker = Broker::new();
+    let client = broker.connect(clean("a"));
+    let host = &mut broker.host;
+    // The host gives up on a sync behind an open transaction.
+    let timeouts = (0..100).rev().map(|ticket| Event::Synced { ticket: Ticket(ticket), unread: 1 });
+    let pubrel = Event::Data(client, bytes(v5::Pubrel::new_success(Pid::default())).into());
+    for event in [pubrel].into_iter().chain(timeouts) {
+        host.service.handle(event, &mut host.env);
+        host.service.advance(&mut host.env);
+    }
+    assert_eq!(host.receive(client), b"");
+    assert!(matches!(broker.next(client), Packet::Pubcomp(_)));
 }

@@ -6,4 +6,5 @@ mod fixture;
 mod limits;
 mod messages;
 mod permissions;
+mod regions;
 mod sessions;
