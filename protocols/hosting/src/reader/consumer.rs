@@ -99,7 +99,10 @@ impl Consumer {
                     .collect(),
                 start: if spec.start == Start::Earliest { StartAt::Earliest } else { StartAt::Latest },
                 properties: BTreeMap::new(),
-                replicated: true,
+                // Without a primary, each region's service needs every message of a log.
+                replicated: spec.mode == Mode::Queue
+                    || spec.topic == cx.config.kind.state_topic()
+                    || cx.config.replication.primary.is_some(),
                 schema: None,
                 read_compacted: false,
                 create_topic: false,
