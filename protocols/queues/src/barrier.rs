@@ -3,6 +3,7 @@
 //! They pass in rounds: the earlier publishes become durable, the queue syncs with its topic, and the requests are answered.
 
 use crate::api::{Caller, ConsumeSpec, ConsumerHandle};
+use crate::limits::PUBLISH_WAIT;
 use base::Mono;
 use service::Ticket;
 use std::collections::VecDeque;
@@ -58,6 +59,8 @@ pub(crate) struct Barrier {
     pub stage: Stage,
     pub round: VecDeque<Operation>,
     pub next_round: VecDeque<Operation>,
+    /// When the round stops waiting for publishes, if they are all other clients'.
+    pub publish_deadline: Option<Mono>,
     /// A round is due even without requests, to count the messages of other producers.
     pub needs_count: bool,
     /// The queue did not read throughout the sync, so the window may lack messages.
@@ -74,7 +77,7 @@ pub(crate) struct Barrier {
     last_publish: u64,
     /// The last publish that a sync has covered.
     pub synced_through: u64,
-    unfinished_publishes: usize,
+    pub unfinished_publishes: usize,
 }
 
 impl Barrier {
@@ -92,9 +95,11 @@ impl Barrier {
         }
     }
 
-    pub(crate) fn start_round_if_due(&mut self) {
+    pub(crate) fn start_round_if_due(&mut self, now: Mono, is_publishing: impl Fn(Caller) -> bool) {
         if self.stage == Stage::Idle && (std::mem::take(&mut self.needs_count) || !self.next_round.is_empty()) {
             self.round = std::mem::take(&mut self.next_round);
+            let has_publisher = self.round.iter().filter_map(Operation::caller).any(is_publishing);
+            self.publish_deadline = (!has_publisher).then_some(now + PUBLISH_WAIT);
             self.stage = Stage::Publishing { through: self.last_publish, left: self.unfinished_publishes };
         }
     }

@@ -169,6 +169,10 @@ impl Channels {
         self.by_id.contains_key(&id)
     }
 
+    pub(crate) fn is_publishing(&self, id: ClientId) -> bool {
+        self.clients.get(&id).is_some_and(|client| client.pending_bytes > 0)
+    }
+
     /// Whether a notice still applies.
     pub(crate) fn admit(&mut self, notice: &Notice) -> bool {
         match notice {

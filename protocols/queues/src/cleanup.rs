@@ -6,7 +6,7 @@
 use crate::api::QueueId;
 use crate::definition::Location;
 use crate::error::Error;
-use crate::limits::{STEP_MESSAGES, TOMBSTONES_MAX};
+use crate::limits::{PUBLISH_WAIT, STEP_MESSAGES, TOMBSTONES_MAX};
 use crate::names;
 use crate::schedule::Schedule;
 use crate::store::{self, Store, Waiter};
@@ -98,13 +98,16 @@ impl Cleanup {
     }
 
     pub(crate) fn on_written(&mut self, id: QueueId, size: usize, env: &mut dyn Env) {
-        self.proceed(id, env, |task| task.writing_bytes -= size);
+        if self.tasks.get(&id).is_some_and(|task| task.writing_bytes > 0) {
+            self.proceed(id, env, |task| task.writing_bytes -= size);
+        }
     }
 
     pub(crate) fn advance(&mut self, env: &mut dyn Env) {
         for _ in 0..STEP_MESSAGES {
             let Some(id) = self.retries.pop_due(env.now().mono) else { break };
-            self.proceed(id, env, |_| ());
+            // A backlog quota may hold the writes until the subscription is gone.
+            self.proceed(id, env, |task| task.writing_bytes = 0);
         }
     }
 
@@ -116,7 +119,7 @@ impl Cleanup {
         let Some(task) = self.tasks.get_mut(&id) else { return };
         change(task);
         if !task.is_recorded || task.writing_bytes > 0 {
-            return;
+            return self.retries.set(id, task.is_recorded.then(|| env.now().mono + PUBLISH_WAIT));
         }
         self.retries.set(id, None);
         if let Some(reader) = task.reader.take_if(|_| task.is_subscribed) {

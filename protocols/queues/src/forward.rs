@@ -43,6 +43,9 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
             let sender = parts.outbox.purpose(job).and_then(Purpose::client);
             let body_bytes = Some(body_bytes).filter(|_| message.deliver_at_ms <= Some(env.now().wall_ms));
             body_bytes.into_iter().for_each(|bytes| queue.backlog.on_write(bytes));
+            if queue.writing_bytes == 0 {
+                queue.write_progress_at = env.now().mono;
+            }
             queue.writing_bytes += size;
             let write =
                 QueueWrite { queue: id, number, size, body_bytes, message: sender.is_none().then(|| message.clone()) };

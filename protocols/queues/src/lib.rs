@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  a publish is confirmed only when it is durable in every queue, and a definition only when its row is.
 //! - I2  a dead letter or delayed message is acknowledged at its source only when it is durable in every target.
-//! - I3  a request for a queue sees every message that was routed to the queue before it.
+//! - I3  a request for a queue sees every message that was routed to the queue before it, unless storing it stalls.
 //! - I4  a row names each topic and subscription from before its creation until after its deletion.
 //!
 //! **Out of scope**  Frames, transactions and connection state (`amqp`, `amqp1`).

@@ -1,5 +1,7 @@
 //! The limits of a virtual host. `docs/reference/amqp-queues.md` lists them.
 
+use std::time::Duration;
+
 /// Levels of arrays and tables in one value. The codecs refuse deeper ones.
 pub const VALUE_DEPTH_MAX: usize = 32;
 pub(crate) const NAME_BYTES_MAX: usize = 255;
@@ -40,6 +42,11 @@ pub(crate) const PENDING_BYTES_PER_SOURCE_MAX: usize = 8 << 20;
 /// Copies of those messages that are being written to topics.
 pub(crate) const WRITING_BYTES_MAX: usize = 128 << 20;
 pub(crate) const WRITING_BYTES_PER_QUEUE_MAX: usize = 16 << 20;
+
+/// How long a request or a deletion waits for publishes that a quota may be holding back.
+pub(crate) const PUBLISH_WAIT: Duration = Duration::from_secs(5);
+/// A message with more bytes of properties has only text headers, because parsed JSON is many times larger.
+pub(crate) const TYPED_PROPERTY_BYTES_MAX: usize = 1 << 20;
 
 /// The work of one turn, in units of about a microsecond.
 pub(crate) const TURN_WORK: usize = 4_000;

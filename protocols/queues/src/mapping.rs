@@ -2,6 +2,7 @@
 //!
 //! `meridian.amqp.types` has the shape of each header that is not text, or whose property would be read back as something else.
 
+use crate::limits::TYPED_PROPERTY_BYTES_MAX;
 use crate::message::Message;
 use crate::value::Value;
 use crate::{cloud_events, typed_text};
@@ -95,8 +96,9 @@ fn encode_headers(message: &Message, properties: &mut Properties) {
 }
 
 pub(crate) fn decode(stored: service::Message) -> Message {
-    let mut shapes: Map<_, _> =
-        stored.property(TYPES).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+    let bytes: usize = stored.properties.iter().map(|(_, text)| text.len()).sum();
+    let types = stored.property(TYPES).filter(|_| bytes <= TYPED_PROPERTY_BYTES_MAX);
+    let mut shapes: Map<_, _> = types.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
     let id = |name, kind, default| {
         let text = stored.property(name).filter(|_| !shapes.contains_key(name))?;
         Some(typed_text::parse_scalar(text, stored.property(kind).unwrap_or(default)).unwrap_or_else(|| text.into()))

@@ -57,8 +57,11 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
         barrier.needs_count = true;
         barrier.next_round.extend(queue.deferred.drain(..));
     }
-    barrier.start_round_if_due();
-    if let Stage::Publishing { left: 0, through } = barrier.stage
+    barrier.start_round_if_due(env.now().mono, |caller| parts.channels.is_publishing(caller.channel.client));
+    let is_overdue = queue.publish_deadline().is_some_and(|at| at <= env.now().mono);
+    let barrier = &mut queue.barrier;
+    if let Stage::Publishing { left, through } = barrier.stage
+        && (left == 0 || is_overdue)
         && parts.store.is_durable(queue.version)
     {
         if queue.window.ready_count() > 0 && barrier.can_reuse_sync(env.now().mono) {
@@ -82,6 +85,10 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
     }
     let is_sorting = queue.definition.settings.max_priority.is_some() && queue.rotation.consumers.is_empty();
     barrier.sync_deadline = env.now().mono + if is_sorting { SORTING_TIME } else { SYNC_TIME };
+    // Only the count of a paused queue includes the messages that are not due.
+    if barrier.round.iter().any(|operation| matches!(operation, Operation::Delete { if_empty: true, .. })) {
+        barrier.sync_deadline = env.now().mono;
+    }
     barrier.was_paused = false;
     queue.regulate(&mut parts.cache, env);
     queue.backlog.on_sync();
@@ -101,6 +108,7 @@ pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64) {
     } else {
         return;
     }
+    queue.window.drop_removed(&mut parts.cache);
     queue.backlog.on_synced(unread, queue.barrier.was_paused || !queue.is_reading);
     parts.schedule.wake(queue.id);
 }
@@ -189,7 +197,7 @@ fn delete(
     if if_unused && !queue.rotation.consumers.is_empty() {
         return invalid(format!("queue '{name}' is in use; cancel its consumers first"));
     }
-    if if_empty && messages > 0 {
+    if if_empty && (messages > 0 || queue.barrier.unfinished_publishes > 0) {
         return invalid(format!("queue '{name}' is not empty; purge it first"));
     }
     lifecycle::delete(parts, id, "by a client", env);

@@ -208,6 +208,7 @@ pub(crate) fn on_done(parts: &mut Parts, ticket: Ticket, result: Result<()>, env
     let Some(write) = write else { return finish_write(parts, job, result, env) };
     if let Some(queue) = parts.queues.get_mut(write.queue) {
         queue.writing_bytes -= write.size;
+        queue.write_progress_at = env.now().mono;
         queue.barrier.on_published(write.number);
         write.body_bytes.into_iter().for_each(|bytes| queue.backlog.on_written(bytes, result.is_ok()));
         parts.schedule.wake(write.queue);

@@ -2,18 +2,18 @@
 
 use crate::api::{ConsumerHandle, Outcome, QueueId};
 use crate::backlog::Backlog;
-use crate::barrier::{Barrier, Operation};
+use crate::barrier::{Barrier, Operation, Stage};
 use crate::cache::Cache;
 use crate::dead_letter::Reason;
 use crate::definition::{Overflow, QueueDefinition};
 use crate::error::Error;
-use crate::limits::{DEAD_LETTERS_MAX, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX};
+use crate::limits::{DEAD_LETTERS_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX};
 use crate::outbox::Outgoing;
 use crate::rotation::Rotation;
 use crate::store::{self, Store, Waiter};
 use crate::window::{Cursor, Entry, Window};
 use crate::{filter, mapping, names};
-use base::{FixedMap, Mono};
+use base::{FixedMap, Mono, earliest};
 use selector::Rule;
 use service::{ClientId, ConsumerId, Env, Received, Ticket, Version};
 use std::collections::{BTreeMap, VecDeque};
@@ -64,6 +64,8 @@ pub(crate) struct Queue {
 
     pub outgoing: VecDeque<Outgoing>,
     pub writing_bytes: usize,
+    /// When it began to write, or a write last completed.
+    pub write_progress_at: Mono,
     pub backlog: Backlog,
     pub window: Window,
     /// Its share of `Cache::window_entries`.
@@ -134,6 +136,13 @@ impl Queue {
         settings.overflow == Overflow::DropHead
             && settings
                 .is_exceeded_by(self.window.ready_count() as u64 + stored.messages, self.window.bytes + stored.bytes)
+    }
+
+    /// When its requests stop waiting for earlier publishes. At a backlog quota, those wait for a consumer or a purge in turn.
+    pub(crate) fn publish_deadline(&self) -> Option<Mono> {
+        let stalls_at = (self.writing_bytes > 0).then(|| self.write_progress_at + PUBLISH_WAIT);
+        earliest(stalls_at, self.barrier.publish_deadline)
+            .filter(|_| matches!(self.barrier.stage, Stage::Publishing { .. }))
     }
 
     /// Writes its row. Its requests wait until that is durable.

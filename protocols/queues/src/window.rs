@@ -77,6 +77,8 @@ pub(crate) struct Window {
     /// The ready messages that have been requeued, in the order of their return.
     requeued: BTreeMap<u64, Key>,
     reloading: BTreeMap<MessageId, Key>,
+    /// Messages that an operator or the topic's TTL has removed, with the sequence when a sync reported that.
+    removed: BTreeMap<MessageId, u64>,
     /// Grows with every insertion.
     pub sequence: u64,
     /// Of the bodies of ready messages.
@@ -179,7 +181,9 @@ impl Window {
         cache: &mut Cache,
         env: &mut dyn Env,
     ) {
-        let Some(key) = self.reloading.remove(&id) else { return };
+        let Some(key) = self.reloading.remove(&id) else {
+            return self.removed.extend(received.is_none().then_some((id, self.sequence)));
+        };
         let Some(entry) = self.ready.get_mut(&key).or_else(|| self.dead.get_mut(&key)) else { return };
         if let Some(received) = received {
             entry.slot = cache.insert(mapping::decode(received.message), entry.size);
@@ -187,6 +191,19 @@ impl Window {
             env.ack(entry.reader, id);
             self.take(key);
             self.dead.remove(&key);
+        }
+    }
+
+    pub(crate) fn drop_removed(&mut self, cache: &mut Cache) {
+        let removed = std::mem::take(&mut self.removed);
+        if removed.is_empty() {
+            return;
+        }
+        let is_removed = |key: &Key, entry: &mut Entry| removed.get(&entry.id).is_some_and(|at| key.sequence() <= *at);
+        for (_, entry) in self.ready.extract_if(.., is_removed) {
+            self.bytes -= entry.body_bytes;
+            self.requeued.remove(&entry.requeued_as);
+            cache.remove(entry.slot);
         }
     }
 

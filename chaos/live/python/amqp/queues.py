@@ -2,6 +2,7 @@
 
 import itertools
 import sys
+from datetime import timedelta
 
 import pika
 from pika.exceptions import ChannelClosedByBroker, NackError
@@ -139,6 +140,44 @@ def retries_delays_and_limits_survive_a_crash(node):
     until("the topic of the exclusive queue is deleted", lambda: not has_topic(node, temporary))
 
 
+def requests_overtake_publishes_that_a_backlog_quota_holds(node):
+    channel, publisher = amqp_channel(node), amqp_channel(node, confirms=False)
+    names = ("drained", "dropped")
+    for name in names:
+        declare(channel, name)
+        fill(channel, name, [0], width=5000)
+        node.http("POST", f"{TOPICS}/{name}/backlogQuota", {"limitSize": 1000, "policy": "producer_request_hold"})
+    sent = []
+
+    def is_held():
+        sent.append(len(sent) + 1)
+        for name in names:
+            fill(publisher, name, sent[-1:])
+        return all(node.http("GET", f"{QUEUES}/{name}")["messagesReady"] < len(sent) - 5 for name in names)
+
+    until("the quota holds publishes", is_held)
+    assert consume(channel, "drained", len(sent) + 1) == [0, *sent]
+    channel.queue_delete("dropped")
+    assert declare(channel, "dropped") <= len(sent)
+
+
+def skipped_messages_leave_a_queue_and_delayed_ones_keep_it(node):
+    channel, client = amqp_channel(node), node.client()
+    declare(channel, "skipped")
+    fill(channel, "skipped", range(10))
+    assert count(channel, "skipped") == 10
+    node.http("POST", f"{TOPICS}/skipped/subscription/amqp/skip/7")
+    assert count(channel, "skipped") == 3
+    assert consume(channel, "skipped", 3) == [7, 8, 9]
+    client.create_producer("skipped").send(b"0", deliver_after=timedelta(hours=1))
+    client.close()
+    try:
+        channel.queue_delete("skipped", if_empty=True)
+        raise AssertionError("a queue with a delayed message counted as empty")
+    except ChannelClosedByBroker as error:
+        assert "is not empty" in error.reply_text, error
+
+
 def a_queue_deletes_only_a_topic_of_its_own(node):
     channel, client = amqp_channel(node), node.client()
     client.subscribe("fed", "audit").close()
@@ -178,6 +217,8 @@ CHECKS = [
     priorities_order_more_messages_than_fit_in_memory,
     the_limit_of_unacknowledged_messages_bounds_the_window_only,
     retries_delays_and_limits_survive_a_crash,
+    requests_overtake_publishes_that_a_backlog_quota_holds,
+    skipped_messages_leave_a_queue_and_delayed_ones_keep_it,
     a_queue_deletes_only_a_topic_of_its_own,
     an_unload_keeps_a_queue_and_deleting_its_topic_ends_it,
 ]

@@ -135,6 +135,11 @@ impl Consumer {
         let (request_id, consumer_id) = (self.handle.ids.next(), self.handle.id);
         self.has_counted_last = self.backlog.is_wanted && !(has_acks && self.has_counted_last);
         let request = if self.has_counted_last {
+            // An operator or a TTL may have removed held entries. The service learns of them as of failed reloads.
+            if self.held.len() > 0 {
+                let request_id = self.handle.ids.next();
+                cx.request(self.handle.session, ClientRequest::GetLastMessageId { request_id, consumer_id });
+            }
             ClientRequest::GetConsumerStats { request_id, consumer_id }
         } else {
             let acked = AckedIds::Individual(self.held.next_acks());
@@ -149,7 +154,14 @@ impl Consumer {
         let outcome = match event {
             ClientEvent::Entry(entry) if id == self.handle.id => return self.handle_entry(*entry, cx),
             ClientEvent::LastMessage { acknowledged, .. } => {
-                return self.reloads.acknowledged = Some(cursors::decode_id(acknowledged).1);
+                let last = *self.reloads.acknowledged.insert(cursors::decode_id(acknowledged).1);
+                let removed = if spec.mode == Mode::Queue { self.held.forget_through(last) } else { Vec::new() };
+                let ids = removed.into_iter().map(|(position, index)| MessageId {
+                    partition: self.partition,
+                    position,
+                    index,
+                });
+                return cx.events.extend(ids.map(|id| Event::Reloaded(self.owner, id, None)));
             }
             ClientEvent::Acked { outcome, .. } if self.request == Some(id) => outcome.map(|()| self.held.confirm()),
             ClientEvent::ConsumerStats { outcome, .. } if self.request == Some(id) => outcome

@@ -81,6 +81,17 @@ impl Held {
         }
     }
 
+    /// Drops the entries up to the mark-delete position that the service has not acknowledged, and returns their messages.
+    pub(super) fn forget_through(&mut self, last: Position) -> Vec<(Position, u32)> {
+        let mut messages = Vec::new();
+        for (position, entry) in self.entries.extract_if(..=last, |_, entry| entry.count > 0) {
+            self.chunks.remove(&position);
+            let indexes = (0..).filter(|index| has_bit(&entry.left, *index)).take(entry.count as usize);
+            messages.extend(indexes.map(|index| (position, index)));
+        }
+        messages
+    }
+
     pub(super) fn ack(&mut self, position: Position, index: u32) {
         let entry = self.entries.get_mut(&position);
         let Some(entry) = entry.filter(|entry| entry.count > 0 && has_bit(&entry.left, index)) else { return };

@@ -133,6 +133,20 @@ fn a_purge_spares_what_is_published_while_it_reads_the_backlog() {
 }
 
 #[test]
+fn deletion_if_empty_loses_no_concurrent_publish() {
+    for seed in 0..50 {
+        let mut f = Fixture::new(seed);
+        f.declare(durable("q", &[]));
+        let request = Request::DeleteQueue { name: "q".into(), if_unused: false, if_empty: true };
+        f.with(|vhost, channel, env| vhost.request(channel, 0, request, env));
+        (0..seed % 5).for_each(|_| _ = f.host.step());
+        let is_routed = f.publish("", numbered("q", 0)).unwrap();
+        take_notices(|_| true);
+        assert_eq!(f.count("q"), if is_routed { Ok(1) } else { Err(NotFound) }, "seed {seed}");
+    }
+}
+
+#[test]
 fn deleting_the_topic_deletes_the_queue_and_cancels_its_consumers() {
     let mut f = Fixture::with_queue(&[]);
     let handle = f.consume(from("q"));

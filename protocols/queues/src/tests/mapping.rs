@@ -69,6 +69,13 @@ fn properties_that_do_not_fit_their_type_stay_text() {
 }
 
 #[test]
+fn huge_properties_are_not_parsed() {
+    let padded = format!("[]{}", " ".repeat(1 << 20));
+    let message = foreign(&[("a", &padded), ("meridian.amqp.types", r#"{"a":[]}"#)]);
+    assert!(matches!(message.headers[..], [(_, Value::Text(_))]));
+}
+
+#[test]
 fn cloud_events_follow_the_binding_of_each_version() {
     for (ms, text) in [
         (0, "1970-01-01T00:00:00.000Z"),
