@@ -143,7 +143,8 @@ impl Connection {
         }
         let next = Frame::parse(&self.input, cx.peer.hello.frame_max);
         let is_stalled = self.is_paused && matches!(next, Ok(Some(frame)) if self.awaits_socket(frame, cx));
-        self.stall_deadline = is_stalled.then(|| self.stall_deadline.unwrap_or(cx.env.now().mono + STALL_TIMEOUT));
+        self.stall_deadline =
+            is_stalled.then(|| self.stall_deadline.unwrap_or_else(|| cx.env.now().mono + STALL_TIMEOUT));
     }
 
     /// Sends `connection.close`, and releases everything that the client holds.
