@@ -56,6 +56,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("mqtt/bad_input.py", 4),
     // MQTT sessions move between nodes, and kills lose no message and repeat none with QoS 2.
     timed("mqtt/failover.py", 22),
+    // An outage of one region loses no MQTT message, and a switchover repeats none.
+    waiting("mqtt/two_regions.py", 10),
     // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
     waiting("kafka/one_node.py", 20),
     // Kafka offsets by record time, deleted records, and throttle times.

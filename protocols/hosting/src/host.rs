@@ -29,6 +29,8 @@ enum Phase {
     Running,
     /// The service gets no more input, but learns which of its changes are durable.
     Draining(String, Mono),
+    /// The state topic has failed. If a switchover is the cause, a stop with that reason follows.
+    Failed(String, Mono),
     Stopping(String, Mono),
     Stopped,
 }
@@ -116,7 +118,7 @@ impl Host {
             cx.effects.push(Effect::ChargeDeliveries { messages, bytes });
         }
         if let Some(error) = topics.state_error.clone() {
-            self.stop(error.text);
+            self.fail(error.text);
         }
         if let Phase::Stopping(reason, deadline) = &self.phase
             && (*deadline <= now.mono || self.env.topics.close_idle(&mut self.env.cx))
@@ -140,7 +142,7 @@ impl Host {
             _ if !self.from_broker.is_empty() || !self.env.cx.events.is_empty() => now,
             Phase::Running if self.may_serve_clients() || !self.admin_requests.is_empty() => now,
             Phase::Running => self.service.next_deadline(),
-            Phase::Draining(_, deadline) | Phase::Stopping(_, deadline) => Some(deadline),
+            Phase::Draining(_, deadline) | Phase::Failed(_, deadline) | Phase::Stopping(_, deadline) => Some(deadline),
             Phase::Loading => None,
         };
         earliest(own, self.env.topics.next_deadline())
@@ -150,10 +152,24 @@ impl Host {
         self.service.metrics()
     }
 
+    fn fail(&mut self, reason: String) {
+        let Context { now, config, .. } = &self.env.cx;
+        match &self.phase {
+            Phase::Running if config.replication.primary.is_some() => {
+                self.phase = Phase::Failed(reason, now.mono + DRAIN_TIMEOUT)
+            }
+            Phase::Failed(_, deadline) if now.mono < *deadline => (),
+            Phase::Failed(first, _) => self.stop(first.clone()),
+            _ => self.stop(reason),
+        }
+    }
+
     fn stop(&mut self, reason: String) {
         let reason = if let Phase::Draining(first, _) = &self.phase { first.clone() } else { reason };
         match self.phase {
-            Phase::Running | Phase::Draining(..) => self.service.handle(Event::Stopping(reason.clone()), &mut self.env),
+            Phase::Running | Phase::Draining(..) | Phase::Failed(..) => {
+                self.service.handle(Event::Stopping(reason.clone()), &mut self.env)
+            }
             Phase::Loading => (),
             Phase::Stopping(..) | Phase::Stopped => return,
         }
@@ -204,7 +220,7 @@ impl Host {
             Err(reason) => {
                 // A snapshot of a table that is incomplete must not replace the state.
                 self.env.topics.state_error.get_or_insert_with(|| crate::context::unavailable(&reason));
-                self.stop(reason);
+                self.fail(reason);
             }
         }
     }
