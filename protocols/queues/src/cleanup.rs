@@ -14,10 +14,12 @@ use base::timers::Timers;
 use base::{FixedMap, Mono};
 use serde::{Deserialize, Serialize};
 use service::{ConsumerId, ConsumerSpec, Env, ErrorKind, Event, Mode, Start, Ticket};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 const RETRY: Duration = Duration::from_secs(2);
+/// Deletions in progress, which count against the tenant's limit of concurrent admin requests. One that a new queue awaits is exempt.
+const DELETIONS_MAX: usize = 32;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Remains {
@@ -55,6 +57,8 @@ pub(crate) struct Cleanup {
     by_location: BTreeMap<Location, QueueId>,
     by_reader: FixedMap<ConsumerId, QueueId>,
     by_ticket: FixedMap<Ticket, QueueId>,
+    /// The tasks that [`DELETIONS_MAX`] holds back.
+    waiting: BTreeSet<QueueId>,
     retries: Timers<QueueId>,
     pub tombstones: usize,
 }
@@ -88,7 +92,11 @@ impl Cleanup {
 
     /// Whether a new queue may subscribe. If not, it is woken when that changes.
     pub(crate) fn is_clear(&mut self, location: &Location, successor: QueueId) -> Result<bool, Error> {
-        let Some(task) = self.by_location.get(location).and_then(|id| self.tasks.get_mut(id)) else { return Ok(true) };
+        let found = self.by_location.get(location).and_then(|id| Some((*id, self.tasks.get_mut(id)?)));
+        let Some((id, task)) = found else { return Ok(true) };
+        if self.waiting.remove(&id) {
+            self.retries.set(id, Some(Mono(0)));
+        }
         task.successor = Some(successor);
         task.error.clone().map_or(Ok(false), Err)
     }
@@ -104,6 +112,11 @@ impl Cleanup {
     }
 
     pub(crate) fn advance(&mut self, env: &mut dyn Env) {
+        while self.by_ticket.len() < DELETIONS_MAX
+            && let Some(id) = self.waiting.pop_first()
+        {
+            self.proceed(id, env, |_| ());
+        }
         for _ in 0..STEP_MESSAGES {
             let Some(id) = self.retries.pop_due(env.now().mono) else { break };
             // A backlog quota may hold the writes until the subscription is gone.
@@ -122,7 +135,14 @@ impl Cleanup {
             return self.retries.set(id, task.is_recorded.then(|| env.now().mono + PUBLISH_WAIT));
         }
         self.retries.set(id, None);
-        if let Some(reader) = task.reader.take_if(|_| task.is_subscribed) {
+        self.waiting.remove(&id);
+        if self.by_ticket.len() >= DELETIONS_MAX
+            && task.successor.is_none()
+            && task.reader.is_some()
+            && task.is_subscribed
+        {
+            self.waiting.insert(id);
+        } else if let Some(reader) = task.reader.take_if(|_| task.is_subscribed) {
             self.by_reader.remove(&reader);
             self.by_ticket.insert(env.unsubscribe(reader, task.remains.owns_topic), id);
         } else if task.reader.is_none() {

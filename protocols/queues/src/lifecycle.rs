@@ -246,7 +246,7 @@ pub(crate) fn rest(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
     }
     let head_expiry = queue.window.head().map(|head| queue.expiry_of(head)).filter(|ms| *ms != u64::MAX);
     let head_expires_at = head_expiry.map(|ms| now.mono + Duration::from_millis(ms.saturating_sub(now.wall_ms).max(1)));
-    let barrier_at = queue.barrier.pause_at().or(queue.publish_deadline()).filter(|at| now.mono < *at);
+    let barrier_at = queue.barrier.pause_at().or_else(|| queue.publish_deadline()).filter(|at| now.mono < *at);
     if let Some(at) = [expires_at, barrier_at, queue.count_at, head_expires_at].into_iter().flatten().min() {
         parts.schedule.wake_at(id, at);
     }

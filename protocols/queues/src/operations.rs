@@ -198,7 +198,7 @@ fn delete(
         return invalid(format!("queue '{name}' is in use; cancel its consumers first"));
     }
     if if_empty && (messages > 0 || queue.barrier.unfinished_publishes > 0) {
-        return invalid(format!("queue '{name}' is not empty; purge it first"));
+        return invalid(format!("queue '{name}' is not empty; consume its messages, or delete it without if-empty"));
     }
     lifecycle::delete(parts, id, "by a client", env);
     parts.store.commit_for(Waiter::Reply(caller, Reply::Removed { messages }), env);

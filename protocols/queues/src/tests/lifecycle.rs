@@ -94,6 +94,23 @@ fn temporary_queues_leave_nothing_behind() {
 }
 
 #[test]
+fn topics_are_deleted_a_few_at_a_time_and_a_redeclaration_goes_first() {
+    let mut f = Fixture::new(1);
+    for number in 0..600 {
+        let request = Request::DeclareQueue(QueueSpec { is_exclusive: true, ..durable(&number.to_string(), &[]) });
+        f.with(|vhost, channel, env| vhost.request(channel, 0, request, env));
+    }
+    assert_eq!((f.topics().len(), take_notices(|_| true).len()), (600, 600));
+    f.reconnect();
+    assert!((0..100).any(|_| f.host.step() && f.host.env.topics.by_name.len() < 600));
+    assert!(f.host.env.topics.by_name.len() >= 600 - 32);
+    f.with(|vhost, channel, env| vhost.request(channel, 0, Request::DeclareQueue(durable("599", &[])), env));
+    assert!((0..100).any(|_| f.host.step() && !f.host.env.topics.by_name.contains_key("599")));
+    assert!(f.host.env.topics.by_name.len() > 300);
+    assert_eq!(f.topics(), ["599"]);
+}
+
+#[test]
 fn an_unused_queue_expires() {
     let mut f = Fixture::with_queue(&[("x-expires", Value::I32(1_000))]);
     f.consume(from("q"));
