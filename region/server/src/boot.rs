@@ -155,7 +155,7 @@ impl Server {
             spans,
             store: renderer.store.clone(),
             hosts: Arc::clone(&hosts),
-            peers: startup.as_ref().map(|startup| Arc::clone(&startup.endpoint)),
+            peers: startup.as_ref().map(|startup| (Arc::clone(&startup.endpoint), startup.active.clone())),
         };
         let shard = Shard::new(machines, executors, first, metrics.clone());
         let (thread, connections) = spawn_node(shard, inputs, node.clone(), config.message_bytes_max)?;
