@@ -296,6 +296,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("services/queue_churn.py", 35),
     // A restore brings back sessions, retained messages, bindings and queue contents.
     waiting("services/restored.py", 8),
+    // The state that the first version with MQTT and AMQP stored is still read.
+    waiting("services/stored_state.py", 3),
     // The console asks other nodes only with the permissions of its visitor.
     waiting("console_doors.py", 4),
     // Metrics are Prometheus text with the names of dashboards.
