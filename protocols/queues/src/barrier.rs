@@ -1,4 +1,4 @@
-//! The requests that wait for a queue to catch up (I3).
+//! The requests that wait for a queue to catch up.
 //!
 //! They pass in rounds: the earlier publishes become durable, the queue syncs with its topic, and the requests are answered.
 

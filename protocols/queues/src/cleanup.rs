@@ -1,4 +1,4 @@
-//! Removes the subscriptions and topics of deleted queues, also after a restart (I4).
+//! Removes the subscriptions and topics of deleted queues, also after a restart.
 //!
 //! A topic survives if it is not the queue's own or has other clients. A tombstone then makes the next queue of that name start
 //! at the topic's end.

@@ -2,30 +2,12 @@
 
 use crate::definition::QueueDefinition;
 use crate::message::Message;
+use crate::reason::Reason;
 use crate::routing::{self, BCC, CC};
 use crate::value::{Table, Value, field, set_field};
 use std::collections::BTreeSet;
 
 const DEATHS: &str = "x-death";
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reason {
-    Rejected,
-    Expired,
-    MaxLength,
-    DeliveryLimit,
-}
-
-impl Reason {
-    fn name(self) -> &'static str {
-        match self {
-            Self::Rejected => "rejected",
-            Self::Expired => "expired",
-            Self::MaxLength => "maxlen",
-            Self::DeliveryLimit => "delivery_limit",
-        }
-    }
-}
 
 /// Latest first.
 fn deaths(message: &Message) -> impl Iterator<Item = &Table> {

@@ -1,11 +1,11 @@
 //! Moves the next message out of a queue's window: to a consumer, or away because it is filtered, expired or in excess.
 
 use crate::api::{ChannelId, ConsumerHandle, Delivery, Notice, QueueId};
-use crate::dead_letter::Reason;
 use crate::definition::QueueKind;
 use crate::filter;
 use crate::message::Message;
 use crate::parts::Parts;
+use crate::reason::Reason;
 use crate::value::{Value, set_field};
 use crate::window::Key;
 use service::Env;

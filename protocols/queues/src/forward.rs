@@ -3,7 +3,7 @@
 use crate::api::QueueId;
 use crate::barrier::Stage;
 use crate::channels::Channels;
-use crate::dead_letter::{self, Reason};
+use crate::dead_letter;
 use crate::definition::{Location, Overflow, QueueDefinition, QueueSettings};
 use crate::error::{Error, Result};
 use crate::limits::{
@@ -14,6 +14,7 @@ use crate::outbox::{JobId, Outgoing, Purpose, QueueWrite};
 use crate::parts::Parts;
 use crate::publish::{self, DELAYED_BY, Targets};
 use crate::queue::Queue;
+use crate::reason::Reason;
 use crate::value::{Value, set_field};
 use crate::{mapping, names, routing};
 use service::Env;

@@ -3,11 +3,11 @@
 //! A queue is a subscription of a topic, of which it keeps a window in memory. [`VirtualHost`] is the entry point. `parts` lists
 //! the components that hold its state; the modules that take `Parts` are the procedures that span several of them.
 //!
-//! **Invariants**
-//! - I1  a publish is confirmed only when it is durable in every queue, and a definition only when its row is.
-//! - I2  a dead letter or delayed message is acknowledged at its source only when it is durable in every target.
-//! - I3  a request for a queue sees every message that was routed to the queue before it, unless storing it stalls.
-//! - I4  a row names each topic and subscription from before its creation until after its deletion.
+//! **Guarantees**, each with the module that enforces it
+//! - `outbox`, `store`: a publish is confirmed only when it is durable in every queue, and a definition only when its row is.
+//! - `forward`: a dead letter or delayed message is acknowledged at its source only when it is durable in every target.
+//! - `barrier`: a request for a queue sees every message that was routed to the queue before it, unless storing it stalls.
+//! - `cleanup`: a row names each topic and subscription from before its creation until after its deletion.
 //!
 //! **Out of scope**  Frames, transactions and connection state (`amqp`, `amqp1`).
 
@@ -40,6 +40,7 @@ mod outbox;
 mod parts;
 mod publish;
 mod queue;
+mod reason;
 mod requests;
 mod rotation;
 mod routing;

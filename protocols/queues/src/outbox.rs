@@ -17,7 +17,7 @@ pub(crate) enum Purpose {
     Publish(ClientId, Option<Caller>),
     /// A client's message that a full queue has refused and dead-lettered.
     Overflow(ClientId),
-    /// A dead letter or delayed message, which is then acknowledged in this queue (I2).
+    /// A dead letter or delayed message, which is then acknowledged in this queue.
     Forward(QueueId, Box<Entry>),
     Reply(Caller, Box<Reply>),
 }

@@ -1,10 +1,10 @@
 //! The index of the messages that a queue has read and not delivered, in delivery order.
 
 use crate::cache::{Cache, Slot};
-use crate::dead_letter::Reason;
 use crate::limits::CACHE_BYTES_MAX;
 use crate::mapping;
 use crate::message::Message;
+use crate::reason::Reason;
 use service::{ConsumerId, Env, MessageId, Received};
 use std::collections::BTreeMap;
 use std::sync::Arc;
