@@ -8,8 +8,8 @@ use proptest::prelude::{any, prop_assert, proptest};
 use serde_json::{Value, json};
 use service::{Kind, Permissions};
 use tenancy::{
-    Authorization, BrokerDefaults, Directory, FilterGrants, Object, Operation, Policies, PolicyRecord,
-    RESTORING_SERVICES, ServiceTopic, SubscriptionAuthMode, authorize, keys, service_permissions,
+    Authorization, BrokerDefaults, Directory, FilterGrants, Object, Operation, Policies, PolicyRecord, ServiceTopic,
+    SubscriptionAuthMode, authorize, keys, service_permissions,
 };
 
 fn namespace() -> NamespaceName {
@@ -147,10 +147,9 @@ fn a_state_topic_never_expires_and_is_replicated_only_with_a_primary_region() {
 }
 
 #[test]
-fn a_service_is_not_listed_during_a_restore() {
-    for (properties, count) in [(json!({}), 1), (json!({ RESTORING_SERVICES: "true" }), 0)] {
-        let mut directory = directory_with(&json!({ "properties": properties }));
-        put(&mut directory, &keys::topic_key(&topic(Kind::Amqp.state_topic())), &json!({}));
-        assert_eq!(Kind::ALL.map(|kind| directory.namespaces_with_service(kind).count()), [0, count]);
-    }
+fn a_topic_is_temporary_only_in_a_namespace_that_uses_amqp() {
+    let (mut directory, queue) = (directory_with(&json!({})), topic("amq.gen-tmp-1"));
+    assert!(!directory.effective(&queue).unwrap().inactive_topics.delete_while_inactive);
+    put(&mut directory, &keys::topic_key(&topic(Kind::Amqp.state_topic())), &json!({}));
+    assert!(directory.effective(&queue).unwrap().inactive_topics.delete_while_inactive);
 }

@@ -55,7 +55,7 @@ pub enum Event {
     Subscribed(ConsumerId),
     /// Each message comes once, even if the topic moves. It may precede the `Done` of its publish.
     Message(ConsumerId, Received),
-    /// See [`Topics::reload`]. `None` if the message has been removed meanwhile.
+    /// See [`Topics::reload`]. `None` if the message has been removed meanwhile, which a sync reports too.
     Reloaded(ConsumerId, MessageId, Option<Received>),
     /// See [`Topics::sync`].
     Synced {
@@ -139,7 +139,8 @@ pub enum Start {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsumerSpec {
     pub topic: String,
-    /// Durable, and replicated with the namespace unless its name is temporary ([`crate::queue_names`]).
+    /// Durable, and replicated with the namespace unless its name is temporary ([`crate::queue_names`]). In [`Mode::Log`], that
+    /// also needs a primary region.
     pub subscription: String,
     pub mode: Mode,
     pub start: Start,

@@ -8,6 +8,7 @@ use crate::effective::EffectivePolicies;
 use crate::geo_durability::GeoDurability;
 use crate::values::{InactiveTopicDeleteMode, InactiveTopics, Retention};
 use base::TopicName;
+use service::Kind;
 use service::queue_names::TEMPORARY_QUEUE_PREFIX;
 
 /// How long such a topic is unused before its deletion begins.
@@ -30,7 +31,7 @@ pub(super) fn with_rules(
     topic: &TopicName,
     mut policies: EffectivePolicies,
 ) -> EffectivePolicies {
-    let seconds = if is_temporary_topic(topic) {
+    let seconds = if is_temporary_topic(topic) && directory.has_state_topic(Kind::Amqp, topic.namespace()) {
         let primary = directory.primary(topic.namespace()).and_then(|record| record.home.as_ref());
         let is_standby = primary.is_some_and(|primary| *primary != directory.cluster);
         policies.replication_clusters.retain(|region| *region == directory.cluster);

@@ -45,10 +45,8 @@ impl ServiceTopic {
 }
 
 impl Directory {
-    /// The namespaces that have a state topic and are not being restored, sorted.
-    pub fn namespaces_with_service(&self, kind: Kind) -> impl Iterator<Item = &NamespaceName> {
-        let found = self.topics.iter().filter(move |(_, topics)| topics.persistent.contains_key(kind.state_topic()));
-        found.map(|(name, _)| name).filter(|name| !self.is_restoring_services(name))
+    pub(super) fn has_state_topic(&self, kind: Kind, namespace: &NamespaceName) -> bool {
+        self.topics.get(namespace).is_some_and(|topics| topics.persistent.contains_key(kind.state_topic()))
     }
 
     pub fn is_restoring_services(&self, namespace: &NamespaceName) -> bool {
