@@ -153,3 +153,11 @@ fn a_topic_is_temporary_only_in_a_namespace_that_uses_amqp() {
     put(&mut directory, &keys::topic_key(&topic(Kind::Amqp.state_topic())), &json!({}));
     assert!(directory.effective(&queue).unwrap().inactive_topics.delete_while_inactive);
 }
+
+#[test]
+fn a_retired_topic_is_deleted_once_it_is_unused() {
+    let mut directory = directory_with(&json!({}));
+    put(&mut directory, &keys::topic_policies_key(&topic("old")), &json!({ "policies": { "isRetired": true } }));
+    let is_deleted = |name| directory.effective(&topic(name)).unwrap().inactive_topics.delete_while_inactive;
+    assert_eq!(["old", "other"].map(is_deleted), [true, false]);
+}
