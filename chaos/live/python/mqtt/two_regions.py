@@ -1,6 +1,7 @@
 """Without a primary region, each region routes every message. With one, a switchover repeats none."""
 
 import sys
+from pathlib import Path
 
 from region import until
 from services.fixtures import Mqtt, Regions, run_checks
@@ -53,6 +54,16 @@ def switchover_repeats_nothing(regions):
     assert_received(regions.west, [b"stored", b"last"])
 
 
+def outage_with_all_subscriptions_replicated(regions):
+    folder = Path(sys.argv[1], "all-replicated")
+    folder.mkdir()
+    others = Regions(str(folder))
+    regions.nodes += others.nodes
+    for node in others.nodes:
+        node.http("POST", f"/admin/v2/namespaces/{NAMESPACE}/replicateSubscriptionState", True)
+    outage_loses_nothing(others)
+
+
 if __name__ == "__main__":
     both = Regions(sys.argv[1])
-    run_checks([outage_loses_nothing, switchover_repeats_nothing], both.nodes, both)
+    run_checks([outage_loses_nothing, switchover_repeats_nothing, outage_with_all_subscriptions_replicated], both.nodes, both)

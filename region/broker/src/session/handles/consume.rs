@@ -303,17 +303,11 @@ impl Consumers {
         let (durability, start, mut properties) = (request.durability, request.start, request.properties);
         properties.retain(|name, _| !is_own_property(name));
         // The property overrides the policy that replicates all subscriptions.
-        let is_temporary =
-            env.sessions.is_host(conn) && service::queue_names::is_temporary_subscription(topic.local(), name.as_str());
-        properties.extend(is_temporary.then(|| (REPLICATED.to_owned(), "0".to_owned())));
-        Ok(SubscribeSpec {
-            name,
-            durability,
-            consumer,
-            start,
-            properties,
-            replicated: request.replicated && !is_temporary,
-        })
+        let is_local = env.sessions.is_host(conn)
+            && (service::queue_names::is_temporary_subscription(topic.local(), name.as_str())
+                || (!request.replicated && env.router.core.replicates_all(topic)));
+        properties.extend(is_local.then(|| (REPLICATED.to_owned(), "0".to_owned())));
+        Ok(SubscribeSpec { name, durability, consumer, start, properties, replicated: request.replicated && !is_local })
     }
 
     fn register_consumer(
