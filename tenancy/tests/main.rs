@@ -10,5 +10,4 @@ mod limiter;
 mod policies;
 mod primary;
 mod round_robin;
-mod services;
 mod shared_rate;

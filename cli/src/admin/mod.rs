@@ -18,7 +18,6 @@ mod offload;
 #[cfg(test)]
 pub(crate) mod reference;
 mod request;
-mod services;
 mod show;
 mod stats;
 mod tenants;

@@ -31,7 +31,6 @@ mod kafka;
 mod namespace;
 mod region;
 mod schema_registry;
-mod services;
 mod stats;
 mod topic;
 mod transactions;
@@ -64,8 +63,6 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     namespace::TOPIC_POLICIES,
     topic::DELAYED,
     kafka::KAFKA,
-    services::MQTT,
-    services::AMQP,
     transactions::TRANSACTIONS,
     functions::FUNCTIONS,
     functions::PACKAGES,

@@ -29,7 +29,6 @@ mod restore;
 mod revocations;
 mod schemas;
 mod scripted;
-mod services;
 mod settings;
 mod stats;
 mod sweeps;

@@ -15,6 +15,7 @@ mod catalog;
 mod compacted;
 mod create;
 mod cut;
+mod functions;
 mod groups;
 mod maintenance;
 mod manifest;
@@ -32,7 +33,6 @@ mod samples;
 mod segment;
 mod settings;
 mod store;
-mod system_topics;
 mod time;
 mod transactions;
 

@@ -31,7 +31,6 @@ pub(super) fn request(verb: Verb, target: &str) -> Request {
         authorization: None,
         original_principal: None,
         content_type: None,
-        event_headers: Vec::new(),
     }
 }
 

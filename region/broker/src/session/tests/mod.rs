@@ -25,7 +25,6 @@ mod scalable;
 mod schemas;
 mod seek;
 mod send;
-mod services;
 mod shares;
 mod storms;
 mod throttled;

@@ -26,7 +26,6 @@ fn request() -> Request {
         authorization: None,
         original_principal: None,
         content_type: None,
-        event_headers: Vec::new(),
     }
 }
 
