@@ -19,5 +19,7 @@ WORKDIR /var/lib/meridian
 VOLUME /var/lib/meridian
 # Pulsar and HTTP, each also under TLS; other nodes; other regions.
 EXPOSE 6650 6651 8080 8443 6655 6660/udp
+# MQTT and AMQP, each also under TLS. They are off without --mqtt-port, --amqp-port and their TLS twins.
+EXPOSE 1883 8883 5672 5671
 ENTRYPOINT ["/usr/bin/meridian"]
 CMD ["server", "--bind", "0.0.0.0"]

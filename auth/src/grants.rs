@@ -133,6 +133,11 @@ impl Grants {
         joined
     }
 
+    /// Role → actions, for each topic that has grants of its own.
+    pub fn by_topic(&self) -> impl Iterator<Item = (&TopicName, &BTreeMap<String, BTreeSet<Action>>)> {
+        self.topics.iter()
+    }
+
     /// Subscription → roles, for the subscriptions that have a list.
     pub fn subscription_roles(&self) -> &BTreeMap<String, BTreeSet<String>> {
         &self.subscriptions

@@ -32,10 +32,7 @@ impl InternalKey {
 
     /// Signs a token. Times are Unix milliseconds.
     pub fn issue(&self, identity: InternalIdentity, issued_ms: u64, expires_ms: Option<u64>) -> String {
-        let sub = match &identity {
-            InternalIdentity::Worker => "meridian:worker".to_owned(),
-            InternalIdentity::Function(function) => format!("function:{}/{}", function.namespace, function.name),
-        };
+        let sub = identity.role();
         // Names and numbers always serialise.
         let claims = serde_json::to_vec(&Claims { sub, identity, issued_ms, expires_ms }).unwrap_or_default();
         let message = format!("{HEADER}{}", URL_SAFE_NO_PAD.encode(claims));

@@ -57,6 +57,24 @@ pub enum InternalIdentity {
     /// A server's own worker, which counts as a super user.
     Worker,
     Function(FunctionIdentity),
+    /// The host of this namespace's MQTT or AMQP service.
+    Service(NamespaceName),
+}
+
+impl InternalIdentity {
+    pub(crate) fn role(&self) -> String {
+        match self {
+            Self::Worker => "meridian:worker".to_owned(),
+            Self::Function(function) => format!("function:{}/{}", function.namespace, function.name),
+            Self::Service(namespace) => format!("service:{namespace}"),
+        }
+    }
+
+    /// For a client inside the server, which needs no token.
+    pub fn into_principal(self) -> Principal {
+        let principal = Principal::new(&self.role(), AuthMethod::Token);
+        Principal { internal: Some(Box::new(self)), ..principal }
+    }
 }
 
 /// An authenticated identity: the role that grants refer to.

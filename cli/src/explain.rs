@@ -2,6 +2,7 @@
 
 mod causes;
 mod group;
+mod service;
 mod subscription;
 
 use crate::template;
@@ -23,6 +24,12 @@ pub(crate) enum ExplainCommand {
     Subscription(Box<subscription::SubscriptionArgs>),
     /// Why a group of Kafka consumers lags or is stuck, and the remedy
     Group(Box<group::GroupArgs>),
+    /// Why an MQTT client receives no messages
+    #[command(after_help = "For the tenant's admins.\n\nExample:\n  meridian explain session acme/orders sensor-7")]
+    Session(Box<service::ServiceArgs>),
+    /// Why an AMQP queue delivers no messages
+    #[command(after_help = "For the tenant's admins.\n\nExample:\n  meridian explain queue acme/orders invoices")]
+    Queue(Box<service::ServiceArgs>),
 }
 
 #[derive(Debug, clap::Args)]
@@ -46,6 +53,8 @@ pub(crate) fn run(command: ExplainCommand) -> Result<(), Failure> {
         ExplainCommand::Throttle(args) => args,
         ExplainCommand::Subscription(args) => return subscription::run(&args),
         ExplainCommand::Group(args) => return group::run(&args),
+        ExplainCommand::Session(args) => return service::session(&args),
+        ExplainCommand::Queue(args) => return service::queue(&args),
     };
     let nodes = block_on(query_nodes(&args)).map_err(|failure| failure.map_reason(escape_controls))?;
     args.output.print(&json!(nodes), &render(&args.tenant, &nodes).join("\n"))

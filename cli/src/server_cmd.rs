@@ -50,6 +50,12 @@ pub(crate) struct ServerArgs {
     /// Port for Kafka clients, usually 9092, 0 = any free one [default: none]
     #[arg(long, value_name = "PORT")]
     kafka_port: Option<String>,
+    /// Port for MQTT clients, usually 1883, 0 = any free one [default: none]
+    #[arg(long, value_name = "PORT")]
+    mqtt_port: Option<String>,
+    /// Port for AMQP clients, usually 5672, 0 = any free one [default: none]
+    #[arg(long, value_name = "PORT")]
+    amqp_port: Option<String>,
     /// UDP port for other regions, 0 = any free one [default: 6660]
     #[arg(long, value_name = "PORT")]
     quic_port: Option<String>,
@@ -66,6 +72,12 @@ pub(crate) struct ServerArgs {
     /// TLS port for Kafka clients, 0 = any free one; needs --tls or --tls-cert [default: none]
     #[arg(long, value_name = "PORT")]
     kafka_tls_port: Option<String>,
+    /// TLS port for MQTT clients, 0 = any free one; needs --tls or --tls-cert [default: none]
+    #[arg(long, value_name = "PORT")]
+    mqtt_tls_port: Option<String>,
+    /// TLS port for AMQP clients, 0 = any free one; needs --tls or --tls-cert [default: none]
+    #[arg(long, value_name = "PORT")]
+    amqp_tls_port: Option<String>,
     /// Certificate with its intermediates, PEM or DER; reloaded when the file changes
     #[arg(long, value_name = "FILE")]
     pub(crate) tls_cert: Option<String>,
@@ -238,11 +250,15 @@ impl ServerArgs {
             ("--pulsar-port", "server", "pulsar_port", self.pulsar_port.clone()),
             ("--http-port", "server", "http_port", self.http_port.clone()),
             ("--kafka-port", "server", "kafka_port", self.kafka_port.clone()),
+            ("--mqtt-port", "server", "mqtt_port", self.mqtt_port.clone()),
+            ("--amqp-port", "server", "amqp_port", self.amqp_port.clone()),
             ("--quic-port", "server", "quic_port", self.quic_port.clone()),
             ("--insecure", "server", "insecure", switch(self.insecure)),
             ("--pulsar-tls-port", "tls", "pulsar_port", self.pulsar_tls_port.clone()),
             ("--https-port", "tls", "https_port", self.https_port.clone()),
             ("--kafka-tls-port", "tls", "kafka_port", self.kafka_tls_port.clone()),
+            ("--mqtt-tls-port", "tls", "mqtt_port", self.mqtt_tls_port.clone()),
+            ("--amqp-tls-port", "tls", "amqp_port", self.amqp_tls_port.clone()),
             ("--tls-cert", "tls", "certificate_file", self.tls_cert.clone()),
             ("--tls-key", "tls", "key_file", self.tls_key.clone()),
             ("--tls-client-ca", "tls", "trust_certs_file", self.tls_client_ca.clone()),

@@ -171,6 +171,27 @@ groups:
           severity: warning
         annotations:
           summary: 'group {{ $labels.group }} makes no progress on {{ $labels.topic }}, with a lag of {{ $value }}'
+  - name: meridian-mqtt-amqp
+    rules:
+      - alert: MeridianMqttMessagesDropped
+        expr: increase(meridian_mqtt_dropped_total[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'MQTT messages of {{ $labels.namespace }} are dropped at the limit of a queue'
+      - alert: MeridianMqttRetainedFull
+        expr: increase(meridian_mqtt_retained_dropped_total[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'MQTT messages of {{ $labels.namespace }} are not retained'
+      - alert: MeridianAmqpDeadLettersStranded
+        expr: meridian_amqp_dead_letters_stranded > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'dead letters of {{ $labels.namespace }} cannot be forwarded'
   - name: meridian-functions
     rules:
       - alert: MeridianWorkersDown

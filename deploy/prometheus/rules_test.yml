@@ -295,6 +295,31 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: east, namespace: a/b, topic: t, group: stuck}
             exp_annotations: {summary: 'group stuck makes no progress on t, with a lag of 7'}
+  - name: MQTT messages that are dropped, and AMQP dead letters that are stranded
+    interval: 1m
+    input_series:
+      - {series: 'meridian_mqtt_dropped_total{cluster="east", namespace="a/b"}', values: 0x5 3x10}
+      - {series: 'meridian_mqtt_retained_dropped_total{cluster="east", namespace="a/b"}', values: 0x5 3x10}
+      - {series: 'meridian_amqp_dead_letters_stranded{cluster="east", namespace="a/b"}', values: 0x5 3x10}
+    alert_rule_test:
+      - {alertname: MeridianMqttMessagesDropped, eval_time: 5m}
+      - alertname: MeridianMqttMessagesDropped
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, namespace: a/b}
+            exp_annotations: {summary: MQTT messages of a/b are dropped at the limit of a queue}
+      - {alertname: MeridianMqttRetainedFull, eval_time: 5m}
+      - alertname: MeridianMqttRetainedFull
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, namespace: a/b}
+            exp_annotations: {summary: MQTT messages of a/b are not retained}
+      - {alertname: MeridianAmqpDeadLettersStranded, eval_time: 5m}
+      - alertname: MeridianAmqpDeadLettersStranded
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, namespace: a/b}
+            exp_annotations: {summary: dead letters of a/b cannot be forwarded}
   - name: functions that are down or keep failing, but not one that restarts or fails once
     interval: 1m
     input_series:

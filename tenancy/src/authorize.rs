@@ -15,6 +15,7 @@
 //! - I4  in a suspended tenant no client produces or consumes, and its own roles may only read its record. Only callers that
 //!   would otherwise be allowed learn of the suspension.
 //! - I5  a function's token counts as grants to produce and consume in its scope and, despite I3, on its own state topic.
+//! - I6  the host of a service uses, creates and deletes the topics of its namespace, and of system topics only those of services.
 //!
 //! **Out of scope**  Authentication (`auth`); not-found errors, which are checked only after authorization.
 //!
@@ -23,6 +24,7 @@
 use crate::caller::{Authorization, Caller, is_super_user};
 use crate::directory::Directory;
 use crate::directory::functions::FunctionTopic;
+use crate::directory::services::ServiceTopic;
 use crate::operation::{Needs, Object, Operation};
 use crate::tenant::TenantInfo;
 use crate::values::SubscriptionAuthMode;
@@ -43,6 +45,12 @@ pub struct Denied {
 impl Denied {
     pub fn class(&self) -> ErrorClass {
         ErrorClass::Reject
+    }
+
+    /// For an action that needs the same permission as the denied operation.
+    #[must_use]
+    pub fn with_verb(self, verb: &'static str) -> Self {
+        Self { verb, ..self }
     }
 }
 
@@ -84,7 +92,8 @@ fn check_permissions(
         op.applies_to(on)
             && (is_super_user(super_users, one)
                 || one.roles().any(|role| allows(directory, role, op, on))
-                || allows_function(directory, one, op, on))
+                || allows_function(directory, one, op, on)
+                || allows_service(one, op, on))
     };
     if let Some(original) = original.filter(|original| !allowed(original)) {
         return Err(deny(Some(original), op, on));
@@ -133,6 +142,16 @@ fn allows_function(directory: &Directory, principal: &Principal, op: Operation, 
             is_own && is_prefixed && policies.grants.subscription_access(&principal.role, subscription) == Access::Open
         }
     }
+}
+
+/// I6.
+fn allows_service(principal: &Principal, op: Operation, on: Object<'_>) -> bool {
+    use Operation::{Consume, CreateSubscription, CreateTopic, DeleteTopic, Lookup, Produce, ReadStats, Unsubscribe};
+    let Some(InternalIdentity::Service(namespace)) = principal.internal.as_deref() else { return false };
+    let is_own =
+        |topic: &TopicName| topic.namespace() == namespace && (!topic.is_system() || ServiceTopic::of(topic).is_some());
+    matches!(op, Lookup | Produce | Consume | ReadStats | CreateTopic | DeleteTopic | CreateSubscription | Unsubscribe)
+        && on.topic().is_some_and(is_own)
 }
 
 fn is_system(op: Operation, on: Object<'_>) -> bool {

@@ -15,7 +15,9 @@
 pub(crate) mod functions;
 mod groups;
 pub(crate) mod kafka;
+pub(crate) mod queues;
 mod region;
+pub(crate) mod services;
 pub(crate) mod topic_ids;
 
 use crate::cluster::ClusterData;
@@ -434,7 +436,7 @@ impl Directory {
     pub fn effective(&self, topic: &TopicName) -> Option<EffectivePolicies> {
         let own = self.topic_policies(topic).map(TopicPolicyRecord::effective).unwrap_or_default();
         let policies = self.with_kafka_defaults(topic, &own, self.resolve(topic.namespace(), &own)?);
-        let policies = self.with_function_rules(topic, policies);
+        let policies = services::with_rules(self, topic, self.with_function_rules(topic, policies));
         Some(if topic.is_group_coordinator() { groups::without_message_policies(policies) } else { policies })
     }
 
@@ -493,8 +495,6 @@ fn read<V: DeserializeOwned>(value: Option<&[u8]>) -> Result<Option<V>, String> 
 /// Puts or removes a JSON record. A record that cannot be read is removed (I2).
 fn set<K: Ord, V: DeserializeOwned>(map: &mut BTreeMap<K, V>, key: K, value: Option<&[u8]>) -> Result<(), String> {
     map.remove(&key);
-    if let Some(bytes) = value {
-        map.insert(key, serde_json::from_slice(bytes).map_err(|error| error.to_string())?);
-    }
+    map.extend(read(value)?.map(|record| (key, record)));
     Ok(())
 }

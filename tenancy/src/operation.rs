@@ -172,6 +172,8 @@ operations! {
     /// Deploy, inspect, trigger and delete functions, and read and write their state.
     ManageFunctions: "manage the functions of", Namespace, Needs::Any(&[Action::Functions]);
     ManagePackages: "manage the packages of", Namespace, Needs::Any(&[Action::Packages]);
+    /// Inspect and delete sessions, retained messages, queues and connections.
+    ManageServices: "manage the MQTT and AMQP services of", Namespace, Needs::TenantAdmin;
     // Tenants.
     ListNamespaces: "list the namespaces of", Tenant, Needs::TenantAdmin;
     ReadTenant: "read", Tenant, Needs::TenantAdmin;

@@ -8,6 +8,7 @@
 use crate::backlog::BacklogQuotas;
 use crate::bundle::Bundles;
 use crate::field_merge::{FieldVersion, FieldVersions, MergeMode, merge};
+use crate::filter_grants::FilterGrants;
 use crate::geo_durability::GeoDurability;
 use crate::lenient;
 use crate::offload_credentials::{self, OffloadPolicies};
@@ -138,6 +139,10 @@ pub struct Policies {
     /// What other regions must have stored before a producer gets its receipt; Meridian extension.
     #[serde(rename = "geoDurability", skip_serializing_if = "Option::is_none")]
     pub geo_durability: Option<GeoDurability>,
+    /// Grants by MQTT topic filter; Meridian extension.
+    #[serde(rename = "mqttPermissions", deserialize_with = "lenient::or_default")]
+    #[serde(skip_serializing_if = "FilterGrants::is_empty")]
+    pub mqtt_permissions: FilterGrants,
 }
 
 impl Default for Policies {
@@ -199,6 +204,7 @@ impl Default for Policies {
             scalable_topic_auto_scale: None,
             auto_update_schema_with_replicator: None,
             geo_durability: None,
+            mqtt_permissions: FilterGrants::default(),
         }
     }
 }
@@ -246,7 +252,7 @@ pub struct PolicyRecord {
 /// both be removed.
 fn merge_mode(key: &str) -> MergeMode {
     match key {
-        "auth_policies" => MergeMode::Sets,
+        "auth_policies" | "mqttPermissions" => MergeMode::Sets,
         "backlog_quota_map"
         | "clusterDispatchRate"
         | "topicDispatchRate"

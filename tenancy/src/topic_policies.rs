@@ -90,6 +90,9 @@ pub struct TopicPolicies {
     pub dispatcher_pause_on_ack_state_persistent: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource_group: Option<String>,
+    /// Every region deletes the topic, and this record, once none of them uses it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is_retired: Option<bool>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub backlog_quotas: BacklogQuotas,
     /// Dispatch rates of single subscriptions.
@@ -200,7 +203,7 @@ macro_rules! with_policies {
             max_unacked_messages_on_consumer max_unacked_messages_on_subscription compaction_threshold_bytes
             deduplication_enabled deduplication_snapshot_interval_s schema_compatibility schema_validation_enforced
             subscription_types_enabled replication_clusters replicate_subscription_state geo_durability
-            dispatcher_pause_on_ack_state_persistent resource_group;
+            dispatcher_pause_on_ack_state_persistent resource_group is_retired;
             backlog_quotas dispatch_rate_of_subscription
         }
     };

@@ -127,6 +127,7 @@ fn allowed(what: Operation) -> &'static [&'static str] {
         | O::WriteNamespacePermissions
         | O::ClearNamespaceBacklog
         | O::ManageRegistry
+        | O::ManageServices
         | O::ManageFunctions
         | O::ManagePackages
         | O::ListNamespaces

@@ -10,4 +10,5 @@ mod limiter;
 mod policies;
 mod primary;
 mod round_robin;
+mod services;
 mod shared_rate;

@@ -62,7 +62,10 @@ fn java(sources: &Path, examples: &Path, dir: &Path) -> Result<(), NotBuilt> {
     // A class path of its own keeps its compression libraries away from Pulsar's client.
     let kafka = dir.join("java-kafka");
     fetch_jars(&sources.join("driver/kafka"), &kafka)?;
-    compiled(javac(&kafka, &kafka).args(java_sources(&sources.join("kafka"))?))
+    compiled(javac(&kafka, &kafka).args(java_sources(&sources.join("kafka"))?))?;
+    let jms = dir.join("java-jms");
+    fetch_jars(&sources.join("jms"), &jms)?;
+    compiled(javac(&jms, &jms).args(java_sources(&sources.join("jms"))?))
 }
 
 /// Replaces the contents of `jars` with the dependencies of the Maven project in `project`.

@@ -73,6 +73,7 @@ REFUSED = [
     ({**OPEN, "broker": {"storageOffload": {"driver": "aws-s3"}}}, "broker.storageOffload.bucket"),
     ({**OPEN, "auth": {"authorization": {"enabled": True}}}, "needs auth.authentication.enabled"),
     ({**GUARDED, "certs": {"internal_issuer": {"enabled": True}}}, "Secret east-tls-broker"),
+    ({**OPEN, "broker": {"ports": {"mqttssl": 8883}}}, "broker.ports.mqttssl needs TLS"),
     ({**OPEN, "fullnameOverride": "m" * 46}, "set fullnameOverride"),
 ]
 
@@ -134,6 +135,17 @@ def check_values():
     assert (pod["serviceAccountName"], pod["containers"][0]["envFrom"]) == ("offloader", [{"secretRef": {"name": "variables"}}])
     assert {"name": "offload", "mountPath": "/etc/meridian/offload", "readOnly": True} in pod["containers"][0]["volumeMounts"]
     assert "openIDAllowedAudiences=a,b" in files["broker.conf"].splitlines(), files
+
+
+def check_protocol_ports():
+    ports = {"kafka": 9092, "mqtt": 1883, "mqttssl": 8883, "amqpssl": 5671}
+    objects = render(GUARDED | {"broker": {"ports": ports}})
+    check_wiring(objects)
+    config = tomllib.loads(one(objects, "ConfigMap")["data"]["meridian.toml"])
+    found = [config[section].get(f"{name}_port") for section in ("server", "tls") for name in ("kafka", "mqtt", "amqp")]
+    assert found == [9092, 1883, None, None, 8883, 5671], config
+    exposed = {port["name"]: port["port"] for it in objects if it["kind"] == "Service" for port in it["spec"]["ports"]}
+    assert ports.items() <= exposed.items() and "amqp" not in exposed, exposed
 
 
 def check_worker() -> None:
@@ -268,6 +280,7 @@ def main(folder):
         return
     apart = shutil.which("openssl") and step_apart(folder)
     check_values()
+    check_protocol_ports()
     check_worker()
     objects = render(GUARDED)
     check_wiring(objects)

@@ -19,6 +19,7 @@ import yaml
 from functions.plain import FLAGS, deploy
 from region import joined, until
 from scraped import KEPT, NAMESPACE, PLACES, Prometheus, exchange
+from services.fixtures import Mqtt, amqp_channel
 
 ROOT = Path(__file__).resolve().parents[3]
 RULES, TESTS = (ROOT / "deploy/prometheus" / name for name in ("rules.yml", "rules_test.yml"))
@@ -70,7 +71,7 @@ def main() -> None:
     folder = Path(sys.argv[1])
     with ExitStack() as stack:
         os.environ["MERIDIAN_AUDIT__ENABLED"] = "true"
-        regions = joined(folder, *FLAGS)
+        regions = joined(folder, *FLAGS, "--mqtt-port", "0", "--amqp-port", "0")
         for region in regions.values():
             stack.callback(region.kill)
         for region in regions.values():
@@ -86,6 +87,9 @@ def main() -> None:
         for region in regions.values():
             region.http("GET", "/admin/v3/transactions/coordinatorStats")  # A coordinator has metrics once it is loaded.
             region.http("POST", f"/admin/v2/kafka/{NAMESPACE}/groups/idle/offsets", {"topic": "kept", "toEarliest": True})
+            mqtt_port, amqp_port = (int(region.addresses[name].rsplit(":", 1)[1]) for name in ("mqtt", "amqp"))
+            Mqtt(mqtt_port).close()
+            amqp_channel(amqp_port).connection.close()
         for name in {name for rule in rules for name in re.findall(r"\b(?:meridian|pulsar)_\w+", rule["expr"])}:
             prometheus.expect(f"count(count by (cluster) ({name}))", 2)
         boards = sorted((ROOT / "deploy/grafana").glob("*.json"))

@@ -24,7 +24,7 @@ ADMIN = {"CreateTopic", "DeleteTopic", "UpdateTopic", "UnloadTopic", "TerminateT
          "OffloadTopic", "DeleteSchema", "ReadTopicPolicies", "WriteTopicPolicies", "ReadTopicPermissions",
          "WriteTopicPermissions", "CreateNamespace", "DeleteNamespace", "UnloadNamespace", "ReadNamespacePolicies",
          "WriteNamespacePolicies", "ReadNamespacePermissions", "WriteNamespacePermissions", "ClearNamespaceBacklog",
-         "ListNamespaces", "ReadTenant", "ManageRegistry", "ManageFunctions", "ManagePackages"}
+         "ListNamespaces", "ReadTenant", "ManageRegistry", "ManageFunctions", "ManagePackages", "ManageServices"}
 FILLED = {"domain": "persistent", "tenant": "acme", "namespace": "orders", "topic": "known", "subscription": "inbox",
           "cluster": "standalone", "role": "somebody", "bundle": "0x00000000_0x40000000", "policy": "retention",
           "name": "x", "value": "1", "key": "k", "broker": "b"}

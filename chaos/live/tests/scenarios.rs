@@ -50,6 +50,14 @@ const SCENARIOS: &[Scenario] = &[
     busy("functions/sdk_javascript.py", 90),
     // The console draws pipelines, and controls functions.
     busy("ui/pipelines.py", 30),
+    // paho uses the features of MQTT 3.1, 3.1.1 and 5.
+    waiting("mqtt/features.py", 4),
+    // Invalid MQTT packets, a reconnect storm and stalled subscribers harm no other client.
+    busy("mqtt/bad_input.py", 4),
+    // MQTT sessions move between nodes, and kills lose no message and repeat none with QoS 2.
+    timed("mqtt/failover.py", 22),
+    // An outage of one region loses no MQTT message, and a switchover repeats none.
+    waiting("mqtt/two_regions.py", 10),
     // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
     waiting("kafka/one_node.py", 20),
     // Kafka offsets by record time, deleted records, and throttle times.
@@ -84,6 +92,16 @@ const SCENARIOS: &[Scenario] = &[
     busy("kafka/share_groups.py", 20),
     // A share group loses no record, and repeats no accepted one, when nodes and a region are killed.
     timed("kafka/share_failover.py", 25),
+    // Keys, headers, payloads and CloudEvents cross every pair of protocols.
+    waiting("services/message_model.py", 8),
+    // MQTT and AMQP clients log in over TCP, TLS and WebSocket, and are closed when they lose their permissions.
+    waiting("services/logins.py", 5),
+    // Quotas, usage accounting and namespace deletion apply to MQTT and AMQP clients.
+    waiting("services/tenant_quotas.py", 12),
+    // Any node forwards clients to a service's host, and another node takes over from a killed one.
+    busy("services/forwarding.py", 8),
+    // Sessions, retained messages, wills, bindings and queues follow a switchover and a failover.
+    waiting("services/primary_region.py", 22),
     // Compaction frees storage and survives kills, on three nodes with encryption.
     busy("compaction/space_and_kills.py", 20),
     // Two regions agree on the latest value of a key after a failover.
@@ -254,6 +272,32 @@ const SCENARIOS: &[Scenario] = &[
     busy("ui/console_actions.py", 40),
     // Key lookup, delayed messages and transactions work through HTTP, the CLI and the console on three nodes.
     busy("ui/keys_delays_transactions.py", 25),
+    // Qpid Proton uses the features of AMQP 1.0, and bad input harms no other client.
+    waiting("amqp1/one_node.py", 8),
+    // AMQP 1.0 clients log in with tokens, and reach only what their role may.
+    waiting("amqp1/logins.py", 3),
+    // A queue and a durable subscription lose no accepted message when their host is killed.
+    waiting("amqp1/host_failure.py", 10),
+    // A Qpid JMS program works with default settings.
+    busy("amqp1/jms.py", 7),
+    // AMQP 0-9-1 with pika: routing, acknowledgements, queue arguments and RabbitMQ's errors.
+    waiting("amqp/features.py", 3),
+    // pika with tokens, client certificates and missing permissions.
+    waiting("amqp/logins.py", 2),
+    // Malformed AMQP 0-9-1 and misbehaving clients harm no other client.
+    busy("amqp/bad_input.py", 4),
+    // Every confirmed AMQP message is delivered while nodes are killed.
+    waiting("amqp/failover.py", 15),
+    // An unchanged Celery worker.
+    waiting("amqp/celery_worker.py", 8),
+    // MQTT and AMQP in the admin API, the CLI and the console, on three nodes and with hostile names.
+    busy("services/operations.py", 20),
+    // Deleted queues leave no topic, subscription or message in any region, through an outage and every kind of move.
+    waiting("services/queue_churn.py", 35),
+    // A restore brings back sessions, retained messages, bindings and queue contents.
+    waiting("services/restored.py", 8),
+    // The state that the first version with MQTT and AMQP stored is still read.
+    waiting("services/stored_state.py", 3),
     // The console asks other nodes only with the permissions of its visitor.
     waiting("console_doors.py", 4),
     // Metrics are Prometheus text with the names of dashboards.
@@ -302,6 +346,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("cli/produce_consume.py", 20),
     // `produce` and `consume` continue after an unload, a lost node and a switchover.
     waiting("cli/reconnect.py", 25),
+    // AMQP queues count, purge, sort and retry their backlogs, also through kill -9.
+    busy("amqp/queues.py", 10),
     // Every admin example runs and an export sets up an empty region.
     busy("admin_verbs.py", 66),
     // Encrypted tenants leave no message on any disk and go with their keys.

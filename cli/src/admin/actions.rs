@@ -4,7 +4,7 @@ use super::manifest;
 use super::request::merge;
 use super::show::OutputFormat;
 use super::verbs::Action;
-use super::{listings, messages, nodes, offload, show, tenants};
+use super::{listings, messages, nodes, offload, services, show, tenants};
 use client::admin::api::{Api, strings};
 use client::admin::request::{Request, argument};
 use client::admin::value::scalar;
@@ -41,6 +41,8 @@ pub(super) async fn perform(
         Action::ListGroups => return super::kafka_groups::list(api, &request, form).await,
         Action::DescribeGroup => return super::kafka_groups::describe(&api.send(&request).await?, form),
         Action::ResetOffsets => return super::kafka_groups::print_reset(&api.send(&request).await?, form),
+        Action::List(columns) => return services::list(api, &request, columns, form).await,
+        Action::DeleteRetained => services::delete_retained(api, &request).await?,
         Action::Usage => return super::usage::print(api, &request, form).await,
         Action::Stats => return super::stats::print(api, &request, form).await,
         Action::Nodes if form == OutputFormat::Table => return show::lines(&nodes::table(&api.send(&request).await?)),

@@ -18,6 +18,7 @@ mod offload;
 #[cfg(test)]
 pub(crate) mod reference;
 mod request;
+mod services;
 mod show;
 mod stats;
 mod tenants;

@@ -32,6 +32,7 @@ mod kafka_groups;
 mod namespaces;
 mod policies;
 mod region;
+mod services;
 mod topics;
 mod transactions;
 
@@ -59,6 +60,8 @@ pub(super) const NOUNS: &[Noun] = &[
     noun("schemas", topics::schemas, "Message schemas of topics"),
     noun("transactions", transactions::all, "Open transactions and their coordinators"),
     noun("kafka-groups|groups", kafka_groups::all, "Groups of Kafka consumers, with their offsets and lag"),
+    noun("mqtt", services::mqtt, "MQTT sessions, retained messages and permissions by topic filter"),
+    noun("amqp", services::amqp, "AMQP queues, exchanges, bindings and connections"),
     noun("functions", functions::functions, "Functions that process messages, and their state"),
     noun("packages", functions::packages, "Versioned code for functions"),
     noun("functions-worker", functions::workers, "The workers that run functions"),
@@ -159,6 +162,9 @@ pub(super) enum Action {
     ListGroups,
     DescribeGroup,
     ResetOffsets,
+    /// Prints the `items` of all pages. A table has these columns, each as `TITLE=key`.
+    List(&'static str),
+    DeleteRetained,
     Export,
     Apply,
     Worker(WorkerAction),

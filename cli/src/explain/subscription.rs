@@ -105,7 +105,8 @@ async fn diagnose(
         let now_ms = state.as_ref().map_or_else(clock::wall_ms, |state| state.now);
         let evidence =
             Evidence { topic: &topic, name, stats: &stats, state: state.as_ref(), permissions: rights, denied, now_ms };
-        let (findings, own) = (causes::find(&evidence), stats.subscriptions.get(name));
+        let (mut findings, own) = (causes::find(&evidence), stats.subscriptions.get(name));
+        findings.extend(own.and_then(|_| super::service::referral(&topic, name)));
         let (backlog, consumers) = own.map(|own| (own.backlog.msg_backlog, own.consumers.len())).unzip();
         TopicResult { topic, backlog, consumers, findings }
     };

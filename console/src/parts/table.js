@@ -9,6 +9,7 @@ const PAGE = 50;
 
 /**
  * `kind` lists CSS classes: "number" aligns right, "extra" is hidden on a phone, "wide" takes the remaining width, "half" shares it.
+ * "third" is for several text columns that stay side by side on a phone.
  * @template Row @typedef {{ title: string, kind?: string, cell: (row: Row) => ComponentChildren }} Column
  */
 

@@ -9,10 +9,12 @@ import * as region from "../lib/region.js";
 import { link } from "../lib/route.js";
 import { totalSum } from "../lib/sums.js";
 import { Heading, Notice, Tabs, Totals, LoadStatus, primaryRegion } from "../parts/bits.js";
+import { Amqp } from "./amqp.js";
 import { Backlogs } from "./backlogs.js";
 import { CreateTopicButton } from "./create.js";
 import { Functions } from "./functions.js";
 import { KafkaGroups } from "./groups.js";
+import { Mqtt } from "./mqtt.js";
 import { NamespacePermissions } from "./permissions.js";
 import { NamespacePolicies } from "./policies.js";
 import { TopicList } from "./topics.js";
@@ -64,6 +66,8 @@ const TABS = [
   { tab: "", title: "Topics", Tab: TopicsTab },
   { tab: "subscriptions", title: "Subscriptions", Tab: SubscriptionsTab },
   { tab: "groups", title: "Kafka groups", Tab: KafkaGroups },
+  { tab: "mqtt", title: "MQTT", Tab: Mqtt, adminOnly: true },
+  { tab: "amqp", title: "AMQP", Tab: Amqp, adminOnly: true },
   { tab: "functions", title: "Functions", Tab: Functions },
   { tab: "policies", title: "Policies", Tab: NamespacePolicies, adminOnly: true },
   { tab: "permissions", title: "Permissions", Tab: NamespacePermissions, adminOnly: true },

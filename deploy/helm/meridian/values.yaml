@@ -114,6 +114,11 @@ broker:
     # For Kafka clients, usually 9092 and 9093; 0 is off. kafkassl needs TLS.
     kafka: 0
     kafkassl: 0
+    # Likewise for MQTT, usually 1883 and 8883, and for AMQP, usually 5672 and 5671.
+    mqtt: 0
+    mqttssl: 0
+    amqp: 0
+    amqpssl: 0
     peer: 6655
     quic: 6660
   probe:

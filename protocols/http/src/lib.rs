@@ -6,6 +6,7 @@
 //! **Out of scope**  Sockets, HTTP and WebSocket syntax (`server`); permissions, quotas and limits, which the broker enforces.
 
 mod ack;
+mod cloud_events;
 mod consume;
 mod handler;
 mod id;

@@ -1,6 +1,6 @@
 //! Publishing over plain HTTP: the request carries the messages, and the response their results.
 //!
-//! The body is JSON in the format of Pulsar's REST producer, or any other content as one message.
+//! The body is JSON in the format of Pulsar's REST producer, or a CloudEvent or any other content as one message.
 //!
 //! **Invariants**
 //! - I1  each message has one result, in request order; a message without a receipt gets an unknown outcome.

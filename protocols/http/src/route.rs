@@ -50,6 +50,8 @@ pub struct Request {
     /// The `X-Original-Principal` header, with the role that a proxy acts for.
     pub original_principal: Option<String>,
     pub content_type: Option<String>,
+    /// The `ce-` headers of a CloudEvent: names in lower case and without that prefix, values as they came.
+    pub event_headers: Vec<(String, String)>,
 }
 
 impl Request {
@@ -59,7 +61,7 @@ impl Request {
     }
 
     /// Whether this is a cross-site request. Those require a token, to prevent request forgery.
-    fn is_cross_site(&self) -> bool {
+    pub fn is_cross_site(&self) -> bool {
         let name = |authority: &str| match authority.rsplit_once(':') {
             Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name.to_ascii_lowercase(),
             _ => authority.to_ascii_lowercase(),
@@ -72,7 +74,7 @@ impl Request {
 
     /// Credentials from the Authorization header, else the `token` parameter (browsers cannot set WebSocket headers), else the
     /// certificate.
-    pub(crate) fn credentials(&self) -> Credentials {
+    pub fn credentials(&self) -> Credentials {
         let token = Query::parse(&self.query).text("token").map(|token| {
             let bare = token.strip_prefix("Bearer ").unwrap_or(token);
             format!("Bearer {bare}")
@@ -201,14 +203,16 @@ fn topics<'a>(request: &Request, raw: impl Iterator<Item = &'a str>) -> Result<R
     };
     let topic = topic_of(domain, tenant, namespace, local)?;
     match (request.verb, rest) {
-        (Verb::Post, []) => Ok(RequestParams::new(topic, Operation::Post(Box::new(PostParams::of(&query)?)))),
+        (Verb::Post, []) => {
+            Ok(RequestParams::new(topic, Operation::Post(Box::new(PostParams::of(&query, &request.event_headers)?))))
+        }
         (Verb::Post, ["partitions", partition]) => {
             let partition = partition.parse().map_err(|_| {
                 WebError::bad_request(format!("'{}' is not a partition number: they count from 0", shorten(partition)))
             })?;
             Ok(RequestParams {
                 target: Target::Topic(topic, Some(partition)),
-                operation: Operation::Post(Box::new(PostParams::of(&query)?)),
+                operation: Operation::Post(Box::new(PostParams::of(&query, &request.event_headers)?)),
             })
         }
         (Verb::Get, []) => {

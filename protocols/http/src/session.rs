@@ -79,6 +79,8 @@ fn routing_id(request: &ClientRequest) -> Option<u64> {
         | ClientRequest::GetPartitions { .. }
         | ClientRequest::CreateIfMissing { .. }
         | ClientRequest::FindTopic { .. }
+        | ClientRequest::Service(_)
+        | ClientRequest::Host(_)
         | ClientRequest::Lookup { .. }
         | ClientRequest::ListTopics(_)
         | ClientRequest::Connect(_)

@@ -6,6 +6,7 @@
 //! **Invariants**
 //! - I1  the client gets at most as many messages as it requested; the rest are redelivered.
 
+use crate::cloud_events;
 use crate::consume::{ConsumerSpec, ConsumerUpdate, Subscriber};
 use crate::handler::{Handler, HandlerAction, HandlerResult, Transition};
 use crate::json::{PayloadFormat, line_of};
@@ -31,12 +32,14 @@ pub(crate) struct StreamParams {
     max: Option<u64>,
     /// Idle timeout that ends the stream.
     wait: Option<Duration>,
+    /// Adds `cloudEvent` to the line of an event.
+    shows_events: bool,
 }
 
 impl StreamParams {
     fn new(query: &Query, spec: ConsumerSpec) -> Result<Self, WebError> {
         let wait = query.number("wait", 1..=WAIT_S_MAX)?.map(Duration::from_secs);
-        Ok(Self { spec, max: query.number("max", 1..=u64::MAX >> 1)?, wait })
+        Ok(Self { spec, max: query.number("max", 1..=u64::MAX >> 1)?, wait, shows_events: query.is_set("cloudEvents") })
     }
 
     pub(crate) fn consumer(query: &Query, subscription: &str) -> Result<Self, WebError> {
@@ -70,6 +73,7 @@ pub(crate) struct StreamHandler {
     /// Messages left to deliver.
     remaining: Option<u64>,
     wait: Option<Duration>,
+    shows_events: bool,
     begun: bool,
     /// The client has consumed all output so far.
     is_drained: bool,
@@ -87,9 +91,9 @@ impl StreamHandler {
         fx: &mut Effects<HandlerAction>,
     ) -> Result<Self, WebError> {
         let subscriber = Subscriber::open(topics, &params.spec, params.max.unwrap_or(u64::MAX), fx)?;
-        let (remaining, wait, last_message) = (params.max, params.wait, now.mono);
+        let (remaining, wait, shows_events, last_message) = (params.max, params.wait, params.shows_events, now.mono);
         let watch = PartitionWatch::new(now.mono, target, topics);
-        Ok(Self { subscriber, watch, remaining, wait, begun: false, is_drained: true, last_message })
+        Ok(Self { subscriber, watch, remaining, wait, shows_events, begun: false, is_drained: true, last_message })
     }
 
     /// When the stream ends, if no further message arrives.
@@ -157,7 +161,14 @@ impl Handler for StreamHandler {
         };
         self.remaining = self.remaining.map(|remaining| remaining - 1);
         (self.last_message, self.is_drained) = (now.mono, false);
-        Some(line_of(&message, PayloadFormat::Readable, None))
+        let mut line = line_of(&message, PayloadFormat::Readable, None);
+        if self.shows_events
+            && message.raw.is_none()
+            && let Some(event) = cloud_events::to_json(&message.properties, &message.payload)
+        {
+            cloud_events::append_member(&mut line, "cloudEvent", &event);
+        }
+        Some(line)
     }
 
     fn next_deadline(&self) -> Option<Mono> {

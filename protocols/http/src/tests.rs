@@ -1,6 +1,7 @@
 //! Tests of whole sessions against a scripted broker.
 
 mod bodies;
+mod cloud_events;
 mod consumers;
 mod dead_letters;
 mod fixture;

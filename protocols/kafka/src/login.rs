@@ -75,7 +75,7 @@ pub struct Login {
 
 impl Login {
     /// The login of a client that does not use SASL.
-    pub(crate) fn implicit(has_certificate: bool) -> Result<Self, String> {
+    pub fn implicit(has_certificate: bool) -> Result<Self, String> {
         Self::new(DEFAULT_NAMESPACE, if has_certificate { "tls" } else { "" }, "")
     }
 
@@ -94,7 +94,7 @@ impl Login {
         text.split_once(':').map(|(name, password)| Self::with_password(name, password))
     }
 
-    fn with_password(name: &str, password: &str) -> Result<Self, String> {
+    pub fn with_password(name: &str, password: &str) -> Result<Self, String> {
         let (user, namespace) = split_name(name);
         match password.strip_prefix("token:") {
             Some(token) => Self::new(namespace, "token", token.trim()),

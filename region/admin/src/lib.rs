@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `state_machine` | pending requests, and requests between nodes |
 //! | `router`, `table` | authentication, route matching, audit events; the routes with their permissions |
-//! | `console`, `monitoring`, `geo`, `kafka_groups`, `tenants`, `namespaces`, `topics`, `transactions`, `policies`, `schema_registry`, `cluster`, `workers`, `unsupported` | handlers |
+//! | `console`, `monitoring`, `geo`, `kafka_groups`, `tenants`, `namespaces`, `topics`, `transactions`, `policies`, `schema_registry`, `services`, `cluster`, `workers`, `unsupported` | handlers |
 //! | `handler` | what handlers build on: the routed request, authorization, continuations, metadata updates |
 //! | `http`, `metrics` | requests and responses as data; metrics snapshots and their rendering |
 //!
@@ -25,6 +25,7 @@ mod namespaces;
 mod policies;
 mod router;
 mod schema_registry;
+mod services;
 mod state_machine;
 mod table;
 mod tenants;

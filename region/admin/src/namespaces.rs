@@ -25,7 +25,7 @@ use base::{Domain, Mono, NamespaceName, RegionName};
 use membership::View;
 use meta_api::{Compare, Write};
 use std::collections::BTreeSet;
-use tenancy::{BundleRange, FunctionTopic, PolicyRecord, keys};
+use tenancy::{BundleRange, FunctionTopic, PolicyRecord, ServiceTopic, keys};
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     let tenant = call.tenant()?;
@@ -91,11 +91,14 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     }
     let directory = context.directory();
     let domains = [Domain::Persistent, Domain::NonPersistent];
-    // Its consumer groups and its functions go with it.
+    // Its consumer groups, its functions and its services go with it.
     let next = |after: Option<&str>| directory.topics_of(&namespace, Domain::Persistent, after, 1).pop();
     let topics = std::iter::successors(next(None), |last| next(Some(last.local())));
-    let own: Vec<_> =
-        topics.take_while(|topic| topic.is_group_coordinator() || FunctionTopic::of(topic).is_some()).collect();
+    let own: Vec<_> = topics
+        .take_while(|topic| {
+            topic.is_group_coordinator() || FunctionTopic::of(topic).is_some() || ServiceTopic::of(topic).is_some()
+        })
+        .collect();
     let full = next(own.last().map(base::TopicName::local)).is_some()
         || !directory.topics_of(&namespace, Domain::NonPersistent, None, 1).is_empty()
         || domains.iter().any(|domain| !directory.partitioned_of(&namespace, *domain, None, 1).is_empty());

@@ -31,6 +31,7 @@ mod kafka;
 mod namespace;
 mod region;
 mod schema_registry;
+mod services;
 mod stats;
 mod topic;
 mod transactions;
@@ -63,6 +64,8 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     namespace::TOPIC_POLICIES,
     topic::DELAYED,
     kafka::KAFKA,
+    services::MQTT,
+    services::AMQP,
     transactions::TRANSACTIONS,
     functions::FUNCTIONS,
     functions::PACKAGES,

@@ -29,6 +29,7 @@ mod restore;
 mod revocations;
 mod schemas;
 mod scripted;
+mod services;
 mod settings;
 mod stats;
 mod sweeps;

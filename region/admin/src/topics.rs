@@ -84,6 +84,9 @@ pub(crate) fn check_limits(context: &Context<'_>, topic: &TopicName, more: usize
             format!("Can't create topic {topic}: {} has fewer partitions; raise their number", topic.partitioned());
         return Err(ApiError::bad_value(reason));
     }
+    if matches!(tenancy::ServiceTopic::of(topic), Some(tenancy::ServiceTopic::State(_))) {
+        return Ok(());
+    }
     let directory = context.directory();
     let policies = directory.effective_of_namespace(topic.namespace());
     let limit = policies.and_then(|policies| policies.limits.topics_per_namespace);
@@ -291,6 +294,13 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     if !topic.is_persistent() && !exists(context, &topic) {
         // It may just have been removed automatically, and it held no data.
         return Ok(Step::Reply(no_content()));
+    }
+    let is_plain = topic.is_persistent() && !topic.is_system() && topic.partition().is_none() && !is_partitioned;
+    if call.flag("retire") && is_plain && context.core.is_replicated(&topic) {
+        return crate::policies::topic_policies::edit(context, &call, |_, record| {
+            record.policies.is_retired = Some(true);
+            Ok(())
+        });
     }
     Step::command(command(topic.clone(), TopicOp::Delete { force: force(&call) }), move |_, _| {
         let gone = topic.clone();

@@ -25,6 +25,11 @@ pub enum AdminCommand {
         topic: TopicName,
         op: TopicOp,
     },
+    /// For the local host of the service with this state topic.
+    Service {
+        topic: TopicName,
+        request: service::AdminRequest,
+    },
     /// Closes every loaded topic of the namespace; clients reconnect.
     UnloadNamespace {
         namespace: NamespaceName,
@@ -237,6 +242,7 @@ pub enum Force {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum AdminReply {
     Done,
+    Service(service::AdminResponse),
     Stats(Box<TopicStats>),
     Internal(Box<InternalStats>),
     Names(Vec<String>),

@@ -186,6 +186,8 @@ pub enum ClientEvent {
     DispatchThrottled(Duration),
     Stored(Box<crate::offsets::StoredDelivery>),
     Group(Box<crate::group::GroupResponse>),
+    Service(crate::hosted::ServiceEvent),
+    Host(Box<crate::hosted::HostEvent>),
 }
 
 /// The response to a [`crate::txn::TxnRequest`].
@@ -308,6 +310,7 @@ impl ClientEvent {
         match self {
             Self::Entry(entry) => EVENT_OVERHEAD_BYTES + entry.body.len() as u64,
             Self::Stored(entry) => EVENT_OVERHEAD_BYTES + entry.data.body.len() as u64,
+            Self::Service(_) | Self::Host(_) => 0,
             _ => EVENT_OVERHEAD_BYTES,
         }
     }

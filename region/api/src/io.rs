@@ -42,6 +42,11 @@ pub enum ClientInput {
         conn: ConnId,
         request: ClientRequest,
     },
+    /// Requests that are handled together, like frames.
+    Requests {
+        conn: ConnId,
+        requests: Vec<ClientRequest>,
+    },
     /// The peer sent an invalid frame; it is sent the reason and the connection is closed.
     Malformed {
         conn: ConnId,
@@ -87,6 +92,11 @@ pub enum ClientEffect {
     ResumeReads {
         conn: ConnId,
     },
+    /// Run a host on this new, authenticated session, and close the session when the host has stopped.
+    StartHost {
+        conn: ConnId,
+        spec: Box<crate::hosted::HostSpec>,
+    },
 }
 
 impl ClientEffect {
@@ -96,6 +106,7 @@ impl ClientEffect {
             | Self::Emit { conn, .. }
             | Self::Authenticated { conn }
             | Self::Close { conn, .. }
+            | Self::StartHost { conn, .. }
             | Self::PauseReads { conn }
             | Self::ResumeReads { conn } => conn,
         }

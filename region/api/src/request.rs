@@ -117,6 +117,8 @@ pub enum ClientRequest {
         request_id: u64,
         query: Box<crate::topic_id::TopicQuery>,
     },
+    Service(Box<crate::hosted::ServiceRequest>),
+    Host(Box<crate::hosted::HostRequest>),
 }
 
 /// Authenticates a connection and negotiates its protocol version.

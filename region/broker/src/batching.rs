@@ -41,6 +41,7 @@ impl Broker {
             ClientInput::Request { conn, request } => {
                 self.with_clients(now, |clients, env| clients.handle_api_request(conn, request, env))
             }
+            ClientInput::Requests { conn, requests } => self.handle_requests(now, conn, requests),
             ClientInput::Frames { conn, frames } => self.handle_frames(now, conn, frames),
             ClientInput::Malformed { conn, reason } => {
                 self.with_clients(now, |_, env| env.reject_malformed(conn, &reason))
@@ -50,6 +51,19 @@ impl Broker {
                 if self.out.handle_written(conn, bytes) {
                     self.with_clients(now, |clients, env| clients.wake(conn, env));
                 }
+            }
+        }
+    }
+
+    fn handle_requests(&mut self, now: Now, conn: ConnId, requests: Vec<ClientRequest>) {
+        for request in requests {
+            let is_batched = matches!(request, ClientRequest::Publish(_) | ClientRequest::Host(_));
+            if !is_batched {
+                self.settle_touched(now); // I1
+            }
+            self.with_clients(now, |clients, env| clients.handle_api_request(conn, request, env));
+            if !is_batched {
+                self.settle(now);
             }
         }
     }

@@ -212,6 +212,10 @@ impl Broker {
         self.announcer.on_deadline(now.mono, crate::session::nodes::live_nodes, &mut self.core, &mut self.out);
         self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
         self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
+        if self.clients.services.next_deadline().is_some_and(|due| due <= now.mono) {
+            self.primaries.start(&mut router!(self, now));
+            self.with_clients(now, |clients, env| clients.services.on_deadline(env));
+        }
         let router = &mut router!(self, now);
         router.refresh_step();
         self.maintenance.keys.on_deadline(now, router.core, router.out);
@@ -220,6 +224,7 @@ impl Broker {
             self.primaries.start(router);
             self.maintenance.loader.step(router);
         }
+        router.with_table(|topics, env| topics.abandoned.on_deadline(&topics.by_slot, env));
         while self.maintenance.inactive.expire_next(&mut router!(self, now)) {
             self.settle(now); // Sets the topic's next deadline.
         }

@@ -320,6 +320,7 @@ impl TestBroker {
             ClientEffect::ResumeReads { conn } => {
                 self.paused.remove(&conn.0);
             }
+            ClientEffect::StartHost { conn, .. } => _ = self.events.entry(conn.0).or_default(),
             ClientEffect::Authenticated { .. } => (),
         }
     }

@@ -33,6 +33,7 @@ pub(crate) struct Maintenance {
 impl Maintenance {
     pub(crate) fn next_deadline(&self, topics: &Topics) -> Option<Mono> {
         let changes = earliest(topics.refresh.next_deadline(), self.keys.next_deadline());
+        let changes = earliest(changes, topics.abandoned.next_deadline());
         earliest(changes, earliest(self.loader.next_deadline(), self.inactive.next_deadline(&topics.idle)))
     }
 

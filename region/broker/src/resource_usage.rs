@@ -4,7 +4,7 @@ use api::event::{BrokerError, ErrorCode};
 use base::{TenantName, TopicName};
 use context::remote_counts::RemoteCounts;
 use std::collections::{BTreeMap, BTreeSet};
-use tenancy::{Directory, FunctionTopic, LimitReached, Resource, TenantUsage};
+use tenancy::{Directory, FunctionTopic, LimitReached, Resource, ServiceTopic, TenantUsage};
 
 /// Counters of every tenant that has something open.
 #[derive(Debug, Default)]
@@ -21,6 +21,8 @@ impl ResourceUsage {
     fn take(&mut self, directory: &Directory, topic: &TopicName, resource: Resource) -> Result<(), LimitReached> {
         // Workers are counted but never refused, so that a tenant can stop the function that has used up a limit.
         let is_exempt = matches!(FunctionTopic::of(topic), Some(FunctionTopic::Catalog | FunctionTopic::Code));
+        // Nor is the writer of a service's state, without which its consumers cannot run.
+        let is_exempt = is_exempt || (resource == Resource::Producers && ServiceTopic::is_state(topic));
         let tenant = topic.tenant();
         let limits =
             directory.tenant(tenant).filter(|_| !is_exempt).map(tenancy::TenantInfo::limits).unwrap_or_default();
@@ -30,24 +32,21 @@ impl ResourceUsage {
         Ok(())
     }
 
-    /// Counts a producer or consumer, and its connection on first use of the tenant. `touched`: the tenants that already count
-    /// the connection.
+    /// Counts a producer, consumer or connection for the topic's tenant.
     ///
     /// # Errors
     /// The exceeded limit.
     pub(crate) fn admit(
         &mut self,
         directory: &Directory,
-        touched: &mut BTreeSet<TenantName>,
         topic: &TopicName,
         resource: Resource,
     ) -> Result<(), BrokerError> {
-        if !touched.contains(topic.tenant()) {
-            let taken = self.take(directory, topic, Resource::Connections);
-            taken.map_err(|limit| (ErrorCode::NotAllowed, limit.to_string()))?;
-            touched.insert(topic.tenant().clone());
-        }
-        let code = if resource == Resource::Producers { ErrorCode::ProducerBusy } else { ErrorCode::ConsumerBusy };
+        let code = match resource {
+            Resource::Producers => ErrorCode::ProducerBusy,
+            Resource::Consumers => ErrorCode::ConsumerBusy,
+            Resource::Connections | Resource::Topics => ErrorCode::NotAllowed,
+        };
         self.take(directory, topic, resource).map_err(|limit| (code, limit.to_string()))
     }
 

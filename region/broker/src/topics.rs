@@ -19,6 +19,7 @@ pub(crate) mod ledger_ids;
 pub(crate) mod limits;
 pub(crate) mod links;
 pub(crate) mod namespace_counters;
+mod queue_cleanup;
 pub(crate) mod refresh;
 mod retired;
 mod stats_paging;
@@ -31,6 +32,7 @@ use crate::topics::ledger_ids::LedgerIds;
 use crate::topics::limits::PendingTopics;
 use crate::topics::links::LinkRoutes;
 use crate::topics::namespace_counters::NamespaceCounters;
+use crate::topics::queue_cleanup::AbandonedSubscriptions;
 use crate::topics::refresh::PolicyRefresh;
 use crate::topics::retired::RetiredSubscriptions;
 use crate::topics::stats_paging::PagePacer;
@@ -69,6 +71,7 @@ pub(crate) struct Topics {
     pub(crate) links: LinkRoutes,
     pub(crate) totals: Totals,
     pub(crate) idle: IdleTracker,
+    pub(crate) abandoned: AbandonedSubscriptions,
     pub(crate) refresh: PolicyRefresh,
     pub(crate) namespace_counters: NamespaceCounters,
     pub(crate) pacer: PagePacer,
@@ -98,6 +101,7 @@ impl Topics {
             totals: Totals::default(),
             refresh: PolicyRefresh::default(),
             idle: IdleTracker::default(),
+            abandoned: AbandonedSubscriptions::default(),
             namespace_counters: NamespaceCounters::default(),
             pacer: PagePacer::default(),
             creating: PendingTopics::default(),
@@ -258,6 +262,7 @@ impl Topics {
             }
         }
         topic.backlog.track_backlog(&topic.log, &topic.subs, env);
+        self.abandoned.observe(topic, env.now.mono);
         if self.idle.observe(topic, env) {
             self.touched.insert(slot);
         }

@@ -13,7 +13,7 @@ pub use publish::{Charge, PublishCharge, Throttle};
 use crate::BrokerContext;
 use crate::scheduling::SchedulingClasses;
 use api::event::{BrokerError, ErrorCode};
-use base::{FixedMap, Mono, Now, OwnerId, RegionName, TenantName, TopicName};
+use base::{FixedMap, FixedSet, Mono, Now, OwnerId, RegionName, TenantName, TopicName};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{Burst, Directory, HierarchicalLimit, LimitId, PathRates, Rate, RateLimiter, RequestRates};
@@ -28,6 +28,8 @@ pub struct Limits {
     /// Replication links that have a rate limit.
     links: FixedMap<OwnerId, BTreeMap<RegionName, LimitId>>,
     topics: FixedMap<OwnerId, (LimitId, LimitId)>,
+    /// The state topics of services. No rate applies to them, so that a throttled tenant can still acknowledge messages.
+    exempt: FixedSet<OwnerId>,
     pub pools: pools::Pools,
     pub key_indexes: key_indexes::KeyIndexLimits,
     pub subscribes: subscribes::SubscribeLimiter,
@@ -69,6 +71,7 @@ impl Limits {
             replication: HierarchicalLimit::new(),
             links: FixedMap::default(),
             topics: FixedMap::default(),
+            exempt: FixedSet::default(),
             pools: pools::Pools::default(),
             key_indexes: key_indexes::KeyIndexLimits::default(),
             subscribes: subscribes::SubscribeLimiter::default(),
@@ -93,6 +96,7 @@ impl Limits {
         let publish = self.publish.open(self.now, name, below_tenant(policies.rates.publish_path()));
         let dispatch = self.dispatch.open(self.now, name, below_tenant(policies.rates.dispatch_path()));
         self.topics.insert(slot, (publish, dispatch));
+        self.exempt.extend(tenancy::ServiceTopic::is_state(name).then_some(slot));
         self.classes.attach(slot, name.tenant(), &core.directory);
         self.pools.join(self.now, slot, name.tenant(), &policies.rates, &core.directory);
     }
@@ -121,6 +125,7 @@ impl Limits {
 
     pub fn detach(&mut self, slot: OwnerId) {
         self.pools.leave(slot);
+        self.exempt.remove(&slot);
         self.key_indexes.remove(slot);
         self.classes.detach(slot);
         if let Some((publish, dispatch)) = self.topics.remove(&slot) {
@@ -218,6 +223,29 @@ impl Limits {
 
     /// The dispatch side of one topic.
     pub fn dispatch(&mut self, slot: OwnerId) -> TopicDispatch<'_> {
+        if self.exempt.contains(&slot) {
+            return TopicDispatch { limit: &mut self.dispatch, id: None, pools: None };
+        }
+        self.dispatch_rates(slot)
+    }
+
+    /// Charges a service's own deliveries to the rates above its state topic. Returns until when they are used up.
+    pub fn charge_deliveries(
+        &mut self,
+        now: Now,
+        slot: OwnerId,
+        name: &TopicName,
+        messages: u32,
+        bytes: u64,
+    ) -> Option<Mono> {
+        let mut rates = self.dispatch_rates(slot);
+        rates.charge(now.mono, messages, bytes);
+        let until = rates.blocked_until(now.mono)?;
+        self.record_dispatch_throttled(now, slot, name, None);
+        Some(until)
+    }
+
+    fn dispatch_rates(&mut self, slot: OwnerId) -> TopicDispatch<'_> {
         let id = self.topics.get(&slot).map(|(_, dispatch)| *dispatch);
         let pools = self.pools.limits_dispatch(slot).then_some((&mut self.pools, slot));
         TopicDispatch { limit: &mut self.dispatch, id, pools }

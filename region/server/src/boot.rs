@@ -23,6 +23,7 @@ use crate::lock::DataLock;
 use crate::metrics::{ServerMetrics, metadata, volume};
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::protocols::HandlerContext;
+use crate::services::Hosts;
 use crate::shard::{Executors, Shard};
 use crate::spans::{ExporterHandle, FunctionSpans};
 use crate::tiered::{self, StoreThreads};
@@ -74,6 +75,7 @@ pub struct Server {
     audit: AuditThread,
     last_spans: ExporterHandle,
     worker: Option<Supervisor>,
+    hosts: Arc<Hosts>,
     /// Released last, in this order.
     _guards: (StoreThreads, DataLock),
 }
@@ -129,16 +131,17 @@ impl Server {
 
         let options = broker_options(&config, &urls, storage.number, me, offload.as_ref());
         let core = broker_context(&config, options, secrets, storage.internal_key.clone(), name_detected);
-        let broker = Broker::new(core, Rng::new(seed).fork("broker"));
-        let bookie = Bookie::new(me.node, bookie_options(me), log);
-        let (mut machines, mut first) = build_node(&config, clock, me.node, (broker, bookie), &storage.ledgers);
+        let parts = (Broker::new(core, Rng::new(seed).fork("broker")), Bookie::new(me.node, bookie_options(me), log));
+        let (mut machines, mut first) = build_node(&config, clock, me.node, parts, &storage.ledgers);
         let clusters = feed_snapshot(&mut machines, clock, &storage.watch, &mut first);
         geo.set_peers(&config.region, &clusters);
 
         let (metrics, log, audit) = open_audit(&config, clock)?;
         let (spans, last_spans) = spans::start(&config, me.node, &metrics, pool.handle());
-        let (store, threads) = tiered::start(offload, &config.region, me.peer_id(), (&meta, &metrics, pool.handle()))?;
+        let (store, tier) = tiered::start(offload, &config.region, me.peer_id(), (&meta, &metrics, pool.handle()))?;
         let renderer = Renderer { metrics: metrics.clone(), store, workers: worker_calls(&config, clock, &spans) };
+        let hosts = Hosts::new(&config, (&node, &pool), clock, (&metrics, &log), storage.internal_key.clone());
+        let hosts = hosts.map_err(io_error("start threads"))?;
         let executors = Executors {
             clock,
             device,
@@ -151,28 +154,27 @@ impl Server {
             audit: log,
             spans,
             store: renderer.store.clone(),
-            peers: startup.as_ref().map(|startup| Arc::clone(&startup.endpoint)),
+            hosts: Arc::clone(&hosts),
+            peers: startup.as_ref().map(|startup| (Arc::clone(&startup.endpoint), startup.active.clone())),
         };
         let shard = Shard::new(machines, executors, first, metrics.clone());
         let (thread, connections) = spawn_node(shard, inputs, node.clone(), config.message_bytes_max)?;
-        let server_pool = pool.handle();
-        task::spawn(server_pool, "quic-events", geo::forward_events(geo_events, node.clone(), metrics.clone()));
+        task::spawn(pool.handle(), "quic-events", geo::forward_events(geo_events, node.clone(), metrics.clone()));
         let contacts = startup.as_ref().map(|startup| (startup.address_book.clone(), me));
         let view = watch(storage.watch, responses, node.clone(), geo, config.region.clone(), clusters, contacts);
-        task::spawn(server_pool, "meta-watch", view);
+        task::spawn(pool.handle(), "meta-watch", view);
         if let Some(startup) = startup {
-            spawn_cluster_tasks(startup, &config, &meta, &connections, server_pool);
+            spawn_cluster_tasks(startup, &config, &meta, &connections, pool.handle());
             pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
-        let context = HandlerContext::new(connections, server_pool, pages, renderer, config.scram_users()?);
+        let context = HandlerContext::new(connections, pool.handle(), pages, renderer, &hosts, &config)?;
         let ports = listeners.serve(certificates.ports().as_ref(), &context);
-        spawn_size_monitors(&config, &meta, &metrics, server_pool);
-        task::spawn(server_pool, "certificates", certificates.watch(clock, metrics));
+        spawn_size_monitors(&config, &meta, &metrics, pool.handle());
+        task::spawn(pool.handle(), "certificates", certificates.watch(clock, metrics));
         let worker = worker.map(|binary| supervisor::command(binary, &config, &urls, me.node));
-        let worker = worker.map(|command| Supervisor::start(command, storage.internal_key, clock, server_pool));
-        let (region, data, quic, _guards) = (config.region, config.data, urls.quic, (threads, lock));
-        let meta = storage.meta;
-        Ok(Self { region, ports, quic, data, node, thread, meta, pool, audit, last_spans, worker, _guards })
+        let worker = worker.map(|command| Supervisor::start(command, storage.internal_key, clock, pool.handle()));
+        let (region, data, quic, meta, _guards) = (config.region, config.data, urls.quic, storage.meta, (tier, lock));
+        Ok(Self { region, ports, quic, data, node, thread, meta, pool, audit, last_spans, worker, hosts, _guards })
     }
 
     /// The line that reports readiness; scripts wait for it.
@@ -180,11 +182,12 @@ impl Server {
         format!("ready region={}{} quic={} data={}", self.region, self.ports, self.quic, self.data.display())
     }
 
-    /// Closes topics, flushes queued writes and stops the threads; waits at most 8 s, after at most 5 s for the worker.
+    /// Closes topics, flushes queued writes and stops the threads; waits at most 8 s, after the worker and the hosts have stopped.
     pub fn stop(self) {
         if let Some(worker) = self.worker {
             self.pool.block_on(worker.stop());
         }
+        self.pool.block_on(self.hosts.stop());
         self.node.send_blocking(ShardInput::Shutdown);
         let (done, finished) = std::sync::mpsc::sync_channel(1);
         let (thread, audit) = (self.thread, self.audit);
@@ -201,6 +204,7 @@ impl Server {
         }
         self.last_spans.wait();
         drop(self.meta);
+        self.hosts.stop_threads();
         self.pool.shutdown_timeout(Duration::from_secs(1));
     }
 }

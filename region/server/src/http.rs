@@ -6,6 +6,7 @@ mod deferred_eof;
 mod header_case;
 mod keep_alive;
 mod legacy_relay;
+mod mqtt_upgrade;
 mod ndjson;
 pub(crate) mod pages;
 mod remotes;
@@ -21,6 +22,7 @@ use crate::handshake_limiter::UnauthenticatedConn;
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::metrics::{Encoding, ServerMetrics};
 use crate::node_handle::{NodeHandle, ShardInput};
+use crate::services::ServiceHandler;
 use crate::tiered::StoreHandle;
 use admin::{HttpBody, HttpRequest, HttpResponse, Method, Scheme, WorkerCall};
 use axum::Router;
@@ -67,6 +69,8 @@ pub(crate) struct HttpHandler {
     free_connections: Arc<Semaphore>,
     sessions: SessionRegistry,
     pages: Option<Arc<dyn Pages>>,
+    /// `None` if MQTT is off.
+    mqtt: Option<Arc<ServiceHandler>>,
 }
 
 impl HttpHandler {
@@ -77,9 +81,10 @@ impl HttpHandler {
         renderer: Renderer,
         pool: Handle,
         pages: Option<Arc<dyn Pages>>,
+        mqtt: Option<Arc<ServiceHandler>>,
     ) -> Self {
         let (node, sessions) = (context.node.clone(), SessionRegistry::new(context, conns, pool));
-        Self { node, renderer, free_connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)), sessions, pages }
+        Self { node, renderer, free_connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)), sessions, pages, mqtt }
     }
 }
 
@@ -120,6 +125,7 @@ struct ConnState {
     tls_common_name: Option<String>,
     sessions: SessionRegistry,
     pages: Option<Arc<dyn Pages>>,
+    mqtt: Option<Arc<ServiceHandler>>,
 }
 
 async fn serve_connection(
@@ -146,6 +152,7 @@ async fn serve_connection(
         tls_common_name,
         sessions: web.sessions,
         pages: web.pages,
+        mqtt: web.mqtt,
     };
     let app = Router::new().fallback(handle).layer(map_response(keep_alive::announce)).with_state(state);
     let mut builder = Builder::new(TokioExecutor::new()).http1_only();
@@ -166,6 +173,9 @@ async fn handle(State(state): State<ConnState>, request: Request) -> Response {
 }
 
 async fn respond(state: ConnState, request: Request) -> Response {
+    if request.uri().path() == mqtt_upgrade::PATH {
+        return mqtt_upgrade::respond(state, request);
+    }
     let request = match state.sessions.try_handle(&state, request).await {
         Ok(response) => return response,
         Err(request) => request,

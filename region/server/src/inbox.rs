@@ -1,4 +1,4 @@
-//! The queue of events from the nodes to the session of one HTTP or Kafka client.
+//! The queue of events from the nodes to the session of one client of the internal API.
 //!
 //! **Invariants**
 //! - I1  queued events are limited to [`QUEUED_BYTES_MAX`] per node; a session that exceeds it is closed.
@@ -85,6 +85,14 @@ impl Inbox {
                 return item;
             }
             self.filled.notified().await;
+        }
+    }
+
+    /// Frees the memory of an empty inbox.
+    pub(crate) fn shrink(&self) {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        if state.queue.is_empty() {
+            *state = InboxState { is_closed: state.is_closed, ..InboxState::default() };
         }
     }
 

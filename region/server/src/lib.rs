@@ -36,6 +36,7 @@ mod node_identity;
 pub mod notify;
 pub mod preflight;
 mod protocols;
+mod services;
 mod shard;
 pub mod signals;
 mod spans;

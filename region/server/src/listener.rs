@@ -50,6 +50,11 @@ pub(crate) trait ConnectionHandler: Send + Sync {
     /// Serves a connection until it closes.
     fn serve(&self, incoming: Incoming) -> ConnectionFuture;
 
+    /// If set, these threads serve the connections instead of the I/O pool.
+    fn pool(&self) -> Option<&Handle> {
+        None
+    }
+
     /// If set, each connection holds one permit, and further ones wait to be accepted.
     fn connection_slots(&self) -> Option<Arc<Semaphore>> {
         None

@@ -79,7 +79,16 @@ impl ServerMetrics {
         self.set(name, help, "counter", labels, value);
     }
 
-    fn set(&self, name: &'static str, help: &'static str, kind: &'static str, labels: Labels<'_>, value: f64) {
+    /// Removes the samples with these labels from the metrics whose names have this prefix.
+    pub(crate) fn remove(&self, prefix: &str, labels: Labels<'_>) {
+        let written = self.format_labels(labels);
+        let mut families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
+        for (_, family) in families.iter_mut().filter(|(name, _)| name.starts_with(prefix)) {
+            family.samples.remove(&written);
+        }
+    }
+
+    fn format_labels(&self, labels: Labels<'_>) -> String {
         let mut written = String::from("cluster=\"");
         escape(&self.cluster, &mut written);
         for (key, text) in labels {
@@ -88,6 +97,11 @@ impl ServerMetrics {
             escape(text, &mut written);
         }
         written.push('"');
+        written
+    }
+
+    fn set(&self, name: &'static str, help: &'static str, kind: &'static str, labels: Labels<'_>, value: f64) {
+        let written = self.format_labels(labels);
         let mut families = self.families.lock().unwrap_or_else(PoisonError::into_inner);
         let samples =
             &mut families.entry(name).or_insert_with(|| Family { kind, help, samples: BTreeMap::new() }).samples;

@@ -12,11 +12,13 @@ use node::Input;
 use peer::FramePermit as PeerPermit;
 use quic::FramePermit;
 use std::sync::Arc;
-use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use wire::frame::RawFrame;
 
 /// Inputs that may wait for the node; each connection has at most a few of them at a time.
 const INPUTS_MAX: usize = 4096;
+/// Callers of [`NodeHandle::send_low_priority`] that may wait for the channel at once.
+const LOW_PRIORITY_SENDERS_MAX: usize = 64;
 
 /// An input from another thread to the node thread.
 #[derive(Debug)]
@@ -48,7 +50,7 @@ pub(crate) enum ShardInput {
     RemoteOpened {
         id: RemoteId,
         owner: NodeId,
-        guard: mpsc::Sender<()>,
+        guard: Option<mpsc::Sender<()>>,
     },
     Requests {
         conn: ConnId,
@@ -68,6 +70,7 @@ pub(crate) enum ShardInput {
 #[derive(Clone, Debug)]
 pub(crate) struct NodeHandle {
     inputs: mpsc::Sender<ShardInput>,
+    low_priority: Arc<Semaphore>,
 }
 
 /// The node thread has exited.
@@ -77,7 +80,7 @@ pub(crate) struct NodeGone;
 impl NodeHandle {
     pub(crate) fn channel() -> (Self, mpsc::Receiver<ShardInput>) {
         let (inputs, receiver) = mpsc::channel(INPUTS_MAX);
-        (Self { inputs }, receiver)
+        (Self { inputs, low_priority: Arc::new(Semaphore::new(LOW_PRIORITY_SENDERS_MAX)) }, receiver)
     }
 
     /// Whether the node thread has exited.
@@ -97,9 +100,32 @@ impl NodeHandle {
         self.inputs.send(input).await.map_err(|_| NodeGone)
     }
 
+    /// For senders that are very many. A full channel serves its senders in order, so each heartbeat and each response of a
+    /// bookie would otherwise wait behind all of them.
+    pub(crate) async fn send_low_priority(&self, input: ShardInput) -> Result<(), NodeGone> {
+        let _permit = self.low_priority.acquire().await;
+        self.send(input).await
+    }
+
     /// For threads outside of a runtime.
     pub(crate) fn send_blocking(&self, input: ShardInput) {
         // An error means that the process is exiting.
         let _ = self.inputs.blocking_send(input);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt;
+
+    #[test]
+    fn an_input_overtakes_a_storm_of_closing_clients() {
+        let (node, mut inputs) = NodeHandle::channel();
+        let close = || Box::pin(node.send_low_priority(ShardInput::ConnClosed { conn: ConnId(1) }));
+        let mut waiting: Vec<_> = std::iter::repeat_with(close).take(2 * INPUTS_MAX).collect();
+        waiting.retain_mut(|send| send.now_or_never().is_none());
+        (0..=LOW_PRIORITY_SENDERS_MAX).for_each(|_| drop(inputs.try_recv().unwrap()));
+        assert!(node.send(ShardInput::Shutdown).now_or_never().is_some());
     }
 }

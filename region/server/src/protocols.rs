@@ -4,14 +4,16 @@
 //! entry of [`PROTOCOLS`]. The entry names the protocol's settings and flags, which `config` and the CLI parse.
 
 use crate::acceptor::{PortSpec, Protocol};
-use crate::config::ServerConfig;
+use crate::config::{ConfigError, ServerConfig};
 use crate::conn::{ConnContext, PulsarHandler};
 use crate::handshake_limiter::HandshakeLimits;
 use crate::http::pages::Pages;
 use crate::http::{self, HttpHandler, Renderer};
 use crate::kafka::KafkaHandler;
 use crate::listener::ConnectionHandler;
+use crate::services::{self, Hosts, ServiceHandler};
 use bytes::Bytes;
+use service::Kind;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use tls::ServerTls;
@@ -21,7 +23,7 @@ use wire::frame::encode_command;
 use wire::pulsar::ServerError;
 
 /// In the order of the ready line.
-pub(crate) static PROTOCOLS: [&Registration; 3] = [&PULSAR, &HTTP, &KAFKA];
+pub(crate) static PROTOCOLS: [&Registration; 5] = [&PULSAR, &HTTP, &KAFKA, &MQTT, &AMQP];
 
 /// Everything that the server needs to serve one protocol.
 pub(crate) struct Registration {
@@ -42,6 +44,8 @@ pub(crate) struct HandlerContext {
     pages: Option<Arc<dyn Pages>>,
     renderer: Renderer,
     scram_users: Arc<auth::ScramUsers>,
+    hosts: Arc<Hosts>,
+    has_mqtt_port: bool,
 }
 
 impl HandlerContext {
@@ -50,9 +54,23 @@ impl HandlerContext {
         pool: &Handle,
         pages: Option<Arc<dyn Pages>>,
         renderer: Renderer,
-        scram_users: Arc<auth::ScramUsers>,
-    ) -> Self {
-        Self { connections, last_conn_id: Arc::default(), pool: pool.clone(), pages, renderer, scram_users }
+        hosts: &Arc<Hosts>,
+        config: &ServerConfig,
+    ) -> Result<Self, ConfigError> {
+        Ok(Self {
+            connections,
+            last_conn_id: Arc::default(),
+            pool: pool.clone(),
+            pages,
+            renderer,
+            scram_users: config.scram_users()?,
+            hosts: Arc::clone(hosts),
+            has_mqtt_port: config.mqtt_port.or(config.tls.mqtt_port).is_some(),
+        })
+    }
+
+    fn service_handler(&self, kind: Kind) -> Arc<ServiceHandler> {
+        ServiceHandler::new(kind, &self.hosts, &self.last_conn_id)
     }
 }
 
@@ -117,8 +135,17 @@ pub(crate) static HTTP: Registration = Registration {
     // Connections without a complete request must not use up all connection slots.
     handshake_limits: HandshakeLimits { total_max: http::CONNECTIONS_MAX / 4, per_address_max: 512 },
     tls_config: ServerTls::for_web,
-    handler: |HandlerContext { connections, last_conn_id, pool, pages, renderer, .. }| {
-        Arc::new(HttpHandler::new(connections, Arc::clone(last_conn_id), renderer.clone(), pool.clone(), pages.clone()))
+    handler: |context| {
+        let HandlerContext { connections, last_conn_id, pool, pages, renderer, .. } = context;
+        let mqtt = context.has_mqtt_port.then(|| context.service_handler(Kind::Mqtt));
+        Arc::new(HttpHandler::new(
+            connections,
+            Arc::clone(last_conn_id),
+            renderer.clone(),
+            pool.clone(),
+            pages.clone(),
+            mqtt,
+        ))
     },
 };
 
@@ -157,6 +184,62 @@ static KAFKA: Registration = Registration {
     },
 };
 
+static MQTT: Registration = Registration {
+    protocol: Protocol {
+        plain: PortSpec {
+            name: "mqtt",
+            ready_key: "mqtt",
+            scheme: "mqtt",
+            purpose: "MQTT clients",
+            flag: "--mqtt-port",
+            setting: "mqttPort",
+            configured: |config| config.mqtt_port,
+        },
+        tls: PortSpec {
+            name: "mqtt-tls",
+            ready_key: "mqtt_tls",
+            scheme: "mqtts",
+            purpose: "MQTT clients under TLS",
+            flag: "--mqtt-tls-port",
+            setting: "mqttPortTls",
+            configured: |config| config.tls.mqtt_port,
+        },
+        handler_detects_tls: false,
+        encode_error: |_| Bytes::new(),
+    },
+    handshake_limits: services::HANDSHAKE_LIMITS,
+    tls_config: ServerTls::clone,
+    handler: |context| Arc::new(context.service_handler(Kind::Mqtt)),
+};
+
+static AMQP: Registration = Registration {
+    protocol: Protocol {
+        plain: PortSpec {
+            name: "amqp",
+            ready_key: "amqp",
+            scheme: "amqp",
+            purpose: "AMQP clients",
+            flag: "--amqp-port",
+            setting: "amqpPort",
+            configured: |config| config.amqp_port,
+        },
+        tls: PortSpec {
+            name: "amqp-tls",
+            ready_key: "amqp_tls",
+            scheme: "amqps",
+            purpose: "AMQP clients under TLS",
+            flag: "--amqp-tls-port",
+            setting: "amqpPortTls",
+            configured: |config| config.tls.amqp_port,
+        },
+        handler_detects_tls: false,
+        encode_error: |_| Bytes::new(),
+    },
+    handshake_limits: services::HANDSHAKE_LIMITS,
+    tls_config: ServerTls::clone,
+    handler: |context| Arc::new(context.service_handler(Kind::Amqp)),
+};
+
 /// All ports: the plaintext ones, then those for TLS.
 fn all_ports() -> impl Iterator<Item = &'static PortSpec> {
     let protocols = PROTOCOLS.iter().map(|registration| &registration.protocol);
@@ -186,7 +269,8 @@ mod tests {
         settings.broker_conf(&dir.path().join("broker.conf")).unwrap();
         let config = settings.finish().unwrap().0;
         let ports: Vec<_> = enabled_ports(&config).map(|(port, number)| (port.ready_key, number)).collect();
-        let keys = ["pulsar", "http", "kafka", "pulsar_tls", "https", "kafka_tls"];
+        let keys =
+            ["pulsar", "http", "kafka", "mqtt", "amqp", "pulsar_tls", "https", "kafka_tls", "mqtt_tls", "amqp_tls"];
         assert_eq!(ports, keys.into_iter().zip(7000..).collect::<Vec<_>>());
     }
 }

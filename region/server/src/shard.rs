@@ -11,6 +11,7 @@ mod steps;
 
 use crate::audit::AuditLog;
 use crate::clock::{Clock, DeadlineTimer};
+use crate::cluster::events::ActivePeers;
 use crate::geo::GeoHandle;
 use crate::inbox::InboxItem;
 use crate::issuers::Issuers;
@@ -61,8 +62,9 @@ pub(crate) struct Executors {
     pub audit: AuditLog,
     pub spans: Option<Arc<crate::spans::SpanQueue>>,
     pub store: StoreHandle,
+    pub hosts: Arc<crate::services::Hosts>,
     /// `None` in a single-node region.
-    pub peers: Option<Arc<PeerEndpoint>>,
+    pub peers: Option<(Arc<PeerEndpoint>, ActivePeers)>,
 }
 
 /// The node and its I/O state.
@@ -176,6 +178,9 @@ impl Shard {
     }
 
     fn handle_batch(&mut self, batch: &mut Vec<ShardInput>) {
+        while let Some(node) = self.executors.peers.as_ref().and_then(|(_, active)| active.pop()) {
+            self.handle_input(ShardInput::Node(Input::PeerActivity { node }));
+        }
         let is_fair = !self.fair_queue.is_empty() || self.node.broker().is_shared(self.executors.clock.now().mono);
         for input in batch.drain(..) {
             let share_of = |conn| self.node.broker().share_of_connection(conn);
@@ -364,6 +369,9 @@ impl Shard {
                 self.with_write_buffer(conn, WriteBuffer::close);
                 self.api_clients.push(conn, InboxItem::Closed(reason));
             }
+            ClientEffect::StartHost { conn, spec } => {
+                self.api_clients.insert(conn, self.executors.hosts.start(conn, *spec));
+            }
             ClientEffect::PauseReads { conn } => {
                 self.with_write_buffer(conn, WriteBuffer::pause);
                 self.api_clients.push(conn, InboxItem::Paused(LOCAL_NODE));
@@ -389,7 +397,7 @@ impl Shard {
 
     /// Returns whether the frame was queued.
     fn send_to_node(&mut self, to: NodeId, kind: FrameKind, chunks: Vec<Bytes>) -> bool {
-        let Some(peers) = &self.executors.peers else { return false };
+        let Some((peers, _)) = &self.executors.peers else { return false };
         self.peers_to_flush.insert(to);
         peers.queue(to, kind, chunks) == SendOutcome::Queued
     }
@@ -398,7 +406,7 @@ impl Shard {
     fn flush_peers(&mut self) {
         let inline = !self.meter.load().is_busy();
         while let Some(to) = self.peers_to_flush.pop_first() {
-            if let Some(peers) = &self.executors.peers {
+            if let Some((peers, _)) = &self.executors.peers {
                 peers.flush(to, inline);
             }
         }

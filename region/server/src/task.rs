@@ -10,6 +10,11 @@ pub(crate) fn spawn(pool: &Handle, name: &'static str, future: impl Future<Outpu
     pool.spawn(future.instrument(tracing::info_span!("task", name)));
 }
 
+/// For tasks that are so many that the memory of their spans matters.
+pub(crate) fn spawn_unnamed(pool: &Handle, future: impl Future<Output = ()> + Send + 'static) {
+    pool.spawn(future);
+}
+
 /// Spawns a named task into `set` on another runtime; the caller joins it, or aborts it by dropping `set`.
 pub(crate) fn spawn_in_set<T: Send + 'static>(
     set: &mut JoinSet<T>,

@@ -30,10 +30,11 @@ pub struct Clients {
     pub takeovers: PendingTakeovers,
 }
 
-/// A tenant at its quota must be able to delete functions. The worker refuses its uploads instead.
+/// A tenant at its quota must be able to delete functions, and to consume through a service. The worker refuses uploads instead.
 fn is_held_to_storage_quota(log: &TopicLog) -> bool {
     use tenancy::FunctionTopic;
     !matches!(FunctionTopic::of(&log.name), Some(FunctionTopic::Catalog | FunctionTopic::Code))
+        && !tenancy::ServiceTopic::is_state(&log.name)
 }
 
 impl Clients {

@@ -101,7 +101,16 @@ impl Table {
 
     /// The rows whose keys start with `prefix`, in key order.
     pub fn rows<'a>(&'a self, prefix: &'a [u8]) -> impl Iterator<Item = (&'a [u8], &'a [u8])> {
-        let rows = self.rows.range::<[u8], _>((Bound::Included(prefix), Bound::Unbounded));
+        self.rows_from(prefix, prefix)
+    }
+
+    /// Like [`Self::rows`], starting at the key `from`.
+    pub fn rows_from<'a>(
+        &'a self,
+        prefix: &'a [u8],
+        from: &[u8],
+    ) -> impl Iterator<Item = (&'a [u8], &'a [u8])> + use<'a> {
+        let rows = self.rows.range::<[u8], _>((Bound::Included(prefix.max(from)), Bound::Unbounded));
         rows.map(|(key, value)| (&**key, &**value)).take_while(move |(key, _)| key.starts_with(prefix))
     }
 
@@ -148,6 +157,12 @@ impl Table {
                 keys.iter().for_each(|key| self.apply(Change::Remove(key)));
             }
         }
+    }
+
+    /// Starts a new snapshot, whatever the size of the log.
+    pub fn restart_snapshot(&mut self) {
+        self.snapshot = None;
+        self.log_bytes = u64::MAX / 2;
     }
 
     /// The next entry to append, if any.

@@ -4,6 +4,7 @@ use super::{Directory, NamespaceTopics, functions};
 use crate::effective::EffectivePolicies;
 use base::TopicName;
 use serde::Deserialize;
+use service::Kind;
 
 /// The fields of a topic's record that differ when it is created again.
 #[derive(Default, Deserialize)]
@@ -19,10 +20,12 @@ pub(super) fn incarnation_of(record: &[u8]) -> u64 {
 }
 
 impl NamespaceTopics {
-    /// Without the group coordinator's topic and the catalog and code of functions, which belong to the namespace itself.
+    /// Without the group coordinator's topic, the catalog and code of functions and the state of services, which belong to the
+    /// namespace itself.
     pub(super) fn count(&self) -> usize {
         let own = [TopicName::GROUP_COORDINATOR, functions::CATALOG, functions::CODE];
-        let own = own.into_iter().filter(|name| self.persistent.contains_key(*name));
+        let own = own.into_iter().chain(Kind::ALL.map(Kind::state_topic));
+        let own = own.filter(|name| self.persistent.contains_key(*name));
         self.persistent.len() + self.non_persistent.len() - own.count()
     }
 }

@@ -18,7 +18,7 @@ use super::segment::SegmentBuilder;
 use super::settings::topic_of;
 use super::store::{Listing, ObjectStore};
 use super::transactions::await_outcomes;
-use super::{functions, groups};
+use super::{groups, system_topics};
 use crate::manifest::Summary;
 use crate::options::CreateOptions;
 use crate::options::{RegionOptions, Repository};
@@ -280,9 +280,9 @@ impl BackupJob<'_> {
         let mut names = self.region.logs(self.options.tenant.as_ref()).await?;
         names.retain(|name| !self.options.without.iter().any(|part| part.covers(name)));
         let mut notes = Vec::new();
-        if self.region.denies_functions(&names).await? {
-            notes = functions::notes(&names, "only a super user can back them up");
-            names.retain(|name| !functions::is_function_topic(name));
+        if self.region.denies_system_topics(&names).await? {
+            notes = system_topics::notes(&names, "only a super user can back them up");
+            names.retain(|name| !system_topics::contains(name));
         }
         Ok((names, notes))
     }

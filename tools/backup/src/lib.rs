@@ -15,7 +15,6 @@ mod catalog;
 mod compacted;
 mod create;
 mod cut;
-mod functions;
 mod groups;
 mod maintenance;
 mod manifest;
@@ -33,6 +32,7 @@ mod samples;
 mod segment;
 mod settings;
 mod store;
+mod system_topics;
 mod time;
 mod transactions;
 

@@ -87,7 +87,7 @@ impl Region {
         Ok(self.api.find(&encryption_of(tenant)).await?["state"].as_str().is_some_and(|state| state != "off"))
     }
 
-    /// The non-partitioned persistent topics and the partitions, with those of functions, of one tenant or of all.
+    /// The non-partitioned persistent topics and the partitions, with those of functions and services, of one tenant or of all.
     pub(super) async fn logs(&self, tenant: Option<&TenantName>) -> Result<Vec<TopicName>, Failure> {
         let tenants = match tenant {
             Some(tenant) => vec![tenant.clone()],
@@ -101,13 +101,16 @@ impl Region {
         };
         let mut logs: Vec<TopicName> =
             self.list(namespaces.iter().filter(|name| name.to_string() != "pulsar/system").map(path).collect()).await?;
-        logs.retain(|topic| !topic.is_system() || crate::functions::is_function_topic(topic));
+        logs.retain(|topic| !topic.is_system() || crate::system_topics::contains(topic));
         Ok(logs)
     }
 
-    /// Whether these include topics of functions, and the caller is no super user.
-    pub(super) async fn denies_functions(&self, topics: impl IntoIterator<Item = &TopicName>) -> Result<bool, Failure> {
-        Ok(topics.into_iter().any(crate::functions::is_function_topic)
+    /// Whether these include system topics, and the caller is no super user.
+    pub(super) async fn denies_system_topics(
+        &self,
+        topics: impl IntoIterator<Item = &TopicName>,
+    ) -> Result<bool, Failure> {
+        Ok(topics.into_iter().any(crate::system_topics::contains)
             && matches!(self.api.request("GET", "/admin/v2/tenants", None).await?.status, 401 | 403))
     }
 

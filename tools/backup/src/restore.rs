@@ -29,7 +29,7 @@ use super::manifest::{Contents, Schema};
 use super::meter::{Meter, OnProgress};
 use super::region::{REQUESTS_MAX, Region, in_topic, with_retry};
 use super::settings::Settings;
-use super::{first_lines, functions, maintenance, note};
+use super::{first_lines, maintenance, note, system_topics};
 use crate::manifest::Size;
 use crate::options::{Existing, RestoreOptions};
 use crate::options::{RegionOptions, Repository};
@@ -91,8 +91,9 @@ pub async fn restore(
     let found = existing_settings(&region, &mut image).await?;
     let known = region.api.clusters().await?;
     image.adapt_to_region(&region.name, &strings(&known).collect(), &found);
-    if region.denies_functions(image.contents.logs.keys()).await? {
-        image.notes.extend(functions::leave_out(&mut image.contents.logs, "only a super user can restore them"));
+    if region.denies_system_topics(image.contents.logs.keys()).await? {
+        let reason = "only a super user can restore them";
+        image.notes.extend(system_topics::leave_out(&mut image.contents.logs, system_topics::contains, reason));
     }
     image.notes.iter().for_each(|text| note(text));
     let Image { contents, flags, .. } = image;
@@ -182,7 +183,7 @@ impl Restorer<'_> {
             let versions = self.versions(schemas::register).await?;
             // Catalogs come last: a function must find its code, its state and its subscriptions.
             for catalogs in [false, true] {
-                let logs = self.contents.logs.iter().filter(|(topic, _)| functions::is_catalog(topic) == catalogs);
+                let logs = self.contents.logs.iter().filter(|(topic, _)| system_topics::is_catalog(topic) == catalogs);
                 let fills = stream::iter(logs).map(async |(topic, log)| {
                     let versions = versions.get(&topic.partitioned());
                     // I2

@@ -29,6 +29,8 @@ pub(super) struct Namespace {
     pub(super) permissions: Keys,
     pub(super) subscription_permissions: Keys,
     pub(super) topic_permissions: Keys,
+    #[serde(skip_serializing_if = "Map::is_empty")]
+    pub(super) mqtt_permissions: Keys,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

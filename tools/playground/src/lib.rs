@@ -86,12 +86,16 @@ fn node_configs(options: &Options, data: &Path, ports: &Ports) -> Vec<NodeSpec> 
             number: k + 1,
             pulsar_port: ports.pulsar + step,
             http_port: ports.http + step,
-            // Not 9092, which a local Kafka server may hold.
+            // Not the standard ports, which a local server of that protocol may hold.
             kafka_port: ports.pulsar + step + 2,
+            mqtt_port: ports.pulsar + step + 6,
+            amqp_port: ports.pulsar + step + 8,
             tls_ports: options.tls.then(|| TlsPorts {
                 pulsar: ports.pulsar + step + 1,
                 https: ports.https + step,
                 kafka: ports.pulsar + step + 3,
+                mqtt: ports.pulsar + step + 7,
+                amqp: ports.pulsar + step + 9,
             }),
             quic_port: ports.quic + step,
             peer_port: ports.pulsar + step + 5,

@@ -55,6 +55,8 @@ pub(super) struct NodeSpec {
     pub(super) pulsar_port: u16,
     pub(super) http_port: u16,
     pub(super) kafka_port: u16,
+    pub(super) mqtt_port: u16,
+    pub(super) amqp_port: u16,
     /// With `--tls`.
     pub(super) tls_ports: Option<TlsPorts>,
     pub(super) quic_port: u16,
@@ -70,6 +72,8 @@ pub(super) struct TlsPorts {
     pub(super) pulsar: u16,
     pub(super) https: u16,
     pub(super) kafka: u16,
+    pub(super) mqtt: u16,
+    pub(super) amqp: u16,
 }
 
 impl NodeSpec {

@@ -1,6 +1,6 @@
 //! Playground provisioning: files for the children, then tenants, namespaces and peers through the admin API.
 
-use super::node::NodeSpec;
+use super::node::{NodeSpec, TlsPorts};
 use super::world::World;
 use auth::{SigningKey, TokenClaims, create_token};
 use client::access::{Caller, WebUrl};
@@ -85,8 +85,11 @@ fn certificates(data: &Path) -> Result<GeneratedCertificates, Failure> {
 fn tls_toml(spec: &NodeSpec, own: Option<&GeneratedCertificates>) -> String {
     let (Some(ports), Some(own)) = (spec.tls_ports, own) else { return String::new() };
     let file = Value::from(own.server.display().to_string());
-    let (pulsar, https, kafka) = (ports.pulsar, ports.https, ports.kafka);
-    format!("\n[tls]\npulsar_port = {pulsar}\nhttps_port = {https}\nkafka_port = {kafka}\ncertificate_file = {file}\n")
+    let TlsPorts { pulsar, https, kafka, mqtt, amqp } = ports;
+    format!(
+        "\n[tls]\npulsar_port = {pulsar}\nhttps_port = {https}\nkafka_port = {kafka}\nmqtt_port = {mqtt}\n\
+         amqp_port = {amqp}\ncertificate_file = {file}\n"
+    )
 }
 
 /// The `[node]` section in a multi-node region: all nodes are seed nodes and share one identity. The watchdog is off, because
@@ -114,7 +117,8 @@ fn node_toml(spec: &NodeSpec, secret: &Path) -> String {
     let (data, secret) = (text(&spec.dir.join("data")), text(secret));
     format!(
         "# Written by `meridian playground`.\n[server]\ndata = {data}\nregion = \"{region}\"\nregion_number = {number}\n\
-         bind = \"127.0.0.1\"\npulsar_port = {pulsar}\nhttp_port = {http}\nkafka_port = {kafka}\nquic_port = {quic}\n\n\
+         bind = \"127.0.0.1\"\npulsar_port = {pulsar}\nhttp_port = {http}\nkafka_port = {kafka}\n\
+         mqtt_port = {mqtt}\namqp_port = {amqp}\nquic_port = {quic}\n\n\
          [auth]\nauthentication_enabled = true\nauthorization_enabled = true\n\
          super_user_roles = [\"admin\"]\ntoken_secret_key = {secret}\n",
         region = spec.region,
@@ -122,6 +126,8 @@ fn node_toml(spec: &NodeSpec, secret: &Path) -> String {
         pulsar = spec.pulsar_port,
         http = spec.http_port,
         kafka = spec.kafka_port,
+        mqtt = spec.mqtt_port,
+        amqp = spec.amqp_port,
         quic = spec.quic_port,
     )
 }

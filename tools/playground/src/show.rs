@@ -20,6 +20,8 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
     for spec in world.specs() {
         let (id, service, admin) = (bold(&format!("{:<7}", spec.id)), spec.client_url(), spec.admin_url());
         lines.push(format!("  {id} {service}   {admin}   console {}/ui/", spec.http_url()));
+        let (mqtt, amqp, kafka) = (spec.mqtt_port, spec.amqp_port, spec.kafka_port);
+        lines.push(format!("          mqtt://127.0.0.1:{mqtt}     amqp://127.0.0.1:{amqp}   Kafka 127.0.0.1:{kafka}"));
     }
     lines.push(String::new());
     lines.push("  namespaces  acme/orders     replicated everywhere".to_owned());
@@ -32,6 +34,9 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
         lines.push(format!("  token       {role:<7} {}", token_file(data, role).display()));
     }
     lines.push("              to sign in to a console, paste the admin token".to_owned());
+    lines.push(
+        "              MQTT, AMQP and Kafka: the user name is a namespace, and the password token:TOKEN".to_owned(),
+    );
     if !no_load {
         lines.push(format!("  load        numbered messages from every region on {LOAD_TOPIC}"));
     }

@@ -32,8 +32,10 @@ pub(super) struct NodeStatus {
     pub(super) state: NodeState,
     pub(super) pulsar: String,
     pub(super) http: String,
-    /// `host:port`.
+    /// `host:port`, like the next two.
     pub(super) kafka: String,
+    pub(super) mqtt: String,
+    pub(super) amqp: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pulsar_tls: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -277,6 +279,8 @@ impl World {
                 pulsar: spec.pulsar_url(),
                 http: spec.http_url(),
                 kafka: format!("127.0.0.1:{}", spec.kafka_port),
+                mqtt: format!("127.0.0.1:{}", spec.mqtt_port),
+                amqp: format!("127.0.0.1:{}", spec.amqp_port),
                 pulsar_tls: spec.tls_ports.map(|_| spec.client_url()),
                 https: spec.tls_ports.map(|_| spec.admin_url()),
             }
@@ -313,6 +317,8 @@ mod tests {
             pulsar_port: 1,
             http_port: 2,
             kafka_port: 5,
+            mqtt_port: 6,
+            amqp_port: 7,
             tls_ports: None,
             quic_port: 3,
             peer_port: 4,

@@ -23,7 +23,7 @@ const LICENCES: [&str; 8] = [
 /// Where the reasons are.
 const REASONS: &str = "docs/internals/dependencies.md";
 /// Crates that are built in two versions, and why we cannot avoid it. An entry that is not needed any more is a finding.
-const DUPLICATES: [(&str, &str); 19] = [
+const DUPLICATES: [(&str, &str); 20] = [
     ("base64", "pem 4 (rcgen) is ahead of jsonwebtoken"),
     ("block-buffer", "follows digest"),
     ("cpufeatures", "curve25519-dalek 4 and sha2 0.10 (jsonwebtoken) against chacha20 0.10 (proptest's rand)"),
@@ -34,6 +34,7 @@ const DUPLICATES: [(&str, &str); 19] = [
     ("hashbrown", "petgraph, governor and foyer each hold another one"),
     ("itertools", "prost-build against prost-derive and foyer"),
     ("md-5", "object_store is on 0.11; auth shares digest 0.10 with jsonwebtoken"),
+    ("nom", "x509-parser 0.18 against amq-protocol"),
     ("pem", "jsonwebtoken 11 against rcgen 0.14"),
     ("rand", "openraft 0.9 and rsa 0.9 against foyer and quinn"),
     ("rand_chacha", "follows rand"),

@@ -223,7 +223,7 @@ impl World {
     fn serve_client(&mut self, effect: ClientEffect) {
         match effect {
             ClientEffect::Send { conn, bytes } => self.send_to_client(conn, bytes),
-            ClientEffect::Emit { .. } => (), // Every client here speaks Pulsar.
+            ClientEffect::Emit { .. } | ClientEffect::StartHost { .. } => (), // Every client here speaks Pulsar.
             ClientEffect::Authenticated { conn } => self.set_authenticated(conn),
             ClientEffect::Close { conn, .. } => self.close_from_server(conn),
             ClientEffect::PauseReads { conn } => self.set_paused(conn, true),

@@ -11,7 +11,6 @@
 {{- $ports := .Values.broker.ports }}
 {{- $server := dict "data" "/var/lib/meridian/data" "region" (include "meridian.region" .) "bind" "0.0.0.0" }}
 {{- $_ := merge $server (dict "pulsar_port" $ports.pulsar "http_port" $ports.http "quic_port" $ports.quic) }}
-{{- if int $ports.kafka }}{{ $_ := set $server "kafka_port" $ports.kafka }}{{ end }}
 {{- if .Values.meridian.insecure }}{{ $_ := set $server "insecure" true }}{{ end }}
 {{- with .Values.meridian.regionNumber }}{{ $_ := set $server "region_number" . }}{{ end }}
 {{- $node := dict "identity" "/etc/meridian/identity" "peer_port" $ports.peer }}
@@ -27,9 +26,15 @@
 {{- if include "meridian.tls" . }}
 {{- $files := dict "certificate_file" "/etc/meridian/tls/tls.crt" "key_file" "/etc/meridian/tls/tls.key" }}
 {{- $_ := set $all "tls" (merge $files (dict "pulsar_port" $ports.pulsarssl "https_port" $ports.https)) }}
-{{- if int $ports.kafkassl }}{{ $_ := set $all.tls "kafka_port" $ports.kafkassl }}{{ end }}
-{{- else if int $ports.kafkassl }}
-{{- fail "broker.ports.kafkassl needs TLS: set tls.enabled and tls.broker.enabled, or use broker.ports.kafka" }}
+{{- end }}
+{{- range $name := list "kafka" "mqtt" "amqp" }}
+{{- with int (get $ports $name) }}{{ $_ := set $server (print $name "_port") . }}{{ end }}
+{{- with int (get $ports (print $name "ssl")) }}
+{{- if not $all.tls }}
+{{- fail (printf "broker.ports.%sssl needs TLS: set tls.enabled and tls.broker.enabled, or use broker.ports.%s" $name $name) }}
+{{- end }}
+{{- $_ := set $all.tls (print $name "_port") . }}
+{{- end }}
 {{- end }}
 {{- $store := .Values.broker.storageOffload | default dict }}
 {{- if $store.driver }}

@@ -52,8 +52,9 @@ component: {{ .Values.broker.component | quote }}
 {{- define "meridian.ports" -}}
 {{- $names := list "pulsar" "http" -}}
 {{- if include "meridian.tls" . }}{{ $names = concat $names (list "pulsarssl" "https") }}{{ end -}}
-{{- if int .Values.broker.ports.kafka }}{{ $names = append $names "kafka" }}{{ end -}}
-{{- if int .Values.broker.ports.kafkassl }}{{ $names = append $names "kafkassl" }}{{ end -}}
+{{- range list "kafka" "kafkassl" "mqtt" "mqttssl" "amqp" "amqpssl" -}}
+{{- if int (get $.Values.broker.ports .) }}{{ $names = append $names . }}{{ end -}}
+{{- end -}}
 {{ join " " $names }}
 {{- end }}
 

@@ -1,5 +1,6 @@
 //! Parsing of a POST body into messages.
 
+use crate::cloud_events;
 use crate::lenient;
 use crate::outgoing::{OutgoingMessage, ProducerMessage};
 use crate::publish::{ProducerSpec, Routing};
@@ -28,13 +29,14 @@ pub(crate) struct PostParams {
     pub spec: ProducerSpec,
     /// The key for a body that is one message.
     key: Option<String>,
+    event_headers: Vec<(String, String)>,
     content: Content,
 }
 
 #[derive(Debug)]
 enum Content {
-    /// The body as it is.
-    Plain(Bytes),
+    /// The body as it is, and its properties.
+    Plain(Bytes, BTreeMap<String, String>),
     Messages(Vec<ProducerMessage>),
 }
 
@@ -50,6 +52,13 @@ struct ProducerMessages {
     producer_name: Option<String>,
     #[serde(deserialize_with = "first_messages")]
     messages: Vec<ProducerMessage>,
+}
+
+impl ProducerMessages {
+    fn has_payloads(&self) -> bool {
+        let has_payload = |message: &ProducerMessage| message.payload != Json::Null || message.payload_base64.is_some();
+        !self.messages.is_empty() && self.messages.iter().all(has_payload)
+    }
 }
 
 /// Keeps at most one message more than the limit: parsed messages take much more memory than their JSON.
@@ -87,24 +96,34 @@ struct SchemaInfo {
 }
 
 impl PostParams {
-    pub(crate) fn of(query: &Query) -> Result<Self, WebError> {
+    pub(crate) fn of(query: &Query, event_headers: &[(String, String)]) -> Result<Self, WebError> {
         let spec = ProducerSpec::of(query, Routing::RoundRobin)?;
-        Ok(Self { spec, key: query.text("key").map(str::to_owned), content: Content::Plain(Bytes::new()) })
+        let content = Content::Plain(Bytes::new(), BTreeMap::new());
+        Ok(Self { spec, key: query.text("key").map(str::to_owned), event_headers: event_headers.to_vec(), content })
     }
 
     pub(crate) fn is_single(&self) -> bool {
-        matches!(self.content, Content::Plain(_))
+        matches!(self.content, Content::Plain(..))
     }
 
     /// # Errors
-    /// When the content type is JSON and the body is not a valid list of messages.
+    /// When the content type is JSON and the body is neither a valid list of messages nor a CloudEvent.
     pub(crate) fn set_body(&mut self, body: Bytes, content_type: Option<&str>) -> Result<(), WebError> {
-        let kind = content_type.unwrap_or_default().split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
-        if !(kind.ends_with("/json") || kind.ends_with("+json")) {
-            self.content = Content::Plain(body);
+        let is_json = cloud_events::is_json(&cloud_events::media_type(content_type));
+        let envelope = is_json.then(|| serde_json::from_slice::<ProducerMessages>(strip_bom(&body)));
+        // An envelope keeps its meaning when an event router forwards it with `ce-` headers.
+        if !matches!(&envelope, Some(Ok(sent)) if sent.has_payloads())
+            && let Some(event) = cloud_events::metadata_of(&self.event_headers, content_type, &body)?
+        {
+            self.key = self.key.take().or(event.key);
+            self.content = Content::Plain(body, event.properties);
             return Ok(());
         }
-        let sent: ProducerMessages = serde_json::from_slice(strip_bom(&body)).map_err(|error| {
+        let Some(envelope) = envelope else {
+            self.content = Content::Plain(body, BTreeMap::new());
+            return Ok(());
+        };
+        let sent = envelope.map_err(|error| {
             WebError::bad_request(format!("the body is not a valid JSON list of messages: {error}; {EXPECTED_BODY}"))
         })?;
         if sent.messages.is_empty() || sent.messages.len() > MESSAGES_MAX {
@@ -133,10 +152,11 @@ impl PostParams {
     /// When one of them is invalid; then none is published.
     pub(crate) fn take_messages(&mut self, now: Now) -> Result<Vec<OutgoingMessage>, WebError> {
         let messages = match &mut self.content {
-            Content::Plain(body) => {
+            Content::Plain(body, properties) => {
                 return Ok(vec![OutgoingMessage {
                     payload: body.clone(),
                     key: self.key.take(),
+                    properties: std::mem::take(properties),
                     ..OutgoingMessage::default()
                 }]);
             }

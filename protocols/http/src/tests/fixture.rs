@@ -31,6 +31,7 @@ pub(super) fn request(verb: Verb, target: &str) -> Request {
         authorization: None,
         original_principal: None,
         content_type: None,
+        event_headers: Vec::new(),
     }
 }
 

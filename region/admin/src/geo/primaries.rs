@@ -12,17 +12,26 @@ use crate::HttpResponse;
 use crate::cluster::clusters;
 use crate::handler::call::Call;
 use crate::handler::record::{Edit, decode, edit_record, put_json, require_namespace};
-use crate::handler::step::{Context, Next, Step};
+use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, json};
-use base::{NamespaceName, RegionName};
+use api::admin_command::{AdminCommand, AdminReply};
+use base::{Mono, NamespaceName, RegionName, TopicName};
+use context::primary::Routing;
 use serde::{Deserialize, Serialize};
-use tenancy::{PrimaryAuthor, PrimaryError, PrimaryRecord, PrimaryTransition, Publishers, keys};
+use service::{AdminRequest, Kind};
+use std::time::Duration;
+use tenancy::{
+    PrimaryAuthor, PrimaryError, PrimaryRecord, PrimaryTransition, Publishers, ServiceTopic, TenantInfo, keys,
+};
 
 /// Default and maximum number of records per response.
 const LIMIT_DEFAULT: usize = 1_000;
 const LIMIT_MAX: usize = 10_000;
 /// How long a switchover may keep clients waiting, in seconds.
 const SWITCHOVER_MAX_S: u64 = 10;
+/// How long a switchover waits for a service that is restarting, before it begins.
+const SERVICES_TIME_MAX: Duration = Duration::from_secs(3);
+const SERVICES_RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// One item of the list response.
 #[derive(Serialize)]
@@ -103,6 +112,45 @@ pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
     let wish: ChangeBody =
         call.required("primary region change ({\"do\":\"leave\"|\"settle\"|\"take\"|\"clear\"|\"learn\", …})")?;
     let by = call.identity.as_ref().map(|identity| identity.caller().role().to_owned());
+    let directory = context.directory();
+    let is_served = matches!(context.core.consumer_routing(&namespace), Routing::Local | Routing::Unconfirmed)
+        && !directory.tenant(namespace.tenant()).is_some_and(TenantInfo::is_suspended);
+    let states: Vec<_> = Kind::ALL
+        .into_iter()
+        .filter_map(|kind| ServiceTopic::state(kind, &namespace))
+        .filter(|topic| matches!(wish, ChangeBody::Leave { .. }) && is_served && directory.has_topic(topic))
+        .collect();
+    if states.is_empty() {
+        return write_change(namespace, wish, by);
+    }
+    await_services(
+        states,
+        context.now.mono + SERVICES_TIME_MAX,
+        Box::new(move |_, ()| write_change(namespace, wish, by)),
+    )
+    .map(Step::without_redirect)
+}
+
+/// An MQTT or AMQP service responds once its whole state is in entries that are replicated, which a switchover then drains.
+fn await_services(states: Vec<TopicName>, deadline: Mono, then: Then<()>) -> Next {
+    let summary = |topic| AdminCommand::Service { topic, request: AdminRequest::default() };
+    Step::commands(states.iter().cloned().map(summary).collect(), move |context, replies| {
+        let failed = states.iter().zip(replies).find(|(_, reply)| !matches!(reply, AdminReply::Service(Ok(_))));
+        let Some((topic, _)) = failed else { return then(context, ()) };
+        if context.now.mono >= deadline {
+            let reason =
+                format!("the service of {topic} is not running, so other regions may lack its state: try again");
+            return Err(ApiError::new(503, reason));
+        }
+        Ok(Step::Wait {
+            until: Box::new(|_| false),
+            deadline: Some(context.now.mono + SERVICES_RETRY_DELAY),
+            then: Box::new(move |_, ()| await_services(states, deadline, then)),
+        })
+    })
+}
+
+fn write_change(namespace: NamespaceName, wish: ChangeBody, by: Option<String>) -> Next {
     let key = keys::primary_key(&namespace);
     edit_record(key.clone(), move |context, found| {
         let current: PrimaryRecord = found.map(|bytes| decode(bytes, &key)).transpose()?.unwrap_or_default();

@@ -24,6 +24,7 @@ fn query_all(
 ) -> Next {
     let mut topics = context.directory().topics_of(namespace, Domain::Persistent, None, usize::MAX);
     topics.retain(|topic| matches!(op, TopicOp::Drain) || !topic.is_group_coordinator());
+    topics.retain(|topic| !tenancy::is_temporary_topic(topic));
     let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
     Step::commands(commands, move |context, replies| {
         let mut results = Vec::with_capacity(topics.len());
@@ -69,6 +70,14 @@ fn add(sum: &mut DrainStatus, topic: &TopicName, to: Option<&RegionName>, one: T
     sum.waits_for.extend(reasons.take(room).map(|(count, what)| format!("{topic}: {count} {what}")));
 }
 
+/// No policy replicates the topic of a service without a primary region, so the usual remedy does not apply.
+fn separate_state(topic: &TopicName, region: &RegionName) -> String {
+    format!(
+        "it has the sessions or queue declarations of region {region}, and only those of the primary region are kept: make \
+         {region} the primary first, or stop its MQTT and AMQP clients and run `meridian admin topics delete --force {topic}` there"
+    )
+}
+
 pub(crate) fn drain(context: &Context<'_>, call: Call) -> Next {
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
@@ -76,7 +85,11 @@ pub(crate) fn drain(context: &Context<'_>, call: Call) -> Next {
         let to = context.directory().primary(&namespace).and_then(|record| record.to.as_ref());
         let mut sum = DrainStatus { drained: true, ..DrainStatus::default() };
         for (topic, reply) in replies {
-            let AdminReply::Drain(one) = reply else { return Err(unexpected()) };
+            let AdminReply::Drain(mut one) = reply else { return Err(unexpected()) };
+            if tenancy::ServiceTopic::of(&topic).is_some() && context.core.primary_record(&namespace).is_none() {
+                let own = context.directory().cluster_name();
+                one.blockers.values_mut().for_each(|reason| *reason = separate_state(&topic, own));
+            }
             add(&mut sum, &topic, to, *one);
         }
         Ok(Step::Reply(json(&sum)))

@@ -51,7 +51,7 @@ fn routing_topic<'a>(directory: &Directory, command: &'a AdminCommand) -> Option
         |topic: &TopicName| topic.partition().is_some() && directory.partitions(&topic.partitioned()).is_some();
     match command {
         AdminCommand::Topic { topic, op: TopicOp::Create { .. } } if is_partition(topic) => None,
-        AdminCommand::Topic { topic, .. } => Some(topic),
+        AdminCommand::Topic { topic, .. } | AdminCommand::Service { topic, .. } => Some(topic),
         _ => None,
     }
 }

@@ -178,7 +178,11 @@ fn only_the_coordinators_of_this_node_have_series() {
 #[test]
 fn documented_alert_metrics_exist() {
     const GUIDE: &str = include_str!("../../../../docs/guides/monitoring.md");
-    const WORKER: &str = include_str!("../../../../compute/worker/src/api/metrics.rs");
+    const OTHER_EXPORTERS: &str = concat!(
+        include_str!("../../../../compute/worker/src/api/metrics.rs"),
+        include_str!("../../../../protocols/mqtt/src/metrics.rs"),
+        include_str!("../../../../protocols/queues/src/admin.rs")
+    );
     /// Exported by the server's I/O layer.
     const OF_THE_SERVER: [&str; 7] = [
         "meridian_slow_steps_total",
@@ -200,6 +204,9 @@ fn documented_alert_metrics_exist() {
         let is_there = page
             .lines()
             .any(|line| line.strip_prefix("# TYPE ").is_some_and(|rest| rest.split(' ').next() == Some(name)));
-        assert!(is_there || WORKER.contains(&format!("\"{name}\"")) || OF_THE_SERVER.contains(&name), "{name}");
+        assert!(
+            is_there || OTHER_EXPORTERS.contains(&format!("\"{name}\"")) || OF_THE_SERVER.contains(&name),
+            "{name}"
+        );
     }
 }

@@ -7,9 +7,9 @@ use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, no_content};
 use crate::namespaces::sweep::{Sweep, Work};
 use api::admin_command::{AdminCommand, AdminReply, Force, TopicOp};
-use base::{Domain, SubscriptionName};
+use base::{Domain, SubscriptionName, TopicName};
 use std::sync::Arc;
-use tenancy::BundleRange;
+use tenancy::{BundleRange, ServiceTopic};
 
 /// Commands between two yields. The broker may reply to all of them in one step.
 pub(crate) const COMMANDS_PER_STEP: usize = 1024;
@@ -22,7 +22,9 @@ fn sweep(context: &Context<'_>, call: &Call) -> Result<Sweep, ApiError> {
     };
     let namespace = call.namespace()?;
     crate::namespaces::bundles::require(context, &namespace, range)?;
-    Ok(Sweep::of(namespace, &[Domain::Persistent], range))
+    // The backlog of a service's state topic is its state.
+    let is_state = |topic: &TopicName| matches!(ServiceTopic::of(topic), Some(ServiceTopic::State(_)));
+    Ok(Sweep::of(namespace, &[Domain::Persistent], range).except(is_state))
 }
 
 pub(crate) fn done(_context: &Context<'_>) -> Next {

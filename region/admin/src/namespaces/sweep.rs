@@ -23,13 +23,18 @@ pub(crate) struct Sweep {
     namespace: NamespaceName,
     domains: &'static [Domain],
     range: BundleRange,
+    is_excluded: fn(&TopicName) -> bool,
     after: Option<TopicName>,
     failure: Option<ApiError>,
 }
 
 impl Sweep {
     pub(crate) fn of(namespace: NamespaceName, domains: &'static [Domain], range: BundleRange) -> Self {
-        Self { namespace, domains, range, after: None, failure: None }
+        Self { namespace, domains, range, is_excluded: |_| false, after: None, failure: None }
+    }
+
+    pub(crate) fn except(self, is_excluded: fn(&TopicName) -> bool) -> Self {
+        Self { is_excluded, ..self }
     }
 
     /// Runs `op` on each topic, treating `NotFound` as success.
@@ -87,7 +92,7 @@ impl Sweep {
         if self.after.is_none() {
             self.domains = later;
         }
-        topics.retain(|topic| self.range.contains(topic_hash(topic)));
+        topics.retain(|topic| self.range.contains(topic_hash(topic)) && !(self.is_excluded)(topic));
         Some(topics)
     }
 

@@ -49,13 +49,27 @@ pub struct Requester {
     pub id: u64,
 }
 
-/// A topic operation forwarded to the topic's owner.
+/// An operation on a topic, or a request for the service of a state topic, forwarded to the topic's owner.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PeerRequest {
+pub(crate) struct PeerRequest<Op = TopicOp> {
     /// The requester's metadata revision.
     pub revision: u64,
     pub topic: TopicName,
-    pub op: TopicOp,
+    pub op: Op,
+}
+
+impl PeerRequest<AdminCommand> {
+    fn decode(content: &[u8]) -> serde_json::Result<Self> {
+        match serde_json::from_slice(content) {
+            Ok(PeerRequest { revision, topic, op }) => {
+                Ok(Self { revision, topic: topic.clone(), op: AdminCommand::Topic { topic, op } })
+            }
+            Err(error) => {
+                let PeerRequest { revision, topic, op: request } = serde_json::from_slice(content).or(Err(error))?;
+                Ok(Self { revision, topic: topic.clone(), op: AdminCommand::Service { topic, request } })
+            }
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -68,7 +82,7 @@ struct Outgoing {
 struct Incoming {
     requester: Requester,
     deadline: Mono,
-    request: PeerRequest,
+    request: PeerRequest<AdminCommand>,
     phase: Phase,
 }
 
@@ -89,7 +103,7 @@ pub(crate) struct PeerRequests {
 impl PeerRequests {
     // ── Outgoing
 
-    /// Forwards a command to a node. Only topic commands can be forwarded.
+    /// Forwards a command to a node. Only commands with a topic can be forwarded.
     pub(crate) fn send(
         &mut self,
         now: Now,
@@ -98,11 +112,15 @@ impl PeerRequests {
         command: AdminCommand,
         core: &BrokerContext,
     ) -> AdminEffect {
-        let AdminCommand::Topic { topic, op } = command else { unreachable!("forwarding: only topics have owners") };
-        let request = PeerRequest { revision: core.known_revision(), topic, op };
+        let revision = core.known_revision();
+        let encoded = match command {
+            AdminCommand::Topic { topic, op } => serde_json::to_vec(&PeerRequest { revision, topic, op }),
+            AdminCommand::Service { topic, request: op } => serde_json::to_vec(&PeerRequest { revision, topic, op }),
+            _ => unreachable!("forwarding: only topics have owners"),
+        };
         self.outgoing.insert(number, Outgoing { node: to, deadline: now.mono + OUTGOING_TIME_MAX });
         // Encoding names, numbers and strings as JSON cannot fail.
-        let content = serde_json::to_vec(&request).unwrap_or_default().into();
+        let content = encoded.unwrap_or_default().into();
         AdminEffect::PeerRequest { to, id: number, content }
     }
 
@@ -149,7 +167,7 @@ impl PeerRequests {
         content: &Bytes,
         core: &BrokerContext,
     ) -> Option<AdminEffect> {
-        let request = match serde_json::from_slice(content) {
+        let request = match PeerRequest::decode(content) {
             Ok(request) => request,
             Err(error) => {
                 let reason =
@@ -197,8 +215,7 @@ impl PeerRequests {
             let PeerRequest { topic, op, .. } = &one.request;
             if matches!(core.owner_of(topic), Owner::Local { .. }) {
                 one.phase = Phase::Running;
-                let command = AdminCommand::Topic { topic: topic.clone(), op: op.clone() };
-                return Some(AdminEffect::Broker { id: AdminId(number), command });
+                return Some(AdminEffect::Broker { id: AdminId(number), command: op.clone() });
             }
             let kind = FailureKind::Moved { revision: core.known_revision() };
             let gone = failed(kind, format!("{topic} is moving between nodes: try again"));

@@ -23,12 +23,16 @@ impl Broker {
     pub(super) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
         match command {
             AdminCommand::Topic { topic, op } => handle_topic_command(id, topic, op, &mut self.router(now)),
+            AdminCommand::Service { topic, request } => {
+                self.with_clients(now, |clients, env| clients.services.hosts.handle_admin(id, &topic, request, env))
+            }
             AdminCommand::UnloadNamespace { namespace } => {
                 self.router(now).unload_namespace(&namespace);
                 reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::BeginNamespaceDeletion { namespace } => {
                 self.deleting_namespaces.begin(now.mono, namespace);
+                self.clients.services.hosts.check_soon(now.mono);
                 reply::reply(&mut self.out, id, AdminReply::Done);
             }
             AdminCommand::FindOwner { topic } => {
@@ -67,10 +71,7 @@ impl Broker {
                 let reply = self.router(now).with_table(|topics, env| topics.metrics_page(after, env));
                 reply::reply(&mut self.out, id, reply);
             }
-            AdminCommand::Lags { after } => {
-                let reply = self.topics.lags(after, now, &self.core);
-                reply::reply(&mut self.out, id, reply);
-            }
+            AdminCommand::Lags { after } => reply::reply(&mut self.out, id, self.topics.lags(after, now, &self.core)),
             AdminCommand::Survey { from, scope } => {
                 let loader = &mut self.maintenance.loader;
                 let reply = crate::replication::lag::page(from, &scope, now, &self.topics, &self.core, loader);
@@ -174,6 +175,12 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
     if let Err((_, text)) = router.bundles.require_owned(router.core, topic) {
         let kind = FailureKind::Moved { revision: router.core.known_revision() };
         return reply::fail(router.out, id, kind, text);
+    }
+    // A host that has not stopped yet would keep its namespace from becoming empty.
+    if let (TopicOp::Create { .. }, Err((_, text))) =
+        (&op, router.deleting_namespaces.require_open(router.now.mono, topic.namespace()))
+    {
+        return reply::fail(router.out, id, FailureKind::Unavailable, text);
     }
     let op = match op {
         // Replies once the topic is open.

@@ -43,6 +43,7 @@ impl Broker {
             let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
             if self.router(now).with_bundles(|bundles, env| bundles.handle_record(key, revision, value, env)) {
                 self.maintenance.loader.handle_owners_changed(now.mono);
+                self.clients.services.hosts.check_soon(now.mono);
                 self.topics.sweep.schedule(now.mono);
                 continue;
             }
@@ -57,6 +58,7 @@ impl Broker {
                 policy_sync::notify_removed_regions(&key, clusters, &self.core, &mut self.out);
             }
             self.handle_directory_change(now, &change, gone);
+            self.clients.services.hosts.handle_change(now.mono, &change, gone);
             // A topic's properties select its default policies. The partitions of a deleted topic keep theirs until they close.
             if let DirectoryChange::Topic(topic) | DirectoryChange::Partitioned(topic) = &change
                 && generation != self.core.directory.generation()
@@ -135,6 +137,14 @@ impl Broker {
                 }
             }
             DirectoryChange::Primary(namespace) => {
+                // The topics of services are replicated only with a primary region, and temporary ones expire in a standby.
+                router.with_topics(
+                    |name| {
+                        name.namespace() == namespace
+                            && (tenancy::ServiceTopic::of(name).is_some() || tenancy::is_temporary_topic(name))
+                    },
+                    |topic, env| topic.handle_policies_changed(env),
+                );
                 if self.primaries.handle_change(now, namespace, router.core) {
                     self.apply_primary(now, namespace);
                 }

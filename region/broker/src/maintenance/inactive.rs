@@ -11,7 +11,9 @@
 
 use crate::router::TopicRouter;
 use crate::topics::idle::{IdleAction, IdleTracker};
-use api::io::BrokerEffect;
+use api::admin_command::TopicOp;
+use api::io::{AdminId, BrokerEffect};
+use api::log_command::LogOp;
 use base::{Mono, OwnerId, RequestId, TopicName};
 use context::BrokerContext;
 use context::owners::NO_REPLY;
@@ -19,6 +21,7 @@ use meta_api::{Compare, MetaRequest, Write};
 use std::time::Duration;
 use tenancy::keys;
 use topic::Topic;
+use topic::call::TopicCall;
 
 /// Maximum schema versions or partitions per transaction; if there are more, their records are kept.
 const TXN_KEYS_MAX: u32 = 1_000;
@@ -56,7 +59,7 @@ impl InactiveCleanup {
     }
 }
 
-/// Performs one due action on a topic: expires a subscription, suspends its links or deletes it.
+/// Performs one due action on a topic: expires a subscription, truncates it, suspends its links or deletes it.
 fn expire(slot: OwnerId, router: &mut TopicRouter<'_>) -> Option<()> {
     let name = router.with_persistent(slot, |topic, _| topic.log.name.clone())?;
     router.refresh_early(&name);
@@ -64,6 +67,9 @@ fn expire(slot: OwnerId, router: &mut TopicRouter<'_>) -> Option<()> {
     let action = router.topics.idle.due_action(router.now.mono, topic, router.core)?;
     router.with_persistent(slot, |topic, env| match action {
         IdleAction::ExpireSubscription(expired) => topic.expire_subscription(expired, env),
+        IdleAction::Truncate => {
+            topic.handle_call(TopicCall::Admin { id: AdminId(0), op: TopicOp::Log(LogOp::Truncate) }, env)
+        }
         IdleAction::SuspendLinks => topic.suspend_links(env),
         IdleAction::Delete => topic.delete_as_inactive(owned_key_deletions(&name, env.core), env),
     })
@@ -81,10 +87,11 @@ pub(crate) fn handle_topic_gone(name: &TopicName, router: &mut TopicRouter<'_>) 
 }
 
 /// Deletes of the keys that only this topic uses. Partitions and regions share policies and schemas; the persistent and
-/// non-persistent topics of a name share schemas.
+/// non-persistent topics of a name share schemas. All regions delete a retired topic, so its policies go too.
 fn owned_key_deletions(name: &TopicName, core: &BrokerContext) -> Vec<Write> {
     if name.partition().is_some() || core.is_replicated(name) {
-        return Vec::new();
+        let is_retired = tenancy::is_retired_topic(&core.directory, name);
+        return is_retired.then(|| Write::Delete { key: keys::topic_policies_key(name) }).into_iter().collect();
     }
     let is_shared = core.directory.exists_in_other_domain(name);
     let versions = core.schemas.versions(name).filter(|all| !is_shared && all.len() <= TXN_KEYS_MAX as usize);

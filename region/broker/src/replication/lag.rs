@@ -14,7 +14,7 @@ use context::BrokerContext;
 use membership::Owner;
 use parity::{TopicLink, Uncounted};
 use std::ops::Bound;
-use tenancy::EffectivePolicies;
+use tenancy::{EffectivePolicies, ServiceTopic, is_temporary_topic};
 
 pub(crate) const PAGE_SIZE: usize = 500;
 /// Topics whose lag takes as long to collect as one weight unit of metrics.
@@ -67,8 +67,11 @@ pub(crate) fn page(
             directory.namespace_after(Some(&namespace)).filter(|next| scope.covers_namespace(next)).map(start)
         };
         budget -= names.len().max(1);
-        for name in names.into_iter().filter(|name| scope.covers(name) && !name.is_group_coordinator()) {
-            let has_policies = directory.topic_policies(&name).is_some();
+        for name in names
+            .into_iter()
+            .filter(|name| scope.covers(name) && !name.is_group_coordinator() && !is_temporary_topic(name))
+        {
+            let has_policies = directory.topic_policies(&name).is_some() || ServiceTopic::of(&name).is_some();
             let state = if (has_policies && is_replicated(directory.effective(&name))) || (!has_policies && by_default)
             {
                 state_of(&name, now, topics, core)

@@ -202,7 +202,7 @@ impl Authentication {
     /// Checks keep-alives, handshake timeouts and credential expiry.
     pub(crate) fn check_sessions(rechecks: &mut RecheckQueue, env: &mut SessionEnv<'_>) {
         env.sessions.housekeeping = env.now.mono + HOUSEKEEPING;
-        let conns: Vec<ConnId> = env.sessions.iter().map(|(conn, _)| *conn).collect();
+        let conns: Vec<ConnId> = env.sessions.polled().collect();
         for conn in conns {
             Self::check_session(conn, rechecks, env);
         }

@@ -15,6 +15,7 @@ use crate::session::listing::Listings;
 use crate::session::lookup::Lookups;
 use crate::session::lookup::layouts::LayoutSessions;
 use crate::session::schema::queries::SchemaQueries;
+use crate::session::services::Services;
 use crate::session::table::{Phase, Session, Sessions};
 use crate::session::transactions::TxnRequests;
 use api::client::ConnInfo;
@@ -39,6 +40,7 @@ pub(crate) struct Clients {
     pub(crate) listings: Listings,
     pub(crate) schema_queries: SchemaQueries,
     transactions: TxnRequests,
+    pub(crate) services: Services,
 }
 
 impl Clients {
@@ -54,6 +56,7 @@ impl Clients {
             listings: Listings::default(),
             schema_queries: SchemaQueries::default(),
             transactions: TxnRequests::default(),
+            services: Services::default(),
         }
     }
 
@@ -63,7 +66,7 @@ impl Clients {
         env.router.out.open_window(conn, protocol);
         env.router.ingress.open(conn);
         let options = &env.router.core.options;
-        let (max, over) = (options.connections_max, env.sessions.len() as u64 >= options.connections_max);
+        let (max, over) = (options.connections_max, env.sessions.polled().len() as u64 >= options.connections_max);
         env.sessions.insert(env.now, conn, Session::new(env.now, info, options));
         if over {
             let text =
@@ -86,6 +89,7 @@ impl Clients {
         self.handles.close_all_of(conn, env);
         self.close_watches(conn);
         self.liveness.record_ended(conn, env);
+        self.services.close(conn, env);
         for tenant in session.tenants {
             env.sessions.usage.release_connection(&tenant);
         }
@@ -222,6 +226,8 @@ impl Clients {
             }
             Request::Offsets(request) => crate::session::offsets::handle(conn, *request, env),
             Request::Group(request) => crate::session::groups::handle(conn, *request, env),
+            Request::Service(request) => self.services.handle(conn, *request, env),
+            Request::Host(request) => self.services.hosts.handle_request(conn, *request, env),
             Request::RenewCredentials(credentials) => auth.on_auth_response(conn, credentials, rechecks, env),
             Request::Ping => env.router.out.emit(conn, ClientEvent::Pong),
             Request::Pong => (),
@@ -275,6 +281,7 @@ impl Clients {
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let checks = earliest(self.rechecks.next_deadline(), self.liveness.next_deadline());
+        let checks = earliest(checks, self.services.next_deadline());
         let lookups = earliest(self.lookups.parked.next_deadline(), self.layouts.next_deadline());
         let queries = earliest(self.listings.next_deadline(), self.schema_queries.next_deadline());
         let queries = earliest(queries, self.transactions.next_deadline());

@@ -55,13 +55,13 @@ impl SessionEnv<'_> {
         }
     }
 
-    /// Neither a denied request nor a super user's counts against the tenant's rate.
+    /// Denied requests, and those of super users and hosts, do not count against the tenant's rate.
     pub(crate) fn take_lookup(
         &mut self,
         conn: ConnId,
         name: &Result<TopicName, BrokerError>,
     ) -> Result<(), BrokerError> {
-        let name = name.as_ref().ok().filter(|_| !self.is_super_user(conn));
+        let name = name.as_ref().ok().filter(|_| !self.is_super_user(conn) && !self.sessions.is_host(conn));
         name.map_or(Ok(()), |name| self.router.limits.take_lookup(self.now, name, &self.router.core.directory))
     }
 
@@ -94,8 +94,9 @@ impl SessionEnv<'_> {
             return Ok(fresh);
         }
         let policies = directory.effective_of_namespace(name.namespace());
-        // A worker that reconnects must not bring a deleted function topic back.
-        let may_create = may_create && tenancy::FunctionTopic::of(name).is_none();
+        // A worker or host that reconnects must not bring a deleted system topic back.
+        let may_create =
+            may_create && tenancy::FunctionTopic::of(name).is_none() && tenancy::ServiceTopic::of(name).is_none();
         let allowed = may_create && policies.as_ref().is_some_and(|p| p.auto_topic_creation.allow_auto_topic_creation);
         if exists {
             // An idle non-persistent topic may be closing right now.

@@ -64,8 +64,9 @@ impl SessionEnv<'_> {
             self.router.limits.classes.share(self.sessions.class_of(conn)).class,
             self.router.limits.classes.is_shared(self.now.mono, &self.router.core.directory),
         );
+        let is_paced = is_shared && !self.sessions.is_host(conn);
         let errors = &mut self.sessions.delayed_errors;
-        let wait = if is_shared { errors.take_wait(self.now.mono, class) } else { Duration::ZERO };
+        let wait = if is_paced { errors.take_wait(self.now.mono, class) } else { Duration::ZERO };
         if wait.is_zero() || errors.waiting.len() >= WAITING_MAX {
             return self.router.out.emit(conn, event);
         }
@@ -78,7 +79,8 @@ impl SessionEnv<'_> {
     /// # Errors
     /// The tenant's rate of new connections is used up.
     pub(crate) fn take_connection(&mut self, conn: ConnId, name: &TopicName) -> Result<(), BrokerError> {
-        if self.sessions.get(&conn).is_none_or(|session| session.tenants.contains(name.tenant())) {
+        let is_counted = self.sessions.get(&conn).is_none_or(|session| session.tenants.contains(name.tenant()));
+        if is_counted || self.sessions.is_host(conn) {
             return Ok(());
         }
         self.router.limits.take_connection(self.now, name, &self.router.core.directory)

@@ -23,6 +23,8 @@ use topic::call::ClientHandle;
 
 /// Bytes of a producer's or consumer's own metadata.
 const METADATA_BYTES_MAX: usize = 16 * 1024;
+/// Producers and consumers of one session of a service's host.
+const HOST_HANDLES_MAX: usize = 100_000;
 
 /// # Errors
 /// The metadata of a producer or consumer is too large.
@@ -37,9 +39,10 @@ pub(crate) fn check_metadata(metadata: &BTreeMap<String, String>) -> Result<(), 
 
 /// # Errors
 /// The connection has as many producers and consumers as it may.
-pub(crate) fn check_handles(count: usize) -> Result<(), BrokerError> {
-    if count >= HANDLES_MAX {
-        let text = format!("a connection may have {HANDLES_MAX} producers and consumers; open another one");
+pub(crate) fn check_handles(count: usize, is_host: bool) -> Result<(), BrokerError> {
+    let max = if is_host { HOST_HANDLES_MAX } else { HANDLES_MAX };
+    if count >= max {
+        let text = format!("a connection may have {max} producers and consumers; open another one");
         return Err((ErrorCode::NotAllowed, text));
     }
     Ok(())

@@ -138,6 +138,9 @@ impl Lookups {
             _ if name.is_group_coordinator() || tenancy::FunctionTopic::of(name).is_some() => {
                 return Ok(Partitions::Known(0));
             }
+            _ if tenancy::ServiceTopic::of(name).is_some() && !directory.has_topic(name) => {
+                return Err((ErrorCode::TopicNotFound, String::new()));
+            }
             _ if name.is_coordinator() && directory.defaults().transactions => {
                 if !env.router.core.is_format_6_enabled() {
                     return Err((ErrorCode::NotAllowed, api::txn::NEEDS_UPGRADE.to_owned()));

@@ -12,6 +12,7 @@
 //! | `Lookups`, `LayoutSessions` (`lookup`) | lookups that wait for a creation or a switchover, watched layouts |
 //! | `Listings` | running listings, topic list watchers |
 //! | `SchemaQueries` (`schema`) | requests that wait for a schema from another region |
+//! | `Services` | the hosts of MQTT and AMQP services, and their clients |
 //!
 //! **States**  Handshaking → Active → Closing.  Before the handshake a client can only authenticate.
 //!
@@ -36,6 +37,7 @@ pub(crate) mod nodes;
 mod offsets;
 mod producer_txns;
 pub(crate) mod schema;
+mod services;
 pub(crate) mod table;
 #[cfg(test)]
 mod tests;

@@ -10,7 +10,7 @@ use api::client::ConnInfo;
 use api::event::BrokerError;
 use api::io::ConnId;
 use api::protocol::WireProtocol;
-use auth::AuditCaller;
+use auth::{AuditCaller, InternalIdentity};
 use base::{Mono, Now, TenantName, TopicName, earliest};
 use context::BrokerOptions;
 use context::scheduling::SchedulingClass;
@@ -81,6 +81,8 @@ impl Session {
 #[derive(Default)]
 pub(crate) struct Sessions {
     by_conn: BTreeMap<ConnId, Session>,
+    /// The sessions that are checked every second, and count for `connections_max`: all but those of services.
+    polled: BTreeSet<ConnId>,
     /// The protocol of connections that send frames.
     pub(crate) protocol: Option<&'static dyn WireProtocol>,
     /// Each tenant's open producers, consumers and connections.
@@ -131,9 +133,25 @@ impl Sessions {
             self.housekeeping = now.mono;
         }
         self.by_conn.insert(conn, session);
+        self.polled.insert(conn);
+    }
+
+    pub(crate) fn polled(&self) -> impl ExactSizeIterator<Item = ConnId> {
+        self.polled.iter().copied()
+    }
+
+    pub(crate) fn stop_polling(&mut self, conn: ConnId) {
+        self.polled.remove(&conn);
+    }
+
+    /// Whether this is a session of a service's host, which acts for many clients.
+    pub(crate) fn is_host(&self, conn: ConnId) -> bool {
+        let identity = self.get(&conn).and_then(|session| session.caller()?.principal.internal.as_deref());
+        matches!(identity, Some(InternalIdentity::Service(_)))
     }
 
     pub(crate) fn remove(&mut self, conn: &ConnId) -> Option<Session> {
+        self.polled.remove(conn);
         self.by_conn.remove(conn)
     }
 
@@ -158,7 +176,26 @@ impl Sessions {
         topic: &TopicName,
         resource: Resource,
     ) -> Result<(), BrokerError> {
-        let Some(session) = self.by_conn.get_mut(&conn) else { return Ok(()) };
-        self.usage.admit(directory, &mut session.tenants, topic, resource)
+        if !self.has(&conn) {
+            return Ok(());
+        }
+        if !self.is_host(conn) {
+            self.admit_connection(conn, directory, topic)?;
+        }
+        self.usage.admit(directory, topic, resource)
+    }
+
+    /// Counts a connection at its first use of the topic's tenant.
+    pub(crate) fn admit_connection(
+        &mut self,
+        conn: ConnId,
+        directory: &Directory,
+        topic: &TopicName,
+    ) -> Result<(), BrokerError> {
+        if let Some(session) = self.by_conn.get_mut(&conn).filter(|session| !session.tenants.contains(topic.tenant())) {
+            self.usage.admit(directory, topic, Resource::Connections)?;
+            session.tenants.insert(topic.tenant().clone());
+        }
+        Ok(())
     }
 }

@@ -10,14 +10,16 @@
 //! - I2  each deletion is rechecked against the current policies in the step that performs it.
 //! - I3  a topic is kept while another region lacks some of its entries, has a link to it, or is unreachable; a region that has
 //!   declined the topic does not count.
+//! - I4  a retired topic suspends its links only when it is empty, so a region that recreates it finds no old entry in another.
 //!
 //! **Out of scope**  Executing the actions (`maintenance::inactive`), non-persistent topics (`non_persistent`).
 
 use api::admin_command::TopicOp;
 use api::client::Durability;
 use base::timers::Timers;
-use base::{FixedMap, Mono, OwnerId, Position, SubscriptionName, earliest};
+use base::{FixedMap, Mono, OwnerId, Position, RegionName, SubscriptionName, earliest};
 use context::BrokerContext;
+use std::collections::BTreeSet;
 use std::time::Duration;
 use subscription::env::SubId;
 use topic::call::TopicCall;
@@ -27,6 +29,8 @@ use topic::{Topic, TopicEnv};
 const INACTIVE_DEFAULT: Duration = Duration::from_secs(60);
 /// How long other regions must have no link to a topic before it counts as unused there; their replica may be moving or loading.
 const UNLINKED_MIN: Duration = Duration::from_secs(120);
+/// The reason with which a region closes a link that it suspends.
+const SUSPENDED: &str = "the topic is inactive in this region";
 
 /// The inactivity state of one topic.
 #[derive(Debug, Default)]
@@ -38,12 +42,17 @@ struct Inactivity {
     /// Since when the topic is unused, and its last entry at that time.
     topic: Option<(Mono, Position)>,
     unlinked_since: Option<Mono>,
+    /// Is set only while the topic is unused.
+    is_retired: bool,
+    /// The regions that have reported the suspension of their links.
+    suspended_by: BTreeSet<RegionName>,
 }
 
 /// The next action on a topic or subscription that stays unused.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum IdleAction {
     ExpireSubscription(SubId),
+    Truncate,
     SuspendLinks,
     Delete,
 }
@@ -77,7 +86,10 @@ impl IdleTracker {
         if let Some(expired) = oldest.and_then(|since| since.due(now).next()) {
             return Some(IdleAction::ExpireSubscription(expired));
         }
-        unused.next_action(topic).filter(|(at, _)| *at <= now).map(|(_, action)| action)
+        let (_, action) = unused.next_action(topic).filter(|(at, _)| *at <= now)?;
+        // A truncation gets another period to finish.
+        unused.topic.take_if(|_| matches!(action, IdleAction::Truncate));
+        Some(action)
     }
 
     /// Called after a topic has settled; true if its links were resumed and it must settle again.
@@ -105,11 +117,18 @@ impl IdleTracker {
                 ..
             } => Some(name),
             TopicCall::Produce(_) | TopicCall::Admin { op: TopicOp::Drain | TopicOp::Heard, .. } => None,
+            TopicCall::LinkOpen { from, .. } => return unused.suspended_by.retain(|region| region != from),
             // Read-only requests, such as a dashboard's, do not count as use.
             _ => return,
         };
         unused.topic = None;
         unused.used.extend(subscription.cloned());
+    }
+
+    pub(crate) fn record_link_closed(&mut self, slot: OwnerId, from: &RegionName, reason: &str) {
+        if let Some(unused) = self.by_slot.get_mut(&slot).filter(|_| reason == SUSPENDED) {
+            unused.suspended_by.insert(from.clone());
+        }
     }
 
     fn forget(&mut self, slot: OwnerId) -> bool {
@@ -127,7 +146,13 @@ impl Inactivity {
         self.observe_subscriptions(topic, changed, now);
         let last = topic.log.ledger.chain().last_confirmed();
         let before = self.topic.filter(|(_, then)| *then == last);
-        self.topic = topic.is_unused().then(|| before.unwrap_or((now, last)));
+        let is_unused = topic.is_unused();
+        self.is_retired = is_unused && tenancy::is_retired_topic(&core.directory, &topic.log.name);
+        self.suspended_by.retain(|region| core.is_region_up(region));
+        // A region that returns gets the policy record, and deletes it only with a replica that a link has created.
+        let awaits_region =
+            self.is_retired && !topic.log.settings.remote_regions.iter().all(|region| core.is_region_up(region));
+        self.topic = (is_unused && !awaits_region).then(|| before.unwrap_or((now, last)));
         let is_unlinked = self.topic.is_some() && topic.replication.links.has_no_active_links(core, &topic.log);
         self.unlinked_since = is_unlinked.then(|| self.unlinked_since.unwrap_or(now));
     }
@@ -165,10 +190,15 @@ impl Inactivity {
         let at = self.inactive_at(topic)?;
         if topic.log.settings.remote_regions.is_empty() {
             Some((at, IdleAction::Delete))
+        } else if self.is_retired && topic.log.ledger.chain().entries() > 0 {
+            Some((at, IdleAction::Truncate)) // I4
         } else if topic.replication.links.may_suspend_links(&topic.log) {
             Some((at, IdleAction::SuspendLinks))
         } else {
-            Some((at.max(self.unlinked_since? + UNLINKED_MIN), IdleAction::Delete)) // I3
+            let is_agreed = self.is_retired
+                && topic.log.settings.remote_regions.iter().all(|region| self.suspended_by.contains(region));
+            let wait = if is_agreed { Duration::ZERO } else { UNLINKED_MIN };
+            Some((at.max(self.unlinked_since? + wait), IdleAction::Delete)) // I3
         }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Entries and link control frames go to the topic registered for the link number; non-persistent messages name their topic.
 
-use crate::topics::Topics;
+use crate::topics::{Topics, queue_cleanup};
 use api::io::BrokerEffect;
 use base::{OwnerId, RegionName};
 use context::outbox::Outbox;
@@ -69,13 +69,17 @@ impl Topics {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
                     self.with(slot, env, |topic, env| match ReplicaState::decode(payload) {
                         Some(state) => topic.replication.links.handle_replica_state(from, link, state),
-                        None => topic.handle_sync_reply(from, link, payload, env),
+                        None => {
+                            topic.handle_sync_reply(from, link, payload, env);
+                            queue_cleanup::follow_primary(topic, from, payload, env);
+                        }
                     });
                 }
             }
-            RegionFrame::Close { link, .. }
+            RegionFrame::Close { link, ref reason }
                 if let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) =>
             {
+                self.idle.record_link_closed(slot, from, reason);
                 self.with(slot, env, |topic, _| topic.replication.links.handle_link_closed(from, link));
             }
             RegionFrame::Opened { link, .. }

@@ -38,6 +38,9 @@ impl Limits {
     /// When the message may proceed; earlier than reported before if a rate was raised meanwhile.
     pub fn charge_publish(&mut self, now: Now, publish: PublishCharge<'_>, charge: Charge) -> Result<(), Throttle> {
         let PublishCharge { slot, topic, rate, own, messages, bytes } = publish;
+        if self.exempt.contains(&slot) {
+            return Ok(());
+        }
         if rate.is_none() {
             *own = None;
         } else {

@@ -7,8 +7,10 @@ use super::codec::{CodecError, CodecResult, Field, converted, records, variants}
 use api::admin_command::{Force, MessageIdView, StartAt};
 use api::client::{ConnInfo, Durability, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
 use api::event::{
-    BrokerUrls, ClientEvent, ErrorCode, LookupResult, OwnedDelivery, ProducerReady, Redirected, RelayTarget,
+    BrokerUrls, ClientEvent, ConsumerReport, ErrorCode, LookupResult, OwnedDelivery, ProducerReady, Redirected,
+    RelayTarget,
 };
+use api::hosted::{ServiceEvent, ServiceId, ServiceInput, ServiceRequest};
 use api::io::ConnId;
 use api::remote::{AuthenticatedClient, RemoteId};
 use api::request::{
@@ -18,6 +20,7 @@ use api::request::{
 use auth::{AuthMethod, FunctionIdentity, FunctionScope, InternalIdentity, Principal};
 use base::{Domain, EntryId, LedgerId, NamespaceName, NodeId, Position, RegionName};
 use bytes::Bytes;
+use service::{Kind, Refusal};
 use wire::pulsar::{KeyValue, Schema};
 use wire::stored::EntryFormat;
 
@@ -82,6 +85,9 @@ variants! {
         14 Seek(request),
         15 CloseConsumer { request_id, consumer_id },
         16 Unsubscribe { request_id, consumer_id, force },
+        17 GetLastMessageId { request_id, consumer_id },
+        18 GetConsumerStats { request_id, consumer_id },
+        19 Service(request),
     }
     ClientEvent {
         1 Connected,
@@ -105,12 +111,21 @@ variants! {
         19 EndOfTopic { consumer_id },
         20 ConsumerClosed { consumer_id },
         21 Redirect { handle, urls },
+        22 ConsumerStats { request_id, outcome },
+        23 Service(event),
     }
+    ServiceRequest { 1 Attach { service, hello, is_forwarded }, 2 Input(input), }
+    ServiceInput { 1 Data(bytes), 2 Written(bytes), }
+    ServiceEvent {
+        1 Attached, 2 HostedBy(node), 3 Refused { refusal, reason }, 4 Write(bytes), 5 Consumed(bytes), 6 Close(error),
+    }
+    Refusal { 1 Unauthenticated, 2 Unauthorized, 3 UnknownNamespace, 4 QuotaExceeded, 5 OtherRegion, 6 Unavailable, }
+    Kind { 1 Mqtt, 2 Amqp, }
     ErrorCode {
         1 NotReady, 2 NodeUnavailable, 3 Storage, 4 NotAllowed, 5 Invalid, 6 InvalidName, 7 Checksum, 8 Unauthenticated,
         9 Unauthorized, 10 TopicNotFound, 11 SubscriptionNotFound, 12 ConsumerNotFound, 13 ProducerBusy, 14 ProducerFenced,
         15 BacklogQuotaHold, 16 BacklogQuotaExceeded, 17 ConsumerBusy, 18 HashRangeConflict, 19 Terminated, 20 TooMany,
-        21 IncompatibleSchema, 22 Failed,
+        21 IncompatibleSchema, 22 Failed, 23 TooLarge, 24 TxnConflict,
     }
     AccessMode { 1 Shared, 2 Exclusive, 3 WaitForExclusive, 4 ExclusiveWithFencing, }
     AckedIds { 1 Individual(ids), 2 Cumulative(id), }
@@ -119,7 +134,7 @@ variants! {
     Durability { 1 Durable, 2 NonDurable, }
     Force { 1 No, 2 Yes, }
     FunctionScope { 1 Tenant, 2 Namespace, }
-    InternalIdentity { 1 Worker, 2 Function(function), }
+    InternalIdentity { 1 Worker, 2 Function(function), 3 Service(namespace), }
     KeyOrder { 1 Strict, 2 Relaxed, }
     KeySharedMode { 1 AutoSplit, 2 Sticky(ranges), }
     Redirected { 1 Producer(id), 2 Consumer(id), }
@@ -129,6 +144,7 @@ variants! {
 
 records! {
     RemoteId { conn, index }
+    ServiceId { namespace, kind }
     AuthenticatedClient { info, principal, original, is_original_verified }
     ConnInfo { peer, tls_common_name, tls }
     Principal { role, other_roles, expires_at_ms, method, token_id, issued_at_ms, internal }
@@ -163,6 +179,10 @@ records! {
 converted! {
     EntryFormat as u8: |format| format.number(), |number| Some(EntryFormat::from_number(number));
     ConnId as u64: |conn| conn.0, |number| Some(ConnId(number));
+    NodeId as u64: |node| node.0, |number| Some(NodeId(number));
+    // No remote client reads more than the backlog.
+    ConsumerReport as u64: |report| report.backlog,
+        |backlog| Some(ConsumerReport { stats: Default::default(), sub_type: "", expired_rate: 0.0, backlog });
     RelayTarget as u64: |target| target.node().0, |number| RelayTarget::new(NodeId(number));
     Position as (u64, i64): |at| (at.ledger.0, at.entry.0),
         |(ledger, entry)| Some(Position { ledger: LedgerId(ledger), entry: EntryId(entry) });

@@ -131,7 +131,7 @@ impl OwnerSessions {
                     session.schedule(conn, fx);
                 }
             }
-            ClientEffect::Send { .. } | ClientEffect::Authenticated { .. } => (),
+            ClientEffect::Send { .. } | ClientEffect::Authenticated { .. } | ClientEffect::StartHost { .. } => (),
         }
     }
 

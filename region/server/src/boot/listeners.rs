@@ -17,6 +17,9 @@ use tls::ServerTls;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
+/// Connections that wait to be accepted, as when all clients reconnect. Linux caps it at `net.core.somaxconn`.
+const BACKLOG: i32 = 4096;
+
 /// Ports that are bound and not served yet.
 pub(super) struct Listeners {
     /// By their keys in `ports`.
@@ -35,7 +38,10 @@ impl Listeners {
             let (address, purpose, flag) = (SocketAddr::new(config.bind, number), port.purpose, port.flag);
             let text =
                 format!("listen on {address} for {purpose} ({flag}); is another server running? choose another port");
-            let bound = TcpListener::bind(address).await.and_then(|socket| Ok((socket.local_addr()?, socket)));
+            let bound = TcpListener::bind(address).await.and_then(|socket| {
+                rustix::net::listen(&socket, BACKLOG)?;
+                Ok((socket.local_addr()?, socket))
+            });
             let (address, socket) = bound.map_err(io_error(text))?;
             sockets.insert(port.ready_key, socket);
             ports.push((port.ready_key, address));
@@ -65,8 +71,9 @@ impl Listeners {
                     clock: Clock::start(),
                 });
                 let (limiter, handler) = (Arc::clone(&limiter), Arc::clone(&handler));
+                let pool = handler.pool().unwrap_or(&context.pool).clone();
                 let listener = Listener { socket, acceptor, budget: FdBudget::new(own.name), limiter, handler };
-                task::spawn(&context.pool, own.name, listener.run(context.pool.clone()));
+                task::spawn(&pool, own.name, listener.run(pool.clone()));
             }
         }
         self.ports

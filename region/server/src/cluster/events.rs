@@ -6,6 +6,8 @@ use bytes::{Buf, Bytes};
 use meta::{Connectivity, MetaHandle};
 use node::{Input, RelayInput};
 use peer::{FrameKind, FramePermit, PeerEvent};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::mpsc;
 use wire::PeerFrameError;
 
@@ -15,6 +17,23 @@ const LENGTH_BYTES: usize = 4;
 /// Channel capacity. Each frame holds a permit of at least 1 KiB and the endpoint rate-limits other events, so the channel only
 /// fills if the node thread hangs.
 const EVENTS_MAX: usize = 1 << 18;
+
+/// The nodes that have sent something since the node thread last looked. Their events may wait behind the frames of many relayed
+/// clients, and a leader must not take its own backlog for their silence.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ActivePeers(Arc<Mutex<BTreeSet<NodeId>>>);
+
+impl ActivePeers {
+    pub(crate) fn record(&self, event: &PeerEvent) {
+        if let PeerEvent::Activity { node } = event {
+            self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(*node);
+        }
+    }
+
+    pub(crate) fn pop(&self) -> Option<NodeId> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).pop_first()
+    }
+}
 
 /// A decoded peer event.
 pub(crate) enum DecodedEvent {

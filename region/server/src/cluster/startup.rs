@@ -90,6 +90,7 @@ impl LocalNode {
 pub(crate) struct ClusterStartup {
     pub(crate) endpoint: Arc<PeerEndpoint>,
     pub(crate) events: mpsc::Receiver<events::DecodedEvent>,
+    pub(crate) active: events::ActivePeers,
     pub(crate) address_book: AddressBook,
     pub(crate) membership: Membership,
     handler: Arc<ClusterHandler>,
@@ -127,7 +128,12 @@ impl ClusterStartup {
             hello: hello.clone(),
         };
         let call_handler: Arc<dyn peer::CallHandler> = handler.clone();
-        let endpoint = PeerEndpoint::open(peers, call_handler, move |event| events::enqueue(&sender, event, relays));
+        let active = events::ActivePeers::default();
+        let recorder = active.clone();
+        let endpoint = PeerEndpoint::open(peers, call_handler, move |event| {
+            recorder.record(&event);
+            events::enqueue(&sender, event, relays);
+        });
         let endpoint = Arc::new(endpoint.map_err(|error| BootError::Storage(error.to_string()))?);
         let membership = joining::load_or_join(config, &endpoint, &handler, cookie, folders).await?;
         // The expected next incarnation, according to this disk.
@@ -138,7 +144,7 @@ impl ClusterStartup {
         let mut known = membership.identity.members.clone();
         known.extend(membership.members.clone());
         let address_book = AddressBook::new(Arc::clone(&endpoint), membership.node, known);
-        Ok(Self { endpoint, events, address_book, membership, handler, hello })
+        Ok(Self { endpoint, events, active, address_book, membership, handler, hello })
     }
 
     /// The options for opening the metadata store.

@@ -56,6 +56,8 @@ pub struct ServerConfig {
     pub http_port: Option<u16>,
     /// `None`: no plaintext Kafka port.
     pub kafka_port: Option<u16>,
+    pub mqtt_port: Option<u16>,
+    pub amqp_port: Option<u16>,
     pub quic_port: u16,
     /// Allow a non-loopback address without authentication.
     pub insecure: bool,
@@ -149,6 +151,8 @@ impl ServerConfig {
             pulsar_port: Some(6650),
             http_port: Some(8080),
             kafka_port: None,
+            mqtt_port: None,
+            amqp_port: None,
             quic_port: 6660,
             insecure: false,
             create_defaults: true,

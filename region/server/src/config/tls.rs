@@ -15,8 +15,10 @@ pub struct TlsConfig {
     /// `None`: no such port.
     pub pulsar_port: Option<u16>,
     pub https_port: Option<u16>,
-    /// Never opened by default.
+    /// Never opened by default, like the next two.
     pub kafka_port: Option<u16>,
+    pub mqtt_port: Option<u16>,
+    pub amqp_port: Option<u16>,
     /// Generate a CA and a certificate in the data directory, and use the default ports unless others are set.
     pub automatic: bool,
     pub certificate: Option<PathBuf>,
@@ -37,7 +39,7 @@ pub struct TlsConfig {
 impl TlsConfig {
     /// Whether any port speaks TLS.
     pub fn is_enabled(&self) -> bool {
-        self.has_pulsar_or_https_port() || self.kafka_port.is_some()
+        self.has_pulsar_or_https_port() || self.kafka_port.or(self.mqtt_port).or(self.amqp_port).is_some()
     }
 
     /// Whether a port that has a default is set. Adding a Kafka port must not close the default ones.
@@ -106,10 +108,18 @@ impl ServerConfig {
                 self.bind
             ));
         }
-        if has_remote_logins && self.kafka_port.is_some() && tls.kafka_port.is_none() {
+        let optional = [
+            ("Kafka", self.kafka_port, tls.kafka_port),
+            ("MQTT", self.mqtt_port, tls.mqtt_port),
+            ("AMQP", self.amqp_port, tls.amqp_port),
+        ];
+        for (name, ..) in
+            optional.iter().filter(|(_, plain, tls)| has_remote_logins && plain.is_some() && tls.is_none())
+        {
+            let key = name.to_lowercase();
             doubts.push(format!(
-                "Kafka clients send their tokens in plaintext to {}: set kafkaPortTls (--kafka-tls-port) and a \
-                 certificate, let clients use that port, and remove kafkaPort (--kafka-port)",
+                "{name} clients send their tokens in plaintext to {}: set {key}PortTls (--{key}-tls-port) and a \
+                 certificate, let clients use that port, and remove {key}Port (--{key}-port)",
                 self.bind
             ));
         }

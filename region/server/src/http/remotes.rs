@@ -33,7 +33,7 @@ impl Remotes {
             Route::Peer(owner) => {
                 let (id, (guard, ended)) = (RemoteId { conn: self.conn, index }, mpsc::channel(1));
                 self.sessions.insert(index, ended);
-                self.node.send(ShardInput::RemoteOpened { id, owner, guard }).await?;
+                self.node.send(ShardInput::RemoteOpened { id, owner, guard: Some(guard) }).await?;
             }
             Route::Legacy(url) => self.legacy.connect(index, url),
         }

@@ -259,13 +259,16 @@ impl SessionRegistry {
     }
 }
 
-fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> http_protocol::Request {
+pub(super) fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> http_protocol::Request {
     let text = |name: &str| text_of(request.headers(), name).map(str::to_owned);
     let verb = match request.method().as_str() {
         "GET" => Verb::Get,
         "POST" => Verb::Post,
         _ => Verb::Other,
     };
+    let event_headers = request.headers().iter().filter_map(|(name, value)| {
+        Some((name.as_str().strip_prefix("ce-")?.to_owned(), String::from_utf8_lossy(value.as_bytes()).into_owned()))
+    });
     http_protocol::Request {
         client: format!("{}-{}", conn.0, peer.address),
         verb,
@@ -280,6 +283,7 @@ fn read_head(peer: &ConnState, conn: ConnId, request: &Request) -> http_protocol
         authorization: text(header::AUTHORIZATION.as_str()),
         original_principal: text(ORIGINAL_PRINCIPAL),
         content_type: text(header::CONTENT_TYPE.as_str()),
+        event_headers: event_headers.collect(),
     }
 }
 

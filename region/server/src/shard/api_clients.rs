@@ -25,8 +25,8 @@ impl ApiClients {
     }
 
     /// Returns the input that opens the session.
-    pub(super) fn open_remote(&mut self, id: RemoteId, owner: NodeId, guard: mpsc::Sender<()>) -> Input {
-        self.guards.insert(id, guard);
+    pub(super) fn open_remote(&mut self, id: RemoteId, owner: NodeId, guard: Option<mpsc::Sender<()>>) -> Input {
+        self.guards.extend(guard.map(|guard| (id, guard)));
         Input::Relay(RelayInput::Client { id, input: RemoteInput::Open(owner) })
     }
 

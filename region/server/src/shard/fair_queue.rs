@@ -39,7 +39,10 @@ fn conn_of(input: &ShardInput) -> Option<ConnId> {
         | ShardInput::ConnClosed { conn }
         | ShardInput::Node(Input::Relay(RelayInput::Serve { conn }))
         | ShardInput::Node(Input::Client(
-            ClientInput::Frames { conn, .. } | ClientInput::Malformed { conn, .. } | ClientInput::Written { conn, .. },
+            ClientInput::Frames { conn, .. }
+            | ClientInput::Requests { conn, .. }
+            | ClientInput::Malformed { conn, .. }
+            | ClientInput::Written { conn, .. },
         )) => Some(*conn),
         ShardInput::RemoteOpened { id, .. } | ShardInput::Node(Input::Relay(RelayInput::Client { id, .. })) => {
             Some(id.conn)

@@ -61,7 +61,7 @@ impl Step {
             ShardInput::Frames { conn, .. }
             | ShardInput::Requests { conn, .. }
             | ShardInput::Node(Input::Relay(RelayInput::Serve { conn }))
-            | ShardInput::Node(Input::Client(ClientInput::Frames { conn, .. })) => {
+            | ShardInput::Node(Input::Client(ClientInput::Frames { conn, .. } | ClientInput::Requests { conn, .. })) => {
                 ("commands", Source::Connection(*conn))
             }
             ShardInput::Node(Input::Client(ClientInput::Written { conn, .. })) => return Self::written(*conn),

@@ -7,6 +7,7 @@ use super::image::GEO_POLICIES;
 use crate::manifest::Contents;
 use crate::options::Existing;
 use crate::settings::{Keys, Namespace, Settings, Topic, keys, topic_of};
+use crate::system_topics::restore_property;
 use base::{NamespaceName, TenantName, TopicName};
 use client::admin::api::strings;
 use serde_json::{Value, json};
@@ -33,8 +34,8 @@ pub(super) struct Claim {
     groups: BTreeSet<String>,
     tenants: BTreeSet<TenantName>,
     namespaces: BTreeSet<NamespaceName>,
-    /// The namespaces whose functions are restored.
-    with_functions: BTreeSet<NamespaceName>,
+    /// The namespaces whose functions or services are restored, with the property that stops them.
+    stopped: BTreeSet<(NamespaceName, &'static str)>,
 }
 
 impl Claim {
@@ -86,7 +87,7 @@ impl Claim {
             found.tenants.get(name).is_none_or(is_started)
                 && found.namespaces.keys().filter(|one| one.tenant() == *name).all(is_own)
         };
-        let of_functions = of_logs.iter().filter(|topic| crate::functions::is_function_topic(topic));
+        let stopped = of_logs.iter().filter_map(|topic| Some((topic.namespace().clone(), restore_property(topic)?)));
         let claim = Self {
             stage,
             flags: flags.to_owned(),
@@ -99,7 +100,7 @@ impl Claim {
                 .collect(),
             tenants: wanted.settings.tenants.iter().filter(is_own_tenant).map(|(name, _)| name.clone()).collect(),
             namespaces: wanted.settings.namespaces.keys().filter(|name| is_own(name)).cloned().collect(),
-            with_functions: of_functions.map(|topic| topic.namespace().clone()).collect(),
+            stopped: stopped.collect(),
         };
         if conflicts.is_empty() { Ok(claim) } else { Err(conflicts) }
     }
@@ -133,8 +134,8 @@ impl Claim {
                 Stage::Filled => Some(format!("filled {role} {}", self.flags)),
             };
             let mut properties = keys(json!({ MARK: mark }));
-            if self.with_functions.contains(name) {
-                properties.insert(tenancy::RESTORING_FUNCTIONS.to_owned(), json!(mark.map(|_| "true")));
+            for (_, property) in self.stopped.range((name.clone(), "")..).take_while(|(own, _)| own == name) {
+                properties.insert((*property).to_owned(), json!(mark.as_ref().map(|_| "true")));
             }
             marked
                 .namespaces

@@ -96,6 +96,10 @@ async fn log(
         let Some(snapshot) = region.snapshot(topic).await? else {
             return Ok(LogComparison { differences: vec!["it does not exist".to_owned()], ..LogComparison::default() });
         };
+        // A service writes and acknowledges as soon as the restore has finished.
+        if tenancy::ServiceTopic::of(topic).is_some() {
+            return Ok(LogComparison::default());
+        }
         let comparison =
             compare_log(region, topic, &snapshot, log, EntryStream::new(restoring, topic, log, versions)).await?;
         if comparison.differences.is_empty()

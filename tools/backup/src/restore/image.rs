@@ -4,11 +4,13 @@ use super::claim::MARK;
 use crate::manifest::{Contents, Manifest};
 use crate::names::Selector;
 use crate::settings::{Settings, topic_of};
+use crate::system_topics::{is_function_topic, leave_out};
 use base::{NamespaceName, TenantName, TopicName};
 use client::admin::api::strings;
 use exit::Failure;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use tenancy::{RESTORING_FUNCTIONS, RESTORING_SERVICES};
 
 /// The policies that name other regions, or wait for them.
 pub(super) const GEO_POLICIES: [&str; 3] = ["replication", "allowedClusters", "geoDurability"];
@@ -67,7 +69,7 @@ impl Image {
             return Err(Failure::usage(format!("--into takes one tenant, and these are {count}: add --tenant")));
         }
         if !settings.tenants.contains_key(tenant) {
-            self.notes.extend(crate::functions::leave_out(logs, "they would use the original tenant's topics"));
+            self.notes.extend(leave_out(logs, is_function_topic, "they would use the original tenant's topics"));
         }
         let namespace = |name: &NamespaceName| NamespaceName::new(tenant.as_str(), name.local());
         let topic = |name: &TopicName| {
@@ -107,7 +109,9 @@ impl Image {
             }
         }
         for namespace in settings.namespaces.values_mut() {
-            namespace.properties.retain(|name, _| name != MARK && name != tenancy::RESTORING_FUNCTIONS);
+            namespace
+                .properties
+                .retain(|name, _| ![MARK, RESTORING_FUNCTIONS, RESTORING_SERVICES].contains(&name.as_str()));
         }
         if was_replicated && !self.replicates {
             self.notes

@@ -28,6 +28,9 @@ pub(super) fn unset_surplus(wanted: &mut Settings, found: &Settings, existing: O
         unset(&mut namespace.properties, &found.properties);
         unset(&mut namespace.permissions, &found.permissions);
         unset(&mut namespace.subscription_permissions, &found.subscription_permissions);
+        for (role, filters) in &found.mqtt_permissions {
+            unset_within(&mut namespace.mqtt_permissions, role, filters);
+        }
         for (key, roles) in &found.topic_permissions {
             if topic_of(name, key).is_some_and(|topic| wanted.topics.contains_key(&topic.partitioned())) {
                 unset_within(&mut namespace.topic_permissions, key, roles);

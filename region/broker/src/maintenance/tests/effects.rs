@@ -101,6 +101,8 @@ const TESTED_ELSEWHERE: &[(&str, &str, &str, &str)] = &[
     ("persistence", "namespace.persistence topic.persistence", include_str!("unloaded.rs"), "the_next_ledger_has_the_replicas_that_the_policies_require"),
     ("permissions", "namespace.auth_policies tenant.adminRoles", include_str!("../../session/tests/revocation.rs"), "only_handles_that_lost_their_permission_are_closed"),
     ("subscriptionAuthMode", "namespace.subscription_auth_mode", include_str!("../../../../../tenancy/tests/authorize.rs"), "prefix_mode_demands_the_role_as_the_prefix"),
+    ("mqttPermissions", "namespace.mqttPermissions", include_str!("../../../../../tenancy/tests/services.rs"), "filters_apply_to_their_role_or_to_every_authenticated_one_until_a_suspension"),
+    ("isRetired", "topic.isRetired", include_str!("../../../../../tenancy/tests/services.rs"), "a_retired_topic_is_deleted_once_it_is_unused"),
     ("publishBurstSeconds", "tenant.publishBurstSeconds", include_str!("../../session/tests/quotas.rs"), "a_burst_passes_at_once_and_is_saved_up_again"),
     ("lookupRate", "tenant.lookupRate", include_str!("../../session/tests/quotas.rs"), "lookups_over_the_rate_are_to_be_tried_again"),
     ("connectionRate", "tenant.connectionRate", include_str!("../../session/tests/storms.rs"), "new_connections_over_the_rate_must_retry_and_existing_ones_continue"),

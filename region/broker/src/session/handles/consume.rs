@@ -11,7 +11,7 @@ use api::client::HANDLES_MAX;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::properties::is_own_property;
+use api::properties::{REPLICATED, is_own_property};
 use api::request::{
     AckRequest, AckSubscriptionRequest, BACKUP_READER, OrderedNackRequest, RedeliverRequest, SeekRequest,
     SubscribeRequest,
@@ -176,7 +176,10 @@ impl Consumers {
             let same = handle.topic == name && handle.subscription == subscription;
             return self.repeat_consumer(conn, &request, same, env);
         }
-        check_handles(open)?;
+        let is_host = env.sessions.is_host(conn);
+        check_handles(open, is_host)?;
+        // A host reads its state on the same terms as a backup.
+        let is_backup = is_backup || (is_host && tenancy::ServiceTopic::is_state(&name));
         if !is_backup && let Err((code, text)) = env.take_connection(conn, &name) {
             let (request_id, consumer_id) = (request.request_id, request.consumer_id);
             env.reject_paced(conn, ClientEvent::ConsumerRejected { request_id, consumer_id, code, text });
@@ -194,7 +197,8 @@ impl Consumers {
         if !is_backup {
             if let Some(policies) = env.router.core.directory.effective(&name) {
                 Self::check_type_enabled(&policies, &name, spec.consumer.sub_type)?;
-                env.router.limits.subscribes.try_take(env.now.mono, &name, &spec.consumer, policies.rates.subscribe)?;
+                let rate = if is_host { tenancy::Rate::NONE } else { policies.rates.subscribe };
+                env.router.limits.subscribes.try_take(env.now.mono, &name, &spec.consumer, rate)?;
             }
             env.sessions.admit(conn, &env.router.core.directory, &name, Resource::Consumers)?;
         }
@@ -298,7 +302,12 @@ impl Consumers {
         };
         let (durability, start, mut properties) = (request.durability, request.start, request.properties);
         properties.retain(|name, _| !is_own_property(name));
-        Ok(SubscribeSpec { name, durability, consumer, start, properties, replicated: request.replicated })
+        // The property overrides the policy that replicates all subscriptions.
+        let is_local = env.sessions.is_host(conn)
+            && (service::queue_names::is_temporary_subscription(topic.local(), name.as_str())
+                || (!request.replicated && env.router.core.replicates_all(topic)));
+        properties.extend(is_local.then(|| (REPLICATED.to_owned(), "0".to_owned())));
+        Ok(SubscribeSpec { name, durability, consumer, start, properties, replicated: request.replicated && !is_local })
     }
 
     fn register_consumer(

@@ -146,12 +146,14 @@ impl Producers {
         if let Some(slot) = self.get(ProducerKey { conn, producer_id: request.producer_id }).map(|handle| handle.slot) {
             return Self::repeat_producer(conn, slot, &name, &request, env);
         }
-        check_handles(open)?;
+        let is_host = env.sessions.is_host(conn);
+        check_handles(open, is_host)?;
         if let Err((code, text)) = env.take_connection(conn, &name) {
             env.reject_paced(conn, ClientEvent::Rejected { request_id: request.request_id, code, text });
             return Ok(());
         }
-        let create = env.creation_rule(&name, true, check)?;
+        // A host creates topics explicitly, so that a retry does not bring a deleted one back.
+        let create = env.creation_rule(&name, !is_host, check)?;
         let schema = request.schema.take();
         env.require_schema(&name, schema.as_ref())?;
         let spec = self.producer_spec(conn, request, env)?;

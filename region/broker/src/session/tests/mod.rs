@@ -25,6 +25,7 @@ mod scalable;
 mod schemas;
 mod seek;
 mod send;
+mod services;
 mod shares;
 mod storms;
 mod throttled;

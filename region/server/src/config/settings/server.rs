@@ -24,6 +24,10 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "http_port" "webServicePort" (port config.http_port)
     /// Plaintext Kafka port, usually 9092. 0 picks a free port. [default: none]
     "server" "kafka_port" "kafkaPort" (port config.kafka_port)
+    /// Plaintext MQTT port, usually 1883. 0 picks a free port. Either MQTT port also enables WebSocket at `/mqtt`. [default: none]
+    "server" "mqtt_port" "mqttPort" (port config.mqtt_port)
+    /// Plaintext AMQP port, usually 5672. 0 picks a free port. [default: none]
+    "server" "amqp_port" "amqpPort" (port config.amqp_port)
     /// UDP port for other regions; 0 picks a free port.
     "server" "quic_port" "" (number config.quic_port)
     /// Allow a non-loopback address without authentication.

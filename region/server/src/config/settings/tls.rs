@@ -21,6 +21,10 @@ pub(super) const ROWS: &[Setting] = settings! {
     "tls" "https_port" "webServicePortTls" (port config.tls.https_port)
     /// TLS port for Kafka clients. `automatic` and `enabled` do not open it. [default: none]
     "tls" "kafka_port" "kafkaPortTls" (port config.tls.kafka_port)
+    /// TLS port for MQTT clients, usually 8883. `automatic` and `enabled` do not open it. [default: none]
+    "tls" "mqtt_port" "mqttPortTls" (port config.tls.mqtt_port)
+    /// TLS port for AMQP clients, usually 5671. `automatic` and `enabled` do not open it. [default: none]
+    "tls" "amqp_port" "amqpPortTls" (port config.tls.amqp_port)
     /// Server certificate and its intermediates, PEM or DER. The flag also opens 6651 and 8443, as `enabled` does.
     "tls" "certificate_file" "tlsCertificateFilePath" (path config.tls.certificate)
     /// Private key. [default: the certificate file]
@@ -34,7 +38,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "tls" "require_client_certificate" "tlsRequireTrustedClientCertOnConnect" (flag config.tls.client_auth.required)
     /// Accept client certificates from unknown CAs. They grant no role.
     "tls" "allow_insecure_connection" "tlsAllowInsecureConnection" (flag config.tls.client_auth.allow_untrusted)
-    /// Versions for the Pulsar and Kafka ports. Older ones are not supported. [default: `TLSv1.2`, `TLSv1.3`]
+    /// Versions for all TLS ports but HTTPS. Older ones are not supported. [default: `TLSv1.2`, `TLSv1.3`]
     "tls" "protocols" "tlsProtocols" {
         List,
         |s, v| s.config.tls.pulsar_rules.set_versions(&names(v), &mut s.config.tls.ignored),
@@ -46,7 +50,7 @@ pub(super) const ROWS: &[Setting] = settings! {
         |s, v| s.config.tls.web_rules.set_versions(&names(v), &mut s.config.tls.ignored),
         |_| String::new()
     }
-    /// Cipher suites for the Pulsar and Kafka ports, by Java or OpenSSL name. Unknown ones are logged and ignored.
+    /// Cipher suites for all TLS ports but HTTPS, by Java or OpenSSL name. Unknown ones are logged and ignored.
     /// [default: all supported]
     "tls" "ciphers" "tlsCiphers" {
         List,

@@ -26,6 +26,7 @@ fn request() -> Request {
         authorization: None,
         original_principal: None,
         content_type: None,
+        event_headers: Vec::new(),
     }
 }
 

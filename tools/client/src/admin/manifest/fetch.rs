@@ -157,6 +157,7 @@ async fn namespace(api: &Api, name: &str, scope: &Value) -> Fetched {
         "permissions": grants["namespace_auth"],
         "subscriptionPermissions": grants["subscription_auth_roles"],
         "topicPermissions": entries(&grants["destination_auth"]).filter_map(of_topic).collect::<Value>(),
+        "mqttPermissions": record["mqttPermissions"],
         "topics": topics,
     }))
 }

@@ -11,7 +11,7 @@ use base::{NamespaceName, SubscriptionName, TenantName, TopicName};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::fmt::Display;
-use tenancy::{AutoTopicCreation, BacklogQuotas, GeoDurability, Persistence, Retention};
+use tenancy::{AutoTopicCreation, BacklogQuotas, FilterGrants, GeoDurability, Persistence, Retention};
 use wire::pulsar::Schema;
 use wire::pulsar::schema::Type;
 
@@ -62,6 +62,7 @@ const NAMESPACE: Shape = record! {
     "permissions" GRANTS;
     "subscriptionPermissions" Named(subscription, &NAMES);
     "topicPermissions" Named(|key| topic(key).map(drop), &GRANTS);
+    "mqttPermissions" Named(non_empty, &Named(topic_filter, &Set(&Word("produce consume"))));
     "topics" Named(non_partition_topic, &TOPIC);
 };
 const TOPIC: Shape = record! {
@@ -218,6 +219,12 @@ fn non_partition_topic(key: &str) -> Validation {
 
 fn subscription(name: &str) -> Validation {
     to_validation(SubscriptionName::parse(name))
+}
+
+fn topic_filter(filter: &str) -> Validation {
+    let mut grants = FilterGrants::default();
+    grants.grant(FilterGrants::ANY_ROLE, filter, [].into());
+    to_validation(grants.validate())
 }
 
 fn non_empty(name: &str) -> Validation {

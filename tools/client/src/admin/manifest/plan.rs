@@ -148,6 +148,9 @@ impl Plan {
             let topic = self.topic_object(&full_name(&name, key));
             self.grants(&topic, roles, &actual["topicPermissions"][key]);
         }
+        for (role, filters) in entries(&wanted["mqttPermissions"]) {
+            self.filter_grants(&name, role, filters, &actual["mqttPermissions"][role]);
+        }
         self.steps.append(&mut self.deferred);
     }
 
@@ -302,6 +305,18 @@ impl Plan {
             let to = if strings(actions).next().is_some() { NAMES.normalize(actions) } else { Value::Null };
             let set = setting("POST", format!("{}/permissions/{}", object.path, encode(role)), &to);
             self.change(format!("{} permission {role}", object.name), NAMES.normalize(&actual[role]), to, set);
+        }
+    }
+
+    /// Null for a role revokes all its filters.
+    fn filter_grants(&mut self, namespace: &str, role: &str, wanted: &Value, actual: &Value) {
+        let path =
+            format!("/admin/v2/meridian/mqtt/{}/permissions/{}", self.path_segment("ns", namespace), encode(role));
+        for (filter, _) in entries(if wanted.is_null() { actual } else { wanted }) {
+            let [from, to] = [&actual[filter], &wanted[filter]]
+                .map(|actions| if strings(actions).next().is_some() { NAMES.normalize(actions) } else { Value::Null });
+            let set = setting("POST", format!("{path}/{}", encode(filter)), &to);
+            self.change(format!("namespace {namespace} MQTT permission {role} on {filter}"), from, to, set);
         }
     }
 

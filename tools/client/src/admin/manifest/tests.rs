@@ -129,3 +129,14 @@ fn the_file_in_the_docs_can_be_applied() {
     let plan = plan(&read(&FILE, text).unwrap(), &Value::Null, json!(["standalone"]));
     assert!(plan.errors.is_empty() && plan.steps.len() > 5, "{plan:?}");
 }
+
+#[test]
+fn mqtt_permissions_change_by_role_and_filter() {
+    let found = "mqttPermissions: {app: {a: [produce], b: [consume], c: [consume]}, old: {d: [consume]}}";
+    let plan = between(found, "mqttPermissions: {app: {a: [produce], b: [], 'e/#': [consume]}, old: null}");
+    let requests = plan.steps.iter().flat_map(|step| &step.requests);
+    let sent: Vec<_> =
+        requests.map(|one| (one.method, one.path.split_once("/mqtt/a/b/permissions/").unwrap().1)).collect();
+    assert_eq!(sent, [("DELETE", "app/b"), ("POST", "app/e%2F%23"), ("DELETE", "old/d")]);
+    assert!(read(&FILE, &file("mqttPermissions: {app: {'#/a': [consume]}}")).unwrap_err()[0].contains("wildcard"));
+}

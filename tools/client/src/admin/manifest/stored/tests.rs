@@ -15,8 +15,8 @@ use tenancy::{
 
 /// Stored fields without a key in the file, and why.
 const NOT_A_KEY: &[(&str, &[&str])] = &[
-    ("bookkeeping of the servers", &["fields", "deleted"]),
-    ("beside the policies in a file", &["auth_policies", "bundles", "properties"]),
+    ("bookkeeping of the servers", &["fields", "deleted", "isRetired"]),
+    ("beside the policies in a file", &["auth_policies", "bundles", "mqttPermissions", "properties"]),
     ("exported as dispatchRate", &["clusterDispatchRate"]),
     ("by bundle, and a restored namespace has other bundles", &["resourceQuotas"]),
 ];

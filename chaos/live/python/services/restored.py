@@ -1,0 +1,99 @@
+"""A restore brings back MQTT sessions, retained messages and permissions, and AMQP bindings and queue contents."""
+
+import sys
+
+from backups import Operator
+from region import until
+from services.fixtures import Mqtt, Server, amqp_channel, amqp_take, run_checks
+from tokens import Keys
+
+FOLDER = sys.argv[1]
+KEYS = Keys(FOLDER, "secret")
+SOURCE = "acme/iot"
+
+
+def mqtt(server, namespace, client_id="", role="boss", **options):
+    password = f"token:{KEYS.token(role)}"
+    return Mqtt(server, client_id, prepare=lambda client: client.username_pw_set(namespace, password), **options)
+
+
+def device(server, namespace):
+    return mqtt(server, namespace, "d1", "device", clean=False, SessionExpiryInterval=3600)
+
+
+def amqp(server, namespace):
+    return amqp_channel(server, namespace, (namespace, f"token:{KEYS.token('boss')}"))
+
+
+def operator(server, role="admin"):
+    return Operator([server], f"{FOLDER}/backups-{role}", KEYS.token(role))
+
+
+def backlog(server, topic, subscription):
+    return server.stats(f"persistent://{SOURCE}/{topic}")["subscriptions"][subscription]["msgBacklog"]
+
+
+def back_up(source, _target):
+    source.http("PUT", "/admin/v2/tenants/acme", {"allowedClusters": [source.name], "adminRoles": ["boss"]})
+    source.http("PUT", f"/admin/v2/namespaces/{SOURCE}", {"mqttPermissions": {"device": {"to/${clientid}": ["consume"]}}})
+    with device(source, SOURCE) as client:
+        client.subscribe("to/d1")
+    with mqtt(source, SOURCE) as publisher:
+        publisher.publish("config", b"kept", retain=True)
+        publisher.publish("to/d1", b"in the state")
+        until("the state has the messages", lambda: backlog(source, "mqtt", "mqtt") == 0)
+        # This must not touch the state topic's subscription.
+        source.http("POST", f"/admin/v2/namespaces/{SOURCE}/clearBacklog")
+        channel = amqp(source, SOURCE)
+        channel.exchange_declare("orders", "topic", durable=True)
+        channel.queue_declare("invoices", durable=True)
+        channel.queue_bind("invoices", "orders", "paid.*")
+        for body in ("held", "acknowledged", "ready"):
+            channel.basic_publish("orders", "paid.eu", body)
+        channel.basic_ack(amqp_take(channel, "invoices", 2, auto_ack=False)[1][0].delivery_tag)
+        until("the acknowledgement is stored", lambda: backlog(source, "invoices", "amqp") == 2)
+        publisher.publish("to/d1", b"recent")
+        operator(source).backup("--tenant", "acme")
+    notes = operator(source, "boss").start("backup", "--tenant", "acme").communicate(timeout=120)[1]
+    assert f"retained messages of {SOURCE} are left out" in notes and "AMQP exchanges" in notes, notes
+
+
+def check_contents(server, namespace):
+    with mqtt(server, namespace) as other, device(server, namespace) as client:
+        other.publish("to/d1", b"new")
+        assert client.session_present
+        payloads = []
+        while b"new" not in payloads:
+            payloads.append(client.take(1)[0].payload)
+        # The service may have acknowledged the recent message during the backup.
+        assert payloads in ([b"in the state", *[b"recent"] * copies, b"new"] for copies in (1, 2)), payloads
+        other.subscribe("config")
+        assert [(message.payload, message.retain) for message in other.take(1)] == [(b"kept", True)]
+    channel = amqp(server, namespace)
+    channel.basic_publish("orders", "paid.us", "new", mandatory=True)
+    assert [body for _, _, body in amqp_take(channel, "invoices", 3)] == [b"held", b"ready", b"new"]
+
+
+def into_another_region(_source, target):
+    operator(target).do("restore")
+    check_contents(target, SOURCE)
+
+
+def into_another_tenant(source, _target):
+    operator(source).do("restore", "--into", "copy")
+    check_contents(source, "copy/iot")
+
+
+def verified_with_running_services(source, target):
+    until("the state has the messages", lambda: backlog(source, "mqtt", "mqtt") == 0)
+    operator(source).backup("--tenant", "acme")
+    operator(target).do("restore", "--into", "drill")
+    assert target.http("GET", "/admin/v2/meridian/mqtt/drill/iot")["retainedMessages"] == 1
+    operator(target).do("restore", "--into", "drill", "--verify")
+
+
+if __name__ == "__main__":
+    servers = [Server(FOLDER, name, "--config", KEYS.config(f"{FOLDER}/auth.toml")) for name in ("east", "north")]
+    for one in servers:
+        one.token = KEYS.token("admin")
+    run_checks([back_up, into_another_region, into_another_tenant, verified_with_running_services], servers, *servers)

@@ -1,0 +1,139 @@
+//! Confirms, acknowledgements, transactions and message properties.
+
+use super::*;
+use amq_protocol::protocol::{confirm, tx};
+use queues::Value;
+use service::ErrorKind;
+use std::collections::BTreeSet;
+
+#[test]
+fn each_publish_is_confirmed_once_and_after_it_is_stored_or_returned() {
+    let mut coalesced = 0;
+    for seed in 0..20 {
+        let (mut host, client) = start(seed);
+        let before = [declare("r"), declare("early"), publish("early", 1), command!(1, Confirm, confirm::Select)];
+        host.send(client, &before.concat());
+        host.send(client, &[publish("q", 1), publish("r", 1), publish("missing", 1)].concat().repeat(20));
+        let (mut open, mut returned) = (BTreeSet::from_iter(1..=60), 0);
+        for _ in 0..1000 {
+            host.step();
+            for method in Output::parse(&host.receive(client)).methods {
+                returned += usize::from(matches!(method, AMQPClass::Basic(basic::AMQPMethod::Return(_))));
+                let AMQPClass::Basic(basic::AMQPMethod::Ack(ack)) = method else { continue };
+                let last = ack.delivery_tag as usize;
+                assert!(open.contains(&last));
+                coalesced += usize::from(ack.multiple);
+                for tag in if ack.multiple { 1 } else { last }..=last {
+                    open.remove(&tag);
+                    assert!([returned, stored(&host, "q"), stored(&host, "r")][tag % 3] >= tag.div_ceil(3));
+                }
+            }
+        }
+        assert!(open.is_empty(), "seed {seed}: {open:?}");
+    }
+    assert!(coalesced > 0);
+}
+
+#[test]
+fn a_failed_publish_is_reported_in_every_mode() {
+    let run = |before, after| {
+        let (mut host, client) = start(1);
+        host.env.topics.by_name.get_mut("q").unwrap().refusal = Some(ErrorKind::QuotaExceeded);
+        call(&mut host, client, &[before, publish("q", 1), after])
+    };
+    let nack = method!(Basic, basic::Nack { delivery_tag: 1, multiple: false, requeue: false });
+    assert_eq!(run(command!(1, Confirm, confirm::Select, nowait = true), vec![]).methods, [nack]);
+    assert_eq!(run(command!(1, Tx, tx::Select), command!(1, Tx, tx::Commit)).close_code(), Some(406));
+    for after in [vec![], command!(1, Channel, channel::Close), command!(0, Connection, connection::Close)] {
+        assert_eq!(run(vec![], after).close_code(), Some(406));
+    }
+}
+
+#[test]
+fn close_and_commit_wait_until_publishes_and_acknowledgements_are_durable() {
+    for seed in 0..30 {
+        let (mut host, client) = start(seed);
+        let (before, last) = match seed % 3 {
+            0 => (vec![], command!(1, Channel, channel::Close)),
+            1 => (vec![], command!(0, Connection, connection::Close)),
+            _ => (command!(1, Tx, tx::Select), command!(1, Tx, tx::Commit)),
+        };
+        call(&mut host, client, &[publish("q", 1), command!(1, Basic, basic::Get), declare("r"), before]);
+        host.send(
+            client,
+            &[command!(1, Basic, basic::Ack, delivery_tag = 1), publish("r", 1).repeat(5), last].concat(),
+        );
+        let is_answered = (0..1000).any(|_| {
+            host.step();
+            assert!(seed % 3 != 2 || stored(&host, "q") == 1 || stored(&host, "r") == 5);
+            !host.receive(client).is_empty()
+        });
+        assert_eq!((is_answered, stored(&host, "q"), stored(&host, "r")), (true, 0, 5), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_rollback_leaves_deliveries_unacknowledged() {
+    let (mut host, client) = start(1);
+    call(
+        &mut host,
+        client,
+        &[publish("q", 1).repeat(3), command!(1, Basic, basic::Consume), command!(1, Tx, tx::Select)],
+    );
+    let ack = || command!(1, Basic, basic::Ack, delivery_tag = 2, multiple = true);
+    call(&mut host, client, &[ack(), publish("q", 1), command!(1, Tx, tx::Rollback), command!(1, Tx, tx::Commit)]);
+    assert_eq!(stored(&host, "q"), 3);
+    let recover = command!(1, Basic, basic::Recover, requeue = true);
+    assert_eq!(call(&mut host, client, &[ack(), recover, command!(1, Tx, tx::Commit)]).messages.len(), 1);
+    assert_eq!(stored(&host, "q"), 1);
+    let twice = command!(1, Basic, basic::Ack, delivery_tag = 4).repeat(2);
+    assert_eq!(call(&mut host, client, &[twice]).close_code(), Some(406));
+}
+
+#[test]
+fn a_commit_that_exceeds_one_turn_completes() {
+    let (mut host, client) = start(1);
+    call(&mut host, client, &[command!(1, Tx, tx::Select), publish("q", 1).repeat(20_000)]);
+    let output = call(&mut host, client, &[command!(1, Tx, tx::Commit)]);
+    assert_eq!((output.methods, stored(&host, "q")), (vec![method!(Tx, tx::CommitOk {})], 20_000));
+}
+
+#[test]
+fn binary_ids_and_the_order_and_depth_of_headers_survive_a_restart() {
+    let (mut host, client) = start(1);
+    let deepest = (0..queues::VALUE_DEPTH_MAX).fold(Value::U8(1), |inner, _| Value::Table(vec![("t".into(), inner)]));
+    let headers = [("z", Value::RawText(vec![255].into())), ("a\0", Value::Timestamp(-1000)), ("m", deepest)];
+    let message = Message {
+        headers: headers.map(|(name, value)| (name.to_owned(), value)).into(),
+        correlation_id: Some(Value::Binary(vec![0, 255].into())),
+        ..Message::default()
+    };
+    call(&mut host, client, &[publish_message("q", &message)]);
+    host.crash();
+    let client = connect(&mut host);
+    assert_eq!(call(&mut host, client, &[command!(1, Basic, basic::Get)]).messages, [message]);
+}
+
+#[test]
+fn a_message_of_another_protocol_is_cut_to_fit_its_frames() {
+    let (mut host, client) = start(1);
+    let long = "é\0".repeat(200);
+    let properties = [("huge", &*"x".repeat(1 << 20)), (&long, "1"), ("small", "1"), ("correlation-id", &long)]
+        .map(|(name, value)| (name.to_owned(), value.to_owned()));
+    let message = service::Message { key: Some(long.clone()), properties: properties.into(), ..Default::default() };
+    host.env.topics.append("q", message, host.env.now.wall_ms, false).unwrap();
+    let output = call(&mut host, client, &[command!(1, Basic, basic::Get)]);
+    let expected =
+        [("small", "1".into()), ("x-correlation-id", Value::Text(long)), ("x-omitted-headers", Value::I64(2))];
+    assert_eq!(output.messages[0].headers, expected.map(|(name, value)| (name.to_owned(), value)));
+}
+
+#[test]
+fn a_consumer_that_fills_the_socket_does_not_starve_a_get() {
+    let (mut host, client) = start(1);
+    call(&mut host, client, &[publish("q", 300 << 10).repeat(6), declare("r")]);
+    host.send(client, &command!(1, Basic, basic::Consume, queue = short("q"), no_ack = true));
+    host.settle();
+    call(&mut host, client, &[command!(1, Basic, basic::Get)]);
+    assert!(call(&mut host, client, &[]).methods.contains(&method!(Basic, basic::GetEmpty {})));
+}

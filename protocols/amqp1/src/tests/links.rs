@@ -1,0 +1,149 @@
+//! Credit, windows, outcomes, and the lifetime of nodes and subscriptions.
+
+use super::fixture::{
+    Fixture, attach_source, begin, consumer, credit, detach, frame, part, producer, settle, text, transfer,
+};
+use crate::codec::decode::Fields;
+use crate::codec::descriptor as d;
+use crate::codec::encode::{Composite, NULL};
+use crate::codec::performative::{Outcome, RECEIVER};
+use crate::error::condition;
+use crate::limits::LINK_CREDIT;
+
+#[test]
+fn credit_counts_messages_in_flight_and_a_drain_uses_it_up() {
+    let mut fixture = Fixture::new(1);
+    fixture.fill("q", &["a", "b", "c", "d"]);
+    assert_eq!(fixture.exchange(&[consumer(1, "/queues/%71"), credit(1, 0, 2)]).messages(), [("a", 0), ("b", 0)]);
+    assert_eq!(fixture.exchange(&[credit(1, 1, 2)]).messages(), [("c", 0)]);
+    let drained = fixture.exchange(&[frame(d::FLOW, &[&3u32, &9u32, &0u32, &0u32, &1u32, &3u32, &7u32, NULL, &true])]);
+    assert_eq!(drained.kinds(), [d::TRANSFER, d::FLOW]);
+    assert_eq!([drained.fields::<u32>(d::FLOW, 5), drained.fields(d::FLOW, 6)], [[10], [0]]);
+    let echo = frame(d::FLOW, &[&4u32, &9u32, &0u32, &0u32, NULL, NULL, NULL, NULL, NULL, &true]);
+    assert_eq!(fixture.exchange(&[echo]).fields::<u32>(d::FLOW, 0), [2], "the incoming id has wrapped");
+}
+
+#[test]
+fn a_publisher_gets_new_credit_as_its_messages_become_durable() {
+    let mut fixture = Fixture::new(1);
+    fixture.fill("q", &vec!["a"; LINK_CREDIT as usize]);
+    assert_eq!(fixture.exchange(&[transfer(0, LINK_CREDIT, NULL, &text("b"))]).outcomes(), [d::ACCEPTED]);
+}
+
+#[test]
+fn a_message_waits_for_the_session_window_frame_by_frame() {
+    let (mut fixture, body) = (Fixture::new(1), "x".repeat(1_000));
+    fixture.fill("q", &[&body]);
+    fixture.open(&[&"id", NULL, &512u32]);
+    fixture.exchange(&[begin(0), consumer(0, "q")]);
+    let mut received = Vec::new();
+    for (id, kinds) in (0u32..).zip([&[d::TRANSFER][..], &[d::TRANSFER], &[d::TRANSFER, d::FLOW]]) {
+        let drain = frame(d::FLOW, &[&id, &1u32, &0u32, &0u32, &0u32, &0u32, &5u32, NULL, &true]);
+        let responses = fixture.exchange(&[if id == 0 { drain } else { frame(d::FLOW, &[&id, &1u32, &0u32, &0u32]) }]);
+        assert_eq!(responses.kinds(), kinds);
+        received.extend(responses.payloads().concat());
+    }
+    assert!(received.ends_with(&text(&body)));
+}
+
+#[test]
+fn parts_are_joined_and_an_aborted_delivery_is_dropped() {
+    let (mut fixture, message) = (Fixture::new(1), text("whole"));
+    let abort = frame(d::TRANSFER, &[&0u32, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, &true]);
+    fixture.exchange(&[producer(0, "q"), part(0, 0, &text("aborted")), abort, part(0, 1, &message[..4])]);
+    assert_eq!(fixture.exchange(&[transfer(0, 1, NULL, &message[4..])]).fields::<u32>(d::DISPOSITION, 1), [1]);
+    assert_eq!(fixture.remaining("q").messages(), [("whole", 0)]);
+}
+
+#[test]
+fn outcomes_remove_or_return_messages_and_only_failures_count() {
+    let mut fixture = Fixture::new(1);
+    fixture.fill("q", &["accepted", "rejected", "released", "failed", "prefetched"]);
+    fixture.exchange(&[consumer(1, "q"), credit(1, 0, 5)]);
+    let unsettled = frame(d::DISPOSITION, &[&RECEIVER, &(u32::MAX - 5), &0u32, &false, &Outcome::Accepted]);
+    assert_eq!(fixture.exchange(&[unsettled]).fields::<bool>(d::DISPOSITION, 3), [true]);
+    fixture.exchange(&[
+        settle(1, 1, &Outcome::Rejected),
+        settle(2, 2, &Outcome::Released),
+        settle(3, 3, NULL),
+        detach(1),
+    ]);
+    assert_eq!(fixture.remaining("q").messages(), [("released", 0), ("failed", 1), ("prefetched", 0)]);
+    fixture.host.detach(fixture.client);
+    assert_eq!(fixture.remaining("q").messages(), [("released", 1), ("failed", 2), ("prefetched", 1)]);
+}
+
+#[test]
+fn one_disposition_settles_a_long_range() {
+    let mut fixture = Fixture::new(1);
+    fixture.fill("q", &["a"; 50]);
+    assert_eq!(fixture.remaining("q").messages().len(), 50);
+    fixture.exchange(&[settle(1, 1 << 30, &Outcome::Accepted), detach(0)]);
+    assert_eq!(fixture.remaining("q").messages(), [("a", 0)]);
+}
+
+#[test]
+fn an_orderly_end_does_not_count_as_a_failed_delivery() {
+    let mut fixture = Fixture::new(1);
+    fixture.fill("q", &["a"]);
+    fixture.remaining("q");
+    for end in [d::END, d::CLOSE] {
+        assert_eq!(fixture.exchange(&[frame(end, &[])]).kinds(), [end]);
+        assert_eq!(fixture.remaining("q").messages(), [("a", 0)]);
+    }
+}
+
+#[test]
+fn a_dynamic_queue_ends_with_its_link_or_session() {
+    for end in [detach(1), frame(d::DETACH, &[&1u32]), frame(d::END, &[])] {
+        let mut fixture = Fixture::new(1);
+        let attached = fixture.exchange(&[attach_source(1, &Composite(d::SOURCE, &[NULL, NULL, NULL, NULL, &true]))]);
+        let name: &str = attached.fields::<Fields<'_>>(d::ATTACH, 5)[0].required(0).unwrap();
+        fixture.fill(name, &["a"]);
+        assert_eq!(fixture.exchange(&[credit(1, 0, 1)]).messages(), [("a", 0)]);
+        fixture.exchange(&[end]);
+        fixture.connect();
+        assert_eq!(fixture.exchange(&[producer(0, name)]).condition(d::DETACH), Some(condition::NOT_FOUND));
+    }
+}
+
+#[test]
+fn a_durable_subscription_survives_a_crash_and_ends_when_its_link_is_closed() {
+    let mut fixture = Fixture::new(1);
+    fixture.exchange(&[attach_source(1, &Composite(d::SOURCE, &[&"topic://t", &2u32])), frame(d::DETACH, &[&1u32])]);
+    fixture.fill("/topics/t", &["a"]);
+    fixture.host.crash();
+    fixture.connect();
+    assert_eq!(fixture.exchange(&[attach_source(1, NULL), credit(1, 0, 9)]).messages(), [("a", 0)]);
+    assert_eq!(fixture.exchange(&[detach(1), attach_source(1, NULL)]).condition(d::DETACH), Some(condition::NOT_FOUND));
+}
+
+#[test]
+fn messages_that_waited_for_the_window_also_wait_for_the_socket() {
+    let (mut fixture, body) = (Fixture::new(1), "x".repeat(100_000));
+    fixture.fill("q", &[body.as_str(); 8]);
+    fixture.open(&[&"id"]);
+    fixture.exchange(&[begin(0)]);
+    for handle in 0..8 {
+        fixture
+            .exchange(&[consumer(handle, "q"), frame(d::FLOW, &[&0u32, &0u32, &0u32, &0u32, &handle, &0u32, &1u32])]);
+    }
+    let rounds = [frame(d::FLOW, &[&0u32, &99u32, &0u32, &0u32]), Vec::new(), Vec::new()];
+    assert_eq!(rounds.map(|input| fixture.exchange(&[input]).messages().len()), [3, 3, 2]);
+}
+
+#[test]
+fn a_refused_message_moves_to_the_default_dead_letter_queue_and_ends_there() {
+    let undeliverable = Outcome::Modified { has_failed: true, is_undeliverable_here: true };
+    for (address, durability, expected) in [("q", 0u32, 2), ("topic://t", 2, 2), ("topic://t", 0, 0)] {
+        let mut fixture = Fixture::new(1);
+        fixture.exchange(&[attach_source(1, &Composite(d::SOURCE, &[&address, &durability])), credit(1, 0, 9)]);
+        fixture.fill(address, &["a", "b"]);
+        assert_eq!(fixture.exchange(&[settle(0, 0, &undeliverable), settle(1, 1, &Outcome::Rejected)]).messages(), []);
+        fixture.host.crash();
+        assert_eq!(fixture.remaining("ActiveMQ.DLQ").messages().len(), expected, "{address}");
+        fixture.exchange(&[settle(0, 1, &Outcome::Rejected)]);
+        fixture.host.crash();
+        assert_eq!(fixture.remaining("ActiveMQ.DLQ").messages(), []);
+    }
+}

@@ -1,0 +1,74 @@
+//! Commits and rollbacks, also through failures.
+
+use super::fixture::Responses;
+use super::fixture::{
+    COORDINATOR_HANDLE, Fixture, TRANSACTION, consumer, credit, declare, detach, discharge, producer, settle, text,
+    transfer,
+};
+use crate::codec::descriptor as d;
+use crate::codec::performative::{Outcome, State};
+use crate::error::condition;
+use service::ErrorKind;
+
+pub(super) const SEND: State = State { transaction: Some(TRANSACTION), outcome: None };
+pub(super) const ACCEPT: State = State { outcome: Some(Outcome::Accepted), ..SEND };
+
+/// An open transaction that moves a message from `in` to `out`. Its consumer is closed.
+fn moving(seed: u64) -> Fixture {
+    let mut fixture = Fixture::new(seed);
+    fixture.fill("in", &["a"]);
+    fixture.exchange(&[consumer(1, "in"), credit(1, 0, 1), producer(2, "out"), declare()]);
+    let responses = fixture.exchange(&[settle(0, 0, &ACCEPT), detach(1), transfer(2, 1, &SEND, &text("a"))]);
+    assert_eq!(responses.outcomes(), [d::TRANSACTIONAL_STATE]);
+    fixture
+}
+
+fn assert_rolled_back(mut fixture: Fixture) {
+    assert_eq!(fixture.remaining("in").messages(), [("a", 1)]);
+    assert_eq!(fixture.remaining("out").messages(), []);
+}
+
+#[test]
+fn a_rollback_or_the_end_of_the_coordinator_undoes_everything() {
+    for end in [discharge(true), detach(COORDINATOR_HANDLE)] {
+        let mut fixture = moving(1);
+        fixture.exchange(&[end]);
+        assert_rolled_back(fixture);
+    }
+}
+
+#[test]
+fn a_transaction_beyond_the_memory_limit_cannot_commit() {
+    let mut fixture = moving(1);
+    let responses = fixture.exchange(&vec![transfer(2, 2, &SEND, &text(&"x".repeat(100_000))); 11]);
+    assert_eq!(responses.condition(d::DISPOSITION), Some(condition::RESOURCE_LIMIT_EXCEEDED));
+    assert_eq!(fixture.exchange(&[discharge(false)]).condition(d::DISPOSITION), Some(condition::ROLLBACK));
+    assert_eq!(fixture.exchange(&[discharge(false)]).condition(d::DISPOSITION), Some(condition::UNKNOWN_TRANSACTION));
+    assert_rolled_back(fixture);
+}
+
+#[test]
+fn a_commit_whose_message_is_refused_acknowledges_nothing() {
+    let mut fixture = moving(1);
+    fixture.host.env.topics.by_name.get_mut("out").unwrap().refusal = Some(ErrorKind::QuotaExceeded);
+    assert_eq!(fixture.exchange(&[discharge(false)]).outcomes(), [d::REJECTED]);
+    assert_rolled_back(fixture);
+}
+
+#[test]
+fn a_crash_during_a_commit_loses_nothing_and_an_accepted_commit_is_durable() {
+    let mut accepted = 0;
+    for seed in 0..200 {
+        let mut fixture = moving(seed);
+        fixture.host.send(fixture.client, &discharge(false));
+        for _ in 0..seed % 20 {
+            fixture.host.step();
+        }
+        let is_accepted = Responses::parse(&fixture.host.receive(fixture.client)).outcomes() == [d::ACCEPTED];
+        fixture.host.crash();
+        let left = ["in", "out"].map(|queue| fixture.remaining(queue).messages().len());
+        assert!(if is_accepted { left == [0, 1] } else { left != [0, 0] }, "seed {seed}: {left:?}");
+        accepted += u32::from(is_accepted);
+    }
+    assert!((1..200).contains(&accepted));
+}

@@ -1,0 +1,171 @@
+//! What the components of a host share: the time, its sessions, and the queues of effects and events.
+
+use crate::io::{Effect, HostConfig, LOCAL};
+use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::request::ClientRequest;
+use base::{Mono, NodeId, Now};
+use bytes::Bytes;
+use service::{ClientId, Error, ErrorKind, Event};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+/// How long an operation is retried.
+pub(crate) const OPERATION_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long one request waits for its response.
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+
+const COUNTER_BITS: u32 = 16;
+const PARTITION_BITS: u32 = 14;
+
+/// Generates ids that name a task and one of its partitions, so that responses are routed without a table.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Ids {
+    prefix: u64,
+    counter: u16,
+}
+
+impl Ids {
+    /// For requests about the whole topic. A topic has fewer partitions.
+    pub(crate) const TOPIC: usize = (1 << PARTITION_BITS) - 1;
+
+    pub(crate) fn new(task: u64, partition: usize) -> Self {
+        Self { prefix: (task << PARTITION_BITS | partition as u64) << COUNTER_BITS, counter: 0 }
+    }
+
+    pub(crate) fn next(&mut self) -> u64 {
+        self.counter = self.counter.wrapping_add(1);
+        self.prefix | u64::from(self.counter)
+    }
+
+    pub(crate) fn task_of(id: u64) -> u64 {
+        id >> (PARTITION_BITS + COUNTER_BITS)
+    }
+
+    pub(crate) fn partition_of(id: u64) -> usize {
+        (id >> COUNTER_BITS) as usize & Self::TOPIC
+    }
+}
+
+pub(crate) enum Reply {
+    Event(ClientEvent),
+    Http(u16, Bytes),
+}
+
+/// The delay before the next attempt.
+#[derive(Debug, Default)]
+pub(crate) struct Backoff(u32);
+
+impl Backoff {
+    pub(crate) fn next(&mut self, now: Now) -> Mono {
+        self.0 = (self.0 + 1).min(8);
+        now.mono + Duration::from_millis(4 << self.0)
+    }
+}
+
+pub(crate) struct Context {
+    pub now: Now,
+    pub config: HostConfig,
+    /// Unique to this run.
+    pub producer_name: String,
+    pub effects: Vec<Effect>,
+    pub events: VecDeque<Event>,
+    /// The senders and sizes of completed publishes.
+    pub completed: Vec<(ClientId, usize)>,
+    pub paused_sessions: BTreeSet<usize>,
+    pub bytes_in_flight: usize,
+    /// Readers request nothing before this time.
+    pub throttled_until: Mono,
+    /// The earliest time that the running task has asked to be polled at.
+    pub wake_at: Option<Mono>,
+    sessions: BTreeMap<usize, NodeId>,
+    last_session: usize,
+}
+
+impl Context {
+    pub(crate) fn new(now: Now, config: HostConfig) -> Self {
+        Self {
+            now,
+            producer_name: format!("{}-{:x}", config.kind.name(), config.seed),
+            config,
+            effects: Vec::new(),
+            events: VecDeque::new(),
+            completed: Vec::new(),
+            paused_sessions: BTreeSet::new(),
+            bytes_in_flight: 0,
+            throttled_until: Mono(0),
+            wake_at: None,
+            sessions: BTreeMap::new(),
+            last_session: LOCAL,
+        }
+    }
+
+    pub(crate) fn request(&mut self, session: usize, request: ClientRequest) {
+        self.effects.push(Effect::Request(session, request));
+    }
+
+    pub(crate) fn wake(&mut self, at: Mono) {
+        self.wake_at = base::earliest(self.wake_at, Some(at));
+    }
+
+    /// Whether this time has come. If not, the running task is polled then.
+    pub(crate) fn is_due(&mut self, at: Mono) -> bool {
+        if at > self.now.mono {
+            self.wake(at);
+        }
+        at <= self.now.mono
+    }
+
+    /// The time after this delay, at which the running task is polled.
+    pub(crate) fn wake_after(&mut self, delay: Duration) -> Mono {
+        self.wake(self.now.mono + delay);
+        self.now.mono + delay
+    }
+
+    pub(crate) fn session_on(&mut self, node: NodeId) -> usize {
+        if let Some((session, _)) = self.sessions.iter().find(|(_, other)| **other == node) {
+            return *session;
+        }
+        self.last_session += 1;
+        self.sessions.insert(self.last_session, node);
+        self.effects.push(Effect::OpenSession(self.last_session, node));
+        self.last_session
+    }
+
+    pub(crate) fn is_open(&self, session: usize) -> bool {
+        session == LOCAL || self.sessions.contains_key(&session)
+    }
+
+    pub(crate) fn end_session(&mut self, session: usize) {
+        self.sessions.remove(&session);
+        self.paused_sessions.remove(&session);
+    }
+
+    pub(crate) fn full_name(&self, topic: &str) -> String {
+        format!("persistent://{}/{topic}", self.config.namespace)
+    }
+}
+
+/// `Unavailable` is worth a retry.
+pub(crate) fn error_of((code, text): BrokerError) -> Error {
+    let kind = match code {
+        ErrorCode::TopicNotFound | ErrorCode::SubscriptionNotFound => ErrorKind::NotFound,
+        ErrorCode::TooLarge => ErrorKind::TooLarge,
+        // These limits share their codes with other errors, as in Pulsar.
+        ErrorCode::NotAllowed if text.contains(" exceeds the maximum message size") => ErrorKind::TooLarge,
+        ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy if text.contains(" limit") => ErrorKind::QuotaExceeded,
+        ErrorCode::TooMany | ErrorCode::BacklogQuotaExceeded => ErrorKind::QuotaExceeded,
+        ErrorCode::NotAllowed
+        | ErrorCode::Invalid
+        | ErrorCode::InvalidName
+        | ErrorCode::Unauthorized
+        | ErrorCode::Terminated
+        | ErrorCode::ProducerFenced
+        | ErrorCode::IncompatibleSchema => ErrorKind::NotAllowed,
+        _ => ErrorKind::Unavailable,
+    };
+    Error { kind, text }
+}
+
+pub(crate) fn unavailable(topic: &str) -> Error {
+    Error { kind: ErrorKind::Unavailable, text: format!("topic {topic} is unavailable; try again later") }
+}

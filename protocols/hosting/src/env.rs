@@ -1,0 +1,161 @@
+//! The [`Env`] of a hosted service.
+
+use crate::clients::Connections;
+use crate::context::Context;
+use crate::io::Effect;
+use crate::state::StateLog;
+use crate::topics::TopicTasks;
+use crate::writer::Publish;
+use base::{NamespaceName, Now, Rng};
+use service::{
+    Action, Change, ClientId, Clients, ConsumerId, ConsumerSpec, Env, Error, ErrorKind, Event, Message, MessageId,
+    State, Ticket, Topics, Version,
+};
+
+/// Above the metadata that the broker accepts, which it refuses with its own error.
+const METADATA_BYTES_MAX: usize = 256 << 10;
+
+pub(crate) struct HostEnv {
+    pub cx: Context,
+    pub clients: Connections,
+    pub topics: TopicTasks,
+    pub state: StateLog,
+    pub rng: Rng,
+    /// Messages and bytes.
+    pub uncharged: (u64, u64),
+}
+
+impl Env for HostEnv {
+    fn now(&self) -> Now {
+        self.cx.now
+    }
+
+    fn namespace(&self) -> &NamespaceName {
+        &self.cx.config.namespace
+    }
+
+    fn region(&self) -> &str {
+        &self.cx.config.region
+    }
+
+    fn message_bytes_max(&self) -> usize {
+        self.cx.config.message_bytes_max as usize
+    }
+
+    fn random(&mut self) -> u64 {
+        self.rng.next_u64()
+    }
+}
+
+impl Clients for HostEnv {
+    fn write(&mut self, client: ClientId, bytes: &[u8]) {
+        self.clients.write(client, bytes);
+    }
+
+    fn is_writable(&self, client: ClientId) -> bool {
+        self.clients.is_writable(client)
+    }
+
+    fn set_paused(&mut self, client: ClientId, is_paused: bool) {
+        self.clients.set_paused(client, is_paused);
+    }
+
+    fn has_unread_input(&self, client: ClientId) -> bool {
+        self.clients.has_unread_input(client)
+    }
+
+    fn close(&mut self, client: ClientId, error: Option<&str>) {
+        self.clients.close(client, error, &mut self.cx.effects);
+    }
+
+    fn audit_denied(&mut self, client: ClientId, action: Action, object: &str, reason: &str) {
+        self.cx.effects.push(Effect::AuditDenied {
+            client,
+            action,
+            object: object.to_owned(),
+            reason: reason.to_owned(),
+        });
+    }
+
+    fn charge_deliveries(&mut self, messages: u64, bytes: u64) {
+        self.uncharged = (self.uncharged.0 + messages, self.uncharged.1 + bytes);
+    }
+}
+
+impl Topics for HostEnv {
+    fn publish(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket {
+        let (ticket, max) = (self.topics.next_ticket(), self.message_bytes_max());
+        if message.payload.len() > max || message.size() > max + METADATA_BYTES_MAX {
+            let text = format!(
+                "a message for topic {topic} exceeds the limit of {max} bytes; send less, or raise max_message_size"
+            );
+            self.cx.events.push_back(Event::Done(ticket, Err(Error { kind: ErrorKind::TooLarge, text })));
+            return ticket;
+        }
+        let publish = Publish::new(ticket, message, sender, false, &self.cx);
+        if let Some(sender) = sender {
+            self.clients.start_publish(sender, publish.size());
+        }
+        self.topics.publish(topic, publish, &mut self.cx);
+        ticket
+    }
+
+    fn create_topic(&mut self, topic: &str) -> Ticket {
+        self.topics.create_topic(topic, &self.cx)
+    }
+
+    fn subscribe(&mut self, spec: ConsumerSpec) -> ConsumerId {
+        self.topics.subscribe(spec, &self.cx)
+    }
+
+    fn set_reading(&mut self, consumer: ConsumerId, is_reading: bool) {
+        self.topics.with_reader(consumer, &self.cx, |reader| reader.is_reading = is_reading);
+    }
+
+    fn ack(&mut self, consumer: ConsumerId, id: MessageId) {
+        self.topics.with_reader(consumer, &self.cx, |reader| reader.ack(id, false));
+    }
+
+    fn ack_through(&mut self, consumer: ConsumerId, id: MessageId) {
+        self.topics.with_reader(consumer, &self.cx, |reader| reader.ack(id, true));
+    }
+
+    fn flush_acks(&mut self, consumer: ConsumerId) -> Ticket {
+        let ticket = self.topics.next_ticket();
+        if self.topics.with_reader(consumer, &self.cx, |reader| reader.flush_acks(ticket)).is_none() {
+            self.cx.events.push_back(Event::Done(ticket, Ok(())));
+        }
+        ticket
+    }
+
+    fn reload(&mut self, consumer: ConsumerId, id: MessageId) {
+        self.topics.with_reader(consumer, &self.cx, |reader| reader.reload(id));
+    }
+
+    fn sync(&mut self, consumer: ConsumerId) -> Ticket {
+        let ticket = self.topics.next_ticket();
+        if self.topics.with_reader(consumer, &self.cx, |reader| reader.sync(ticket)).is_none() {
+            self.cx.events.push_back(Event::Synced { ticket, unread: 0 });
+        }
+        ticket
+    }
+
+    fn unsubscribe(&mut self, consumer: ConsumerId, delete_topic: bool) -> Ticket {
+        self.topics.unsubscribe(consumer, delete_topic, &mut self.cx).unwrap_or_else(|| self.flush_acks(consumer))
+    }
+}
+
+impl State for HostEnv {
+    fn get(&self, key: &[u8]) -> Option<&[u8]> {
+        self.state.table.get(key)
+    }
+
+    fn rows<'a>(&'a self, prefix: &'a [u8], from: &[u8]) -> Box<dyn Iterator<Item = (&'a [u8], &'a [u8])> + 'a> {
+        Box::new(self.state.table.rows_from(prefix, from))
+    }
+
+    fn update(&mut self, changes: &[Change<'_>]) -> Version {
+        self.state.written = self.state.table.write(changes);
+        self.state.written
+    }
+}

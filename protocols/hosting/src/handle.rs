@@ -1,0 +1,107 @@
+//! Keeps a producer or consumer open at the owner of one log.
+//!
+//! **States**  Closed → LookingUp → Located → Opening → Open, and from each back to Closed.
+
+use crate::context::{Backoff, Context, Ids, REQUEST_TIMEOUT, error_of};
+use crate::io::LOCAL;
+use api::event::ClientEvent;
+use api::request::ClientRequest;
+use base::Mono;
+use service::Error;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    Closed,
+    LookingUp,
+    Located,
+    Opening,
+    Open,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Role {
+    Producer,
+    Consumer,
+}
+
+pub(crate) struct Handle {
+    /// The local name.
+    pub log: String,
+    pub ids: Ids,
+    /// Of the current attempt: its requests, and its producer or consumer.
+    pub id: u64,
+    pub session: usize,
+    /// Why the last attempt failed.
+    pub error: Option<Error>,
+    role: Role,
+    phase: Phase,
+    was_lost: bool,
+    /// The next attempt, or the time-out of this one.
+    next_at: Mono,
+    backoff: Backoff,
+}
+
+impl Handle {
+    pub(crate) fn new(role: Role, log: String, ids: Ids) -> Self {
+        let (phase, next_at, backoff) = (Phase::Closed, Mono(0), Backoff::default());
+        Self { log, ids, id: 0, session: LOCAL, error: None, role, phase, was_lost: false, next_at, backoff }
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        self.phase == Phase::Open
+    }
+
+    /// Whether the handle or an attempt has failed since the last call.
+    pub(crate) fn take_lost(&mut self, cx: &mut Context) -> bool {
+        if self.phase != Phase::Closed && (!cx.is_open(self.session) || (!self.is_open() && cx.is_due(self.next_at))) {
+            self.close(cx);
+        }
+        std::mem::take(&mut self.was_lost)
+    }
+
+    /// `open` builds the request from its id and the log's full name.
+    pub(crate) fn connect(&mut self, cx: &mut Context, open: impl FnOnce(u64, String, &Context) -> ClientRequest) {
+        if self.phase == Phase::Closed && cx.is_due(self.next_at) {
+            (self.phase, self.id, self.session) = (Phase::LookingUp, self.ids.next(), LOCAL);
+            self.next_at = cx.wake_after(REQUEST_TIMEOUT);
+            cx.request(LOCAL, ClientRequest::Lookup { request_id: self.id, topic: cx.full_name(&self.log) });
+        } else if self.phase == Phase::Located {
+            self.phase = Phase::Opening;
+            cx.request(self.session, open(self.id, cx.full_name(&self.log), cx));
+        }
+    }
+
+    pub(crate) fn handle_event(&mut self, id: u64, event: ClientEvent, cx: &mut Context) {
+        match event {
+            _ if id != self.id => (),
+            ClientEvent::Lookup { outcome: Ok(found), .. } if found.is_local || found.relay_to.is_some() => {
+                self.session = found.relay_to.map_or(LOCAL, |owner| cx.session_on(owner.node()));
+                self.phase = Phase::Located;
+            }
+            ClientEvent::ProducerReady(_) | ClientEvent::Success { .. } => {
+                (self.phase, self.error, self.backoff) = (Phase::Open, None, Backoff::default());
+            }
+            ClientEvent::Lookup { outcome: Err((code, text)), .. }
+            | ClientEvent::Rejected { code, text, .. }
+            | ClientEvent::ConsumerRejected { code, text, .. } => {
+                self.error = Some(error_of((code, text)));
+                self.close(cx);
+            }
+            ClientEvent::Lookup { .. } | ClientEvent::ProducerClosed { .. } | ClientEvent::ConsumerClosed { .. } => {
+                self.close(cx);
+            }
+            _ => (),
+        }
+    }
+
+    pub(crate) fn close(&mut self, cx: &mut Context) {
+        if matches!(self.phase, Phase::Opening | Phase::Open) && cx.is_open(self.session) {
+            let request = match self.role {
+                Role::Producer => ClientRequest::CloseProducer { request_id: 0, producer_id: self.id },
+                Role::Consumer => ClientRequest::CloseConsumer { request_id: 0, consumer_id: self.id },
+            };
+            cx.request(self.session, request);
+        }
+        (self.phase, self.id, self.was_lost, self.next_at) = (Phase::Closed, 0, true, self.backoff.next(cx.now));
+    }
+}

@@ -1,0 +1,254 @@
+//! One running service.
+//!
+//! **States**  Loading → Running → Draining → Stopping → Stopped. Any failure of the state topic stops the host.
+
+use crate::clients::Connections;
+use crate::context::{Context, Reply};
+use crate::env::HostEnv;
+use crate::io::{Effect, HostConfig, Input, LOCAL};
+use crate::state::StateLog;
+use crate::topics::TopicTasks;
+use api::event::ClientEvent;
+use api::request::ClientRequest;
+use base::{Mono, Now, Rng, earliest};
+use service::{AdminRequest, AdminResponse, Event, Metric, Service, Version};
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+/// The work of one turn, for storage and again for clients, in bytes plus [`EVENT_COST`] for each event.
+const TURN_COST_MAX: usize = 1 << 20;
+const EVENT_COST: usize = 512;
+/// A client's bytes may be many small packets.
+const DATA_COST_FACTOR: usize = 4;
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(250);
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
+
+#[derive(PartialEq, Eq)]
+enum Phase {
+    Loading,
+    Running,
+    /// The service gets no more input, but learns which of its changes are durable.
+    Draining(String, Mono),
+    /// The state topic has failed. If a switchover is the cause, a stop with that reason follows.
+    Failed(String, Mono),
+    Stopping(String, Mono),
+    Stopped,
+}
+
+/// Call [`Self::advance`] after each group of inputs, and at the deadline.
+pub struct Host {
+    service: Box<dyn Service>,
+    env: HostEnv,
+    phase: Phase,
+    /// By session; `None` is its end.
+    from_broker: VecDeque<(usize, Option<ClientEvent>)>,
+    admin_requests: VecDeque<(u64, AdminRequest)>,
+    admin_responses: VecDeque<(Version, u64, AdminResponse)>,
+}
+
+impl Host {
+    pub fn new(now: Now, config: HostConfig, service: Box<dyn Service>) -> Self {
+        let (rng, cx, mut topics) = (Rng::new(config.seed), Context::new(now, config), TopicTasks::default());
+        let state = StateLog::new(&mut topics, &cx);
+        Self {
+            service,
+            env: HostEnv { cx, clients: Connections::default(), topics, state, rng, uncharged: (0, 0) },
+            phase: Phase::Loading,
+            from_broker: VecDeque::new(),
+            admin_requests: VecDeque::new(),
+            admin_responses: VecDeque::new(),
+        }
+    }
+
+    pub fn handle(&mut self, now: Now, input: Input) {
+        let HostEnv { cx, clients, topics, state, .. } = &mut self.env;
+        cx.now = now;
+        match input {
+            Input::Attached(id, info) => {
+                clients.add(id);
+                clients.push(id, Event::Attached(id, info));
+            }
+            Input::Data(id, data) => clients.push(id, Event::Data(id, data)),
+            Input::PermissionsChanged(id, permissions) => clients.push(id, Event::PermissionsChanged(id, permissions)),
+            Input::Detached(id) => clients.detach(id),
+            Input::Written(id, bytes) => {
+                cx.events.extend(clients.confirm_written(id, bytes).then_some(Event::Writable(id)))
+            }
+            Input::Stop(text) if self.phase == Phase::Running => {
+                self.phase = Phase::Draining(text, now.mono + DRAIN_TIMEOUT)
+            }
+            Input::Event(LOCAL, ClientEvent::ConnectionError { text, .. }) | Input::Stop(text) => self.stop(text),
+            Input::Event(session, event) => self.from_broker.push_back((session, Some(event))),
+            Input::SessionEnded(session) => self.from_broker.push_back((session, None)),
+            Input::Paused(session) => drop(cx.paused_sessions.insert(session)),
+            Input::Resumed(session) => drop(cx.paused_sessions.remove(&session)),
+            Input::HttpResponse(id, status, body) => topics.handle_reply(id, Reply::Http(status, body), cx),
+            Input::Admin(id, request) => self.admin_requests.push_back((id, request)),
+            Input::Replication(replication) if replication == cx.config.replication => (),
+            Input::Replication(replication) => {
+                cx.config.replication = replication;
+                state.start_epoch(topics, cx);
+            }
+            Input::Throttled(time) => cx.throttled_until = now.mono + time,
+        }
+    }
+
+    /// Does a bounded amount of work. If more is left, the deadline has passed.
+    pub fn advance(&mut self, now: Now) -> Vec<Effect> {
+        if self.phase == Phase::Stopped {
+            return Vec::new();
+        }
+        self.env.cx.now = now;
+        self.serve_storage();
+        if let Phase::Draining(reason, deadline) = &self.phase
+            && (*deadline <= now.mono || self.env.state.written <= self.env.state.durable)
+        {
+            self.stop(reason.clone());
+        }
+        if self.phase == Phase::Running {
+            self.serve_clients();
+            self.serve_admin();
+            self.service.advance(&mut self.env);
+        }
+        let HostEnv { cx, clients, topics, state, uncharged, .. } = &mut self.env;
+        state.flush(topics, cx);
+        topics.poll(cx);
+        clients.flush(&mut cx.effects, &mut cx.events);
+        if let (messages @ 1.., bytes) = std::mem::take(uncharged) {
+            cx.effects.push(Effect::ChargeDeliveries { messages, bytes });
+        }
+        if let Some(error) = topics.state_error.clone() {
+            self.fail(error.text);
+        }
+        if let Phase::Stopping(reason, deadline) = &self.phase
+            && (*deadline <= now.mono || self.env.topics.close_idle(&mut self.env.cx))
+        {
+            let waiting = self
+                .admin_requests
+                .drain(..)
+                .map(|(id, _)| id)
+                .chain(self.admin_responses.drain(..).map(|(_, id, _)| id));
+            self.env.cx.effects.extend(waiting.map(|id| Effect::AdminResponse(id, Err((503, reason.clone())))));
+            self.env.cx.effects.push(Effect::Stopped(reason.clone()));
+            self.phase = Phase::Stopped;
+        }
+        std::mem::take(&mut self.env.cx.effects)
+    }
+
+    pub fn next_deadline(&self) -> Option<Mono> {
+        let now = Some(self.env.cx.now.mono);
+        let own = match self.phase {
+            Phase::Stopped => return None,
+            _ if !self.from_broker.is_empty() || !self.env.cx.events.is_empty() => now,
+            Phase::Running if self.may_serve_clients() || !self.admin_requests.is_empty() => now,
+            Phase::Running => self.service.next_deadline(),
+            Phase::Draining(_, deadline) | Phase::Failed(_, deadline) | Phase::Stopping(_, deadline) => Some(deadline),
+            Phase::Loading => None,
+        };
+        earliest(own, self.env.topics.next_deadline())
+    }
+
+    pub fn metrics(&self) -> Vec<Metric> {
+        self.service.metrics()
+    }
+
+    fn fail(&mut self, reason: String) {
+        let Context { now, config, .. } = &self.env.cx;
+        match &self.phase {
+            Phase::Running if config.replication.primary.is_some() => {
+                self.phase = Phase::Failed(reason, now.mono + DRAIN_TIMEOUT)
+            }
+            Phase::Failed(_, deadline) if now.mono < *deadline => (),
+            Phase::Failed(first, _) => self.stop(first.clone()),
+            _ => self.stop(reason),
+        }
+    }
+
+    fn stop(&mut self, reason: String) {
+        let reason = if let Phase::Draining(first, _) = &self.phase { first.clone() } else { reason };
+        match self.phase {
+            Phase::Running | Phase::Draining(..) | Phase::Failed(..) => {
+                self.service.handle(Event::Stopping(reason.clone()), &mut self.env)
+            }
+            Phase::Loading => (),
+            Phase::Stopping(..) | Phase::Stopped => return,
+        }
+        self.env.clients.close_all(&mut self.env.cx.effects);
+        self.phase = Phase::Stopping(reason, self.env.cx.now.mono + STOP_TIMEOUT);
+    }
+
+    fn serve_storage(&mut self) {
+        let (mut cost, mut consumed) = (0, BTreeMap::new());
+        while cost < TURN_COST_MAX {
+            let HostEnv { cx, topics, .. } = &mut self.env;
+            if let Some(event) = cx.events.pop_front() {
+                if let Event::Message(_, one) | Event::Reloaded(_, _, Some(one)) = &event {
+                    cost += one.message.payload.len();
+                }
+                cost += EVENT_COST;
+                self.deliver(event);
+                continue;
+            }
+            let Some((session, event)) = self.from_broker.pop_front() else { break };
+            *consumed.entry(session).or_insert(0) += event.as_ref().map_or(0, ClientEvent::bytes);
+            match event {
+                Some(ClientEvent::Ping) => cx.request(session, ClientRequest::Pong),
+                Some(event) => topics.handle_event(event, cx),
+                None => {
+                    cx.end_session(session);
+                    topics.schedule_all(cx.now.mono);
+                }
+            }
+        }
+        let HostEnv { cx, clients, .. } = &mut self.env;
+        consumed.retain(|session, _| cx.is_open(*session));
+        cx.effects.extend(consumed.into_iter().map(|(session, bytes)| Effect::EventsConsumed(session, bytes)));
+        cx.completed.drain(..).for_each(|(client, bytes)| clients.complete_publish(client, bytes));
+    }
+
+    fn deliver(&mut self, event: Event) {
+        match self.env.state.filter(event, &mut self.env.topics, &mut self.env.cx) {
+            Ok(Some(event)) => {
+                if matches!((&event, &self.phase), (Event::Started, Phase::Loading)) {
+                    self.phase = Phase::Running;
+                }
+                if matches!(self.phase, Phase::Running | Phase::Draining(..)) {
+                    self.service.handle(event, &mut self.env);
+                }
+            }
+            Ok(None) => (),
+            Err(reason) => {
+                // A snapshot of a table that is incomplete must not replace the state.
+                self.env.topics.state_error.get_or_insert_with(|| crate::context::unavailable(&reason));
+                self.fail(reason);
+            }
+        }
+    }
+
+    fn may_serve_clients(&self) -> bool {
+        self.env.clients.has_input() && !self.env.clients.is_congested() && !self.env.state.is_congested()
+    }
+
+    fn serve_clients(&mut self) {
+        let mut cost = 0;
+        while cost < TURN_COST_MAX
+            && self.may_serve_clients()
+            && let Some(event) = self.env.clients.next_event(&mut self.env.cx.effects)
+        {
+            cost += EVENT_COST + if let Event::Data(_, data) = &event { DATA_COST_FACTOR * data.len() } else { 0 };
+            self.service.handle(event, &mut self.env);
+        }
+    }
+
+    fn serve_admin(&mut self) {
+        if let Some((id, request)) = self.admin_requests.pop_front() {
+            let response = self.service.handle_admin(&request, &mut self.env);
+            self.admin_responses.push_back((self.env.state.written, id, response));
+        }
+        while let Some((_, id, response)) =
+            self.admin_responses.pop_front_if(|(version, ..)| *version <= self.env.state.durable)
+        {
+            self.env.cx.effects.push(Effect::AdminResponse(id, response));
+        }
+    }
+}

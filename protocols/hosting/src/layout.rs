@@ -1,0 +1,96 @@
+//! Finds whether a topic exists and how many partitions it has, creates it if asked to, and notices later changes.
+
+use crate::call::Call;
+use crate::context::{Backoff, Context, Ids, REQUEST_TIMEOUT, Reply, error_of};
+use crate::io::{LOCAL, Method};
+use api::event::ClientEvent;
+use api::request::ClientRequest;
+use base::Mono;
+use service::{Error, ErrorKind};
+use std::time::Duration;
+
+/// How often a partitioned topic is checked for more partitions.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
+
+pub(crate) struct Layout {
+    pub topic: String,
+    /// 0 if it is not partitioned.
+    partitions: Option<u32>,
+    /// Handles may be opened. Opening a producer without this check could recreate a deleted topic.
+    pub is_confirmed: bool,
+    may_create: bool,
+    creation: Option<Call>,
+    request: Option<u64>,
+    next_at: Mono,
+    backoff: Backoff,
+    ids: Ids,
+}
+
+impl Layout {
+    pub(crate) fn new(task: u64, topic: &str, may_create: bool) -> Self {
+        Self {
+            topic: topic.to_owned(),
+            partitions: None,
+            is_confirmed: false,
+            may_create,
+            creation: None,
+            request: None,
+            next_at: Mono(0),
+            backoff: Backoff::default(),
+            ids: Ids::new(task, Ids::TOPIC),
+        }
+    }
+
+    /// The indexes and local names of the topic's logs, after those that are known.
+    pub(crate) fn logs_from(&self, known: usize) -> impl Iterator<Item = (usize, String)> {
+        (known..self.partitions.map_or(0, |count| count.max(1) as usize)).map(|index| match self.partitions {
+            Some(0) => (index, self.topic.clone()),
+            _ => (index, format!("{}-partition-{index}", self.topic)),
+        })
+    }
+
+    pub(crate) fn recheck(&mut self, cx: &mut Context) {
+        if std::mem::take(&mut self.is_confirmed) {
+            self.next_at = Mono(0);
+            self.poll(cx);
+        }
+    }
+
+    pub(crate) fn poll(&mut self, cx: &mut Context) {
+        if let Some(creation) = &mut self.creation {
+            creation.poll(&mut self.ids, cx);
+        } else if !(self.is_confirmed && self.partitions == Some(0)) && cx.is_due(self.next_at) {
+            let (request_id, topic) = (*self.request.insert(self.ids.next()), cx.full_name(&self.topic));
+            cx.request(LOCAL, ClientRequest::GetPartitions { request_id, topic, create: false });
+            self.next_at = cx.wake_after(REQUEST_TIMEOUT);
+        }
+    }
+
+    pub(crate) fn handle_reply(&mut self, id: u64, reply: Reply, cx: &Context) -> Result<(), Error> {
+        if let Some(outcome) = self.creation.as_mut().and_then(|call| call.handle_reply(id, &reply, cx)) {
+            self.creation = None;
+            return outcome.map(drop);
+        }
+        let Reply::Event(ClientEvent::Partitions { outcome, .. }) = reply else { return Ok(()) };
+        if self.request.take_if(|own| *own == id).is_none() {
+            return Ok(());
+        }
+        self.next_at = self.backoff.next(cx.now);
+        match outcome.map_err(error_of) {
+            Ok(count) if self.partitions.is_some_and(|old| count < old || (old == 0 && count > 0)) => {
+                let text = format!("topic {} was deleted, and now has other partitions", self.topic);
+                return Err(Error { kind: ErrorKind::NotFound, text });
+            }
+            Ok(count) => {
+                (self.partitions, self.is_confirmed, self.may_create) = (Some(count), true, false);
+                (self.next_at, self.backoff) = (cx.now.mono + REFRESH_INTERVAL, Backoff::default());
+            }
+            Err(error) if error.kind == ErrorKind::NotFound && self.may_create => {
+                self.creation = Some(Call::new(Method::Put, &self.topic, "", cx));
+            }
+            Err(error) if matches!(error.kind, ErrorKind::Unavailable | ErrorKind::QuotaExceeded) => (),
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+}

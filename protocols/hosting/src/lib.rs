@@ -1,0 +1,30 @@
+//! Runs a namespace's service on the internal client API (ADR 0031).
+//!
+//! | module | job |
+//! |---|---|
+//! | `host` | the lifecycle, and the loop that gives the service its events |
+//! | `env` | the service's view of the three components below |
+//! | `clients` | buffers and backpressure of connections |
+//! | `state` | the state table on its topic |
+//! | `topics` | routes responses and timers to `writer`, `reader` and `operation` |
+//! | `layout`, `handle`, `call` | a topic's partitions; a producer or consumer at its owner; an admin request |
+//! | `context`, `io` | sessions, request ids, inputs and effects |
+//!
+//! **Tests**  `state/replay.rs`, `reader/held.rs`, `clients.rs`; stock clients in `chaos/live/python/services`.
+
+mod call;
+mod clients;
+mod context;
+mod env;
+mod handle;
+mod host;
+mod io;
+mod layout;
+mod operation;
+mod reader;
+mod state;
+mod topics;
+mod writer;
+
+pub use host::Host;
+pub use io::{Effect, HostConfig, Input, LOCAL, Method, Replication};

@@ -1,0 +1,83 @@
+//! Counts the entries of one partition that are due and that the service has not received.
+//!
+//! The consumer's stats are cheap, but their backlog includes delayed messages. The topic's stats are read only if entries that
+//! were counted fail to arrive.
+
+use crate::call::Call;
+use crate::context::{Context, Reply};
+use crate::handle::Handle;
+use crate::io::Method;
+use base::Mono;
+use service::{ConsumerSpec, Mode};
+use std::time::Duration;
+
+const STALL_TIME: Duration = Duration::from_millis(20);
+
+#[derive(Default)]
+pub(super) struct Backlog {
+    /// `None` until the broker has responded.
+    pub unread: Option<u64>,
+    /// A count must be requested.
+    pub is_wanted: bool,
+    progress_at: Mono,
+    check_at: Mono,
+    stats: Option<Call>,
+    /// Delayed messages, and those that other consumers hold.
+    excluded: u64,
+    is_blocked: bool,
+}
+
+impl Backlog {
+    pub(super) fn start(now: Mono) -> Self {
+        Self { is_wanted: true, progress_at: now, ..Self::default() }
+    }
+
+    pub(super) fn record_count(&mut self, entries: u64, now: Mono) {
+        if self.unread.is_none() {
+            self.progress_at = now;
+        }
+        self.unread = Some(entries.saturating_sub(self.excluded).min(self.unread.unwrap_or(u64::MAX)));
+        self.is_wanted = false;
+        self.check_at = now + STALL_TIME.max(now.since(self.progress_at));
+    }
+
+    pub(super) fn record_entry(&mut self, is_new: bool, now: Mono) {
+        self.unread = self.unread.map(|unread| unread.saturating_sub(is_new.into()));
+        (self.progress_at, self.check_at, self.is_blocked) = (now, now + STALL_TIME, false);
+    }
+
+    /// Whether no more of the counted entries are to be expected soon.
+    pub(super) fn is_complete(&mut self, mode: Mode, has_acks: bool, handle: &mut Handle, cx: &mut Context) -> bool {
+        // Acknowledgements end a block by the limit of unacknowledged messages.
+        self.is_blocked &= !has_acks;
+        if !handle.is_open() {
+            self.progress_at = cx.now.mono;
+        }
+        // They may be behind an open transaction or a quota.
+        let timeout = Duration::from_secs(if mode == Mode::Log { 15 } else { 5 });
+        if self.unread.is_none_or(|unread| unread == 0 || self.is_blocked || cx.is_due(self.progress_at + timeout)) {
+            return self.unread.is_some();
+        }
+        if self.stats.is_none() && !self.is_wanted && cx.is_due(self.check_at) {
+            self.stats = Some(Call::new(Method::Get, &handle.log, "/stats", cx));
+        }
+        if let Some(stats) = &mut self.stats {
+            stats.poll(&mut handle.ids, cx);
+        }
+        false
+    }
+
+    pub(super) fn handle_reply(&mut self, id: u64, reply: &Reply, spec: &ConsumerSpec, cx: &Context) {
+        let Some(stats) = self.stats.as_mut().and_then(|call| call.handle_reply(id, reply, cx)) else { return };
+        (self.stats, self.is_wanted) = (None, true);
+        let stats = stats.ok().filter(|_| spec.mode == Mode::Queue).unwrap_or_default();
+        let own = &stats["subscriptions"][&spec.subscription];
+        self.excluded = own["msgDelayed"].as_u64().unwrap_or(0);
+        for consumer in own["consumers"].as_array().into_iter().flatten() {
+            match consumer["consumerName"] == cx.producer_name {
+                true => self.is_blocked = consumer["blockedConsumerOnUnackedMsgs"] == true,
+                false => self.excluded += consumer["unackedMessages"].as_u64().unwrap_or(0),
+            }
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! The consumer of one partition.
+//!
+//! **Invariants**
+//! - I1  the backlog is requested only while no acknowledgement is in flight, so that it includes every held entry.
+
+use super::backlog::Backlog;
+use super::flow::Flow;
+use super::held::{Held, has_bit};
+use super::reloads::Reloads;
+use super::unpack::{self, Chunks};
+use crate::context::{Backoff, Context, Ids, REQUEST_TIMEOUT, Reply};
+use crate::handle::{Handle, Role};
+use api::client::{Durability, SubType};
+use api::event::{ClientEvent, OwnedDelivery};
+use api::position::StartAt;
+use api::request::{AckRequest, AckedIds, ClientRequest, ONLY_EXISTING, SubscribeRequest};
+use base::Mono;
+use service::{ConsumerId, ConsumerSpec, Event, MessageId, Mode, Received, Start};
+use std::collections::BTreeMap;
+use wire::payload::PayloadView;
+
+pub(super) struct Consumer {
+    pub handle: Handle,
+    pub held: Held,
+    pub reloads: Reloads,
+    pub backlog: Backlog,
+    /// The subscription has existed, so if it is missing, an operator has deleted it.
+    pub has_subscribed: bool,
+    owner: ConsumerId,
+    partition: u32,
+    flow: Flow,
+    chunks: Chunks,
+    reading_since: Option<Mono>,
+    /// The acknowledgement or backlog request in flight.
+    request: Option<u64>,
+    /// Its time-out, or else the time for the next one.
+    request_at: Mono,
+    has_counted_last: bool,
+    backoff: Backoff,
+}
+
+impl Consumer {
+    pub(super) fn new(owner: ConsumerId, index: usize, log: String) -> Self {
+        Self {
+            handle: Handle::new(Role::Consumer, log, Ids::new(owner.0, index)),
+            held: Held::default(),
+            reloads: Reloads::default(),
+            backlog: Backlog::default(),
+            has_subscribed: false,
+            owner,
+            partition: index as u32,
+            flow: Flow::default(),
+            chunks: Chunks::default(),
+            reading_since: None,
+            request: None,
+            request_at: Mono(0),
+            has_counted_last: false,
+            backoff: Backoff::default(),
+        }
+    }
+
+    pub(super) fn take_lost(&mut self, cx: &mut Context) -> bool {
+        if self.request.is_some() && cx.is_due(self.request_at) {
+            self.handle.close(cx);
+        }
+        let was_lost = self.handle.take_lost(cx);
+        if was_lost {
+            (self.flow.permits, self.request, self.request_at) = (0, None, Mono(0));
+            (self.reading_since, self.reloads.acknowledged) = (None, None);
+        }
+        was_lost
+    }
+
+    /// Forgets a count in flight, which may predate the messages in question.
+    pub(super) fn start_count(&mut self, now: Mono) {
+        if self.has_counted_last {
+            (self.request, self.request_at) = (None, Mono(0));
+        }
+        self.backlog = Backlog::start(now);
+    }
+
+    pub(super) fn connect(&mut self, spec: &ConsumerSpec, cx: &mut Context) {
+        self.handle.connect(cx, |id, topic, cx| {
+            ClientRequest::Subscribe(Box::new(SubscribeRequest {
+                request_id: id,
+                consumer_id: id,
+                topic,
+                subscription: spec.subscription.clone(),
+                sub_type: if spec.mode == Mode::Log { SubType::Exclusive } else { SubType::Shared },
+                durability: Durability::Durable,
+                consumer_name: cx.producer_name.clone(),
+                priority_level: 0,
+                key_shared: None,
+                epoch: None,
+                metadata: self
+                    .has_subscribed
+                    .then(|| (ONLY_EXISTING.to_owned(), "true".to_owned()))
+                    .into_iter()
+                    .collect(),
+                start: if spec.start == Start::Earliest { StartAt::Earliest } else { StartAt::Latest },
+                properties: BTreeMap::new(),
+                // Without a primary, each region's service needs every message of a log.
+                replicated: spec.mode == Mode::Queue
+                    || spec.topic == cx.config.kind.state_topic()
+                    || cx.config.replication.primary.is_some(),
+                schema: None,
+                read_compacted: false,
+                create_topic: false,
+            }))
+        });
+    }
+
+    /// Sends the requests of an open consumer.
+    pub(super) fn poll(&mut self, is_reading: bool, cx: &mut Context) {
+        self.reading_since = is_reading.then(|| self.reading_since.unwrap_or(cx.now.mono));
+        for chunk in self.reading_since.map(|since| self.chunks.expire(since, cx.now.mono)).unwrap_or_default() {
+            self.held.ack(chunk, 0);
+        }
+        self.send_request(cx);
+        for (position, indexes) in self.reloads.poll(&mut self.handle, &mut self.held, cx) {
+            let ids = indexes.into_iter().map(|index| MessageId { partition: self.partition, position, index });
+            cx.events.extend(ids.map(|id| Event::Reloaded(self.owner, id, None)));
+        }
+        if let Some(messages) = self.flow.refill(if is_reading { u64::MAX } else { self.reloads.permits() }) {
+            cx.request(self.handle.session, ClientRequest::Flow { consumer_id: self.handle.id, messages });
+        }
+    }
+
+    /// I1. Counts and acknowledgements take turns.
+    fn send_request(&mut self, cx: &mut Context) {
+        let has_acks = self.held.has_acks();
+        if self.request.is_some() || !(has_acks || self.backlog.is_wanted) || !cx.is_due(self.request_at) {
+            return;
+        }
+        let (request_id, consumer_id) = (self.handle.ids.next(), self.handle.id);
+        self.has_counted_last = self.backlog.is_wanted && !(has_acks && self.has_counted_last);
+        let request = if self.has_counted_last {
+            // An operator or a TTL may have removed held entries. The service learns of them as of failed reloads.
+            if self.held.len() > 0 {
+                let request_id = self.handle.ids.next();
+                cx.request(self.handle.session, ClientRequest::GetLastMessageId { request_id, consumer_id });
+            }
+            ClientRequest::GetConsumerStats { request_id, consumer_id }
+        } else {
+            let acked = AckedIds::Individual(self.held.next_acks());
+            ClientRequest::Ack(AckRequest { consumer_id, request_id: Some(request_id), acked, txn: None })
+        };
+        (self.request, self.request_at) = (Some(request_id), cx.wake_after(REQUEST_TIMEOUT));
+        cx.request(self.handle.session, request);
+    }
+
+    pub(super) fn handle_reply(&mut self, id: u64, reply: Reply, spec: &ConsumerSpec, cx: &mut Context) {
+        let Reply::Event(event) = reply else { return self.backlog.handle_reply(id, &reply, spec, cx) };
+        let outcome = match event {
+            ClientEvent::Entry(entry) if id == self.handle.id => return self.handle_entry(*entry, cx),
+            ClientEvent::LastMessage { acknowledged, .. } => {
+                let last = *self.reloads.acknowledged.insert(cursors::decode_id(acknowledged).1);
+                let removed = if spec.mode == Mode::Queue { self.held.forget_through(last) } else { Vec::new() };
+                let ids = removed.into_iter().map(|(position, index)| MessageId {
+                    partition: self.partition,
+                    position,
+                    index,
+                });
+                return cx.events.extend(ids.map(|id| Event::Reloaded(self.owner, id, None)));
+            }
+            ClientEvent::Acked { outcome, .. } if self.request == Some(id) => outcome.map(|()| self.held.confirm()),
+            ClientEvent::ConsumerStats { outcome, .. } if self.request == Some(id) => outcome
+                .map(|report| self.backlog.record_count(report.backlog.saturating_sub(self.held.len()), cx.now.mono)),
+            other => {
+                self.handle.handle_event(id, other, cx);
+                return self.has_subscribed |= self.handle.is_open();
+            }
+        };
+        self.request = None;
+        match outcome {
+            Ok(()) => (self.request_at, self.backoff) = (Mono(0), Backoff::default()),
+            Err(_) => self.request_at = self.backoff.next(cx.now),
+        }
+    }
+
+    fn handle_entry(&mut self, entry: OwnedDelivery, cx: &mut Context) {
+        let OwnedDelivery { position, ack_set, origin, body, .. } = entry;
+        // After a reconnect, a held entry may come again under an id of a higher generation (ADR 0023).
+        let (_, position) = cursors::decode_id(position);
+        let (metadata, payload) = PayloadView::parse(&body)
+            .map_or_else(|_| (Default::default(), body.clone()), |view| (view.metadata, view.payload));
+        let permits = match ack_set.is_empty() {
+            true => metadata.num_messages_in_batch().max(1).cast_unsigned(),
+            false => ack_set.iter().map(|word| word.count_ones()).sum(),
+        };
+        self.flow.record(permits, body.len().max(metadata.uncompressed_size() as usize));
+        let is_new = !self.held.contains(position);
+        self.backlog.record_entry(is_new, cx.now.mono);
+        self.reloads.is_overtaken |= is_new;
+        if !is_new && !self.reloads.take(position) {
+            return;
+        }
+        let chunks = if is_new { &mut self.chunks } else { &mut self.reloads.chunks };
+        let Some((payload, chunks)) = chunks.add(position, &metadata, payload, cx.now.mono) else {
+            return if is_new {
+                self.held.insert_chunk(position)
+            };
+        };
+        let (publish_time_ms, is_own) = (metadata.publish_time, metadata.producer_name == cx.producer_name);
+        let mut messages = unpack::messages(metadata, payload);
+        let id = |index| MessageId { partition: self.partition, position, index };
+        let received = |index, message| Received {
+            id: id(index),
+            message,
+            publish_time_ms,
+            is_replicated: origin.is_some(),
+            is_own,
+        };
+        if is_new {
+            if messages.len() > 1 {
+                (0..).zip(&mut messages).for_each(|(index, one)| drop(one.take_if(|_| !has_bit(&ack_set, index))));
+            }
+            self.held.insert(position, &messages, chunks);
+            let messages = (0..).zip(messages).filter_map(|(index, message)| Some(received(index, message?)));
+            return cx.events.extend(messages.map(|message| Event::Message(self.owner, message)));
+        }
+        for index in self.reloads.wanted.remove(&position).unwrap_or_default() {
+            let message = messages.get_mut(index as usize).and_then(Option::take);
+            cx.events.push_back(Event::Reloaded(
+                self.owner,
+                id(index),
+                message.map(|message| received(index, message)),
+            ));
+        }
+    }
+}

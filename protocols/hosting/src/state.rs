@@ -1,0 +1,216 @@
+//! The service's state table on its topic.
+//!
+//! A host fences the topic's other producers, appends a marker, and replays the subscription `state` up to it. It keeps reading
+//! its own records, to acknowledge what precedes a snapshot.
+//!
+//! **Invariants**
+//! - I1  a change in a new epoch is reported durable only after the epoch's first snapshot.
+//! - I2  the log before a snapshot is acknowledged only when every region has the snapshot, because acknowledgements are
+//!   replicated ahead of entries.
+
+mod replay;
+
+use crate::context::Context;
+use crate::operation::Step;
+use crate::topics::TopicTasks;
+use crate::writer::Publish;
+use bytes::Bytes;
+use replay::{Epoch, Header, Replay};
+use service::{ConsumerId, ConsumerSpec, Event, Message, MessageId, Mode, Received, Start, Ticket};
+use std::collections::VecDeque;
+use table::{ENTRY_BYTES, SNAPSHOT_BYTES_MIN, Table, Version};
+
+/// While more than this is not durable, no input of clients is processed.
+const PENDING_BYTES_MAX: usize = 32 << 20;
+
+struct PendingRecord {
+    ticket: Ticket,
+    bytes: usize,
+    /// Set in the last record of an entry, with whether that ends a snapshot.
+    completes: Option<(Version, bool)>,
+}
+
+/// What can be acknowledged.
+#[derive(Default)]
+struct Trim {
+    previous: Option<MessageId>,
+    before_snapshot: Option<MessageId>,
+    /// The message before the last complete snapshot, and the number of records after its end.
+    candidate: Option<(MessageId, u64)>,
+    check: Option<(Ticket, MessageId)>,
+}
+
+pub(crate) struct StateLog {
+    pub table: Table,
+    /// The last version that was written, and the last that was reported durable.
+    pub written: Version,
+    pub durable: Version,
+    consumer: ConsumerId,
+    replay: Option<Box<Replay>>,
+    header: Header,
+    /// I1: records after this ticket belong to an epoch without a snapshot.
+    new_epoch: Option<Ticket>,
+    pending: VecDeque<PendingRecord>,
+    pending_bytes: usize,
+    trim: Trim,
+}
+
+fn settings_hash(cx: &Context) -> u32 {
+    let replication = &cx.config.replication;
+    wire::payload::murmur3_32(
+        format!("{} {:?} {:?}", cx.config.region, replication.primary, replication.regions).as_bytes(),
+    )
+}
+
+impl StateLog {
+    pub(crate) fn new(topics: &mut TopicTasks, cx: &Context) -> Self {
+        let (topic, subscription) = (cx.config.kind.state_topic().to_owned(), "state".to_owned());
+        let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic: true };
+        Self {
+            table: Table::new(SNAPSHOT_BYTES_MIN),
+            written: Version::default(),
+            durable: Version::default(),
+            consumer: topics.subscribe(spec, cx),
+            replay: Some(Box::default()),
+            header: Header { run: cx.config.seed, ..Header::default() },
+            new_epoch: None,
+            pending: VecDeque::new(),
+            pending_bytes: 0,
+            trim: Trim::default(),
+        }
+    }
+
+    pub(crate) fn is_congested(&self) -> bool {
+        self.pending_bytes > PENDING_BYTES_MAX
+    }
+
+    /// Returns the event for the service: this one, unless it concerns the state. An error stops the host.
+    pub(crate) fn filter(
+        &mut self,
+        event: Event,
+        topics: &mut TopicTasks,
+        cx: &mut Context,
+    ) -> Result<Option<Event>, String> {
+        match event {
+            Event::Subscribed(id) if id == self.consumer => {
+                topics.with_reader(id, cx, |reader| reader.is_reading = true);
+                self.append(Bytes::new(), None, topics, cx);
+            }
+            Event::ConsumerFailed(id, error) if id == self.consumer => return Err(error.text),
+            Event::Message(id, record) if id == self.consumer => return self.read(&record, topics, cx),
+            Event::Done(ticket, outcome) => {
+                if self.pending.binary_search_by_key(&ticket, |record| record.ticket).is_ok() {
+                    return outcome.map(|()| self.confirm()).map_err(|error| error.text);
+                }
+                let Some((_, through)) = self.trim.check.take_if(|(own, _)| *own == ticket) else {
+                    return Ok(Some(Event::Done(ticket, outcome)));
+                };
+                // After a refused record, the snapshot may have a gap.
+                if outcome.is_ok() && topics.state_error.is_none() {
+                    self.trim.candidate.take_if(|(id, _)| *id == through);
+                    topics.with_reader(self.consumer, cx, |reader| reader.ack(through, true));
+                }
+            }
+            other => return Ok(Some(other)),
+        }
+        Ok(None)
+    }
+
+    fn confirm(&mut self) -> Option<Event> {
+        let record = self.pending.pop_front()?;
+        self.pending_bytes -= record.bytes;
+        let (version, ends_snapshot) = record.completes?;
+        self.table.confirm(version);
+        self.new_epoch.take_if(|start| ends_snapshot && *start < record.ticket);
+        self.new_epoch.is_none().then(|| {
+            self.durable = version;
+            Event::Durable(version)
+        })
+    }
+
+    fn read(&mut self, record: &Received, topics: &mut TopicTasks, cx: &Context) -> Result<Option<Event>, String> {
+        let (previous, topic) = (self.trim.previous.replace(record.id), cx.config.kind.state_topic());
+        if record.message.payload.is_empty() {
+            let Some(replay) = self.replay.take_if(|_| record.is_own) else { return Ok(None) };
+            self.header.epoch = replay.highest;
+            let loaded = replay.finish().map(|(epoch, table)| {
+                self.table = table;
+                epoch
+            });
+            if loaded != Some(self.header.epoch) || self.header.epoch.settings != settings_hash(cx) {
+                self.start_epoch(topics, cx);
+            }
+            return Ok(Some(Event::Started));
+        }
+        let corrupt = |error| format!("topic {}: {error}", cx.full_name(topic));
+        let (header, piece) = Header::decode(&record.message.payload).map_err(corrupt)?;
+        if let Some(replay) = &mut self.replay {
+            return replay.apply(header, piece).map(|()| None).map_err(corrupt);
+        }
+        if header.epoch > self.header.epoch {
+            if header.epoch.primary > cx.config.replication.primary {
+                return Err(format!("another region has become the primary of {}", cx.config.namespace));
+            }
+            // A replay would prefer that history to the one that this host's clients rely on.
+            self.header.epoch = header.epoch;
+            self.start_epoch(topics, cx);
+        }
+        if record.is_own && header.epoch == self.header.epoch {
+            self.trim_after(header, previous, topics, cx);
+        }
+        Ok(None)
+    }
+
+    fn trim_after(&mut self, header: Header, previous: Option<MessageId>, topics: &mut TopicTasks, cx: &Context) {
+        let trim = &mut self.trim;
+        if header.starts_snapshot {
+            trim.before_snapshot = previous;
+        }
+        trim.candidate = match header.ends_snapshot {
+            true => trim.before_snapshot.map(|id| (id, 0)),
+            false => trim.candidate.map(|(id, after)| (id, after + 1)),
+        };
+        if let Some((id, after)) =
+            trim.candidate.filter(|(_, after)| trim.check.is_none() && (after + 1).is_power_of_two())
+        {
+            trim.check = Some((topics.run(cx.config.kind.state_topic(), cx, |_| Step::CheckReplication(after)), id)); // I2
+        }
+    }
+
+    /// Starts a history that contains the whole state, for regions that lack the earlier records.
+    pub(crate) fn start_epoch(&mut self, topics: &mut TopicTasks, cx: &Context) {
+        if self.replay.is_none() {
+            let Epoch { primary, counter, .. } = self.header.epoch;
+            let (primary, counter) = (primary.max(cx.config.replication.primary), counter.saturating_add(1));
+            self.header.epoch = Epoch { primary, counter, settings: settings_hash(cx) };
+            self.new_epoch = Some(topics.next_ticket());
+            self.table.restart_snapshot();
+            // Admin responses now wait for the snapshot, and a switchover waits for one of them.
+            self.written = self.table.write(&[]);
+        }
+    }
+
+    pub(crate) fn flush(&mut self, topics: &mut TopicTasks, cx: &mut Context) {
+        let piece_bytes = (cx.config.message_bytes_max as usize / 2).clamp(1, 2 * ENTRY_BYTES);
+        while let Some(entry) = self.table.take_entry() {
+            let mut records = self.header.encode(&entry, piece_bytes).into_iter();
+            while let Some(record) = records.next() {
+                self.append(record, (records.len() == 0).then_some((entry.version, entry.ends_snapshot)), topics, cx);
+            }
+        }
+    }
+
+    fn append(
+        &mut self,
+        payload: Bytes,
+        completes: Option<(Version, bool)>,
+        topics: &mut TopicTasks,
+        cx: &mut Context,
+    ) {
+        let (ticket, is_local) = (topics.next_ticket(), cx.config.replication.primary.is_none());
+        let publish = Publish::new(ticket, Message { payload, ..Message::default() }, None, is_local, cx);
+        self.pending_bytes += publish.size();
+        self.pending.push_back(PendingRecord { ticket, bytes: publish.size(), completes });
+        topics.publish(cx.config.kind.state_topic(), publish, cx);
+    }
+}

@@ -1,0 +1,175 @@
+//! The records of a state topic, and the replay that builds a table from them.
+//!
+//! Regions append to the topic independently, so it can mix several histories. A record names its history by an [`Epoch`]. The
+//! result is the last complete snapshot of the highest epoch, with that epoch's later changes.
+//!
+//! **Format**  A message's payload is the byte 1, a [`Header`] in postcard's encoding, and a piece of an entry of the table. An
+//! empty payload marks the start of a host.
+//!
+//! **Invariants**
+//! - I1  after a record that is missing because it was refused, no later change of the same host is applied.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use table::{CorruptEntry, LogEntry, SNAPSHOT_BYTES_MIN, Table};
+
+const FORMAT: u8 = 1;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Epoch {
+    /// The highest term and step of the namespace's primary record so far.
+    pub primary: Option<(u64, u64)>,
+    pub counter: u64,
+    /// A hash of the writing region and its replication settings.
+    pub settings: u32,
+}
+
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Header {
+    pub epoch: Epoch,
+    /// Counts the records of one host, from 0.
+    pub sequence: u64,
+    /// Identifies the host.
+    pub run: u64,
+    pub ends_entry: bool,
+    pub starts_snapshot: bool,
+    pub ends_snapshot: bool,
+}
+
+impl Header {
+    /// The records of an entry. Advances `sequence`.
+    pub(super) fn encode(&mut self, entry: &LogEntry, piece_bytes: usize) -> Vec<Bytes> {
+        let count = entry.bytes.len().div_ceil(piece_bytes).max(1);
+        let records = entry.bytes.chunks(piece_bytes).chain([&[][..]]).take(count).enumerate().map(|(index, piece)| {
+            self.ends_entry = index + 1 == count;
+            self.starts_snapshot = entry.starts_snapshot && index == 0;
+            self.ends_snapshot = entry.ends_snapshot && self.ends_entry;
+            let header = postcard::to_extend(self, vec![FORMAT]).expect("a header has only numbers");
+            self.sequence += 1;
+            [&header, piece].concat().into()
+        });
+        records.collect()
+    }
+
+    pub(super) fn decode(record: &[u8]) -> Result<(Self, &[u8]), CorruptEntry> {
+        postcard::take_from_bytes(record.strip_prefix(&[FORMAT]).ok_or(CorruptEntry)?).map_err(|_| CorruptEntry)
+    }
+}
+
+struct History {
+    /// The record that may come next.
+    next: Header,
+    partial: Vec<u8>,
+    table: Table,
+}
+
+impl History {
+    /// Returns whether the record belongs to this history.
+    fn apply(&mut self, header: Header, piece: &[u8]) -> Result<bool, CorruptEntry> {
+        let expected = if header.run == self.next.run { self.next.sequence } else { 0 };
+        if header.epoch != self.next.epoch || header.sequence != expected {
+            return Ok(false); // I1
+        }
+        if header.run != self.next.run {
+            self.partial.clear();
+        }
+        self.next = Header { sequence: header.sequence.wrapping_add(1), ..header };
+        self.partial.extend_from_slice(piece);
+        if header.ends_entry {
+            self.table.replay(&std::mem::take(&mut self.partial))?;
+        }
+        Ok(true)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Replay {
+    complete: Option<History>,
+    /// From the start of a snapshot to its end.
+    building: Option<History>,
+    pub highest: Epoch,
+}
+
+impl Replay {
+    pub(super) fn apply(&mut self, header: Header, piece: &[u8]) -> Result<(), CorruptEntry> {
+        self.highest = self.highest.max(header.epoch);
+        if header.starts_snapshot
+            && self.complete.iter().chain(&self.building).all(|one| one.next.epoch <= header.epoch)
+        {
+            self.building = Some(History { next: header, partial: Vec::new(), table: Table::new(SNAPSHOT_BYTES_MIN) });
+        }
+        if let Some(complete) = &mut self.complete {
+            complete.apply(header, piece)?;
+        }
+        if self.building.as_mut().map_or(Ok(false), |building| building.apply(header, piece))? && header.ends_snapshot {
+            self.complete = self.building.take();
+        }
+        Ok(())
+    }
+
+    pub(super) fn finish(self) -> Option<(Epoch, Table)> {
+        self.complete.map(|history| (history.next.epoch, history.table))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use table::Change;
+
+    struct Writer(Header, Table);
+
+    impl Writer {
+        fn new(run: u64, term: u64) -> Self {
+            let epoch = Epoch { primary: Some((term, 0)), ..Epoch::default() };
+            Self(Header { epoch, run, ..Header::default() }, Table::new(SNAPSHOT_BYTES_MIN))
+        }
+
+        /// Several records, because pieces are small.
+        fn put(&mut self, key: &str) -> Vec<Bytes> {
+            self.1.write(&[Change::Put(key.as_bytes(), b"value")]);
+            std::iter::from_fn(|| self.1.take_entry()).flat_map(|entry| self.0.encode(&entry, 4)).collect()
+        }
+
+        fn snapshot_with(&mut self, key: &str) -> Vec<Bytes> {
+            self.1.restart_snapshot();
+            self.put(key)
+        }
+    }
+
+    fn keys(log: &[&[Bytes]]) -> String {
+        let mut replay = Replay::default();
+        for record in log.concat() {
+            let (header, piece) = Header::decode(&record).unwrap();
+            replay.apply(header, piece).unwrap();
+        }
+        replay.finish().unwrap().1.rows(b"").map(|(key, _)| str::from_utf8(key).unwrap()).collect()
+    }
+
+    #[test]
+    fn late_records_of_an_earlier_primary_are_ignored() {
+        let (mut east, mut west) = (Writer::new(1, 1), Writer::new(2, 2));
+        let (first, late, new, newer) =
+            (east.snapshot_with("a"), east.snapshot_with("b"), west.snapshot_with("c"), west.put("d"));
+        for cut in 0..=new.len() {
+            assert_eq!(keys(&[&first, &new[..cut], &late, &new[cut..], &newer]), "cd");
+        }
+        assert_eq!(keys(&[&first, &new[..new.len() - 1]]), "a", "an incomplete snapshot does not count");
+    }
+
+    #[test]
+    fn a_torn_or_refused_write_ends_the_changes_of_its_host() {
+        let mut old = Writer::new(1, 1);
+        let (first, torn, after, next) =
+            (old.snapshot_with("a"), old.put("b"), old.put("c"), Writer::new(2, 1).put("d"));
+        assert_eq!(keys(&[&first, &torn, &after, &next]), "abcd");
+        for cut in 0..torn.len() {
+            assert_eq!(keys(&[&first, &torn[..cut], &after, &next]), "ad", "Replay I1");
+        }
+    }
+
+    #[test]
+    fn a_later_format_is_refused() {
+        assert!(Header::decode(&[2; 20]).is_err());
+    }
+}

@@ -1,0 +1,229 @@
+//! Publishes to one topic, with a producer for each partition that has messages.
+//!
+//! Messages are not batched: a backlog then counts messages, and Key_Shared subscriptions and selectors are exact.
+//!
+//! **Invariants**
+//! - I1  a partition's messages are sent in order, and after a reconnect again from the oldest without a receipt.
+//! - I2  a partition with nothing in flight may send, so a throttled topic does not stop the others.
+
+use crate::context::{Context, Ids, OPERATION_TIMEOUT, Reply, error_of, unavailable};
+use crate::handle::{Handle, Role};
+use crate::layout::Layout;
+use api::event::{ClientEvent, ErrorCode};
+use api::request::{AccessMode, ClientRequest, CreateProducer, PublishRequest};
+use base::Mono;
+use entry::EntryFormat;
+use service::{ClientId, Error, ErrorKind, Event, Message, Ticket};
+use std::collections::VecDeque;
+use std::time::Duration;
+use wire::payload::{build_body, murmur3_32};
+use wire::pulsar::{KeyValue, MessageMetadata};
+
+const IN_FLIGHT_BYTES_MAX: usize = 4 << 20;
+/// An unused writer closes its producers, which count against quotas and keep a topic from being deleted.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// A message that waits for its receipt.
+pub(crate) struct Publish {
+    ticket: Ticket,
+    sender: Option<ClientId>,
+    key_hash: u32,
+    body: bytes::Bytes,
+}
+
+impl Publish {
+    /// The ticket is its sequence id. `is_local` keeps it from other regions.
+    pub(crate) fn new(
+        ticket: Ticket,
+        message: Message,
+        sender: Option<ClientId>,
+        is_local: bool,
+        cx: &Context,
+    ) -> Self {
+        let key_hash = message.key.as_ref().map_or(0, |key| murmur3_32(key.as_bytes()) & 0x7fff_ffff);
+        let metadata = MessageMetadata {
+            producer_name: cx.producer_name.clone(),
+            sequence_id: ticket.0,
+            publish_time: cx.now.wall_ms,
+            properties: message.properties.into_iter().map(|(key, value)| KeyValue { key, value }).collect(),
+            replicate_to: is_local.then(|| "__local__".to_owned()).into_iter().collect(),
+            partition_key: message.key,
+            event_time: message.event_time_ms,
+            deliver_at_time: message.deliver_at_ms.map(|at| i64::try_from(at).unwrap_or(i64::MAX)),
+            uncompressed_size: u32::try_from(message.payload.len()).ok(),
+            ..MessageMetadata::default()
+        };
+        Self { ticket, sender, key_hash, body: build_body(&metadata, &message.payload) }
+    }
+
+    /// Its memory here and in the broker.
+    pub(crate) fn size(&self) -> usize {
+        self.body.len() + 256
+    }
+
+    pub(crate) fn complete(self, outcome: Result<(), Error>, cx: &mut Context) {
+        cx.completed.extend(self.sender.map(|sender| (sender, self.size())));
+        cx.events.push_back(Event::Done(self.ticket, outcome));
+    }
+}
+
+struct Producer {
+    handle: Handle,
+    sent: VecDeque<Publish>,
+    unsent: VecDeque<Publish>,
+    /// Set while messages wait for the handle.
+    give_up_at: Option<Mono>,
+}
+
+pub(crate) struct Writer {
+    pub layout: Layout,
+    task: u64,
+    /// It fences other producers, and fails instead of reconnecting: another writer may have been there meanwhile.
+    is_exclusive: bool,
+    producers: Vec<Producer>,
+    /// Until the partitions are known.
+    unrouted: Vec<Publish>,
+    active_at: Mono,
+}
+
+impl Writer {
+    pub(crate) fn new(task: u64, topic: &str, is_exclusive: bool, now: Mono) -> Self {
+        let layout = Layout::new(task, topic, false);
+        Self { layout, task, is_exclusive, producers: Vec::new(), unrouted: Vec::new(), active_at: now }
+    }
+
+    pub(crate) fn push(&mut self, publish: Publish) {
+        match (publish.key_hash as usize).checked_rem(self.producers.len()) {
+            Some(index) => self.producers[index].unsent.push_back(publish),
+            None => self.unrouted.push(publish),
+        }
+    }
+
+    pub(crate) fn is_busy(&self) -> bool {
+        !self.unrouted.is_empty() || self.producers.iter().any(|one| one.sent.len() + one.unsent.len() > 0)
+    }
+
+    /// Returns whether the writer is finished.
+    pub(crate) fn poll(&mut self, cx: &mut Context) -> Result<bool, Error> {
+        self.layout.poll(cx);
+        let access = if self.is_exclusive { AccessMode::ExclusiveWithFencing } else { AccessMode::Shared };
+        for producer in &mut self.producers {
+            if producer.handle.take_lost(cx) {
+                if self.is_exclusive {
+                    return Err(producer.handle.error.take().unwrap_or_else(|| unavailable(&self.layout.topic)));
+                }
+                producer.rewind(cx);
+                self.layout.recheck(cx);
+            }
+            if producer.handle.is_open() {
+                producer.send(cx);
+            } else if !producer.unsent.is_empty() {
+                producer.connect(self.layout.is_confirmed, access, cx);
+            }
+        }
+        if self.producers.is_empty() && cx.is_due(self.active_at + OPERATION_TIMEOUT) {
+            return Err(unavailable(&self.layout.topic));
+        }
+        Ok(!self.is_exclusive && !self.is_busy() && cx.is_due(self.active_at + IDLE_TIMEOUT))
+    }
+
+    pub(crate) fn handle_reply(&mut self, id: u64, reply: Reply, cx: &mut Context) -> Result<(), Error> {
+        if let Some(producer) = self.producers.get_mut(Ids::partition_of(id)) {
+            self.active_at = cx.now.mono;
+            if let Reply::Event(event) = reply {
+                producer.handle_event(id, event, cx);
+            }
+            return Ok(());
+        }
+        self.layout.handle_reply(id, reply, cx)?;
+        for (index, log) in self.layout.logs_from(self.producers.len()) {
+            let handle = Handle::new(Role::Producer, log, Ids::new(self.task, index));
+            self.producers.push(Producer { handle, sent: VecDeque::new(), unsent: VecDeque::new(), give_up_at: None });
+        }
+        std::mem::take(&mut self.unrouted).into_iter().for_each(|publish| self.push(publish));
+        Ok(())
+    }
+
+    /// Fails the pending messages.
+    pub(crate) fn close(self, error: &Error, cx: &mut Context) {
+        for mut producer in self.producers {
+            producer.handle.close(cx);
+            producer.rewind(cx);
+            producer.fail(error, cx);
+        }
+        self.unrouted.into_iter().for_each(|publish| publish.complete(Err(error.clone()), cx));
+    }
+}
+
+impl Producer {
+    /// I1
+    fn rewind(&mut self, cx: &mut Context) {
+        while let Some(publish) = self.sent.pop_back() {
+            cx.bytes_in_flight -= publish.size();
+            self.unsent.push_front(publish);
+        }
+    }
+
+    fn fail(&mut self, error: &Error, cx: &mut Context) {
+        self.give_up_at = None;
+        std::mem::take(&mut self.unsent).into_iter().for_each(|publish| publish.complete(Err(error.clone()), cx));
+    }
+
+    fn connect(&mut self, is_confirmed: bool, access: AccessMode, cx: &mut Context) {
+        let is_late = cx.is_due(*self.give_up_at.get_or_insert(cx.now.mono + OPERATION_TIMEOUT));
+        if is_late || self.handle.error.as_ref().is_some_and(|error| error.kind != ErrorKind::Unavailable) {
+            let error = self.handle.error.take().unwrap_or_else(|| unavailable(&self.handle.log));
+            self.fail(&error, cx);
+        } else if is_confirmed {
+            self.handle.connect(cx, |id, topic, cx| {
+                let (name, epoch) = (Some(cx.producer_name.clone()), cx.now.mono.0);
+                let request = CreateProducer {
+                    request_id: id,
+                    producer_id: id,
+                    topic,
+                    name,
+                    epoch,
+                    access,
+                    ..Default::default()
+                };
+                ClientRequest::CreateProducer(Box::new(request))
+            });
+        }
+    }
+
+    fn send(&mut self, cx: &mut Context) {
+        self.give_up_at = None;
+        let is_paused = cx.paused_sessions.contains(&self.handle.session);
+        // I2
+        while (self.sent.is_empty() || (!is_paused && cx.bytes_in_flight < IN_FLIGHT_BYTES_MAX))
+            && let Some(publish) = self.unsent.pop_front()
+        {
+            let request = PublishRequest {
+                producer_id: self.handle.id,
+                sequence_id: publish.ticket.0,
+                highest_sequence_id: None,
+                format: EntryFormat::Pulsar,
+                body: publish.body.clone(),
+                txn: None,
+            };
+            cx.request(self.handle.session, ClientRequest::Publish(request));
+            cx.bytes_in_flight += publish.size();
+            self.sent.push_back(publish);
+        }
+    }
+
+    fn handle_event(&mut self, id: u64, event: ClientEvent, cx: &mut Context) {
+        let (sequence_id, outcome) = match event {
+            _ if id != self.handle.id => return,
+            ClientEvent::SendReceipt { sequence_id, .. } => (sequence_id, Ok(())),
+            ClientEvent::SendError { code: ErrorCode::NotReady, .. } => return self.handle.close(cx),
+            ClientEvent::SendError { sequence_id, code, text, .. } => (sequence_id, Err(error_of((code, text)))),
+            other => return self.handle.handle_event(id, other, cx),
+        };
+        let index = self.sent.iter().position(|publish| publish.ticket.0 == sequence_id);
+        if let Some(publish) = index.and_then(|index| self.sent.remove(index)) {
+            cx.bytes_in_flight -= publish.size();
+            publish.complete(outcome, cx);
+        }
+    }
+}

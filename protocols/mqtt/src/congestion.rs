@@ -1,0 +1,70 @@
+//! Slows the publishers of a subscriber that falls behind, so that its queue does not overflow.
+//!
+//! The pause grows from nothing at half of the queue's limit to [`PAUSE_MAX`] at the limit. A subscriber that has stalled, or
+//! reads only a trickle, slows no publisher.
+
+use crate::queues::Queue;
+use crate::subscriptions::Subscription;
+use crate::topic;
+use base::Mono;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A publisher pauses each time it has sent this much to congested subscribers.
+pub(crate) const BURST_BYTES: usize = 64 << 10;
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// A subscriber makes progress if it completes this much within [`PROGRESS_TIME`].
+const PROGRESS_BYTES: u64 = 256 << 10;
+const PROGRESS_TIME: Duration = Duration::from_secs(2);
+/// Bounds the work for each publish.
+const TRACKED_MAX: usize = 32;
+
+struct Subscriber {
+    subscription: Arc<Subscription>,
+    pause: Duration,
+    /// The queue's total at `since`.
+    completed_bytes: u64,
+    since: Mono,
+    makes_progress: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Congestion {
+    /// By holder.
+    subscribers: BTreeMap<u64, Subscriber>,
+}
+
+impl Congestion {
+    /// Called for each message to a connected holder.
+    pub(crate) fn observe(
+        &mut self,
+        holder: u64,
+        subscription: &Arc<Subscription>,
+        queue: &Queue,
+        limit: usize,
+        now: Mono,
+    ) {
+        let Some(excess) = queue.bytes.checked_sub(limit / 2) else { return };
+        let pause = PAUSE_MAX.mul_f64((excess as f64 / (limit / 2) as f64).min(1.0));
+        let (subscription, completed_bytes) = (subscription.clone(), queue.completed_bytes);
+        let mut new = Subscriber { subscription, pause, completed_bytes, since: now, makes_progress: false };
+        match self.subscribers.get(&holder) {
+            Some(old) if completed_bytes >= old.completed_bytes + PROGRESS_BYTES => new.makes_progress = true,
+            Some(old) => new = Subscriber { subscription: new.subscription, pause, ..*old },
+            None if self.subscribers.len() >= TRACKED_MAX => return,
+            None => {}
+        }
+        self.subscribers.insert(holder, new);
+    }
+
+    /// The pause for a publisher to this topic.
+    pub(crate) fn pause(&mut self, name: &str, now: Mono) -> Option<Duration> {
+        self.subscribers.retain(|_, subscriber| now.since(subscriber.since) < PROGRESS_TIME);
+        let active = self.subscribers.values().filter(|subscriber| subscriber.makes_progress);
+        active
+            .filter(|subscriber| topic::covers(subscriber.subscription.filter(), name))
+            .map(|subscriber| subscriber.pause)
+            .max()
+    }
+}

@@ -1,0 +1,161 @@
+//! CONNECT: creates, resumes or takes over a session.
+
+use crate::connections::{After, Connection, Response};
+use crate::failure::{Code, Failure};
+use crate::limits::{ALIASES_MAX, Budget, NAMESPACE_SESSION_BYTES_MAX, RECEIVE_MAX};
+use crate::namespace::Namespace;
+use crate::rows::Table;
+use crate::sessions::Record;
+use crate::{decode, disconnect, input, log, mapping};
+use mqtt_proto::v5;
+use service::{Action, ClientId, ClientInfo, Env, Message};
+
+pub(crate) fn on_attached(ns: &mut Namespace, client: ClientId, info: ClientInfo, env: &mut dyn Env) {
+    match decode::connect(&info.hello) {
+        Ok(connect) => ns.connections.insert(client, Connection::new(info, connect)),
+        Err(failure) => env.close(client, Some(&failure.text)),
+    }
+    input::process(ns, client, &mut Budget::slice(), env);
+}
+
+/// CONNECT waits until the log has a subscription, which keeps the client's messages.
+pub(crate) fn can_admit(ns: &Namespace) -> bool {
+    !ns.connections.waiting.is_empty() && (ns.log.is_subscribed || ns.log.refusal().is_some())
+}
+
+pub(crate) fn admit_waiting(ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) {
+    while budget.remains()
+        && can_admit(ns)
+        && let Some(client) = ns.connections.waiting.pop_first()
+    {
+        budget.spend(16);
+        if let Err(failure) = admit(ns, client, budget, env) {
+            disconnect::close(ns, client, Some(&failure), env);
+        }
+    }
+}
+
+fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dyn Env) -> Result<(), Failure> {
+    if let Some(reason) = ns.log.refusal() {
+        return Err(Code::Unavailable.because(format!("cannot read the topic {}: {reason}", log::TOPIC)));
+    }
+    let Some(connection) = ns.connections.get_mut(client) else { return Ok(()) };
+    budget.spend(connection.hello.len() / 64);
+    let connect = decode::connect(&std::mem::take(&mut connection.hello))?;
+    let is_assigned = connect.client_id.is_empty();
+    if is_assigned {
+        connection.identity.client_id = format!("auto-{:016x}", env.random()).into();
+    }
+    let record = Record {
+        client_id: connection.identity.client_id.clone(),
+        role: connection.identity.role.clone(),
+        expiry_s: connect.properties.session_expiry_interval.unwrap_or(0),
+        keep_alive_s: connect.keep_alive,
+        will: connect.last_will.as_ref().map(|_| env.random()),
+        will_delay_s: connect.last_will.as_ref().and_then(|will| will.properties.delay_interval).unwrap_or(0),
+        disconnected_at_ms: None,
+    };
+    let will = connect.last_will.map(mapping::will_to_message).transpose()?;
+    if let Some(name) = will.as_ref().and_then(|will| will.key.as_ref()) {
+        connection.identity.authorize(Action::Produce, name, client, env)?;
+    }
+    let takeover = Code::TakenOver.because(format!("a connection from {} uses the same client id", connection.peer));
+    check_session(ns, client, &record, will.as_ref(), env)?;
+    let properties = v5::ConnackProperties {
+        receive_max: Some(RECEIVE_MAX),
+        max_packet_size: u32::try_from(input::packet_bytes_max(env)).ok(),
+        assigned_client_id: is_assigned.then(|| record.client_id.clone()),
+        topic_alias_max: Some(ALIASES_MAX),
+        ..Default::default()
+    };
+
+    let old = ns.sessions.find(&record.client_id);
+    budget.spend(old.map_or(0, |(_, session)| session.shared.len() + session.window.len()));
+    let old = old.map(|(id, _)| id);
+    let was_stored = old.is_some_and(|id| env.get(&Table::Sessions.key(id)).is_some());
+    let resumed = old.and_then(|id| take_over(ns, id, &record, connect.clean_start, &takeover, env));
+    let id = resumed.unwrap_or_else(|| env.random());
+    let is_stored = open_session(ns, client, id, record, will, env);
+
+    let Some(connection) = ns.connections.get_mut(client) else { return Ok(()) };
+    connection.session = Some(id);
+    let after = if was_stored || is_stored { After::Checkpoint(ns.checkpoints.request()) } else { After::Nothing };
+    connection.responses.push(after, Response::Packet(connection.encoder.connack(resumed.is_some(), properties)));
+    disconnect::check_keep_alive(ns, client, env);
+    ns.connections.wake(client);
+    Ok(())
+}
+
+fn check_session(
+    ns: &Namespace,
+    client: ClientId,
+    record: &Record,
+    will: Option<&Message>,
+    env: &mut dyn Env,
+) -> Result<(), Failure> {
+    let old = ns.sessions.find(&record.client_id).map(|(_, session)| &session.record);
+    // A session without a role is from before authentication was turned on.
+    if old.is_some_and(|old| old.role != record.role && !old.role.is_empty()) {
+        let object = format!("client id '{:.200}'", record.client_id);
+        let text =
+            format!("{object} has a session of another role: use another id, or have an admin delete the session");
+        env.audit_denied(client, Action::Consume, &object, &text);
+        return Err(Code::NotAuthorized.because(text));
+    }
+    // Known clients get a margin, so that new ones cannot lock them out.
+    let limit = NAMESPACE_SESSION_BYTES_MAX + old.map_or(0, |_| NAMESPACE_SESSION_BYTES_MAX / 4);
+    let has_room = ns.session_bytes() + will.map_or(0, Message::size) < limit;
+    Code::QuotaExceeded.unless(has_room, "the namespace is at its limit of sessions and wills: delete unused sessions")
+}
+
+/// Disconnects the session's client. Returns the session if it continues.
+fn take_over(
+    ns: &mut Namespace,
+    id: u64,
+    new: &Record,
+    is_clean: bool,
+    reason: &Failure,
+    env: &mut dyn Env,
+) -> Option<u64> {
+    if let Some(client) = ns.sessions.get(id)?.client {
+        ns.counters.takeovers += 1;
+        input::drain(ns, client, env);
+        disconnect::close(ns, client, Some(reason), env);
+    }
+    let session = ns.sessions.get(id)?;
+    let is_expired = session.ends_at.is_some_and(|at| at <= env.now().mono);
+    let continues = !is_clean && !is_expired && session.is_persistent() && session.record.role == new.role;
+    if continues || session.is_interrupted() {
+        disconnect::cancel_will(ns, id, env);
+    }
+    if !continues {
+        disconnect::end_session(ns, id, env);
+    }
+    continues.then_some(id)
+}
+
+/// Returns whether it has written to the state.
+fn open_session(
+    ns: &mut Namespace,
+    client: ClientId,
+    id: u64,
+    record: Record,
+    will: Option<Message>,
+    env: &mut dyn Env,
+) -> bool {
+    match ns.sessions.get_mut(id) {
+        Some(session) => session.record = record,
+        None => ns.sessions.insert(id, record),
+    }
+    ns.sessions.timers.set(id, None);
+    let Some(session) = ns.sessions.get_mut(id) else { return false };
+    (session.client, session.ends_at) = (Some(client), None);
+    session.window.rewind();
+    session.shared.keys().for_each(|group| ns.groups.set_connected(*group, id, true));
+    // The session comes first: after a crash, a will without it would be published.
+    let is_stored = session.save(id, env);
+    if let Some((will, message)) = session.record.will.zip(will) {
+        ns.wills.insert((id, will), message, env);
+    }
+    is_stored
+}

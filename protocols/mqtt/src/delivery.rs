@@ -1,0 +1,237 @@
+//! Outgoing messages: from the queues into a session's window, to the client, and their acknowledgements.
+//!
+//! QoS 2 stays exactly-once through a crash because each step is durable before the client sees it: the packet identifier before
+//! PUBLISH, and the arrival of PUBREC before PUBREL.
+
+use crate::connections::{After, Connection, Response};
+use crate::encode::{self, PUBREL, PublishHeader};
+use crate::limits::{Budget, SHARED_WINDOW_MAX};
+use crate::namespace::Namespace;
+use crate::queues::{Body, Entry, Options};
+use crate::sessions::Discards;
+use crate::window::Flight;
+use service::{Action, ClientId, Env};
+
+/// A longer topic name gets no alias, which bounds the memory of a connection.
+const ALIASED_BYTES_MAX: usize = 256;
+
+/// A packet that ends a delivery.
+#[derive(Clone, Copy)]
+pub(crate) enum Ack {
+    Puback,
+    /// A PUBREC with an error.
+    Refusal,
+    Pubcomp,
+}
+
+/// Sends what the client has room for.
+pub(crate) fn deliver(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dyn Env) {
+    let Some(&Connection { session: Some(id), receive_max, .. }) = ns.connections.get(client) else { return };
+    while send_next(ns, client, id, budget, env).or_else(|| fill_window(ns, id, receive_max, budget, env)).is_some() {
+        if !budget.remains() {
+            ns.connections.wake(client);
+            break;
+        }
+    }
+    if let Some(session) = ns.sessions.get_mut(id)
+        && !session.skipped_by.is_empty()
+        && session.window.has_room(receive_max.min(SHARED_WINDOW_MAX))
+    {
+        budget.spend(session.skipped_by.len());
+        std::mem::take(&mut session.skipped_by).into_iter().for_each(|group| ns.groups.set_available(group, id, true));
+    }
+}
+
+/// Moves the next queued or retained message into the window. `None` if there is nothing to do.
+fn fill_window(ns: &mut Namespace, id: u64, receive_max: u16, budget: &mut Budget, env: &dyn Env) -> Option<()> {
+    let session = ns.sessions.get_mut(id).filter(|session| session.window.has_room(receive_max))?;
+    let scan = session.scans.first().filter(|(place, ..)| ns.queues.front(id).is_none_or(|front| *place < front));
+    let entry = if let Some((place, subscription, cursor)) = scan {
+        let Some((revision, publication)) = ns.retained.next(&subscription.name, place, cursor, budget, env) else {
+            if cursor.is_done {
+                session.scans.remove(&subscription.name);
+            }
+            return Some(());
+        };
+        let options = Options { retain: true, ..subscription.options(publication.qos, true) };
+        let is_durable = session.is_persistent() && options.qos > 0;
+        if is_durable {
+            ns.checkpoints.schedule(env.now().mono);
+        }
+        let body = ns.queues.add_body(publication, Some(revision));
+        let entry = ns.queues.push_taken(Entry { holder: id, body, options, slot: None, is_durable });
+        ns.queues.release_body(body);
+        entry
+    } else {
+        ns.queues.take(id)?
+    };
+    budget.spend(1);
+    let (queued, body) = ns.queues.get(entry)?;
+    let mut flight = Flight::new(entry, session.window.next_slot(), queued.options.clone(), body.publication.size());
+    if queued.is_durable {
+        ns.queues.set_slot(entry, flight.slot);
+        flight.checkpoint = if flight.options.qos == 2 { ns.checkpoints.request() } else { 0 };
+    }
+    session.window.push(flight);
+    Some(())
+}
+
+/// Gives the messages of shared groups to members that have room.
+pub(crate) fn distribute(ns: &mut Namespace, budget: &mut Budget, env: &dyn Env) {
+    while budget.remains()
+        && let Some(group) = ns.groups.pop_ready()
+    {
+        budget.spend(2);
+        let Some(member) = ns.queues.front(group).and_then(|_| ns.groups.choose(group)) else { continue };
+        if lend(ns, group, member, budget, env).is_none() {
+            ns.groups.set_available(group, member, false);
+            if let Some(session) = ns.sessions.get_mut(member) {
+                session.skipped_by.insert(group);
+            }
+        }
+        ns.groups.wake(group);
+    }
+}
+
+/// `None` if the member cannot take a message.
+fn lend(ns: &mut Namespace, group: u64, member: u64, budget: &mut Budget, env: &dyn Env) -> Option<()> {
+    let session = ns.sessions.get_mut(member)?;
+    let (client, subscription) = (session.client?, session.shared.get(&group)?);
+    let connection = ns.connections.get(client)?;
+    budget.spend(connection.identity.cost());
+    let has_room = session.window.has_room(connection.receive_max.min(SHARED_WINDOW_MAX)) && env.is_writable(client);
+    if !has_room || connection.input.is_finished || !connection.identity.allows(Action::Consume, subscription.filter())
+    {
+        return None;
+    }
+    let entry = ns.queues.take(group)?;
+    let (queued, body) = ns.queues.get(entry)?;
+    let options = subscription.options(queued.options.qos, queued.options.retain);
+    let mut flight = Flight::new(entry, session.window.next_slot(), options, body.publication.size());
+    // MQTT forbids sending a QoS 2 message to a second member.
+    flight.is_borrowed = flight.options.qos < 2;
+    if !flight.is_borrowed {
+        flight.checkpoint = if queued.is_durable || session.is_persistent() { ns.checkpoints.request() } else { 0 };
+        ns.queues.transfer(entry, member, flight.options.clone(), session.is_persistent());
+        ns.queues.set_slot(entry, flight.slot);
+    }
+    session.window.push(flight);
+    ns.connections.wake(client);
+    Some(())
+}
+
+/// Sends or discards the next message of the window. `None` if there is none, or it has to wait.
+fn send_next(ns: &mut Namespace, client: ClientId, id: u64, budget: &mut Budget, env: &mut dyn Env) -> Option<()> {
+    let (connection, session) = (ns.connections.get_mut(client)?, ns.sessions.get_mut(id)?);
+    let flight = session.window.next_unsent(connection.receive_max)?;
+    if connection.responses.blocks_messages()
+        || !env.is_writable(client)
+        || !ns.checkpoints.poll(flight.checkpoint, client)
+    {
+        return None;
+    }
+    budget.spend(1 + flight.bytes / 1024 + connection.identity.cost());
+    let (entry, packet_id, qos) = (flight.entry, flight.slot.packet_id, flight.options.qos);
+    let mut is_sent = false;
+    if !flight.slot.is_released
+        && let Some((_, body)) = ns.queues.get(entry)
+    {
+        is_sent = encode_header(connection, flight, body, &mut session.discards, &mut ns.header, env.now().wall_ms);
+        ns.counters.delivered += u64::from(is_sent);
+        ns.counters.discarded += u64::from(!is_sent);
+        if is_sent {
+            env.write(client, &ns.header);
+            env.write(client, &body.publication.payload);
+            if !std::mem::take(&mut body.is_prepaid) {
+                env.charge_deliveries(1, flight.bytes as u64);
+            }
+        }
+    }
+    // Also for a message that was discarded meanwhile, since the client may still hold its packet identifier.
+    let sends_pubrel = !is_sent && qos == 2 && flight.is_duplicate;
+    if sends_pubrel {
+        flight.slot.is_released = true;
+        env.write(client, &encode::ack(PUBREL, packet_id));
+    }
+    session.window.mark_sent();
+    if !sends_pubrel && (!is_sent || qos == 0) {
+        session.window.remove(packet_id);
+        ns.queues.remove(entry, is_sent);
+    }
+    Some(())
+}
+
+/// False if the message must not be sent.
+fn encode_header(
+    connection: &mut Connection,
+    flight: &Flight,
+    body: &Body,
+    discards: &mut Discards,
+    out: &mut Vec<u8>,
+    now_ms: u64,
+) -> bool {
+    let (publication, name) = (&body.publication, body.publication.topic.as_str());
+    let expiry_s = publication.expiry_s(now_ms);
+    if expiry_s == Some(0) && !flight.is_duplicate {
+        discards.expired += 1;
+        return false;
+    }
+    if !connection.identity.allows(Action::Consume, name) {
+        discards.unauthorized += 1;
+        return false;
+    }
+    let aliases = &mut connection.aliases;
+    let known = aliases.iter().position(|own| **own == *name);
+    let is_new =
+        known.is_none() && aliases.len() < usize::from(connection.aliases_max) && name.len() <= ALIASED_BYTES_MAX;
+    let header = PublishHeader {
+        topic: if known.is_some() { "" } else { name },
+        qos: flight.options.qos,
+        packet_id: flight.slot.packet_id,
+        is_duplicate: flight.is_duplicate,
+        is_retained: flight.options.retain,
+        alias: if is_new { Some(aliases.len()) } else { known }.map(|index| index as u16 + 1),
+        expiry_s,
+        subscription_ids: &flight.options.subscription_ids,
+        properties: &publication.properties,
+        payload_bytes: publication.payload.len(),
+    };
+    if connection.encoder.publish(&header, out) {
+        aliases.extend(is_new.then(|| name.into()));
+        return true;
+    }
+    let fits = connection.encoder.publish(&PublishHeader { topic: name, alias: None, ..header }, out);
+    discards.too_large += u64::from(!fits);
+    fits
+}
+
+/// Ignores an acknowledgement that fits no message: it may be meant for an earlier connection.
+pub(crate) fn on_ack(ns: &mut Namespace, id: u64, packet_id: u16, ack: Ack) {
+    let Some(session) = ns.sessions.get_mut(id) else { return };
+    let Some(flight) = session.window.sent(packet_id) else { return };
+    let is_expected = match ack {
+        Ack::Puback => flight.options.qos == 1,
+        Ack::Refusal => flight.options.qos == 2 && !flight.slot.is_released,
+        Ack::Pubcomp => flight.slot.is_released,
+    };
+    if is_expected {
+        ns.queues.remove(flight.entry, true);
+        session.window.remove(packet_id);
+    }
+}
+
+pub(crate) fn on_pubrec(ns: &mut Namespace, client: ClientId, id: u64, packet_id: u16) {
+    let after = ns.commit(id);
+    let (Some(connection), Some(session)) = (ns.connections.get_mut(client), ns.sessions.get_mut(id)) else { return };
+    if let Some(flight) = session.window.sent(packet_id).filter(|flight| flight.options.qos == 2) {
+        flight.slot.is_released = true;
+        ns.queues.set_slot(flight.entry, flight.slot);
+        if let After::Checkpoint(checkpoint) = after {
+            flight.checkpoint = checkpoint;
+        }
+    } else if session.window.contains(packet_id) {
+        // The PUBLISH is about to be sent again, and would count as a new message after a PUBREL.
+        return;
+    }
+    connection.responses.push(after, Response::Ack(PUBREL, packet_id));
+}

@@ -1,0 +1,105 @@
+//! Shared subscriptions. A group has its own queue and lends messages only to connected members, so none waits for a member that
+//! is offline. It exists while it has members, and their subscription rows store its id.
+
+use base::FixedMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Bound;
+use std::sync::Arc;
+
+#[derive(Default)]
+pub(crate) struct Group {
+    name: Arc<str>,
+    pub(crate) members: usize,
+    pub(crate) connected: usize,
+    /// The queue is durable while there is one.
+    pub(crate) persistent: BTreeSet<u64>,
+    /// Members that may have room for a message.
+    available: BTreeSet<u64>,
+    last_chosen: u64,
+    is_ready: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Groups {
+    groups: FixedMap<u64, Group>,
+    by_name: BTreeMap<Arc<str>, u64>,
+    /// Groups that may have both a message and a member for it.
+    ready: VecDeque<u64>,
+}
+
+impl Groups {
+    pub(crate) fn len(&self) -> usize {
+        self.groups.len()
+    }
+
+    pub(crate) fn get(&self, id: u64) -> Option<&Group> {
+        self.groups.get(&id)
+    }
+
+    pub(crate) fn find(&self, name: &str) -> Option<u64> {
+        self.by_name.get(name).copied()
+    }
+
+    /// Adds a disconnected member, and returns whether the group is new.
+    pub(crate) fn join(&mut self, id: u64, name: &Arc<str>, session: u64, is_persistent: bool) -> bool {
+        let group = self.groups.entry(id).or_insert_with(|| Group { name: name.clone(), ..Group::default() });
+        self.by_name.insert(name.clone(), id);
+        group.persistent.extend(is_persistent.then_some(session));
+        group.members += 1;
+        group.members == 1
+    }
+
+    /// Removes a disconnected member, and returns whether the group has ended.
+    pub(crate) fn leave(&mut self, id: u64, session: u64) -> bool {
+        let Some(group) = self.groups.get_mut(&id) else { return false };
+        group.persistent.remove(&session);
+        group.members -= 1;
+        if group.members > 0 {
+            return false;
+        }
+        self.by_name.remove(&group.name);
+        self.groups.remove(&id);
+        true
+    }
+
+    pub(crate) fn set_connected(&mut self, id: u64, session: u64, is_connected: bool) {
+        let Some(group) = self.groups.get_mut(&id) else { return };
+        group.connected = if is_connected { group.connected + 1 } else { group.connected - 1 };
+        self.set_available(id, session, is_connected);
+    }
+
+    pub(crate) fn set_available(&mut self, id: u64, session: u64, is_available: bool) {
+        let Some(group) = self.groups.get_mut(&id) else { return };
+        if is_available {
+            group.available.insert(session);
+        } else {
+            group.available.remove(&session);
+        }
+        self.wake(id);
+    }
+
+    /// The next available member, in rotation.
+    pub(crate) fn choose(&mut self, id: u64) -> Option<u64> {
+        let group = self.groups.get_mut(&id)?;
+        let later = group.available.range((Bound::Excluded(group.last_chosen), Bound::Unbounded));
+        group.last_chosen = *later.chain(&group.available).next()?;
+        Some(group.last_chosen)
+    }
+
+    pub(crate) fn wake(&mut self, id: u64) {
+        if let Some(group) = self.groups.get_mut(&id).filter(|group| !group.is_ready) {
+            group.is_ready = true;
+            self.ready.push_back(id);
+        }
+    }
+
+    pub(crate) fn has_ready(&self) -> bool {
+        !self.ready.is_empty()
+    }
+
+    pub(crate) fn pop_ready(&mut self) -> Option<u64> {
+        let id = self.ready.pop_front()?;
+        self.groups.entry(id).and_modify(|group| group.is_ready = false);
+        Some(id)
+    }
+}

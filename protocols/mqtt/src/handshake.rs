@@ -1,0 +1,69 @@
+//! Reads CONNECT on the node that accepted the connection. The service gets its body without the credentials.
+
+use crate::decode;
+use crate::encode::Encoder;
+use crate::failure::{Code, Failure};
+use bytes::{Buf, Bytes, BytesMut};
+use mqtt_proto::Protocol;
+use service::{HANDSHAKE_BYTES_MAX, Handshake, Login, Refusal, Step};
+
+const CREDENTIAL_FLAGS: u8 = 0xC0;
+
+#[derive(Default)]
+pub(crate) struct ConnectHandshake {
+    encoder: Option<Encoder>,
+    hello: Option<Bytes>,
+}
+
+impl ConnectHandshake {
+    fn read_connect(&mut self, input: &mut BytesMut) -> Result<Step, Failure> {
+        let is_connect = input.first().is_none_or(|byte| *byte == 0x10);
+        Code::ProtocolError
+            .unless(is_connect, "the first packet is not an MQTT CONNECT: check the port and the use of TLS")?;
+        let Some(frame) = decode::frame(input, HANDSHAKE_BYTES_MAX)? else { return Ok(Step::NeedMore) };
+        let (protocol, flags_at) = decode::protocol(frame.body)?;
+        self.encoder = Some(Encoder::new(protocol, &Default::default()));
+        let connect = decode::connect(frame.body)?;
+        self.encoder = Some(Encoder::new(protocol, &connect.properties));
+
+        // The credentials are the last fields.
+        let credentials = [connect.username.as_deref().map(str::as_bytes), connect.password.as_deref()];
+        let credential_bytes: usize = credentials.iter().flatten().map(|field| 2 + field.len()).sum();
+        let mut hello = frame.body[..frame.body.len() - credential_bytes].to_vec();
+        hello[flags_at] &= !CREDENTIAL_FLAGS;
+        self.hello = Some(hello.into());
+        let size = frame.size;
+        input.advance(size);
+
+        let [user, password] = credentials.map(|field| String::from_utf8_lossy(field.unwrap_or_default()).into_owned());
+        let is_implicit = user.is_empty() && password.is_empty();
+        Ok(Step::Authenticate(if is_implicit { Login::Implicit } else { Login::Password { user, password } }))
+    }
+
+    fn refusal(&self, failure: &Failure) -> Vec<u8> {
+        self.encoder.unwrap_or_else(|| Encoder::new(Protocol::V311, &Default::default())).refusal(failure)
+    }
+}
+
+impl Handshake for ConnectHandshake {
+    fn advance(&mut self, input: &mut BytesMut, output: &mut Vec<u8>) -> Step {
+        if let Some(hello) = self.hello.take() {
+            return Step::Attach { namespace: None, hello };
+        }
+        self.read_connect(input).unwrap_or_else(|failure| {
+            output.extend(self.refusal(&failure));
+            Step::Close(failure.text)
+        })
+    }
+
+    fn refuse(&mut self, refusal: Refusal, reason: &str, output: &mut Vec<u8>) {
+        let code = match refusal {
+            Refusal::Unauthenticated => Code::BadCredentials,
+            Refusal::Unauthorized | Refusal::UnknownNamespace => Code::NotAuthorized,
+            Refusal::QuotaExceeded => Code::QuotaExceeded,
+            Refusal::OtherRegion => Code::UseAnotherServer,
+            Refusal::Unavailable => Code::Unavailable,
+        };
+        output.extend(self.refusal(&code.because(reason)));
+    }
+}

@@ -1,0 +1,59 @@
+//! MQTT 3.1, 3.1.1 and 5, as a service for one namespace.
+//!
+//! Every message goes to one topic, the *log*, with its MQTT topic name as the key. The service reads the log, matches each
+//! message against the subscriptions, and queues it in memory for sessions and shared groups. A *checkpoint* stores what is still
+//! unacknowledged together with the position in the log, and a restart reads the log again from there.
+//!
+//! | Layer | Modules |
+//! |---|---|
+//! | packets and messages | `decode`, `encode`, `failure`, `handshake`, `mapping`, `topic`, `access` |
+//! | components, held by `namespace` | `connections`, `sessions`, `window`, `subscriptions`, `trie`, `groups`, `queues`, `retained`, `wills`, `receipts`, `log`, `barrier`, `checkpoints`, `congestion` |
+//! | procedures, called by `machine` | `recovery`, `connect`, `input`, `publish`, `subscribe`, `routing`, `delivery`, `disconnect`, `admin`, `metrics` |
+//!
+//! **Out of scope**  Sockets, authentication and the storage of the state (`service`).
+
+mod access;
+mod admin;
+mod barrier;
+mod checkpoints;
+mod congestion;
+mod connect;
+mod connections;
+mod decode;
+mod delivery;
+mod disconnect;
+mod encode;
+mod failure;
+mod groups;
+mod handshake;
+mod input;
+mod limits;
+mod log;
+mod machine;
+mod mapping;
+mod metrics;
+mod namespace;
+mod publish;
+mod queues;
+mod receipts;
+mod recovery;
+mod retained;
+mod routing;
+mod rows;
+mod sessions;
+mod subscribe;
+mod subscriptions;
+#[cfg(test)]
+mod tests;
+mod topic;
+mod trie;
+mod wills;
+mod window;
+
+pub fn handshake() -> Box<dyn service::Handshake> {
+    Box::<handshake::ConnectHandshake>::default()
+}
+
+pub fn service() -> Box<dyn service::Service> {
+    Box::<machine::Machine>::default()
+}

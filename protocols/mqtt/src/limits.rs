@@ -1,0 +1,52 @@
+//! The limits that `docs/reference/mqtt.md` lists, and the budget that slices long work.
+
+pub(crate) const LEVELS_MAX: usize = 200;
+/// A message must fit in one update of the state.
+pub(crate) const MESSAGE_BYTES_MAX: usize = 30 << 20;
+/// Of any packet except PUBLISH.
+pub(crate) const CONTROL_BYTES_MAX: usize = 1 << 20;
+pub(crate) const PROPERTY_BYTES_MAX: usize = 256 << 10;
+/// Unacknowledged messages of a connection, in each direction.
+pub(crate) const RECEIVE_MAX: u16 = 1024;
+pub(crate) const WINDOW_BYTES_MAX: usize = 4 << 20;
+/// A session with this many unacknowledged messages gets none from a shared group.
+pub(crate) const SHARED_WINDOW_MAX: u16 = 128;
+pub(crate) const ALIASES_MAX: u16 = 64;
+pub(crate) const SUBSCRIPTION_IDS_MAX: usize = 16;
+
+pub(crate) const QUEUE_BYTES_MAX: usize = 128 << 20;
+/// A larger queue takes no QoS 0 messages.
+pub(crate) const QUEUE_BYTES_MAX_QOS_0: usize = 32 << 20;
+pub(crate) const SESSION_SUBSCRIPTION_BYTES_MAX: usize = 128 << 20;
+pub(crate) const SESSION_GROUPS_MAX: usize = 1000;
+
+pub(crate) const NAMESPACE_QUEUE_BYTES_MAX: usize = 256 << 20;
+pub(crate) const NAMESPACE_RETAINED_BYTES_MAX: usize = 256 << 20;
+/// Includes wills.
+pub(crate) const NAMESPACE_SESSION_BYTES_MAX: usize = 512 << 20;
+pub(crate) const NAMESPACE_SUBSCRIPTION_BYTES_MAX: usize = 512 << 20;
+/// Partial packets, topic aliases and responses that wait.
+pub(crate) const NAMESPACE_BUFFER_BYTES_MAX: usize = 256 << 20;
+/// QoS 2 publishes that wait for PUBREL or PUBCOMP.
+pub(crate) const NAMESPACE_RECEIPTS_MAX: usize = 1_000_000;
+
+/// The work that is left in one slice. A step is a few map operations, or a copy of 1 KiB.
+pub(crate) struct Budget(usize);
+
+impl Budget {
+    pub(crate) fn slice() -> Self {
+        Self(8192)
+    }
+
+    pub(crate) fn spend(&mut self, steps: usize) {
+        self.0 = self.0.saturating_sub(steps);
+    }
+
+    pub(crate) fn spend_on_bytes(&mut self, bytes: usize) {
+        self.spend(1 + bytes / 1024);
+    }
+
+    pub(crate) fn remains(&self) -> bool {
+        self.0 > 0
+    }
+}

@@ -1,0 +1,231 @@
+//! The topic that holds all messages: pending publishes, the consumer, and its position.
+
+use crate::queues::Queues;
+use base::{Mono, earliest};
+use serde::{Deserialize, Serialize};
+use service::{ClientId, ConsumerId, ConsumerSpec, Env, Error, Message, MessageId, Mode, Received, Start, Ticket};
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+/// Also the name of the subscription.
+pub(crate) const TOPIC: &str = "mqtt";
+const INBOX_BYTES_MAX: usize = 16 << 20;
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The state and the subscription are replicated separately. This lets a checkpoint reach a standby region before the
+/// acknowledgement of its messages.
+const ACK_DELAY: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Copy)]
+pub(crate) enum Sender {
+    Client(ClientId),
+    Will((u64, u64)),
+}
+
+/// How far a partition has been routed. It is part of a stored row.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    id: MessageId,
+    /// The highest so far. It identifies new messages after a restore from a backup, where ids start again.
+    publish_time_ms: u64,
+}
+
+/// Orders the publishes of this run, and can be derived again when they are read: the publish time, and a count within it.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Sequence(u64, u64);
+
+impl Sequence {
+    fn next(self, publish_time_ms: u64) -> Self {
+        Self(publish_time_ms, if publish_time_ms == self.0 { self.1 + 1 } else { 0 })
+    }
+}
+
+/// A message that no durable checkpoint covers yet.
+struct Taken {
+    id: MessageId,
+    /// Its entries have the ids from this one up to that of the next message.
+    first_entry: u64,
+    /// It has a receipt or is retained.
+    changes_state: bool,
+}
+
+/// The last message of each partition.
+fn last_ids(taken: impl Iterator<Item = Taken>) -> impl Iterator<Item = MessageId> {
+    let mut ids = BTreeMap::new();
+    ids.extend(taken.map(|taken| (taken.id.partition, taken.id)));
+    ids.into_values()
+}
+
+/// By partition.
+pub(crate) type Positions = BTreeMap<u32, Progress>;
+
+#[derive(Default)]
+pub(crate) struct Log {
+    pending: BTreeMap<Ticket, Sender>,
+    pub(crate) last_published: Sequence,
+    last_taken: Sequence,
+    is_partitioned: bool,
+    consumer: Option<ConsumerId>,
+    pub(crate) is_subscribed: bool,
+    /// Why the consumer failed, until there is a new one.
+    pub(crate) error: Option<String>,
+    retry_at: Option<Mono>,
+    has_failed: bool,
+    is_reading: bool,
+    /// How often the consumer was paused or lost.
+    pub(crate) interruptions: u64,
+    inbox: VecDeque<Received>,
+    inbox_bytes: usize,
+    pub(crate) received: u64,
+    pub(crate) positions: Positions,
+    /// What was routed before this consumer started, for partitions that it has not read beyond that.
+    covered: Positions,
+    taken: Vec<Taken>,
+    /// How many of them the checkpoint in flight covers.
+    saving: usize,
+    acks: VecDeque<(Mono, MessageId)>,
+}
+
+impl Log {
+    pub(crate) fn publish(&mut self, message: Message, sender: Sender, env: &mut dyn Env) -> Ticket {
+        let client = if let Sender::Client(client) = sender { Some(client) } else { None };
+        let ticket = env.publish(TOPIC, message, client);
+        self.last_published = self.last_published.next(env.now().wall_ms);
+        self.pending.insert(ticket, sender);
+        ticket
+    }
+
+    pub(crate) fn on_done(&mut self, ticket: Ticket) -> Option<Sender> {
+        self.pending.remove(&ticket)
+    }
+
+    pub(crate) fn is_pending(&self, ticket: Ticket) -> bool {
+        self.pending.contains_key(&ticket)
+    }
+
+    pub(crate) fn pending(&self) -> impl DoubleEndedIterator<Item = Ticket> {
+        self.pending.keys().copied()
+    }
+
+    /// Creates the topic and the consumer, if they are missing. The previous consumer's messages are routed first.
+    pub(crate) fn open(&mut self, env: &mut dyn Env) {
+        if self.consumer.is_some() || self.retry_at.is_some() || !self.inbox.is_empty() {
+            return;
+        }
+        self.covered = self.positions.clone();
+        (self.taken, self.saving, self.acks) = Default::default();
+        let (topic, subscription) = (TOPIC.to_owned(), TOPIC.to_owned());
+        let spec = ConsumerSpec { topic, subscription, mode: Mode::Log, start: Start::Earliest, create_topic: true };
+        self.consumer = Some(env.subscribe(spec));
+    }
+
+    pub(crate) fn on_subscribed(&mut self) {
+        (self.is_subscribed, self.error) = (true, None);
+    }
+
+    pub(crate) fn on_failed(&mut self, error: Error, now: Mono) {
+        self.retry_at = (!self.is_subscribed).then_some(now + RETRY_DELAY);
+        (self.consumer, self.is_subscribed, self.is_reading) = (None, false, false);
+        self.interruptions += 1;
+        self.has_failed = true;
+        self.error = Some(error.text);
+    }
+
+    /// Why the last attempt to subscribe was refused, until the next one.
+    pub(crate) fn refusal(&self) -> Option<&str> {
+        self.retry_at.and(self.error.as_deref())
+    }
+
+    pub(crate) fn on_message(&mut self, received: Received) {
+        self.received += 1;
+        self.is_partitioned |= received.id.partition > 0;
+        self.inbox_bytes += received.message.size();
+        self.inbox.push_back(received);
+    }
+
+    pub(crate) fn unrouted(&self) -> usize {
+        self.inbox.len()
+    }
+
+    /// The consumer, unless it is paused.
+    pub(crate) fn reader(&self) -> Option<ConsumerId> {
+        self.consumer.filter(|_| self.is_reading)
+    }
+
+    /// Of the next message, if this run published it and the log has a total order.
+    pub(crate) fn next_sequence(&self) -> Option<Sequence> {
+        let next = self.inbox.front().filter(|next| next.is_own && !self.is_partitioned)?;
+        Some(self.last_taken.next(next.publish_time_ms))
+    }
+
+    /// Takes the next message. `None` also if that was routed before.
+    pub(crate) fn take(&mut self, first_entry: u64) -> Option<Received> {
+        self.last_taken = self.next_sequence().unwrap_or(self.last_taken);
+        let received = self.inbox.pop_front()?;
+        self.inbox_bytes -= received.message.size();
+        let Received { id, publish_time_ms, .. } = received;
+        self.taken.push(Taken { id, first_entry, changes_state: false });
+        let covers = |old: &Progress| id <= old.id && publish_time_ms <= old.publish_time_ms;
+        // The first consumer of a run gets the messages of that run for the first time, whatever their ids.
+        let is_new = received.is_own && !self.has_failed;
+        if !is_new && self.covered.get(&id.partition).is_some_and(covers) {
+            return None;
+        }
+        self.covered.remove(&id.partition);
+        let progress = self.positions.entry(id.partition).or_insert(Progress { id, publish_time_ms });
+        *progress = Progress { id, publish_time_ms: publish_time_ms.max(progress.publish_time_ms) };
+        Some(received)
+    }
+
+    pub(crate) fn has_unsaved(&self) -> bool {
+        self.taken.len() > self.saving
+    }
+
+    pub(crate) fn on_checkpoint_written(&mut self) {
+        self.saving = self.taken.len();
+    }
+
+    pub(crate) fn on_checkpoint_durable(&mut self, now: Mono) {
+        let saved = self.taken.drain(..std::mem::take(&mut self.saving));
+        self.acks.extend(last_ids(saved).map(|id| (now + ACK_DELAY, id)));
+        self.taken.shrink_to(1024);
+    }
+
+    /// Keeps the last message that was taken in the log until a checkpoint covers it.
+    pub(crate) fn keep_last(&mut self) {
+        self.taken.last_mut().into_iter().for_each(|taken| taken.changes_state = true);
+    }
+
+    /// Acknowledges at once what durable checkpoints cover, and the later messages up to the first that the next run needs.
+    pub(crate) fn ack_finished(&mut self, queues: &Queues, is_last_routed: bool, env: &mut dyn Env) {
+        if !is_last_routed {
+            self.keep_last();
+        }
+        let mut taken = std::mem::take(&mut self.taken);
+        self.saving = 0;
+        if let Some(entry) = taken.first().and_then(|first| queues.first_durable(first.first_entry)) {
+            taken.truncate(taken.partition_point(|one| one.first_entry <= entry) - 1);
+        }
+        let finished = last_ids(taken.into_iter().take_while(|one| !one.changes_state));
+        for id in self.acks.drain(..).map(|(_, id)| id).chain(finished) {
+            self.consumer.into_iter().for_each(|consumer| env.ack_through(consumer, id));
+        }
+    }
+
+    pub(crate) fn advance(&mut self, env: &mut dyn Env) {
+        let now = env.now().mono;
+        self.retry_at.take_if(|at| *at <= now);
+        while let Some((_, id)) = self.acks.pop_front_if(|(at, _)| *at <= now) {
+            self.consumer.into_iter().for_each(|consumer| env.ack_through(consumer, id));
+        }
+        let has_room = self.inbox_bytes < if self.is_reading { INBOX_BYTES_MAX } else { INBOX_BYTES_MAX / 2 };
+        if let Some(consumer) = self.consumer.filter(|_| self.is_subscribed && has_room != self.is_reading) {
+            self.is_reading = has_room;
+            self.interruptions += u64::from(!has_room);
+            env.set_reading(consumer, has_room);
+        }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.retry_at, self.acks.front().map(|(at, _)| *at))
+    }
+}

@@ -1,0 +1,201 @@
+//! The service: passes each event to its procedure, and gives each kind of work one slice per turn.
+
+use crate::failure::Code;
+use crate::limits::Budget;
+use crate::log::Sender;
+use crate::namespace::Namespace;
+use crate::recovery::Recovery;
+use crate::routing::Router;
+use crate::{admin, connect, delivery, disconnect, input, metrics, publish};
+use base::Mono;
+use service::{AdminRequest, AdminResponse, Env, Event, Metric, Service};
+
+/// Part of the reason for a stop in a planned switchover. Only then is the next primary sure to get the durable state.
+const SWITCHOVER: &str = "is moving from region";
+
+#[derive(Default)]
+pub(crate) struct Machine {
+    ns: Namespace,
+    router: Router,
+    recovery: Option<Recovery>,
+    deadline: Option<Mono>,
+}
+
+impl Machine {
+    /// Returns whether the state is loaded.
+    fn recover(&mut self, env: &mut dyn Env) -> bool {
+        self.recovery.take_if(|recovery| recovery.advance(&mut self.ns, &mut Budget::slice(), env));
+        self.recovery.is_none()
+    }
+
+    fn run_timers(&mut self, env: &mut dyn Env) {
+        let (ns, now, budget) = (&mut self.ns, env.now().mono, &mut Budget::slice());
+        while let Some(client) = ns.connections.holds.pop_due(now) {
+            ns.connections.wake(client);
+        }
+        if ns.log.is_subscribed {
+            ns.wills.retry(&mut ns.log, budget, env);
+            disconnect::expire_sessions(ns, budget, env);
+        }
+        while budget.remains()
+            && let Some(client) = ns.connections.keep_alives.pop_due(now)
+        {
+            budget.spend(8);
+            disconnect::check_keep_alive(ns, client, env);
+        }
+        ns.retained.sweep(budget, env);
+    }
+
+    fn advance_barrier(&mut self, env: &mut dyn Env) {
+        let routed = self.router.routed(&self.ns);
+        let ns = &mut self.ns;
+        ns.barrier.advance(&ns.log, routed, env);
+        ns.barrier.take_waiters().for_each(|client| ns.connections.wake(client));
+    }
+
+    fn serve_connections(&mut self, env: &mut dyn Env) {
+        let (ns, reading, sending) = (&mut self.ns, &mut Budget::slice(), &mut Budget::slice());
+        while reading.remains()
+            && sending.remains()
+            && let Some(client) = ns.connections.pop_ready()
+        {
+            sending.spend(1);
+            input::process(ns, client, reading, env);
+            let Some(connection) = ns.connections.get_mut(client) else { continue };
+            let was_full = connection.responses.is_full();
+            connection.responses.flush(client, &ns.log, &mut ns.checkpoints, env);
+            if was_full && !connection.responses.is_full() {
+                ns.connections.wake(client);
+            }
+            ns.connections.measure(client);
+            delivery::deliver(ns, client, sending, env);
+        }
+    }
+
+    fn advance_checkpoint(&mut self, env: &mut dyn Env) {
+        let ns = &mut self.ns;
+        if self.recovery.is_none() && self.router.is_between_messages() {
+            ns.checkpoints.advance(&mut ns.queues, &mut ns.receipts, &mut ns.log, env);
+        }
+    }
+
+    fn find_deadline(&self, now: Mono) -> Option<Mono> {
+        let ns = &self.ns;
+        let has_work = self.router.has_work(ns, now)
+            || ns.connections.has_ready()
+            || ns.groups.has_ready()
+            || ns.queues.needs_trim()
+            || (!ns.sessions.ended.is_empty() && !ns.receipts.needs_checkpoint())
+            || connect::can_admit(ns)
+            || publish::can_complete(ns);
+        let deadlines = [
+            has_work.then_some(now),
+            ns.connections.holds.next(),
+            ns.connections.keep_alives.next(),
+            ns.sessions.timers.next().filter(|_| ns.log.is_subscribed),
+            ns.wills.next_deadline().filter(|_| ns.log.is_subscribed),
+            ns.retained.next_deadline(),
+            ns.log.next_deadline(),
+            ns.checkpoints.next_deadline(),
+        ];
+        deadlines.into_iter().flatten().min()
+    }
+
+    /// Leaves the sessions and wills as a crash would, since the clients reconnect to the next run.
+    fn stop(&mut self, reason: &str, env: &mut dyn Env) {
+        let (shutdown, unavailable) = (Code::ShuttingDown.because(reason), Code::Unavailable.because(reason));
+        for (client, connection) in self.ns.connections.iter_mut() {
+            connection.responses.flush(client, &self.ns.log, &mut self.ns.checkpoints, env);
+            let (encoder, is_open) = (connection.encoder, connection.responses.has_sent_connack);
+            env.write(client, &if is_open { encoder.disconnect(&shutdown) } else { encoder.refusal(&unavailable) });
+        }
+        if reason.contains(SWITCHOVER) {
+            // The positions of a checkpoint mean nothing there, so a further one would only duplicate its messages.
+            self.ns.log.ack_finished(&self.ns.queues, self.router.is_between_messages(), env);
+        } else if self.ns.checkpoints.next_deadline().is_some() {
+            self.ns.checkpoints.request();
+            self.advance_checkpoint(env);
+        }
+    }
+}
+
+impl Service for Machine {
+    fn handle(&mut self, event: Event, env: &mut dyn Env) {
+        let ns = &mut self.ns;
+        match event {
+            Event::Started => self.recovery = Some(Recovery::start(ns, env)),
+            Event::Attached(client, info) => connect::on_attached(ns, client, info, env),
+            Event::Data(client, data) => input::on_data(ns, client, &data, env),
+            Event::Writable(client) => ns.connections.wake(client),
+            Event::PermissionsChanged(client, permissions) => {
+                let Some(connection) = ns.connections.get_mut(client) else { return };
+                connection.identity.permissions = permissions;
+                disconnect::reauthorize_will(ns, client, env);
+                ns.connections.wake(client);
+            }
+            Event::Detached(client) => input::on_detached(ns, client, env),
+            Event::Durable(version) => {
+                let waiters = ns.checkpoints.on_durable(version, &mut ns.log, env.now().mono);
+                waiters.into_iter().for_each(|client| ns.connections.wake(client));
+            }
+            Event::Done(ticket, result) => match ns.log.on_done(ticket) {
+                Some(Sender::Client(client)) => publish::on_done(ns, client, ticket, result, env),
+                Some(Sender::Will(will)) => ns.wills.on_done(will, result, env),
+                None => {}
+            },
+            Event::Subscribed(_) => ns.log.on_subscribed(),
+            Event::Message(_, received) => ns.log.on_message(received),
+            Event::Synced { ticket, unread } => ns.barrier.on_synced(ticket, unread, &ns.log),
+            Event::ConsumerFailed(_, error) => ns.log.on_failed(error, env.now().mono),
+            Event::Stopping(reason) => self.stop(&reason, env),
+            Event::Reloaded(..) => {}
+        }
+    }
+
+    fn advance(&mut self, env: &mut dyn Env) {
+        if !self.recover(env) {
+            self.deadline = Some(env.now().mono);
+            return;
+        }
+        // A checkpoint of several slices runs alone, so that it ends.
+        if !self.ns.checkpoints.is_writing {
+            self.run_timers(env);
+            connect::admit_waiting(&mut self.ns, &mut Budget::slice(), env);
+            self.router.advance(&mut self.ns, &mut Budget::slice(), env);
+            self.advance_barrier(env);
+            publish::complete(&mut self.ns, &mut Budget::slice());
+            delivery::distribute(&mut self.ns, &mut Budget::slice(), env);
+            self.serve_connections(env);
+            self.ns.queues.trim(&mut Budget::slice());
+            if !self.ns.receipts.needs_checkpoint() {
+                disconnect::purge_sessions(&mut self.ns, &mut Budget::slice(), env);
+            }
+        }
+        self.advance_checkpoint(env);
+        self.ns.log.advance(env);
+        // Neither an admin request nor an unused service creates the topic.
+        if self.ns.connections.len() > 0 || self.ns.session_bytes() > 0 {
+            self.ns.log.open(env);
+        }
+        self.advance_barrier(env);
+        self.deadline = self.find_deadline(env.now().mono);
+    }
+
+    fn next_deadline(&self) -> Option<Mono> {
+        self.deadline
+    }
+
+    fn handle_admin(&mut self, request: &AdminRequest, env: &mut dyn Env) -> AdminResponse {
+        self.deadline = Some(env.now().mono);
+        if !self.recover(env) {
+            return Err((503, "the MQTT service of the namespace is loading its sessions: try again".to_owned()));
+        }
+        let response = admin::handle(&mut self.ns, request, env);
+        self.advance_checkpoint(env);
+        response
+    }
+
+    fn metrics(&self) -> Vec<Metric> {
+        metrics::all(&self.ns).map(|(_, metric)| metric).collect()
+    }
+}

@@ -1,0 +1,190 @@
+//! Converts between MQTT's messages and those of the log (`docs/reference/message-model.md`).
+
+use crate::encode::put_property;
+use crate::failure::{Code, Failure, is_disallowed};
+use crate::limits::{MESSAGE_BYTES_MAX, PROPERTY_BYTES_MAX};
+use crate::topic;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use mqtt_proto::v5::{LastWill, PropertyId, PublishProperties, UserProperty};
+use serde::{Deserialize, Serialize};
+use service::property::{
+    CLOUD_EVENTS_PREFIX, CONTENT_TYPE, CORRELATION_ID, CORRELATION_ID_BASE64, INTERNAL_PREFIX, REPLY_TO, TTL,
+};
+use service::{Message, Received};
+use std::collections::BTreeSet;
+
+/// `0` or `2`.
+const QOS: &str = "meridian.mqtt.qos";
+const RETAIN: &str = "meridian.mqtt.retain";
+/// The Payload Format Indicator, as `true` or `false`.
+const UTF8: &str = "meridian.mqtt.utf8";
+/// The indexes of user properties whose names would otherwise be translated.
+const LITERAL: &str = "meridian.mqtt.literal";
+/// `SESSION:PACKET_ID`, for QoS 2 and No Local.
+const ORIGIN: &str = "meridian.mqtt.origin";
+const FIELDS: [&str; 5] = [CONTENT_TYPE, REPLY_TO, CORRELATION_ID, CORRELATION_ID_BASE64, TTL];
+/// The time that a message with an expiry of 0 has to reach connected subscribers.
+const ZERO_TTL_MS: u64 = 1000;
+
+pub(crate) fn to_message(
+    name: &str,
+    payload: Bytes,
+    qos: u8,
+    retain: bool,
+    fields: &PublishProperties,
+) -> Result<Message, Failure> {
+    topic::check_name(name)?;
+    let mut properties = from_user_properties(&fields.user_properties);
+    let mut add = |name: &str, value: Option<String>| properties.extend(value.map(|value| (name.to_owned(), value)));
+    add(CONTENT_TYPE, fields.content_type.as_deref().map(str::to_owned));
+    add(REPLY_TO, fields.response_topic.as_deref().map(str::to_owned));
+    add(TTL, fields.message_expiry_interval.map(|seconds| (u64::from(seconds) * 1000).to_string()));
+    add(UTF8, fields.payload_is_utf8.map(|is_utf8| is_utf8.to_string()));
+    add(QOS, (qos != 1).then(|| qos.to_string()));
+    add(RETAIN, retain.then(|| true.to_string()));
+    let are_strings =
+        properties.iter().all(|(name, value)| !name.contains(is_disallowed) && !value.contains(is_disallowed));
+    Code::Malformed
+        .unless(are_strings, "malformed packet: a property contains a control character or noncharacter: encode it")?;
+    properties.extend(fields.correlation_data.as_ref().map(|data| match str::from_utf8(data) {
+        Ok(text) => (CORRELATION_ID.to_owned(), text.to_owned()),
+        Err(_) => (CORRELATION_ID_BASE64.to_owned(), STANDARD.encode(data)),
+    }));
+    Ok(Message { key: Some(name.to_owned()), properties, payload, ..Message::default() })
+}
+
+pub(crate) fn will_to_message(will: LastWill) -> Result<Message, Failure> {
+    let fields = PublishProperties {
+        payload_is_utf8: will.properties.payload_is_utf8,
+        message_expiry_interval: will.properties.message_expiry_interval,
+        response_topic: will.properties.response_topic,
+        correlation_data: will.properties.correlation_data,
+        user_properties: will.properties.user_properties,
+        content_type: will.properties.content_type,
+        ..PublishProperties::default()
+    };
+    to_message(&will.topic_name, will.payload, will.qos as u8, will.retain, &fields)
+}
+
+fn from_user_properties(user: &[UserProperty]) -> Vec<(String, String)> {
+    let is_event = user.iter().any(|property| &*property.name == "specversion");
+    let is_attribute =
+        |name: &str| !name.is_empty() && name.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
+    let (mut properties, mut literal) = (Vec::new(), Vec::new());
+    for UserProperty { name, value } in user.iter().filter(|property| !property.name.starts_with(INTERNAL_PREFIX)) {
+        if FIELDS.contains(&&**name) || name.starts_with(CLOUD_EVENTS_PREFIX) {
+            literal.push(properties.len().to_string());
+        }
+        let prefix = if is_event && is_attribute(name) { CLOUD_EVENTS_PREFIX } else { "" };
+        properties.push(([prefix, name].concat(), (**value).to_owned()));
+    }
+    if !literal.is_empty() {
+        properties.push((LITERAL.to_owned(), literal.join(",")));
+    }
+    properties
+}
+
+pub(crate) fn set_origin(message: &mut Message, session: u64, packet_id: u16) {
+    message.properties.push((ORIGIN.to_owned(), format!("{session:x}:{packet_id}")));
+}
+
+/// The session that published the message, and its packet identifier.
+pub(crate) fn origin(message: &Message) -> Option<(u64, u16)> {
+    let (session, packet_id) = message.property(ORIGIN)?.split_once(':')?;
+    Some((u64::from_str_radix(session, 16).ok()?, packet_id.parse().ok()?))
+}
+
+/// A message as subscribers get it. It is part of stored rows.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Publication {
+    /// Unix milliseconds.
+    pub(crate) expires_at_ms: Option<u64>,
+    pub(crate) qos: u8,
+    pub(crate) retain: bool,
+    pub(crate) topic: String,
+    /// Encoded as in a PUBLISH.
+    pub(crate) properties: Bytes,
+    pub(crate) payload: Bytes,
+}
+
+/// Decodes a stored [`Publication`] without copying it.
+pub(crate) type PublicationView<'a> = (Option<u64>, u8, bool, &'a str, &'a [u8], &'a [u8]);
+
+impl Publication {
+    /// `None` if the key is not a topic name, or the payload is too large.
+    pub(crate) fn new(received: Received) -> Option<Self> {
+        let mut message = received.message;
+        let topic =
+            message.key.take().filter(|key| topic::is_name(key) && message.payload.len() <= MESSAGE_BYTES_MAX)?;
+        let (properties, ttl_ms) =
+            if message.properties.is_empty() { Default::default() } else { encode_properties(&message) };
+        let ttl_ms = ttl_ms.map(|ttl| if ttl == 0 { ZERO_TTL_MS } else { ttl });
+        Some(Self {
+            expires_at_ms: ttl_ms.map(|ttl| received.publish_time_ms.saturating_add(ttl)),
+            qos: message.property(QOS).and_then(|qos| qos.parse().ok()).filter(|qos| *qos <= 2).unwrap_or(1),
+            retain: message.property(RETAIN) == Some("true"),
+            topic,
+            properties: properties.into(),
+            payload: message.payload,
+        })
+    }
+
+    pub(crate) fn size(&self) -> usize {
+        self.topic.len() + self.properties.len() + self.payload.len()
+    }
+
+    /// The seconds until it expires, rounded up.
+    pub(crate) fn expiry_s(&self, now_ms: u64) -> Option<u32> {
+        self.expires_at_ms.map(|at| u32::try_from(at.saturating_sub(now_ms).div_ceil(1000)).unwrap_or(u32::MAX))
+    }
+}
+
+fn fits(bytes: &[u8]) -> bool {
+    bytes.len() <= usize::from(u16::MAX)
+}
+
+fn is_string(text: &str) -> bool {
+    fits(text.as_bytes()) && !text.contains(is_disallowed)
+}
+
+/// Returns the properties that MQTT can carry, and the time to live.
+fn encode_properties(message: &Message) -> (Vec<u8>, Option<u64>) {
+    let indexes = message.property(LITERAL).into_iter().flat_map(|list| list.split(','));
+    let literal: BTreeSet<usize> =
+        indexes.take(message.properties.len()).filter_map(|index| index.parse().ok()).collect();
+    let is_event = message.property("ce_specversion").is_some();
+    let (mut content_type, mut reply_to, mut correlation, mut ttl_ms) = (None, None, None, None);
+    let mut out = Vec::new();
+    for (index, (name, value)) in message.properties.iter().enumerate() {
+        let mut add_user_property = |name: &str| {
+            if is_string(name) && is_string(value) && out.len() < PROPERTY_BYTES_MAX {
+                put_property(&mut out, PropertyId::UserProperty, &[name.as_bytes(), value.as_bytes()]);
+            }
+        };
+        match name.as_str() {
+            name if name.starts_with(INTERNAL_PREFIX) => {}
+            name if literal.contains(&index) => add_user_property(name),
+            CONTENT_TYPE if is_string(value) => content_type = Some(value.as_bytes()),
+            REPLY_TO if topic::is_name(value) => reply_to = Some(value.as_bytes()),
+            CORRELATION_ID => correlation = Some(value.as_bytes().to_vec()),
+            CORRELATION_ID_BASE64 => correlation = STANDARD.decode(value).ok(),
+            TTL => ttl_ms = value.parse().ok(),
+            name => add_user_property(name.strip_prefix(CLOUD_EVENTS_PREFIX).filter(|_| is_event).unwrap_or(name)),
+        }
+    }
+    let fields = [
+        (PropertyId::ContentType, content_type),
+        (PropertyId::ResponseTopic, reply_to),
+        (PropertyId::CorrelationData, correlation.as_deref().filter(|data| fits(data))),
+    ];
+    for (id, value) in fields {
+        value.into_iter().for_each(|value| put_property(&mut out, id, &[value]));
+    }
+    if let Some(claim) = message.property(UTF8) {
+        let is_utf8 = claim == "true" && str::from_utf8(&message.payload).is_ok();
+        out.extend([PropertyId::PayloadFormatIndicator as u8, u8::from(is_utf8)]);
+    }
+    (out, ttl_ms)
+}

@@ -1,0 +1,62 @@
+//! The components of a namespace's service, on which the procedures work.
+
+use crate::barrier::Barrier;
+use crate::checkpoints::Checkpoints;
+use crate::congestion::Congestion;
+use crate::connections::{After, Connections};
+use crate::groups::Groups;
+use crate::log::Log;
+use crate::queues::Queues;
+use crate::receipts::Receipts;
+use crate::retained::Retained;
+use crate::sessions::{Session, Sessions};
+use crate::subscriptions::Subscriptions;
+use crate::wills::Wills;
+
+/// Totals since the service started.
+#[derive(Default)]
+pub(crate) struct Counters {
+    pub(crate) published: u64,
+    pub(crate) rejected: u64,
+    pub(crate) delivered: u64,
+    pub(crate) discarded: u64,
+    pub(crate) unmatched: u64,
+    pub(crate) skipped: u64,
+    pub(crate) pauses: u64,
+    pub(crate) takeovers: u64,
+    pub(crate) connection_errors: u64,
+}
+
+#[derive(Default)]
+pub(crate) struct Namespace {
+    pub(crate) connections: Connections,
+    pub(crate) sessions: Sessions,
+    pub(crate) subscriptions: Subscriptions,
+    pub(crate) groups: Groups,
+    pub(crate) queues: Queues,
+    pub(crate) retained: Retained,
+    pub(crate) wills: Wills,
+    pub(crate) receipts: Receipts,
+    pub(crate) log: Log,
+    pub(crate) barrier: Barrier,
+    pub(crate) checkpoints: Checkpoints,
+    pub(crate) congestion: Congestion,
+    pub(crate) counters: Counters,
+    /// Reused for the header of each outgoing message.
+    pub(crate) header: Vec<u8>,
+}
+
+impl Namespace {
+    pub(crate) fn is_persistent(&self, session: u64) -> bool {
+        self.sessions.get(session).is_some_and(Session::is_persistent)
+    }
+
+    /// Makes the changes of a session durable, if it is persistent.
+    pub(crate) fn commit(&mut self, session: u64) -> After {
+        if self.is_persistent(session) { After::Checkpoint(self.checkpoints.request()) } else { After::Nothing }
+    }
+
+    pub(crate) fn session_bytes(&self) -> usize {
+        self.sessions.bytes() + self.wills.bytes
+    }
+}

@@ -1,0 +1,132 @@
+//! Loads the stored state in slices, and removes the rows that a crash has left without an owner.
+
+use crate::checkpoints::{self, Checkpoint};
+use crate::limits::Budget;
+use crate::namespace::Namespace;
+use crate::queues::{Entry, Queues};
+use crate::retained::Retained;
+use crate::rows::{self, Table};
+use crate::subscriptions::Subscription;
+use crate::window::Flight;
+use crate::{subscribe, topic};
+use service::Env;
+use std::sync::Arc;
+
+/// Owners precede their rows.
+const ORDER: [Table; 7] = [
+    Table::Sessions,
+    Table::Wills,
+    Table::Subscriptions,
+    Table::Receipts,
+    Table::Entries,
+    Table::Bodies,
+    Table::Retained,
+];
+
+pub(crate) struct Recovery {
+    tables: &'static [Table],
+    from: Vec<u8>,
+    /// The positions and receipts refer to this region's log.
+    is_local: bool,
+}
+
+impl Recovery {
+    pub(crate) fn start(ns: &mut Namespace, env: &mut dyn Env) -> Self {
+        ns.retained = Retained::new(env.random());
+        let mut is_local = false;
+        if let Some(checkpoint) = env.get(checkpoints::KEY).and_then(rows::decode::<Checkpoint>) {
+            ns.queues = Queues::starting_at(checkpoint.next_id);
+            is_local = checkpoint.region == env.region();
+            if is_local {
+                ns.log.positions = checkpoint.positions;
+            }
+            ns.log.open(env);
+        }
+        Self { tables: &ORDER, from: Vec::new(), is_local }
+    }
+
+    /// Returns whether everything is loaded.
+    pub(crate) fn advance(&mut self, ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) -> bool {
+        while budget.remains()
+            && let Some((&table, later)) = self.tables.split_first()
+        {
+            let prefix = [table as u8];
+            let from = std::mem::take(&mut self.from).max(prefix.to_vec());
+            let mut orphans = Vec::new();
+            for (key, value) in env.rows(&prefix, &from) {
+                if !budget.remains() {
+                    self.from = key.to_vec();
+                    break;
+                }
+                budget.spend_on_bytes(key.len() + value.len());
+                if self.load(ns, table, key, value, budget, env).is_none() {
+                    orphans.push(key.to_vec());
+                }
+            }
+            for key in orphans {
+                rows::remove(&key, env);
+            }
+            if self.from.is_empty() {
+                self.tables = later;
+            }
+        }
+        self.tables.is_empty()
+    }
+
+    /// `None` if the row is not needed.
+    fn load(
+        &self,
+        ns: &mut Namespace,
+        table: Table,
+        key: &[u8],
+        value: &[u8],
+        budget: &mut Budget,
+        env: &dyn Env,
+    ) -> Option<()> {
+        if table == Table::Retained {
+            ns.retained.count_row(key, value);
+            return Some(());
+        }
+        let (id, rest) = rows::split_key(key)?;
+        match table {
+            Table::Sessions => {
+                ns.sessions.insert(id, rows::decode(value)?);
+                ns.sessions.start_timers(id, env);
+            }
+            Table::Wills => {
+                let will = u64::from_be_bytes(rest.try_into().ok()?);
+                let is_due = ns.sessions.get(id).is_none_or(|session| session.record.will != Some(will));
+                ns.wills.restore((id, will), value, is_due);
+            }
+            Table::Subscriptions if ns.is_persistent(id) => {
+                let subscription: Subscription = rows::decode(value)?;
+                budget.spend(topic::levels(&subscription.name));
+                subscribe::add(ns, id, &Arc::new(subscription));
+            }
+            Table::Receipts if self.is_local && ns.is_persistent(id) => {
+                ns.receipts.restore((id, u16::from_be_bytes(rest.try_into().ok()?)), value.try_into().ok()?);
+            }
+            Table::Entries => load_entry(ns, id, rows::decode(value)?, budget, env)?,
+            Table::Bodies if ns.queues.has_body(id) => {}
+            _ => return None,
+        }
+        Some(())
+    }
+}
+
+fn load_entry(ns: &mut Namespace, id: u64, mut entry: Entry, budget: &mut Budget, env: &dyn Env) -> Option<()> {
+    if !ns.is_persistent(entry.holder) {
+        ns.groups.get(entry.holder)?;
+    }
+    let window = ns.sessions.get_mut(entry.holder).map(|session| &mut session.window);
+    entry.slot.take_if(|slot| window.as_ref().is_none_or(|window| window.contains(slot.packet_id)));
+    let (slot, options) = (entry.slot, entry.options.clone());
+    let bytes = ns.queues.restore(id, entry, env)?;
+    budget.spend_on_bytes(bytes);
+    if let Some((window, slot)) = window.zip(slot) {
+        let mut flight = Flight::new(id, slot, options, bytes);
+        flight.is_duplicate = true;
+        window.push(flight);
+    }
+    Some(())
+}

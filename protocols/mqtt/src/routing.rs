@@ -1,0 +1,182 @@
+//! Takes each message from the log to the retained messages and to the queues of its subscribers.
+
+use crate::input;
+use crate::limits::{Budget, QUEUE_BYTES_MAX, QUEUE_BYTES_MAX_QOS_0, SUBSCRIPTION_IDS_MAX};
+use crate::mapping::{self, Publication};
+use crate::namespace::Namespace;
+use crate::queues::{Entry, Options};
+use crate::receipts::Origin;
+use crate::subscriptions::Subscription;
+use crate::trie::Search;
+use base::Mono;
+use bytes::Bytes;
+use service::{Env, Received};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// A holder gets one copy, however many of its subscriptions match.
+struct Target {
+    subscription: Arc<Subscription>,
+    options: Options,
+}
+
+enum Stage {
+    Matching { publication: Publication, publisher: Option<u64> },
+    Queueing { body: u64 },
+}
+
+/// One message can take many slices.
+#[derive(Default)]
+pub(crate) struct Router {
+    stage: Option<Stage>,
+    search: Search,
+    /// By holder.
+    targets: BTreeMap<u64, Target>,
+}
+
+impl Router {
+    pub(crate) fn is_between_messages(&self) -> bool {
+        self.stage.is_none()
+    }
+
+    /// The number of messages that are completely routed.
+    pub(crate) fn routed(&self, ns: &Namespace) -> u64 {
+        ns.log.received - ns.log.unrouted() as u64 - u64::from(self.stage.is_some())
+    }
+
+    pub(crate) fn has_work(&self, ns: &Namespace, now: Mono) -> bool {
+        let waits_for_state =
+            ns.checkpoints.is_writing || ns.checkpoints.is_stalled(now) || ns.receipts.needs_checkpoint();
+        self.stage.is_some() || (ns.log.unrouted() > 0 && !waits_for_state)
+    }
+
+    pub(crate) fn advance(&mut self, ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) {
+        let now = env.now().mono;
+        // A slice that continues a message ends with it, so that a checkpoint can start.
+        let end = if self.stage.is_some() { Some(self.routed(ns) + 1) } else { ns.barrier.position() };
+        while budget.remains() && self.has_work(ns, now) && end.is_none_or(|end| self.routed(ns) < end) {
+            if ns.queues.is_over_limit() {
+                ns.queues.trim(budget);
+                continue;
+            }
+            self.stage = match self.stage.take() {
+                None => self.start(ns, budget, env),
+                Some(Stage::Matching { publication, publisher }) => {
+                    self.find_targets(ns, publication, publisher, budget)
+                }
+                Some(Stage::Queueing { body }) => {
+                    if let Some((holder, target)) = self.targets.pop_first() {
+                        enqueue(ns, holder, target, body, budget, now);
+                    }
+                    if self.targets.is_empty() {
+                        ns.queues.release_body(body);
+                    }
+                    (!self.targets.is_empty()).then_some(Stage::Queueing { body })
+                }
+            };
+        }
+    }
+
+    fn start(&mut self, ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) -> Option<Stage> {
+        budget.spend(1);
+        if let Some(client) = ns.barrier.preceding(&ns.log) {
+            input::end_hold(ns, client);
+            input::process(ns, client, budget, env);
+            return None;
+        }
+        let received = ns.log.take(ns.queues.next_id())?;
+        budget.spend(received.message.size() / 1024 + received.message.properties.len() / 8);
+        let origin = mapping::origin(&received.message);
+        if origin.is_some_and(|origin| !record_receipt(ns, origin, &received)) {
+            return None;
+        }
+        let Received { publish_time_ms, is_replicated, .. } = received;
+        let Some(publication) = Publication::new(received) else {
+            ns.counters.skipped += 1;
+            return None;
+        };
+        if publication.retain {
+            budget.spend(4);
+            ns.log.keep_last();
+            ns.retained.set(ns.queues.new_id(), &publication, publish_time_ms, is_replicated, env);
+        }
+        self.search.start();
+        Some(Stage::Matching { publication, publisher: origin.map(|(session, _)| session) })
+    }
+
+    fn find_targets(
+        &mut self,
+        ns: &mut Namespace,
+        mut publication: Publication,
+        publisher: Option<u64>,
+        budget: &mut Budget,
+    ) -> Option<Stage> {
+        let Publication { qos, retain, .. } = publication;
+        ns.subscriptions.trie.search(&mut self.search, &publication.topic, budget, |holder, subscription| {
+            if subscription.no_local && publisher == Some(holder) {
+                return;
+            }
+            let new = || Target { subscription: subscription.clone(), options: Options::default() };
+            let options = &mut self.targets.entry(holder).or_insert_with(new).options;
+            if subscription.group.is_some() {
+                // The subscription of the member that gets the message applies later.
+                (options.qos, options.retain) = (qos, retain);
+                return;
+            }
+            options.qos = options.qos.max(qos.min(subscription.qos));
+            options.retain |= retain && subscription.retain_as_published;
+            if options.subscription_ids.len() < SUBSCRIPTION_IDS_MAX {
+                options.subscription_ids.extend(subscription.id);
+            }
+        });
+        if !self.search.is_done() {
+            return Some(Stage::Matching { publication, publisher });
+        }
+        if self.targets.is_empty() {
+            ns.counters.unmatched += 1;
+            return None;
+        }
+        // A slice would keep its whole batch in memory.
+        publication.payload = Bytes::copy_from_slice(&publication.payload);
+        Some(Stage::Queueing { body: ns.queues.add_body(publication, None) })
+    }
+}
+
+/// Returns false for a further copy of a QoS 2 message.
+fn record_receipt(ns: &mut Namespace, origin: Origin, received: &Received) -> bool {
+    // In the other cases, no PUBREL separates two uses of a packet identifier.
+    let session = ns.sessions.get(origin.0).filter(|session| session.is_persistent() || session.client.is_some());
+    let Some(session) = session.filter(|_| origin.1 != 0 && !received.is_replicated) else { return true };
+    ns.log.keep_last();
+    if ns.receipts.contains(origin, &received.message) {
+        // The session may be gone in a replay.
+        ns.checkpoints.request();
+        return false;
+    }
+    ns.receipts.insert(origin, &received.message, session.is_persistent());
+    true
+}
+
+fn enqueue(ns: &mut Namespace, holder: u64, target: Target, body: u64, budget: &mut Budget, now: Mono) {
+    budget.spend(2);
+    let (is_connected, is_persistent) = if let Some(session) = ns.sessions.get(holder) {
+        session.client.into_iter().for_each(|client| ns.connections.wake(client));
+        (session.client.is_some(), session.is_persistent())
+    } else {
+        ns.groups.wake(holder);
+        let Some(group) = ns.groups.get(holder) else { return };
+        (group.connected > 0, !group.persistent.is_empty())
+    };
+    let is_qos_0 = target.options.qos == 0;
+    if is_connected && let Some(queue) = ns.queues.queue(holder) {
+        let limit = if is_qos_0 { QUEUE_BYTES_MAX_QOS_0 } else { QUEUE_BYTES_MAX };
+        ns.congestion.observe(holder, &target.subscription, queue, limit, now);
+        if is_qos_0 && queue.bytes >= limit {
+            return ns.queues.count_drop(holder);
+        }
+    }
+    if is_connected || !is_qos_0 {
+        let is_durable = is_persistent && !is_qos_0;
+        ns.queues.push(Entry { holder, body, options: target.options, slot: None, is_durable }, budget);
+    }
+}

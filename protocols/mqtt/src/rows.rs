@@ -1,0 +1,66 @@
+//! The keys of the stored state. Values are in postcard's format, so a later version may only append fields.
+
+use serde::{Deserialize, Serialize};
+use service::{Change, Env};
+
+/// The first byte of a key. Numbers in the rest are big-endian.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Table {
+    /// One row.
+    Checkpoint = b'c',
+    /// By session.
+    Sessions = b's',
+    /// By session and filter.
+    Subscriptions = b'f',
+    /// By session and packet identifier.
+    Receipts = b'p',
+    /// By session and will.
+    Wills = b'w',
+    /// By entry.
+    Entries = b'e',
+    /// By body.
+    Bodies = b'b',
+    /// By topic name.
+    Retained = b'r',
+}
+
+impl Table {
+    pub(crate) fn key(self, id: u64) -> [u8; 9] {
+        let mut key = [self as u8; 9];
+        key[1..].copy_from_slice(&id.to_be_bytes());
+        key
+    }
+
+    pub(crate) fn key_with(self, id: u64, rest: &[u8]) -> Vec<u8> {
+        [&self.key(id), rest].concat()
+    }
+}
+
+/// The inverse of [`Table::key_with`].
+pub(crate) fn split_key(key: &[u8]) -> Option<(u64, &[u8])> {
+    let (id, rest) = key.get(1..)?.split_first_chunk()?;
+    Some((u64::from_be_bytes(*id), rest))
+}
+
+pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
+    postcard::to_allocvec(value).unwrap_or_default()
+}
+
+pub(crate) fn decode<'a, T: Deserialize<'a>>(value: &'a [u8]) -> Option<T> {
+    postcard::from_bytes(value).ok()
+}
+
+/// Returns the size of the value.
+pub(crate) fn put(key: &[u8], value: &impl Serialize, env: &mut dyn Env) -> usize {
+    let value = encode(value);
+    env.update(&[Change::Put(key, &value)]);
+    value.len()
+}
+
+/// Returns the size of the value. Writes nothing if there is none.
+pub(crate) fn remove(key: &[u8], env: &mut dyn Env) -> Option<usize> {
+    let size = env.get(key)?.len();
+    env.update(&[Change::Remove(key)]);
+    Some(size)
+}

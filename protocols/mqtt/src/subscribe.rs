@@ -1,0 +1,168 @@
+//! SUBSCRIBE and UNSUBSCRIBE.
+
+use crate::connections::{FilterRequest, Response};
+use crate::encode::{SUBACK, UNSUBACK};
+use crate::failure::{Code, Failure};
+use crate::limits::{Budget, NAMESPACE_SUBSCRIPTION_BYTES_MAX, SESSION_GROUPS_MAX, SESSION_SUBSCRIPTION_BYTES_MAX};
+use crate::namespace::Namespace;
+use crate::subscriptions::{self, Subscription};
+use crate::{rows, topic};
+use mqtt_proto::v5::{self, Packet, RetainHandling};
+use service::{Action, ClientId, Env};
+use std::sync::Arc;
+
+const NO_SUBSCRIPTION_EXISTED: u8 = 0x11;
+
+pub(crate) fn check(packet: &v5::Subscribe) -> Result<(), Failure> {
+    let has_zero_id = packet.properties.subscription_id.is_some_and(|id| id.value() == 0);
+    Code::ProtocolError.unless(!has_zero_id, "a Subscription Identifier must not be 0")?;
+    let shares_no_local = packet.topics.iter().any(|(filter, options)| filter.is_shared() && options.no_local);
+    Code::ProtocolError.unless(!shares_no_local, "a shared subscription must not set No Local")
+}
+
+/// Processes the next filter of a request, or responds if none is left.
+pub(crate) fn step(
+    ns: &mut Namespace,
+    client: ClientId,
+    id: u64,
+    mut request: Box<FilterRequest>,
+    budget: &mut Budget,
+    env: &mut dyn Env,
+) {
+    let index = request.codes.len();
+    let (first_byte, packet_id, outcome) = match &request.packet {
+        Packet::Subscribe(packet) => {
+            let outcome = packet.topics.get(index).map(|(name, options)| {
+                let subscription = Subscription {
+                    name: Arc::from(&**name),
+                    qos: options.max_qos as u8,
+                    no_local: options.no_local,
+                    retain_as_published: options.retain_as_published,
+                    id: packet.properties.subscription_id.map(v5::VarByteInt::value),
+                    group: name.is_shared().then(|| ns.groups.find(name).unwrap_or_else(|| env.random())),
+                };
+                let allowed = admit(ns, client, id, &subscription, env);
+                (name, allowed.map(|()| subscribe(ns, id, subscription, options.retain_handling, env)))
+            });
+            (SUBACK, packet.pid, outcome)
+        }
+        Packet::Unsubscribe(packet) => {
+            (UNSUBACK, packet.pid, packet.topics.get(index).map(|name| (name, Ok(unsubscribe(ns, id, name, env)))))
+        }
+        _ => return,
+    };
+    let Some((name, result)) = outcome else {
+        if let (Some(session), Some(failure)) = (ns.sessions.get_mut(id), &request.failure) {
+            session.last_error = Some(failure.text.as_str().into());
+        }
+        // The checkpoint also keeps a replay from matching earlier messages against the new subscriptions.
+        let after = ns.commit(id);
+        if let Some(connection) = ns.connections.get_mut(client) {
+            let packet =
+                connection.encoder.filter_ack(first_byte, packet_id.value(), &request.codes, request.failure.as_ref());
+            connection.responses.push(after, Response::Packet(packet));
+        }
+        return;
+    };
+    budget.spend(4 + topic::levels(name) + name.len() / 256);
+    request.codes.push(result.unwrap_or_else(|failure| request.failure.insert(failure).code as u8));
+    if let Some(connection) = ns.connections.get_mut(client) {
+        connection.input.request = Some(request);
+    }
+}
+
+fn admit(
+    ns: &Namespace,
+    client: ClientId,
+    id: u64,
+    subscription: &Subscription,
+    env: &mut dyn Env,
+) -> Result<(), Failure> {
+    topic::check_filter(subscription.filter())?;
+    let (Some(connection), Some(session)) = (ns.connections.get(client), ns.sessions.get(id)) else {
+        return Err(Code::ImplementationSpecific.because("the session has ended"));
+    };
+    connection.identity.authorize(Action::Consume, subscription.filter(), client, env)?;
+    if ns.subscriptions.get(id, &subscription.name).is_some() {
+        return Ok(());
+    }
+    let session_has_room = session.subscription_bytes < SESSION_SUBSCRIPTION_BYTES_MAX
+        && (subscription.group.is_none() || session.shared.len() < SESSION_GROUPS_MAX);
+    Code::QuotaExceeded.unless(session_has_room, "the session is at its limit of subscriptions: use wildcards")?;
+    let has_room = ns.subscriptions.bytes() < NAMESPACE_SUBSCRIPTION_BYTES_MAX;
+    Code::QuotaExceeded.unless(has_room, "the namespace is at its limit of subscriptions: delete unused sessions")
+}
+
+/// Returns the granted QoS.
+fn subscribe(
+    ns: &mut Namespace,
+    id: u64,
+    subscription: Subscription,
+    handling: RetainHandling,
+    env: &mut dyn Env,
+) -> u8 {
+    if ns.is_persistent(id) {
+        rows::put(&subscriptions::key(id, &subscription.name), &subscription, env);
+    }
+    let subscription = Arc::new(subscription);
+    let is_new = add(ns, id, &subscription);
+    let sends_retained = match handling {
+        RetainHandling::SendAtSubscribe => true,
+        RetainHandling::SendAtSubscribeIfNotExist => is_new,
+        RetainHandling::DoNotSend => false,
+    };
+    if sends_retained
+        && subscription.group.is_none()
+        && ns.retained.count > 0
+        && let Some(session) = ns.sessions.get_mut(id)
+    {
+        session.scans.start(ns.queues.new_id(), subscription.clone());
+    }
+    subscription.qos
+}
+
+/// Adds or replaces a subscription in memory, and returns whether it is new.
+pub(crate) fn add(ns: &mut Namespace, id: u64, subscription: &Arc<Subscription>) -> bool {
+    let Some(session) = ns.sessions.get_mut(id) else { return false };
+    session.uses_no_local |= subscription.no_local;
+    session.shared.extend(subscription.group.map(|group| (group, subscription.clone())));
+    if !ns.subscriptions.insert(id, subscription) {
+        return false;
+    }
+    session.subscriptions += 1;
+    session.subscription_bytes += subscription.bytes_max();
+    if let Some(group) = subscription.group {
+        if ns.groups.join(group, &subscription.name, id, session.is_persistent()) {
+            ns.subscriptions.trie.insert(subscription.filter(), group, subscription.clone());
+        }
+        if session.client.is_some() {
+            ns.groups.set_connected(group, id, true);
+        }
+    }
+    true
+}
+
+/// Returns the reason code.
+fn unsubscribe(ns: &mut Namespace, id: u64, name: &str, env: &mut dyn Env) -> u8 {
+    let (Some(session), Some(subscription)) = (ns.sessions.get_mut(id), ns.subscriptions.remove(id, name.into(), env))
+    else {
+        return NO_SUBSCRIPTION_EXISTED;
+    };
+    session.subscriptions -= 1;
+    session.subscription_bytes -= subscription.bytes_max();
+    session.scans.remove(name);
+    if let Some(group) = subscription.group {
+        session.shared.remove(&group);
+        session.skipped_by.remove(&group);
+        ns.groups.set_connected(group, id, false);
+        leave_group(ns, id, group, &subscription);
+    }
+    0
+}
+
+pub(crate) fn leave_group(ns: &mut Namespace, id: u64, group: u64, subscription: &Subscription) {
+    if ns.groups.leave(group, id) {
+        ns.subscriptions.trie.remove(subscription.filter(), group);
+        ns.queues.close(group);
+    }
+}

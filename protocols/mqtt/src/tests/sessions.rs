@@ -1,0 +1,94 @@
+//! Sessions, wills and shared subscriptions.
+
+use super::fixture::{Broker, NONE, bytes, clean, message, persistent, with_will};
+use mqtt_proto::v5;
+
+#[test]
+fn only_unacknowledged_messages_of_persistent_sessions_are_stored() {
+    let mut broker = Broker::new();
+    broker.subscriber(clean("clean"), "t");
+    assert_eq!(broker.rows(), "");
+    let [online, first, second] = ["a", "b", "c"].map(|name| broker.subscriber(persistent(name), "t"));
+    [first, second].into_iter().for_each(|client| broker.detach(client));
+    broker.publish(message("t", "x", 1));
+    assert_eq!(broker.payloads(online), ["x"]);
+    broker.elapse(5);
+    assert_eq!(broker.rows(), "bceefffsss", "one body and two entries");
+    assert!(broker.log().subscriptions["mqtt"].is_empty(), "offline sessions do not keep the log");
+    assert_eq!(broker.get("sessions?after=a&limit=1")["next"], "b");
+    assert_eq!(broker.get("match?topic=t")["items"][3]["clientId"], "clean");
+
+    broker.admin(true, "sessions/a");
+    assert_eq!(broker.code(online), 0x98);
+    broker.elapse(3000);
+    broker.host.crash();
+    assert_eq!(broker.get("sessions/b")["queuedMessages"], 1);
+    broker.elapse(600);
+    assert_eq!(broker.get("sessions/b"), 404);
+    assert_eq!(broker.rows(), "c");
+}
+
+#[test]
+fn a_will_follows_every_end_of_a_connection_except_a_normal_disconnect() {
+    let mut broker = Broker::new();
+    let watcher = broker.subscriber(clean("watcher"), "w");
+    let [normal, lost, replaced] =
+        ["normal", "lost", "replaced"].map(|name| broker.connect(with_will(clean(name), "w", 0)));
+    let silent = broker.connect(with_will(v5::Connect::new("silent".into(), 10), "w", 0));
+    broker.host.send(normal, &bytes(v5::Disconnect::new_normal()));
+    broker.detach(lost);
+    broker.connect(clean("replaced"));
+    broker.elapse(14);
+    assert_eq!(broker.payloads(watcher), ["lost", "replaced"]);
+    broker.elapse(1);
+    assert_eq!(broker.payloads(watcher), ["silent"]);
+    assert_eq!([broker.code(replaced), broker.code(silent)], [0x8E, 0x8D]);
+    assert_eq!(broker.rows(), "c");
+}
+
+#[test]
+fn after_a_crash_only_the_wills_of_clients_that_stay_away_are_published() {
+    let mut broker = Broker::new();
+    for name in ["gone", "back"] {
+        broker.connect(with_will(clean(name), "w", 0));
+    }
+    for name in ["delayed", "resumed"] {
+        let client = broker.connect(with_will(persistent(name), "w", 20));
+        broker.detach(client);
+    }
+    broker.elapse(10);
+    broker.host.crash();
+    let watcher = broker.subscriber(clean("watcher"), "w");
+    broker.connect(clean("back"));
+    broker.connect(persistent("resumed"));
+    for (seconds, expected) in [(9, &NONE[..]), (1, &["delayed"]), (19, &[]), (1, &["gone"]), (4000, &[])] {
+        broker.elapse(seconds);
+        assert_eq!(broker.payloads(watcher), expected);
+    }
+}
+
+#[test]
+fn shared_messages_stay_in_a_takeover_and_move_when_a_member_disconnects() {
+    let mut broker = Broker::new();
+    let [_, other] = ["a", "b"].map(|name| broker.subscriber(persistent(name), "$share/g/t"));
+    (0..4).for_each(|_| broker.publish(message("t", "x", 1)));
+    assert_eq!(broker.payloads(other).len(), 2);
+    let successor = broker.connect(persistent("a"));
+    assert!(matches!(broker.next(successor), v5::Packet::Publish(again) if again.dup));
+    assert_eq!(broker.payloads(other), NONE);
+    broker.detach(successor);
+    (0..2).for_each(|_| broker.publish(message("t", "y", 1)));
+    assert_eq!(broker.payloads(other), ["x", "x", "y", "y"]);
+}
+
+#[test]
+fn a_group_without_connected_members_keeps_its_messages_for_any_member() {
+    let mut broker = Broker::new();
+    let member = broker.subscriber(persistent("a"), "$share/g/t");
+    broker.detach(member);
+    broker.publish(message("t", "x", 1));
+    broker.elapse(5);
+    broker.host.crash();
+    let newcomer = broker.subscriber(clean("b"), "$share/g/t");
+    assert_eq!(broker.payloads(newcomer), ["x"]);
+}

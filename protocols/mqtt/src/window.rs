@@ -1,0 +1,111 @@
+//! A session's messages in flight: their packet identifiers, and the order in which they are sent and sent again.
+
+use crate::limits::WINDOW_BYTES_MAX;
+use crate::queues::{Options, Slot};
+use std::collections::{BTreeMap, VecDeque};
+
+pub(crate) struct Flight {
+    /// It may have been dropped from its queue since.
+    pub(crate) entry: u64,
+    pub(crate) slot: Slot,
+    pub(crate) options: Options,
+    pub(crate) bytes: usize,
+    /// The entry still belongs to a shared group, and returns there if the client disconnects.
+    pub(crate) is_borrowed: bool,
+    /// It must be durable before the next packet is sent.
+    pub(crate) checkpoint: u64,
+    /// The client may have got it on an earlier connection.
+    pub(crate) is_duplicate: bool,
+    is_sent: bool,
+}
+
+impl Flight {
+    pub(crate) fn new(entry: u64, slot: Slot, options: Options, bytes: usize) -> Self {
+        Self { entry, slot, options, bytes, is_borrowed: false, checkpoint: 0, is_duplicate: false, is_sent: false }
+    }
+}
+
+/// A QoS 0 message passes through it too, which keeps it in order with the others.
+#[derive(Default)]
+pub(crate) struct Window {
+    flights: BTreeMap<u16, Flight>,
+    unsent: VecDeque<u16>,
+    bytes: usize,
+    last_id: u16,
+    last_order: u64,
+}
+
+impl Window {
+    pub(crate) fn len(&self) -> usize {
+        self.flights.len()
+    }
+
+    pub(crate) fn has_room(&self, limit: u16) -> bool {
+        self.flights.len() < usize::from(limit) && self.bytes < WINDOW_BYTES_MAX
+    }
+
+    pub(crate) fn contains(&self, packet_id: u16) -> bool {
+        self.flights.contains_key(&packet_id)
+    }
+
+    /// Requires room.
+    pub(crate) fn next_slot(&self) -> Slot {
+        let mut packet_id = self.last_id % u16::MAX + 1;
+        while self.contains(packet_id) {
+            packet_id = packet_id % u16::MAX + 1;
+        }
+        Slot { packet_id, order: self.last_order + 1, is_released: false }
+    }
+
+    pub(crate) fn push(&mut self, flight: Flight) {
+        self.last_id = flight.slot.packet_id;
+        self.last_order = self.last_order.max(flight.slot.order);
+        self.bytes += flight.bytes;
+        self.unsent.push_back(self.last_id);
+        self.flights.insert(self.last_id, flight);
+    }
+
+    /// The next one to send, unless the client's Receive Maximum is reached.
+    pub(crate) fn next_unsent(&mut self, receive_max: u16) -> Option<&mut Flight> {
+        let has_quota = self.flights.len() - self.unsent.len() < usize::from(receive_max);
+        self.flights.get_mut(self.unsent.front().filter(|_| has_quota)?)
+    }
+
+    pub(crate) fn mark_sent(&mut self) {
+        if let Some(flight) = self.unsent.pop_front().and_then(|id| self.flights.get_mut(&id)) {
+            flight.is_sent = true;
+        }
+    }
+
+    /// A message that was sent on the current connection.
+    pub(crate) fn sent(&mut self, packet_id: u16) -> Option<&mut Flight> {
+        self.flights.get_mut(&packet_id).filter(|flight| flight.is_sent)
+    }
+
+    /// Removes a message that was sent.
+    pub(crate) fn remove(&mut self, packet_id: u16) {
+        self.bytes -= self.flights.remove(&packet_id).map_or(0, |flight| flight.bytes);
+        if self.flights.is_empty() {
+            // An idle session keeps no buffers.
+            (self.flights, self.unsent) = Default::default();
+        }
+    }
+
+    /// Prepares to send everything again on a new connection.
+    pub(crate) fn rewind(&mut self) {
+        for flight in self.flights.values_mut() {
+            flight.is_duplicate |= std::mem::take(&mut flight.is_sent);
+        }
+        let mut slots: Vec<Slot> = self.flights.values().map(|flight| flight.slot).collect();
+        slots.sort_unstable_by_key(|slot| slot.order);
+        self.unsent = slots.iter().map(|slot| slot.packet_id).collect();
+    }
+
+    /// Removes the messages of shared groups, and returns their entries.
+    pub(crate) fn take_borrowed(&mut self) -> Vec<u64> {
+        let borrowed = self.flights.extract_if(.., |_, flight| flight.is_borrowed).map(|(_, flight)| flight);
+        let entries = borrowed.inspect(|flight| self.bytes -= flight.bytes).map(|flight| flight.entry).collect();
+        self.unsent.retain(|id| self.flights.contains_key(id));
+        entries
+    }
+}

@@ -1,0 +1,212 @@
+//! Removes the subscriptions and topics of deleted queues, also after a restart.
+//!
+//! A topic survives if it is not the queue's own or has other clients. A tombstone then makes the next queue of that name start
+//! at the topic's end.
+
+use crate::api::QueueId;
+use crate::definition::Location;
+use crate::error::Error;
+use crate::limits::{PUBLISH_WAIT, STEP_MESSAGES, TOMBSTONES_MAX};
+use crate::names;
+use crate::schedule::Schedule;
+use crate::store::{self, Store, Waiter};
+use base::timers::Timers;
+use base::{FixedMap, Mono};
+use serde::{Deserialize, Serialize};
+use service::{ConsumerId, ConsumerSpec, Env, ErrorKind, Event, Mode, Start, Ticket};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+const RETRY: Duration = Duration::from_secs(2);
+/// Deletions in progress, which count against the tenant's limit of concurrent admin requests. One that a new queue awaits is exempt.
+const DELETIONS_MAX: usize = 32;
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Remains {
+    pub location: Location,
+    pub owns_topic: bool,
+}
+
+impl Remains {
+    fn row(&self) -> String {
+        format!("{}/{}", self.location.topic, self.location.subscription)
+    }
+
+    fn can_be_redeclared(&self) -> bool {
+        self.location.subscription == names::SUBSCRIPTION && !self.location.topic.starts_with(names::GENERATED_PREFIX)
+    }
+}
+
+#[derive(Default)]
+struct Task {
+    remains: Remains,
+    reader: Option<ConsumerId>,
+    is_subscribed: bool,
+    is_recorded: bool,
+    /// Of publishes that could otherwise arrive in the next queue of this name.
+    writing_bytes: usize,
+    /// It subscribes a second time, to learn whether the topic is gone.
+    is_probing: bool,
+    error: Option<Error>,
+    successor: Option<QueueId>,
+}
+
+#[derive(Default)]
+pub(crate) struct Cleanup {
+    tasks: FixedMap<QueueId, Task>,
+    by_location: BTreeMap<Location, QueueId>,
+    by_reader: FixedMap<ConsumerId, QueueId>,
+    by_ticket: FixedMap<Ticket, QueueId>,
+    /// The tasks that [`DELETIONS_MAX`] holds back.
+    waiting: BTreeSet<QueueId>,
+    retries: Timers<QueueId>,
+    pub tombstones: usize,
+}
+
+pub(crate) fn has_tombstone(topic: &str, env: &dyn Env) -> bool {
+    env.get(&store::key(store::TOMBSTONE, topic)).is_some()
+}
+
+impl Cleanup {
+    pub(crate) fn count(&self) -> usize {
+        self.tasks.len()
+    }
+
+    /// Commits the store. A second task for one location is not needed, because its queue has never subscribed.
+    pub(crate) fn start(&mut self, id: QueueId, remains: Remains, store: &mut Store, env: &mut dyn Env) {
+        if !self.by_location.contains_key(&remains.location) {
+            store.put(store::CLEANUP, remains.row(), &remains);
+            self.by_location.insert(remains.location.clone(), id);
+            self.tasks.insert(id, Task { remains, ..Task::default() });
+        }
+        store.commit_for(Waiter::Cleanup(id), env);
+    }
+
+    /// Takes over what the queue had under way.
+    pub(crate) fn adopt(&mut self, id: QueueId, reader: Option<ConsumerId>, is_subscribed: bool, writing_bytes: usize) {
+        if let Some(task) = self.tasks.get_mut(&id) {
+            (task.reader, task.is_subscribed, task.writing_bytes) = (reader, is_subscribed, writing_bytes);
+            self.by_reader.extend(reader.map(|reader| (reader, id)));
+        }
+    }
+
+    /// Whether a new queue may subscribe. If not, it is woken when that changes.
+    pub(crate) fn is_clear(&mut self, location: &Location, successor: QueueId) -> Result<bool, Error> {
+        let found = self.by_location.get(location).and_then(|id| Some((*id, self.tasks.get_mut(id)?)));
+        let Some((id, task)) = found else { return Ok(true) };
+        if self.waiting.remove(&id) {
+            self.retries.set(id, Some(Mono(0)));
+        }
+        task.successor = Some(successor);
+        task.error.clone().map_or(Ok(false), Err)
+    }
+
+    pub(crate) fn on_recorded(&mut self, id: QueueId, env: &mut dyn Env) {
+        self.proceed(id, env, |task| task.is_recorded = true);
+    }
+
+    pub(crate) fn on_written(&mut self, id: QueueId, size: usize, env: &mut dyn Env) {
+        if self.tasks.get(&id).is_some_and(|task| task.writing_bytes > 0) {
+            self.proceed(id, env, |task| task.writing_bytes -= size);
+        }
+    }
+
+    pub(crate) fn advance(&mut self, env: &mut dyn Env) {
+        while self.by_ticket.len() < DELETIONS_MAX
+            && let Some(id) = self.waiting.pop_first()
+        {
+            self.proceed(id, env, |_| ());
+        }
+        for _ in 0..STEP_MESSAGES {
+            let Some(id) = self.retries.pop_due(env.now().mono) else { break };
+            // A backlog quota may hold the writes until the subscription is gone.
+            self.proceed(id, env, |task| task.writing_bytes = 0);
+        }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.retries.next()
+    }
+
+    fn proceed(&mut self, id: QueueId, env: &mut dyn Env, change: impl FnOnce(&mut Task)) {
+        let Some(task) = self.tasks.get_mut(&id) else { return };
+        change(task);
+        if !task.is_recorded || task.writing_bytes > 0 {
+            return self.retries.set(id, task.is_recorded.then(|| env.now().mono + PUBLISH_WAIT));
+        }
+        self.retries.set(id, None);
+        self.waiting.remove(&id);
+        if self.by_ticket.len() >= DELETIONS_MAX
+            && task.successor.is_none()
+            && task.reader.is_some()
+            && task.is_subscribed
+        {
+            self.waiting.insert(id);
+        } else if let Some(reader) = task.reader.take_if(|_| task.is_subscribed) {
+            self.by_reader.remove(&reader);
+            self.by_ticket.insert(env.unsubscribe(reader, task.remains.owns_topic), id);
+        } else if task.reader.is_none() {
+            let Location { topic, subscription } = task.remains.location.clone();
+            let reader = env.subscribe(ConsumerSpec {
+                topic,
+                subscription,
+                mode: Mode::Queue,
+                start: Start::Latest,
+                create_topic: false,
+            });
+            (task.reader, task.is_subscribed) = (Some(reader), false);
+            self.by_reader.insert(reader, id);
+        }
+    }
+
+    /// Returns the event unless it belongs to a task.
+    pub(crate) fn intercept(
+        &mut self,
+        event: Event,
+        store: &mut Store,
+        schedule: &mut Schedule,
+        env: &mut dyn Env,
+    ) -> Option<Event> {
+        let id = match &event {
+            Event::Subscribed(reader) => self.by_reader.get(reader).copied(),
+            Event::ConsumerFailed(reader, _) => self.by_reader.remove(reader),
+            Event::Done(ticket, _) => self.by_ticket.remove(ticket),
+            _ => None,
+        };
+        let Some((id, task)) = id.and_then(|id| Some((id, self.tasks.get_mut(&id)?))) else { return Some(event) };
+        task.successor.into_iter().for_each(|successor| schedule.wake(successor));
+        let is_unsubscribed_and_idle = !task.is_subscribed && task.writing_bytes == 0;
+        match event {
+            Event::Subscribed(_) => self.proceed(id, env, |task| task.is_subscribed = true),
+            Event::ConsumerFailed(_, error) | Event::Done(_, Err(error)) => match error.kind {
+                ErrorKind::NotFound if is_unsubscribed_and_idle => self.finish(id, false, store, env),
+                ErrorKind::NotFound => self.proceed(id, env, |task| task.reader = None),
+                _ => {
+                    (task.reader, task.error) = (None, Some(error.into()));
+                    self.retries.set(id, Some(env.now().mono + RETRY));
+                }
+            },
+            _ if task.remains.owns_topic && task.remains.can_be_redeclared() && !task.is_probing => {
+                self.proceed(id, env, |task| task.is_probing = true);
+            }
+            _ => self.finish(id, true, store, env),
+        }
+        None
+    }
+
+    fn finish(&mut self, id: QueueId, may_topic_exist: bool, store: &mut Store, env: &mut dyn Env) {
+        let Some(Task { remains, .. }) = self.tasks.remove(&id) else { return };
+        self.by_location.remove(&remains.location);
+        store.remove(store::CLEANUP, remains.row());
+        if may_topic_exist && remains.can_be_redeclared() && !has_tombstone(&remains.location.topic, env) {
+            match env.rows(&[store::TOMBSTONE], &[store::TOMBSTONE]).next() {
+                Some((evicted, _)) if self.tombstones >= TOMBSTONES_MAX => {
+                    store.remove(store::TOMBSTONE, &evicted[1..])
+                }
+                _ => self.tombstones += 1,
+            }
+            store.put(store::TOMBSTONE, &remains.location.topic, &());
+        }
+        store.commit(env);
+    }
+}

@@ -1,0 +1,118 @@
+//! What a client does with its consumers and deliveries, and what happens to them when it leaves or loses a permission.
+
+use crate::access::Access;
+use crate::api::{ChannelId, ConsumerHandle, Destination, Notice, Outcome};
+use crate::barrier::Operation;
+use crate::channels::Unsettled;
+use crate::parts::Parts;
+use crate::{dispatch, lifecycle};
+use service::{Action, ClientId, Env, Permissions};
+use std::sync::Arc;
+
+pub(crate) fn set_credit(parts: &mut Parts, handle: ConsumerHandle, credit: u32, is_drain: bool) {
+    let Some(consumer) = parts.channels.consumers.get_mut(&handle) else { return };
+    (consumer.credit, consumer.is_draining, consumer.is_drained) = (Some(credit), is_drain, false);
+    if let Some(queue) = consumer.queue.and_then(|id| parts.queues.get_mut(id)) {
+        consumer.drain_requests += u64::from(is_drain);
+        if is_drain && consumer.drain_requests == 1 {
+            queue.barrier.next_round.push_back(Operation::Drain(handle));
+        }
+        queue.rotation.enter(handle);
+        parts.schedule.wake(queue.id);
+    } else if is_drain {
+        consumer.credit = Some(0);
+    }
+    dispatch::end_drain_without_credit(parts, handle);
+}
+
+pub(crate) fn settle(parts: &mut Parts, id: ChannelId, tag: u64, outcome: Outcome, env: &mut dyn Env) -> bool {
+    let Some(unsettled) = parts.channels.settle(id, tag, env) else { return false };
+    if let Some(channel) = parts.channels.by_id.get_mut(&id)
+        && channel.settled_in.insert(unsettled.queue)
+        && channel.settled_in.len().is_power_of_two()
+    {
+        channel.settled_in.retain(|queue| parts.queues.get(*queue).is_some());
+    }
+    return_to_queue(parts, unsettled, outcome, env);
+    true
+}
+
+fn return_to_queue(parts: &mut Parts, Unsettled { queue, entry, .. }: Unsettled, outcome: Outcome, env: &mut dyn Env) {
+    let Some(queue) = parts.queues.get_mut(queue) else { return parts.cache.remove(entry.slot) };
+    queue.settle(entry, outcome, &mut parts.cache, env);
+    if outcome != Outcome::Ack {
+        parts.schedule.wake(queue.id);
+    }
+}
+
+/// Requeues one delivery of a closed channel, or resumes one consumer. Both precede all deliveries, which keeps them in order.
+pub(crate) fn catch_up(parts: &mut Parts, env: &mut dyn Env) -> bool {
+    if let Some(unsettled) = parts.channels.pop_abandoned() {
+        return_to_queue(parts, unsettled, Outcome::Requeue, env);
+        return true;
+    }
+    let Some(handle) = parts.channels.unblocked.pop_front() else { return false };
+    if let Some(queue) =
+        parts.channels.consumers.get(&handle).and_then(|consumer| parts.queues.get_mut(consumer.queue?))
+    {
+        queue.rotation.enter(handle);
+        parts.schedule.wake(queue.id);
+    }
+    true
+}
+
+pub(crate) fn cancel(parts: &mut Parts, handle: ConsumerHandle, env: &mut dyn Env) {
+    let Some(consumer) = parts.channels.remove_consumer(handle) else { return };
+    let Some(queue) = consumer.queue.and_then(|id| parts.queues.get_mut(id)) else { return };
+    let id = queue.id;
+    queue.rotation.remove(handle);
+    queue.used_at = env.now().mono;
+    parts.schedule.wake(id);
+    if queue.definition.settings.is_auto_delete && queue.rotation.consumers.is_empty() && !consumer.spec.is_browser {
+        lifecycle::delete(parts, id, "after its last consumer", env);
+    }
+}
+
+fn consumers_of(parts: &Parts, channel: ChannelId) -> Vec<ConsumerHandle> {
+    parts.channels.channel(channel).into_iter().flat_map(|channel| &channel.consumers).copied().collect()
+}
+
+pub(crate) fn close_channel(parts: &mut Parts, channel: ChannelId, env: &mut dyn Env) {
+    consumers_of(parts, channel).into_iter().for_each(|handle| cancel(parts, handle, env));
+    parts.channels.close(channel);
+}
+
+pub(crate) fn detach(parts: &mut Parts, id: ClientId, env: &mut dyn Env) {
+    let Some(client) = parts.channels.clients.get(&id) else { return };
+    let (channels, queues) = (client.channels.clone(), client.exclusive_queues.clone());
+    channels.into_iter().for_each(|channel| close_channel(parts, channel, env));
+    queues.into_iter().for_each(|queue| lifecycle::delete(parts, queue, "with its connection", env));
+    parts.channels.clients.remove(&id);
+}
+
+pub(crate) fn reauthorize(parts: &mut Parts, id: ClientId, permissions: Arc<Permissions>, env: &mut dyn Env) {
+    let Some(client) = parts.channels.clients.get_mut(&id) else { return };
+    client.permissions = permissions;
+    let (channels, exclusive_queues) = (client.channels.clone(), client.exclusive_queues.clone());
+    let Ok(access) = Access::of(parts, id) else { return };
+    let mut revoked = Vec::new();
+    for channel in channels {
+        for handle in consumers_of(parts, channel) {
+            let queue = parts.channels.consumers.get(&handle).and_then(|consumer| parts.queues.get(consumer.queue?));
+            let error = queue.and_then(|queue| access.check_consume(&queue.definition, env).err());
+            revoked.extend(error.map(|error| (channel, handle, error)));
+        }
+    }
+    // Reading a temporary queue needs no grant, so its bindings go instead.
+    if !access.has_namespace(Action::Consume) {
+        let queues =
+            exclusive_queues.iter().filter_map(|id| Some(Destination::Queue(parts.queues.get(*id)?.name().to_owned())));
+        let bindings = queues.flat_map(|queue| parts.exchanges.bindings_to(&queue)).cloned().collect();
+        parts.exchanges.unbind(bindings, &mut parts.store);
+        parts.store.commit(env);
+    }
+    for (channel, consumer, error) in revoked {
+        cancel(parts, consumer, env);
+        parts.notices.push_back(Notice::Cancelled { channel, consumer, error });
+    }
+}

@@ -1,0 +1,183 @@
+//! The named exchanges and their bindings. The default exchange is implicit.
+
+use crate::api::{BindingSpec, Destination};
+use crate::definition::{ExchangeKind, ExchangeSettings};
+use crate::error::{Result, check_limit, invalid, not_found};
+use crate::limits::{BINDING_ARGUMENT_BYTES_MAX, BINDING_BYTES_MAX, BINDINGS_MAX, NAME_BYTES_MAX};
+use crate::store::{self, Store};
+use crate::trie::{self, Trie};
+use crate::typed_text;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Binding {
+    pub source: String,
+    pub key: String,
+    pub destination: Destination,
+    /// Values are JSON text, in which integers of different widths are equal.
+    pub arguments: BTreeMap<String, String>,
+}
+
+/// The `x-match` argument of a binding to a headers exchange.
+pub(crate) struct HeaderMatch {
+    pub needs_all: bool,
+    pub includes_x: bool,
+}
+
+impl Binding {
+    pub(crate) fn new(spec: BindingSpec) -> Self {
+        let arguments = spec.arguments.into_iter().map(|(name, value)| (name, typed_text::json(&value).to_string()));
+        Self { source: spec.source, key: spec.key, destination: spec.destination, arguments: arguments.collect() }
+    }
+
+    pub(crate) fn header_match(&self) -> Option<HeaderMatch> {
+        let mode = self.arguments.get("x-match").map_or("all", |json| json.trim_matches('"'));
+        let base = mode.strip_suffix("-with-x").unwrap_or(mode);
+        matches!(base, "all" | "any").then_some(HeaderMatch { needs_all: base == "all", includes_x: base != mode })
+    }
+
+    fn argument_bytes(&self) -> usize {
+        self.arguments.iter().map(|(name, value)| 64 + name.len() + value.len()).sum()
+    }
+
+    /// Roughly its memory, with its row and its nodes in a trie.
+    fn size(&self) -> usize {
+        800 + 4 * self.key.len() + 320 * trie::words(&self.key).count() + 2 * self.argument_bytes()
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Exchange {
+    pub settings: ExchangeSettings,
+    pub by_key: BTreeMap<String, BTreeSet<Arc<Binding>>>,
+    /// The keys of a topic exchange.
+    pub patterns: Trie,
+}
+
+pub(crate) struct Exchanges {
+    pub by_name: BTreeMap<String, Exchange>,
+    /// With the number that is the key of its row, and whether it has one.
+    pub bindings: BTreeMap<u64, (Arc<Binding>, bool)>,
+    by_destination: BTreeMap<Destination, BTreeMap<Arc<Binding>, u64>>,
+    bytes: usize,
+}
+
+impl Default for Exchanges {
+    fn default() -> Self {
+        use ExchangeKind::{Direct, Fanout, Headers, Topic};
+        let mut all =
+            Self { by_name: BTreeMap::new(), bindings: BTreeMap::new(), by_destination: BTreeMap::new(), bytes: 0 };
+        for (name, kind) in
+            [("direct", Direct), ("fanout", Fanout), ("topic", Topic), ("headers", Headers), ("match", Headers)]
+        {
+            all.insert(
+                format!("amq.{name}"),
+                ExchangeSettings { kind, is_durable: true, ..ExchangeSettings::default() },
+            );
+        }
+        all
+    }
+}
+
+impl Exchanges {
+    pub(crate) fn get(&self, name: &str) -> Result<&Exchange> {
+        self.by_name.get(name).ok_or_else(|| not_found("exchange", name))
+    }
+
+    pub(crate) fn insert(&mut self, name: String, settings: ExchangeSettings) {
+        self.by_name.insert(name, Exchange { settings, ..Exchange::default() });
+    }
+
+    pub(crate) fn bindings_to(&self, destination: &Destination) -> impl Iterator<Item = &Arc<Binding>> + use<'_> {
+        self.by_destination.get(destination).into_iter().flat_map(BTreeMap::keys)
+    }
+
+    pub(crate) fn bind(&mut self, binding: Binding, survives_restart: bool, store: &mut Store) -> Result<()> {
+        let (name, source) = (&binding.source, &self.get(&binding.source)?.settings);
+        if self.by_destination.get(&binding.destination).is_some_and(|own| own.contains_key(&binding)) {
+            return Ok(());
+        }
+        if source.kind == ExchangeKind::Headers && binding.header_match().is_none() {
+            return invalid(format!("x-match of a binding to '{name}' must be all, any, all-with-x or any-with-x"));
+        }
+        if binding.key.len() > NAME_BYTES_MAX || binding.argument_bytes() > BINDING_ARGUMENT_BYTES_MAX {
+            return invalid(format!("a binding to '{name}' may have a key of 255 bytes and arguments of 16 KiB"));
+        }
+        check_limit(self.bindings.len(), BINDINGS_MAX, "bindings per virtual host")?;
+        check_limit(self.bytes, BINDING_BYTES_MAX, "bytes of bindings per virtual host")?;
+        let number = self.bindings.last_key_value().map_or(0, |(last, _)| last + 1);
+        // After a restart, the row shows that an auto-delete exchange has lost a binding.
+        let has_row = survives_restart || source.is_auto_delete;
+        if has_row {
+            store.put(store::BINDING, number.to_be_bytes(), &binding);
+        }
+        self.index(number, binding, has_row);
+        Ok(())
+    }
+
+    pub(crate) fn index(&mut self, number: u64, binding: Binding, has_row: bool) {
+        let binding = Arc::new(binding);
+        let Some(source) = self.by_name.get_mut(&binding.source) else { return };
+        if source.settings.kind == ExchangeKind::Topic {
+            source.patterns.insert(&binding.key);
+        }
+        source.by_key.entry(binding.key.clone()).or_default().insert(binding.clone());
+        self.by_destination.entry(binding.destination.clone()).or_default().insert(binding.clone(), number);
+        self.bytes += binding.size();
+        self.bindings.insert(number, (binding, has_row));
+    }
+
+    /// Also deletes each auto-delete exchange that loses its last binding.
+    pub(crate) fn unbind(&mut self, mut bindings: Vec<Arc<Binding>>, store: &mut Store) {
+        while let Some(binding) = bindings.pop() {
+            if self
+                .unindex(&binding, store)
+                .is_some_and(|source| source.settings.is_auto_delete && source.by_key.is_empty())
+            {
+                bindings.extend(self.take(&binding.source, store));
+            }
+        }
+    }
+
+    pub(crate) fn unbind_missing_queues(&mut self, exists: impl Fn(&str) -> bool, store: &mut Store) {
+        let missing =
+            self.by_destination.iter().filter(|(to, _)| matches!(to, Destination::Queue(name) if !exists(name)));
+        self.unbind(missing.flat_map(|(_, bindings)| bindings.keys().cloned()).collect(), store);
+    }
+
+    pub(crate) fn delete(&mut self, name: &str, store: &mut Store) {
+        let bindings = self.take(name, store);
+        self.unbind(bindings, store);
+    }
+
+    /// Returns the source, if it had the binding.
+    fn unindex(&mut self, binding: &Binding, store: &mut Store) -> Option<&Exchange> {
+        let siblings = self.by_destination.get_mut(&binding.destination)?;
+        let number = siblings.remove(binding)?;
+        if siblings.is_empty() {
+            self.by_destination.remove(&binding.destination);
+        }
+        if let Some((_, true)) = self.bindings.remove(&number) {
+            store.remove(store::BINDING, number.to_be_bytes());
+        }
+        self.bytes -= binding.size();
+        let source = self.by_name.get_mut(&binding.source)?;
+        let same_key = source.by_key.get_mut(&binding.key)?;
+        same_key.remove(binding);
+        if same_key.is_empty() {
+            source.by_key.remove(&binding.key);
+            source.patterns.remove(&binding.key);
+        }
+        Some(source)
+    }
+
+    /// Removes an exchange, and returns the bindings from and to it.
+    fn take(&mut self, name: &str, store: &mut Store) -> Vec<Arc<Binding>> {
+        let Some(exchange) = self.by_name.remove(name) else { return Vec::new() };
+        store.remove(store::EXCHANGE, name);
+        let incoming = self.bindings_to(&Destination::Exchange(name.to_owned())).cloned();
+        exchange.by_key.into_values().flatten().chain(incoming).collect()
+    }
+}

@@ -1,0 +1,223 @@
+//! The entry point: takes requests and events, runs the queues that have work, and yields notices.
+
+use crate::api::{
+    Caller, ChannelId, ConsumerHandle, Notice, Outcome, Published, QueueId, Request, SubscriptionSpec, Target,
+};
+use crate::dispatch::Progress;
+use crate::error::Error;
+use crate::message::Message;
+use crate::parts::Parts;
+use crate::store::Waiter;
+use crate::{admin, consume, dispatch, forward, lifecycle, names, operations, publish, requests};
+use base::{Mono, earliest};
+use service::{AdminRequest, AdminResponse, ClientId, Env, Event, Metric, Permissions};
+use std::sync::Arc;
+
+/// In each turn, its owner calls [`Self::advance`] once and then [`Self::poll`] until that returns `None`. Calls for a client,
+/// channel or consumer that is gone have no effect.
+#[derive(Default)]
+pub struct VirtualHost {
+    parts: Parts,
+}
+
+impl VirtualHost {
+    /// Takes every event. It ignores `Attached`, `Data`, `Detached` and `Stopping`.
+    pub fn handle(&mut self, event: Event, env: &mut dyn Env) {
+        let parts = &mut self.parts;
+        let Some(event) = parts.cleanup.intercept(event, &mut parts.store, &mut parts.schedule, env) else { return };
+        match event {
+            Event::Started => lifecycle::load(parts, env),
+            Event::Writable(client) => parts.channels.unblock_client(client),
+            Event::PermissionsChanged(client, permissions) => consume::reauthorize(parts, client, permissions, env),
+            Event::Durable(version) => parts.store.set_durable(version),
+            Event::Done(ticket, result) => publish::on_done(parts, ticket, result.map_err(Error::from), env),
+            Event::Subscribed(reader) => lifecycle::on_subscribed(parts, reader, env),
+            Event::ConsumerFailed(reader, error) => lifecycle::on_failed(parts, reader, error.into(), env),
+            Event::Synced { ticket, unread } => operations::on_synced(parts, ticket, unread),
+            Event::Message(reader, received) => {
+                if let Some(queue) = parts.queues.reading_with(reader) {
+                    queue.receive(received, &mut parts.cache, env);
+                    parts.schedule.wake(queue.id);
+                }
+            }
+            Event::Reloaded(reader, id, received) => {
+                if let Some(queue) = parts.queues.reading_with(reader) {
+                    queue.window.on_reloaded(id, received, &mut parts.cache, env);
+                    parts.schedule.wake(queue.id);
+                }
+            }
+            Event::Attached(..) | Event::Data(..) | Event::Detached(_) | Event::Stopping(_) => (),
+        }
+    }
+
+    /// Starts a turn.
+    pub fn advance(&mut self, env: &mut dyn Env) {
+        let parts = &mut self.parts;
+        parts.schedule.start_turn(env.now().mono);
+        parts.channels.start_turn();
+        lifecycle::load(parts, env);
+        parts.cleanup.advance(env);
+        publish::retry(parts, env);
+    }
+
+    /// The next notice. Write it before the next call: a delivery is chosen only now, by the credit and the socket's state.
+    pub fn poll(&mut self, env: &mut dyn Env) -> Option<Notice> {
+        let parts = &mut self.parts;
+        while parts.store.is_loaded() {
+            if let Some(notice) = parts.notices.pop_front() {
+                if parts.channels.admit(&notice) {
+                    return Some(notice);
+                }
+            } else if let Some(waiter) = parts.store.pop_durable() {
+                match waiter {
+                    Waiter::Reply(caller, reply) => parts.notices.push_back(caller.reply(Ok(reply))),
+                    Waiter::Queue(id) => parts.schedule.wake(id),
+                    Waiter::Cleanup(id) => parts.cleanup.on_recorded(id, env),
+                    Waiter::Write(job) => publish::finish_write(parts, job, Ok(()), env),
+                }
+            } else if let Some(notice) = parts.channels.pop_notice() {
+                return Some(notice);
+            } else if !parts.schedule.spend(1) {
+                break;
+            } else if !consume::catch_up(parts, env) {
+                let id = parts.outbox.pop_unblocked().or_else(|| parts.schedule.pop())?;
+                step(parts, id, env);
+            }
+        }
+        None
+    }
+
+    pub fn next_deadline(&self) -> Option<Mono> {
+        let Parts { store, notices, channels, schedule, outbox, cleanup, .. } = &self.parts;
+        if store.has_work() || !notices.is_empty() || channels.has_work() {
+            return Some(Mono(0));
+        }
+        earliest(schedule.next_deadline(), earliest(outbox.next_deadline(), cleanup.next_deadline()))
+    }
+
+    pub fn attach(&mut self, client: ClientId, permissions: Arc<Permissions>) {
+        self.parts.channels.attach(client, permissions);
+    }
+
+    /// Closes the client's channels, and deletes its exclusive queues.
+    pub fn detach(&mut self, client: ClientId, env: &mut dyn Env) {
+        consume::detach(&mut self.parts, client, env);
+    }
+
+    /// Ask before each frame. If true, leave the client's input unread until [`Notice::Resumed`]: it has used up its turn, many
+    /// of its messages are not yet durable, or the definitions are still loading.
+    pub fn must_wait(&mut self, client: ClientId) -> bool {
+        let parts = &mut self.parts;
+        parts.channels.charge(client, 1, 0);
+        parts.channels.must_wait(client, parts.store.is_loaded(), parts.outbox.is_congested())
+    }
+
+    /// The caller limits the number of channels.
+    pub fn open_channel(&mut self, client: ClientId, label: u64) -> ChannelId {
+        self.parts.channels.open(client, label)
+    }
+
+    /// Cancels its consumers and requeues its unsettled deliveries. Its publishes and requests still take effect.
+    pub fn close_channel(&mut self, channel: ChannelId, env: &mut dyn Env) {
+        consume::close_channel(&mut self.parts, channel, env);
+    }
+
+    /// One [`Notice::Reply`] with this token follows. A request that depends on another must wait for that one's reply.
+    pub fn request(&mut self, channel: ChannelId, token: u64, request: Request, env: &mut dyn Env) {
+        let caller = Caller { channel, token };
+        if let Err(error) = requests::start(&mut self.parts, caller, request, env) {
+            self.parts.notices.push_back(caller.reply(Err(error)));
+        }
+    }
+
+    /// Checks that a target exists and, as far as that is known without a message, that the client may publish to it.
+    pub fn check_target(&self, client: ClientId, target: Target<'_>, env: &mut dyn Env) -> Result<(), Error> {
+        publish::check_target(&self.parts, client, target, env)
+    }
+
+    /// Sets the message's `exchange`, and handles `CC`, `BCC`, `x-delay` and direct reply-to. After an error, no queue has it.
+    pub fn publish(
+        &mut self,
+        channel: ChannelId,
+        target: Target<'_>,
+        message: Message,
+        token: Option<u64>,
+        env: &mut dyn Env,
+    ) -> Result<Published, Error> {
+        publish::publish(&mut self.parts, channel, target, message, token, env)
+    }
+
+    /// No delivery follows. Earlier ones stay unsettled.
+    pub fn cancel(&mut self, consumer: ConsumerHandle, env: &mut dyn Env) {
+        consume::cancel(&mut self.parts, consumer, env);
+    }
+
+    /// Sets how many more deliveries the consumer takes. With `is_drain`, [`Notice::Drained`] follows when the credit is used up
+    /// or the queue has nothing more for it, unless another call comes first.
+    pub fn set_credit(&mut self, consumer: ConsumerHandle, credit: u32, is_drain: bool) {
+        consume::set_credit(&mut self.parts, consumer, credit, is_drain);
+    }
+
+    /// Limits the unsettled deliveries of all the channel's consumers together; 0 is no limit.
+    pub fn set_channel_prefetch(&mut self, channel: ChannelId, prefetch: u32) {
+        self.parts.channels.adjust(channel, |channel| channel.prefetch = prefetch);
+    }
+
+    /// Stops or resumes deliveries from queues, for `channel.flow` or a full session window.
+    pub fn set_channel_paused(&mut self, channel: ChannelId, is_paused: bool) {
+        self.parts.channels.adjust(channel, |channel| channel.is_paused = is_paused);
+    }
+
+    /// False if the tag is not that of an unsettled delivery.
+    pub fn settle(&mut self, channel: ChannelId, tag: u64, outcome: Outcome, env: &mut dyn Env) -> bool {
+        consume::settle(&mut self.parts, channel, tag, outcome, env)
+    }
+
+    /// The tags of the channel's unsettled deliveries in order, starting at `from`.
+    pub fn unsettled(&self, channel: ChannelId, from: u64) -> impl Iterator<Item = u64> + '_ {
+        let channel = self.parts.channels.channel(channel);
+        channel.into_iter().flat_map(move |channel| channel.unsettled.range(from..).map(|(tag, _)| *tag))
+    }
+
+    /// The messages that are known to wait in a queue, if it exists.
+    pub fn queue_length(&self, name: &str) -> Option<u64> {
+        self.parts.queues.named(name).map(|queue| queue.length())
+    }
+
+    /// The subscription with this name. To end it, delete the queue [`crate::subscription_queue`].
+    pub fn subscription(&self, name: &str) -> Option<&SubscriptionSpec> {
+        self.parts.queues.named(&names::subscription_queue(name))?.definition.subscription.as_ref()
+    }
+
+    /// Every route but `/connections`.
+    pub fn handle_admin(&mut self, request: &AdminRequest, env: &mut dyn Env) -> AdminResponse {
+        admin::handle(&mut self.parts, request, env)
+    }
+
+    /// Includes the numbers of connections and channels.
+    pub fn metrics(&self) -> Vec<Metric> {
+        admin::metrics(&self.parts)
+    }
+}
+
+/// Does a bounded part of a queue's work, with at most one delivery.
+fn step(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
+    if !lifecycle::open(parts, id, env) {
+        return;
+    }
+    forward::write_copies(parts, id, env);
+    forward::send_dead_letter(parts, id, env);
+    operations::advance_barrier(parts, id, env);
+    // A request that has waited long goes ahead of the deliveries.
+    let is_busy = operations::finish_next(parts, id, false, env)
+        || match dispatch::step(parts, id, env) {
+            Progress::Made => true,
+            Progress::Reloading => false,
+            Progress::Idle => operations::finish_next(parts, id, true, env),
+        };
+    if is_busy {
+        parts.schedule.wake(id);
+    } else {
+        lifecycle::rest(parts, id, env);
+    }
+}

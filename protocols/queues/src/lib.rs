@@ -1,0 +1,66 @@
+//! The exchanges, bindings and queues of one virtual host, for both versions of AMQP (`docs/reference/amqp-queues.md`).
+//!
+//! A queue is a subscription of a topic, of which it keeps a window in memory. [`VirtualHost`] is the entry point. `parts` lists
+//! the components that hold its state; the modules that take `Parts` are the procedures that span several of them.
+//!
+//! **Guarantees**, each with the module that enforces it
+//! - `outbox`, `store`: a publish is confirmed only when it is durable in every queue, and a definition only when its row is.
+//! - `forward`: a dead letter or delayed message is acknowledged at its source only when it is durable in every target.
+//! - `barrier`: a request for a queue sees every message that was routed to the queue before it, unless storing it stalls.
+//! - `cleanup`: a row names each topic and subscription from before its creation until after its deletion.
+//!
+//! **Out of scope**  Frames, transactions and connection state (`amqp`, `amqp1`).
+
+mod access;
+mod admin;
+mod api;
+mod backlog;
+mod barrier;
+mod cache;
+mod channels;
+mod cleanup;
+mod cloud_events;
+mod consume;
+mod dead_letter;
+mod declare;
+mod definition;
+mod dispatch;
+mod error;
+mod exchanges;
+mod filter;
+mod forward;
+mod host;
+mod lifecycle;
+mod limits;
+mod mapping;
+mod message;
+mod names;
+mod operations;
+mod outbox;
+mod parts;
+mod publish;
+mod queue;
+mod reason;
+mod requests;
+mod rotation;
+mod routing;
+mod schedule;
+mod store;
+#[cfg(test)]
+mod tests;
+mod trie;
+mod typed_text;
+mod value;
+mod window;
+
+pub use api::{
+    BindingSpec, ChannelId, ConsumeSpec, ConsumerHandle, Declare, Delivery, Destination, ExchangeSpec, Notice, Outcome,
+    Published, QueueSpec, Reply, Request, SubscriptionSpec, Target,
+};
+pub use cloud_events::Dialect;
+pub use error::{Error, ErrorKind};
+pub use host::VirtualHost;
+pub use limits::VALUE_DEPTH_MAX;
+pub use message::Message;
+pub use names::{DIRECT_REPLY_TO, subscription_queue};
+pub use value::{Table, Value, field};

@@ -1,0 +1,54 @@
+//! The limits of a virtual host. `docs/reference/amqp-queues.md` lists them.
+
+use std::time::Duration;
+
+/// Levels of arrays and tables in one value. The codecs refuse deeper ones.
+pub const VALUE_DEPTH_MAX: usize = 32;
+pub(crate) const NAME_BYTES_MAX: usize = 255;
+
+pub(crate) const QUEUES_MAX: usize = 20_000;
+pub(crate) const EXCLUSIVE_QUEUES_PER_CLIENT_MAX: usize = 2_000;
+pub(crate) const EXCHANGES_MAX: usize = 20_000;
+pub(crate) const BINDINGS_MAX: usize = 100_000;
+pub(crate) const BINDING_BYTES_MAX: usize = 256 << 20;
+pub(crate) const BINDING_ARGUMENT_BYTES_MAX: usize = 16 << 10;
+pub(crate) const TOMBSTONES_MAX: usize = 100_000;
+pub(crate) const CONSUMERS_MAX: usize = 200_000;
+pub(crate) const CONSUMERS_PER_CLIENT_MAX: usize = 20_000;
+/// The text of all selectors of consumers, and again of subscriptions.
+pub(crate) const SELECTOR_BYTES_MAX: usize = 1 << 20;
+pub(crate) const REQUESTS_PER_QUEUE_MAX: usize = 20_000;
+/// Bindings, trie nodes and header comparisons for one message.
+pub(crate) const ROUTING_STEPS_MAX: usize = 500_000;
+
+/// Message bodies in memory.
+pub(crate) const CACHE_BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 128 << 20 };
+pub(crate) const READ_AHEAD_MESSAGES: usize = if cfg!(test) { 20 } else { 2_000 };
+pub(crate) const READ_AHEAD_BYTES: u64 = 2 << 20;
+/// Beyond this many entries in all windows, only a queue with an empty window reads.
+pub(crate) const WINDOW_ENTRIES_MAX: usize = 1_000_000;
+/// A queue stops reading while this many of its messages wait to be dead-lettered.
+pub(crate) const DEAD_LETTERS_MAX: usize = 10_000;
+
+pub(crate) const UNSETTLED_PER_CLIENT_MAX: usize = 200_000;
+/// Beyond it, each client is limited to [`UNSETTLED_PER_CLIENT_MIN`].
+pub(crate) const UNSETTLED_MAX: usize = 1_000_000;
+pub(crate) const UNSETTLED_PER_CLIENT_MIN: usize = 100;
+
+/// Messages that are routed but not yet durable. Publishers wait at half of it.
+pub(crate) const PENDING_BYTES_MAX: usize = 512 << 20;
+/// The same for one client, or for the dead letters of one queue.
+pub(crate) const PENDING_BYTES_PER_SOURCE_MAX: usize = 8 << 20;
+/// Copies of those messages that are being written to topics.
+pub(crate) const WRITING_BYTES_MAX: usize = 128 << 20;
+pub(crate) const WRITING_BYTES_PER_QUEUE_MAX: usize = 16 << 20;
+
+/// How long a request or a deletion waits for publishes that a quota may be holding back.
+pub(crate) const PUBLISH_WAIT: Duration = Duration::from_secs(5);
+/// A message with more bytes of properties has only text headers, because parsed JSON is many times larger.
+pub(crate) const TYPED_PROPERTY_BYTES_MAX: usize = 1 << 20;
+
+/// The work of one turn, in units of about a microsecond.
+pub(crate) const TURN_WORK: usize = 4_000;
+/// The messages that a queue writes or discards before the next queue runs.
+pub(crate) const STEP_MESSAGES: usize = 64;

@@ -1,0 +1,39 @@
+//! The components of a virtual host.
+
+use crate::api::Notice;
+use crate::cache::Cache;
+use crate::channels::Channels;
+use crate::cleanup::Cleanup;
+use crate::exchanges::Exchanges;
+use crate::outbox::Outbox;
+use crate::queue::Queues;
+use crate::schedule::Schedule;
+use crate::store::Store;
+use std::collections::VecDeque;
+
+#[derive(Default)]
+pub(crate) struct Parts {
+    pub store: Store,
+    pub exchanges: Exchanges,
+    pub queues: Queues,
+    pub channels: Channels,
+    pub cache: Cache,
+    pub outbox: Outbox,
+    pub cleanup: Cleanup,
+    pub schedule: Schedule,
+    pub notices: VecDeque<Notice>,
+    pub counters: Counters,
+}
+
+/// Messages since the service started.
+#[derive(Default)]
+pub(crate) struct Counters {
+    pub published: u64,
+    pub unroutable: u64,
+    pub refused: u64,
+    pub redelivered: u64,
+    pub expired: u64,
+    pub overflowed: u64,
+    pub dead_lettered: u64,
+    pub dead_letters_dropped: u64,
+}

@@ -1,0 +1,275 @@
+//! Takes a message from a client to the outgoing lists of its queues, and completes the job when the writes are done.
+
+use crate::access::Access;
+use crate::api::{Caller, ChannelId, Delivery, Notice, Published, QueueId, Target};
+use crate::definition::{Location, QueueDefinition, QueueSettings};
+use crate::error::{Error, ErrorKind, Result, check_limit, invalid, not_found};
+use crate::limits::{PENDING_BYTES_MAX, TURN_WORK};
+use crate::message::Message;
+use crate::outbox::{JobId, Outgoing, Purpose, Retry};
+use crate::parts::Parts;
+use crate::routing::{self, BCC, CC, Route};
+use crate::value::Value;
+use crate::{mapping, names};
+use service::{Action, ClientId, Env, Ticket};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The extension with the exchanges at which a delayed message continues, as a JSON array.
+pub(crate) const DELAYED_BY: &str = "delayed-by";
+const RETRY: Duration = Duration::from_secs(1);
+/// The bookkeeping for one write.
+const WRITE_BYTES: usize = 128;
+
+/// Where a routed message is stored.
+#[derive(Default)]
+pub(crate) struct Targets {
+    pub queues: Vec<QueueId>,
+    delayed_by: Option<String>,
+    pub work: usize,
+}
+
+impl Targets {
+    pub(crate) fn of(route: &Route<'_>, parts: &Parts) -> Self {
+        Self {
+            queues: route.queues.iter().filter_map(|name| Some(parts.queues.routable(name)?.id)).collect(),
+            delayed_by: (!route.delayed_by.is_empty()).then(|| serde_json::json!(route.delayed_by).to_string()),
+            work: 1 + route.steps / 16 + route.queues.len() / 2,
+        }
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.queues.len() + usize::from(self.delayed_by.is_some())
+    }
+}
+
+pub(crate) fn check_target(parts: &Parts, client: ClientId, target: Target<'_>, env: &mut dyn Env) -> Result<()> {
+    let access = Access::of(parts, client)?;
+    match target {
+        Target::Exchange(name) if !name.is_empty() && parts.exchanges.get(name)?.settings.is_internal => {
+            Err(ErrorKind::AccessRefused
+                .because(format!("exchange '{name}' is internal; publish to one that is bound to it")))
+        }
+        Target::Exchange(_) => Ok(()),
+        Target::Queue(name) if name.starts_with(names::REPLY_PREFIX) => Ok(()),
+        Target::Queue(name) => {
+            let queue = parts.queues.routable(name).ok_or_else(|| not_found("queue", name))?;
+            access.check_produce(&queue.definition.location.topic, true, env)
+        }
+        Target::Topic(name) if name.starts_with(names::GENERATED_PREFIX) && parts.queues.named(name).is_none() => {
+            Err(not_found("temporary topic", name))
+        }
+        Target::Topic(name) => {
+            names::check_length("topic", name)?;
+            access.check_produce(&names::topic(name, env), true, env)
+        }
+    }
+}
+
+pub(crate) fn publish(
+    parts: &mut Parts,
+    channel: ChannelId,
+    target: Target<'_>,
+    mut message: Message,
+    token: Option<u64>,
+    env: &mut dyn Env,
+) -> Result<Published> {
+    let client = channel.client;
+    let purpose = Purpose::Publish(client, token.map(|token| Caller { channel, token }));
+    prepare(parts, channel, target, &mut message, env)?;
+    parts.counters.published += 1;
+    let route = match target {
+        Target::Exchange(name) => routing::route(&parts.exchanges, &[name], &message)
+            .inspect_err(|_| parts.channels.charge(client, TURN_WORK, 0))?,
+        Target::Queue(name) => Route { queues: vec![name], ..Route::default() },
+        Target::Topic(name) => {
+            let job = start(parts, purpose, message.size(), 1);
+            let ticket = env.publish(&names::topic(name, env), mapping::encode(&message), Some(client));
+            parts.outbox.track(ticket, job, None);
+            return Ok(Published::Routed);
+        }
+    };
+    let targets = Targets::of(&route, parts);
+    parts.channels.charge(client, targets.work, 0);
+    let access = Access::of(parts, client)?;
+    for queue in targets.queues.iter().filter_map(|id| parts.queues.get(*id)) {
+        access.check_produce(&queue.definition.location.topic, message.exchange.is_empty(), env)?;
+    }
+    // Its queues are not known until it is due.
+    route.delayed_by.iter().try_for_each(|exchange| access.check_namespace(Action::Produce, exchange, env))?;
+    let requester = route.queues.iter().find_map(|name| parts.channels.reply_addresses.get(*name)).copied();
+    if let Some(requester) = requester {
+        let (message, publish_time_ms) =
+            (Arc::new(mapping::decode(encode_routed(&mut message.clone()))), env.now().wall_ms);
+        let delivery =
+            Delivery { tag: 0, message, is_settled: true, is_redelivered: false, delivery_count: 0, publish_time_ms };
+        parts.channels.direct_replies.push_back((requester, delivery));
+    } else if targets.count() == 0 {
+        parts.counters.unroutable += 1;
+        message.headers.retain(|(name, _)| name != BCC);
+        return Ok(Published::Unroutable(Box::new(message)));
+    }
+    send(parts, targets, message, purpose, env);
+    Ok(Published::Routed)
+}
+
+fn prepare(
+    parts: &Parts,
+    channel: ChannelId,
+    target: Target<'_>,
+    message: &mut Message,
+    env: &mut dyn Env,
+) -> Result<()> {
+    if !matches!(target, Target::Queue(_)) {
+        check_target(parts, channel.client, target, env)?;
+    }
+    check_limit(parts.outbox.bytes, PENDING_BYTES_MAX, "bytes of unconfirmed messages per virtual host")?;
+    message.exchange.clear();
+    if let Target::Exchange(exchange) = target {
+        message.exchange.push_str(exchange);
+        if message.headers.iter().any(|(name, value)| (name == CC || name == BCC) && !matches!(value, Value::Array(_)))
+        {
+            return invalid("the headers CC and BCC must be arrays of routing keys");
+        }
+    }
+    if message.reply_to.as_deref() == Some(names::DIRECT_REPLY_TO) {
+        message.reply_to = parts.channels.channel(channel).and_then(|channel| channel.reply_address.clone());
+        if message.reply_to.is_none() {
+            return invalid("the channel has no consumer for direct replies; consume from amq.rabbitmq.reply-to first");
+        }
+    }
+    Ok(())
+}
+
+fn encode_routed(message: &mut Message) -> service::Message {
+    message.headers.retain(|(name, value)| name != BCC || !matches!(value, Value::Array(_)));
+    mapping::encode(message)
+}
+
+fn start(parts: &mut Parts, purpose: Purpose, size: usize, writes: usize) -> JobId {
+    let bytes = size + writes * WRITE_BYTES;
+    if let Some(client) = purpose.client() {
+        parts.channels.charge(client, 0, bytes);
+    } else if let Purpose::Forward(source, _) = purpose
+        && let Some(source) = parts.queues.get_mut(source)
+    {
+        source.forwarding_bytes += bytes;
+    }
+    parts.outbox.start(purpose, bytes, writes)
+}
+
+/// Starts the job of storing a message in its targets, of which there may be none.
+pub(crate) fn send(parts: &mut Parts, targets: Targets, mut message: Message, purpose: Purpose, env: &mut dyn Env) {
+    let job = start(parts, purpose, message.size(), targets.count().max(1));
+    if targets.count() == 0 {
+        return finish_write(parts, job, Ok(()), env);
+    }
+    if let Some(exchanges) = targets.delayed_by {
+        let mut delayed = message.clone();
+        delayed.extensions.push((DELAYED_BY.to_owned(), exchanges));
+        delayed.deliver_at_ms =
+            routing::delay_ms(&message).map(|ms| env.now().wall_ms + ms.unsigned_abs().min(u32::MAX.into()));
+        let queue = delay_queue(parts, env);
+        enqueue(parts, queue, job, Arc::new(mapping::encode(&delayed)), env);
+    }
+    let ranks =
+        |id: &QueueId| parts.queues.get(*id).is_some_and(|queue| queue.definition.settings.max_priority.is_some());
+    if message.priority.is_none() {
+        message.priority = message.default_priority.filter(|_| targets.queues.iter().any(ranks));
+    }
+    let stored = Arc::new(encode_routed(&mut message));
+    targets.queues.into_iter().for_each(|queue| enqueue(parts, queue, job, stored.clone(), env));
+}
+
+fn delay_queue(parts: &mut Parts, env: &mut dyn Env) -> QueueId {
+    parts.queues.delay_queue.unwrap_or_else(|| {
+        let definition = QueueDefinition {
+            name: names::DELAY_QUEUE.to_owned(),
+            location: Location { topic: names::DELAY_TOPIC.to_owned(), subscription: names::SUBSCRIPTION.to_owned() },
+            settings: QueueSettings { is_durable: true, ..QueueSettings::default() },
+            may_create_topic: true,
+            owns_topic: true,
+            ..QueueDefinition::default()
+        };
+        let queue = parts.queues.insert(definition, env.now().mono);
+        queue.record(&mut parts.store, env);
+        queue.id
+    })
+}
+
+fn enqueue(parts: &mut Parts, id: QueueId, job: JobId, message: Arc<service::Message>, env: &mut dyn Env) {
+    let Some(queue) = parts.queues.get_mut(id) else { return finish_write(parts, job, Ok(()), env) };
+    queue.outgoing.push_back(Outgoing { job, number: queue.barrier.on_publish(), message });
+    parts.schedule.wake(id);
+}
+
+pub(crate) fn on_done(parts: &mut Parts, ticket: Ticket, result: Result<()>, env: &mut dyn Env) {
+    let Some((job, write)) = parts.outbox.untrack(ticket) else { return };
+    let Some(write) = write else { return finish_write(parts, job, result, env) };
+    if let Some(queue) = parts.queues.get_mut(write.queue) {
+        queue.writing_bytes -= write.size;
+        queue.write_progress_at = env.now().mono;
+        queue.barrier.on_published(write.number);
+        write.body_bytes.into_iter().for_each(|bytes| queue.backlog.on_written(bytes, result.is_ok()));
+        parts.schedule.wake(write.queue);
+    } else {
+        parts.cleanup.on_written(write.queue, write.size, env);
+    }
+    match (result, write.message) {
+        (Err(error), Some(message)) => fail_write(parts, write.queue, job, message, error, env),
+        (result, _) => finish_write(parts, job, result, env),
+    }
+}
+
+/// A forwarded message has no publisher that could retry, so this does, unless the message itself is at fault.
+pub(crate) fn fail_write(
+    parts: &mut Parts,
+    queue: QueueId,
+    job: JobId,
+    message: Arc<service::Message>,
+    error: Error,
+    env: &mut dyn Env,
+) {
+    if error.kind != ErrorKind::PreconditionFailed
+        && let Some(Purpose::Forward(source, _)) = parts.outbox.purpose(job)
+        && let Some(source) = parts.queues.get_mut(*source)
+    {
+        source.forward_error = Some(error);
+        parts.outbox.retries.push_back(Retry { at: env.now().mono + RETRY, job, queue, message });
+    } else {
+        finish_write(parts, job, Err(error), env);
+    }
+}
+
+pub(crate) fn retry(parts: &mut Parts, env: &mut dyn Env) {
+    for _ in 0..TURN_WORK {
+        let Some(retry) = parts.outbox.retries.pop_front_if(|retry| retry.at <= env.now().mono) else { break };
+        enqueue(parts, retry.queue, retry.job, retry.message, env);
+    }
+}
+
+pub(crate) fn finish_write(parts: &mut Parts, job: JobId, result: Result<()>, env: &mut dyn Env) {
+    let Some(job) = parts.outbox.finish_write(job, result) else { return };
+    if let Some(client) = job.purpose.client() {
+        parts.channels.release(client, job.bytes);
+    }
+    let result = job.error.map_or(Ok(()), Err);
+    match job.purpose {
+        Purpose::Publish(_, caller) => {
+            parts.counters.refused += u64::from(result.is_err());
+            parts.notices.extend(caller.map(|Caller { channel, token }| Notice::Confirm { channel, token, result }));
+        }
+        Purpose::Overflow(_) => (),
+        Purpose::Reply(caller, reply) => parts.notices.push_back(caller.reply(result.map(|()| *reply))),
+        Purpose::Forward(id, entry) => {
+            let Some(source) = parts.queues.get_mut(id) else { return };
+            source.forwarding_bytes -= job.bytes;
+            match result {
+                Ok(()) => source.ack(&entry, &mut parts.cache, env),
+                Err(error) => (source.stranded, source.forward_error) = (source.stranded + 1, Some(error)),
+            }
+            source.forward_error.take_if(|_| source.stranded == 0 && source.forwarding_bytes == 0);
+            parts.schedule.wake(id);
+        }
+    }
+}

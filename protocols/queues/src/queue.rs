@@ -1,0 +1,332 @@
+//! One queue: its subscription, its window, and the rules by which messages enter and leave that. Also the set of all queues.
+
+use crate::api::{ConsumerHandle, Outcome, QueueId};
+use crate::backlog::Backlog;
+use crate::barrier::{Barrier, Operation, Stage};
+use crate::cache::Cache;
+use crate::definition::{Overflow, QueueDefinition};
+use crate::error::Error;
+use crate::limits::{DEAD_LETTERS_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX};
+use crate::outbox::Outgoing;
+use crate::reason::Reason;
+use crate::rotation::Rotation;
+use crate::store::{self, Store, Waiter};
+use crate::window::{Cursor, Entry, Window};
+use crate::{filter, mapping, names};
+use base::{FixedMap, Mono, earliest};
+use selector::Rule;
+use service::{ClientId, ConsumerId, Env, Received, Ticket, Version};
+use std::collections::{BTreeMap, VecDeque};
+
+/// A message with a TTL of 0 is offered to the consumers once, unless storing and reading it took longer than this.
+const IMMEDIATE_MS: u64 = 5_000;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// A deleted queue may still have the subscription.
+    #[default]
+    Closed,
+    /// Its row is not yet durable.
+    Recording,
+    Subscribing,
+    /// Its length is not yet known.
+    Counting(Ticket),
+    Open,
+    Failed {
+        error: Error,
+        retry_at: Mono,
+    },
+}
+
+/// Which messages an earlier subscriber may have delivered: the first `count`, and those published up to `before_ms`. Neither is
+/// enough, because a batch counts as one and producers set the time.
+#[derive(Default)]
+pub(crate) struct Inherited {
+    pub count: u64,
+    pub before_ms: u64,
+}
+
+#[derive(Default)]
+pub(crate) struct Queue {
+    pub id: QueueId,
+    pub definition: QueueDefinition,
+    /// Of its last change to the state.
+    pub version: Version,
+    /// The connection of an exclusive queue.
+    pub owner: Option<ClientId>,
+    pub phase: Phase,
+    /// Its declaration has not succeeded yet.
+    pub is_new: bool,
+    pub is_topic_missing: bool,
+    pub reader: Option<ConsumerId>,
+    pub is_reading: bool,
+    pub inherited: Option<Inherited>,
+
+    pub outgoing: VecDeque<Outgoing>,
+    pub writing_bytes: usize,
+    /// When it began to write, or a write last completed.
+    pub write_progress_at: Mono,
+    pub backlog: Backlog,
+    pub window: Window,
+    /// Its share of `Cache::window_entries`.
+    counted_entries: usize,
+    /// The window's sequence when no consumer could take more.
+    pub offered: u64,
+    /// The selector of a topic subscription, and how far it has been applied.
+    pub rule: Option<Rule>,
+    pub filtered: Cursor,
+    pub rotation: Rotation,
+    pub unsettled: u64,
+    /// Of its dead letters in the outbox.
+    pub forwarding_bytes: usize,
+    /// Dead letters that stay unacknowledged because they cannot be forwarded, and the last reason.
+    pub stranded: u64,
+    pub forward_error: Option<Error>,
+
+    pub barrier: Barrier,
+    /// Drains of blocked consumers, which join the round at `count_at`.
+    pub deferred: Vec<Operation>,
+    pub count_at: Option<Mono>,
+    pub used_at: Mono,
+    /// After a restart, it is deleted then unless a consumer has returned.
+    pub auto_delete_at: Option<Mono>,
+}
+
+impl Queue {
+    pub(crate) fn name(&self) -> &str {
+        &self.definition.name
+    }
+
+    pub(crate) fn is_delay_queue(&self) -> bool {
+        self.name() == names::DELAY_QUEUE
+    }
+
+    /// False for a browser, and for a consumer that stands by for the single active one.
+    pub(crate) fn is_active(&self, handle: ConsumerHandle) -> bool {
+        let consumers = &self.rotation.consumers;
+        if self.definition.settings.is_single_active {
+            consumers.first() == Some(&handle)
+        } else {
+            consumers.contains(&handle)
+        }
+    }
+
+    /// The messages that wait for a consumer. It is an estimate if other producers send batches.
+    pub(crate) fn length(&self) -> u64 {
+        self.window.ready_count() as u64 + self.backlog.estimate()
+    }
+
+    /// Includes messages that may turn out to be expired when they are read.
+    pub(crate) fn may_have_dead_letters(&self) -> bool {
+        let is_head_unread = self.window.ready_count() == 0 && self.backlog.stored().messages > 0;
+        self.definition.settings.dead_letter_exchange.is_some()
+            && (is_head_unread || self.window.dead_count() > 0 || self.forwarding_bytes > 0)
+    }
+
+    /// A count that may be too high is not acted on while reading can still correct it.
+    pub(crate) fn must_drop_head(&self) -> bool {
+        let is_certain = !(self.is_reading && self.backlog.may_include_delayed)
+            || self.definition.settings.is_exceeded_by(self.window.ready_count() as u64, self.window.bytes);
+        is_certain && self.is_too_long()
+    }
+
+    /// An unread batch counts as one message, so that nothing is dropped on an estimate.
+    pub(crate) fn is_too_long(&self) -> bool {
+        let (settings, stored) = (&self.definition.settings, self.backlog.stored());
+        settings.overflow == Overflow::DropHead
+            && settings
+                .is_exceeded_by(self.window.ready_count() as u64 + stored.messages, self.window.bytes + stored.bytes)
+    }
+
+    /// When its requests stop waiting for earlier publishes. At a backlog quota, those wait for a consumer or a purge in turn.
+    pub(crate) fn publish_deadline(&self) -> Option<Mono> {
+        let stalls_at = (self.writing_bytes > 0).then(|| self.write_progress_at + PUBLISH_WAIT);
+        earliest(stalls_at, self.barrier.publish_deadline)
+            .filter(|_| matches!(self.barrier.stage, Stage::Publishing { .. }))
+    }
+
+    /// Writes its row. Its requests wait until that is durable.
+    pub(crate) fn record(&mut self, store: &mut Store, env: &mut dyn Env) {
+        store.put(store::QUEUE, self.name(), &self.definition);
+        self.version = store.commit_for(Waiter::Queue(self.id), env);
+    }
+
+    pub(crate) fn receive(&mut self, received: Received, cache: &mut Cache, env: &mut dyn Env) {
+        let (Some(reader), Received { id, message, publish_time_ms, is_own, .. }) = (self.reader, received) else {
+            return;
+        };
+        let body_bytes = message.payload.len() as u64;
+        if is_own {
+            self.backlog.on_read_own(body_bytes);
+        } else {
+            self.backlog.on_read_other(id);
+        }
+        let is_redelivered = self.inherited.as_mut().is_some_and(|inherited| {
+            let is_counted = inherited.count > 0;
+            inherited.count -= u64::from(is_counted);
+            is_counted || (!is_own && publish_time_ms <= inherited.before_ms)
+        });
+        if self.barrier.is_purging && !(is_own && publish_time_ms > self.barrier.purge_through_ms) {
+            self.barrier.purged += 1;
+            return env.ack(reader, id);
+        }
+        let (message, settings) = (mapping::decode(message), &self.definition.settings);
+        if message.origin.is_some()
+            && self.definition.subscription.as_ref().is_some_and(|own| own.no_local == message.origin)
+        {
+            return env.ack(reader, id);
+        }
+        let size = message.size();
+        let entry = Entry {
+            key: self.window.next_key(message.priority.min(settings.max_priority).unwrap_or(0)),
+            ttl_ms: message.ttl_ms.into_iter().chain(settings.message_ttl_ms).min().unwrap_or(u64::MAX),
+            slot: cache.insert(message, size),
+            reader,
+            id,
+            size,
+            body_bytes,
+            publish_time_ms,
+            is_redelivered,
+            requeued_as: 0,
+            delivery_count: 0,
+            reason: None,
+        };
+        if self.is_delay_queue() {
+            self.window.push_dead(entry, Reason::Expired);
+        } else {
+            self.window.insert(entry);
+        }
+        self.regulate(cache, env);
+    }
+
+    /// Pauses or resumes reading.
+    pub(crate) fn regulate(&mut self, cache: &mut Cache, env: &mut dyn Env) {
+        let (ready, dead, settings) = (self.window.ready_count(), self.window.dead_count(), &self.definition.settings);
+        cache.window_entries = cache.window_entries + ready + dead - self.counted_entries;
+        self.counted_entries = ready + dead;
+        // A paused queue resumes at half its read-ahead.
+        let shift = u32::from(!self.is_reading);
+        let is_short = ready < READ_AHEAD_MESSAGES >> shift && self.window.bytes < READ_AHEAD_BYTES >> shift;
+        let needs_all = settings.max_priority > Some(0) || settings.max_bytes.is_some() || self.rotation.has_starved();
+        let has_room =
+            dead < DEAD_LETTERS_MAX >> shift && (ready + dead == 0 || cache.window_entries < WINDOW_ENTRIES_MAX);
+        let wants_more = (is_short || needs_all) && self.barrier.pause_at().is_none_or(|at| env.now().mono < at);
+        let is_reading = self.phase == Phase::Open && (self.barrier.is_purging || (has_room && wants_more));
+        self.barrier.was_paused |= !is_reading;
+        if let Some(reader) = self.reader.filter(|_| is_reading != self.is_reading) {
+            env.set_reading(reader, is_reading);
+        }
+        self.is_reading = is_reading;
+    }
+
+    /// Unix milliseconds.
+    pub(crate) fn expiry_of(&self, entry: &Entry) -> u64 {
+        match entry.ttl_ms {
+            0 if entry.is_redelivered || entry.key.sequence() <= self.offered => 0,
+            0 => entry.publish_time_ms.saturating_add(IMMEDIATE_MS),
+            ttl_ms => entry.publish_time_ms.saturating_add(ttl_ms),
+        }
+    }
+
+    pub(crate) fn ack(&self, entry: &Entry, cache: &mut Cache, env: &mut dyn Env) {
+        cache.remove(entry.slot);
+        if self.reader == Some(entry.reader) {
+            env.ack(entry.reader, entry.id);
+        }
+    }
+
+    pub(crate) fn discard(&mut self, entry: Entry, reason: Reason, cache: &mut Cache, env: &mut dyn Env) {
+        match self.definition.settings.dead_letter_exchange {
+            Some(_) => self.window.push_dead(entry, reason),
+            None if self.definition.keeps_rejected && reason == Reason::Rejected => {
+                self.window.push_dead(entry, reason)
+            }
+            None => self.ack(&entry, cache, env),
+        }
+    }
+
+    pub(crate) fn settle(&mut self, mut entry: Entry, outcome: Outcome, cache: &mut Cache, env: &mut dyn Env) {
+        self.unsettled -= 1;
+        entry.delivery_count = entry.delivery_count.saturating_add(u32::from(outcome == Outcome::Requeue));
+        let is_exhausted =
+            self.definition.settings.delivery_limit.is_some_and(|limit| u64::from(entry.delivery_count) > limit);
+        match outcome {
+            // The queue has subscribed again, and reads the message anew.
+            _ if self.reader != Some(entry.reader) => cache.remove(entry.slot),
+            Outcome::Ack => self.ack(&entry, cache, env),
+            Outcome::Reject => self.discard(entry, Reason::Rejected, cache, env),
+            _ if is_exhausted => self.discard(entry, Reason::DeliveryLimit, cache, env),
+            Outcome::Requeue | Outcome::Release => self.window.requeue(entry),
+        }
+    }
+
+    fn selector(&self) -> Option<&str> {
+        self.definition.subscription.as_ref()?.selector.as_deref()
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Queues {
+    by_id: FixedMap<QueueId, Box<Queue>>,
+    /// Without the delay queue.
+    pub by_name: BTreeMap<String, QueueId>,
+    pub delay_queue: Option<QueueId>,
+    pub by_reader: FixedMap<ConsumerId, QueueId>,
+    pub by_sync: FixedMap<Ticket, QueueId>,
+    pub selector_bytes: usize,
+    last_id: u64,
+}
+
+impl Queues {
+    pub(crate) fn get(&self, id: QueueId) -> Option<&Queue> {
+        self.by_id.get(&id).map(Box::as_ref)
+    }
+
+    pub(crate) fn get_mut(&mut self, id: QueueId) -> Option<&mut Queue> {
+        self.by_id.get_mut(&id).map(Box::as_mut)
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Queue> {
+        self.by_id.values().map(Box::as_ref)
+    }
+
+    pub(crate) fn named(&self, name: &str) -> Option<&Queue> {
+        self.get(*self.by_name.get(name)?)
+    }
+
+    /// A topic subscription takes messages only from its topic.
+    pub(crate) fn routable(&self, name: &str) -> Option<&Queue> {
+        self.named(name).filter(|queue| queue.definition.subscription.is_none())
+    }
+
+    pub(crate) fn reading_with(&mut self, reader: ConsumerId) -> Option<&mut Queue> {
+        self.get_mut(*self.by_reader.get(&reader)?)
+    }
+
+    pub(crate) fn next_id(&mut self) -> QueueId {
+        self.last_id += 1;
+        QueueId(self.last_id)
+    }
+
+    pub(crate) fn insert(&mut self, definition: QueueDefinition, now: Mono) -> &mut Queue {
+        let id = self.next_id();
+        let inherited = definition.was_consumed.then(Inherited::default);
+        let mut queue = Box::new(Queue { id, definition, inherited, used_at: now, ..Queue::default() });
+        queue.rule = filter::parse(queue.selector()).ok().flatten();
+        self.selector_bytes += queue.selector().map_or(0, str::len);
+        if queue.is_delay_queue() {
+            self.delay_queue = Some(id);
+        } else {
+            self.by_name.insert(queue.name().to_owned(), id);
+        }
+        self.by_id.entry(id).or_insert(queue)
+    }
+
+    pub(crate) fn remove(&mut self, id: QueueId) -> Option<Box<Queue>> {
+        let queue = self.by_id.remove(&id)?;
+        self.by_name.remove(queue.name());
+        self.delay_queue.take_if(|own| *own == id);
+        self.selector_bytes -= queue.selector().map_or(0, str::len);
+        Some(queue)
+    }
+}

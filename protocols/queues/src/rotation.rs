@@ -1,0 +1,90 @@
+//! The consumers of one queue, and whose turn it is.
+//!
+//! A consumer that cannot take a message leaves the rotation, and whatever unblocks it enters it again.
+
+use crate::api::{ConsumeSpec, ConsumerHandle};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The priority, and the consumer's last turn.
+type Place = (Reverse<i64>, u64);
+
+#[derive(Default)]
+pub(crate) struct Rotation {
+    places: BTreeMap<ConsumerHandle, Place>,
+    order: BTreeMap<Place, ConsumerHandle>,
+    last_turn: u64,
+    /// Oldest first, without browsers.
+    pub consumers: BTreeSet<ConsumerHandle>,
+    /// Selectors and browsers that have examined the whole window, as of `starved_at`.
+    starved: BTreeSet<ConsumerHandle>,
+    starved_at: u64,
+    pub exclusive: Option<ConsumerHandle>,
+}
+
+impl Rotation {
+    /// Includes browsers.
+    pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = ConsumerHandle> + '_ {
+        self.places.keys().copied()
+    }
+
+    pub(crate) fn waiting(&self) -> impl Iterator<Item = ConsumerHandle> + '_ {
+        self.order.values().copied()
+    }
+
+    pub(crate) fn add(&mut self, handle: ConsumerHandle, spec: &ConsumeSpec) {
+        self.places.insert(handle, (Reverse(spec.priority), 0));
+        self.consumers.extend((!spec.is_browser).then_some(handle));
+        if spec.is_exclusive {
+            self.exclusive = Some(handle);
+        }
+        self.end_turn(handle);
+    }
+
+    pub(crate) fn remove(&mut self, handle: ConsumerHandle) {
+        self.leave(handle);
+        self.places.remove(&handle);
+        self.consumers.remove(&handle);
+        self.starved.remove(&handle);
+        self.exclusive.take_if(|own| *own == handle);
+        // It may be the single active consumer now.
+        if let Some(oldest) = self.consumers.first() {
+            self.enter(*oldest);
+        }
+    }
+
+    pub(crate) fn enter(&mut self, handle: ConsumerHandle) {
+        self.order.extend(self.places.get(&handle).map(|place| (*place, handle)));
+    }
+
+    pub(crate) fn leave(&mut self, handle: ConsumerHandle) {
+        if let Some(place) = self.places.get(&handle) {
+            self.order.remove(place);
+        }
+    }
+
+    pub(crate) fn end_turn(&mut self, handle: ConsumerHandle) {
+        let Some(place) = self.places.get_mut(&handle) else { return };
+        self.order.remove(place);
+        self.last_turn += 1;
+        place.1 = self.last_turn;
+        self.order.insert(*place, handle);
+    }
+
+    pub(crate) fn starve(&mut self, handle: ConsumerHandle) {
+        self.leave(handle);
+        self.starved.insert(handle);
+    }
+
+    pub(crate) fn has_starved(&self) -> bool {
+        !self.starved.is_empty()
+    }
+
+    /// The next consumer, given the window's sequence.
+    pub(crate) fn next(&mut self, sequence: u64) -> Option<ConsumerHandle> {
+        if std::mem::replace(&mut self.starved_at, sequence) != sequence {
+            std::mem::take(&mut self.starved).into_iter().for_each(|handle| self.enter(handle));
+        }
+        self.waiting().next()
+    }
+}

@@ -1,0 +1,11 @@
+//! Tests of the virtual host on a simulated host. The cache and the read-ahead are small here (`limits`).
+
+mod consumers;
+mod crashes;
+mod dead_letters;
+mod fixture;
+mod lifecycle;
+mod mapping;
+mod permissions;
+mod restarts;
+mod routing;

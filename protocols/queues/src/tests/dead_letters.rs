@@ -1,0 +1,171 @@
+//! TTL, maximum length, delays and dead letters.
+
+use super::fixture::{Fixture, binding, durable, exchange, from, numbered, table};
+use crate::{ConsumeSpec, ErrorKind, Message, Outcome, QueueSpec, Request, Value, field};
+
+fn dead_lettering(name: &str, to: &str, arguments: &[(&str, Value)]) -> QueueSpec {
+    durable(
+        name,
+        &[arguments, &[("x-dead-letter-exchange", "".into()), ("x-dead-letter-routing-key", to.into())]].concat(),
+    )
+}
+
+/// The queue `q` dead-letters to `dead`.
+fn fixture(arguments: &[(&str, Value)]) -> Fixture {
+    let mut f = Fixture::new(1);
+    f.declare(durable("dead", &[]));
+    f.declare(dead_lettering("q", "dead", arguments));
+    f
+}
+
+fn contents(f: &mut Fixture) -> [Vec<i64>; 2] {
+    f.host.settle();
+    [f.take_all("q"), f.take_all("dead")]
+}
+
+#[test]
+fn the_shorter_ttl_applies_and_survives_a_restart() {
+    let mut f = fixture(&[("x-message-ttl", Value::I32(1_000))]);
+    f.publish("", Message { ttl_ms: Some(100), ..numbered("q", 0) }).unwrap();
+    f.publish("", Message { ttl_ms: Some(u64::MAX), ..numbered("q", 1) }).unwrap();
+    f.elapse(999);
+    assert_eq!(f.count("dead"), Ok(1));
+    f.crash();
+    f.elapse(1);
+    assert_eq!(contents(&mut f), [vec![], vec![0, 1]]);
+}
+
+#[test]
+fn a_ttl_of_zero_delivers_only_to_a_waiting_consumer() {
+    let mut f = fixture(&[("x-message-ttl", Value::I32(0))]);
+    f.fill("q", 0..1);
+    let consumer = f.consume(ConsumeSpec { prefetch: 2, ..from("q") });
+    f.fill("q", 1..4);
+    assert_eq!(f.received(consumer), [1, 2]);
+    assert_eq!(contents(&mut f), [vec![], vec![0, 3]]);
+}
+
+#[test]
+fn a_full_queue_drops_its_head_also_beyond_the_window() {
+    for (argument, limit, kept) in [("x-max-length", 2, 2), ("x-max-length", 500, 500), ("x-max-length-bytes", 35, 4)] {
+        let mut f = fixture(&[(argument, Value::I32(limit))]);
+        f.fill("q", 0..900);
+        assert_eq!(f.count("q"), Ok(kept as u64));
+        assert_eq!(contents(&mut f), [900 - kept..900, 0..900 - kept].map(Vec::from_iter));
+    }
+}
+
+#[test]
+fn a_full_queue_refuses_publishes_also_after_a_restart() {
+    for (mode, dead) in [("reject-publish", vec![]), ("reject-publish-dlx", vec![300])] {
+        let mut f = fixture(&[("x-max-length", Value::I32(300)), ("x-overflow", mode.into())]);
+        f.fill("q", 0..300);
+        f.host.settle();
+        f.crash();
+        assert_eq!(f.publish("", numbered("q", 300)), Err(ErrorKind::LimitExceeded));
+        f.get("q", false).unwrap();
+        assert_eq!(f.publish("", numbered("q", 301)), Ok(true));
+        assert_eq!(contents(&mut f), [(1..300).chain([301]).collect(), dead]);
+    }
+}
+
+#[test]
+fn a_burst_for_a_waiting_consumer_does_not_overflow() {
+    for mode in ["drop-head", "reject-publish"] {
+        let mut f = fixture(&[("x-max-length", Value::I32(1)), ("x-overflow", mode.into())]);
+        let consumer = f.consume(from("q"));
+        f.fill("q", 0..10);
+        assert_eq!(f.received(consumer), Vec::from_iter(0..10));
+    }
+}
+
+#[test]
+fn a_retry_loop_counts_its_deaths() {
+    let mut f = Fixture::new(1);
+    f.declare(dead_lettering("work", "wait", &[]));
+    f.declare(dead_lettering("wait", "work", &[("x-message-ttl", Value::I32(50))]));
+    f.fill("work", 0..1);
+    for _ in 0..3 {
+        let tag = f.get("work", false).unwrap().tag;
+        f.settle(tag, Outcome::Reject);
+        f.elapse(50);
+    }
+    let message = f.get("work", true).unwrap().message;
+    let deaths = crate::typed_text::json(field(&message.headers, "x-death").unwrap());
+    let history = deaths.as_array().unwrap().iter().map(|death| ["queue", "reason", "count"].map(|name| &death[name]));
+    assert_eq!(
+        serde_json::json!(Vec::from_iter(history)).to_string(),
+        r#"[["wait","expired",3],["work","rejected",3]]"#
+    );
+    assert_eq!(field(&message.headers, "x-first-death-queue"), Some(&"work".into()));
+}
+
+#[test]
+fn a_cycle_without_a_rejection_drops_the_message() {
+    let mut f = Fixture::new(1);
+    f.declare(dead_lettering("a", "b", &[("x-message-ttl", Value::I32(0))]));
+    f.declare(dead_lettering("b", "a", &[("x-max-length", Value::I32(0))]));
+    f.publish("", numbered("a", 0)).unwrap();
+    assert_eq!(
+        ["dead_lettered_total", "dead_letters_dropped_total", "messages_ready"].map(|name| f.metric(name)),
+        [1, 1, 0]
+    );
+}
+
+#[test]
+fn the_delivery_limit_counts_failed_deliveries() {
+    let mut f = fixture(&[("x-queue-type", "quorum".into()), ("x-delivery-limit", Value::I32(1))]);
+    f.fill("q", 0..1);
+    for (count, outcome) in [(0, Outcome::Release), (0, Outcome::Requeue), (1, Outcome::Requeue)] {
+        let delivery = f.get("q", false).unwrap();
+        assert_eq!(delivery.delivery_count, count);
+        f.settle(delivery.tag, outcome);
+    }
+    assert_eq!(contents(&mut f), [vec![], vec![0]]);
+}
+
+#[test]
+fn a_dead_letter_outlasts_a_target_that_refuses_it() {
+    for refusal in [service::ErrorKind::QuotaExceeded, service::ErrorKind::TooLarge] {
+        let mut f = fixture(&[("x-message-ttl", Value::I32(0))]);
+        f.host.env.topics.by_name.get_mut("dead").unwrap().refusal = Some(refusal);
+        f.fill("q", 0..2);
+        f.elapse(3_000);
+        assert!(f.admin(false, "queues/q", &[])["explanation"].to_string().contains("Dead letters stay"));
+        f.host.env.topics.by_name.get_mut("dead").unwrap().refusal = None;
+        if refusal == service::ErrorKind::TooLarge {
+            assert_eq!(f.metric("dead_letters_stranded"), 2);
+            f.crash();
+        }
+        f.elapse(1_000);
+        assert_eq!(contents(&mut f), [vec![], vec![0, 1]]);
+    }
+}
+
+#[test]
+fn a_rejection_just_before_the_deletion_is_dead_lettered() {
+    let mut f = Fixture::with_queue(&[]);
+    f.declare(QueueSpec { is_exclusive: true, ..dead_lettering("own", "q", &[]) });
+    f.fill("own", 0..1);
+    f.get("own", false).unwrap();
+    f.settle(1, Outcome::Reject);
+    f.reconnect();
+    assert_eq!(f.take_all("q"), [0]);
+}
+
+#[test]
+fn a_delayed_message_is_routed_when_it_is_due() {
+    let mut f = Fixture::with_queue(&[]);
+    f.ok(Request::DeclareExchange(exchange("later", "x-delayed-message", &[("x-delayed-type", "direct".into())])));
+    let delayed = Message { headers: table(&[("x-delay", Value::I32(500))]), ..numbered("k", 0) };
+    assert_eq!(f.publish("later", delayed), Ok(true));
+    f.crash();
+    f.ok(Request::Bind(binding("later", "k", "q")));
+    f.publish("later", numbered("k", 1)).unwrap();
+    f.elapse(499);
+    assert_eq!(f.take_all("q"), [1]);
+    f.elapse(1);
+    let expected =
+        Message { exchange: "later".into(), headers: table(&[("x-delay", Value::I32(-500))]), ..numbered("k", 0) };
+    assert_eq!(*f.get("q", true).unwrap().message, expected);
+}

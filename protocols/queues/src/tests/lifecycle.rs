@@ -1,0 +1,198 @@
+//! Declaration and deletion of queues, and their topics.
+
+use super::fixture::{Fixture, admin, binding, deletion, durable, from, numbered, take_notices};
+use crate::ErrorKind::{AccessRefused, NotFound, PreconditionFailed, ResourceLocked};
+use crate::{Notice, QueueSpec, Reply, Request, SubscriptionSpec, Value, mapping};
+use service::State;
+
+#[test]
+fn a_declaration_must_be_valid_and_equivalent() {
+    let mut f = Fixture::with_queue(&[("x-max-length", Value::I32(5))]);
+    f.declare(durable(
+        "q",
+        &[("x-max-length", Value::U8(5)), ("x-queue-type", "classic".into()), ("other", Value::Null)],
+    ));
+    f.declare(QueueSpec { is_exclusive: true, ..durable("own", &[]) });
+    f.connect(admin());
+    for (spec, kind) in [
+        (durable("q", &[]), PreconditionFailed),
+        (QueueSpec { is_exclusive: true, ..durable("q", &[]) }, ResourceLocked),
+        (QueueSpec { is_exclusive: true, ..durable("own", &[]) }, ResourceLocked),
+        (durable("amq.delayed", &[]), AccessRefused),
+        (durable("r", &[("x-message-ttl", Value::I32(-1))]), PreconditionFailed),
+        (durable("r", &[("x-queue-type", "stream".into())]), PreconditionFailed),
+        (durable("r", &[("x-dead-letter-routing-key", "k".into())]), PreconditionFailed),
+    ] {
+        assert_eq!(f.request(Request::DeclareQueue(spec.clone())), Err(kind), "{spec:?}");
+    }
+}
+
+#[test]
+fn no_queue_is_stored_in_a_system_topic_or_a_partition() {
+    let mut f = Fixture::new(1);
+    for name in ["__transaction_amqp", "a%2Fb", "a/b", "t-partition-0", "w@host.x_y-z"] {
+        f.declare(durable(name, &[]));
+    }
+    assert_eq!(f.topics(), ["%5F%5Ftransaction%5Famqp", "a%252Fb", "a%2Fb", "t%2Dpartition%2D0", "w@host.x_y-z"]);
+}
+
+#[test]
+fn an_existing_topic_is_adopted_and_survives_its_queue() {
+    let mut f = Fixture::new(1);
+    f.host.env.topics.by_name.entry("t".into()).or_default();
+    f.host.env.topics.append("t", mapping::encode(&numbered("", 7)), 0, false).unwrap();
+    assert_eq!((f.count("t"), f.publish("", numbered("t", 0))), (Err(NotFound), Ok(false)));
+    f.declare(durable("t", &[]));
+    assert_eq!(f.ok(deletion("t")), Reply::Removed { messages: 1 });
+    assert_eq!(f.topics(), ["t"]);
+}
+
+#[test]
+fn a_redeclared_queue_is_empty_wherever_a_crash_interrupts_the_deletion() {
+    for seed in 0..200 {
+        let mut f = Fixture::new(seed);
+        f.declare(durable("q", &[]));
+        if seed % 2 == 0 {
+            f.host.env.topics.by_name.get_mut("q").unwrap().subscriptions.entry("pulsar".into()).or_default();
+        }
+        f.fill("q", 0..3);
+        f.ok(deletion("q"));
+        (0..seed % 13).for_each(|_| _ = f.host.step());
+        if seed % 3 == 0 {
+            f.crash();
+        }
+        f.declare(durable("q", &[]));
+        f.fill("q", 3..4);
+        assert_eq!(f.count("q"), Ok(1), "seed {seed}");
+        f.crash();
+        assert_eq!(f.take_all("q"), [3], "seed {seed}");
+    }
+}
+
+#[test]
+fn temporary_queues_leave_nothing_behind() {
+    for seed in 0..100 {
+        let mut f = Fixture::new(seed);
+        let topic = f.declare(QueueSpec { is_exclusive: true, ..QueueSpec::default() });
+        f.ok(Request::Bind(binding("amq.topic", "#", &topic)));
+        f.ok(Request::Subscribe(SubscriptionSpec { topic, ..SubscriptionSpec::default() }));
+        f.declare(QueueSpec { name: "auto".into(), is_auto_delete: true, ..QueueSpec::default() });
+        f.consume(from("auto"));
+        let unfinished = Request::DeclareQueue(QueueSpec { is_exclusive: true, ..durable("own", &[]) });
+        f.with(|vhost, channel, env| vhost.request(channel, 0, unfinished, env));
+        f.fill("own", 0..3);
+        (0..seed % 17).for_each(|_| _ = f.host.step());
+        if seed % 2 == 0 {
+            f.crash();
+            f.elapse(600_000);
+        } else {
+            f.reconnect();
+        }
+        assert_eq!((f.topics(), f.host.env.rows(&[], &[]).count()), (vec![], 0), "seed {seed}");
+        assert_eq!(["bindings", "pending_bytes", "cache_bytes"].map(|name| f.metric(name)), [0; 3], "seed {seed}");
+    }
+}
+
+#[test]
+fn topics_are_deleted_a_few_at_a_time_and_a_redeclaration_goes_first() {
+    let mut f = Fixture::new(1);
+    for number in 0..600 {
+        let request = Request::DeclareQueue(QueueSpec { is_exclusive: true, ..durable(&number.to_string(), &[]) });
+        f.with(|vhost, channel, env| vhost.request(channel, 0, request, env));
+    }
+    assert_eq!((f.topics().len(), take_notices(|_| true).len()), (600, 600));
+    f.reconnect();
+    assert!((0..100).any(|_| f.host.step() && f.host.env.topics.by_name.len() < 600));
+    assert!(f.host.env.topics.by_name.len() >= 600 - 32);
+    f.with(|vhost, channel, env| vhost.request(channel, 0, Request::DeclareQueue(durable("599", &[])), env));
+    assert!((0..100).any(|_| f.host.step() && !f.host.env.topics.by_name.contains_key("599")));
+    assert!(f.host.env.topics.by_name.len() > 300);
+    assert_eq!(f.topics(), ["599"]);
+}
+
+#[test]
+fn an_unused_queue_expires() {
+    let mut f = Fixture::with_queue(&[("x-expires", Value::I32(1_000))]);
+    f.consume(from("q"));
+    f.elapse(5_000);
+    f.reconnect();
+    f.elapse(999);
+    assert_eq!(f.get("q", true), None);
+    f.elapse(999);
+    assert_eq!(f.topics(), ["q"]);
+    f.elapse(1);
+    assert_eq!(f.count("q"), Err(NotFound));
+}
+
+#[test]
+fn a_queue_expires_only_after_forwarding_its_dead_letters() {
+    let mut f = Fixture::with_queue(&[
+        ("x-message-ttl", Value::I32(1_000)),
+        ("x-expires", Value::I32(1_000)),
+        ("x-dead-letter-exchange", "".into()),
+        ("x-dead-letter-routing-key", "due".into()),
+    ]);
+    f.declare(durable("due", &[]));
+    f.fill("q", 0..500);
+    f.elapse(1_000);
+    assert_eq!((f.count("due"), f.count("q")), (Ok(500), Err(NotFound)));
+}
+
+#[test]
+fn a_purge_spares_what_is_published_while_it_reads_the_backlog() {
+    let mut f = Fixture::with_queue(&[]);
+    f.fill("q", 0..2_000);
+    f.admin(true, "queues/q/messages", &[]);
+    f.host.step();
+    f.host.env.now.wall_ms += 1;
+    assert_eq!(f.publish("", numbered("q", -1)), Ok(true));
+    assert_eq!(f.take_all("q"), [-1]);
+}
+
+#[test]
+fn deletion_if_empty_loses_no_concurrent_publish() {
+    for seed in 0..50 {
+        let mut f = Fixture::new(seed);
+        f.declare(durable("q", &[]));
+        let request = Request::DeleteQueue { name: "q".into(), if_unused: false, if_empty: true };
+        f.with(|vhost, channel, env| vhost.request(channel, 0, request, env));
+        (0..seed % 5).for_each(|_| _ = f.host.step());
+        let is_routed = f.publish("", numbered("q", 0)).unwrap();
+        take_notices(|_| true);
+        assert_eq!(f.count("q"), if is_routed { Ok(1) } else { Err(NotFound) }, "seed {seed}");
+    }
+}
+
+#[test]
+fn deleting_the_topic_deletes_the_queue_and_cancels_its_consumers() {
+    let mut f = Fixture::with_queue(&[]);
+    let handle = f.consume(from("q"));
+    f.host.env.topics.by_name.clear();
+    assert_eq!((f.topics(), f.count("q")), (vec![], Err(NotFound)));
+    assert!(matches!(take_notices(|_| true)[..], [Notice::Cancelled { consumer, .. }] if consumer == handle));
+}
+
+#[test]
+fn many_definitions_load_over_several_turns() {
+    let mut f = Fixture::with_queue(&[]);
+    (0..1_600).for_each(|key| _ = f.ok(Request::Bind(binding("amq.direct", &key.to_string(), "q"))));
+    f.crash();
+    assert!(f.with(|vhost, channel, _| vhost.must_wait(channel.client)));
+    f.host.settle();
+    assert_eq!((take_notices(|_| true), f.metric("bindings")), (vec![Notice::Resumed(f.channel.client)], 1_600));
+}
+
+#[test]
+fn an_operator_lists_purges_and_deletes_queues() {
+    let mut f = Fixture::with_queue(&[("x-max-length", Value::I32(5))]);
+    f.declare(durable("r", &[]));
+    f.fill("q", 0..3);
+    let first = f.admin(false, "queues", &[("limit", "1")]);
+    assert_eq!(first["items"][0]["arguments"].to_string(), r#"{"x-max-length":5}"#);
+    let second = f.admin(false, "queues", &[("limit", "1"), ("after", first["next"].as_str().unwrap())]);
+    assert_eq!((second["items"][0]["name"].as_str(), second["next"].as_str()), (Some("r"), None));
+    assert_eq!(f.admin(true, "queues/q/messages", &[])["messages"], 3);
+    assert_eq!(f.admin(false, "", &[])["messagesReady"], 0);
+    f.admin(true, "queues/q", &[]);
+    assert_eq!(f.topics(), ["r"]);
+}

@@ -1,0 +1,197 @@
+//! A service, its events, and what it can ask of its host.
+//!
+//! No method of an [`Env`] waits or calls the service. A service can stop between any two events, and its next run then has only
+//! the durable state and the unacknowledged messages.
+
+use crate::client::{Action, ClientId, ClientInfo, Permissions};
+use crate::inspect::{AdminRequest, AdminResponse, Metric};
+use crate::message::{Message, MessageId, Received};
+use base::{Mono, NamespaceName, Now};
+use bytes::Bytes;
+use std::sync::Arc;
+use table::{Change, Version};
+
+/// One protocol's state for one namespace. It shares a thread with other tenants, so no call may take more than milliseconds:
+/// longer work continues in `advance`, with a deadline that has passed.
+pub trait Service: Send {
+    fn handle(&mut self, event: Event, env: &mut dyn Env);
+
+    /// Follows each group of events, and each deadline.
+    fn advance(&mut self, env: &mut dyn Env);
+
+    fn next_deadline(&self) -> Option<Mono>;
+
+    /// The response is sent once all changes of the state are durable.
+    fn handle_admin(&mut self, request: &AdminRequest, env: &mut dyn Env) -> AdminResponse;
+
+    /// Called every second.
+    fn metrics(&self) -> Vec<Metric>;
+}
+
+/// Identifies an operation that completes later. Tickets grow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Ticket(pub u64);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ConsumerId(pub u64);
+
+#[derive(Debug)]
+pub enum Event {
+    /// The first event. The state can be read.
+    Started,
+    Attached(ClientId, ClientInfo),
+    /// The next bytes of a connection, at most 64 KiB.
+    Data(ClientId, Bytes),
+    /// [`Clients::is_writable`] has become true.
+    Writable(ClientId),
+    PermissionsChanged(ClientId, Arc<Permissions>),
+    /// The connection is gone, after all its data. Not sent after [`Clients::close`].
+    Detached(ClientId),
+    /// The state is durable up to this version.
+    Durable(Version),
+    /// An operation of [`Topics`] has completed. Publishes with the same topic and key succeed in order.
+    Done(Ticket, Result<(), Error>),
+    /// The subscription exists, so it gets every message that is published from now on.
+    Subscribed(ConsumerId),
+    /// Each message comes once, even if the topic moves. It may precede the `Done` of its publish.
+    Message(ConsumerId, Received),
+    /// See [`Topics::reload`]. `None` if the message has been removed meanwhile, which a sync reports too.
+    Reloaded(ConsumerId, MessageId, Option<Received>),
+    /// See [`Topics::sync`].
+    Synced {
+        ticket: Ticket,
+        unread: u64,
+    },
+    /// The consumer was refused, or an operator has deleted its topic or subscription. It is closed.
+    ConsumerFailed(ConsumerId, Error),
+    /// The last event, with the reason. Writes to clients are still sent; other calls may have no effect.
+    Stopping(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Error {
+    pub kind: ErrorKind,
+    /// Names the object, the rule and the remedy.
+    pub text: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ErrorKind {
+    NotFound,
+    TooLarge,
+    QuotaExceeded,
+    NotAllowed,
+    /// Retries have not helped. The operation may have taken effect.
+    Unavailable,
+}
+
+pub trait Env: Clients + Topics + State {
+    fn now(&self) -> Now;
+    fn namespace(&self) -> &NamespaceName;
+    fn region(&self) -> &str;
+    /// The node's limit for a payload.
+    fn message_bytes_max(&self) -> usize;
+    /// Differs between runs, but is no secret.
+    fn random(&mut self) -> u64;
+}
+
+/// Calls for a client that is gone have no effect.
+pub trait Clients {
+    /// Copies the bytes. All writes up to the end of `advance` leave together.
+    fn write(&mut self, client: ClientId, bytes: &[u8]);
+
+    /// False while much is unwritten: send it no messages then. The host closes a client that lets responses pile up.
+    fn is_writable(&self, client: ClientId) -> bool;
+
+    /// Stops or resumes `Data`. The host also stops it by itself, while many of the client's publishes are pending or the
+    /// state cannot be written.
+    fn set_paused(&mut self, client: ClientId, is_paused: bool);
+
+    /// Whether input is held back, so that the client must not be timed out for silence.
+    fn has_unread_input(&self, client: ClientId) -> bool;
+
+    /// Closes the connection after the earlier writes. An `error` is logged.
+    fn close(&mut self, client: ClientId, error: Option<&str>);
+
+    /// Writes a denial to the audit log.
+    fn audit_denied(&mut self, client: ClientId, action: Action, object: &str, reason: &str);
+
+    /// Bills deliveries beyond the first of each message read, and counts them against the dispatch quotas.
+    fn charge_deliveries(&mut self, messages: u64, bytes: u64);
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mode {
+    /// An Exclusive subscription: strictly in order, without delays, and with any number of unacknowledged messages.
+    Log,
+    /// A Shared subscription: in order, except that delayed messages come when they are due. The topic's limit of
+    /// unacknowledged messages per consumer applies.
+    Queue,
+}
+
+/// Where a new subscription starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Start {
+    Earliest,
+    Latest,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ConsumerSpec {
+    pub topic: String,
+    /// Durable, and replicated with the namespace unless its name is temporary ([`crate::queue_names`]). In [`Mode::Log`], that
+    /// also needs a primary region.
+    pub subscription: String,
+    pub mode: Mode,
+    pub start: Start,
+    /// Creates the topic if it is missing.
+    pub create_topic: bool,
+}
+
+/// The topics of the namespace, by local name, on any node and with or without partitions. The service checks permissions.
+pub trait Topics {
+    /// `Done` follows when the message is durable, or with `NotFound` for a missing topic. If the topic's owner fails meanwhile,
+    /// the message may be stored twice. It counts as a pending publish of `sender`.
+    fn publish(&mut self, topic: &str, message: Message, sender: Option<ClientId>) -> Ticket;
+
+    /// Succeeds if the topic exists already.
+    fn create_topic(&mut self, topic: &str) -> Ticket;
+
+    /// The consumer starts paused. It waits for an earlier `unsubscribe` on the topic.
+    fn subscribe(&mut self, spec: ConsumerSpec) -> ConsumerId;
+
+    /// After a pause, up to 1,000 entries of each partition still arrive: about 1 MiB, unless their size jumps.
+    fn set_reading(&mut self, consumer: ConsumerId, is_reading: bool);
+
+    /// Is retried until it is durable.
+    fn ack(&mut self, consumer: ConsumerId, id: MessageId);
+
+    /// Acknowledges a partition up to and including this message, in [`Mode::Log`].
+    fn ack_through(&mut self, consumer: ConsumerId, id: MessageId);
+
+    /// `Done` follows when the consumer's earlier acknowledgements are durable.
+    fn flush_acks(&mut self, consumer: ConsumerId) -> Ticket;
+
+    /// Reads an unacknowledged message again, in [`Mode::Queue`], also while paused.
+    fn reload(&mut self, consumer: ConsumerId, id: MessageId);
+
+    /// `Synced` follows when the consumer has received every message that was durable and due at this call, or is paused or
+    /// closed. It has the number of entries that are left: one for each message of a service, or for a batch of another producer.
+    fn sync(&mut self, consumer: ConsumerId) -> Ticket;
+
+    /// Closes the consumer and deletes its subscription. With `delete_topic`, also deletes the topic if it has no other
+    /// subscription or producer. A replicated topic goes later, once no region uses it.
+    fn unsubscribe(&mut self, consumer: ConsumerId, delete_topic: bool) -> Ticket;
+}
+
+/// An ordered map that is kept in memory, and follows the namespace's primary region. The service bounds its size.
+pub trait State {
+    /// Includes changes that are not durable yet, like `rows`.
+    fn get(&self, key: &[u8]) -> Option<&[u8]>;
+
+    /// The rows with this prefix, in order, starting at the key `from`.
+    fn rows<'a>(&'a self, prefix: &'a [u8], from: &[u8]) -> Box<dyn Iterator<Item = (&'a [u8], &'a [u8])> + 'a>;
+
+    /// Applies changes of up to 32 MiB atomically. Updates become durable in order.
+    fn update(&mut self, changes: &[Change<'_>]) -> Version;
+}

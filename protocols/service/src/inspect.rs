@@ -1,0 +1,33 @@
+//! What operators see of a service.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// An authorized request for a path under `/admin/v2/meridian/{mqtt,amqp}/TENANT/NAMESPACE`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AdminRequest {
+    /// `DELETE`; otherwise `GET`.
+    pub is_delete: bool,
+    /// The decoded segments after the namespace.
+    pub path: Vec<String>,
+    pub query: BTreeMap<String, String>,
+}
+
+/// A body, or an HTTP status with its reason.
+pub type AdminResponse = Result<Value, (u16, String)>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MetricKind {
+    Counter,
+    Gauge,
+}
+
+/// A Prometheus sample, to which the server adds the namespace as a label.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Metric {
+    pub name: &'static str,
+    pub help: &'static str,
+    pub kind: MetricKind,
+    pub value: u64,
+}

@@ -1,0 +1,72 @@
+//! The message model that all protocols share (`docs/reference/message-model.md`).
+
+use base::Position;
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+/// The properties that mean the same in every protocol.
+pub mod property {
+    pub const CONTENT_TYPE: &str = "content-type";
+    pub const CONTENT_ENCODING: &str = "content-encoding";
+    pub const MESSAGE_ID: &str = "message-id";
+    pub const CORRELATION_ID: &str = "correlation-id";
+    /// In place of [`CORRELATION_ID`], for bytes that are not UTF-8.
+    pub const CORRELATION_ID_BASE64: &str = "correlation-id-base64";
+    pub const REPLY_TO: &str = "reply-to";
+    pub const PRIORITY: &str = "priority";
+    /// Milliseconds from the publish time until the message expires.
+    pub const TTL: &str = "ttl-ms";
+    /// Precedes the name of a CloudEvents attribute, as in Kafka's binding.
+    pub const CLOUD_EVENTS_PREFIX: &str = "ce_";
+    /// Precedes what only one protocol needs, as in `meridian.mqtt.qos`. MQTT and AMQP clients neither see nor set these.
+    pub const INTERNAL_PREFIX: &str = "meridian.";
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Message {
+    pub key: Option<String>,
+    /// In order; a name may repeat.
+    pub properties: Vec<(String, String)>,
+    pub payload: Bytes,
+    /// Unix milliseconds, like the next field.
+    pub event_time_ms: Option<u64>,
+    /// Consumers in [`crate::Mode::Queue`] get the message no earlier.
+    pub deliver_at_ms: Option<u64>,
+}
+
+impl Message {
+    /// The last value of a property.
+    pub fn property(&self, name: &str) -> Option<&str> {
+        self.properties.iter().rfind(|(own, _)| own == name).map(|(_, value)| value.as_str())
+    }
+
+    /// Roughly the memory that it takes.
+    pub fn size(&self) -> usize {
+        let properties = self.properties.iter().map(|pair| size_of_val(pair) + pair.0.len() + pair.1.len());
+        size_of::<Self>() + self.key.as_ref().map_or(0, String::len) + properties.sum::<usize>() + self.payload.len()
+    }
+}
+
+/// Grows within a partition. It is valid in one region, and not after a restore from a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct MessageId {
+    /// 0 in a topic without partitions.
+    pub partition: u32,
+    pub position: Position,
+    /// In a batch.
+    pub index: u32,
+}
+
+/// A message from a topic: decompressed, out of its batch, and with its chunks joined.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Received {
+    pub id: MessageId,
+    /// Its payload may be a slice of a whole batch: copy it to keep it for long.
+    pub message: Message,
+    /// Unix milliseconds.
+    pub publish_time_ms: u64,
+    /// It was published in another region.
+    pub is_replicated: bool,
+    /// This run of the service published it.
+    pub is_own: bool,
+}

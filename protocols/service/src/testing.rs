@@ -1,0 +1,193 @@
+//! A simulated host for the tests of services: topics and state in memory, writes that complete in a seeded order, and crashes.
+
+mod clients;
+mod topics;
+
+use crate::{Change, ClientId, ClientInfo, Env, Event, Handshake, Permissions, Service, State, Step, Version};
+use base::{Mono, NamespaceName, Now, Rng, earliest};
+use bytes::{Bytes, BytesMut};
+pub use clients::TestClient;
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+use table::{LogEntry, Table};
+pub use topics::{MemoryTopic, MemoryTopics};
+
+pub struct MemoryEnv {
+    pub now: Now,
+    pub region: String,
+    pub clients: BTreeMap<ClientId, TestClient>,
+    pub topics: MemoryTopics,
+    /// The objects of [`crate::Clients::audit_denied`].
+    pub denied: Vec<String>,
+    pub charged_messages: u64,
+    pub events: VecDeque<Event>,
+    namespace: NamespaceName,
+    rng: Rng,
+    table: Table,
+    unwritten: VecDeque<LogEntry>,
+    written: Vec<Bytes>,
+}
+
+pub struct TestHost {
+    pub env: MemoryEnv,
+    pub service: Box<dyn Service>,
+    create: fn() -> Box<dyn Service>,
+}
+
+impl TestHost {
+    /// Like the other inputs, the start takes effect in `step` or `settle`.
+    pub fn new(create: fn() -> Box<dyn Service>, seed: u64) -> Self {
+        let env = MemoryEnv {
+            now: Now { mono: Mono(0), wall_ms: 1_800_000_000_000 },
+            region: "east".to_owned(),
+            clients: BTreeMap::new(),
+            topics: MemoryTopics::default(),
+            denied: Vec::new(),
+            charged_messages: 0,
+            events: [Event::Started].into(),
+            namespace: NamespaceName::parse("public/default").expect("a valid name"),
+            rng: Rng::new(seed),
+            table: Table::new(u64::MAX),
+            unwritten: VecDeque::new(),
+            written: Vec::new(),
+        };
+        Self { env, service: create(), create }
+    }
+
+    pub fn attach(&mut self, info: ClientInfo) -> ClientId {
+        let id = ClientId(self.env.clients.len() as u64 + 1);
+        self.env.clients.insert(id, TestClient::default());
+        self.env.events.push_back(Event::Attached(id, info));
+        id
+    }
+
+    /// Runs a whole handshake and attaches the client as an admin. A failure has the handshake's output.
+    pub fn connect(&mut self, mut handshake: Box<dyn Handshake>, input: &[u8]) -> Result<ClientId, Vec<u8>> {
+        let (mut input, mut output) = (BytesMut::from(input), Vec::new());
+        let hello = loop {
+            match handshake.advance(&mut input, &mut output) {
+                Step::Authenticate(_) => (),
+                Step::Attach { hello, .. } => break hello,
+                Step::NeedMore | Step::Close(_) => return Err(output),
+            }
+        };
+        let permissions = Arc::new(Permissions { is_admin: true, may_create_topics: true, ..Permissions::default() });
+        let id = self.attach(ClientInfo { permissions, hello, ..ClientInfo::default() });
+        self.client(id).output = output;
+        self.send(id, &input);
+        Ok(id)
+    }
+
+    pub fn client(&mut self, id: ClientId) -> &mut TestClient {
+        self.env.clients.get_mut(&id).expect("an attached client")
+    }
+
+    pub fn send(&mut self, id: ClientId, bytes: &[u8]) {
+        let data = bytes.chunks(64 << 10).map(|chunk| Event::Data(id, Bytes::copy_from_slice(chunk)));
+        self.client(id).input.extend(data);
+    }
+
+    pub fn detach(&mut self, id: ClientId) {
+        self.client(id).input.push_back(Event::Detached(id));
+    }
+
+    /// Takes what was written to a client.
+    pub fn receive(&mut self, id: ClientId) -> Vec<u8> {
+        if self.client(id).is_full() {
+            self.env.events.push_back(Event::Writable(id));
+        }
+        std::mem::take(&mut self.client(id).output)
+    }
+
+    /// Completes some of the pending work. Returns whether there may be more.
+    pub fn step(&mut self) -> bool {
+        let env = &mut self.env;
+        if env.rng.one_in(2)
+            && let Some(entry) = env.unwritten.pop_front()
+        {
+            env.written.push(entry.bytes);
+            env.events.push_back(Event::Durable(entry.version));
+        }
+        let mut is_busy = env.topics.step(env.now.wall_ms, &mut env.rng, &mut env.events);
+        env.events.extend(env.clients.values_mut().filter_map(TestClient::next_input));
+        while let Some(event) = env.events.pop_front() {
+            is_busy = true;
+            if !matches!(event, Event::Data(id, _) | Event::Detached(id) if env.clients[&id].is_closed) {
+                self.service.handle(event, env);
+            }
+        }
+        self.service.advance(env);
+        env.unwritten.extend(std::iter::from_fn(|| env.table.take_entry()));
+        is_busy || !env.unwritten.is_empty() || self.service.next_deadline().is_some_and(|at| at <= env.now.mono)
+    }
+
+    /// Completes everything that needs no time.
+    pub fn settle(&mut self) {
+        // The first step may only start work.
+        let is_idle = (0..10_000_000).any(|_| (0..2).all(|_| !self.step()));
+        assert!(is_idle, "the service never becomes idle");
+    }
+
+    /// Lets time pass, and settles at each deadline.
+    pub fn elapse(&mut self, time: Duration) {
+        let end = self.env.now.mono + time;
+        self.settle();
+        while self.env.now.mono < end {
+            let next = earliest(self.service.next_deadline(), Some(end)).unwrap_or(end);
+            self.env.now.wall_ms += next.0 / 1_000_000 - self.env.now.mono.0 / 1_000_000;
+            self.env.now.mono = next;
+            self.settle();
+        }
+    }
+
+    /// Loses the connections and everything that is not durable, and starts a new service.
+    pub fn crash(&mut self) {
+        let env = &mut self.env;
+        // A write may be durable although the service has not been told.
+        env.written.extend(env.unwritten.drain(..).take(env.rng.below(2) as usize).map(|entry| entry.bytes));
+        env.topics.step(env.now.wall_ms, &mut env.rng, &mut env.events);
+        env.topics.crash();
+        env.clients.values_mut().for_each(|client| client.is_closed = true);
+        env.table = Table::new(u64::MAX);
+        env.written.iter().for_each(|entry| env.table.replay(entry).expect("an entry of the table"));
+        env.events = [Event::Started].into();
+        self.service = (self.create)();
+    }
+}
+
+impl Env for MemoryEnv {
+    fn now(&self) -> Now {
+        self.now
+    }
+
+    fn namespace(&self) -> &NamespaceName {
+        &self.namespace
+    }
+
+    fn region(&self) -> &str {
+        &self.region
+    }
+
+    fn message_bytes_max(&self) -> usize {
+        5 << 20
+    }
+
+    fn random(&mut self) -> u64 {
+        self.rng.next_u64()
+    }
+}
+
+impl State for MemoryEnv {
+    fn get(&self, key: &[u8]) -> Option<&[u8]> {
+        self.table.get(key)
+    }
+
+    fn rows<'a>(&'a self, prefix: &'a [u8], from: &[u8]) -> Box<dyn Iterator<Item = (&'a [u8], &'a [u8])> + 'a> {
+        Box::new(self.table.rows_from(prefix, from))
+    }
+
+    fn update(&mut self, changes: &[Change<'_>]) -> Version {
+        self.table.write(changes)
+    }
+}

@@ -1,0 +1,209 @@
+//! The topics of a simulated host. Publishes and acknowledgements of each topic complete in order, and independently of all else.
+
+use super::MemoryEnv;
+use crate::{
+    ClientId, ConsumerId, ConsumerSpec, Error, ErrorKind, Event, Message, MessageId, Mode, Received, Start, Ticket,
+    Topics,
+};
+use base::{LedgerId, Position, Rng};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+#[derive(Default)]
+pub struct MemoryTopic {
+    pub log: BTreeMap<MessageId, Received>,
+    /// The unacknowledged messages of each.
+    pub subscriptions: BTreeMap<String, BTreeSet<MessageId>>,
+    /// Every publish fails with it.
+    pub refusal: Option<ErrorKind>,
+}
+
+struct Consumer {
+    spec: ConsumerSpec,
+    /// `None` until it has subscribed.
+    unread: Option<BTreeSet<MessageId>>,
+    is_reading: bool,
+    syncs: Vec<Ticket>,
+}
+
+type Operation = Box<dyn FnOnce(&mut MemoryTopics) -> Option<Event>>;
+
+#[derive(Default)]
+pub struct MemoryTopics {
+    pub by_name: BTreeMap<String, MemoryTopic>,
+    consumers: BTreeMap<ConsumerId, Consumer>,
+    /// By topic, and whether they are publishes.
+    pending: BTreeMap<(String, bool), VecDeque<Operation>>,
+    last_id: u64,
+}
+
+fn error(kind: ErrorKind, topic: &str) -> Error {
+    Error { kind, text: format!("topic {topic}: {kind:?}") }
+}
+
+impl MemoryTopics {
+    /// Stores a message at once. `is_own` is false for another producer's.
+    pub fn append(&mut self, name: &str, message: Message, publish_time_ms: u64, is_own: bool) -> Result<(), Error> {
+        let id =
+            MessageId { partition: 0, position: Position::new(LedgerId(1), self.next_id().cast_signed()), index: 0 };
+        let topic = self.by_name.get_mut(name).ok_or_else(|| error(ErrorKind::NotFound, name))?;
+        topic.refusal.map_or(Ok(()), |kind| Err(error(kind, name)))?;
+        topic.log.insert(id, Received { id, message, publish_time_ms, is_replicated: false, is_own });
+        let consumers = self.consumers.values_mut().filter(|consumer| consumer.spec.topic == name);
+        for ids in topic.subscriptions.values_mut().chain(consumers.filter_map(|consumer| consumer.unread.as_mut())) {
+            ids.insert(id);
+        }
+        Ok(())
+    }
+
+    pub(super) fn step(&mut self, wall_ms: u64, rng: &mut Rng, events: &mut VecDeque<Event>) -> bool {
+        let is_busy = !self.pending.is_empty();
+        let mut due = Vec::new();
+        self.pending.retain(|_, queue| {
+            due.extend(queue.drain(..rng.below(queue.len() as u64 + 1) as usize));
+            !queue.is_empty()
+        });
+        events.extend(due.into_iter().filter_map(|operation| operation(self)));
+        self.consumers.retain(|id, Consumer { spec, unread, is_reading, syncs }| {
+            let Some(unread) = unread else { return true };
+            let Some(topic) = self.by_name.get(&spec.topic) else {
+                events.push_back(Event::ConsumerFailed(*id, error(ErrorKind::NotFound, &spec.topic)));
+                return false;
+            };
+            let is_due =
+                |id: &MessageId| spec.mode == Mode::Log || topic.log[id].message.deliver_at_ms <= Some(wall_ms);
+            let count = if *is_reading { 1 + rng.below(100) as usize } else { 0 };
+            events.extend(
+                unread.extract_if(.., is_due).take(count).map(|at| Event::Message(*id, topic.log[&at].clone())),
+            );
+            if !(syncs.is_empty() || (*is_reading && unread.iter().any(is_due))) {
+                let unread = unread.iter().copied().filter(is_due).count() as u64;
+                events.extend(syncs.drain(..).map(|ticket| Event::Synced { ticket, unread }));
+            }
+            true
+        });
+        is_busy
+    }
+
+    pub(super) fn crash(&mut self) {
+        self.pending.clear();
+        self.consumers.clear();
+        self.by_name.values_mut().flat_map(|topic| topic.log.values_mut()).for_each(|stored| stored.is_own = false);
+    }
+
+    fn next_id(&mut self) -> u64 {
+        self.last_id += 1;
+        self.last_id
+    }
+
+    fn later(
+        &mut self,
+        topic: &str,
+        is_publish: bool,
+        work: impl FnOnce(&mut Self, Ticket) -> Option<Event> + 'static,
+    ) -> Ticket {
+        let ticket = Ticket(self.next_id());
+        let queue = self.pending.entry((topic.to_owned(), is_publish)).or_default();
+        queue.push_back(Box::new(move |topics| work(topics, ticket)));
+        ticket
+    }
+
+    fn later_for(&mut self, id: ConsumerId, work: impl FnOnce(&mut Self, Ticket) -> Option<Event> + 'static) -> Ticket {
+        let topic = self.consumers.get(&id).map(|consumer| consumer.spec.topic.clone());
+        self.later(&topic.unwrap_or_default(), false, work)
+    }
+
+    fn unacknowledged(&mut self, id: ConsumerId) -> Option<&mut BTreeSet<MessageId>> {
+        let spec = &self.consumers.get(&id)?.spec;
+        self.by_name.get_mut(&spec.topic)?.subscriptions.get_mut(&spec.subscription)
+    }
+
+    fn join(&mut self, id: ConsumerId) -> Option<Event> {
+        let Consumer { spec, unread, .. } = self.consumers.get_mut(&id)?;
+        *unread = Some(BTreeSet::new());
+        if spec.create_topic {
+            self.by_name.entry(spec.topic.clone()).or_default();
+        }
+        let MemoryTopic { log, subscriptions, .. } = self.by_name.get_mut(&spec.topic)?;
+        let initial = || log.keys().copied().filter(|_| spec.start == Start::Earliest).collect();
+        *unread = Some(subscriptions.entry(spec.subscription.clone()).or_insert_with(initial).clone());
+        Some(Event::Subscribed(id))
+    }
+}
+
+impl Topics for MemoryEnv {
+    fn publish(&mut self, topic: &str, message: Message, _: Option<ClientId>) -> Ticket {
+        let (name, time) = (topic.to_owned(), self.now.wall_ms);
+        self.topics
+            .later(topic, true, move |all, ticket| Some(Event::Done(ticket, all.append(&name, message, time, true))))
+    }
+
+    fn create_topic(&mut self, topic: &str) -> Ticket {
+        let name = topic.to_owned();
+        self.topics.later(topic, false, |all, ticket| {
+            all.by_name.entry(name).or_default();
+            Some(Event::Done(ticket, Ok(())))
+        })
+    }
+
+    fn subscribe(&mut self, spec: ConsumerSpec) -> ConsumerId {
+        let id = ConsumerId(self.topics.next_id());
+        self.topics.consumers.insert(id, Consumer { spec, unread: None, is_reading: false, syncs: Vec::new() });
+        self.topics.later_for(id, move |all, _| all.join(id));
+        id
+    }
+
+    fn set_reading(&mut self, consumer: ConsumerId, is_reading: bool) {
+        self.topics.consumers.entry(consumer).and_modify(|consumer| consumer.is_reading = is_reading);
+    }
+
+    fn ack(&mut self, consumer: ConsumerId, id: MessageId) {
+        self.topics.later_for(consumer, move |all, _| {
+            all.unacknowledged(consumer)?.remove(&id);
+            None
+        });
+    }
+
+    fn ack_through(&mut self, consumer: ConsumerId, id: MessageId) {
+        self.topics.later_for(consumer, move |all, _| {
+            all.unacknowledged(consumer)?.retain(|other| *other > id);
+            None
+        });
+    }
+
+    fn flush_acks(&mut self, consumer: ConsumerId) -> Ticket {
+        self.topics.later_for(consumer, |_, ticket| Some(Event::Done(ticket, Ok(()))))
+    }
+
+    fn reload(&mut self, consumer: ConsumerId, id: MessageId) {
+        self.topics.later_for(consumer, move |all, _| {
+            let topic = all.by_name.get(&all.consumers.get(&consumer)?.spec.topic)?;
+            Some(Event::Reloaded(consumer, id, topic.log.get(&id).cloned()))
+        });
+    }
+
+    fn sync(&mut self, consumer: ConsumerId) -> Ticket {
+        self.topics.later_for(consumer, move |all, ticket| {
+            let Some(consumer) = all.consumers.get_mut(&consumer) else {
+                return Some(Event::Synced { ticket, unread: 0 });
+            };
+            consumer.syncs.push(ticket);
+            None
+        })
+    }
+
+    fn unsubscribe(&mut self, consumer: ConsumerId, delete_topic: bool) -> Ticket {
+        let Some(Consumer { spec, syncs, .. }) = self.topics.consumers.remove(&consumer) else {
+            return self.flush_acks(consumer);
+        };
+        self.events.extend(syncs.into_iter().map(|ticket| Event::Synced { ticket, unread: 0 }));
+        self.topics.later(&spec.topic.clone(), false, move |all, ticket| {
+            if let Some(topic) = all.by_name.get_mut(&spec.topic) {
+                topic.subscriptions.remove(&spec.subscription);
+                if delete_topic && topic.subscriptions.is_empty() {
+                    all.by_name.remove(&spec.topic);
+                }
+            }
+            Some(Event::Done(ticket, Ok(())))
+        })
+    }
+}

@@ -1,0 +1,108 @@
+//! Requests and events of the MQTT and AMQP services (ADR 0031): those of their clients, and those of their hosts.
+//!
+//! A client on the host's node exchanges bytes with the host directly. The bytes of a *forwarded* client, which has a remote
+//! session, pass through the broker. Both directions have their own flow control, so these events use no outbound window.
+
+use crate::conn::ConnId;
+use base::{NamespaceName, NodeId};
+use bytes::Bytes;
+use service::{AdminRequest, AdminResponse, ClientInfo, Kind, Permissions, Refusal};
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ServiceId {
+    pub namespace: NamespaceName,
+    pub kind: Kind,
+}
+
+impl fmt::Display for ServiceId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the {} service of namespace {}", self.kind.name().to_uppercase(), self.namespace)
+    }
+}
+
+/// A request of a service's client.
+#[derive(Debug)]
+pub enum ServiceRequest {
+    /// The response is one of the first four [`ServiceEvent`]s. A remote session ends unless it is accepted.
+    Attach {
+        service: ServiceId,
+        hello: Bytes,
+        is_forwarded: bool,
+    },
+    Input(ServiceInput),
+}
+
+/// What a host learns about an attached client.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ServiceInput {
+    Data(Bytes),
+    /// This many bytes have left the process.
+    Written(usize),
+    PermissionsChanged(Arc<Permissions>),
+    Detached,
+}
+
+/// An event for a service's client.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ServiceEvent {
+    /// A local client may join the host that has this session.
+    Admitted {
+        host: ConnId,
+        info: Box<ClientInfo>,
+    },
+    /// A forwarded client has joined the host.
+    Attached,
+    HostedBy(NodeId),
+    /// The client retries after [`Refusal::Unavailable`].
+    Refused {
+        refusal: Refusal,
+        reason: String,
+    },
+    /// A local client passes this on, so that it cannot reach the host before the client does.
+    PermissionsChanged(Arc<Permissions>),
+    Write(Bytes),
+    /// The host has processed this many more bytes.
+    Consumed(usize),
+    /// With the error, if there is one.
+    Close(Option<String>),
+}
+
+/// A request of a host to its own node.
+#[derive(Debug)]
+pub enum HostRequest {
+    Forward(ConnId, ServiceEvent),
+    ChargeDeliveries { messages: u64, bytes: u64 },
+    AdminResponse(u64, AdminResponse),
+}
+
+/// An event for a host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HostEvent {
+    /// A forwarded client.
+    Attached(ConnId, ClientInfo),
+    Client(ConnId, ServiceInput),
+    /// With the id of its command.
+    Admin(u64, AdminRequest),
+    Regions(NamespaceRegions),
+    /// A dispatch quota is used up for this long.
+    Throttled(Duration),
+    /// The host must end and close its session, for this reason.
+    Stop(String),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NamespaceRegions {
+    /// The term and step of the primary record, if there is one.
+    pub primary: Option<(u64, u64)>,
+    pub regions: Vec<String>,
+}
+
+/// What a host starts with.
+#[derive(Debug)]
+pub struct HostSpec {
+    pub service: ServiceId,
+    pub regions: NamespaceRegions,
+}

@@ -1,0 +1,201 @@
+//! The clients of the MQTT and AMQP services: admits them, keeps their permissions current, and routes the bytes of those
+//! that another node forwards (`api::hosted`).
+//!
+//! **Invariants**
+//! - I1  an attached client has some permission in the namespace, and counts as a connection of its tenant on the host's node.
+//! - I2  an idle client causes no periodic work: its service keeps it alive.
+//!
+//! **Tests**  `tests/services.rs`.
+
+pub(crate) mod hosts;
+
+use crate::session::env::SessionEnv;
+use crate::session::table::Session;
+use api::event::{ClientEvent, ErrorCode};
+use api::hosted::{HostEvent, ServiceEvent, ServiceId, ServiceInput, ServiceRequest};
+use api::io::{BrokerEffect, ConnId};
+use auth::AuditEvent;
+use base::{Mono, NamespaceName, TopicName};
+use bytes::Bytes;
+use hosts::{Hosts, NotHosted};
+use service::{ClientInfo, Permissions, Refusal};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tenancy::{Object, Operation, ServiceTopic, TenantInfo};
+
+/// Sessions of one node, including those of other protocols.
+const SESSIONS_MAX: usize = 250_000;
+/// Clients whose permissions are computed in one step.
+const RECHECKS_PER_STEP: usize = 64;
+
+struct Client {
+    host: ConnId,
+    permissions: Arc<Permissions>,
+    is_forwarded: bool,
+    expires_at_ms: Option<u64>,
+}
+
+#[derive(Default)]
+pub(crate) struct Services {
+    pub(crate) hosts: Hosts,
+    clients: BTreeMap<ConnId, Client>,
+    /// When credentials expire, in Unix milliseconds.
+    expiries: BTreeSet<(u64, ConnId)>,
+    /// The permissions computed last. Many devices have the same ones, and share this allocation.
+    recent: Arc<Permissions>,
+}
+
+impl Services {
+    pub(crate) fn handle(&mut self, conn: ConnId, request: ServiceRequest, env: &mut SessionEnv<'_>) {
+        match (request, self.clients.get(&conn)) {
+            (ServiceRequest::Attach { service, hello, is_forwarded }, None) => {
+                let event = match self.attach(conn, &service, hello, is_forwarded, env) {
+                    Ok(event) => event,
+                    Err(NotHosted::Elsewhere(node)) => ServiceEvent::HostedBy(node),
+                    Err(NotHosted::Refused(refusal, reason)) => ServiceEvent::Refused { refusal, reason },
+                };
+                if !matches!(event, ServiceEvent::Refused { .. }) {
+                    env.sessions.stop_polling(conn); // I2
+                }
+                env.router.out.emit(conn, ClientEvent::Service(event));
+                if is_forwarded && !self.clients.contains_key(&conn) {
+                    env.end_connection(conn, "the client was not attached");
+                }
+            }
+            (ServiceRequest::Input(input), Some(client)) => {
+                hosts::emit(client.host, HostEvent::Client(conn, input), env)
+            }
+            _ => env.reject_connection(conn, ErrorCode::NotAllowed, "a client must attach first, and only once"),
+        }
+    }
+
+    fn attach(
+        &mut self,
+        conn: ConnId,
+        service: &ServiceId,
+        hello: Bytes,
+        is_forwarded: bool,
+        env: &mut SessionEnv<'_>,
+    ) -> Result<ServiceEvent, NotHosted> {
+        let gone = || NotHosted::Refused(Refusal::Unavailable, "the connection is closed".to_owned());
+        let topic = ServiceTopic::state(service.kind, &service.namespace).ok_or_else(gone)?;
+        let permissions = self.permissions(conn, &service.namespace, env);
+        if *permissions == Permissions::default() {
+            let (refusal, reason) = deny(conn, &service.namespace, env);
+            return Err(NotHosted::Refused(refusal, reason)); // I1
+        }
+        if env.sessions.len() > SESSIONS_MAX {
+            let reason = format!("this node has reached its limit of {SESSIONS_MAX} connections; close some");
+            return Err(NotHosted::Refused(Refusal::QuotaExceeded, reason));
+        }
+        env.set_class(conn, topic.tenant());
+        let host = self.hosts.find_or_start(service, &topic, env)?;
+        count_connection(conn, &topic, env).map_err(|reason| NotHosted::Refused(Refusal::QuotaExceeded, reason))?;
+        let session = env.sessions.get(&conn).ok_or_else(gone)?;
+        let principal = session.caller().ok_or_else(gone)?.principal;
+        let info = ClientInfo {
+            peer: session.info.peer.clone(),
+            is_tls: session.info.tls,
+            role: if env.router.core.authenticator.is_enabled() { principal.role.clone() } else { String::new() },
+            permissions: Arc::clone(&permissions),
+            hello,
+        };
+        let expires_at_ms = principal.expires_at_ms;
+        self.expiries.extend(expires_at_ms.map(|at_ms| (at_ms, conn)));
+        self.clients.insert(conn, Client { host, permissions, is_forwarded, expires_at_ms });
+        self.hosts.add_client(host, conn);
+        if !is_forwarded {
+            return Ok(ServiceEvent::Admitted { host, info: Box::new(info) });
+        }
+        hosts::emit(host, HostEvent::Attached(conn, info), env);
+        Ok(ServiceEvent::Attached)
+    }
+
+    fn permissions(&mut self, conn: ConnId, namespace: &NamespaceName, env: &SessionEnv<'_>) -> Arc<Permissions> {
+        let (core, caller) = (&*env.router.core, env.sessions.get(&conn).and_then(Session::caller));
+        let permissions = tenancy::service_permissions(&core.directory, caller, &core.authorization, namespace);
+        if *self.recent != permissions {
+            self.recent = Arc::new(permissions);
+        }
+        Arc::clone(&self.recent)
+    }
+
+    /// Called for every session that closes.
+    pub(crate) fn close(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        let Some(client) = self.clients.remove(&conn) else { return self.hosts.close(conn, env) };
+        self.hosts.remove_client(client.host, conn);
+        if let Some(at_ms) = client.expires_at_ms {
+            self.expiries.remove(&(at_ms, conn));
+        }
+        if client.is_forwarded {
+            hosts::emit(client.host, HostEvent::Client(conn, ServiceInput::Detached), env);
+        }
+    }
+
+    /// Hosts are checked every second, which is also enough for expiries.
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.hosts.next_deadline()
+    }
+
+    pub(crate) fn on_deadline(&mut self, env: &mut SessionEnv<'_>) {
+        self.hosts.on_deadline(env);
+        while let Some(&(_, conn)) = self.expiries.first().filter(|(at_ms, _)| *at_ms <= env.now.wall_ms) {
+            self.expiries.pop_first();
+            let text = "the credentials of this connection have expired; connect again with fresh ones";
+            let caller = env.sessions.get(&conn).map(Session::audit_caller).unwrap_or_default();
+            env.audit_auth_failure(conn, caller, text);
+            env.reject_connection(conn, ErrorCode::Unauthenticated, text);
+        }
+        for _ in 0..RECHECKS_PER_STEP {
+            let Some((conn, namespace)) = self.hosts.next_stale_client() else { break };
+            if env.sessions.is_active(conn) {
+                self.recheck(conn, &namespace, env);
+            }
+        }
+    }
+
+    fn recheck(&mut self, conn: ConnId, namespace: &NamespaceName, env: &mut SessionEnv<'_>) {
+        let permissions = self.permissions(conn, namespace, env);
+        let Some(client) = self.clients.get_mut(&conn).filter(|client| client.permissions != permissions) else {
+            return;
+        };
+        client.permissions = Arc::clone(&permissions);
+        if client.is_forwarded {
+            hosts::emit(client.host, HostEvent::Client(conn, ServiceInput::PermissionsChanged(permissions)), env);
+        } else {
+            env.router.out.emit(conn, ClientEvent::Service(ServiceEvent::PermissionsChanged(permissions)));
+        }
+        if *client.permissions == Permissions::default() {
+            let (_, reason) = deny(conn, namespace, env);
+            env.reject_connection(conn, ErrorCode::Unauthorized, &reason); // I1
+        }
+    }
+}
+
+fn count_connection(conn: ConnId, topic: &TopicName, env: &mut SessionEnv<'_>) -> Result<(), String> {
+    env.take_connection(conn, topic)
+        .and_then(|()| env.sessions.admit_connection(conn, &env.router.core.directory, topic))
+        .map_err(|(_, reason)| reason)
+}
+
+/// Explains and audits the lack of any permission. Only a client that could use the namespace learns whether it exists.
+fn deny(conn: ConnId, namespace: &NamespaceName, env: &mut SessionEnv<'_>) -> (Refusal, String) {
+    let tenant = namespace.tenant();
+    let reason = match env.check_permission(conn, Operation::ListTopics, Object::Namespace(namespace)) {
+        Err(denied) => denied.with_verb("connect to").to_string(),
+        Ok(()) if env.router.core.directory.tenant(tenant).is_some_and(TenantInfo::is_suspended) => {
+            hosts::suspended(tenant)
+        }
+        Ok(()) if env.router.core.directory.namespace(namespace).is_none() => {
+            return (Refusal::UnknownNamespace, hosts::missing(namespace));
+        }
+        Ok(()) => format!("a function's token gives no access to namespace {namespace} here; grant its role one"),
+    };
+    if let Some(session) = env.sessions.get(&conn) {
+        let object = Object::Namespace(namespace).to_string();
+        let (caller, target) = (session.audit_caller(), ("Connect".to_owned(), object.as_str()));
+        let event = AuditEvent::denied(&session.info.peer, caller, target, "AuthorizationError", &reason);
+        env.router.out.effect(BrokerEffect::Audit(Box::new(event)));
+    }
+    (Refusal::Unauthorized, reason)
+}

@@ -1,0 +1,377 @@
+//! The hosts of this node: decides when each starts and stops, and serves its requests. The I/O layer runs them.
+//!
+//! **States**  running → stopping → ended, when its session closes. A host may also end by itself.
+//!
+//! **Invariants**
+//! - I1  a service has at most one host here. It runs while this node owns the state topic and this region serves the namespace.
+//! - I2  only a client starts a service that has no state topic.
+
+use crate::session::authentication::identity::ConnIdentity;
+use crate::session::env::SessionEnv;
+use crate::session::table::{Phase, Session};
+use api::admin_command::{AdminReply, FailureKind};
+use api::client::ConnInfo;
+use api::event::ClientEvent;
+use api::hosted::{HostEvent, HostRequest, HostSpec, NamespaceRegions, ServiceId};
+use api::io::{AdminId, BrokerEffect, ClientEffect, ConnId};
+use api::usage::{Amount, Meter, Usage};
+use auth::{AuthSession, InternalIdentity, RefreshSupport};
+use base::{Mono, NamespaceName, NodeId, TenantName, TopicName, earliest};
+use context::BrokerContext;
+use context::outbox::Protocol;
+use context::primary::Routing;
+use membership::Owner;
+use service::{AdminRequest, Refusal};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tenancy::{DirectoryChange, ServiceTopic, TenantInfo};
+use topic::call::reply;
+
+/// The sessions of hosts lie between those of the listeners and those of the relay.
+const FIRST_CONN: u64 = 1 << 62;
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The shortest time between two checks, each of which visits all services.
+const CHECK_PAUSE: Duration = Duration::from_millis(20);
+const STARTS_PER_CHECK: usize = 4;
+const BACKOFF_MIN: Duration = Duration::from_millis(100);
+const BACKOFF_MAX: Duration = Duration::from_secs(5);
+/// The additional delay of a restart without a client. A deleted state topic has left the directory by then (I2).
+const IDLE_RESTART_DELAY: Duration = Duration::from_secs(4);
+
+/// Why a service does not run on this node now.
+pub(super) enum NotHosted {
+    Elsewhere(NodeId),
+    Refused(Refusal, String),
+}
+
+impl NotHosted {
+    fn reason(self, service: &ServiceId) -> String {
+        match self {
+            Self::Elsewhere(node) => format!("{service} has moved to node {node}; try again"),
+            Self::Refused(_, reason) => reason,
+        }
+    }
+}
+
+struct Host {
+    service: ServiceId,
+    topic: TopicName,
+    regions: NamespaceRegions,
+    since: Mono,
+    /// The delay of the next start, if this run fails early.
+    backoff: Duration,
+    is_stopping: bool,
+    clients: BTreeSet<ConnId>,
+    admin_requests: BTreeSet<AdminId>,
+}
+
+/// A pass over a host's clients, after a change that may affect their permissions.
+#[derive(Default)]
+struct Recheck {
+    next: u64,
+    /// Another change came during the pass.
+    must_repeat: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct Hosts {
+    by_conn: BTreeMap<ConnId, Host>,
+    by_service: BTreeMap<ServiceId, ConnId>,
+    /// The region's state topics.
+    state_topics: BTreeMap<ServiceId, TopicName>,
+    /// When a host that has ended may start again, and its last backoff.
+    restarts: BTreeMap<ServiceId, (Mono, Duration)>,
+    rechecks: BTreeMap<ConnId, Recheck>,
+    /// The host whose client was rechecked last.
+    last_rechecked: u64,
+    started: u64,
+    checked_at: Mono,
+    due: Option<Mono>,
+}
+
+impl Hosts {
+    /// Returns the session of the service's host.
+    pub(super) fn find_or_start(
+        &mut self,
+        service: &ServiceId,
+        topic: &TopicName,
+        env: &mut SessionEnv<'_>,
+    ) -> Result<ConnId, NotHosted> {
+        check_namespace(&service.namespace, env)?;
+        assign_owner(topic, env);
+        check_owner(service, topic, env)?;
+        match self.by_service.get(service) {
+            Some(conn) if self.by_conn.get(conn).is_some_and(|host| !host.is_stopping) => Ok(*conn),
+            None if self.restarts.get(service).is_none_or(|(at, _)| *at <= env.now.mono) => {
+                Ok(self.start(service.clone(), topic.clone(), env))
+            }
+            _ => Err(NotHosted::Refused(Refusal::Unavailable, format!("{service} is restarting; try again"))),
+        }
+    }
+
+    fn start(&mut self, service: ServiceId, topic: TopicName, env: &mut SessionEnv<'_>) -> ConnId {
+        self.started += 1;
+        let conn = ConnId(FIRST_CONN + self.started);
+        open_session(conn, &service, env);
+        let regions = regions_of(&service.namespace, env.router.core);
+        let spec = Box::new(HostSpec { service: service.clone(), regions: regions.clone() });
+        env.router.out.effect(BrokerEffect::Client(ClientEffect::StartHost { conn, spec }));
+        let backoff = self.restarts.remove(&service).map_or(BACKOFF_MIN, |(_, last)| BACKOFF_MAX.min(last * 2));
+        let (since, (clients, admin_requests)) = (env.now.mono, Default::default());
+        self.by_service.insert(service.clone(), conn);
+        let host = Host { service, topic, regions, since, backoff, is_stopping: false, clients, admin_requests };
+        self.by_conn.insert(conn, host);
+        self.due.get_or_insert(since + CHECK_INTERVAL);
+        conn
+    }
+
+    /// Does nothing for the session of a client.
+    pub(super) fn close(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        let Some(host) = self.by_conn.remove(&conn) else { return };
+        let reason = format!("{} has stopped; try again", host.service);
+        host.clients.into_iter().for_each(|client| env.end_connection(client, &reason));
+        for id in host.admin_requests {
+            reply::fail(env.router.out, id, FailureKind::Unavailable, reason.clone());
+        }
+        let failed_early = !host.is_stopping && env.now.mono.since(host.since) < BACKOFF_MAX;
+        let backoff = if failed_early { host.backoff } else { BACKOFF_MIN };
+        self.by_service.remove(&host.service);
+        self.restarts.insert(host.service, (env.now.mono + backoff, backoff));
+    }
+
+    pub(super) fn add_client(&mut self, host: ConnId, client: ConnId) {
+        self.by_conn.entry(host).and_modify(|host| _ = host.clients.insert(client));
+    }
+
+    pub(super) fn remove_client(&mut self, host: ConnId, client: ConnId) {
+        self.by_conn.entry(host).and_modify(|host| _ = host.clients.remove(&client));
+    }
+
+    pub(crate) fn handle_request(&mut self, conn: ConnId, request: HostRequest, env: &mut SessionEnv<'_>) {
+        let Some(host) = self.by_conn.get_mut(&conn) else { return };
+        match request {
+            HostRequest::Forward(client, event) => env.router.out.emit(client, ClientEvent::Service(event)),
+            HostRequest::AdminResponse(id, response) => {
+                host.admin_requests.remove(&AdminId(id));
+                reply::reply(env.router.out, AdminId(id), AdminReply::Service(response));
+            }
+            HostRequest::ChargeDeliveries { messages, bytes } => {
+                let mut usage = Usage::default();
+                (usage[Meter::Out], usage[Meter::Egress]) = (Amount(messages, bytes), Amount(messages, bytes));
+                env.router.topics.accountant.add(env.now.mono, &host.service.namespace, usage);
+                let Some(slot) = env.router.topics.slot_of(&host.topic) else { return };
+                let messages = u32::try_from(messages).unwrap_or(u32::MAX);
+                if let Some(until) = env.router.limits.charge_deliveries(env.now, slot, &host.topic, messages, bytes) {
+                    emit(conn, HostEvent::Throttled(until.since(env.now.mono)), env);
+                }
+            }
+        }
+    }
+
+    pub(crate) fn handle_admin(
+        &mut self,
+        id: AdminId,
+        topic: &TopicName,
+        request: AdminRequest,
+        env: &mut SessionEnv<'_>,
+    ) {
+        let exists = |service: &_| self.state_topics.contains_key(service) || self.by_service.contains_key(service);
+        let Some(service) = service_of(topic).filter(exists) else {
+            return reply::fail(env.router.out, id, FailureKind::NotFound, format!("Topic {topic} not found")); // I2
+        };
+        match self.find_or_start(&service, topic, env) {
+            Ok(conn) => {
+                self.by_conn.entry(conn).and_modify(|host| _ = host.admin_requests.insert(id));
+                emit(conn, HostEvent::Admin(id.0, request), env);
+            }
+            Err(error) => {
+                let kind = match error {
+                    NotHosted::Elsewhere(_) => FailureKind::Moved { revision: env.router.core.known_revision() },
+                    NotHosted::Refused(..) => FailureKind::Unavailable,
+                };
+                reply::fail(env.router.out, id, kind, error.reason(&service));
+            }
+        }
+    }
+
+    /// `is_gone`: the record was deleted.
+    pub(crate) fn handle_change(&mut self, now: Mono, change: &DirectoryChange, is_gone: bool) {
+        match change {
+            DirectoryChange::Topic(topic) => match service_of(topic) {
+                Some(service) if is_gone => _ = self.state_topics.remove(&service),
+                Some(service) => _ = self.state_topics.insert(service, topic.clone()),
+                None => return,
+            },
+            DirectoryChange::Tenant(tenant) => self.begin_rechecks(|own| own.tenant() == tenant),
+            DirectoryChange::Namespace(namespace) => self.begin_rechecks(|own| own == namespace),
+            DirectoryChange::DynamicConfig(_) => self.begin_rechecks(|_| true),
+            DirectoryChange::Primary(namespace) => {
+                // Other regions lack the state until the primary's host has run.
+                self.restarts.retain(|service, _| service.namespace != *namespace);
+                // A host must learn of a move before it fails on the producer that the move has closed.
+                if self.by_service.keys().any(|service| service.namespace == *namespace) {
+                    self.due = Some(now);
+                }
+            }
+            _ => return,
+        }
+        self.check_soon(now);
+    }
+
+    fn begin_rechecks(&mut self, is_affected: impl Fn(&NamespaceName) -> bool) {
+        for (conn, _) in self.by_conn.iter().filter(|(_, host)| is_affected(&host.service.namespace)) {
+            self.rechecks.entry(*conn).and_modify(|pass| pass.must_repeat = true).or_default();
+            // A host that must stop tells its clients why, so it is checked before they are.
+            self.due = Some(self.checked_at);
+        }
+    }
+
+    /// The next client whose permissions may have changed. Hosts take turns.
+    pub(super) fn next_stale_client(&mut self) -> Option<(ConnId, NamespaceName)> {
+        loop {
+            let later = self.rechecks.range(ConnId(self.last_rechecked + 1)..);
+            let conn = *later.chain(&self.rechecks).next()?.0;
+            self.last_rechecked = conn.0;
+            let pass = self.rechecks.get_mut(&conn)?;
+            let host = self.by_conn.get(&conn).filter(|host| !host.is_stopping);
+            match host.and_then(|host| Some((host, *host.clients.range(ConnId(pass.next)..).next()?))) {
+                Some((host, client)) => {
+                    pass.next = client.0 + 1;
+                    return Some((client, host.service.namespace.clone()));
+                }
+                None if pass.must_repeat => *pass = Recheck::default(),
+                None => _ = self.rechecks.remove(&conn),
+            }
+        }
+    }
+
+    /// Called after a change that may start or stop a host.
+    pub(crate) fn check_soon(&mut self, now: Mono) {
+        if !self.is_empty() {
+            self.due = earliest(self.due, Some(now.max(self.checked_at + CHECK_PAUSE)));
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        self.by_conn.is_empty() && self.state_topics.is_empty() && self.restarts.is_empty()
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        if self.rechecks.is_empty() { self.due } else { Some(self.checked_at) }
+    }
+
+    pub(super) fn on_deadline(&mut self, env: &mut SessionEnv<'_>) {
+        let now = env.now.mono;
+        if self.due.is_none_or(|due| due > now) {
+            return;
+        }
+        (self.checked_at, self.due) = (now, (!self.is_empty()).then_some(now + CHECK_INTERVAL));
+        for (conn, host) in self.by_conn.iter_mut().filter(|(_, host)| !host.is_stopping) {
+            let Host { service, topic, .. } = host;
+            let regions = regions_of(&service.namespace, env.router.core);
+            if let Err(error) = check_namespace(&service.namespace, env).and_then(|()| check_owner(service, topic, env))
+            {
+                host.is_stopping = true; // I1
+                emit(*conn, HostEvent::Stop(error.reason(service)), env);
+            } else if regions != host.regions {
+                host.regions = regions.clone();
+                emit(*conn, HostEvent::Regions(regions), env);
+            }
+        }
+        self.restarts.retain(|_, (at, _)| now < *at + IDLE_RESTART_DELAY);
+        self.start_idle(env);
+    }
+
+    /// Starts services without a client, for their wills, expiry and dead-lettering.
+    fn start_idle(&mut self, env: &mut SessionEnv<'_>) {
+        let is_leader = env.router.core.leader == Some(env.router.core.options.node);
+        let wanted = self.state_topics.iter().filter(|(service, topic)| {
+            let is_waiting = !self.by_service.contains_key(service) && !self.restarts.contains_key(service);
+            if !is_waiting || check_namespace(&service.namespace, env).is_err() {
+                return false;
+            }
+            if is_leader && !env.router.bundles.is_assigning_many() {
+                assign_owner(topic, env);
+            }
+            check_owner(service, topic, env).is_ok()
+        });
+        let wanted: Vec<_> = wanted.take(STARTS_PER_CHECK).map(|(id, topic)| (id.clone(), topic.clone())).collect();
+        for (service, topic) in wanted {
+            self.start(service, topic, env);
+            self.check_soon(env.now.mono);
+        }
+    }
+}
+
+pub(super) fn emit(host: ConnId, event: HostEvent, env: &mut SessionEnv<'_>) {
+    env.router.out.emit(host, ClientEvent::Host(Box::new(event)));
+}
+
+fn service_of(topic: &TopicName) -> Option<ServiceId> {
+    let ServiceTopic::State(kind) = ServiceTopic::of(topic)? else { return None };
+    Some(ServiceId { namespace: topic.namespace().clone(), kind })
+}
+
+fn open_session(conn: ConnId, service: &ServiceId, env: &mut SessionEnv<'_>) {
+    let info = ConnInfo { peer: format!("{}-service:0", service.kind.name()), tls_common_name: None, tls: false };
+    let principal = InternalIdentity::Service(service.namespace.clone()).into_principal();
+    let identity = ConnIdentity::Direct(AuthSession::new(principal, RefreshSupport::Unsupported));
+    let session = Session::new(env.now, info, &env.router.core.options);
+    env.router.out.open_window(conn, Protocol::Events);
+    env.router.ingress.open(conn);
+    env.sessions.insert(env.now, conn, Session { phase: Phase::Active(Box::new(identity)), ..session });
+    env.sessions.stop_polling(conn);
+}
+
+fn regions_of(namespace: &NamespaceName, core: &BrokerContext) -> NamespaceRegions {
+    let regions = core.directory.namespace(namespace).into_iter().flat_map(|policies| &policies.replication_clusters);
+    NamespaceRegions {
+        primary: core.primary_record(namespace).map(|record| (record.term, record.step)),
+        regions: regions.map(ToString::to_string).collect(),
+    }
+}
+
+pub(super) fn suspended(tenant: &TenantName) -> String {
+    format!("tenant {tenant} is suspended; a super user ends that with `meridian admin tenants resume {tenant}`")
+}
+
+pub(super) fn missing(namespace: &NamespaceName) -> String {
+    format!("namespace {namespace} does not exist; create it first")
+}
+
+/// Whether this region serves the namespace now.
+fn check_namespace(namespace: &NamespaceName, env: &SessionEnv<'_>) -> Result<(), NotHosted> {
+    let (directory, routing) = (&env.router.core.directory, env.router.core.consumer_routing(namespace));
+    let (refusal, reason) = match routing {
+        _ if directory.namespace(namespace).is_none() => (Refusal::UnknownNamespace, missing(namespace)),
+        _ if directory.tenant(namespace.tenant()).is_some_and(TenantInfo::is_suspended) => {
+            (Refusal::Unauthorized, suspended(namespace.tenant()))
+        }
+        Routing::Remote(_) => (Refusal::OtherRegion, routing.reason(namespace, true)),
+        Routing::Switchover(..) | Routing::Unconfirmed => (Refusal::Unavailable, routing.reason(namespace, true)),
+        Routing::Local if directory.is_restoring_services(namespace) => {
+            (Refusal::Unavailable, format!("namespace {namespace} is being restored; try again afterwards"))
+        }
+        Routing::Local => match env.router.deleting_namespaces.require_open(env.now.mono, namespace) {
+            Ok(()) => return Ok(()),
+            Err((_, reason)) => (Refusal::Unavailable, reason),
+        },
+    };
+    Err(NotHosted::Refused(refusal, reason))
+}
+
+fn check_owner(service: &ServiceId, topic: &TopicName, env: &SessionEnv<'_>) -> Result<(), NotHosted> {
+    if let Owner::Remote(node) = env.router.core.owner_of(topic) {
+        return Err(NotHosted::Elsewhere(node));
+    }
+    let unowned = |_| NotHosted::Refused(Refusal::Unavailable, format!("no node hosts {service} now; try again"));
+    env.router.bundles.require_owned(env.router.core, topic).map_err(unowned)
+}
+
+fn assign_owner(topic: &TopicName, env: &mut SessionEnv<'_>) {
+    if env.router.core.owner_of(topic) == Owner::Unowned
+        && let Some(bundle) = env.router.core.bundle_of(topic)
+    {
+        env.router.with_bundles(|bundles, env| bundles.assign(&bundle, env));
+    }
+}

@@ -1,0 +1,133 @@
+//! Tests of the clients and hosts of MQTT and AMQP services.
+
+use crate::fixture::authn::{claims, token_of};
+use crate::fixture::clients::earliest;
+use crate::fixture::{TOPIC, TestBroker, options};
+use api::admin_command::{AdminCommand, AdminReply, TopicOp};
+use api::client::ConnInfo;
+use api::event::{ClientEvent, ErrorCode};
+use api::hosted::{HostEvent, ServiceEvent, ServiceId, ServiceRequest};
+use api::io::{BrokerInput, ClientInput, ConnId};
+use api::request::{ClientRequest, Credentials};
+use base::TopicName;
+use service::{Kind, Refusal};
+use std::time::Duration;
+use tenancy::TenantInfo;
+use wire::pulsar::CommandSubscribe;
+use wire::pulsar::command_subscribe::SubType;
+
+const STATE: &str = "persistent://acme/orders/__transaction_mqtt";
+const FIRST_HOST: u64 = (1 << 62) + 1;
+const SECOND: Duration = Duration::from_secs(1);
+
+fn request(fixture: &mut TestBroker, conn: u64, request: ClientRequest) -> ClientEvent {
+    fixture.handle(BrokerInput::Client(ClientInput::Requests { conn: ConnId(conn), requests: vec![request] }));
+    fixture.events.remove(&conn).unwrap().pop().unwrap()
+}
+
+/// Returns the host's session.
+fn attach(fixture: &mut TestBroker, conn: u64, role: &str, namespace: &str) -> Result<u64, Refusal> {
+    let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false };
+    fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
+    let credentials = Credentials { method: "token".to_owned(), data: token_of(&claims(role)), ..Default::default() };
+    assert_eq!(request(fixture, conn, ClientRequest::Authenticate(Box::new(credentials))), ClientEvent::Connected);
+    let service = ServiceId { namespace: base::NamespaceName::parse(namespace).unwrap(), kind: Kind::Mqtt };
+    let attach = ServiceRequest::Attach { service, hello: Default::default(), is_forwarded: false };
+    match request(fixture, conn, ClientRequest::Service(Box::new(attach))) {
+        ClientEvent::Service(ServiceEvent::Admitted { host, .. }) => Ok(host.0),
+        ClientEvent::Service(ServiceEvent::Refused { refusal, .. }) => Err(refusal),
+        other => panic!("{other:?}"),
+    }
+}
+
+fn with_client() -> TestBroker {
+    let mut fixture = TestBroker::with_auth();
+    assert_eq!(attach(&mut fixture, 1, "alice", "acme/orders"), Ok(FIRST_HOST));
+    fixture
+}
+
+fn create(fixture: &mut TestBroker, topic: &str) -> bool {
+    let (topic, op) = (TopicName::parse(topic).unwrap(), TopicOp::Create { properties: [].into() });
+    !matches!(fixture.command(AdminCommand::Topic { topic, op })[0], AdminReply::Failed(_))
+}
+
+#[test]
+fn only_a_client_that_could_use_a_namespace_learns_that_it_is_missing() {
+    let mut fixture = TestBroker::with_auth();
+    assert_eq!(attach(&mut fixture, 1, "eve", "acme/orders"), Err(Refusal::Unauthorized));
+    assert_eq!(attach(&mut fixture, 2, "eve", "acme/none"), Err(Refusal::Unauthorized));
+    assert_eq!(attach(&mut fixture, 3, "boss", "acme/none"), Err(Refusal::UnknownNamespace));
+    assert_eq!((fixture.audited.len(), fixture.events.contains_key(&FIRST_HOST)), (2, false));
+}
+
+#[test]
+fn an_idle_client_is_not_pinged_and_counts_for_its_tenant_until_its_token_expires() {
+    let mut fixture = with_client();
+    fixture.set_tenant(&TenantInfo { max_connections: Some(1), ..TenantInfo::default() });
+    assert_eq!(attach(&mut fixture, 2, "alice", "acme/orders"), Err(Refusal::QuotaExceeded));
+    fixture.close(1);
+    assert_eq!(attach(&mut fixture, 3, "alice", "acme/orders"), Ok(FIRST_HOST));
+    fixture.advance(3598 * SECOND);
+    assert_eq!((fixture.events.get(&3), fixture.close_reason(3)), (None, None));
+    fixture.advance(3 * SECOND);
+    assert!(fixture.close_reason(3).unwrap().contains("expired"));
+}
+
+#[test]
+fn a_revocation_reaches_more_clients_than_one_step_checks() {
+    let mut fixture = with_client();
+    for conn in 2..200 {
+        attach(&mut fixture, conn, if conn == 7 { "boss" } else { "alice" }, "acme/orders").unwrap();
+    }
+    fixture.grant(&[]);
+    fixture.advance(SECOND);
+    assert_eq!((1..200).filter(|conn| fixture.close_reason(*conn).is_none()).collect::<Vec<_>>(), [7]);
+}
+
+#[test]
+fn a_host_reaches_only_its_namespace_and_no_other_system_topic() {
+    let mut fixture = with_client();
+    let denied = [TOPIC, STATE, "acme/other/t", "acme/orders/__transaction_functions"].map(|topic| {
+        let event = request(&mut fixture, FIRST_HOST, ClientRequest::Lookup { request_id: 1, topic: topic.to_owned() });
+        matches!(event, ClientEvent::Lookup { outcome: Err((ErrorCode::Unauthorized, _)), .. })
+    });
+    assert_eq!(denied, [false, false, true, true]);
+}
+
+#[test]
+fn a_host_restarts_after_a_backoff_and_without_a_client_only_if_it_has_a_state_topic() {
+    let mut fixture = with_client();
+    fixture.close(FIRST_HOST);
+    assert!(fixture.close_reason(1).unwrap().contains("has stopped"));
+    assert_eq!(attach(&mut fixture, 2, "alice", "acme/orders"), Err(Refusal::Unavailable));
+    fixture.advance(10 * SECOND);
+    assert!(!fixture.events.contains_key(&(FIRST_HOST + 1)));
+    assert!(create(&mut fixture, STATE));
+    fixture.advance(SECOND);
+    assert!(fixture.events.contains_key(&(FIRST_HOST + 1)));
+}
+
+#[test]
+fn deleting_a_namespace_stops_its_host_and_the_creation_of_topics() {
+    let mut fixture = with_client();
+    let namespace = TopicName::parse(STATE).unwrap().namespace().clone();
+    fixture.command(AdminCommand::BeginNamespaceDeletion { namespace });
+    assert!(!create(&mut fixture, STATE));
+    fixture.advance(SECOND);
+    let stop = HostEvent::Stop("namespace acme/orders is being deleted".to_owned());
+    assert_eq!(fixture.events[&FIRST_HOST], [ClientEvent::Host(Box::new(stop))]);
+}
+
+#[test]
+fn a_subscription_with_a_temporary_name_is_deleted_only_in_a_namespace_that_uses_amqp() {
+    for (state, left) in [(STATE, 1), ("acme/orders/__transaction_amqp", 0)] {
+        let mut fixture = TestBroker::new(options(), |_| ());
+        assert!(create(&mut fixture, state));
+        fixture.connect(1);
+        fixture
+            .subscribe(1, CommandSubscribe { subscription: "amqp.tmp-1".to_owned(), ..earliest(1, SubType::Shared) });
+        fixture.close(1);
+        fixture.advance(125 * SECOND);
+        assert_eq!(fixture.broker.topics.by_slot.values().map(|topic| topic.subs.by_id.len()).sum::<usize>(), left);
+    }
+}

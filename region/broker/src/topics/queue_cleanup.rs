@@ -1,0 +1,107 @@
+//! Deletes the subscriptions of AMQP queues that their service cannot delete, because it runs in another region.
+//!
+//! **Invariants**
+//! - I1  a replicated subscription is deleted only if the primary region has deleted the same or a later generation.
+//! - I2  a subscription with a consumer stays.
+//!
+//! **Out of scope**  Their topics (`idle`).
+//!
+//! **Tests**  `chaos/live/python/services/queue_churn.py`.
+
+use api::admin_command::{Force, TopicOp};
+use api::io::AdminId;
+use api::properties::{EPOCH_START, UNCONFIRMED};
+use base::timers::Timers;
+use base::{Mono, OwnerId, RegionName, SubscriptionName};
+use context::outbox::TopicEvent;
+use context::primary::Routing;
+use cursors::{ControlFrame, EpochState};
+use service::Kind;
+use service::queue_names::{is_queue_subscription, is_temporary_subscription};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use subscription::env::SubId;
+use tenancy::ServiceTopic;
+use topic::call::TopicCall;
+use topic::{Topic, TopicEnv};
+
+/// How long a temporary subscription waits for its service to reconnect, except in a standby region.
+const RECONNECT_TIME: Duration = Duration::from_secs(120);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const CHECKS_PER_STEP: usize = 64;
+
+/// The names of queues' subscriptions are reserved only in such a namespace.
+fn uses_amqp(topic: &Topic, env: &TopicEnv<'_>) -> bool {
+    ServiceTopic::state(Kind::Amqp, topic.log.name.namespace())
+        .is_some_and(|state| env.core.directory.has_topic(&state))
+}
+
+/// I2
+fn deletion(name: SubscriptionName) -> TopicOp {
+    TopicOp::DeleteSubscription { name, force: Force::No }
+}
+
+/// Handles a region's reply to acknowledgements, which may report a deleted subscription. A region repeats that report for as
+/// long as this one sends acknowledgements of it.
+pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8], env: &mut TopicEnv<'_>) -> Option<()> {
+    let ControlFrame::Declined { subscription, deleted } = ControlFrame::decode(reply).ok()? else { return None };
+    let (namespace, name) = (topic.log.name.namespace(), SubscriptionName::parse(&subscription).ok()?);
+    let is_queue = is_queue_subscription(&subscription) && uses_amqp(topic, env);
+    let is_from_primary = env.core.primary_record(namespace)?.home.as_ref() == Some(from);
+    let sub = topic
+        .subs
+        .by_id
+        .get(topic.subs.by_name.get(&name)?)
+        .filter(|sub| sub.merger.is_replicated() && !sub.reset.is_running())?;
+    let properties = topic.log.ledger.cursor(sub.cursor())?.properties();
+    let epoch = properties.get(EPOCH_START).and_then(|text| EpochState::parse(text)).unwrap_or_default().epoch;
+    let is_unknown_there =
+        properties.get(UNCONFIRMED).is_some_and(|list| list.split(',').any(|one| one == from.as_str()));
+    // I1. It is not queued, because the next frame may start a new generation.
+    (is_queue && is_from_primary && !is_unknown_there && epoch.generation() <= deleted?)
+        .then(|| topic.handle_call(TopicCall::Admin { id: AdminId(0), op: deletion(name) }, env))
+}
+
+/// The temporary subscriptions that have no consumer.
+#[derive(Default)]
+pub(crate) struct AbandonedSubscriptions {
+    since: BTreeMap<(OwnerId, SubId), Mono>,
+    checks: Timers<(OwnerId, SubId)>,
+}
+
+impl AbandonedSubscriptions {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.checks.next()
+    }
+
+    /// Called after a topic has settled, before the idle tracker takes its list of changes.
+    pub(super) fn observe(&mut self, topic: &Topic, now: Mono) {
+        for id in &topic.subs.index.changed {
+            let (key, unused) = ((topic.log.slot, *id), topic.subs.by_id.get(id).filter(|sub| !sub.is_active()));
+            if unused.is_some_and(|sub| is_temporary_subscription(topic.log.name.local(), sub.name().as_str())) {
+                self.since.entry(key).or_insert(now);
+                self.checks.set(key, Some(now + CHECK_INTERVAL));
+            } else if self.since.remove(&key).is_some() {
+                self.checks.set(key, None);
+            }
+        }
+    }
+
+    pub(crate) fn on_deadline(&mut self, topics: &BTreeMap<OwnerId, Box<Topic>>, env: &mut TopicEnv<'_>) {
+        let now = env.now.mono;
+        for _ in 0..CHECKS_PER_STEP {
+            let Some(key @ (slot, id)) = self.checks.pop_due(now) else { return };
+            let topic = topics.get(&slot).filter(|topic| uses_amqp(topic, env));
+            let Some((topic, sub)) = topic.and_then(|topic| Some((&topic.log.name, topic.subs.by_id.get(&id)?))) else {
+                self.since.remove(&key);
+                continue;
+            };
+            self.checks.set(key, Some(now + CHECK_INTERVAL));
+            let is_standby = matches!(env.core.consumer_routing(topic.namespace()), Routing::Remote(_));
+            if is_standby || self.since.get(&key).is_some_and(|since| *since + RECONNECT_TIME <= now) {
+                env.out
+                    .notify(TopicEvent::Command { topic: topic.clone(), op: Box::new(deletion(sub.name().clone())) });
+            }
+        }
+    }
+}

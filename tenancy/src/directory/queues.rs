@@ -1,0 +1,52 @@
+//! The policies of the topics that AMQP queues leave behind in a replicated namespace.
+//!
+//! A *temporary* topic is never replicated. A *retired* topic stays until no region uses it: a region that deleted and recreated
+//! it alone would leave the old messages in the other replicas.
+
+use super::Directory;
+use crate::effective::EffectivePolicies;
+use crate::geo_durability::GeoDurability;
+use crate::values::{InactiveTopicDeleteMode, InactiveTopics, Retention};
+use base::TopicName;
+use service::Kind;
+use service::queue_names::TEMPORARY_QUEUE_PREFIX;
+
+/// How long such a topic is unused before its deletion begins.
+const UNUSED_SECONDS: i32 = 2;
+/// The same where a service may have created the topic and not subscribed yet.
+const UNUSED_SECONDS_WHILE_SERVED: i32 = 60;
+
+/// Whether this is the topic of a server-named queue that is not durable.
+pub fn is_temporary_topic(topic: &TopicName) -> bool {
+    topic.is_persistent() && topic.local().starts_with(TEMPORARY_QUEUE_PREFIX)
+}
+
+pub fn is_retired_topic(directory: &Directory, topic: &TopicName) -> bool {
+    topic.partition().is_none()
+        && directory.topic_policies(topic).is_some_and(|record| record.policies.is_retired == Some(true))
+}
+
+pub(super) fn with_rules(
+    directory: &Directory,
+    topic: &TopicName,
+    mut policies: EffectivePolicies,
+) -> EffectivePolicies {
+    let seconds = if is_temporary_topic(topic) && directory.has_state_topic(Kind::Amqp, topic.namespace()) {
+        let primary = directory.primary(topic.namespace()).and_then(|record| record.home.as_ref());
+        let is_standby = primary.is_some_and(|primary| *primary != directory.cluster);
+        policies.replication_clusters.retain(|region| *region == directory.cluster);
+        (policies.geo_durability, policies.storage.retention) = (GeoDurability::Async, Retention::default());
+        policies.storage.compaction_threshold_bytes = None;
+        if is_standby { UNUSED_SECONDS } else { UNUSED_SECONDS_WHILE_SERVED }
+    } else if is_retired_topic(directory, topic) {
+        UNUSED_SECONDS
+    } else {
+        return policies;
+    };
+    policies.inactive_topics = InactiveTopics {
+        inactive_topic_delete_mode: InactiveTopicDeleteMode::DeleteWhenNoSubscriptions,
+        max_inactive_duration_seconds: seconds,
+        delete_while_inactive: true,
+    };
+    policies
+}

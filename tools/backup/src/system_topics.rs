@@ -1,0 +1,52 @@
+//! The system topics of functions and of the MQTT and AMQP services, which only a super user can back up and restore.
+
+use base::TopicName;
+use std::collections::BTreeMap;
+use tenancy::{FunctionTopic, RESTORING_FUNCTIONS, RESTORING_SERVICES, ServiceTopic};
+
+pub(super) fn is_catalog(topic: &TopicName) -> bool {
+    FunctionTopic::of(topic) == Some(FunctionTopic::Catalog)
+}
+
+pub(super) fn is_function_topic(topic: &TopicName) -> bool {
+    FunctionTopic::of(topic).is_some()
+}
+
+/// The namespace property that keeps the topic's writer stopped during a restore.
+pub(super) fn restore_property(topic: &TopicName) -> Option<&'static str> {
+    if is_function_topic(topic) {
+        Some(RESTORING_FUNCTIONS)
+    } else {
+        ServiceTopic::of(topic).map(|_| RESTORING_SERVICES)
+    }
+}
+
+/// Whether it is one of these topics.
+pub(super) fn contains(topic: &TopicName) -> bool {
+    restore_property(topic).is_some()
+}
+
+/// Notes on the data that is left out with the system topics among `topics`.
+pub(super) fn notes<'a>(topics: impl IntoIterator<Item = &'a TopicName>, reason: &str) -> Vec<String> {
+    let note = |topic: &TopicName| {
+        let data = match ServiceTopic::of(topic) {
+            Some(ServiceTopic::State(kind)) if kind.name() == "mqtt" => "MQTT sessions and retained messages",
+            Some(ServiceTopic::State(_)) => "AMQP exchanges, bindings and queue declarations",
+            _ if is_catalog(topic) => "functions and packages",
+            _ => return None,
+        };
+        Some(format!("the {data} of {} are left out: {reason}", topic.namespace()))
+    };
+    topics.into_iter().filter_map(note).collect()
+}
+
+/// Removes the selected topics, and returns the notes.
+pub(super) fn leave_out<L>(
+    logs: &mut BTreeMap<TopicName, L>,
+    select: fn(&TopicName) -> bool,
+    reason: &str,
+) -> Vec<String> {
+    let notes = notes(logs.keys().filter(|topic| select(topic)), reason);
+    logs.retain(|topic, _| !select(topic));
+    notes
+}
