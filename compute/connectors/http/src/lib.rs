@@ -1,0 +1,1 @@
+//! A source for webhooks, and a sink that sends HTTP requests.

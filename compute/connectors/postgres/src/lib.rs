@@ -1,0 +1,1 @@
+//! Change capture from PostgreSQL, and a sink for its tables.

@@ -1,0 +1,1 @@
+//! Decodes Avro, JSON and Protobuf payloads into Arrow columns or JSON.

@@ -1,0 +1,1 @@
+//! SQL over tables and the newest messages of topics.

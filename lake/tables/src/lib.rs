@@ -1,0 +1,1 @@
+//! Writes topics to Iceberg tables, and maintains those.
