@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-import guests
 import pulsar
 from region import BINARY, parse
 
@@ -22,6 +21,8 @@ FOLDER = Path(sys.argv[1])
 
 def module(name: str) -> Path:
     """One of the functions in the directory `rust`, as WebAssembly."""
+    import guests  # Only the scenarios in this directory can import it.
+
     return guests.rust(Path(__file__).parent / "rust" / f"{name}.rs")
 
 
