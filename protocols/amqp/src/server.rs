@@ -35,8 +35,8 @@ impl Service for Server {
                 v1.writable(id, host, env);
             }
             Event::Stopping(reason) => {
-                v091.stop(&reason, env);
-                v1.stop(&reason, env);
+                v091.stop(&reason.text, env);
+                v1.stop(&reason.text, env);
             }
             _ => host.handle(event, env),
         }

@@ -58,6 +58,10 @@ impl Connections {
         self.all.insert(id, Client::default());
     }
 
+    pub(crate) fn contains(&self, id: ClientId) -> bool {
+        self.all.contains_key(&id)
+    }
+
     fn change(&mut self, id: ClientId, change: impl FnOnce(&mut Client)) {
         let Some(client) = self.all.get_mut(&id) else { return };
         change(client);
@@ -74,9 +78,9 @@ impl Connections {
             {
                 return *last = [&last[..], data].concat().into();
             }
-            // New permissions must not wait behind input that is held back.
+            // New permissions and credentials must not wait behind input that is held back.
             let is_data = |waiting: &Event| matches!(waiting, Event::Data(..));
-            let is_urgent = matches!(event, Event::PermissionsChanged(..));
+            let is_urgent = matches!(event, Event::PermissionsChanged(..) | Event::CredentialsRenewed(_));
             let index = is_urgent.then(|| client.input.iter().position(|waiting| is_data(waiting))).flatten();
             client.input.insert(index.unwrap_or(client.input.len()), Box::new(event));
         });

@@ -6,6 +6,7 @@ use crate::io::Effect;
 use crate::state::StateLog;
 use crate::topics::TopicTasks;
 use crate::writer::Publish;
+use api::request::Credentials;
 use base::{NamespaceName, Now, Rng};
 use service::{
     Action, Change, ClientId, Clients, ConsumerId, ConsumerSpec, Env, Error, ErrorKind, Event, Message, MessageId,
@@ -38,6 +39,14 @@ impl Env for HostEnv {
         &self.cx.config.region
     }
 
+    fn is_replicated(&self) -> bool {
+        self.cx.config.replication.regions.len() > 1
+    }
+
+    fn primary_term(&self) -> u64 {
+        self.cx.config.replication.term()
+    }
+
     fn message_bytes_max(&self) -> usize {
         self.cx.config.message_bytes_max as usize
     }
@@ -66,6 +75,13 @@ impl Clients for HostEnv {
 
     fn close(&mut self, client: ClientId, error: Option<&str>) {
         self.clients.close(client, error, &mut self.cx.effects);
+    }
+
+    fn renew_credentials(&mut self, client: ClientId, secret: &[u8]) {
+        let data = secret.strip_prefix(b"token:").unwrap_or(secret).trim_ascii().to_vec().into();
+        self.cx
+            .effects
+            .push(Effect::RenewCredentials(client, Box::new(Credentials { data, ..Credentials::default() })));
     }
 
     fn audit_denied(&mut self, client: ClientId, action: Action, object: &str, reason: &str) {

@@ -11,7 +11,7 @@ use crate::topics::TopicTasks;
 use api::event::ClientEvent;
 use api::request::ClientRequest;
 use base::{Mono, Now, Rng, earliest};
-use service::{AdminRequest, AdminResponse, Event, Metric, Service, Version};
+use service::{AdminRequest, AdminResponse, Event, Metric, Service, StopReason, Version};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ enum Phase {
     Loading,
     Running,
     /// The service gets no more input, but learns which of its changes are durable.
-    Draining(String, Mono),
+    Draining(StopReason, Mono),
     /// The state topic has failed. If a switchover is the cause, a stop with that reason follows.
     Failed(String, Mono),
     Stopping(String, Mono),
@@ -70,14 +70,17 @@ impl Host {
             }
             Input::Data(id, data) => clients.push(id, Event::Data(id, data)),
             Input::PermissionsChanged(id, permissions) => clients.push(id, Event::PermissionsChanged(id, permissions)),
+            Input::CredentialsRenewed(id) => clients.push(id, Event::CredentialsRenewed(id)),
+            Input::CredentialsExpired(id, text) => clients.push(id, Event::CredentialsExpired(id, text)),
             Input::Detached(id) => clients.detach(id),
             Input::Written(id, bytes) => {
                 cx.events.extend(clients.confirm_written(id, bytes).then_some(Event::Writable(id)))
             }
-            Input::Stop(text) if self.phase == Phase::Running => {
-                self.phase = Phase::Draining(text, now.mono + DRAIN_TIMEOUT)
+            Input::Stop(reason) if self.phase == Phase::Running => {
+                self.phase = Phase::Draining(reason, now.mono + DRAIN_TIMEOUT)
             }
-            Input::Event(LOCAL, ClientEvent::ConnectionError { text, .. }) | Input::Stop(text) => self.stop(text),
+            Input::Event(LOCAL, ClientEvent::ConnectionError { text, .. }) => self.stop(text.into()),
+            Input::Stop(reason) => self.stop(reason),
             Input::Event(session, event) => self.from_broker.push_back((session, Some(event))),
             Input::SessionEnded(session) => self.from_broker.push_back((session, None)),
             Input::Paused(session) => drop(cx.paused_sessions.insert(session)),
@@ -100,6 +103,12 @@ impl Host {
         }
         self.env.cx.now = now;
         self.serve_storage();
+        if self.phase == Phase::Running && self.env.state.restart_at.is_some_and(|at| at <= now.mono) {
+            self.handle(
+                now,
+                Input::Stop("the service restarts to add the state of the previous primary region".into()),
+            );
+        }
         if let Phase::Draining(reason, deadline) = &self.phase
             && (*deadline <= now.mono || self.env.state.written <= self.env.state.durable)
         {
@@ -141,7 +150,7 @@ impl Host {
             Phase::Stopped => return None,
             _ if !self.from_broker.is_empty() || !self.env.cx.events.is_empty() => now,
             Phase::Running if self.may_serve_clients() || !self.admin_requests.is_empty() => now,
-            Phase::Running => self.service.next_deadline(),
+            Phase::Running => earliest(self.service.next_deadline(), self.env.state.restart_at),
             Phase::Draining(_, deadline) | Phase::Failed(_, deadline) | Phase::Stopping(_, deadline) => Some(deadline),
             Phase::Loading => None,
         };
@@ -159,12 +168,12 @@ impl Host {
                 self.phase = Phase::Failed(reason, now.mono + DRAIN_TIMEOUT)
             }
             Phase::Failed(_, deadline) if now.mono < *deadline => (),
-            Phase::Failed(first, _) => self.stop(first.clone()),
-            _ => self.stop(reason),
+            Phase::Failed(first, _) => self.stop(first.as_str().into()),
+            _ => self.stop(reason.into()),
         }
     }
 
-    fn stop(&mut self, reason: String) {
+    fn stop(&mut self, reason: StopReason) {
         let reason = if let Phase::Draining(first, _) = &self.phase { first.clone() } else { reason };
         match self.phase {
             Phase::Running | Phase::Draining(..) | Phase::Failed(..) => {
@@ -174,7 +183,7 @@ impl Host {
             Phase::Stopping(..) | Phase::Stopped => return,
         }
         self.env.clients.close_all(&mut self.env.cx.effects);
-        self.phase = Phase::Stopping(reason, self.env.cx.now.mono + STOP_TIMEOUT);
+        self.phase = Phase::Stopping(reason.text, self.env.cx.now.mono + STOP_TIMEOUT);
     }
 
     fn serve_storage(&mut self) {
@@ -207,10 +216,11 @@ impl Host {
     }
 
     fn deliver(&mut self, event: Event) {
-        match self.env.state.filter(event, &mut self.env.topics, &mut self.env.cx) {
+        match self.env.state.filter(event, &*self.service, &mut self.env.topics, &mut self.env.cx) {
             Ok(Some(event)) => {
                 if matches!((&event, &self.phase), (Event::Started, Phase::Loading)) {
                     self.phase = Phase::Running;
+                    self.env.cx.effects.push(Effect::Started);
                 }
                 if matches!(self.phase, Phase::Running | Phase::Draining(..)) {
                     self.service.handle(event, &mut self.env);
@@ -236,7 +246,13 @@ impl Host {
             && let Some(event) = self.env.clients.next_event(&mut self.env.cx.effects)
         {
             cost += EVENT_COST + if let Event::Data(_, data) = &event { DATA_COST_FACTOR * data.len() } else { 0 };
+            let expired =
+                if let Event::CredentialsExpired(id, text) = &event { Some((*id, text.clone())) } else { None };
             self.service.handle(event, &mut self.env);
+            if let Some((id, text)) = expired.filter(|(id, _)| self.env.clients.contains(*id)) {
+                self.env.clients.close(id, Some(&text), &mut self.env.cx.effects);
+                self.service.handle(Event::Detached(id), &mut self.env);
+            }
         }
     }
 

@@ -1,10 +1,10 @@
 //! The inputs and effects of a host.
 
 use api::event::ClientEvent;
-use api::request::ClientRequest;
+use api::request::{ClientRequest, Credentials};
 use base::{NamespaceName, NodeId};
 use bytes::Bytes;
-use service::{Action, AdminRequest, AdminResponse, ClientId, ClientInfo, Kind, Permissions};
+use service::{Action, AdminRequest, AdminResponse, ClientId, ClientInfo, Kind, Permissions, StopReason};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,6 +30,12 @@ pub struct Replication {
     pub regions: Vec<String>,
 }
 
+impl Replication {
+    pub(crate) fn term(&self) -> u64 {
+        self.primary.map_or(0, |(term, _)| term)
+    }
+}
+
 #[derive(Debug)]
 pub enum Input {
     /// May come at once; the client then waits until the state is loaded.
@@ -39,6 +45,8 @@ pub enum Input {
     /// This many bytes of [`Effect::Write`] have left the process.
     Written(ClientId, usize),
     PermissionsChanged(ClientId, Arc<Permissions>),
+    CredentialsRenewed(ClientId),
+    CredentialsExpired(ClientId, String),
     Detached(ClientId),
     /// An event of the session with this index.
     Event(usize, ClientEvent),
@@ -53,7 +61,7 @@ pub enum Input {
     /// A dispatch quota is used up for this long, after [`Effect::ChargeDeliveries`].
     Throttled(Duration),
     /// Closes the clients, and takes up to about a second to finish pending writes.
-    Stop(String),
+    Stop(StopReason),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,12 +73,15 @@ pub enum Method {
 
 #[derive(Debug)]
 pub enum Effect {
+    /// The state is loaded.
+    Started,
     /// Of any size.
     Write(ClientId, Bytes),
     /// This many more bytes of the client's data are processed. Sent once they add up to 16 KiB.
     Consumed(ClientId, usize),
     /// After the earlier writes. An error is logged.
     Close(ClientId, Option<String>),
+    RenewCredentials(ClientId, Box<Credentials>),
     AuditDenied {
         client: ClientId,
         action: Action,

@@ -7,6 +7,7 @@
 //! - I1  a change in a new epoch is reported durable only after the epoch's first snapshot.
 //! - I2  the log before a snapshot is acknowledged only when every region has the snapshot, because acknowledgements are
 //!   replicated ahead of entries.
+//! - I3  a history that began empty after a failover is merged with that of an earlier term, once that arrives.
 
 mod replay;
 
@@ -14,14 +15,18 @@ use crate::context::Context;
 use crate::operation::Step;
 use crate::topics::TopicTasks;
 use crate::writer::Publish;
+use base::Mono;
 use bytes::Bytes;
-use replay::{Epoch, Header, Replay};
-use service::{ConsumerId, ConsumerSpec, Event, Message, MessageId, Mode, Received, Start, Ticket};
+use replay::{Epoch, Header, Replay, first_term};
+use service::{ConsumerId, ConsumerSpec, Event, Message, MessageId, Mode, Received, Service, Start, Ticket};
 use std::collections::VecDeque;
+use std::time::Duration;
 use table::{ENTRY_BYTES, SNAPSHOT_BYTES_MIN, Table, Version};
 
 /// While more than this is not durable, no input of clients is processed.
 const PENDING_BYTES_MAX: usize = 32 << 20;
+/// The records of a lost primary count as complete after a pause of this length.
+const LATE_RECORDS_PAUSE: Duration = Duration::from_secs(2);
 
 struct PendingRecord {
     ticket: Ticket,
@@ -38,6 +43,8 @@ struct Trim {
     /// The message before the last complete snapshot, and the number of records after its end.
     candidate: Option<(MessageId, u64)>,
     check: Option<(Ticket, MessageId)>,
+    /// I3: the log before the next snapshot may have records that are yet to be merged.
+    skips_snapshot: bool,
 }
 
 pub(crate) struct StateLog {
@@ -45,6 +52,8 @@ pub(crate) struct StateLog {
     /// The last version that was written, and the last that was reported durable.
     pub written: Version,
     pub durable: Version,
+    /// I3: when the host must restart, because the merge needs a replay.
+    pub restart_at: Option<Mono>,
     consumer: ConsumerId,
     replay: Option<Box<Replay>>,
     header: Header,
@@ -70,6 +79,7 @@ impl StateLog {
             table: Table::new(SNAPSHOT_BYTES_MIN),
             written: Version::default(),
             durable: Version::default(),
+            restart_at: None,
             consumer: topics.subscribe(spec, cx),
             replay: Some(Box::default()),
             header: Header { run: cx.config.seed, ..Header::default() },
@@ -88,6 +98,7 @@ impl StateLog {
     pub(crate) fn filter(
         &mut self,
         event: Event,
+        service: &dyn Service,
         topics: &mut TopicTasks,
         cx: &mut Context,
     ) -> Result<Option<Event>, String> {
@@ -97,7 +108,7 @@ impl StateLog {
                 self.append(Bytes::new(), None, topics, cx);
             }
             Event::ConsumerFailed(id, error) if id == self.consumer => return Err(error.text),
-            Event::Message(id, record) if id == self.consumer => return self.read(&record, topics, cx),
+            Event::Message(id, record) if id == self.consumer => return self.read(&record, service, topics, cx),
             Event::Done(ticket, outcome) => {
                 if self.pending.binary_search_by_key(&ticket, |record| record.ticket).is_ok() {
                     return outcome.map(|()| self.confirm()).map_err(|error| error.text);
@@ -128,24 +139,40 @@ impl StateLog {
         })
     }
 
-    fn read(&mut self, record: &Received, topics: &mut TopicTasks, cx: &Context) -> Result<Option<Event>, String> {
+    fn load(&mut self, replay: Replay, service: &dyn Service, topics: &mut TopicTasks, cx: &Context) {
+        self.header.epoch = replay.highest;
+        let (loaded, table) =
+            replay.finish(cx.config.replication.term(), |lost, current| service.merge_state(lost, current));
+        self.trim.skips_snapshot = first_term(&table).is_some();
+        self.table = table;
+        if loaded != Some(self.header.epoch) || self.header.epoch.settings != settings_hash(cx) {
+            self.start_epoch(topics, cx);
+        }
+    }
+
+    fn read(
+        &mut self,
+        record: &Received,
+        service: &dyn Service,
+        topics: &mut TopicTasks,
+        cx: &Context,
+    ) -> Result<Option<Event>, String> {
         let (previous, topic) = (self.trim.previous.replace(record.id), cx.config.kind.state_topic());
         if record.message.payload.is_empty() {
             let Some(replay) = self.replay.take_if(|_| record.is_own) else { return Ok(None) };
-            self.header.epoch = replay.highest;
-            let loaded = replay.finish().map(|(epoch, table)| {
-                self.table = table;
-                epoch
-            });
-            if loaded != Some(self.header.epoch) || self.header.epoch.settings != settings_hash(cx) {
-                self.start_epoch(topics, cx);
-            }
+            self.load(*replay, service, topics, cx);
             return Ok(Some(Event::Started));
         }
         let corrupt = |error| format!("topic {}: {error}", cx.full_name(topic));
         let (header, piece) = Header::decode(&record.message.payload).map_err(corrupt)?;
         if let Some(replay) = &mut self.replay {
             return replay.apply(header, piece).map(|()| None).map_err(corrupt);
+        }
+        if !record.is_own && header.epoch.term() < first_term(&self.table) {
+            (self.trim.before_snapshot, self.trim.candidate, self.trim.skips_snapshot) = (None, None, true);
+            if header.ends_snapshot || self.restart_at.is_some() {
+                self.restart_at = Some(cx.now.mono + LATE_RECORDS_PAUSE); // I3
+            }
         }
         if header.epoch > self.header.epoch {
             if header.epoch.primary > cx.config.replication.primary {
@@ -164,7 +191,7 @@ impl StateLog {
     fn trim_after(&mut self, header: Header, previous: Option<MessageId>, topics: &mut TopicTasks, cx: &Context) {
         let trim = &mut self.trim;
         if header.starts_snapshot {
-            trim.before_snapshot = previous;
+            trim.before_snapshot = previous.filter(|_| !std::mem::take(&mut trim.skips_snapshot));
         }
         trim.candidate = match header.ends_snapshot {
             true => trim.before_snapshot.map(|id| (id, 0)),

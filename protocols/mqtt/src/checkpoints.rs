@@ -19,7 +19,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const STALL_TIME: Duration = Duration::from_secs(5);
 
 /// A stored row.
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Checkpoint {
     /// The region in which the positions are valid.
     pub(crate) region: String,

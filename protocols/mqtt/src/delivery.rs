@@ -67,7 +67,12 @@ fn fill_window(ns: &mut Namespace, id: u64, receive_max: u16, budget: &mut Budge
     };
     budget.spend(1);
     let (queued, body) = ns.queues.get(entry)?;
-    let mut flight = Flight::new(entry, session.window.next_slot(), queued.options.clone(), body.publication.size());
+    let mut flight = Flight::new(
+        entry,
+        session.window.next_slot(env.primary_term()),
+        queued.options.clone(),
+        body.publication.size(),
+    );
     if queued.is_durable {
         ns.queues.set_slot(entry, flight.slot);
         flight.checkpoint = if flight.options.qos == 2 { ns.checkpoints.request() } else { 0 };
@@ -107,7 +112,7 @@ fn lend(ns: &mut Namespace, group: u64, member: u64, budget: &mut Budget, env: &
     let entry = ns.queues.take(group)?;
     let (queued, body) = ns.queues.get(entry)?;
     let options = subscription.options(queued.options.qos, queued.options.retain);
-    let mut flight = Flight::new(entry, session.window.next_slot(), options, body.publication.size());
+    let mut flight = Flight::new(entry, session.window.next_slot(env.primary_term()), options, body.publication.size());
     // MQTT forbids sending a QoS 2 message to a second member.
     flight.is_borrowed = flight.options.qos < 2;
     if !flight.is_borrowed {

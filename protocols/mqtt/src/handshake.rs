@@ -13,6 +13,7 @@ const CREDENTIAL_FLAGS: u8 = 0xC0;
 pub(crate) struct ConnectHandshake {
     encoder: Option<Encoder>,
     hello: Option<Bytes>,
+    client_id: String,
 }
 
 impl ConnectHandshake {
@@ -32,6 +33,7 @@ impl ConnectHandshake {
         let mut hello = frame.body[..frame.body.len() - credential_bytes].to_vec();
         hello[flags_at] &= !CREDENTIAL_FLAGS;
         self.hello = Some(hello.into());
+        self.client_id = connect.client_id.to_string();
         let size = frame.size;
         input.advance(size);
 
@@ -54,6 +56,10 @@ impl Handshake for ConnectHandshake {
             output.extend(self.refusal(&failure));
             Step::Close(failure.text)
         })
+    }
+
+    fn client_id(&self) -> Option<&str> {
+        Some(self.client_id.as_str()).filter(|id| !id.is_empty())
     }
 
     fn refuse(&mut self, refusal: Refusal, reason: &str, output: &mut Vec<u8>) {

@@ -7,8 +7,8 @@
 //! | Layer | Modules |
 //! |---|---|
 //! | packets and messages | `decode`, `encode`, `failure`, `handshake`, `mapping`, `topic`, `access` |
-//! | components, held by `namespace` | `connections`, `sessions`, `window`, `subscriptions`, `trie`, `groups`, `queues`, `retained`, `wills`, `receipts`, `log`, `barrier`, `checkpoints`, `congestion` |
-//! | procedures, called by `machine` | `recovery`, `connect`, `input`, `publish`, `subscribe`, `routing`, `delivery`, `disconnect`, `admin`, `metrics` |
+//! | components, held by `namespace` | `connections`, `sessions`, `window`, `subscriptions`, `trie`, `groups`, `queues`, `retained`, `deletions`, `wills`, `receipts`, `log`, `barrier`, `checkpoints`, `congestion` |
+//! | procedures, called by `machine` | `merge`, `recovery`, `connect`, `input`, `publish`, `subscribe`, `routing`, `delivery`, `disconnect`, `admin`, `metrics` |
 //!
 //! **Out of scope**  Sockets, authentication and the storage of the state (`service`).
 
@@ -20,6 +20,7 @@ mod congestion;
 mod connect;
 mod connections;
 mod decode;
+mod deletions;
 mod delivery;
 mod disconnect;
 mod encode;
@@ -31,6 +32,7 @@ mod limits;
 mod log;
 mod machine;
 mod mapping;
+mod merge;
 mod metrics;
 mod namespace;
 mod publish;

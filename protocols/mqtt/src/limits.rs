@@ -22,6 +22,8 @@ pub(crate) const SESSION_GROUPS_MAX: usize = 1000;
 
 pub(crate) const NAMESPACE_QUEUE_BYTES_MAX: usize = 256 << 20;
 pub(crate) const NAMESPACE_RETAINED_BYTES_MAX: usize = 256 << 20;
+/// Remembered deletions of retained messages.
+pub(crate) const NAMESPACE_DELETION_BYTES_MAX: usize = 16 << 20;
 /// Includes wills.
 pub(crate) const NAMESPACE_SESSION_BYTES_MAX: usize = 512 << 20;
 pub(crate) const NAMESPACE_SUBSCRIPTION_BYTES_MAX: usize = 512 << 20;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 /// Also the name of the subscription.
-pub(crate) const TOPIC: &str = "mqtt";
+pub(crate) const TOPIC: &str = service::MQTT_TOPIC;
 const INBOX_BYTES_MAX: usize = 16 << 20;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The state and the subscription are replicated separately. This lets a checkpoint reach a standby region before the

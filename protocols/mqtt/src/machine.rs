@@ -6,12 +6,9 @@ use crate::log::Sender;
 use crate::namespace::Namespace;
 use crate::recovery::Recovery;
 use crate::routing::Router;
-use crate::{admin, connect, delivery, disconnect, input, metrics, publish};
+use crate::{admin, connect, delivery, disconnect, input, merge, metrics, publish};
 use base::Mono;
-use service::{AdminRequest, AdminResponse, Env, Event, Metric, Service};
-
-/// Part of the reason for a stop in a planned switchover. Only then is the next primary sure to get the durable state.
-const SWITCHOVER: &str = "is moving from region";
+use service::{AdminRequest, AdminResponse, Env, Event, Metric, Service, StopReason, Table};
 
 #[derive(Default)]
 pub(crate) struct Machine {
@@ -102,14 +99,15 @@ impl Machine {
     }
 
     /// Leaves the sessions and wills as a crash would, since the clients reconnect to the next run.
-    fn stop(&mut self, reason: &str, env: &mut dyn Env) {
-        let (shutdown, unavailable) = (Code::ShuttingDown.because(reason), Code::Unavailable.because(reason));
+    fn stop(&mut self, reason: &StopReason, env: &mut dyn Env) {
+        let (shutdown, unavailable) =
+            (Code::ShuttingDown.because(&reason.text), Code::Unavailable.because(&reason.text));
         for (client, connection) in self.ns.connections.iter_mut() {
             connection.responses.flush(client, &self.ns.log, &mut self.ns.checkpoints, env);
             let (encoder, is_open) = (connection.encoder, connection.responses.has_sent_connack);
             env.write(client, &if is_open { encoder.disconnect(&shutdown) } else { encoder.refusal(&unavailable) });
         }
-        if reason.contains(SWITCHOVER) {
+        if reason.is_switchover {
             // The positions of a checkpoint mean nothing there, so a further one would only duplicate its messages.
             self.ns.log.ack_finished(&self.ns.queues, self.router.is_between_messages(), env);
         } else if self.ns.checkpoints.next_deadline().is_some() {
@@ -133,6 +131,9 @@ impl Service for Machine {
                 disconnect::reauthorize_will(ns, client, env);
                 ns.connections.wake(client);
             }
+            Event::CredentialsExpired(client, text) => {
+                disconnect::close(ns, client, Some(&Code::NotAuthorized.because(text)), env)
+            }
             Event::Detached(client) => input::on_detached(ns, client, env),
             Event::Durable(version) => {
                 let waiters = ns.checkpoints.on_durable(version, &mut ns.log, env.now().mono);
@@ -148,7 +149,7 @@ impl Service for Machine {
             Event::Synced { ticket, unread } => ns.barrier.on_synced(ticket, unread, &ns.log),
             Event::ConsumerFailed(_, error) => ns.log.on_failed(error, env.now().mono),
             Event::Stopping(reason) => self.stop(&reason, env),
-            Event::Reloaded(..) => {}
+            Event::Reloaded(..) | Event::CredentialsRenewed(_) => {}
         }
     }
 
@@ -193,6 +194,10 @@ impl Service for Machine {
         let response = admin::handle(&mut self.ns, request, env);
         self.advance_checkpoint(env);
         response
+    }
+
+    fn merge_state(&self, lost: &Table, current: &mut Table) {
+        merge::merge(lost, current);
     }
 
     fn metrics(&self) -> Vec<Metric> {

@@ -13,7 +13,7 @@ use service::Env;
 use std::sync::Arc;
 
 /// Owners precede their rows.
-const ORDER: [Table; 7] = [
+const ORDER: [Table; 8] = [
     Table::Sessions,
     Table::Wills,
     Table::Subscriptions,
@@ -21,6 +21,7 @@ const ORDER: [Table; 7] = [
     Table::Entries,
     Table::Bodies,
     Table::Retained,
+    Table::Deletions,
 ];
 
 pub(crate) struct Recovery {
@@ -85,6 +86,10 @@ impl Recovery {
     ) -> Option<()> {
         if table == Table::Retained {
             ns.retained.count_row(key, value);
+            return Some(());
+        }
+        if table == Table::Deletions {
+            ns.retained.deletions.count_row(&key[1..], rows::decode(value)?);
             return Some(());
         }
         let (id, rest) = rows::split_key(key)?;

@@ -1,5 +1,6 @@
 //! Retained messages. They exist only as rows, which a new subscription reads at the pace of its client.
 
+use crate::deletions::{self, Deletions};
 use crate::limits::{Budget, NAMESPACE_RETAINED_BYTES_MAX};
 use crate::mapping::{Publication, PublicationView};
 use crate::queues::Revision;
@@ -49,7 +50,7 @@ fn is_newer(value: &[u8], other: &Publication, publish_time_ms: u64, region: &st
 }
 
 fn key(name: &str) -> Vec<u8> {
-    [&[Table::Retained as u8], name.as_bytes()].concat()
+    Table::Retained.named(name.as_bytes())
 }
 
 fn can_expire(value: &[u8]) -> bool {
@@ -105,6 +106,7 @@ pub(crate) struct Retained {
     pub(crate) count: usize,
     pub(crate) bytes: usize,
     pub(crate) dropped: u64,
+    pub(crate) deletions: Deletions,
     expiring: usize,
     sweep_from: Vec<u8>,
     sweep_at: Mono,
@@ -143,16 +145,21 @@ impl Retained {
         is_replicated: bool,
         env: &mut dyn Env,
     ) {
-        let key = key(&publication.topic);
-        if is_replicated && env.get(&key).is_some_and(|old| is_newer(old, publication, publish_time_ms, env.region())) {
+        let (key, name) = (key(&publication.topic), publication.topic.as_bytes());
+        if is_replicated
+            && (deletions::time_of(name, env) > Some(publish_time_ms)
+                || env.get(&key).is_some_and(|old| is_newer(old, publication, publish_time_ms, env.region())))
+        {
             return;
         }
         self.discount_row(&key, env);
         if publication.payload.is_empty() || self.bytes + publication.size() > STORED_BYTES_MAX {
             self.dropped += u64::from(!publication.payload.is_empty());
+            self.deletions.insert(name, publish_time_ms, env);
             rows::remove(&key, env);
             return;
         }
+        self.deletions.remove(name, env);
         let stamp = Stamp { run: self.run, id, expires_at_ms: publication.expires_at_ms };
         let source = Source { publish_time_ms, region: if is_replicated { "" } else { env.region() } };
         let value = rows::encode(&(stamp, publication, source));
@@ -161,9 +168,16 @@ impl Retained {
     }
 
     pub(crate) fn remove(&mut self, name: &str, env: &mut dyn Env) {
-        let key = key(name);
-        self.discount_row(&key, env);
-        rows::remove(&key, env);
+        self.remove_row(&key(name), env.now().wall_ms, env);
+    }
+
+    /// Messages of other regions stay out if they are older than the row or than `time_ms`.
+    fn remove_row(&mut self, key: &[u8], time_ms: u64, env: &mut dyn Env) {
+        let row = env.get(key).and_then(rows::decode::<(Stamp, PublicationView<'_>, Source<'_>)>);
+        let time_ms = row.map_or(0, |(.., source)| source.publish_time_ms).max(time_ms);
+        self.deletions.insert(&key[1..], time_ms, env);
+        self.discount_row(key, env);
+        rows::remove(key, env);
     }
 
     /// The next message that matches, or `None` at the end of the rows or of the budget. It skips those that were set after the
@@ -220,8 +234,7 @@ impl Retained {
             expired.extend(rows::decode::<Stamp>(value).filter(|stamp| stamp.is_expired(env)).map(|_| key.to_vec()));
         }
         for key in expired {
-            self.discount_row(&key, env);
-            rows::remove(&key, env);
+            self.remove_row(&key, 0, env);
         }
     }
 }

@@ -23,6 +23,8 @@ pub(crate) enum Table {
     Bodies = b'b',
     /// By topic name.
     Retained = b'r',
+    /// Of retained messages, by topic name.
+    Deletions = b'd',
 }
 
 impl Table {
@@ -30,6 +32,10 @@ impl Table {
         let mut key = [self as u8; 9];
         key[1..].copy_from_slice(&id.to_be_bytes());
         key
+    }
+
+    pub(crate) fn named(self, name: &[u8]) -> Vec<u8> {
+        [&[self as u8], name].concat()
     }
 
     pub(crate) fn key_with(self, id: u64, rest: &[u8]) -> Vec<u8> {

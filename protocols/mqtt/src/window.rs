@@ -1,8 +1,13 @@
 //! A session's messages in flight: their packet identifiers, and the order in which they are sent and sent again.
 
-use crate::limits::WINDOW_BYTES_MAX;
+use crate::limits::{RECEIVE_MAX, WINDOW_BYTES_MAX};
 use crate::queues::{Options, Slot};
 use std::collections::{BTreeMap, VecDeque};
+
+/// Packet identifiers are divided into ranges, each larger than a window.
+const ID_RANGES: u16 = 32;
+const IDS_PER_RANGE: u16 = u16::MAX / ID_RANGES;
+const _: () = assert!(IDS_PER_RANGE > RECEIVE_MAX);
 
 pub(crate) struct Flight {
     /// It may have been dropped from its queue since.
@@ -48,11 +53,14 @@ impl Window {
         self.flights.contains_key(&packet_id)
     }
 
-    /// Requires room.
-    pub(crate) fn next_slot(&self) -> Slot {
-        let mut packet_id = self.last_id % u16::MAX + 1;
+    /// Requires room. Each term has its own range: after a failover, a client may hold QoS 2 identifiers that were not
+    /// replicated, and would discard a new message with one of them.
+    pub(crate) fn next_slot(&self, term: u64) -> Slot {
+        let start = (term % u64::from(ID_RANGES)) as u16 * IDS_PER_RANGE;
+        let next = |id: u16| start + id % IDS_PER_RANGE + 1;
+        let mut packet_id = next(self.last_id);
         while self.contains(packet_id) {
-            packet_id = packet_id % u16::MAX + 1;
+            packet_id = next(packet_id);
         }
         Slot { packet_id, order: self.last_order + 1, is_released: false }
     }

@@ -47,6 +47,7 @@ impl VirtualHost {
                 }
             }
             Event::Attached(..) | Event::Data(..) | Event::Detached(_) | Event::Stopping(_) => (),
+            Event::CredentialsRenewed(_) | Event::CredentialsExpired(..) => (),
         }
     }
 

@@ -9,7 +9,7 @@ use crate::message::{Message, MessageId, Received};
 use base::{Mono, NamespaceName, Now};
 use bytes::Bytes;
 use std::sync::Arc;
-use table::{Change, Version};
+use table::{Change, Table, Version};
 
 /// One protocol's state for one namespace. It shares a thread with other tenants, so no call may take more than milliseconds:
 /// longer work continues in `advance`, with a deadline that has passed.
@@ -26,6 +26,10 @@ pub trait Service: Send {
 
     /// Called every second.
     fn metrics(&self) -> Vec<Metric>;
+
+    /// Adds to the `current` state what it lacks of a `lost` primary's, before `Started`. The two have no common history: the
+    /// lost one arrived only after a failover. This call may take long.
+    fn merge_state(&self, _lost: &Table, _current: &mut Table) {}
 }
 
 /// Identifies an operation that completes later. Tickets grow.
@@ -45,6 +49,10 @@ pub enum Event {
     /// [`Clients::is_writable`] has become true.
     Writable(ClientId),
     PermissionsChanged(ClientId, Arc<Permissions>),
+    /// See [`Clients::renew_credentials`].
+    CredentialsRenewed(ClientId),
+    /// With the error for the client. Unless the service closes it now, the host does, and `Detached` follows.
+    CredentialsExpired(ClientId, String),
     /// The connection is gone, after all its data. Not sent after [`Clients::close`].
     Detached(ClientId),
     /// The state is durable up to this version.
@@ -64,8 +72,21 @@ pub enum Event {
     },
     /// The consumer was refused, or an operator has deleted its topic or subscription. It is closed.
     ConsumerFailed(ConsumerId, Error),
-    /// The last event, with the reason. Writes to clients are still sent; other calls may have no effect.
-    Stopping(String),
+    /// The last event. Writes to clients are still sent; other calls may have no effect.
+    Stopping(StopReason),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StopReason {
+    pub text: String,
+    /// The primary region changes as planned. Only then is the next primary sure to get the durable state.
+    pub is_switchover: bool,
+}
+
+impl<T: Into<String>> From<T> for StopReason {
+    fn from(text: T) -> Self {
+        Self { text: text.into(), is_switchover: false }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -89,6 +110,10 @@ pub trait Env: Clients + Topics + State {
     fn now(&self) -> Now;
     fn namespace(&self) -> &NamespaceName;
     fn region(&self) -> &str;
+    /// Whether the namespace has several regions.
+    fn is_replicated(&self) -> bool;
+    /// Grows with each failover of the namespace. It is 0 without a primary region.
+    fn primary_term(&self) -> u64;
     /// The node's limit for a payload.
     fn message_bytes_max(&self) -> usize;
     /// Differs between runs, but is no secret.
@@ -112,6 +137,10 @@ pub trait Clients {
 
     /// Closes the connection after the earlier writes. An `error` is logged.
     fn close(&mut self, client: ClientId, error: Option<&str>);
+
+    /// Replaces the client's token with another of the same role. `CredentialsRenewed` follows, or else the connection closes.
+    /// Call it again only after that. Other credentials do not expire, so their renewal is confirmed without a check.
+    fn renew_credentials(&mut self, client: ClientId, secret: &[u8]);
 
     /// Writes a denial to the audit log.
     fn audit_denied(&mut self, client: ClientId, action: Action, object: &str, reason: &str);
@@ -185,6 +214,7 @@ pub trait Topics {
 }
 
 /// An ordered map that is kept in memory, and follows the namespace's primary region. The service bounds its size.
+/// Keys that start with a zero byte belong to the host.
 pub trait State {
     /// Includes changes that are not durable yet, like `rows`.
     fn get(&self, key: &[u8]) -> Option<&[u8]>;

@@ -44,6 +44,11 @@ pub trait Handshake: Send {
     /// Consumes input, and appends the responses to `output`.
     fn advance(&mut self, input: &mut BytesMut, output: &mut Vec<u8>) -> Step;
 
+    /// After [`Step::Attach`]: the id by which this connection takes over an earlier one of the same role.
+    fn client_id(&self) -> Option<&str> {
+        None
+    }
+
     /// Appends the protocol's error. The connection then closes.
     fn refuse(&mut self, refusal: Refusal, reason: &str, output: &mut Vec<u8>);
 }

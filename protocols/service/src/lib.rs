@@ -15,12 +15,16 @@ pub mod testing;
 
 pub use client::{Access, Action, ClientId, ClientInfo, FilterRule, Permissions};
 pub use env::{
-    Clients, ConsumerId, ConsumerSpec, Env, Error, ErrorKind, Event, Mode, Service, Start, State, Ticket, Topics,
+    Clients, ConsumerId, ConsumerSpec, Env, Error, ErrorKind, Event, Mode, Service, Start, State, StopReason, Ticket,
+    Topics,
 };
 pub use handshake::{HANDSHAKE_BYTES_MAX, Handshake, Login, Refusal, Step};
 pub use inspect::{AdminRequest, AdminResponse, Metric, MetricKind};
 pub use message::{Message, MessageId, Received, property};
-pub use table::{Change, Version};
+pub use table::{Change, Table, Version};
+
+/// The topic with all MQTT messages of a namespace, and the service's subscription to it.
+pub const MQTT_TOPIC: &str = "mqtt";
 
 /// The services that a namespace can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -16,6 +16,8 @@ pub use topics::{MemoryTopic, MemoryTopics};
 pub struct MemoryEnv {
     pub now: Now,
     pub region: String,
+    pub is_replicated: bool,
+    pub primary_term: u64,
     pub clients: BTreeMap<ClientId, TestClient>,
     pub topics: MemoryTopics,
     /// The objects of [`crate::Clients::audit_denied`].
@@ -41,6 +43,8 @@ impl TestHost {
         let env = MemoryEnv {
             now: Now { mono: Mono(0), wall_ms: 1_800_000_000_000 },
             region: "east".to_owned(),
+            is_replicated: false,
+            primary_term: 0,
             clients: BTreeMap::new(),
             topics: MemoryTopics::default(),
             denied: Vec::new(),
@@ -154,6 +158,12 @@ impl TestHost {
         env.events = [Event::Started].into();
         self.service = (self.create)();
     }
+
+    /// Restarts the service with the state of another one merged into its own.
+    pub fn merge_state(&mut self, lost: &Self) {
+        self.crash();
+        self.service.merge_state(&lost.env.table, &mut self.env.table);
+    }
 }
 
 impl Env for MemoryEnv {
@@ -167,6 +177,14 @@ impl Env for MemoryEnv {
 
     fn region(&self) -> &str {
         &self.region
+    }
+
+    fn is_replicated(&self) -> bool {
+        self.is_replicated
+    }
+
+    fn primary_term(&self) -> u64 {
+        self.primary_term
     }
 
     fn message_bytes_max(&self) -> usize {

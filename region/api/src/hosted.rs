@@ -4,9 +4,10 @@
 //! session, pass through the broker. Both directions have their own flow control, so these events use no outbound window.
 
 use crate::conn::ConnId;
+use crate::request::Credentials;
 use base::{NamespaceName, NodeId};
 use bytes::Bytes;
-use service::{AdminRequest, AdminResponse, ClientInfo, Kind, Permissions, Refusal};
+use service::{AdminRequest, AdminResponse, ClientInfo, Kind, Permissions, Refusal, StopReason};
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,6 +32,8 @@ pub enum ServiceRequest {
         service: ServiceId,
         hello: Bytes,
         is_forwarded: bool,
+        /// See [`service::Handshake::client_id`].
+        client_id: Option<String>,
     },
     Input(ServiceInput),
 }
@@ -42,6 +45,9 @@ pub enum ServiceInput {
     /// This many bytes have left the process.
     Written(usize),
     PermissionsChanged(Arc<Permissions>),
+    CredentialsRenewed,
+    /// With the error for the client.
+    CredentialsExpired(String),
     Detached,
 }
 
@@ -73,8 +79,14 @@ pub enum ServiceEvent {
 /// A request of a host to its own node.
 #[derive(Debug)]
 pub enum HostRequest {
+    /// The host has loaded its state, and ends when the state topic closes.
+    Started,
     Forward(ConnId, ServiceEvent),
-    ChargeDeliveries { messages: u64, bytes: u64 },
+    RenewCredentials(ConnId, Box<Credentials>),
+    ChargeDeliveries {
+        messages: u64,
+        bytes: u64,
+    },
     AdminResponse(u64, AdminResponse),
 }
 
@@ -90,7 +102,7 @@ pub enum HostEvent {
     /// A dispatch quota is used up for this long.
     Throttled(Duration),
     /// The host must end and close its session, for this reason.
-    Stop(String),
+    Stop(StopReason),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

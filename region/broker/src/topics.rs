@@ -18,6 +18,7 @@ pub(crate) mod idle;
 pub(crate) mod ledger_ids;
 pub(crate) mod limits;
 pub(crate) mod links;
+mod mqtt_subscription;
 pub(crate) mod namespace_counters;
 mod queue_cleanup;
 pub(crate) mod refresh;
@@ -255,6 +256,7 @@ impl Topics {
         }
         let Some(topic) = self.by_slot.get_mut(&slot) else { return };
         self.largest_touched.offer(topic.subs.by_id.len() + topic.publishing.producers.len(), &topic.log.name);
+        mqtt_subscription::align_replication(topic, env);
         for id in topic.settle(env).ledger_ids {
             if let Some(ledger) = self.ledger_ids.take(slot, id) {
                 topic.log.handle_ledger_id(id, ledger, env);

@@ -45,7 +45,8 @@ impl ServiceTopic {
 }
 
 impl Directory {
-    pub(super) fn has_state_topic(&self, kind: Kind, namespace: &NamespaceName) -> bool {
+    /// Whether the namespace uses this protocol.
+    pub fn has_state_topic(&self, kind: Kind, namespace: &NamespaceName) -> bool {
         self.topics.get(namespace).is_some_and(|topics| topics.persistent.contains_key(kind.state_topic()))
     }
 

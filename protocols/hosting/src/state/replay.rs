@@ -11,9 +11,16 @@
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use table::{CorruptEntry, LogEntry, SNAPSHOT_BYTES_MIN, Table};
+use std::collections::BTreeMap;
+use table::{Change, CorruptEntry, LogEntry, SNAPSHOT_BYTES_MIN, Table};
 
 const FORMAT: u8 = 1;
+const FIRST_TERM_KEY: &[u8] = b"\0term";
+
+/// The term in which a history began empty, if that was after a failover and no earlier history has been merged into it.
+pub(super) fn first_term(table: &Table) -> Option<u64> {
+    table.get(FIRST_TERM_KEY)?.try_into().ok().map(u64::from_be_bytes)
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct Epoch {
@@ -22,6 +29,12 @@ pub(super) struct Epoch {
     pub counter: u64,
     /// A hash of the writing region and its replication settings.
     pub settings: u32,
+}
+
+impl Epoch {
+    pub(super) fn term(self) -> Option<u64> {
+        self.primary.map(|(term, _)| term)
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -82,17 +95,16 @@ impl History {
     }
 }
 
+/// The records between two failovers.
 #[derive(Default)]
-pub(super) struct Replay {
+struct Term {
     complete: Option<History>,
     /// From the start of a snapshot to its end.
     building: Option<History>,
-    pub highest: Epoch,
 }
 
-impl Replay {
-    pub(super) fn apply(&mut self, header: Header, piece: &[u8]) -> Result<(), CorruptEntry> {
-        self.highest = self.highest.max(header.epoch);
+impl Term {
+    fn apply(&mut self, header: Header, piece: &[u8]) -> Result<(), CorruptEntry> {
         if header.starts_snapshot
             && self.complete.iter().chain(&self.building).all(|one| one.next.epoch <= header.epoch)
         {
@@ -106,16 +118,45 @@ impl Replay {
         }
         Ok(())
     }
+}
 
-    pub(super) fn finish(self) -> Option<(Epoch, Table)> {
-        self.complete.map(|history| (history.next.epoch, history.table))
+#[derive(Default)]
+pub(super) struct Replay {
+    terms: BTreeMap<Option<u64>, Term>,
+    pub highest: Epoch,
+}
+
+impl Replay {
+    pub(super) fn apply(&mut self, header: Header, piece: &[u8]) -> Result<(), CorruptEntry> {
+        self.highest = self.highest.max(header.epoch);
+        self.terms.entry(header.epoch.term()).or_default().apply(header, piece)
+    }
+
+    /// Returns the state for a host in this `term`, with its epoch unless it needs a new snapshot.
+    pub(super) fn finish(self, term: u64, merge: impl FnOnce(&Table, &mut Table)) -> (Option<Epoch>, Table) {
+        let mut histories = self.terms.into_values().rev().filter_map(|term| term.complete);
+        let Some(History { next, mut table, .. }) = histories.next() else {
+            let mut table = Table::new(SNAPSHOT_BYTES_MIN);
+            if term > 0 {
+                table.write(&[Change::Put(FIRST_TERM_KEY, &term.to_be_bytes())]);
+            }
+            return (None, table);
+        };
+        let unrelated = Some(0)..first_term(&table);
+        let Some(lost) = histories.find(|history| unrelated.contains(&history.next.epoch.term())) else {
+            return (Some(next.epoch), table);
+        };
+        merge(&lost.table, &mut table);
+        table.write(&[Change::Remove(FIRST_TERM_KEY)]);
+        // The snapshot stores these changes, atomically and in slices.
+        while table.take_entry().is_some() {}
+        (None, table)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use table::Change;
 
     struct Writer(Header, Table);
 
@@ -137,13 +178,20 @@ mod tests {
         }
     }
 
-    fn keys(log: &[&[Bytes]]) -> String {
+    fn load(log: &[&[Bytes]]) -> Table {
         let mut replay = Replay::default();
         for record in log.concat() {
             let (header, piece) = Header::decode(&record).unwrap();
             replay.apply(header, piece).unwrap();
         }
-        replay.finish().unwrap().1.rows(b"").map(|(key, _)| str::from_utf8(key).unwrap()).collect()
+        let merge = |lost: &Table, current: &mut Table| {
+            current.write(&lost.rows(b"").map(|(key, value)| Change::Put(key, value)).collect::<Vec<_>>());
+        };
+        replay.finish(2, merge).1
+    }
+
+    fn keys(log: &[&[Bytes]]) -> String {
+        load(log).rows_from(b"", &[1]).map(|(key, _)| str::from_utf8(key).unwrap()).collect()
     }
 
     #[test]
@@ -155,6 +203,21 @@ mod tests {
             assert_eq!(keys(&[&first, &new[..cut], &late, &new[cut..], &newer]), "cd");
         }
         assert_eq!(keys(&[&first, &new[..new.len() - 1]]), "a", "an incomplete snapshot does not count");
+    }
+
+    #[test]
+    fn a_history_that_began_empty_gets_the_late_one_of_the_lost_primary_once() {
+        let (mut east, mut west) = (Writer::new(1, 1), Writer::new(2, 2));
+        let (snapshot, change) = (east.snapshot_with("a"), east.put("b"));
+        let (early, late) = snapshot.split_at(snapshot.len() - 1);
+        west.1 = load(&[early]);
+        let own = west.snapshot_with("c");
+        assert_eq!(keys(&[early, &own]), "c");
+        let log = [early, &own, late, &change].concat();
+        assert_eq!(keys(&[&log]), "abc", "StateLog I3");
+        west.1 = load(&[&log]);
+        west.1.write(&[Change::Remove(b"a")]);
+        assert_eq!(keys(&[&log, &west.snapshot_with("d")]), "bcd");
     }
 
     #[test]

@@ -70,3 +70,12 @@ fn a_revocation_applies_to_the_will_and_to_existing_and_stored_subscriptions() {
     assert!(broker.explains("a", "no longer permitted"));
     assert_eq!(broker.payloads(member), ["1", "2", "3"]);
 }
+
+#[test]
+fn expired_credentials_end_with_a_disconnect_and_the_will() {
+    let mut broker = Broker::new();
+    let (reader, device) = (broker.subscriber(clean("reader"), "t"), broker.connect(with_will(clean("a"), "t", 0)));
+    broker.host.env.events.push_back(Event::CredentialsExpired(device, "expired".to_owned()));
+    assert_eq!(broker.code(device), 0x87);
+    assert_eq!(broker.payloads(reader), ["a"]);
+}

@@ -1,12 +1,14 @@
 //! Changes of the primary region, and messages from other regions.
 
-use super::fixture::{Broker, NONE, clean, message, persistent, retained};
-use service::Event;
+use super::fixture::{Broker, NONE, clean, message, persistent, retained, subscription};
+use mqtt_proto::v5::Packet;
+use service::testing::TestHost;
+use service::{Event, StopReason};
 
 /// Starts the service in another region, which has the state and the acknowledgements.
-fn move_to_west(broker: &mut Broker, reason: &str) {
+fn move_to_west(broker: &mut Broker, is_switchover: bool) {
     let host = &mut broker.host;
-    host.service.handle(Event::Stopping(reason.to_owned()), &mut host.env);
+    host.service.handle(Event::Stopping(StopReason { text: String::new(), is_switchover }), &mut host.env);
     host.settle();
     host.env.region = "west".to_owned();
     host.crash();
@@ -24,7 +26,7 @@ fn a_switchover_repeats_neither_stored_nor_delivered_messages() {
         broker.publish(message(topic, payload, 1));
     }
     assert_eq!(broker.payloads(online), ["delivered"]);
-    move_to_west(&mut broker, "namespace a/b is moving from region east to region west");
+    move_to_west(&mut broker, true);
     let [online, offline] = ["a", "b"].map(|name| broker.connect(persistent(name)));
     assert_eq!(broker.payloads(online), NONE);
     assert_eq!(broker.payloads(offline), ["stored", "queued"]);
@@ -32,12 +34,12 @@ fn a_switchover_repeats_neither_stored_nor_delivered_messages() {
 
 #[test]
 fn a_stop_acknowledges_nothing_that_the_next_primary_may_need() {
-    for (reason, left) in [("namespace a/b is moving from region east to region west", 2), ("a failover", 3)] {
+    for (is_switchover, left) in [(true, 2), (false, 3)] {
         let mut broker = Broker::new();
         for packet in [message("t", "x", 1), retained("t", "x"), message("t", "x", 1)] {
             broker.publish(packet);
         }
-        move_to_west(&mut broker, reason);
+        move_to_west(&mut broker, is_switchover);
         assert_eq!(broker.log().subscriptions["mqtt"].len(), left);
     }
 }
@@ -53,4 +55,69 @@ fn regions_agree_on_the_newest_retained_message() {
         let client = broker.subscriber(clean("a"), "t");
         assert_eq!(broker.payloads(client), [expected]);
     }
+}
+
+#[test]
+fn a_late_older_message_does_not_undo_a_deletion() {
+    for (by_admin, later_ms, expected) in [(false, -1, 0), (true, -1, 0), (false, 1, 1)] {
+        let mut broker = Broker::new();
+        broker.host.env.is_replicated = true;
+        let deleted_at_ms = broker.host.env.now.wall_ms;
+        broker.publish(retained("t", if by_admin { "local" } else { "" }));
+        broker.admin(true, "retained?filter=t");
+        broker.elapse(5);
+        broker.host.crash();
+        broker.produce("t", "remote", &[("meridian.mqtt.retain", "true")]);
+        let stored = broker.log().log.values_mut().last().unwrap();
+        (stored.is_replicated, stored.publish_time_ms) = (true, deleted_at_ms.saturating_add_signed(later_ms));
+        let client = broker.subscriber(clean("a"), "t");
+        assert_eq!(broker.payloads(client).len(), expected);
+        assert_eq!(broker.rows().matches('d').count(), 1 - expected);
+    }
+}
+
+#[test]
+fn remembered_deletions_are_bounded() {
+    let mut broker = Broker::new();
+    broker.host.env.is_replicated = true;
+    (0..300).for_each(|number| broker.publish(retained(&format!("{number:065472}"), "")));
+    assert_eq!(broker.rows().matches('d').count(), 256);
+}
+
+#[test]
+fn a_failover_does_not_reuse_a_packet_identifier_that_was_not_replicated() {
+    let ids = [0, 1, 31].map(|term| {
+        let mut broker = Broker::new();
+        broker.host.env.primary_term = term;
+        let client = broker.connect(persistent("a"));
+        assert_eq!(broker.request(client, subscription("t", 2)), 2);
+        broker.produce("t", "x", &[("meridian.mqtt.qos", "2")]);
+        let Packet::Publish(packet) = broker.next(client) else { panic!("no message") };
+        packet.qos_pid.pid().unwrap().value()
+    });
+    assert_eq!(ids, [1, 2048, 63_458]);
+}
+
+#[test]
+fn the_late_state_of_a_lost_primary_adds_what_the_current_one_lacks() {
+    let [east, mut west] = [(1, "east"), (2, "west")].map(|(seed, region)| {
+        let mut broker = Broker { host: TestHost::new(crate::service, seed) };
+        for (name, filter) in [(region, "t"), ("both", "t"), (&format!("{region}-member"), "$share/g/t")] {
+            let client = broker.subscriber(persistent(name), filter);
+            broker.detach(client);
+        }
+        ["t", region].into_iter().for_each(|topic| broker.publish(retained(topic, region)));
+        broker.elapse(5);
+        broker
+    });
+    west.host.merge_state(&east.host);
+    west.publish(message("t", "new", 1));
+    for (name, expected) in
+        [("east", "east new"), ("west", "west new"), ("both", "west new"), ("east-member", "west east new")]
+    {
+        let client = west.connect(persistent(name));
+        assert_eq!(west.payloads(client).join(" "), expected, "{name}");
+    }
+    let client = west.subscriber(clean("reader"), "+");
+    assert_eq!(west.payloads(client), ["east", "west", "west"]);
 }

@@ -10,6 +10,8 @@ pub struct TestClient {
     pub is_paused: bool,
     pub is_closed: bool,
     pub error: Option<String>,
+    /// From [`Clients::renew_credentials`].
+    pub secret: Vec<u8>,
     pub(super) input: VecDeque<Event>,
 }
 
@@ -50,6 +52,11 @@ impl Clients for MemoryEnv {
 
     fn close(&mut self, client: ClientId, error: Option<&str>) {
         self.with_client(client, |client| (client.is_closed, client.error) = (true, error.map(str::to_owned)));
+    }
+
+    fn renew_credentials(&mut self, client: ClientId, secret: &[u8]) {
+        self.with_client(client, |client| client.secret = secret.to_vec());
+        self.events.push_back(Event::CredentialsRenewed(client));
     }
 
     fn audit_denied(&mut self, _: ClientId, _: Action, object: &str, _: &str) {

@@ -20,6 +20,7 @@ use crate::session::table::{Phase, Session, Sessions};
 use crate::session::transactions::TxnRequests;
 use api::client::ConnInfo;
 use api::event::{ClientEvent, ErrorCode};
+use api::hosted::HostRequest;
 use api::io::{ConnId, Outgoing};
 use api::protocol::Decoded;
 use api::remote::AuthenticatedClient;
@@ -83,13 +84,13 @@ impl Clients {
 
     pub(crate) fn close(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
         self.handles.producers.throttled.close(conn);
-        let Some(session) = env.sessions.remove(&conn) else { return };
+        let Some(mut session) = env.sessions.remove(&conn) else { return };
         env.router.out.drop_window(conn);
         env.router.ingress.close(conn, env.router.out);
         self.handles.close_all_of(conn, env);
         self.close_watches(conn);
         self.liveness.record_ended(conn, env);
-        self.services.close(conn, env);
+        self.services.close(conn, &mut session, env);
         for tenant in session.tenants {
             env.sessions.usage.release_connection(&tenant);
         }
@@ -227,7 +228,7 @@ impl Clients {
             Request::Offsets(request) => crate::session::offsets::handle(conn, *request, env),
             Request::Group(request) => crate::session::groups::handle(conn, *request, env),
             Request::Service(request) => self.services.handle(conn, *request, env),
-            Request::Host(request) => self.services.hosts.handle_request(conn, *request, env),
+            Request::Host(request) => self.handle_host_request(conn, *request, env),
             Request::RenewCredentials(credentials) => auth.on_auth_response(conn, credentials, rechecks, env),
             Request::Ping => env.router.out.emit(conn, ClientEvent::Pong),
             Request::Pong => (),
@@ -240,10 +241,21 @@ impl Clients {
         }
     }
 
+    fn handle_host_request(&mut self, host: ConnId, request: HostRequest, env: &mut SessionEnv<'_>) {
+        let HostRequest::RenewCredentials(conn, token) = request else {
+            return self.services.hosts.handle_request(host, request, env);
+        };
+        if self.services.begin_renewal(host, conn, env) {
+            self.auth.on_auth_response(conn, token, &mut self.rechecks, env);
+        }
+        self.services.finish_renewals(env);
+    }
+
     // ---- results from other components ----
 
     pub(crate) fn handle_keys(&mut self, issuer: &str, fetched: FetchedKeys, env: &mut SessionEnv<'_>) {
         self.auth.handle_keys(issuer, fetched, &mut self.rechecks, env);
+        self.services.finish_renewals(env);
     }
 
     pub(crate) fn handle_partitions_stored(

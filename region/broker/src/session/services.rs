@@ -3,36 +3,44 @@
 //!
 //! **Invariants**
 //! - I1  an attached client has some permission in the namespace, and counts as a connection of its tenant on the host's node.
+//!   During a takeover, two clients may count as one.
 //! - I2  an idle client causes no periodic work: its service keeps it alive.
 //!
 //! **Tests**  `tests/services.rs`.
 
 pub(crate) mod hosts;
+mod takeovers;
 
 use crate::session::env::SessionEnv;
 use crate::session::table::Session;
-use api::event::{ClientEvent, ErrorCode};
+use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::hosted::{HostEvent, ServiceEvent, ServiceId, ServiceInput, ServiceRequest};
 use api::io::{BrokerEffect, ConnId};
-use auth::AuditEvent;
+use auth::{AuditEvent, AuthMethod};
 use base::{Mono, NamespaceName, TopicName};
 use bytes::Bytes;
 use hosts::{Hosts, NotHosted};
 use service::{ClientInfo, Permissions, Refusal};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use takeovers::{SessionKey, Takeovers};
 use tenancy::{Object, Operation, ServiceTopic, TenantInfo};
 
 /// Sessions of one node, including those of other protocols.
 const SESSIONS_MAX: usize = 250_000;
 /// Clients whose permissions are computed in one step.
 const RECHECKS_PER_STEP: usize = 64;
+/// The time in which a service tells a client that its credentials have expired, and closes it.
+const EXPIRY_GRACE_MS: u64 = 1000;
 
 struct Client {
     host: ConnId,
     permissions: Arc<Permissions>,
     is_forwarded: bool,
+    session_key: Option<SessionKey>,
+    /// Once `is_expired`, the end of the grace period.
     expires_at_ms: Option<u64>,
+    is_expired: bool,
 }
 
 #[derive(Default)]
@@ -41,6 +49,9 @@ pub(crate) struct Services {
     clients: BTreeMap<ConnId, Client>,
     /// When credentials expire, in Unix milliseconds.
     expiries: BTreeSet<(u64, ConnId)>,
+    /// Clients whose new token is being verified.
+    renewals: Vec<ConnId>,
+    takeovers: Takeovers,
     /// The permissions computed last. Many devices have the same ones, and share this allocation.
     recent: Arc<Permissions>,
 }
@@ -48,8 +59,8 @@ pub(crate) struct Services {
 impl Services {
     pub(crate) fn handle(&mut self, conn: ConnId, request: ServiceRequest, env: &mut SessionEnv<'_>) {
         match (request, self.clients.get(&conn)) {
-            (ServiceRequest::Attach { service, hello, is_forwarded }, None) => {
-                let event = match self.attach(conn, &service, hello, is_forwarded, env) {
+            (ServiceRequest::Attach { service, hello, is_forwarded, client_id }, None) => {
+                let event = match self.attach(conn, &service, hello, client_id, is_forwarded, env) {
                     Ok(event) => event,
                     Err(NotHosted::Elsewhere(node)) => ServiceEvent::HostedBy(node),
                     Err(NotHosted::Refused(refusal, reason)) => ServiceEvent::Refused { refusal, reason },
@@ -74,6 +85,7 @@ impl Services {
         conn: ConnId,
         service: &ServiceId,
         hello: Bytes,
+        client_id: Option<String>,
         is_forwarded: bool,
         env: &mut SessionEnv<'_>,
     ) -> Result<ServiceEvent, NotHosted> {
@@ -90,7 +102,6 @@ impl Services {
         }
         env.set_class(conn, topic.tenant());
         let host = self.hosts.find_or_start(service, &topic, env)?;
-        count_connection(conn, &topic, env).map_err(|reason| NotHosted::Refused(Refusal::QuotaExceeded, reason))?;
         let session = env.sessions.get(&conn).ok_or_else(gone)?;
         let principal = session.caller().ok_or_else(gone)?.principal;
         let info = ClientInfo {
@@ -101,14 +112,83 @@ impl Services {
             hello,
         };
         let expires_at_ms = principal.expires_at_ms;
-        self.expiries.extend(expires_at_ms.map(|at_ms| (at_ms, conn)));
-        self.clients.insert(conn, Client { host, permissions, is_forwarded, expires_at_ms });
+        let session_key = client_id.and_then(|id| takeovers::session_key(host, &info.role, &id));
+        self.count_connection(conn, session_key.as_ref(), &topic, env)
+            .map_err(|(_, reason)| NotHosted::Refused(Refusal::QuotaExceeded, reason))?;
+        let client = Client { host, permissions, is_forwarded, session_key, expires_at_ms: None, is_expired: false };
+        self.clients.insert(conn, client);
+        self.set_expiry(conn, expires_at_ms);
         self.hosts.add_client(host, conn);
         if !is_forwarded {
             return Ok(ServiceEvent::Admitted { host, info: Box::new(info) });
         }
         hosts::emit(host, HostEvent::Attached(conn, info), env);
         Ok(ServiceEvent::Attached)
+    }
+
+    fn count_connection(
+        &mut self,
+        conn: ConnId,
+        key: Option<&SessionKey>,
+        topic: &TopicName,
+        env: &mut SessionEnv<'_>,
+    ) -> Result<(), BrokerError> {
+        env.take_connection(conn, topic)?;
+        match (env.sessions.admit_connection(conn, &env.router.core.directory, topic), key) {
+            (Ok(()), Some(key)) => self.takeovers.add_counted(key, conn),
+            (Err(_), Some(key)) if self.takeovers.add_successor(key, conn) => (),
+            (outcome, _) => return outcome,
+        }
+        Ok(())
+    }
+
+    fn set_expiry(&mut self, conn: ConnId, at_ms: Option<u64>) {
+        let Some(client) = self.clients.get_mut(&conn) else { return };
+        if let Some(old) = std::mem::replace(&mut client.expires_at_ms, at_ms) {
+            self.expiries.remove(&(old, conn));
+        }
+        self.expiries.extend(at_ms.map(|at_ms| (at_ms, conn)));
+    }
+
+    /// Returns whether the caller must verify a new token. [`Self::finish_renewals`] follows in any case.
+    pub(crate) fn begin_renewal(&mut self, host: ConnId, conn: ConnId, env: &SessionEnv<'_>) -> bool {
+        if self.clients.get(&conn).is_none_or(|client| client.host != host || client.is_expired) {
+            return false;
+        }
+        self.renewals.push(conn);
+        env.sessions
+            .get(&conn)
+            .and_then(Session::caller)
+            .is_some_and(|caller| caller.principal.method == AuthMethod::Token)
+    }
+
+    /// Applies the new tokens that do not wait for their issuer's keys. An invalid one has closed its session.
+    pub(crate) fn finish_renewals(&mut self, env: &mut SessionEnv<'_>) {
+        for conn in std::mem::take(&mut self.renewals) {
+            let Some((client, session)) = self.clients.get(&conn).zip(env.sessions.get(&conn)) else { continue };
+            let host = client.host;
+            if session.pending_auth.is_some() {
+                self.renewals.push(conn);
+            } else if let Some(caller) = session.caller().filter(|_| !client.is_expired)
+                && let Some(namespace) = self.hosts.namespace_of(host)
+            {
+                self.set_expiry(conn, caller.principal.expires_at_ms);
+                self.recheck(conn, &namespace, env);
+                hosts::emit(host, HostEvent::Client(conn, ServiceInput::CredentialsRenewed), env);
+            }
+        }
+    }
+
+    fn expire(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+        let text = "the credentials of this connection have expired; connect again with fresh ones";
+        let Some(client) = self.clients.get_mut(&conn).filter(|client| !client.is_expired) else {
+            return env.reject_connection(conn, ErrorCode::Unauthenticated, text);
+        };
+        client.is_expired = true;
+        let caller = env.sessions.get(&conn).map(Session::audit_caller).unwrap_or_default();
+        env.audit_auth_failure(conn, caller, text);
+        hosts::emit(client.host, HostEvent::Client(conn, ServiceInput::CredentialsExpired(text.to_owned())), env);
+        self.set_expiry(conn, Some(env.now.wall_ms + EXPIRY_GRACE_MS));
     }
 
     fn permissions(&mut self, conn: ConnId, namespace: &NamespaceName, env: &SessionEnv<'_>) -> Arc<Permissions> {
@@ -121,11 +201,13 @@ impl Services {
     }
 
     /// Called for every session that closes.
-    pub(crate) fn close(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
+    pub(crate) fn close(&mut self, conn: ConnId, session: &mut Session, env: &mut SessionEnv<'_>) {
+        self.set_expiry(conn, None);
         let Some(client) = self.clients.remove(&conn) else { return self.hosts.close(conn, env) };
         self.hosts.remove_client(client.host, conn);
-        if let Some(at_ms) = client.expires_at_ms {
-            self.expiries.remove(&(at_ms, conn));
+        let successor = client.session_key.and_then(|key| self.takeovers.remove(&key, conn));
+        if let Some(successor) = successor.and_then(|conn| env.sessions.get_mut(&conn)) {
+            successor.tenants.append(&mut session.tenants);
         }
         if client.is_forwarded {
             hosts::emit(client.host, HostEvent::Client(conn, ServiceInput::Detached), env);
@@ -141,10 +223,7 @@ impl Services {
         self.hosts.on_deadline(env);
         while let Some(&(_, conn)) = self.expiries.first().filter(|(at_ms, _)| *at_ms <= env.now.wall_ms) {
             self.expiries.pop_first();
-            let text = "the credentials of this connection have expired; connect again with fresh ones";
-            let caller = env.sessions.get(&conn).map(Session::audit_caller).unwrap_or_default();
-            env.audit_auth_failure(conn, caller, text);
-            env.reject_connection(conn, ErrorCode::Unauthenticated, text);
+            self.expire(conn, env);
         }
         for _ in 0..RECHECKS_PER_STEP {
             let Some((conn, namespace)) = self.hosts.next_stale_client() else { break };
@@ -170,12 +249,6 @@ impl Services {
             env.reject_connection(conn, ErrorCode::Unauthorized, &reason); // I1
         }
     }
-}
-
-fn count_connection(conn: ConnId, topic: &TopicName, env: &mut SessionEnv<'_>) -> Result<(), String> {
-    env.take_connection(conn, topic)
-        .and_then(|()| env.sessions.admit_connection(conn, &env.router.core.directory, topic))
-        .map_err(|(_, reason)| reason)
 }
 
 /// Explains and audits the lack of any permission. Only a client that could use the namespace learns whether it exists.

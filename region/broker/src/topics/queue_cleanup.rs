@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - I1  a replicated subscription is deleted only if the primary region has deleted the same or a later generation.
 //! - I2  a subscription with a consumer stays.
+//! - I3  only a namespace that uses AMQP reserves the names of queues' subscriptions.
 //!
 //! **Out of scope**  Their topics (`idle`).
 //!
@@ -21,7 +22,6 @@ use service::queue_names::{is_queue_subscription, is_temporary_subscription};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use subscription::env::SubId;
-use tenancy::ServiceTopic;
 use topic::call::TopicCall;
 use topic::{Topic, TopicEnv};
 
@@ -29,12 +29,6 @@ use topic::{Topic, TopicEnv};
 const RECONNECT_TIME: Duration = Duration::from_secs(120);
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const CHECKS_PER_STEP: usize = 64;
-
-/// The names of queues' subscriptions are reserved only in such a namespace.
-fn uses_amqp(topic: &Topic, env: &TopicEnv<'_>) -> bool {
-    ServiceTopic::state(Kind::Amqp, topic.log.name.namespace())
-        .is_some_and(|state| env.core.directory.has_topic(&state))
-}
 
 /// I2
 fn deletion(name: SubscriptionName) -> TopicOp {
@@ -46,7 +40,7 @@ fn deletion(name: SubscriptionName) -> TopicOp {
 pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8], env: &mut TopicEnv<'_>) -> Option<()> {
     let ControlFrame::Declined { subscription, deleted } = ControlFrame::decode(reply).ok()? else { return None };
     let (namespace, name) = (topic.log.name.namespace(), SubscriptionName::parse(&subscription).ok()?);
-    let is_queue = is_queue_subscription(&subscription) && uses_amqp(topic, env);
+    let is_queue = is_queue_subscription(&subscription) && env.core.directory.has_state_topic(Kind::Amqp, namespace);
     let is_from_primary = env.core.primary_record(namespace)?.home.as_ref() == Some(from);
     let sub = topic
         .subs
@@ -91,7 +85,9 @@ impl AbandonedSubscriptions {
         let now = env.now.mono;
         for _ in 0..CHECKS_PER_STEP {
             let Some(key @ (slot, id)) = self.checks.pop_due(now) else { return };
-            let topic = topics.get(&slot).filter(|topic| uses_amqp(topic, env));
+            let topic = topics
+                .get(&slot)
+                .filter(|topic| env.core.directory.has_state_topic(Kind::Amqp, topic.log.name.namespace()));
             let Some((topic, sub)) = topic.and_then(|topic| Some((&topic.log.name, topic.subs.by_id.get(&id)?))) else {
                 self.since.remove(&key);
                 continue;

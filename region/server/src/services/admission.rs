@@ -171,8 +171,9 @@ impl<'a> Admission<'a> {
         let mut owner = None;
         loop {
             self.session.select_node(owner).await;
-            let is_forwarded = owner.is_some();
-            let request = ServiceRequest::Attach { service: service.clone(), hello: hello.clone(), is_forwarded };
+            let (is_forwarded, client_id) = (owner.is_some(), self.handshake.client_id().map(str::to_owned));
+            let request =
+                ServiceRequest::Attach { service: service.clone(), hello: hello.clone(), is_forwarded, client_id };
             self.session.request(ClientRequest::Service(Box::new(request))).await;
             let response = loop {
                 if let ClientEvent::Service(response) = self.next_event().await? {

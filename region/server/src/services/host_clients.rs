@@ -75,6 +75,8 @@ impl HostClients {
         match input {
             ServiceInput::Data(bytes) => Input::Data(id, bytes),
             ServiceInput::PermissionsChanged(permissions) => Input::PermissionsChanged(id, permissions),
+            ServiceInput::CredentialsRenewed => Input::CredentialsRenewed(id),
+            ServiceInput::CredentialsExpired(text) => Input::CredentialsExpired(id, text),
             ServiceInput::Written(bytes) => {
                 if let Some(Client { local: Some(local), .. }) = self.by_id.get_mut(&id) {
                     local.queued = local.queued.saturating_sub(bytes);

@@ -110,7 +110,7 @@ impl HostTask {
             let (mut item, mut message) = (None, None);
             tokio::select! {
                 biased;
-                Ok(()) = is_stopping.changed() => self.handle(Input::Stop("the server is stopping".to_owned())),
+                Ok(()) = is_stopping.changed() => self.handle(Input::Stop("the server is stopping".into())),
                 Some(response) = self.calls.next() => self.handle(response),
                 () = std::future::ready(()), if is_due => (),
                 first = inbox.next() => item = Some(first),
@@ -164,7 +164,7 @@ impl HostTask {
             InboxItem::Paused(index) => Input::Paused(index),
             InboxItem::Resumed(index) => Input::Resumed(index),
             InboxItem::NodeLost(index, _) => Input::SessionEnded(index),
-            InboxItem::Closed(reason) => Input::Stop(reason),
+            InboxItem::Closed(reason) => Input::Stop(reason.into()),
         }
     }
 
@@ -180,6 +180,10 @@ impl HostTask {
                 Effect::Write(client, bytes) => output.push((client, ServiceEvent::Write(bytes))),
                 Effect::Consumed(client, bytes) => output.push((client, ServiceEvent::Consumed(bytes))),
                 Effect::Close(client, error) => output.push((client, ServiceEvent::Close(error))),
+                Effect::Started => self.request(HostRequest::Started),
+                Effect::RenewCredentials(client, token) => {
+                    self.request(HostRequest::RenewCredentials(ConnId(client.0), token))
+                }
                 Effect::AuditDenied { client, action, object, reason } => {
                     self.context.audit.write(Box::new(self.clients.denial(client, action, &object, &reason)));
                 }

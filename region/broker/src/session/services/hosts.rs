@@ -16,12 +16,12 @@ use api::hosted::{HostEvent, HostRequest, HostSpec, NamespaceRegions, ServiceId}
 use api::io::{AdminId, BrokerEffect, ClientEffect, ConnId};
 use api::usage::{Amount, Meter, Usage};
 use auth::{AuthSession, InternalIdentity, RefreshSupport};
-use base::{Mono, NamespaceName, NodeId, TenantName, TopicName, earliest};
+use base::{Mono, NamespaceName, NodeId, OwnerId, TenantName, TopicName, earliest};
 use context::BrokerContext;
 use context::outbox::Protocol;
 use context::primary::Routing;
 use membership::Owner;
-use service::{AdminRequest, Refusal};
+use service::{AdminRequest, Refusal, StopReason};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tenancy::{DirectoryChange, ServiceTopic, TenantInfo};
@@ -56,6 +56,8 @@ impl NotHosted {
 struct Host {
     service: ServiceId,
     topic: TopicName,
+    /// Of the state topic, once the host has loaded it.
+    slot: Option<OwnerId>,
     regions: NamespaceRegions,
     since: Mono,
     /// The delay of the next start, if this run fails early.
@@ -63,6 +65,14 @@ struct Host {
     is_stopping: bool,
     clients: BTreeSet<ConnId>,
     admin_requests: BTreeSet<AdminId>,
+}
+
+impl Host {
+    /// A host learns of an unload only when its state topic has closed. It would drop the clients that came meanwhile.
+    fn accepts_clients(&self, env: &SessionEnv<'_>) -> bool {
+        let is_open = |slot| env.router.topics.by_slot.get(&slot).is_some_and(|topic| topic.is_ready());
+        !self.is_stopping && self.slot.is_none_or(is_open)
+    }
 }
 
 /// A pass over a host's clients, after a change that may affect their permissions.
@@ -101,7 +111,7 @@ impl Hosts {
         assign_owner(topic, env);
         check_owner(service, topic, env)?;
         match self.by_service.get(service) {
-            Some(conn) if self.by_conn.get(conn).is_some_and(|host| !host.is_stopping) => Ok(*conn),
+            Some(conn) if self.by_conn.get(conn).is_some_and(|host| host.accepts_clients(env)) => Ok(*conn),
             None if self.restarts.get(service).is_none_or(|(at, _)| *at <= env.now.mono) => {
                 Ok(self.start(service.clone(), topic.clone(), env))
             }
@@ -119,7 +129,8 @@ impl Hosts {
         let backoff = self.restarts.remove(&service).map_or(BACKOFF_MIN, |(_, last)| BACKOFF_MAX.min(last * 2));
         let (since, (clients, admin_requests)) = (env.now.mono, Default::default());
         self.by_service.insert(service.clone(), conn);
-        let host = Host { service, topic, regions, since, backoff, is_stopping: false, clients, admin_requests };
+        let host =
+            Host { service, topic, slot: None, regions, since, backoff, is_stopping: false, clients, admin_requests };
         self.by_conn.insert(conn, host);
         self.due.get_or_insert(since + CHECK_INTERVAL);
         conn
@@ -139,6 +150,10 @@ impl Hosts {
         self.restarts.insert(host.service, (env.now.mono + backoff, backoff));
     }
 
+    pub(super) fn namespace_of(&self, host: ConnId) -> Option<NamespaceName> {
+        self.by_conn.get(&host).map(|host| host.service.namespace.clone())
+    }
+
     pub(super) fn add_client(&mut self, host: ConnId, client: ConnId) {
         self.by_conn.entry(host).and_modify(|host| _ = host.clients.insert(client));
     }
@@ -150,6 +165,9 @@ impl Hosts {
     pub(crate) fn handle_request(&mut self, conn: ConnId, request: HostRequest, env: &mut SessionEnv<'_>) {
         let Some(host) = self.by_conn.get_mut(&conn) else { return };
         match request {
+            HostRequest::Started => host.slot = env.router.topics.slot_of(&host.topic),
+            // `Clients` passes it to the authentication.
+            HostRequest::RenewCredentials(..) => (),
             HostRequest::Forward(client, event) => env.router.out.emit(client, ClientEvent::Service(event)),
             HostRequest::AdminResponse(id, response) => {
                 host.admin_requests.remove(&AdminId(id));
@@ -272,7 +290,9 @@ impl Hosts {
             if let Err(error) = check_namespace(&service.namespace, env).and_then(|()| check_owner(service, topic, env))
             {
                 host.is_stopping = true; // I1
-                emit(*conn, HostEvent::Stop(error.reason(service)), env);
+                let is_switchover =
+                    matches!(env.router.core.consumer_routing(&service.namespace), Routing::Switchover(..));
+                emit(*conn, HostEvent::Stop(StopReason { text: error.reason(service), is_switchover }), env);
             } else if regions != host.regions {
                 host.regions = regions.clone();
                 emit(*conn, HostEvent::Regions(regions), env);

@@ -6,7 +6,7 @@ use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::{AdminCommand, AdminReply, TopicOp};
 use api::client::ConnInfo;
 use api::event::{ClientEvent, ErrorCode};
-use api::hosted::{HostEvent, ServiceEvent, ServiceId, ServiceRequest};
+use api::hosted::{HostEvent, HostRequest, ServiceEvent, ServiceId, ServiceInput, ServiceRequest};
 use api::io::{BrokerInput, ClientInput, ConnId};
 use api::request::{ClientRequest, Credentials};
 use base::TopicName;
@@ -27,17 +27,37 @@ fn request(fixture: &mut TestBroker, conn: u64, request: ClientRequest) -> Clien
 
 /// Returns the host's session.
 fn attach(fixture: &mut TestBroker, conn: u64, role: &str, namespace: &str) -> Result<u64, Refusal> {
+    attach_as(fixture, conn, role, namespace, None)
+}
+
+fn attach_as(
+    fixture: &mut TestBroker,
+    conn: u64,
+    role: &str,
+    namespace: &str,
+    client_id: Option<&str>,
+) -> Result<u64, Refusal> {
     let info = ConnInfo { peer: format!("10.0.0.{conn}:1"), tls_common_name: None, tls: false };
     fixture.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(conn), info }));
     let credentials = Credentials { method: "token".to_owned(), data: token_of(&claims(role)), ..Default::default() };
     assert_eq!(request(fixture, conn, ClientRequest::Authenticate(Box::new(credentials))), ClientEvent::Connected);
     let service = ServiceId { namespace: base::NamespaceName::parse(namespace).unwrap(), kind: Kind::Mqtt };
-    let attach = ServiceRequest::Attach { service, hello: Default::default(), is_forwarded: false };
+    let attach = ServiceRequest::Attach {
+        service,
+        hello: Default::default(),
+        is_forwarded: false,
+        client_id: client_id.map(str::to_owned),
+    };
     match request(fixture, conn, ClientRequest::Service(Box::new(attach))) {
         ClientEvent::Service(ServiceEvent::Admitted { host, .. }) => Ok(host.0),
         ClientEvent::Service(ServiceEvent::Refused { refusal, .. }) => Err(refusal),
         other => panic!("{other:?}"),
     }
+}
+
+fn send_from_host(fixture: &mut TestBroker, request: HostRequest) {
+    let requests = vec![ClientRequest::Host(Box::new(request))];
+    fixture.handle(BrokerInput::Client(ClientInput::Requests { conn: ConnId(FIRST_HOST), requests }));
 }
 
 fn with_client() -> TestBroker {
@@ -114,7 +134,7 @@ fn deleting_a_namespace_stops_its_host_and_the_creation_of_topics() {
     fixture.command(AdminCommand::BeginNamespaceDeletion { namespace });
     assert!(!create(&mut fixture, STATE));
     fixture.advance(SECOND);
-    let stop = HostEvent::Stop("namespace acme/orders is being deleted".to_owned());
+    let stop = HostEvent::Stop("namespace acme/orders is being deleted".into());
     assert_eq!(fixture.events[&FIRST_HOST], [ClientEvent::Host(Box::new(stop))]);
 }
 
@@ -130,4 +150,45 @@ fn a_subscription_with_a_temporary_name_is_deleted_only_in_a_namespace_that_uses
         fixture.advance(125 * SECOND);
         assert_eq!(fixture.broker.topics.by_slot.values().map(|topic| topic.subs.by_id.len()).sum::<usize>(), left);
     }
+}
+
+#[test]
+fn a_takeover_inherits_the_place_of_its_predecessor_in_the_quota() {
+    let mut fixture = TestBroker::with_auth();
+    fixture.set_tenant(&TenantInfo { max_connections: Some(1), ..TenantInfo::default() });
+    let admits =
+        |fixture: &mut TestBroker, conn, id| attach_as(fixture, conn, "alice", "acme/orders", Some(id)).is_ok();
+    let admitted = [(1, "a"), (2, "b"), (3, "a"), (4, "a")].map(|(conn, id)| admits(&mut fixture, conn, id));
+    assert_eq!(admitted, [true, false, true, false], "Takeovers I1");
+    fixture.close(1);
+    assert!(!admits(&mut fixture, 5, "b") && admits(&mut fixture, 6, "a"));
+    fixture.close(6);
+    fixture.close(3);
+    assert!(admits(&mut fixture, 7, "b"));
+}
+
+#[test]
+fn only_a_token_of_the_same_role_extends_a_connection() {
+    for (role, is_accepted) in [("alice", true), ("boss", false)] {
+        let (mut fixture, mut claims) = (with_client(), claims(role));
+        claims["exp"] = (claims["exp"].as_u64().unwrap() + 100).into();
+        let token = Credentials { data: token_of(&claims), ..Default::default() };
+        send_from_host(&mut fixture, HostRequest::RenewCredentials(ConnId(1), Box::new(token)));
+        let renewed = ClientEvent::Host(Box::new(HostEvent::Client(ConnId(1), ServiceInput::CredentialsRenewed)));
+        assert_eq!(fixture.events[&FIRST_HOST].contains(&renewed), is_accepted);
+        fixture.advance(3690 * SECOND);
+        assert_eq!(fixture.close_reason(1).is_none(), is_accepted);
+        fixture.advance(20 * SECOND);
+        assert!(fixture.close_reason(1).is_some());
+    }
+}
+
+#[test]
+fn a_client_waits_for_the_next_host_once_the_state_topic_is_unloaded() {
+    let mut fixture = with_client();
+    assert!(create(&mut fixture, STATE));
+    send_from_host(&mut fixture, HostRequest::Started);
+    assert_eq!(attach(&mut fixture, 2, "alice", "acme/orders"), Ok(FIRST_HOST));
+    fixture.command(AdminCommand::UnloadNamespace { namespace: TopicName::parse(STATE).unwrap().namespace().clone() });
+    assert_eq!(attach(&mut fixture, 3, "alice", "acme/orders"), Err(Refusal::Unavailable));
 }
