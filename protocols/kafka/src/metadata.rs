@@ -41,6 +41,9 @@ struct Cluster {
     remote: Option<BundleOwners>,
     /// Listed in Metadata, although they serve nothing.
     extra: Vec<MetadataResponseBroker>,
+    /// Nodes of the serving region that have just gone down, for requests that name topics. An admin client names none when it
+    /// looks for all brokers, and would wait for these.
+    down: Vec<MetadataResponseBroker>,
     leader_epoch: i32,
     brokers: Vec<(NodeAddresses, MetadataResponseBroker)>,
 }
@@ -64,10 +67,12 @@ impl Cluster {
             let any = Rng::new(list.request_id).pick(&brokers).map_or(NO_BROKER, |(_, broker)| broker.node_id);
             let is_standby = list.region != list.own_region;
             let own = if is_standby { any } else { broker_id(list.region, list.own, &list) };
-            let extra =
-                list.extra.iter().filter_map(|(region, node)| Self::broker(*region, node, &list, &scope)).collect();
+            let [down, extra] = [true, false].map(|is_serving| {
+                let nodes = list.extra.iter().filter(|(region, _)| (*region == list.region) == is_serving);
+                nodes.filter_map(|(region, node)| Self::broker(*region, node, &list, &scope)).collect()
+            });
             let remote = is_standby.then_some(list.owners);
-            Arc::new(Self { id, own, remote, extra, leader_epoch: list.leader_epoch, brokers })
+            Arc::new(Self { id, own, remote, extra, down, leader_epoch: list.leader_epoch, brokers })
         })
     }
 
@@ -126,6 +131,7 @@ pub(crate) fn check_primary(scope: Scope, waited: Duration) -> Task<()> {
 pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) -> Task<MetadataResponse> {
     let scope = scope.clone();
     Cluster::load(&scope).then(move |cluster| {
+        let names_topics = request.topics.as_ref().is_some_and(|topics| !topics.is_empty());
         let topics = match request.topics.filter(|topics| version > 0 || !topics.is_empty()) {
             None => all_topics(scope, Arc::clone(&cluster)),
             Some(topics) => {
@@ -139,8 +145,9 @@ pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) ->
             }
         };
         topics.map(move |topics| {
+            let extra = cluster.extra.iter().chain(cluster.down.iter().filter(|_| names_topics));
             MetadataResponse::default()
-                .with_brokers(cluster.brokers.iter().map(|(_, broker)| broker).chain(&cluster.extra).cloned().collect())
+                .with_brokers(cluster.brokers.iter().map(|(_, broker)| broker).chain(extra).cloned().collect())
                 .with_cluster_id(Some(cluster.id.clone()))
                 .with_controller_id(cluster.own)
                 .with_topics(topics)

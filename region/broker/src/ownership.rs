@@ -16,7 +16,7 @@ use crate::pending_meta::PendingMeta;
 pub(crate) use actions::{BundleEnv, OwnershipAction, slots_in};
 use api::event::{BrokerError, ErrorCode};
 use api::io::BrokerEffect;
-use base::{Domain, NamespaceName, NodeId, RequestId, TopicName};
+use base::{Domain, Mono, NamespaceName, NodeId, RequestId, TopicName};
 use context::BrokerContext;
 use context::owners::Component;
 use membership::{BundleId, Owner, Ownership, ViewChange};
@@ -73,6 +73,8 @@ pub(crate) struct Bundles {
     /// Detects bundles that grow too large.
     watch: load::OverloadTracker,
     pub(crate) counts: api::stats::BalanceCounts,
+    /// When this node first read the record of each node, or last saw it start or stop.
+    pub(crate) liveness_changed_at: BTreeMap<NodeId, Mono>,
 }
 
 impl Default for Bundles {
@@ -89,6 +91,7 @@ impl Default for Bundles {
             checks: check::pending_checks(),
             confirmations: confirm::confirmations(),
             watch: load::OverloadTracker::default(),
+            liveness_changed_at: BTreeMap::new(),
         }
     }
 }
@@ -195,8 +198,12 @@ impl Bundles {
                 self.refresh(&bundle, env);
                 self.retry_lookups(&bundle, env);
             }
-            ViewChange::Node(_) => refresh_bookies(env),
+            ViewChange::Node(node) => {
+                self.liveness_changed_at.entry(node).or_insert(env.now.mono);
+                refresh_bookies(env);
+            }
             ViewChange::Alive(node) => {
+                self.liveness_changed_at.insert(node, env.now.mono);
                 refresh_bookies(env);
                 if node == me {
                     self.refresh_all(env);

@@ -4,15 +4,19 @@ use crate::session::env::SessionEnv;
 use api::event::ClientEvent;
 use api::io::ConnId;
 use api::nodes::{NodeAddresses, NodeList};
-use base::{NamespaceName, RegionId};
+use base::{Mono, NamespaceName, NodeId, RegionId};
 use context::BrokerContext;
 use context::primary::Routing;
+use membership::NodeRecord;
+use std::collections::BTreeMap;
 use std::time::Duration;
 use topic::group_host::peer_regions;
 
 /// Two of their intervals.
 const ANNOUNCEMENT_OVERDUE: Duration = Duration::from_secs(2);
 const LOST_NODES_LISTED_MS: u64 = 5_000;
+/// About the session time-out of a Kafka broker.
+const DOWN_NODES_LISTED: Duration = Duration::from_secs(10);
 
 /// Needs no permission: lookups give the same addresses to any tenant.
 pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env: &mut SessionEnv<'_>) {
@@ -31,7 +35,10 @@ pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env
         extra: match primary {
             Some(_) if announcement_age.is_some() => Vec::new(),
             Some(_) => vec![(core.options.region, own_addresses(core))],
-            None => lost_nodes(namespace, env.now.wall_ms, core),
+            None => {
+                let down = recently_down(&env.router.bundles.liveness_changed_at, env.now.mono, core);
+                [down, lost_nodes(namespace, env.now.wall_ms, core)].concat()
+            }
         },
         leader_epoch: api::leader_epoch::current(core.directory.primary(namespace)),
         own: core.options.node,
@@ -58,6 +65,30 @@ fn lost_nodes(namespace: &NamespaceName, now_ms: u64, core: &BrokerContext) -> V
     regions.flat_map(|(region, own)| own.nodes.iter().map(move |node| (region, node.clone()))).collect()
 }
 
+/// This region's nodes that may just have gone down. librdkafka 2.16 replaces the cached group coordinator of a transactional
+/// producer after a failed connection attempt, but makes none to a broker that is no longer listed, and so waits forever.
+fn recently_down(
+    changed_at: &BTreeMap<NodeId, Mono>,
+    now: Mono,
+    core: &BrokerContext,
+) -> Vec<(RegionId, NodeAddresses)> {
+    let Some(view) = core.cluster.view() else { return Vec::new() };
+    view.nodes()
+        .filter(|(id, ..)| *id != core.options.node && view.alive(*id).is_none())
+        .filter(|(id, ..)| changed_at.get(id).is_some_and(|at| now < *at + DOWN_NODES_LISTED))
+        .map(|(id, record, _)| (core.options.region, addresses(id, record)))
+        .collect()
+}
+
+fn addresses(id: NodeId, record: &NodeRecord) -> NodeAddresses {
+    NodeAddresses {
+        id,
+        urls: record.broker_urls(),
+        kafka: record.kafka_address.clone(),
+        kafka_tls: record.kafka_tls_address.clone(),
+    }
+}
+
 /// From the options, because the view may still hold this node's previous record.
 fn own_addresses(core: &BrokerContext) -> NodeAddresses {
     let own = &core.options;
@@ -74,12 +105,7 @@ pub(crate) fn live_nodes(core: &BrokerContext) -> Vec<NodeAddresses> {
     let mut nodes = vec![own_addresses(core)];
     if let Some(view) = core.cluster.view() {
         let others = view.nodes().filter(|(id, ..)| *id != core.options.node && view.alive(*id).is_some());
-        nodes.extend(others.map(|(id, record, _)| NodeAddresses {
-            id,
-            urls: record.broker_urls(),
-            kafka: record.kafka_address.clone(),
-            kafka_tls: record.kafka_tls_address.clone(),
-        }));
+        nodes.extend(others.map(|(id, record, _)| addresses(id, record)));
     }
     nodes.sort_by_key(|node| node.id);
     nodes
@@ -89,13 +115,13 @@ pub(crate) fn live_nodes(core: &BrokerContext) -> Vec<NodeAddresses> {
 mod tests {
     use super::*;
     use auth::Authenticator;
-    use base::{NodeId, RegionId, RegionName};
+    use base::RegionName;
     use context::BrokerOptions;
-    use membership::{AliveRecord, NodeRecord, Ownership};
+    use membership::{AliveRecord, Ownership};
     use tenancy::{Authorization, BrokerDefaults, keys};
 
     #[test]
-    fn the_list_has_this_node_and_the_others_that_are_up() {
+    fn the_list_has_this_node_and_the_others_that_are_up_or_just_went_down() {
         let options = BrokerOptions {
             node: NodeId(2),
             shared: true,
@@ -116,5 +142,9 @@ mod tests {
         let nodes = live_nodes(&core);
         let addresses: Vec<_> = nodes.iter().map(|node| (node.id.0, node.kafka.as_deref())).collect();
         assert_eq!(addresses, [(1, Some("one:9092")), (2, Some("own:9092")), (4, None)]);
+
+        let changed_at = (1..=4).map(|id| (NodeId(id), Mono(0))).collect();
+        let down = |now| Vec::from_iter(recently_down(&changed_at, now, &core).iter().map(|(_, node)| node.id.0));
+        assert_eq!((down(Mono(1)), down(Mono(0) + DOWN_NODES_LISTED)), (vec![3], vec![]));
     }
 }
