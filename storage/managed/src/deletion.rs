@@ -63,8 +63,8 @@ impl LedgerDeletions {
         self.in_flight.iter_mut().filter(|request| request.due <= now.mono).for_each(|d| d.send(now, cx, fx));
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
-        self.in_flight.is_empty()
+    pub(crate) fn awaits_any_of(&self, bookies: &[NodeId]) -> bool {
+        self.in_flight.iter().any(|request| bookies.contains(&request.to))
     }
 
     /// Whether so many requests are outstanding that no more ledgers should be released.

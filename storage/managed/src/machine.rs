@@ -281,7 +281,7 @@ impl ManagedLedger {
             }
             Phase::Closing { close_requested: true } => self.advance_close(now, fx),
             Phase::Deleting(removal) => {
-                if removal.advance(&self.chain, &mut self.store, &mut self.trimmer, &self.deletions) {
+                if removal.advance(&self.chain, &mut self.store, &mut self.trimmer, &self.deletions, &self.cx.bookies) {
                     self.phase.finish_delete(Ok(()), fx);
                 }
             }

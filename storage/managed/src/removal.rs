@@ -8,7 +8,7 @@ use crate::chain::Chain;
 use crate::deletion::{LedgerDeletions, LedgerReplicas};
 use crate::store::{Change, RecordStore};
 use crate::trimmer::Trimmer;
-use base::Position;
+use base::{NodeId, Position};
 
 /// Maximum ledgers deleted in the same transaction as the record; any more are trimmed first.
 const REMOVED_TOGETHER_MAX: usize = 500;
@@ -45,19 +45,21 @@ impl Removal {
         }
     }
 
-    /// Requests the next commit. Returns true once the last replica deletions have finished or timed out.
+    /// Requests the next commit. Returns true once the last replica deletions on `available` bookies have finished or timed
+    /// out. A bookie that is down garbage-collects its replicas later.
     pub(crate) fn advance(
         &mut self,
         chain: &Chain,
         store: &mut RecordStore,
         trimmer: &mut Trimmer,
         deletions: &LedgerDeletions,
+        available: &[NodeId],
     ) -> bool {
         if !store.is_idle() || deletions.is_full() {
             return false;
         }
         if self.to_delete.is_empty() && store.is_removed() {
-            return deletions.is_empty();
+            return !deletions.awaits_any_of(available);
         }
         // An offloaded ledger takes two writes.
         let together_max = REMOVED_TOGETHER_MAX / if store.record().marks.is_some() { 2 } else { 1 };

@@ -212,6 +212,30 @@ fn deleting_removes_the_metadata_and_every_replica() {
 }
 
 #[test]
+fn deleting_does_not_wait_for_a_bookie_that_is_down() {
+    let mut rig = TestLog::new(options());
+    rig.add(0..10);
+    let mut nodes = rig.storage.nodes();
+    let down = nodes.remove(0);
+    rig.log.set_bookies(rig.now, nodes, &mut rig.fx);
+    rig.drive();
+    rig.log.delete(rig.now, &mut rig.fx);
+    let mut last = None;
+    while !rig.fx.is_empty() {
+        for effect in rig.fx.take() {
+            if matches!(effect, crate::ManagedEffect::Bookie { to, .. } if to == down) {
+                continue;
+            }
+            match rig.storage.execute(effect) {
+                crate::testing::Executed::Response(response) => response.deliver(rig.now, &mut rig.log, &mut rig.fx),
+                crate::testing::Executed::Event(event) => last = Some(event),
+            }
+        }
+    }
+    assert_eq!(last, Some(ManagedEvent::Deleted { result: Ok(()) }));
+}
+
+#[test]
 fn adds_are_bounded_while_no_ledger_is_open() {
     let mut rig = TestLog::new(ManagedOptions { pending_adds_max: 3, ..options() });
     for n in 0..3 {
