@@ -124,6 +124,10 @@ impl Topics for HostEnv {
         self.topics.subscribe(spec, &self.cx)
     }
 
+    fn topic_id(&mut self, consumer: ConsumerId) -> Option<u128> {
+        self.topics.with_reader(consumer, &self.cx, |reader| reader.layout.topic_id)?
+    }
+
     fn set_reading(&mut self, consumer: ConsumerId, is_reading: bool) {
         self.topics.with_reader(consumer, &self.cx, |reader| reader.is_reading = is_reading);
     }

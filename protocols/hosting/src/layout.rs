@@ -5,7 +5,8 @@ use crate::context::{Backoff, Context, Ids, REQUEST_TIMEOUT, Reply, error_of};
 use crate::io::{LOCAL, Method};
 use api::event::ClientEvent;
 use api::request::ClientRequest;
-use base::Mono;
+use api::topic_id::TopicQuery;
+use base::{Mono, TopicName};
 use service::{Error, ErrorKind};
 use std::time::Duration;
 
@@ -14,6 +15,9 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(crate) struct Layout {
     pub topic: String,
+    /// Known once it is confirmed, if `wants_id`. System topics have none.
+    pub topic_id: Option<u128>,
+    pub wants_id: bool,
     /// 0 if it is not partitioned.
     partitions: Option<u32>,
     /// Handles may be opened. Opening a producer without this check could recreate a deleted topic.
@@ -30,6 +34,8 @@ impl Layout {
     pub(crate) fn new(task: u64, topic: &str, may_create: bool) -> Self {
         Self {
             topic: topic.to_owned(),
+            topic_id: None,
+            wants_id: false,
             partitions: None,
             is_confirmed: false,
             may_create,
@@ -61,6 +67,13 @@ impl Layout {
             creation.poll(&mut self.ids, cx);
         } else if !(self.is_confirmed && self.partitions == Some(0)) && cx.is_due(self.next_at) {
             let (request_id, topic) = (*self.request.insert(self.ids.next()), cx.full_name(&self.topic));
+            // The node responds at once, and so before it reports the partitions.
+            if self.wants_id
+                && !self.is_confirmed
+                && let Ok(name) = TopicName::parse(&topic)
+            {
+                cx.request(LOCAL, ClientRequest::FindTopic { request_id, query: Box::new(TopicQuery::Name(name)) });
+            }
             cx.request(LOCAL, ClientRequest::GetPartitions { request_id, topic, create: false });
             self.next_at = cx.wake_after(REQUEST_TIMEOUT);
         }
@@ -70,6 +83,9 @@ impl Layout {
         if let Some(outcome) = self.creation.as_mut().and_then(|call| call.handle_reply(id, &reply, cx)) {
             self.creation = None;
             return outcome.map(drop);
+        }
+        if let Reply::Event(ClientEvent::FoundTopic(found)) = &reply {
+            self.topic_id = Some(found.info.id.0);
         }
         let Reply::Event(ClientEvent::Partitions { outcome, .. }) = reply else { return Ok(()) };
         if self.request.take_if(|own| *own == id).is_none() {

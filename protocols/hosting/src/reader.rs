@@ -10,14 +10,14 @@ mod unpack;
 use crate::context::{Context, Ids, Reply};
 use crate::layout::Layout;
 use consumer::Consumer;
-use service::{ConsumerId, ConsumerSpec, Error, ErrorKind, Event, MessageId, Start, Ticket};
+use service::{ConsumerId, ConsumerSpec, Error, ErrorKind, Event, MessageId, Mode, Start, Ticket};
 use std::collections::VecDeque;
 
 pub(crate) struct Reader {
     pub spec: ConsumerSpec,
     pub is_reading: bool,
+    pub layout: Layout,
     id: ConsumerId,
-    layout: Layout,
     consumers: Vec<Consumer>,
     is_subscribed: bool,
     /// Syncs that the current count covers, and those that came after it started.
@@ -29,8 +29,10 @@ pub(crate) struct Reader {
 
 impl Reader {
     pub(crate) fn new(id: ConsumerId, spec: ConsumerSpec) -> Self {
+        let mut layout = Layout::new(id.0, &spec.topic, spec.create_topic);
+        layout.wants_id = spec.mode == Mode::Queue;
         Self {
-            layout: Layout::new(id.0, &spec.topic, spec.create_topic),
+            layout,
             spec,
             is_reading: false,
             id,
@@ -91,7 +93,7 @@ impl Reader {
             if consumer.handle.is_open() {
                 consumer.poll(is_reading, cx);
             } else if self.layout.is_confirmed {
-                consumer.connect(&self.spec, cx);
+                consumer.connect(&self.spec, self.layout.topic_id, cx);
             }
         }
         let is_flushed = |(_, marks): &mut (_, Vec<u64>)| {

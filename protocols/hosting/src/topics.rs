@@ -135,6 +135,7 @@ impl TopicTasks {
         let id = match &event {
             ClientEvent::Entry(entry) => entry.consumer_id,
             ClientEvent::ProducerReady(ready) => ready.request_id,
+            ClientEvent::FoundTopic(found) => found.request_id,
             ClientEvent::SendReceipt { producer_id: id, .. }
             | ClientEvent::SendError { producer_id: id, .. }
             | ClientEvent::ProducerClosed { producer_id: id }

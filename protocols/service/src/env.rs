@@ -163,6 +163,14 @@ pub enum Mode {
 pub enum Start {
     Earliest,
     Latest,
+    /// `Latest` if the topic has this [`Topics::topic_id`], and `Earliest` if it has been recreated.
+    LatestOf(u128),
+}
+
+impl Start {
+    pub fn is_latest(self, topic_id: Option<u128>) -> bool {
+        self == Self::Latest || Some(self) == topic_id.map(Self::LatestOf)
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -188,6 +196,9 @@ pub trait Topics {
 
     /// The consumer starts paused. It waits for an earlier `unsubscribe` on the topic.
     fn subscribe(&mut self, spec: ConsumerSpec) -> ConsumerId;
+
+    /// Distinguishes the topic of a subscribed consumer in [`Mode::Queue`] from others of that name. It is valid in one region.
+    fn topic_id(&mut self, consumer: ConsumerId) -> Option<u128>;
 
     /// After a pause, up to 1,000 entries of each partition still arrive: about 1 MiB, unless their size jumps.
     fn set_reading(&mut self, consumer: ConsumerId, is_reading: bool);

@@ -15,7 +15,7 @@ use api::event::{ClientEvent, OwnedDelivery};
 use api::position::StartAt;
 use api::request::{AckRequest, AckedIds, ClientRequest, ONLY_EXISTING, SubscribeRequest};
 use base::Mono;
-use service::{ConsumerId, ConsumerSpec, Event, MessageId, Mode, Received, Start};
+use service::{ConsumerId, ConsumerSpec, Event, MessageId, Mode, Received};
 use std::collections::BTreeMap;
 use wire::payload::PayloadView;
 
@@ -79,7 +79,7 @@ impl Consumer {
         self.backlog = Backlog::start(now);
     }
 
-    pub(super) fn connect(&mut self, spec: &ConsumerSpec, cx: &mut Context) {
+    pub(super) fn connect(&mut self, spec: &ConsumerSpec, topic_id: Option<u128>, cx: &mut Context) {
         self.handle.connect(cx, |id, topic, cx| {
             ClientRequest::Subscribe(Box::new(SubscribeRequest {
                 request_id: id,
@@ -97,7 +97,7 @@ impl Consumer {
                     .then(|| (ONLY_EXISTING.to_owned(), "true".to_owned()))
                     .into_iter()
                     .collect(),
-                start: if spec.start == Start::Earliest { StartAt::Earliest } else { StartAt::Latest },
+                start: if spec.start.is_latest(topic_id) { StartAt::Latest } else { StartAt::Earliest },
                 properties: BTreeMap::new(),
                 // Without a primary, each region's service needs every message of a log.
                 replicated: spec.mode == Mode::Queue

@@ -2,14 +2,14 @@
 
 use super::MemoryEnv;
 use crate::{
-    ClientId, ConsumerId, ConsumerSpec, Error, ErrorKind, Event, Message, MessageId, Mode, Received, Start, Ticket,
-    Topics,
+    ClientId, ConsumerId, ConsumerSpec, Error, ErrorKind, Event, Message, MessageId, Mode, Received, Ticket, Topics,
 };
 use base::{LedgerId, Position, Rng};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 #[derive(Default)]
 pub struct MemoryTopic {
+    pub id: u128,
     pub log: BTreeMap<MessageId, Received>,
     /// The unacknowledged messages of each.
     pub subscriptions: BTreeMap<String, BTreeSet<MessageId>>,
@@ -123,8 +123,8 @@ impl MemoryTopics {
         if spec.create_topic {
             self.by_name.entry(spec.topic.clone()).or_default();
         }
-        let MemoryTopic { log, subscriptions, .. } = self.by_name.get_mut(&spec.topic)?;
-        let initial = || log.keys().copied().filter(|_| spec.start == Start::Earliest).collect();
+        let MemoryTopic { id: topic_id, log, subscriptions, .. } = self.by_name.get_mut(&spec.topic)?;
+        let initial = || log.keys().copied().filter(|_| !spec.start.is_latest(Some(*topic_id))).collect();
         *unread = Some(subscriptions.entry(spec.subscription.clone()).or_insert_with(initial).clone());
         Some(Event::Subscribed(id))
     }
@@ -150,6 +150,10 @@ impl Topics for MemoryEnv {
         self.topics.consumers.insert(id, Consumer { spec, unread: None, is_reading: false, syncs: Vec::new() });
         self.topics.later_for(id, move |all, _| all.join(id));
         id
+    }
+
+    fn topic_id(&mut self, consumer: ConsumerId) -> Option<u128> {
+        Some(self.topics.by_name.get(&self.topics.consumers.get(&consumer)?.spec.topic)?.id)
     }
 
     fn set_reading(&mut self, consumer: ConsumerId, is_reading: bool) {
