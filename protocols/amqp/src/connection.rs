@@ -7,7 +7,7 @@ use crate::exception::{Code, Exception, Result};
 use crate::frame::{self, Frame, Kind, method};
 use crate::limits::{CLOSE_TIMEOUT, FRAME_BYTES_MAX, LINGER_TIMEOUT, STALL_TIMEOUT};
 use crate::requests::invalid_method;
-use amq_protocol::protocol::{channel, connection};
+use amq_protocol::protocol::{AMQPClass, channel, connection};
 use base::{Mono, earliest};
 use bytes::{Buf, BytesMut};
 use queues::Notice;
@@ -28,6 +28,8 @@ pub(crate) struct Connection {
     state: State,
     input: BytesMut,
     is_paused: bool,
+    /// The host is checking the secret of a `connection.update-secret`.
+    is_renewing: bool,
     /// The socket is gone, but the publishes and acknowledgements in the input still count.
     is_detached: bool,
     channels: BTreeMap<u16, Box<Channel>>,
@@ -52,6 +54,7 @@ impl Connection {
             state: State::Open,
             input: BytesMut::new(),
             is_paused: false,
+            is_renewing: false,
             is_detached: false,
             channels: BTreeMap::new(),
             failed: BTreeSet::new(),
@@ -89,6 +92,13 @@ impl Connection {
     /// Runs before the next deliveries, which would fill the socket ahead of a waiting `basic.get`.
     pub(crate) fn on_writable(&mut self, cx: &mut Context<'_>) {
         self.stall_deadline = None;
+        self.run(cx);
+    }
+
+    pub(crate) fn on_renewed(&mut self, cx: &mut Context<'_>) {
+        if std::mem::take(&mut self.is_renewing) && self.is_open() {
+            cx.send(0, &method!(Connection, connection::UpdateSecretOk {}));
+        }
         self.run(cx);
     }
 
@@ -211,6 +221,7 @@ impl Connection {
         self.state == State::Open
             && (self.channels.get(&frame.channel).is_some_and(|channel| channel.is_busy())
                 || self.awaits_socket(frame, cx)
+                || (self.is_renewing && !self.is_detached && frame.method_id() == frame::CONNECTION_UPDATE_SECRET)
                 || cx.host.must_wait(cx.peer.id))
     }
 
@@ -230,9 +241,12 @@ impl Connection {
                     });
                 }
             }
-            // The node that authenticated the client still closes the connection when the first secret expires.
             (State::Open, 0, frame::CONNECTION_UPDATE_SECRET) => {
-                cx.send(0, &method!(Connection, connection::UpdateSecretOk {}))
+                let AMQPClass::Connection(connection::AMQPMethod::UpdateSecret(update)) = frame.decode()?.0 else {
+                    return Err(invalid_method());
+                };
+                self.is_renewing = true;
+                cx.env.renew_credentials(cx.peer.id, update.new_secret.as_bytes());
             }
             (State::Open, 0, _) => return frame.decode().and_then(|_| Err(invalid_method())),
             (State::Open, ..) => return self.on_channel_frame(frame, cx),

@@ -3,9 +3,10 @@
 use crate::admin;
 use crate::connection::Connection;
 use crate::connections::Connections;
+use crate::exception::Code;
 use base::{Mono, earliest};
 use queues::{Notice, VirtualHost};
-use service::{AdminRequest, AdminResponse, ClientId, Env, Event, Metric, Service};
+use service::{AdminRequest, AdminResponse, ClientId, Env, Event, Metric, Service, Table};
 use std::collections::BTreeSet;
 
 #[derive(Default)]
@@ -33,6 +34,11 @@ impl Service for Server {
                 host.handle(event, env);
                 v091.with(id, host, env, Connection::on_writable);
                 v1.writable(id, host, env);
+            }
+            Event::CredentialsRenewed(id) => v091.with(id, host, env, Connection::on_renewed),
+            Event::CredentialsExpired(id, text) if v1.contains(id) => v1.close(id, &text, host, env),
+            Event::CredentialsExpired(id, text) => {
+                v091.with(id, host, env, |connection, cx| connection.fail(Code::CONNECTION_FORCED.because(text), cx))
             }
             Event::Stopping(reason) => {
                 v091.stop(&reason.text, env);
@@ -81,6 +87,10 @@ impl Service for Server {
             (["connections", id], true) => admin::close(id, v091, v1, host, env),
             _ => host.handle_admin(request, env),
         }
+    }
+
+    fn merge_state(&self, lost: &Table, current: &mut Table) {
+        queues::merge_definitions(lost, current);
     }
 
     fn metrics(&self) -> Vec<Metric> {

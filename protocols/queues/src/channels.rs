@@ -345,12 +345,12 @@ impl Channels {
         }
     }
 
-    pub(crate) fn must_wait(&mut self, id: ClientId, is_loaded: bool, is_congested: bool) -> bool {
+    pub(crate) fn must_wait(&mut self, id: ClientId, is_ready: bool, is_congested: bool) -> bool {
         let Some(client) = self.clients.get_mut(&id) else { return false };
         let limit = if is_congested { 0 } else { PENDING_BYTES_PER_SOURCE_MAX };
         if client.input == Input::Flowing && client.pending_bytes > limit {
             client.input = Input::AwaitsWrites(limit / 2);
-        } else if client.input == Input::Flowing && (!is_loaded || client.work >= (self.turn, TURN_WORK)) {
+        } else if client.input == Input::Flowing && (!is_ready || client.work >= (self.turn, TURN_WORK)) {
             client.input = Input::AwaitsTurn;
             self.awaiting_turn.push_back(id);
         }

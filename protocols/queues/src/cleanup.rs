@@ -1,7 +1,7 @@
 //! Removes the subscriptions and topics of deleted queues, also after a restart.
 //!
 //! A topic survives if it is not the queue's own or has other clients. A tombstone then makes the next queue of that name start
-//! at the topic's end.
+//! at the topic's end, unless the topic has been recreated.
 
 use crate::api::QueueId;
 use crate::definition::Location;
@@ -37,8 +37,15 @@ impl Remains {
     }
 }
 
+#[derive(Serialize, Deserialize)]
+struct Tombstone {
+    region: String,
+    topic_id: u128,
+}
+
 #[derive(Default)]
 struct Task {
+    topic_id: Option<u128>,
     remains: Remains,
     reader: Option<ConsumerId>,
     is_subscribed: bool,
@@ -65,6 +72,15 @@ pub(crate) struct Cleanup {
 
 pub(crate) fn has_tombstone(topic: &str, env: &dyn Env) -> bool {
     env.get(&store::key(store::TOMBSTONE, topic)).is_some()
+}
+
+/// Where a new queue on this topic starts.
+pub(crate) fn start_of(topic: &str, env: &dyn Env) -> Start {
+    match env.get(&store::key(store::TOMBSTONE, topic)).map(serde_json::from_slice) {
+        None => Start::Earliest,
+        Some(Ok(Tombstone { region, topic_id })) if region == env.region() => Start::LatestOf(topic_id),
+        Some(_) => Start::Latest,
+    }
 }
 
 impl Cleanup {
@@ -144,6 +160,7 @@ impl Cleanup {
             self.waiting.insert(id);
         } else if let Some(reader) = task.reader.take_if(|_| task.is_subscribed) {
             self.by_reader.remove(&reader);
+            task.topic_id = env.topic_id(reader).or(task.topic_id);
             self.by_ticket.insert(env.unsubscribe(reader, task.remains.owns_topic), id);
         } else if task.reader.is_none() {
             let Location { topic, subscription } = task.remains.location.clone();
@@ -195,17 +212,19 @@ impl Cleanup {
     }
 
     fn finish(&mut self, id: QueueId, may_topic_exist: bool, store: &mut Store, env: &mut dyn Env) {
-        let Some(Task { remains, .. }) = self.tasks.remove(&id) else { return };
+        let Some(Task { remains, topic_id, .. }) = self.tasks.remove(&id) else { return };
         self.by_location.remove(&remains.location);
         store.remove(store::CLEANUP, remains.row());
-        if may_topic_exist && remains.can_be_redeclared() && !has_tombstone(&remains.location.topic, env) {
+        if may_topic_exist && remains.can_be_redeclared() {
             match env.rows(&[store::TOMBSTONE], &[store::TOMBSTONE]).next() {
+                _ if has_tombstone(&remains.location.topic, env) => (),
                 Some((evicted, _)) if self.tombstones >= TOMBSTONES_MAX => {
                     store.remove(store::TOMBSTONE, &evicted[1..])
                 }
                 _ => self.tombstones += 1,
             }
-            store.put(store::TOMBSTONE, &remains.location.topic, &());
+            let tombstone = topic_id.map(|topic_id| Tombstone { region: env.region().to_owned(), topic_id });
+            store.put(store::TOMBSTONE, &remains.location.topic, &tombstone);
         }
         store.commit(env);
     }

@@ -33,6 +33,8 @@ pub(crate) struct QueueDefinition {
     pub keeps_rejected: bool,
     /// Unlike `was_consumed`, it ignores `basic.get`, as auto-delete does.
     pub had_consumer: bool,
+    /// Unix milliseconds; it grows with each purge.
+    pub purged_at_ms: u64,
 }
 
 impl QueueDefinition {

@@ -56,19 +56,33 @@ pub(crate) struct Exchange {
     pub patterns: Trie,
 }
 
+enum Removal {
+    Binding(Arc<Binding>),
+    Exchange(String),
+}
+
 pub(crate) struct Exchanges {
     pub by_name: BTreeMap<String, Exchange>,
     /// With the number that is the key of its row, and whether it has one.
     pub bindings: BTreeMap<u64, (Arc<Binding>, bool)>,
     by_destination: BTreeMap<Destination, BTreeMap<Arc<Binding>, u64>>,
     bytes: usize,
+    /// A stack, and the bytes of bindings that may still leave it in this turn.
+    removals: Vec<Removal>,
+    allowance: usize,
 }
 
 impl Default for Exchanges {
     fn default() -> Self {
         use ExchangeKind::{Direct, Fanout, Headers, Topic};
-        let mut all =
-            Self { by_name: BTreeMap::new(), bindings: BTreeMap::new(), by_destination: BTreeMap::new(), bytes: 0 };
+        let mut all = Self {
+            by_name: BTreeMap::new(),
+            bindings: BTreeMap::new(),
+            by_destination: BTreeMap::new(),
+            bytes: 0,
+            removals: Vec::new(),
+            allowance: 0,
+        };
         for (name, kind) in
             [("direct", Direct), ("fanout", Fanout), ("topic", Topic), ("headers", Headers), ("match", Headers)]
         {
@@ -119,37 +133,74 @@ impl Exchanges {
 
     pub(crate) fn index(&mut self, number: u64, binding: Binding, has_row: bool) {
         let binding = Arc::new(binding);
-        let Some(source) = self.by_name.get_mut(&binding.source) else { return };
-        if source.settings.kind == ExchangeKind::Topic {
-            source.patterns.insert(&binding.key);
+        if let Some(source) = self.by_name.get_mut(&binding.source) {
+            if source.settings.kind == ExchangeKind::Topic {
+                source.patterns.insert(&binding.key);
+            }
+            source.by_key.entry(binding.key.clone()).or_default().insert(binding.clone());
         }
-        source.by_key.entry(binding.key.clone()).or_default().insert(binding.clone());
         self.by_destination.entry(binding.destination.clone()).or_default().insert(binding.clone(), number);
         self.bytes += binding.size();
         self.bindings.insert(number, (binding, has_row));
     }
 
-    /// Also deletes each auto-delete exchange that loses its last binding.
-    pub(crate) fn unbind(&mut self, mut bindings: Vec<Arc<Binding>>, store: &mut Store) {
-        while let Some(binding) = bindings.pop() {
-            if self
-                .unindex(&binding, store)
-                .is_some_and(|source| source.settings.is_auto_delete && source.by_key.is_empty())
-            {
-                bindings.extend(self.take(&binding.source, store));
+    /// Removes the first binding at once, and the others as far as this turn allows.
+    pub(crate) fn unbind(&mut self, bindings: Vec<Arc<Binding>>, store: &mut Store) {
+        let mut bindings = bindings.into_iter();
+        if let Some(first) = bindings.next() {
+            self.remove_binding(&first, store);
+        }
+        self.removals.extend(bindings.map(Removal::Binding));
+        self.remove_pending(store);
+    }
+
+    /// Removes the bindings that have lost an end, as after a crash during a teardown.
+    pub(crate) fn unbind_missing(&mut self, has_queue: impl Fn(&str) -> bool, store: &mut Store) {
+        let is_intact = |binding: &Binding| {
+            self.by_name.contains_key(&binding.source)
+                && match &binding.destination {
+                    Destination::Queue(name) => has_queue(name),
+                    Destination::Exchange(name) => self.by_name.contains_key(name),
+                }
+        };
+        let broken = self.bindings.values().map(|(binding, _)| binding).filter(|binding| !is_intact(binding));
+        self.unbind(broken.cloned().collect(), store);
+    }
+
+    pub(crate) fn delete(&mut self, name: &str, store: &mut Store) {
+        self.start_deletion(name, store);
+        self.remove_pending(store);
+    }
+
+    /// While true, nothing may be declared or bound, because it could meet the remains of a deleted queue or exchange.
+    pub(crate) fn is_tearing_down(&self) -> bool {
+        !self.removals.is_empty()
+    }
+
+    /// Continues the teardown with a new allowance of bytes.
+    pub(crate) fn tear_down(&mut self, allowance: usize, store: &mut Store) {
+        self.allowance = allowance;
+        self.remove_pending(store);
+    }
+
+    fn remove_pending(&mut self, store: &mut Store) {
+        while self.allowance > 0
+            && let Some(removal) = self.removals.pop()
+        {
+            match removal {
+                Removal::Binding(binding) => self.remove_binding(&binding, store),
+                Removal::Exchange(name) => _ = self.by_name.remove(&name),
             }
         }
     }
 
-    pub(crate) fn unbind_missing_queues(&mut self, exists: impl Fn(&str) -> bool, store: &mut Store) {
-        let missing =
-            self.by_destination.iter().filter(|(to, _)| matches!(to, Destination::Queue(name) if !exists(name)));
-        self.unbind(missing.flat_map(|(_, bindings)| bindings.keys().cloned()).collect(), store);
-    }
-
-    pub(crate) fn delete(&mut self, name: &str, store: &mut Store) {
-        let bindings = self.take(name, store);
-        self.unbind(bindings, store);
+    /// Also deletes an auto-delete exchange that loses its last binding.
+    fn remove_binding(&mut self, binding: &Binding, store: &mut Store) {
+        self.allowance = self.allowance.saturating_sub(binding.size());
+        if self.unindex(binding, store).is_some_and(|source| source.settings.is_auto_delete && source.by_key.is_empty())
+        {
+            self.start_deletion(&binding.source, store);
+        }
     }
 
     /// Returns the source, if it had the binding.
@@ -173,11 +224,13 @@ impl Exchanges {
         Some(source)
     }
 
-    /// Removes an exchange, and returns the bindings from and to it.
-    fn take(&mut self, name: &str, store: &mut Store) -> Vec<Arc<Binding>> {
-        let Some(exchange) = self.by_name.remove(name) else { return Vec::new() };
+    /// Removes an exchange's row. The exchange itself follows the bindings from and to it.
+    fn start_deletion(&mut self, name: &str, store: &mut Store) {
+        let Some(exchange) = self.by_name.get(name) else { return };
         store.remove(store::EXCHANGE, name);
-        let incoming = self.bindings_to(&Destination::Exchange(name.to_owned())).cloned();
-        exchange.by_key.into_values().flatten().chain(incoming).collect()
+        let incoming = self.bindings_to(&Destination::Exchange(name.to_owned()));
+        let bindings: Vec<_> = exchange.by_key.values().flatten().chain(incoming).cloned().collect();
+        self.removals.push(Removal::Exchange(name.to_owned()));
+        self.removals.extend(bindings.into_iter().map(Removal::Binding));
     }
 }

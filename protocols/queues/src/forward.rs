@@ -7,12 +7,13 @@ use crate::dead_letter;
 use crate::definition::{Location, Overflow, QueueDefinition, QueueSettings};
 use crate::error::{Error, Result};
 use crate::limits::{
-    PENDING_BYTES_PER_SOURCE_MAX, READ_AHEAD_MESSAGES, STEP_MESSAGES, TURN_WORK, WRITING_BYTES_PER_QUEUE_MAX,
+    PENDING_BYTES_PER_SOURCE_MAX, READ_AHEAD_MESSAGES, STALLED_DUE_BYTES_MAX, STEP_MESSAGES, TURN_WORK,
+    WRITING_BYTES_PER_QUEUE_MAX,
 };
 use crate::message::Message;
 use crate::outbox::{JobId, Outgoing, Purpose, QueueWrite};
 use crate::parts::Parts;
-use crate::publish::{self, DELAYED_BY, Targets};
+use crate::publish::{self, DELAYED_BY, POSTPONED_FOR, Targets};
 use crate::queue::Queue;
 use crate::reason::Reason;
 use crate::value::{Value, set_field};
@@ -50,7 +51,9 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
             queue.writing_bytes += size;
             let write =
                 QueueWrite { queue: id, number, size, body_bytes, message: sender.is_none().then(|| message.clone()) };
-            let ticket = env.publish(&queue.definition.location.topic, Arc::unwrap_or_clone(message), sender);
+            let mut message = Arc::unwrap_or_clone(message);
+            queue.mark_scheduled(&mut message, env.now().wall_ms);
+            let ticket = env.publish(&queue.definition.location.topic, message, sender);
             parts.outbox.track(ticket, job, Some(write));
         }
         if !parts.schedule.spend(1 + size / 2_048) {
@@ -80,7 +83,7 @@ fn is_full(queue: &Queue, body_bytes: u64, channels: &Channels) -> bool {
 fn refuse(parts: &mut Parts, id: QueueId, job: JobId, message: Arc<service::Message>, env: &mut dyn Env) {
     let (Some(&Purpose::Publish(client, _)), Some(queue)) = (parts.outbox.purpose(job), parts.queues.get(id)) else {
         parts.counters.dead_letters_dropped += 1;
-        return publish::finish_write(parts, job, Ok(()), env);
+        return publish::finish_queue_write(parts, id, job, Ok(()), env);
     };
     let error = Error::queue_full(queue.name());
     let settings = &queue.definition.settings;
@@ -99,8 +102,14 @@ fn refuse(parts: &mut Parts, id: QueueId, job: JobId, message: Arc<service::Mess
 /// In the delay queue, each message that is due counts as a dead letter.
 pub(crate) fn send_dead_letter(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
     let Some(queue) = parts.queues.get_mut(id) else { return };
-    if queue.window.dead_count() == 0 || queue.forwarding_bytes > PENDING_BYTES_PER_SOURCE_MAX {
+    let limit = if queue.is_delay_queue() { STALLED_DUE_BYTES_MAX } else { PENDING_BYTES_PER_SOURCE_MAX };
+    if queue.window.dead_count() == 0 || queue.forwarding_bytes > limit {
         return;
+    }
+    if queue.is_delay_queue()
+        && let Some(at) = parts.due.full_until(env.now().mono)
+    {
+        return parts.schedule.wake_at(id, at);
     }
     if parts.outbox.is_congested() {
         return parts.schedule.wake_at(id, env.now().mono + CONGESTION_PAUSE);
@@ -139,7 +148,7 @@ fn route(parts: &mut Parts, id: QueueId, message: &mut Message, reason: Reason, 
     let source = parts.queues.get(id).filter(|queue| !queue.is_delay_queue());
     let targets = match source {
         Some(source) => route_dead_letter(parts, source, message, reason, env),
-        None => route_delayed(parts, message),
+        None => route_delayed(parts, message).map(|targets| targets.postpone_blocked(parts, env.now().mono)),
     };
     let header_work = (message.size() - message.body.len()) / 128;
     parts.schedule.spend(header_work + targets.as_ref().map_or(TURN_WORK, |targets| targets.work));
@@ -173,14 +182,16 @@ fn route_dead_letter(
 }
 
 fn route_delayed(parts: &Parts, message: &mut Message) -> Result<Targets> {
-    let exchanges: Vec<String> =
-        message.extension(DELAYED_BY).and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
-    message.extensions.retain(|(name, _)| name != DELAYED_BY);
+    let [exchanges, queues]: [Vec<String>; 2] = [DELAYED_BY, POSTPONED_FOR]
+        .map(|name| message.extension(name).and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default());
+    message.extensions.retain(|(name, _)| name != DELAYED_BY && name != POSTPONED_FOR);
     message.deliver_at_ms = None;
     // A negative delay tells consumers how long the message has waited, and keeps it from waiting again.
     if let Some(ms) = routing::delay_ms(message) {
         set_field(&mut message.headers, routing::DELAY, i32::try_from(-ms).map_or(Value::I64(-ms), Value::I32));
     }
     let starts: Vec<_> = exchanges.iter().map(String::as_str).collect();
-    Ok(Targets::of(&routing::route(&parts.exchanges, &starts, message)?, parts))
+    let mut route = routing::route(&parts.exchanges, &starts, message)?;
+    route.queues.extend(queues.iter().map(String::as_str));
+    Ok(Targets::of(&route, parts))
 }

@@ -5,6 +5,7 @@ use crate::api::{
 };
 use crate::dispatch::Progress;
 use crate::error::Error;
+use crate::limits::TEARDOWN_BYTES_PER_TURN;
 use crate::message::Message;
 use crate::parts::Parts;
 use crate::store::Waiter;
@@ -56,6 +57,8 @@ impl VirtualHost {
         let parts = &mut self.parts;
         parts.schedule.start_turn(env.now().mono);
         parts.channels.start_turn();
+        parts.exchanges.tear_down(TEARDOWN_BYTES_PER_TURN, &mut parts.store);
+        parts.store.commit(env);
         lifecycle::load(parts, env);
         parts.cleanup.advance(env);
         publish::retry(parts, env);
@@ -64,7 +67,7 @@ impl VirtualHost {
     /// The next notice. Write it before the next call: a delivery is chosen only now, by the credit and the socket's state.
     pub fn poll(&mut self, env: &mut dyn Env) -> Option<Notice> {
         let parts = &mut self.parts;
-        while parts.store.is_loaded() {
+        while parts.is_ready() {
             if let Some(notice) = parts.notices.pop_front() {
                 if parts.channels.admit(&notice) {
                     return Some(notice);
@@ -90,7 +93,7 @@ impl VirtualHost {
 
     pub fn next_deadline(&self) -> Option<Mono> {
         let Parts { store, notices, channels, schedule, outbox, cleanup, .. } = &self.parts;
-        if store.has_work() || !notices.is_empty() || channels.has_work() {
+        if !self.parts.is_ready() || store.has_work() || !notices.is_empty() || channels.has_work() {
             return Some(Mono(0));
         }
         earliest(schedule.next_deadline(), earliest(outbox.next_deadline(), cleanup.next_deadline()))
@@ -106,11 +109,11 @@ impl VirtualHost {
     }
 
     /// Ask before each frame. If true, leave the client's input unread until [`Notice::Resumed`]: it has used up its turn, many
-    /// of its messages are not yet durable, or the definitions are still loading.
+    /// of its messages are not yet durable, or the definitions are being loaded or torn down.
     pub fn must_wait(&mut self, client: ClientId) -> bool {
         let parts = &mut self.parts;
         parts.channels.charge(client, 1, 0);
-        parts.channels.must_wait(client, parts.store.is_loaded(), parts.outbox.is_congested())
+        parts.channels.must_wait(client, parts.is_ready(), parts.outbox.is_congested())
     }
 
     /// The caller limits the number of channels.

@@ -30,9 +30,9 @@ pub(crate) fn load(parts: &mut Parts, env: &mut dyn Env) {
         load_row(parts, &key, &value, env);
     }
     if parts.store.is_loaded() {
-        parts.exchanges.unbind_missing_queues(|name| parts.queues.named(name).is_some(), &mut parts.store);
-        parts.store.commit(env);
+        parts.exchanges.unbind_missing(|name| parts.queues.named(name).is_some(), &mut parts.store);
     }
+    parts.store.commit(env);
 }
 
 /// Leaves a row of a later version alone.
@@ -87,8 +87,7 @@ pub(crate) fn open(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> bool {
         Phase::Recording if parts.store.is_durable(queue.version) => {
             let definition = &queue.definition;
             let Location { topic, subscription } = definition.location.clone();
-            let skips_backlog = definition.subscription.is_some() || cleanup::has_tombstone(&topic, env);
-            let start = if skips_backlog { Start::Latest } else { Start::Earliest };
+            let start = if definition.subscription.is_some() { Start::Latest } else { cleanup::start_of(&topic, env) };
             let create_topic = definition.may_create_topic && (definition.owns_topic || queue.is_topic_missing);
             let reader = env.subscribe(ConsumerSpec { topic, subscription, mode: Mode::Queue, start, create_topic });
             (queue.phase, queue.reader) = (Phase::Subscribing, Some(reader));

@@ -39,6 +39,9 @@ pub(crate) const UNSETTLED_PER_CLIENT_MIN: usize = 100;
 pub(crate) const PENDING_BYTES_MAX: usize = 512 << 20;
 /// The same for one client, or for the dead letters of one queue.
 pub(crate) const PENDING_BYTES_PER_SOURCE_MAX: usize = 8 << 20;
+/// The same for due `x-delay` messages, without and with those that wait for blocked queues.
+pub(crate) const DUE_BYTES_MAX: usize = 2 << 20;
+pub(crate) const STALLED_DUE_BYTES_MAX: usize = 128 << 20;
 /// Copies of those messages that are being written to topics.
 pub(crate) const WRITING_BYTES_MAX: usize = 128 << 20;
 pub(crate) const WRITING_BYTES_PER_QUEUE_MAX: usize = 16 << 20;
@@ -52,3 +55,5 @@ pub(crate) const TYPED_PROPERTY_BYTES_MAX: usize = 1 << 20;
 pub(crate) const TURN_WORK: usize = 4_000;
 /// The messages that a queue writes or discards before the next queue runs.
 pub(crate) const STEP_MESSAGES: usize = 64;
+/// The bindings that one turn removes, by their memory.
+pub(crate) const TEARDOWN_BYTES_PER_TURN: usize = if cfg!(test) { 16 << 10 } else { 1 << 20 };

@@ -23,7 +23,7 @@ const DRAIN_RETRY: Duration = Duration::from_millis(50);
 /// What becomes of an operation whose turn has come.
 enum Verdict {
     Finished,
-    /// The head of the window is not ready.
+    /// The head of the window, or the queue's row, is not ready.
     Wait,
     NextRound,
     Defer,
@@ -72,7 +72,12 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
         barrier.synced_through = through;
         barrier.is_purging = barrier.round.iter().any(|operation| matches!(operation, Operation::Purge(_)));
         (barrier.stage, barrier.purge_through_ms) = (Stage::Purging, env.now().wall_ms);
+        if barrier.is_purging {
+            queue.definition.purged_at_ms = env.now().wall_ms.max(queue.definition.purged_at_ms + 1);
+            queue.record(&mut parts.store, env);
+        }
     }
+    let barrier = &mut queue.barrier;
     let (Stage::Purging, Some(reader)) = (barrier.stage, queue.reader) else { return };
     if barrier.is_purging && queue.window.ready_count() > 0 {
         for _ in 0..STEP_MESSAGES {
@@ -160,6 +165,7 @@ fn execute(parts: &mut Parts, id: QueueId, operation: &Operation, is_idle: bool,
             let (name, consumers) = (queue.name().to_owned(), queue.rotation.consumers.len() as u32);
             parts.notices.push_back(caller.reply(Ok(Reply::Queue { name, messages: queue.length(), consumers })));
         }
+        Operation::Purge(_) if !parts.store.is_durable(queue.version) => return Ok(Verdict::Wait),
         Operation::Purge(caller) => {
             let messages = std::mem::take(&mut queue.barrier.purged);
             if queue.barrier.unread > 0 {

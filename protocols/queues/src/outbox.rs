@@ -9,7 +9,7 @@ use service::{ClientId, Ticket};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct JobId(u64);
 
 pub(crate) enum Purpose {

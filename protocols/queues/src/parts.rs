@@ -4,6 +4,7 @@ use crate::api::Notice;
 use crate::cache::Cache;
 use crate::channels::Channels;
 use crate::cleanup::Cleanup;
+use crate::due::DueJobs;
 use crate::exchanges::Exchanges;
 use crate::outbox::Outbox;
 use crate::queue::Queues;
@@ -19,10 +20,17 @@ pub(crate) struct Parts {
     pub channels: Channels,
     pub cache: Cache,
     pub outbox: Outbox,
+    pub due: DueJobs,
     pub cleanup: Cleanup,
     pub schedule: Schedule,
     pub notices: VecDeque<Notice>,
     pub counters: Counters,
+}
+
+impl Parts {
+    pub(crate) fn is_ready(&self) -> bool {
+        self.store.is_loaded() && !self.exchanges.is_tearing_down()
+    }
 }
 
 /// Messages since the service started.

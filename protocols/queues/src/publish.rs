@@ -4,19 +4,23 @@ use crate::access::Access;
 use crate::api::{Caller, ChannelId, Delivery, Notice, Published, QueueId, Target};
 use crate::definition::{Location, QueueDefinition, QueueSettings};
 use crate::error::{Error, ErrorKind, Result, check_limit, invalid, not_found};
-use crate::limits::{PENDING_BYTES_MAX, TURN_WORK};
+use crate::limits::{PENDING_BYTES_MAX, PUBLISH_WAIT, TURN_WORK};
 use crate::message::Message;
 use crate::outbox::{JobId, Outgoing, Purpose, Retry};
 use crate::parts::Parts;
 use crate::routing::{self, BCC, CC, Route};
 use crate::value::Value;
 use crate::{mapping, names};
+use base::Mono;
 use service::{Action, ClientId, Env, Ticket};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The extension with the exchanges at which a delayed message continues, as a JSON array.
 pub(crate) const DELAYED_BY: &str = "delayed-by";
+/// In its place, the blocked queues that a message was routed to when it was due.
+pub(crate) const POSTPONED_FOR: &str = "postponed-for";
+const POSTPONEMENT_MAX: Duration = Duration::from_secs(60);
 const RETRY: Duration = Duration::from_secs(1);
 /// The bookkeeping for one write.
 const WRITE_BYTES: usize = 128;
@@ -25,7 +29,10 @@ const WRITE_BYTES: usize = 128;
 #[derive(Default)]
 pub(crate) struct Targets {
     pub queues: Vec<QueueId>,
-    delayed_by: Option<String>,
+    /// The extension of the message for the delay queue.
+    delay: Option<(&'static str, String)>,
+    /// Replaces the message's own delay.
+    postponement: Option<Duration>,
     pub work: usize,
 }
 
@@ -33,13 +40,35 @@ impl Targets {
     pub(crate) fn of(route: &Route<'_>, parts: &Parts) -> Self {
         Self {
             queues: route.queues.iter().filter_map(|name| Some(parts.queues.routable(name)?.id)).collect(),
-            delayed_by: (!route.delayed_by.is_empty()).then(|| serde_json::json!(route.delayed_by).to_string()),
+            delay: (!route.delayed_by.is_empty())
+                .then(|| (DELAYED_BY, serde_json::json!(route.delayed_by).to_string())),
+            postponement: None,
             work: 1 + route.steps / 16 + route.queues.len() / 2,
         }
     }
 
+    /// Replaces the blocked queues of a due message by the delay queue. The delay grows with the time that they have been blocked.
+    pub(crate) fn postpone_blocked(mut self, parts: &Parts, now: Mono) -> Self {
+        let mut blocked = Vec::new();
+        self.queues.retain(|id| {
+            let oldest = parts
+                .queues
+                .get(*id)
+                .and_then(|queue| Some((queue.name(), now.since(*queue.due_jobs.values().next()?))));
+            let stalled = oldest.filter(|(_, waited)| *waited >= PUBLISH_WAIT);
+            blocked.extend(stalled);
+            stalled.is_none()
+        });
+        if let Some(waited) = blocked.iter().map(|(_, waited)| *waited).min() {
+            let names = serde_json::Value::from_iter(blocked.iter().map(|(name, _)| *name));
+            self.delay = Some((POSTPONED_FOR, names.to_string()));
+            self.postponement = Some(waited.min(POSTPONEMENT_MAX));
+        }
+        self
+    }
+
     pub(crate) fn count(&self) -> usize {
-        self.queues.len() + usize::from(self.delayed_by.is_some())
+        self.queues.len() + usize::from(self.delay.is_some())
     }
 }
 
@@ -160,15 +189,27 @@ fn start(parts: &mut Parts, purpose: Purpose, size: usize, writes: usize) -> Job
 
 /// Starts the job of storing a message in its targets, of which there may be none.
 pub(crate) fn send(parts: &mut Parts, targets: Targets, mut message: Message, purpose: Purpose, env: &mut dyn Env) {
+    let is_due = matches!(purpose, Purpose::Forward(source, _) if Some(source) == parts.queues.delay_queue);
     let job = start(parts, purpose, message.size(), targets.count().max(1));
+    if is_due {
+        parts.due.insert(job, message.size() + targets.count() * WRITE_BYTES, env.now().mono);
+        for id in &targets.queues {
+            if let Some(queue) = parts.queues.get_mut(*id) {
+                queue.due_jobs.insert(job, env.now().mono);
+            }
+        }
+    }
     if targets.count() == 0 {
         return finish_write(parts, job, Ok(()), env);
     }
-    if let Some(exchanges) = targets.delayed_by {
+    if let Some((extension, names)) = targets.delay {
         let mut delayed = message.clone();
-        delayed.extensions.push((DELAYED_BY.to_owned(), exchanges));
-        delayed.deliver_at_ms =
-            routing::delay_ms(&message).map(|ms| env.now().wall_ms + ms.unsigned_abs().min(u32::MAX.into()));
+        // Another protocol's producer may have set it on a dead letter.
+        delayed.extensions.retain(|(name, _)| name != POSTPONED_FOR);
+        delayed.extensions.push((extension.to_owned(), names));
+        let own_ms = routing::delay_ms(&message).map(|ms| ms.unsigned_abs().min(u32::MAX.into()));
+        let delay_ms = targets.postponement.map(|time| time.as_millis() as u64).or(own_ms);
+        delayed.deliver_at_ms = delay_ms.map(|ms| env.now().wall_ms + ms);
         let queue = delay_queue(parts, env);
         enqueue(parts, queue, job, Arc::new(mapping::encode(&delayed)), env);
     }
@@ -217,7 +258,7 @@ pub(crate) fn on_done(parts: &mut Parts, ticket: Ticket, result: Result<()>, env
     }
     match (result, write.message) {
         (Err(error), Some(message)) => fail_write(parts, write.queue, job, message, error, env),
-        (result, _) => finish_write(parts, job, result, env),
+        (result, _) => finish_queue_write(parts, write.queue, job, result, env),
     }
 }
 
@@ -237,7 +278,7 @@ pub(crate) fn fail_write(
         source.forward_error = Some(error);
         parts.outbox.retries.push_back(Retry { at: env.now().mono + RETRY, job, queue, message });
     } else {
-        finish_write(parts, job, Err(error), env);
+        finish_queue_write(parts, queue, job, Err(error), env);
     }
 }
 
@@ -248,8 +289,15 @@ pub(crate) fn retry(parts: &mut Parts, env: &mut dyn Env) {
     }
 }
 
-pub(crate) fn finish_write(parts: &mut Parts, job: JobId, result: Result<()>, env: &mut dyn Env) {
-    let Some(job) = parts.outbox.finish_write(job, result) else { return };
+pub(crate) fn finish_queue_write(parts: &mut Parts, id: QueueId, job: JobId, result: Result<()>, env: &mut dyn Env) {
+    if let Some(queue) = parts.queues.get_mut(id) {
+        queue.due_jobs.remove(&job);
+    }
+    finish_write(parts, job, result, env);
+}
+
+pub(crate) fn finish_write(parts: &mut Parts, job_id: JobId, result: Result<()>, env: &mut dyn Env) {
+    let Some(job) = parts.outbox.finish_write(job_id, result) else { return };
     if let Some(client) = job.purpose.client() {
         parts.channels.release(client, job.bytes);
     }
@@ -262,6 +310,7 @@ pub(crate) fn finish_write(parts: &mut Parts, job: JobId, result: Result<()>, en
         Purpose::Overflow(_) => (),
         Purpose::Reply(caller, reply) => parts.notices.push_back(caller.reply(result.map(|()| *reply))),
         Purpose::Forward(id, entry) => {
+            parts.due.remove(job_id);
             let Some(source) = parts.queues.get_mut(id) else { return };
             source.forwarding_bytes -= job.bytes;
             match result {

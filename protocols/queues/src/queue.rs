@@ -7,7 +7,7 @@ use crate::cache::Cache;
 use crate::definition::{Overflow, QueueDefinition};
 use crate::error::Error;
 use crate::limits::{DEAD_LETTERS_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX};
-use crate::outbox::Outgoing;
+use crate::outbox::{JobId, Outgoing};
 use crate::reason::Reason;
 use crate::rotation::Rotation;
 use crate::store::{self, Store, Waiter};
@@ -18,6 +18,8 @@ use selector::Rule;
 use service::{ClientId, ConsumerId, Env, Received, Ticket, Version};
 use std::collections::{BTreeMap, VecDeque};
 
+/// On a message with a delivery delay: the time of its write, but later than the last purge.
+const SCHEDULED_AT: &str = "meridian.amqp.scheduled-at";
 /// A message with a TTL of 0 is offered to the consumers once, unless storing and reading it took longer than this.
 const IMMEDIATE_MS: u64 = 5_000;
 
@@ -66,6 +68,8 @@ pub(crate) struct Queue {
     pub writing_bytes: usize,
     /// When it began to write, or a write last completed.
     pub write_progress_at: Mono,
+    /// The due `x-delay` messages that it has not stored yet, and since when.
+    pub due_jobs: BTreeMap<JobId, Mono>,
     pub backlog: Backlog,
     pub window: Window,
     /// Its share of `Cache::window_entries`.
@@ -151,6 +155,22 @@ impl Queue {
         self.version = store.commit_for(Waiter::Queue(self.id), env);
     }
 
+    /// A purge cannot read a message that is not due. This mark lets the queue discard it when it is.
+    pub(crate) fn mark_scheduled(&self, message: &mut service::Message, now_ms: u64) {
+        if message.deliver_at_ms.is_some() && !self.is_delay_queue() {
+            message
+                .properties
+                .push((SCHEDULED_AT.to_owned(), now_ms.max(self.definition.purged_at_ms + 1).to_string()));
+        }
+    }
+
+    /// The publish time protects a later message into which another producer has copied the mark.
+    fn was_purged(&self, message: &service::Message, publish_time_ms: u64) -> bool {
+        let purged_at_ms = self.definition.purged_at_ms;
+        publish_time_ms <= purged_at_ms
+            && message.property(SCHEDULED_AT).is_some_and(|text| text.parse().is_ok_and(|ms: u64| ms <= purged_at_ms))
+    }
+
     pub(crate) fn receive(&mut self, received: Received, cache: &mut Cache, env: &mut dyn Env) {
         let (Some(reader), Received { id, message, publish_time_ms, is_own, .. }) = (self.reader, received) else {
             return;
@@ -168,6 +188,9 @@ impl Queue {
         });
         if self.barrier.is_purging && !(is_own && publish_time_ms > self.barrier.purge_through_ms) {
             self.barrier.purged += 1;
+            return env.ack(reader, id);
+        }
+        if self.was_purged(&message, publish_time_ms) {
             return env.ack(reader, id);
         }
         let (message, settings) = (mapping::decode(message), &self.definition.settings);

@@ -4,7 +4,7 @@ use crate::access::Access;
 use crate::api::{Caller, ConsumeSpec, QueueId, Reply, Request, Target};
 use crate::barrier::Operation;
 use crate::error::{Result, invalid, not_found};
-use crate::limits::NAME_BYTES_MAX;
+use crate::limits::{NAME_BYTES_MAX, TEARDOWN_BYTES_PER_TURN};
 use crate::parts::Parts;
 use crate::store::Waiter;
 use crate::{declare, filter, names, operations, publish};
@@ -25,6 +25,11 @@ pub(crate) fn start(parts: &mut Parts, caller: Caller, request: Request, env: &m
         return Ok(());
     }
     parts.channels.charge(caller.channel.client, REQUEST_WORK, 0);
+    // Rare, because input and notices wait for a teardown.
+    while parts.exchanges.is_tearing_down() {
+        parts.exchanges.tear_down(TEARDOWN_BYTES_PER_TURN, &mut parts.store);
+        parts.store.commit(env);
+    }
     match apply(parts, caller, request, env)? {
         Next::Nothing(reply) => parts.notices.push_back(caller.reply(Ok(reply))),
         Next::State(reply) => _ = parts.store.commit_for(Waiter::Reply(caller, reply), env),

@@ -53,6 +53,17 @@ def tokens(server):
         server.login(SHOP, "app", "public/default")
 
 
+def token_renewal(server):
+    expiring = (SHOP, f"token:{server.keys.token('app', '--expiry', '4s')}")
+    renewed, expired = amqp_channel(server, "/", expiring), amqp_channel(server, "/", expiring)
+    renewed.connection.update_secret(f"token:{server.keys.token('app')}", "renewal")
+    with raises(AMQPConnectionError, match="CONNECTION_FORCED"):
+        expired.connection.sleep(TIMEOUT)
+    assert_is_app(renewed)
+    with raises(AMQPConnectionError):
+        renewed.connection.update_secret(f"token:{server.keys.token('admin')}", "another role")
+
+
 def client_certificate(server):
     context = ssl.create_default_context(cafile=server.authority.certificate)
     context.load_cert_chain(*server.authority.issue("app", CLIENT))
@@ -78,4 +89,4 @@ def permissions(server):
 
 if __name__ == "__main__":
     node = SecuredServer(sys.argv[1])
-    run_checks([tokens, client_certificate, permissions], [node], node)
+    run_checks([tokens, token_renewal, client_certificate, permissions], [node], node)

@@ -196,6 +196,19 @@ def a_queue_deletes_only_a_topic_of_its_own(node):
     assert node.stats("persistent://public/default/fed")["subscriptions"]["audit"]["msgBacklog"] == 3
 
 
+def a_queue_starts_with_the_messages_of_a_recreated_topic(node):
+    channel, topic = amqp_channel(node), "persistent://public/default/reused"
+    for _ in range(2):
+        client = node.client()
+        client.subscribe(topic, "audit").close()
+        client.create_producer(topic).send(b"0")
+        client.close()
+        assert declare(channel, "reused") == 1
+        channel.queue_delete("reused")
+        until("the queue's subscription is deleted", lambda: "amqp" not in node.stats(topic)["subscriptions"])
+        node.http("DELETE", f"{TOPICS}/reused?force=true")
+
+
 def an_unload_keeps_a_queue_and_deleting_its_topic_ends_it(node):
     channel = amqp_channel(node)
     declare(channel, "doomed")
@@ -220,6 +233,7 @@ CHECKS = [
     requests_overtake_publishes_that_a_backlog_quota_holds,
     skipped_messages_leave_a_queue_and_delayed_ones_keep_it,
     a_queue_deletes_only_a_topic_of_its_own,
+    a_queue_starts_with_the_messages_of_a_recreated_topic,
     an_unload_keeps_a_queue_and_deleting_its_topic_ends_it,
 ]
 

@@ -67,3 +67,15 @@ fn operators_list_and_close_connections() {
     host.service.handle(Event::Stopping("moved".into()), &mut host.env);
     assert_eq!(Output::parse(&host.receive(second)).close_code(), Some(320));
 }
+
+#[test]
+fn new_secrets_reach_the_host_and_an_expired_one_closes_the_connection() {
+    let (mut host, client) = start(1);
+    let updates =
+        ["first", "second"].map(|secret| command!(0, Connection, connection::UpdateSecret, new_secret = secret.into()));
+    let confirmed = method!(Connection, connection::UpdateSecretOk {});
+    assert_eq!(call(&mut host, client, &updates).methods, [confirmed.clone(), confirmed]);
+    assert_eq!(host.client(client).secret, b"second");
+    host.service.handle(Event::CredentialsExpired(client, "expired".into()), &mut host.env);
+    assert_eq!(Output::parse(&host.receive(client)).close_code(), Some(320));
+}

@@ -169,3 +169,50 @@ fn a_delayed_message_is_routed_when_it_is_due() {
         Message { exchange: "later".into(), headers: table(&[("x-delay", Value::I32(-500))]), ..numbered("k", 0) };
     assert_eq!(*f.get("q", true).unwrap().message, expected);
 }
+
+#[test]
+fn a_blocked_queue_holds_up_only_its_own_delayed_messages() {
+    for is_crash in [false, true] {
+        let mut f = Fixture::with_queue(&[]);
+        f.declare(durable("blocked", &[]));
+        f.ok(Request::DeclareExchange(exchange("later", "x-delayed-message", &[("x-delayed-type", "fanout".into())])));
+        f.ok(Request::Bind(binding("later", "", "q")));
+        f.ok(Request::Bind(binding("later", "", "blocked")));
+        f.host.env.topics.by_name.get_mut("blocked").unwrap().refusal = Some(service::ErrorKind::QuotaExceeded);
+        for number in 0..200_i64 {
+            let (headers, body) = (table(&[("x-delay", Value::I32(500))]), number.to_be_bytes().repeat(8_000).into());
+            assert_eq!(f.publish("later", Message { headers, body, ..Message::default() }), Ok(true));
+        }
+        f.elapse(500);
+        f.elapse(5_000);
+        assert_eq!(f.take_all("q"), Vec::from_iter(0..200));
+        f.elapse(20_000);
+        assert_eq!(f.count("q"), Ok(0));
+        assert!(f.metric("pending_bytes") < 3 << 20);
+        if is_crash {
+            f.crash();
+        }
+        f.host.env.topics.by_name.get_mut("blocked").unwrap().refusal = None;
+        f.elapse(60_000);
+        let mut stored = f.take_all("blocked");
+        stored.sort_unstable();
+        assert_eq!((stored, f.metric("pending_bytes")), (Vec::from_iter(0..200), 0));
+    }
+}
+
+#[test]
+fn a_purge_removes_earlier_messages_that_are_not_due() {
+    for seed in 0..20 {
+        let mut f = Fixture::new(seed);
+        f.declare(durable("q", &[]));
+        let deliver_at_ms = Some(f.host.env.now.wall_ms + 500);
+        for number in 0..2 {
+            f.publish("", Message { deliver_at_ms, ..numbered("q", number) }).unwrap();
+            f.ok(Request::Purge { queue: "q".into() });
+        }
+        f.crash();
+        f.publish("", Message { deliver_at_ms, ..numbered("q", 2) }).unwrap();
+        f.elapse(500);
+        assert_eq!(f.take_all("q"), [2], "seed {seed}");
+    }
+}

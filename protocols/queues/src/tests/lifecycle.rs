@@ -1,9 +1,9 @@
 //! Declaration and deletion of queues, and their topics.
 
-use super::fixture::{Fixture, admin, binding, deletion, durable, from, numbered, take_notices};
+use super::fixture::{Fixture, admin, binding, deletion, durable, exchange, from, numbered, take_notices};
 use crate::ErrorKind::{AccessRefused, NotFound, PreconditionFailed, ResourceLocked};
 use crate::{Notice, QueueSpec, Reply, Request, SubscriptionSpec, Value, mapping};
-use service::State;
+use service::{Change, State, Table};
 
 #[test]
 fn a_declaration_must_be_valid_and_equivalent() {
@@ -195,4 +195,63 @@ fn an_operator_lists_purges_and_deletes_queues() {
     assert_eq!(f.admin(false, "", &[])["messagesReady"], 0);
     f.admin(true, "queues/q", &[]);
     assert_eq!(f.topics(), ["r"]);
+}
+
+#[test]
+fn a_queue_on_a_recreated_topic_starts_with_its_messages() {
+    for (id, expected) in [(u128::MAX, vec![]), (1, vec![7])] {
+        let mut f = Fixture::new(1);
+        f.host.env.topics.by_name.entry("t".into()).or_default().id = u128::MAX;
+        f.declare(durable("t", &[]));
+        f.ok(deletion("t"));
+        f.host.settle();
+        f.crash();
+        f.host.env.topics.by_name.get_mut("t").unwrap().id = id;
+        f.host.env.topics.append("t", mapping::encode(&numbered("", 7)), 0, false).unwrap();
+        f.declare(durable("t", &[]));
+        assert_eq!(f.take_all("t"), expected);
+    }
+}
+
+#[test]
+fn many_bindings_are_removed_over_several_turns_and_none_survives_a_crash() {
+    for seed in 0..12 {
+        let mut f = Fixture::new(seed);
+        f.declare(durable("q", &[]));
+        f.ok(Request::DeclareExchange(exchange("e", "topic", &[])));
+        (0..300).for_each(|key| _ = f.ok(Request::Bind(binding("e", &key.to_string(), "q"))));
+        let request =
+            if seed % 2 == 0 { deletion("q") } else { Request::DeleteExchange { name: "e".into(), if_unused: false } };
+        f.with(|vhost, channel, env| vhost.request(channel, 0, request, env));
+        assert!((0..100).any(|_| f.host.step() && f.metric("bindings") < 100));
+        assert!(f.metric("bindings") > 0 && f.with(|vhost, channel, _| vhost.must_wait(channel.client)));
+        if seed % 3 > 0 {
+            f.crash();
+        }
+        f.host.settle();
+        assert_eq!((f.metric("bindings"), f.host.env.rows(&[], &[]).count()), (0, 1), "seed {seed}");
+    }
+}
+
+#[test]
+fn the_definitions_of_a_lost_primary_are_added_once() {
+    let [lost, mut current] = ["lost", "current"].map(|name| {
+        let mut f = Fixture::with_queue(&[]);
+        f.declare(durable(name, &[]));
+        f.ok(Request::DeclareExchange(exchange(name, "direct", &[])));
+        f.ok(Request::Bind(binding(name, "k", name)));
+        f.ok(Request::Bind(binding("amq.direct", "k", "q")));
+        let mut table = Table::new(u64::MAX);
+        f.host.env.rows(&[], &[]).for_each(|(key, row)| _ = table.write(&[Change::Put(key, row)]));
+        table
+    });
+    (0..2).for_each(|_| crate::merge_definitions(&lost, &mut current));
+    let mut f = Fixture::new(1);
+    current.rows(&[]).for_each(|(key, row)| _ = f.host.env.update(&[Change::Put(key, row)]));
+    f.host.settle();
+    f.crash();
+    assert_eq!(f.metric("bindings"), 3);
+    for name in ["lost", "current"] {
+        assert_eq!((f.publish(name, numbered("k", 7)), f.take_all(name)), (Ok(true), vec![7]));
+    }
 }
