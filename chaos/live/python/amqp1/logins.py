@@ -60,7 +60,7 @@ def wrong_credentials_are_refused(server):
 
 def tls_takes_a_token_or_a_client_certificate(server):
     if not SSL.present():
-        print("NOT RUN: Qpid Proton was built without OpenSSL's headers")
+        print("NOT RUN: Qpid Proton lacks TLS; install libssl-dev and pkg-config, then delete .venv and pip's cache")
         return
 
     def secure(credentials=None, **options):
