@@ -1,0 +1,1 @@
+//! A client of another Kafka cluster, for migration and connectors.

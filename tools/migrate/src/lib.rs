@@ -1,0 +1,1 @@
+//! Migration from Apache Pulsar or Apache Kafka to a region.
