@@ -24,7 +24,7 @@ const CAMPAIGN_GEO_SEEDS: &str = "200";
 /// Seeds with multi-node regions, which are slower and therefore fewer.
 const CAMPAIGN_CLUSTER_SEEDS: &str = "400";
 /// The scripts in `.ci` that fetch the tools of live scenarios.
-const TOOLS: [&str; 7] = ["prometheus", "helm", "chromium", "s3", "offload", "wasm", "java-functions"];
+const TOOLS: [&str; 8] = ["prometheus", "helm", "chromium", "s3", "offload", "wasm", "java-functions", "postgres"];
 
 /// Runs all tests.
 ///

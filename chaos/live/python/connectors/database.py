@@ -1,0 +1,91 @@
+"""A PostgreSQL server on loopback, with logical replication and SCRAM passwords."""
+
+import base64
+import hashlib
+import hmac
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+from region import free_ports, until
+
+INSTALLED = sorted(Path("/usr/lib/postgresql").glob("*/bin"), reverse=True)
+PATH = os.pathsep.join([*map(str, INSTALLED), os.environ["PATH"]])
+# The server refuses to run as root.
+OWNER = "nobody" if os.geteuid() == 0 else None
+
+
+def binary(name: str) -> str:
+    found = shutil.which(name, path=PATH)
+    if not found:
+        print(f"NOT RUN: there is no {name}; .ci/postgres installs it")
+        sys.exit(0)
+    return found
+
+
+def scram_verifier(password: str) -> str:
+    """With few iterations, because an unoptimized worker is slow to hash."""
+    salted = hashlib.pbkdf2_hmac("sha256", password.encode(), b"salt", 16)
+    keys = hashlib.sha256(hmac.digest(salted, b"Client Key", "sha256")).digest(), hmac.digest(salted, b"Server Key", "sha256")
+    return "SCRAM-SHA-256$16:{}${}:{}".format(*(base64.b64encode(part).decode() for part in (b"salt", *keys)))
+
+
+class Postgres:
+    """Has the database `shop`, owned by the role `app`, which may replicate but is no superuser. Keywords are server settings."""
+
+    PASSWORD = "pass'word of the test"
+
+    def __init__(self, folder: Path, stack: ExitStack, **options: Any) -> None:
+        self.port = options.pop("port", None) or free_ports(1)[0]
+        self.log = Path(folder) / f"postgres-{self.port}.log"
+        # Its owner may be unable to enter `folder`.
+        self.data = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="postgres-")))
+        if OWNER:
+            shutil.chown(self.data, OWNER)
+        initdb = [binary("initdb"), "-N", "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", str(self.data)]
+        subprocess.run(initdb, user=OWNER, cwd="/", check=True, stdout=subprocess.DEVNULL)
+        (self.data / "pg_hba.conf").write_text("host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
+        self.options = {"port": self.port, "listen_addresses": "127.0.0.1", "unix_socket_directories": "", "fsync": "off"}
+        self.options |= {"wal_level": "logical", "max_replication_slots": 30, "max_wal_senders": 30} | options
+        self.settings = {"host": "127.0.0.1", "port": self.port, "database": "shop", "userName": "app", "password": self.PASSWORD}
+        self.start()
+        stack.callback(self.crash)
+        self.admin(f"create role app login replication password '{scram_verifier(self.PASSWORD)}'", "postgres")
+        self.admin("create database shop owner app", "postgres")
+
+    def start(self) -> None:
+        command = [binary("postgres"), "-D", str(self.data), *(f"--{name}={value}" for name, value in self.options.items())]
+        with self.log.open("ab") as log:
+            self.process = subprocess.Popen(command, user=OWNER, cwd="/", stdout=log, stderr=log)
+        ready = [*self.command("pg_isready", "postgres"), "-q"]
+        until("PostgreSQL accepts connections", lambda: subprocess.run(ready, check=False).returncode == 0, 60)
+
+    def crash(self) -> None:
+        """Ends all its processes without a checkpoint, so that the next start recovers from the log."""
+        self.process.send_signal(signal.SIGQUIT)
+        self.process.wait()
+
+    def command(self, client: str, database: str = "shop") -> list[str]:
+        """The command line of one of PostgreSQL's clients, as the superuser."""
+        return [binary(client), "-h", "127.0.0.1", "-p", str(self.port), "-U", "postgres", "-d", database]
+
+    def admin(self, statements: str, database: str = "shop") -> str:
+        """Runs each statement in its own transaction, as the superuser."""
+        command = [*self.command("psql", database), "-XqAt", "-v", "ON_ERROR_STOP=1"]
+        done = subprocess.run(command, input=statements, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stderr
+        return done.stdout.strip()
+
+    def sql(self, statements: str) -> str:
+        """Runs statements as `app`, and returns a line for each row, with `|` between columns."""
+        return self.admin(f"set role app; {statements}")
+
+    def rows(self, query: str) -> Any:
+        return json.loads(self.sql(f"select coalesce(json_agg(found), '[]') from ({query}) found"))
