@@ -55,7 +55,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run one region on this machine: ready in under a second, data in ./data
-    Server(server_cmd::ServerArgs),
+    Server(Box<server_cmd::ServerArgs>),
     /// Run two local regions under load, and break their link or kill their nodes
     Playground(crate::playground_cmd::PlaygroundArgs),
     /// Administer a region with pulsar-admin's commands

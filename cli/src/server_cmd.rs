@@ -3,6 +3,7 @@
 use crate::console::Console;
 use crate::logging;
 use base::RegionName;
+use client::admin::value::{self, Kind};
 use exit::Failure;
 use server::config::{ConfigError, Settings};
 use server::signals::Signals;
@@ -87,12 +88,36 @@ pub(crate) struct ServerArgs {
     /// CA certificates for verifying clients, which can then authenticate by certificate
     #[arg(long, value_name = "FILE")]
     tls_client_ca: Option<String>,
-    /// Run functions: starts meridian-worker from the directory of this binary
+    /// Run functions, connectors, tables and SQL: starts meridian-worker from the directory of this binary
     #[arg(long)]
     worker: bool,
     /// Also run Python and Java functions, as restricted processes; implies --worker
     #[arg(long)]
     process_functions: bool,
+    /// Let a tenant's connectors reach this address; may be repeated
+    #[arg(long, alias = "allow-net", value_name = "TENANT=HOST:PORT")]
+    allow_host: Vec<String>,
+    /// Let a tenant's connectors and functions use this directory; may be repeated
+    #[arg(long, value_name = "TENANT=DIR")]
+    allow_dir: Vec<String>,
+    /// Secrets of connectors and functions, as the files TENANT/NAMESPACE/PATH/KEY
+    #[arg(long, value_name = "DIR")]
+    secrets_dir: Option<String>,
+    /// Where tables are stored: a directory, or s3://BUCKET/PREFIX [default: DATA/tables]
+    #[arg(long, value_name = "LOCATION")]
+    tables: Option<String>,
+    /// The object store with the bucket of tables
+    #[arg(long, value_name = "URL")]
+    tables_endpoint: Option<String>,
+    /// The region of that bucket
+    #[arg(long, value_name = "NAME")]
+    tables_region: Option<String>,
+    /// Memory for a tenant's SQL queries, unless it has a quota
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    sql_memory: Option<u64>,
+    /// Time limit of a SQL query, unless its tenant has a quota
+    #[arg(long, value_name = "DURATION", value_parser = term::duration::seconds)]
+    sql_timeout: Option<std::time::Duration>,
     /// An argument for `meridian-worker run`; may be repeated
     #[arg(long, value_name = "ARG", allow_hyphen_values = true)]
     worker_arg: Vec<String>,
@@ -229,10 +254,12 @@ impl ServerArgs {
             settings.set("tls", "enabled", "true", "--tls-cert")?;
         }
         let (mut config, ignored) = settings.finish()?;
+        let given = self.worker_flags().find_map(|(flag, .., value)| value.map(|_| flag));
+        let given = given.or_else(|| self.worker_arg.first().map(|_| "--worker-arg"));
+        if let Some(flag) = given.filter(|_| !config.worker.is_enabled()) {
+            return Err(ConfigError::new(flag, "this server runs no worker: add --worker"));
+        }
         if !self.worker_arg.is_empty() {
-            if !config.worker.is_enabled() {
-                return Err(ConfigError::new("--worker-arg", "this server runs no worker: add --worker"));
-            }
             config.worker.args.clone_from(&self.worker_arg);
         }
         Ok((config, ignored))
@@ -241,7 +268,7 @@ impl ServerArgs {
     /// Each flag that overrides a setting, with the setting's section and key, and the value if the flag is given.
     pub(crate) fn flags(&self) -> Vec<(&'static str, &'static str, &'static str, Option<String>)> {
         let switch = |is_given: bool| is_given.then(|| "true".to_owned());
-        vec![
+        let own = [
             ("--data", "server", "data", self.data.as_ref().map(|path| path.display().to_string())),
             ("--region", "server", "region", self.region.clone()),
             ("--region-number", "server", "region_number", self.region_number.clone()),
@@ -265,8 +292,30 @@ impl ServerArgs {
             ("--tls", "tls", "automatic", switch(self.tls)),
             ("--worker", "worker", "enabled", switch(self.worker)),
             ("--process-functions", "worker", "process_functions", switch(self.process_functions)),
-        ]
+        ];
+        own.into_iter().chain(self.worker_flags()).collect()
     }
+
+    /// The flags that the worker receives.
+    fn worker_flags(&self) -> impl Iterator<Item = (&'static str, &'static str, &'static str, Option<String>)> {
+        let list = |items: &[String]| (!items.is_empty()).then(|| items.join(","));
+        let seconds = self.sql_timeout.map(|time| time.as_millis().div_ceil(1000).to_string());
+        let rows = [
+            ("--allow-host", "allow_hosts", list(&self.allow_host)),
+            ("--allow-dir", "allow_dirs", list(&self.allow_dir)),
+            ("--secrets-dir", "secrets_dir", self.secrets_dir.clone()),
+            ("--tables", "tables", self.tables.clone()),
+            ("--tables-endpoint", "tables_endpoint", self.tables_endpoint.clone()),
+            ("--tables-region", "tables_region", self.tables_region.clone()),
+            ("--sql-memory", "sql_memory_bytes", self.sql_memory.map(|bytes| bytes.to_string())),
+            ("--sql-timeout", "sql_timeout_seconds", seconds),
+        ];
+        rows.into_iter().map(|(flag, key, value)| (flag, "worker", key, value))
+    }
+}
+
+fn size(text: &str) -> Result<u64, String> {
+    value::read(Kind::Bytes, text, 0)?.as_u64().ok_or_else(|| "use a size such as 2G".to_owned())
 }
 
 #[cfg(test)]

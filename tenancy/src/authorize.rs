@@ -10,7 +10,7 @@
 //! - I1  default deny: anything that no rule allows is denied, including an operation on the wrong kind of object.
 //! - I2  a denial depends only on the request, never on what exists: an unknown tenant and a forbidden one get the same error, so
 //!   that names of other tenants cannot be probed.
-//! - I3  system topics and the namespace `pulsar/system` are open to super users only, except for lookups of the
+//! - I3  system topics, tables' subscriptions and the namespace `pulsar/system` are open to super users only, except for lookups of the
 //!   transaction coordinators, and for consumer groups, which count as subscriptions of their coordinator's topic.
 //! - I4  in a suspended tenant no client produces or consumes, and its own roles may only read its record. Only callers that
 //!   would otherwise be allowed learn of the suspension.
@@ -23,7 +23,7 @@
 
 use crate::caller::{Authorization, Caller, is_super_user};
 use crate::directory::Directory;
-use crate::directory::functions::FunctionTopic;
+use crate::directory::functions::{FunctionTopic, is_table_subscription};
 use crate::directory::services::ServiceTopic;
 use crate::operation::{Needs, Object, Operation};
 use crate::tenant::TenantInfo;
@@ -158,7 +158,9 @@ fn is_system(op: Operation, on: Object<'_>) -> bool {
     let is_for_groups =
         |topic: &TopicName| topic.is_group_coordinator() && matches!(op, Operation::Lookup | Operation::Consume);
     let system = |namespace: &NamespaceName| namespace.tenant().as_str() == "pulsar" && namespace.local() == "system";
-    on.topic().is_some_and(|topic| topic.is_system() && !is_for_groups(topic)) || on.namespace().is_some_and(system)
+    on.topic().is_some_and(|topic| topic.is_system() && !is_for_groups(topic))
+        || on.namespace().is_some_and(system)
+        || on.subscription().is_some_and(|name| is_table_subscription(name.as_str()))
 }
 
 fn administers(directory: &Directory, role: &str, on: Object<'_>) -> bool {
@@ -237,7 +239,7 @@ fn missing_grant_text(actions: &[Action], namespace: &NamespaceName, role: &str,
             ),
             remedy,
         ),
-        None if matches!(actions, [Action::Functions | Action::Packages]) => {
+        None if matches!(actions, [Action::Functions | Action::Packages | Action::Sources | Action::Sinks]) => {
             (format!("it needs the permission {needed} on the namespace"), remedy)
         }
         None => (format!("it needs {needed} on the topic or the namespace"), remedy),

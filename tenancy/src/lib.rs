@@ -50,7 +50,7 @@ pub use bundle::{BUNDLES_DEFAULT, BUNDLES_MAX, BundleRange, Bundles, SplitError,
 pub use caller::{Authorization, Caller, CallerError, Interface, OwnedCaller, ProxyRules, admit};
 pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
-pub use directory::functions::{FunctionTopic, RESTORING_FUNCTIONS};
+pub use directory::functions::{FunctionTopic, RESTORING_FUNCTIONS, is_table_subscription};
 pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC, KafkaCleanup};
 pub use directory::queues::{is_retired_topic, is_temporary_topic};
 pub use directory::services::{RESTORING_SERVICES, ServiceTopic};

@@ -172,6 +172,8 @@ operations! {
     /// Deploy, inspect, trigger and delete functions, and read and write their state.
     ManageFunctions: "manage the functions of", Namespace, Needs::Any(&[Action::Functions]);
     ManagePackages: "manage the packages of", Namespace, Needs::Any(&[Action::Packages]);
+    ManageSources: "manage the sources of", Namespace, Needs::Any(&[Action::Sources]);
+    ManageSinks: "manage the sinks of", Namespace, Needs::Any(&[Action::Sinks]);
     /// Inspect and delete sessions, retained messages, queues and connections.
     ManageServices: "manage the MQTT and AMQP services of", Namespace, Needs::TenantAdmin;
     // Tenants.

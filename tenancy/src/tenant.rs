@@ -48,6 +48,13 @@ pub struct TenantInfo {
     pub max_function_cpu_millis: Option<u64>,
     #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
     pub max_function_memory_bytes: Option<u64>,
+    /// This and the next two limit the SQL queries of its topics, in place of a worker's defaults.
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_sql_memory_bytes: Option<u64>,
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_sql_seconds: Option<u32>,
+    #[serde(deserialize_with = "lenient::maybe_number", skip_serializing_if = "Option::is_none")]
+    pub max_sql_queries: Option<u32>,
     /// Publish limit of each of its producers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub producer_publish_rate: Option<PublishRate>,

@@ -130,6 +130,8 @@ fn allowed(what: Operation) -> &'static [&'static str] {
         | O::ManageServices
         | O::ManageFunctions
         | O::ManagePackages
+        | O::ManageSources
+        | O::ManageSinks
         | O::ListNamespaces
         | O::ReadTenant => ADMINS,
         O::ListClusters => &ROLES,

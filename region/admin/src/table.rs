@@ -23,6 +23,7 @@ macro_rules! rows {
     (@ ($target:ident $operation:ident)) => { crate::handler::access::Access::On(tenancy::Operation::$operation, crate::handler::access::Target::$target) };
 }
 
+mod connectors;
 mod console;
 mod encryption;
 mod functions;
@@ -33,6 +34,7 @@ mod region;
 mod schema_registry;
 mod services;
 mod stats;
+mod tables;
 mod topic;
 mod transactions;
 mod unsupported;
@@ -61,6 +63,7 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     namespace::NAMESPACE_POLICIES,
     topic::TOPICS,
     topic::SUBSCRIPTIONS,
+    tables::TABLES,
     namespace::TOPIC_POLICIES,
     topic::DELAYED,
     kafka::KAFKA,
@@ -70,6 +73,12 @@ pub(crate) const GROUPS: &[&[Route]] = &[
     functions::FUNCTIONS,
     functions::PACKAGES,
     functions::WORKERS,
+    connectors::SOURCES[0],
+    connectors::SOURCES[1],
+    connectors::SINKS[0],
+    connectors::SINKS[1],
+    connectors::WEBHOOKS,
+    tables::QUERIES,
     unsupported::UNSUPPORTED,
 ];
 

@@ -12,10 +12,6 @@ pub(crate) fn functions(_context: &Context<'_>, _call: Call) -> Next {
     unsupported("functions route with this method and path", "use those in docs/reference/functions-api.md")
 }
 
-pub(crate) fn connectors(_context: &Context<'_>, _call: Call) -> Next {
-    unsupported("sinks and sources", "run the connector as a client in a process of its own")
-}
-
 pub(crate) fn scalable_topics(_context: &Context<'_>, _call: Call) -> Next {
     unsupported(
         "scalable topics and no segments of them",

@@ -4,11 +4,14 @@
 //!
 //! **Tests**  `tests/workers.rs`.
 
+pub(crate) mod readable;
+
 use crate::handler::access::{Access, Target, is_allowed, is_operator};
 use crate::handler::call::Call;
 use crate::handler::commands::command;
 use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
+use crate::handler::topic::{existing, is_partition, require_persistent, when_visible};
 use crate::http::response::{ApiError, json, no_content};
 use crate::{HttpBody, HttpResponse, RelayedRequest, Scheme, WorkerCall};
 use api::admin_command::{AdminReply, FailureKind, TopicOp};
@@ -19,7 +22,7 @@ use context::primary::Routing;
 use serde::Deserialize;
 use serde_json::json;
 use std::collections::BTreeMap;
-use tenancy::{FunctionTopic, Operation};
+use tenancy::{FunctionTopic, Operation, keys};
 
 const TOKEN_LIFETIME_MS: u64 = 3_600_000;
 const WORKER_ID_BYTES_MAX: usize = 64;
@@ -29,18 +32,74 @@ fn accept(call: WorkerCall) -> Next {
     Ok(Step::Reply(HttpResponse { status: 202, body: HttpBody::Worker(Box::new(call)), ..no_content() }))
 }
 
+fn role_of(call: &Call) -> &str {
+    call.identity.as_ref().map_or("", |identity| identity.caller().role())
+}
+
+fn relayed(context: &Context<'_>, call: &Call) -> Result<RelayedRequest, ApiError> {
+    let as_admin = Access::On(Operation::ListNamespaces, Target::Tenant);
+    let is_admin = is_operator(context, call) || is_allowed(context, as_admin, call);
+    let scheme = if call.scheme == Scheme::Https { "https" } else { "http" };
+    Ok(RelayedRequest {
+        account: call.params.get("tenant").map_or(call.pattern, String::as_str).to_owned(),
+        worker: call.params.get("worker").map(|id| worker_id(id)).transpose()?,
+        role: role_of(call).to_owned(),
+        scope: if is_admin { FunctionScope::Tenant } else { FunctionScope::Namespace },
+        caller: call.identity.as_ref().map(readable::encode_caller).unwrap_or_default(),
+        path: None,
+        origin: call.host.as_ref().map(|host| format!("{scheme}://{host}")).unwrap_or_default(),
+    })
+}
+
 pub(crate) fn relay(context: &Context<'_>, call: Call) -> Next {
     if call.params.contains_key("namespace") {
         require_namespace(context, &call.namespace()?)?;
     }
-    let as_admin = Access::On(Operation::ListNamespaces, Target::Tenant);
-    let is_admin = is_operator(context, &call) || is_allowed(context, as_admin, &call);
+    accept(WorkerCall::Relay(relayed(context, &call)?))
+}
+
+/// An unknown namespace is relayed too, so that the response does not reveal which ones exist.
+pub(crate) fn relay_webhook(context: &Context<'_>, call: Call) -> Next {
+    let mut request = relayed(context, &call)?;
+    if context.directory().namespace(&call.namespace()?).is_none() {
+        request.account = call.pattern.to_owned();
+    }
+    accept(WorkerCall::Webhook(request))
+}
+
+pub(crate) fn relay_query(context: &Context<'_>, call: Call) -> Next {
     accept(WorkerCall::Relay(RelayedRequest {
-        account: call.params.get("tenant").map_or(call.pattern, String::as_str).to_owned(),
-        worker: call.params.get("worker").map(|id| worker_id(id)).transpose()?,
-        role: call.identity.as_ref().map_or("", |identity| identity.caller().role()).to_owned(),
-        scope: if is_admin { FunctionScope::Tenant } else { FunctionScope::Namespace },
+        account: format!("role '{}'", role_of(&call)),
+        ..relayed(context, &call)?
     }))
+}
+
+pub(crate) fn relay_new_table(context: &Context<'_>, call: Call) -> Next {
+    when_visible(context, call.topic()?, move |context| {
+        existing(context, &call)?;
+        relay_table(context, call)
+    })
+}
+
+/// A table can outlive its topic.
+pub(crate) fn relay_table(context: &Context<'_>, call: Call) -> Next {
+    let topic = call.topic()?;
+    require_persistent(&topic)?;
+    require_namespace(context, topic.namespace())?;
+    if is_partition(context, &topic) {
+        return Err(ApiError::new(
+            405,
+            format!("a table has all partitions of its topic: name {}", topic.partitioned()),
+        ));
+    }
+    let name = [topic.tenant().as_str(), topic.namespace().local(), topic.local()].map(keys::encode).join("/");
+    let path = Some(format!("/admin/v2/persistent/{name}/table"));
+    accept(WorkerCall::Relay(RelayedRequest { path, ..relayed(context, &call)? }))
+}
+
+/// The login check of SQL and Iceberg clients.
+pub(crate) fn role(_context: &Context<'_>, call: Call) -> Next {
+    Ok(Step::Reply(json(&json!({ "role": role_of(&call) }))))
 }
 
 fn worker_id(text: &str) -> Result<String, ApiError> {
@@ -79,6 +138,7 @@ pub(crate) fn view(context: &Context<'_>, call: Call) -> Next {
             "name": name,
             "clusters": policies.replication_clusters,
             "primary": core.primary_record(name).and_then(|record| record.home.as_ref()),
+            "term": core.primary_record(name).map_or(0, |record| record.term),
             "moving": matches!(core.consumer_routing(name), Routing::Switchover(..) | Routing::Unconfirmed),
         }));
         tenants.entry(name.tenant().as_str()).or_insert_with(|| {

@@ -4,6 +4,7 @@ mod client;
 mod dead_peers;
 mod deferred_eof;
 mod header_case;
+mod iceberg;
 mod keep_alive;
 mod legacy_relay;
 mod mqtt_upgrade;
@@ -167,6 +168,9 @@ async fn serve_connection(
 }
 
 async fn handle(State(state): State<ConnState>, request: Request) -> Response {
+    if iceberg::is_catalog_path(request.uri().path()) {
+        return Box::pin(iceberg::adapt(request, |request| respond(state, request))).await;
+    }
     let is_for_registry = schema_registry::endpoint_of(request.uri().path()).is_some();
     let response = respond(state, request).await;
     if is_for_registry { schema_registry::convert(response).await } else { response }
@@ -227,6 +231,7 @@ async fn respond(state: ConnState, request: Request) -> Response {
         Some(pages) => pages.handle(PageRequest::new(request, parts.headers, node, renderer)).await,
         None => {
             let mut original = Request::from_parts(parts, deferred.unwrap_or_else(|| request.body.clone().into()));
+            original.extensions_mut().insert(address.ip());
             let response = call_admin(&node, &renderer, request, &mut original).await;
             worker_calls::discard_body(original).await;
             response
@@ -235,7 +240,12 @@ async fn respond(state: ConnState, request: Request) -> Response {
 }
 
 /// Sends a request to the admin API and waits for its response. A worker gets the `original`, with its body.
-async fn call_admin(node: &NodeHandle, renderer: &Renderer, request: HttpRequest, original: &mut Request) -> Response {
+pub(crate) async fn call_admin(
+    node: &NodeHandle,
+    renderer: &Renderer,
+    request: HttpRequest,
+    original: &mut Request,
+) -> Response {
     let encoding = Encoding::accepted_by(original.headers());
     let (reply, admin_response) = oneshot::channel();
     if node.send(ShardInput::Http { request, reply }).await.is_err() {

@@ -4,6 +4,7 @@
 
 pub(crate) mod bodies;
 pub(crate) mod hub;
+pub(crate) mod refusals;
 
 use axum::http::StatusCode;
 

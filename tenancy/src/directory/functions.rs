@@ -40,6 +40,11 @@ impl<'a> FunctionTopic<'a> {
     }
 }
 
+/// Whether it is the subscription from which a worker writes a topic's table.
+pub fn is_table_subscription(name: &str) -> bool {
+    name.strip_prefix("__table_").is_some_and(FunctionTopic::is_id)
+}
+
 impl Directory {
     /// The namespaces that have a complete catalog of functions, sorted.
     pub fn namespaces_with_functions(&self) -> impl Iterator<Item = &NamespaceName> {

@@ -159,6 +159,7 @@ impl Node {
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("MERIDIAN_")) {
             command.env_remove(name);
         }
+        command.env("MERIDIAN_TABLES", self.spec.dir.with_file_name("tables"));
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);
         // A separate process group: Ctrl-C reaches only the parent, which stops the children gracefully.
         command.process_group(0).kill_on_drop(true);

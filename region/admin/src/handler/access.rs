@@ -74,7 +74,7 @@ fn denied_error(operation: Operation, denied: &Denied) -> ApiError {
 /// A route's access rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Access {
-    /// No credentials required: probes.
+    /// No credentials required: probes and webhooks.
     Open,
     /// Open or authenticated, depending on the configuration.
     Metrics,

@@ -6,6 +6,8 @@ use auth::FunctionScope;
 #[derive(Clone, Debug)]
 pub enum WorkerCall {
     Relay(RelayedRequest),
+    /// Its sender is not authenticated.
+    Webhook(RelayedRequest),
     /// `start` differs after each start of the worker, or is empty.
     Poll {
         worker: String,
@@ -21,12 +23,18 @@ pub enum WorkerCall {
 /// A request that a worker serves.
 #[derive(Clone, Debug)]
 pub struct RelayedRequest {
-    /// Whose share of the relay it uses: its tenant, or without one its route.
+    /// Whose share of the relay it uses: its tenant, or without one its role or its route.
     pub account: String,
     /// `None`: any worker.
     pub worker: Option<String>,
     pub role: String,
     pub scope: FunctionScope,
+    /// The caller's principals, which the worker passes back to have topics authorized.
+    pub caller: String,
+    /// Replaces a path that has several decodings.
+    pub path: Option<String>,
+    /// The scheme and host by which the client addressed this node.
+    pub origin: String,
 }
 
 impl WorkerCall {
@@ -35,7 +43,8 @@ impl WorkerCall {
         let segments: Vec<&str> = path.split('/').filter(|segment| !segment.is_empty()).take(4).collect();
         matches!(
             segments[..],
-            ["admin", "v3", "functions" | "packages", _] | ["admin", "v2", "worker", "peers" | "reply" | "spans"]
+            ["admin", "v3", "functions" | "packages" | "sources" | "source" | "sinks" | "sink", _]
+                | ["admin", "v2", "worker", "peers" | "reply" | "spans"]
         )
     }
 }

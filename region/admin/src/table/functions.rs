@@ -41,6 +41,7 @@ pub(super) const WORKERS: &[Route] = rows! { "";
     Get "admin/v2/worker/view" (Broker RunWorker) workers::view;
     Put "admin/v2/worker/topics/:tenant/:namespace/:topic" (Broker WriteBroker) workers::create_topic;
     Post "admin/v2/worker/token" (Broker WriteBroker) workers::token;
+    Post "admin/v2/worker/readable" (Broker RunWorker) workers::readable::check;
     Post "admin/v2/worker/usage" (Broker RunWorker) function_usage::add;
     Post "admin/v2/worker/spans" (Broker RunWorker) workers::spans;
     Post "admin/v2/worker/poll" (Broker RunWorker) workers::poll;

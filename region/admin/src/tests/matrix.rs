@@ -167,7 +167,7 @@ fn the_wrong_method_is_405_and_an_unknown_path_404() {
     assert!(reason.contains("after /admin/v2 comes ") && reason.contains(" tenants"), "{reason}");
     let (_, reason) = fixture.rejected(Method::Get, "/metric", "");
     assert!(reason.contains("a path begins with ") && reason.contains(" metrics"), "{reason}");
-    assert!(fixture.rejected(Method::Get, "/", "").1.ends_with("topics, ui, ws"));
+    assert!(fixture.rejected(Method::Get, "/", "").1.ends_with("topics, ui, webhooks, ws"));
     let (_, reason) = fixture.rejected(Method::Get, "/admin/v2/clusters/east/peers/more", "");
     assert!(reason.ends_with("after /admin/v2/clusters/east/peers comes nothing"), "{reason}");
     assert_eq!(fixture.rejected(Method::Get, "/admin/v2/tenants/%zz", "").0, 400);
@@ -176,7 +176,7 @@ fn the_wrong_method_is_405_and_an_unknown_path_404() {
 #[test]
 fn an_unsupported_feature_is_501() {
     let mut fixture = Fixture::seeded();
-    assert_eq!(fixture.rejected(Method::Get, "/admin/v3/sinks/acme/orders", "").0, 501);
+    assert_eq!(fixture.rejected(Method::Get, "/admin/v2/scalable/acme/orders", "").0, 501);
 }
 
 #[test]

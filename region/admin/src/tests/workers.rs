@@ -3,7 +3,7 @@
 use super::fixture::Fixture;
 use crate::Method::{self, Delete, Get, Post, Put};
 use base::TopicName;
-use serde_json::json;
+use serde_json::{Value, json};
 
 const VIEW: &str = "/admin/v2/worker/view";
 const CATALOG: &str = "acme/orders/__transaction_functions";
@@ -46,7 +46,7 @@ fn the_view_has_the_namespaces_with_a_complete_catalog() {
     let view = fixture.get(VIEW);
     assert_eq!(
         view["namespaces"],
-        json!([{ "name": "acme/orders", "clusters": ["east"], "primary": null, "moving": false }])
+        json!([{ "name": "acme/orders", "clusters": ["east"], "primary": null, "term": 0, "moving": false }])
     );
     assert_eq!(view["tenants"], json!({ "acme": { "cpuMillis": 500, "memoryBytes": null, "suspended": false } }));
     fixture.ok(Put, "/admin/v2/namespaces/acme/orders/property/meridian.restore.functions/true", "");
@@ -105,4 +105,52 @@ fn concurrent_usage_reports_are_all_added() {
         [9, 90, 900]
     );
     assert!(fixture.ok(Get, "/admin/v2/tenants/acme/usage?format=csv", "").body.ends_with(",6,60,600\r\n"));
+}
+
+fn readable(fixture: &mut Fixture, caller: &Value, mut query: Value) -> (u16, Value) {
+    query["caller"] = caller.to_string().into();
+    let response = fixture.exec(Post, "/admin/v2/worker/readable", &query.to_string());
+    (response.status, response.json())
+}
+
+#[test]
+fn a_topic_is_readable_with_any_role_of_a_token_and_only_if_a_proxy_may_read_it_too() {
+    let mut fixture = Fixture::seeded();
+    for (caller, expected) in [
+        (json!([["consumer", [], null], null]), [200, 404]),
+        (json!([["stranger", ["consumer"], null], null]), [200, 404]),
+        (json!([["producer", [], null], null]), [403, 403]),
+        (json!([["super", [], null], ["producer", [], null]]), [403, 403]),
+        (json!([["producer", [], null], ["consumer", [], null]]), [403, 403]),
+        (json!(""), [400, 400]),
+    ] {
+        let status = |topic| readable(&mut fixture, &caller, json!({ "topic": topic })).0;
+        assert_eq!(["acme/orders/t", "acme/orders/missing"].map(status), expected, "{caller}");
+    }
+}
+
+#[test]
+fn readable_topics_are_listed_in_pages_and_without_their_partitions() {
+    let (mut fixture, caller) = (Fixture::seeded(), json!([["analyst", [], null], null]));
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/many/partitions", "120");
+    for topic in ["many", "t"] {
+        fixture.ok(Post, &format!("/admin/v2/persistent/acme/orders/{topic}/permissions/analyst"), r#"["consume"]"#);
+    }
+    let mut list = |query| readable(&mut fixture, &caller, query).1;
+    let page = |name: &str, partitions: u32, has_more: bool| {
+        let name = format!("persistent://acme/orders/{name}");
+        json!({ "topics": [{ "name": name, "partitions": partitions }], "hasMore": has_more })
+    };
+    assert_eq!(list(json!({ "limit": 1 })), page("many", 120, true));
+    assert_eq!(list(json!({ "after": "acme/orders/many" })), page("t", 0, false));
+    assert_eq!(list(json!({ "namespaces": true })), json!({ "namespaces": ["acme/orders"] }));
+}
+
+#[test]
+fn a_tenant_cannot_create_the_subscription_of_a_table() {
+    let mut fixture = Fixture::seeded();
+    fixture.set_role(Some("boss"));
+    let status =
+        |name| fixture.exec(Put, &format!("/admin/v2/persistent/acme/orders/t/subscription/{name}"), "").status;
+    assert_eq!(["__table_0123456789abcdef", "__table_own"].map(status), [403, 204]);
 }

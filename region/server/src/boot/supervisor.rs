@@ -20,6 +20,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 const BINARY: &str = "meridian-worker";
+/// The default of the worker's `--tables`.
+const TABLES_VARIABLE: &str = "MERIDIAN_TABLES";
 const STOP_TIME_MAX: Duration = Duration::from_secs(5);
 const BACKOFF_MIN: Duration = Duration::from_millis(250);
 const BACKOFF_MAX: Duration = Duration::from_secs(30);
@@ -43,12 +45,19 @@ pub(crate) fn command(binary: PathBuf, config: &ServerConfig, urls: &Urls, node:
         if config.tls.server_trust.is_some() { tls.or(plain) } else { plain.or(tls) }.map(OsString::from)
     };
     let own_ca = config.generated_certificate_dir().map(|dir| dir.join("ca.pem"));
+    let (worker, number) = (&config.worker, |number: u64| OsString::from(number.to_string()));
     let options = [
         ("--admin-url", choose(urls.http_url(), urls.https_url())),
         ("--service-url", choose(urls.broker().plain, urls.broker().tls)),
         ("--data", Some(config.data.join("worker").into())),
         ("--id", Some(format!("node-{node}").into())),
         ("--tls-trust-certs", config.tls.server_trust.clone().or(own_ca).map(OsString::from)),
+        ("--secrets-dir", worker.secrets_dir.clone().map(OsString::from)),
+        ("--tables", worker.tables.clone().map(OsString::from)),
+        ("--tables-endpoint", worker.tables_endpoint.clone().map(OsString::from)),
+        ("--tables-region", worker.tables_region.clone().map(OsString::from)),
+        ("--sql-memory", worker.sql_memory_bytes.map(number)),
+        ("--sql-timeout", worker.sql_timeout_seconds.map(number)),
     ];
     let mut command = Command::new(binary);
     command.arg("run");
@@ -57,6 +66,12 @@ pub(crate) fn command(binary: PathBuf, config: &ServerConfig, urls: &Urls, node:
         if let Some(value) = value.filter(|_| !is_overridden) {
             command.arg(flag).arg(value);
         }
+    }
+    command.args(worker.allow_hosts.iter().map(|grant| format!("--allow-host={grant}")));
+    command.args(worker.allow_dirs.iter().map(|grant| format!("--allow-dir={grant}")));
+    if std::env::var_os(TABLES_VARIABLE).is_none() {
+        let tables = config.data.join("tables");
+        command.env(TABLES_VARIABLE, std::path::absolute(&tables).unwrap_or(tables));
     }
     command.arg("--supervised").args(config.worker.process_functions.then_some("--process-functions"));
     command.args(&config.worker.args).env_remove("NOTIFY_SOCKET");

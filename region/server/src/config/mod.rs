@@ -98,6 +98,14 @@ pub struct ServerConfig {
 pub struct WorkerConfig {
     pub enabled: bool,
     pub process_functions: bool,
+    pub allow_hosts: Vec<String>,
+    pub allow_dirs: Vec<String>,
+    pub secrets_dir: Option<PathBuf>,
+    pub tables: Option<String>,
+    pub tables_endpoint: Option<String>,
+    pub tables_region: Option<String>,
+    pub sql_memory_bytes: Option<u64>,
+    pub sql_timeout_seconds: Option<u64>,
     pub args: Vec<String>,
 }
 

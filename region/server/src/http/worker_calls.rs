@@ -8,7 +8,8 @@ use super::{BODY_BYTES_MAX, BODY_TIME_MAX, error_response, text_of};
 use crate::spans::FunctionSpans;
 use crate::workers::RelayError;
 use crate::workers::bodies::BodyMemory;
-use crate::workers::hub::{Delivery, Hub, worker_lost};
+use crate::workers::hub::{Delivery, Hub, Pool, worker_lost};
+use crate::workers::refusals::Refusals;
 use admin::{RelayedRequest, WorkerCall};
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
@@ -18,27 +19,32 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::StreamExt;
 use serde_json::{Value, json};
+use std::net::IpAddr;
+use std::sync::{Mutex, PoisonError};
+use tokio::time::Instant;
 
 /// Completes [`WorkerCall`]s.
 #[derive(Debug)]
 pub(crate) struct WorkerCalls {
     hub: Hub,
     memory: BodyMemory,
+    refusals: Mutex<Refusals>,
     spans: Option<FunctionSpans>,
 }
 
 impl WorkerCalls {
     pub(crate) fn new(hub: Hub, spans: Option<FunctionSpans>) -> Self {
-        Self { hub, memory: BodyMemory::new(), spans }
+        Self { hub, memory: BodyMemory::new(), refusals: Mutex::default(), spans }
     }
 
     pub(super) async fn complete(&self, call: WorkerCall, request: &mut Request) -> Response {
-        if is_cross_origin(request.headers()) {
-            let reason = "a web page of another origin may not use the functions API: use the console or the CLI";
+        if !matches!(call, WorkerCall::Webhook(_)) && is_cross_origin(request.headers()) {
+            let reason = "a web page of another origin may not send requests to workers: use the console or the CLI";
             return error_response(StatusCode::FORBIDDEN, reason); // I1
         }
         let outcome = match call {
             WorkerCall::Relay(relayed) => self.relay(relayed, request).await,
+            WorkerCall::Webhook(relayed) => self.relay_webhook(relayed, request).await,
             WorkerCall::Poll { worker, start } => self.poll(&worker, start, request).await,
             WorkerCall::Reply { request: id, status } => self.reply(id, status, request).await,
             WorkerCall::Spans => self.export(request).await,
@@ -47,18 +53,23 @@ impl WorkerCalls {
     }
 
     async fn relay(&self, relayed: RelayedRequest, request: &mut Request) -> Result<Response, RelayError> {
-        let ticket = self.hub.admit(&relayed.account)?;
+        let ticket = self.hub.admit(Pool::Api, &relayed.account)?;
         let body = self.memory.read(&relayed.account, request.body_mut()).await?;
-        let head = json!({
-            "id": ticket.id,
-            "method": if request.method() == "HEAD" { "GET" } else { request.method().as_str() },
-            "path": request.uri().path(),
-            "query": request.uri().query().unwrap_or_default(),
-            "contentType": text_of(request.headers(), "content-type").unwrap_or_default(),
-            "role": relayed.role,
-            "scope": relayed.scope,
-        });
+        let head = head_of(ticket.id, &relayed, request, |name| name.starts_with("x-iceberg-"));
         ticket.relay(relayed.worker, Delivery { head, body }).await
+    }
+
+    async fn relay_webhook(&self, relayed: RelayedRequest, request: &mut Request) -> Result<Response, RelayError> {
+        let refusals = || self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
+        let sender = (request.extensions().get::<IpAddr>().copied(), relayed.account.clone());
+        refusals().check(&sender, Instant::now())?;
+        // The body has arrived, so a slow sender holds no ticket.
+        let body = to_bytes(std::mem::take(request.body_mut()), BODY_BYTES_MAX).await.map_err(invalid)?;
+        let ticket = self.hub.admit(Pool::Webhooks, &relayed.account)?;
+        let head = head_of(ticket.id, &relayed, request, |_| true);
+        let response = ticket.relay(None, Delivery { head, body }).await?;
+        refusals().record(sender, response.status());
+        Ok(response)
     }
 
     async fn poll(&self, worker: &str, start: String, request: &mut Request) -> Result<Response, RelayError> {
@@ -70,11 +81,12 @@ impl WorkerCalls {
         let runtimes = runtimes.ok_or_else(|| invalid("runtimes must be a short list of ASCII names"))?;
         let delivery = self.hub.poll(worker, start, runtimes.clone()).await;
         let workers = ("x-meridian-workers", self.hub.workers().to_string());
+        let taken = ("x-meridian-requests", self.hub.taken_by(worker));
         Ok(match delivery {
             Some(Delivery { head, body }) => {
-                ([workers, ("x-meridian-request", STANDARD.encode(head.to_string()))], body).into_response()
+                ([workers, taken, ("x-meridian-request", STANDARD.encode(head.to_string()))], body).into_response()
             }
-            None => (StatusCode::NO_CONTENT, [workers]).into_response(),
+            None => (StatusCode::NO_CONTENT, [workers, taken]).into_response(),
         })
     }
 
@@ -110,6 +122,23 @@ pub(super) async fn discard_body(request: Request) {
     }
 }
 
+fn head_of(id: u64, relayed: &RelayedRequest, request: &Request, passes_header: fn(&str) -> bool) -> Value {
+    let names = request.headers().keys().map(|name| name.as_str()).filter(|name| passes_header(name));
+    let headers: Value = names.filter_map(|name| Some((name, text_of(request.headers(), name)?))).collect();
+    json!({
+        "id": id,
+        "method": if request.method() == "HEAD" { "GET" } else { request.method().as_str() },
+        "path": relayed.path.as_deref().unwrap_or_else(|| request.uri().path()),
+        "query": request.uri().query().unwrap_or_default(),
+        "contentType": text_of(request.headers(), "content-type").unwrap_or_default(),
+        "headers": headers,
+        "origin": relayed.origin,
+        "role": relayed.role,
+        "scope": relayed.scope,
+        "caller": relayed.caller,
+    })
+}
+
 fn is_cross_origin(headers: &HeaderMap) -> bool {
     let is_own =
         |origin: &str| origin.split_once("://").is_some_and(|(_, host)| Some(host) == text_of(headers, "host"));
@@ -118,7 +147,8 @@ fn is_cross_origin(headers: &HeaderMap) -> bool {
 }
 
 fn response_headers(reply: &HeaderMap) -> HeaderMap {
-    let passed = reply.iter().filter(|(name, _)| [header::CONTENT_TYPE, header::WARNING].contains(name));
+    let passed =
+        reply.iter().filter(|(name, _)| [header::CONTENT_TYPE, header::WARNING, header::RETRY_AFTER].contains(name));
     let mut headers: HeaderMap = passed.map(|(name, value)| (name.clone(), value.clone())).collect();
     // I2
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
@@ -131,7 +161,8 @@ fn invalid(error: impl std::fmt::Display) -> RelayError {
 }
 
 fn rejection((status, reason): RelayError) -> Response {
-    error_response(status, &reason)
+    let retry = (status == StatusCode::TOO_MANY_REQUESTS).then_some([(header::RETRY_AFTER, "1")]);
+    (retry, error_response(status, &reason)).into_response()
 }
 
 #[cfg(test)]
@@ -139,8 +170,9 @@ mod tests {
     use super::*;
 
     fn relayed() -> WorkerCall {
-        let (account, role) = ("acme".to_owned(), "boss".to_owned());
-        WorkerCall::Relay(RelayedRequest { account, worker: None, role, scope: auth::FunctionScope::Tenant })
+        let [account, role, caller, origin] = ["acme", "boss", "[]", "http://node"].map(str::to_owned);
+        let scope = auth::FunctionScope::Tenant;
+        WorkerCall::Relay(RelayedRequest { account, worker: None, role, scope, caller, path: None, origin })
     }
 
     fn post(name: &str, value: &str, body: &'static str) -> Request {
@@ -156,6 +188,7 @@ mod tests {
             let head = STANDARD.decode(&polled.headers()["x-meridian-request"]).unwrap();
             let expected = json!({
                 "id": 1, "method": "POST", "path": "/a%2Fb", "query": "x=1", "contentType": "a/b", "role": "boss", "scope": "tenant",
+                "headers": {}, "origin": "http://node", "caller": "[]",
             });
             assert_eq!(serde_json::from_slice::<Value>(&head).unwrap(), expected);
             assert_eq!(to_bytes(polled.into_body(), 10).await.unwrap(), "code");

@@ -59,7 +59,7 @@ impl Buffer {
     /// Raises the charge to `total` bytes.
     fn charge(&mut self, total: u64) -> Result<(), RelayError> {
         if total > BODY_BYTES_MAX {
-            let reason = "a body of the functions API has at most 128 MiB: upload a smaller file";
+            let reason = "a body for or from a worker has at most 128 MiB: upload a smaller file, or select fewer rows";
             return Err((StatusCode::PAYLOAD_TOO_LARGE, reason.to_owned()));
         }
         if total <= self.charged.max(FREE_BYTES) {

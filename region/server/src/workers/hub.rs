@@ -5,6 +5,7 @@
 //! **Invariants**
 //! - I1  a request goes to at most one worker. If that worker is lost, the request fails: it may have had its effect.
 //! - I2  an account has at most [`REQUESTS_MAX`] requests, and leaves room for others.
+//! - I3  webhooks, which any sender can call, have a budget of their own.
 
 use super::RelayError;
 use api::budget::TenantBudget;
@@ -19,6 +20,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 
 const REQUESTS_MAX: u64 = 256;
+const WEBHOOKS_MAX: u64 = 128;
 const POLL_TIME: Duration = Duration::from_secs(1);
 /// After its last poll, a worker is listed for this long, and then keeps its requests until [`LOST_AFTER`].
 const LISTED_FOR: Duration = Duration::from_secs(2);
@@ -42,6 +44,14 @@ struct State {
     workers: BTreeMap<String, Worker>,
     requests: BTreeMap<u64, Request>,
     admitted: TenantBudget<String>,
+    webhooks: TenantBudget<String>,
+}
+
+/// The budget that a request counts against.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Pool {
+    Api,
+    Webhooks,
 }
 
 #[derive(Debug)]
@@ -72,6 +82,7 @@ struct Request {
 pub(crate) struct Ticket<'a> {
     pub id: u64,
     hub: &'a Hub,
+    pool: Pool,
     account: String,
 }
 
@@ -79,7 +90,8 @@ impl Hub {
     /// Request IDs start at the time in microseconds, so that a reply from before a restart matches no request.
     pub(crate) fn new(expects_worker: bool, wall_ms: u64) -> Self {
         let (workers, requests, admitted) = (BTreeMap::new(), BTreeMap::new(), TenantBudget::new(REQUESTS_MAX));
-        let state = State { expects_worker, last_id: wall_ms * 1000, workers, requests, admitted };
+        let webhooks = TenantBudget::new(WEBHOOKS_MAX);
+        let state = State { expects_worker, last_id: wall_ms * 1000, workers, requests, admitted, webhooks };
         Self { state: Mutex::new(state), queued: Notify::new() }
     }
 
@@ -87,19 +99,20 @@ impl Hub {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn admit(&self, account: &str) -> Result<Ticket<'_>, RelayError> {
+    pub(crate) fn admit(&self, pool: Pool, account: &str) -> Result<Ticket<'_>, RelayError> {
         let (mut state, account) = (self.state(), account.to_owned());
         if !state.expects_worker {
-            let reason = "Meridian has no functions or packages without a worker: start the server with --worker, or run \
-                          meridian-worker";
+            let reason = "Meridian has no functions, packages, connectors, tables or SQL without a worker: start the server \
+                          with --worker, or run meridian-worker";
             return Err((StatusCode::NOT_IMPLEMENTED, reason.to_owned()));
         }
-        if !state.admitted.try_take(&account, 1) {
-            let reason = format!("{account} has too many requests that wait for a worker: wait for their responses");
+        if !state.budget(pool).try_take(&account, 1) {
+            let holder = if pool == Pool::Api { account.as_str() } else { "the webhook's tenant" };
+            let reason = format!("{holder} has too many requests that wait for a worker: wait for their responses");
             return Err((StatusCode::TOO_MANY_REQUESTS, reason)); // I2
         }
         state.last_id += 1;
-        Ok(Ticket { id: state.last_id, hub: self, account })
+        Ok(Ticket { id: state.last_id, hub: self, pool, account })
     }
 
     /// Waits for a request that this worker may serve.
@@ -124,6 +137,13 @@ impl Hub {
         listed.map(|(id, worker)| json!({ "id": id, "runtimes": worker.runtimes })).collect()
     }
 
+    /// The IDs of the requests that a worker has taken and whose clients still wait, separated by commas.
+    pub(crate) fn taken_by(&self, worker: &str) -> String {
+        let state = self.state();
+        let taken = state.requests.iter().filter(|(_, request)| request.delivery.is_none() && request.is_for(worker));
+        taken.map(|(id, _)| id.to_string()).collect::<Vec<_>>().join(",")
+    }
+
     /// A request's account and the channel for its response; `None` if its client no longer waits.
     pub(crate) fn begin_reply(&self, id: u64) -> Option<(String, oneshot::Sender<Response>)> {
         self.state().requests.remove(&id).map(|request| (request.account, request.reply))
@@ -131,6 +151,10 @@ impl Hub {
 }
 
 impl State {
+    fn budget(&mut self, pool: Pool) -> &mut TenantBudget<String> {
+        if pool == Pool::Api { &mut self.admitted } else { &mut self.webhooks } // I3
+    }
+
     fn register(&mut self, id: &str, worker: Worker) {
         self.expects_worker = true;
         self.workers.retain(|_, known| known.seen.elapsed() < LOST_AFTER);
@@ -203,7 +227,7 @@ impl Drop for Ticket<'_> {
     fn drop(&mut self) {
         let mut state = self.hub.state();
         state.requests.remove(&self.id);
-        state.admitted.release(&self.account, 1);
+        state.budget(self.pool).release(&self.account, 1);
     }
 }
 
@@ -213,7 +237,7 @@ mod tests {
 
     /// The status of a request, and the whole seconds that it took.
     async fn request(hub: &Hub, worker: Option<&str>) -> (u16, u64) {
-        let (ticket, since) = (hub.admit("acme").unwrap(), Instant::now());
+        let (ticket, since) = (hub.admit(Pool::Api, "acme").unwrap(), Instant::now());
         let delivery = Delivery { head: ticket.id.into(), body: Bytes::new() };
         let outcome = ticket.relay(worker.map(str::to_owned), delivery).await;
         (outcome.map_or_else(|(status, _)| status, |response| response.status()).as_u16(), since.elapsed().as_secs())
@@ -226,7 +250,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_request_waits_only_where_a_worker_is_expected() {
         let hub = Hub::new(false, 0);
-        assert_eq!(hub.admit("acme").err().unwrap().0, 501);
+        assert_eq!(hub.admit(Pool::Api, "acme").err().unwrap().0, 501);
         assert_eq!(poll(&hub, "a", "").await, None);
         assert_eq!(hub.workers(), json!([{ "id": "a", "runtimes": ["wasm"] }]));
         assert_eq!([request(&hub, None).await, request(&hub, Some("a")).await], [(503, 10), (503, 2)]);
@@ -242,6 +266,7 @@ mod tests {
             for _ in 0..20 {
                 assert_eq!(poll(&hub, "b", "").await, None);
             }
+            assert_eq!([hub.taken_by("a"), hub.taken_by("b")], [String::new(), id.to_string()]);
             hub.begin_reply(id).unwrap().1.send(Response::default()).unwrap();
         };
         assert_eq!(tokio::join!(request(&hub, Some("b")), workers).0, (200, 21));
@@ -256,11 +281,18 @@ mod tests {
     }
 
     #[test]
+    fn i3_webhooks_take_nothing_from_the_api() {
+        let hub = Hub::new(true, 0);
+        let fill = |pool| std::iter::from_fn(|| hub.admit(pool, "acme").ok()).collect::<Vec<_>>();
+        assert_eq!([Pool::Webhooks, Pool::Api].map(fill).map(|held| held.len() as u64), [WEBHOOKS_MAX, REQUESTS_MAX]);
+    }
+
+    #[test]
     fn i2_a_tenant_at_its_limit_leaves_room_for_others() {
         let hub = Hub::new(true, 0);
-        let held: Vec<_> = std::iter::from_fn(|| hub.admit("acme").ok()).collect();
-        assert!(held.len() as u64 == REQUESTS_MAX && hub.admit("calm").is_ok());
+        let held: Vec<_> = std::iter::from_fn(|| hub.admit(Pool::Api, "acme").ok()).collect();
+        assert!(held.len() as u64 == REQUESTS_MAX && hub.admit(Pool::Api, "calm").is_ok());
         drop(held);
-        assert!(hub.admit("acme").is_ok());
+        assert!(hub.admit(Pool::Api, "acme").is_ok());
     }
 }

@@ -119,7 +119,8 @@ const NO_EFFECT: &str = "namespace.migrated namespace.latency_stats_sample_rate 
     namespace.entryFilters topic.entryFilters namespace.allowed_topic_property_keys_for_metrics \
     namespace.scalableTopicAutoScalePolicy namespace.is_allow_auto_update_schema_with_replicator";
 /// Workers enforce these, not the broker.
-const FOR_WORKERS: &str = "tenant.maxFunctionCpuMillis tenant.maxFunctionMemoryBytes";
+const FOR_WORKERS: &str = "tenant.maxFunctionCpuMillis tenant.maxFunctionMemoryBytes tenant.maxSqlMemoryBytes \
+     tenant.maxSqlSeconds tenant.maxSqlQueries";
 const NO_POLICIES: &str = "namespace.properties namespace.deleted tenant.fields";
 
 fn store(broker: &mut TestBroker, place: &str, value: &Value) {
