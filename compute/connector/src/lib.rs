@@ -9,11 +9,13 @@ mod context;
 mod error;
 mod sink;
 mod source;
+mod watermark;
 
 pub use context::{Context, Lag};
 pub use error::Error;
 pub use sink::{BatchLimits, DeadLetters, Sink, SinkWriter};
 pub use source::{Batch, Positions, Source, SourceWriter};
+pub use watermark::Watermark;
 
 use serde_json::{Map, Value};
 
