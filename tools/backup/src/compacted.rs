@@ -147,7 +147,7 @@ pub(super) fn is_same_gap(segments: &[Segment], one: Position, other: Position) 
 }
 
 /// A batch with only the messages whose bit is set in `live`; an empty set stands for all.
-fn live_part(body: Bytes, live: &[i64]) -> Result<Bytes, String> {
+pub fn live_part(body: Bytes, live: &[i64]) -> Result<Bytes, String> {
     if live.is_empty() {
         return Ok(body);
     }

@@ -48,6 +48,13 @@ pub use options::{
 pub use restore::{RestoreOutcome, RestoreReport, restore};
 pub use time::{format_ms, parse_time};
 
+/// The parts of the Pulsar client that `migrate` uses too.
+pub mod shared {
+    pub use crate::compacted::live_part;
+    pub use crate::reader::join;
+    pub use crate::region::{classify_error, path_of, schemas_of};
+}
+
 use client::notice::Notice;
 
 fn note(text: &str) {

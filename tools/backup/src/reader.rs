@@ -160,7 +160,7 @@ pub(super) async fn subscribe(
 }
 
 /// Subscribes as consumer 1, with a subscription type that delivers every entry in order. Creates no topic.
-pub(super) async fn join(connection: &mut Connection, command: CommandSubscribe) -> Result<(), Failure> {
+pub async fn join(connection: &mut Connection, command: CommandSubscribe) -> Result<(), Failure> {
     let mut subscribe_as = async |kind: SubType| {
         let (request_id, force_topic_creation) = (connection.next_request(), Some(false));
         let command = CommandSubscribe {

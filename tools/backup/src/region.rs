@@ -240,7 +240,7 @@ pub(super) async fn with_retry<T>(mut work: impl AsyncFnMut() -> Result<T, Failu
 }
 
 /// The usual conversion, except that a transient rejection counts as unreachable and is thus retried.
-pub(super) fn classify_error(error: ClientError) -> Failure {
+pub fn classify_error(error: ClientError) -> Failure {
     match &error {
         ClientError::Refused { code, .. } if matches!(code.as_str(), "ServiceNotReady" | "TooManyRequests") => {
             Failure::unreachable(error)
@@ -254,7 +254,7 @@ pub(super) fn in_topic(topic: &TopicName) -> impl FnOnce(Failure) -> Failure {
     move |failure| failure.map_reason(|message| format!("{topic}: {message}"))
 }
 
-pub(super) fn path_of(topic: &TopicName) -> String {
+pub fn path_of(topic: &TopicName) -> String {
     format!("/admin/v2/{}", argument("topic", &topic.to_string()).unwrap_or_default())
 }
 
@@ -262,7 +262,7 @@ pub(super) fn encryption_of(tenant: &TenantName) -> String {
     format!("/admin/v2/tenants/{}/encryption", encode(tenant.as_str()))
 }
 
-pub(super) fn schemas_of(topic: &TopicName) -> String {
+pub fn schemas_of(topic: &TopicName) -> String {
     format!("/admin/v2/schemas/{}", argument("subject", &topic.to_string()).unwrap_or_default())
 }
 
