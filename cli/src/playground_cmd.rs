@@ -27,7 +27,7 @@ pub(crate) struct PlaygroundArgs {
     #[arg(long, value_name = "PORT")]
     control_port: Option<u16>,
     /// Use ports from N to N+500 instead of the defaults. Node n of region k has its Pulsar port at N+100k+10n, Kafka 2 higher,
-    /// MQTT 6 higher, AMQP 8 higher, HTTP 30 higher and QUIC 60 higher; the control API is at N+90
+    /// SQL 4 higher, MQTT 6 higher, AMQP 8 higher, HTTP 30 higher and QUIC 60 higher; the control API is at N+90
     #[arg(long, value_name = "N")]
     port_base: Option<u16>,
     /// Do not run the background load

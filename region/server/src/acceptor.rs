@@ -73,6 +73,8 @@ pub(crate) struct Acceptor {
     pub port: u16,
     /// `None`: plaintext.
     pub tls: Option<ServerTls>,
+    /// Set on both ports, for a protocol in which the client requests TLS.
+    pub negotiable_tls: Option<ServerTls>,
     /// The TLS port of the same protocol if this one is plaintext, and vice versa.
     pub other_port: Option<u16>,
     /// [`CONCURRENT_KEY_EXCHANGES`] permits, shared by all ports.
@@ -108,12 +110,22 @@ impl Rejection {
 impl Acceptor {
     /// Returns `None` if the client disconnects, stalls or uses the wrong protocol.
     pub(crate) async fn accept(&self, tcp: TcpStream, from: SocketAddr) -> Option<AcceptedConn> {
-        if self.tls.is_none() && self.protocol.handler_detects_tls {
+        self.accept_with(tcp, from, self.tls.as_ref()).await
+    }
+
+    /// Like [`Self::accept`], after the handler has negotiated whether to use TLS.
+    pub(crate) async fn accept_with(
+        &self,
+        tcp: TcpStream,
+        from: SocketAddr,
+        tls: Option<&ServerTls>,
+    ) -> Option<AcceptedConn> {
+        if tls.is_none() && self.protocol.handler_detects_tls {
             return plain(tcp).ok();
         }
         // Silent connections are not logged: they are port checks or browser preconnects.
         let is_tls = tokio::time::timeout(self.timeout, begins_with_tls(&tcp)).await.ok()??;
-        let negotiated = tokio::time::timeout(self.timeout, self.negotiate(tcp, is_tls)).await;
+        let negotiated = tokio::time::timeout(self.timeout, self.negotiate(tcp, tls, is_tls)).await;
         let stalled = |_| Err(Rejection::new(format!("it did not finish its handshake within {:?}", self.timeout)));
         let Rejection { reason, reader } = match negotiated.unwrap_or_else(stalled) {
             Ok(accepted) => return Some(accepted),
@@ -133,8 +145,13 @@ impl Acceptor {
         }
     }
 
-    async fn negotiate(&self, tcp: TcpStream, is_tls: bool) -> Result<AcceptedConn, Rejection> {
-        match (&self.tls, is_tls) {
+    async fn negotiate(
+        &self,
+        tcp: TcpStream,
+        tls: Option<&ServerTls>,
+        is_tls: bool,
+    ) -> Result<AcceptedConn, Rejection> {
+        match (tls, is_tls) {
             (Some(tls), true) => self.tls_handshake(tcp, tls).await,
             (Some(_), false) => Err(self.reject_wrong_port(tcp, self.tls_required_message()).await),
             (None, true) => Err(self.reject_wrong_port(tcp, self.tls_unexpected_message()).await),

@@ -34,6 +34,7 @@ mod metrics;
 mod node_handle;
 mod node_identity;
 pub mod notify;
+mod postgres;
 pub mod preflight;
 mod protocols;
 mod services;

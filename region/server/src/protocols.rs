@@ -11,6 +11,7 @@ use crate::http::pages::Pages;
 use crate::http::{self, HttpHandler, Renderer};
 use crate::kafka::KafkaHandler;
 use crate::listener::ConnectionHandler;
+use crate::postgres::PostgresHandler;
 use crate::services::{self, Hosts, ServiceHandler};
 use bytes::Bytes;
 use service::Kind;
@@ -23,7 +24,7 @@ use wire::frame::encode_command;
 use wire::pulsar::ServerError;
 
 /// In the order of the ready line.
-pub(crate) static PROTOCOLS: [&Registration; 5] = [&PULSAR, &HTTP, &KAFKA, &MQTT, &AMQP];
+pub(crate) static PROTOCOLS: [&Registration; 6] = [&PULSAR, &HTTP, &KAFKA, &MQTT, &AMQP, &SQL];
 
 /// Everything that the server needs to serve one protocol.
 pub(crate) struct Registration {
@@ -46,6 +47,7 @@ pub(crate) struct HandlerContext {
     scram_users: Arc<auth::ScramUsers>,
     hosts: Arc<Hosts>,
     has_mqtt_port: bool,
+    has_authentication: bool,
 }
 
 impl HandlerContext {
@@ -66,6 +68,7 @@ impl HandlerContext {
             scram_users: config.scram_users()?,
             hosts: Arc::clone(hosts),
             has_mqtt_port: config.mqtt_port.or(config.tls.mqtt_port).is_some(),
+            has_authentication: config.auth.authentication_enabled,
         })
     }
 
@@ -240,6 +243,37 @@ static AMQP: Registration = Registration {
     handler: |context| Arc::new(context.service_handler(Kind::Amqp)),
 };
 
+static SQL: Registration = Registration {
+    protocol: Protocol {
+        plain: PortSpec {
+            name: "sql",
+            ready_key: "sql",
+            scheme: "postgresql",
+            purpose: "PostgreSQL clients",
+            flag: "--sql-port",
+            setting: "sqlPort",
+            configured: |config| config.sql_port,
+        },
+        tls: PortSpec {
+            name: "sql-tls",
+            ready_key: "sql_tls",
+            scheme: "postgresql",
+            purpose: "PostgreSQL clients under TLS",
+            flag: "--sql-tls-port",
+            setting: "sqlPortTls",
+            configured: |config| config.tls.sql_port,
+        },
+        handler_detects_tls: true,
+        encode_error: |_| Bytes::new(),
+    },
+    handshake_limits: HandshakeLimits { total_max: 1024, per_address_max: 256 },
+    tls_config: ServerTls::clone,
+    handler: |context| {
+        let (node, renderer) = (context.connections.node.clone(), context.renderer.clone());
+        Arc::new(PostgresHandler::new(node, renderer, context.has_authentication))
+    },
+};
+
 /// All ports: the plaintext ones, then those for TLS.
 fn all_ports() -> impl Iterator<Item = &'static PortSpec> {
     let protocols = PROTOCOLS.iter().map(|registration| &registration.protocol);
@@ -269,8 +303,20 @@ mod tests {
         settings.broker_conf(&dir.path().join("broker.conf")).unwrap();
         let config = settings.finish().unwrap().0;
         let ports: Vec<_> = enabled_ports(&config).map(|(port, number)| (port.ready_key, number)).collect();
-        let keys =
-            ["pulsar", "http", "kafka", "mqtt", "amqp", "pulsar_tls", "https", "kafka_tls", "mqtt_tls", "amqp_tls"];
+        let keys = [
+            "pulsar",
+            "http",
+            "kafka",
+            "mqtt",
+            "amqp",
+            "sql",
+            "pulsar_tls",
+            "https",
+            "kafka_tls",
+            "mqtt_tls",
+            "amqp_tls",
+            "sql_tls",
+        ];
         assert_eq!(ports, keys.into_iter().zip(7000..).collect::<Vec<_>>());
     }
 }

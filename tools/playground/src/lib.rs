@@ -90,6 +90,7 @@ fn node_configs(options: &Options, data: &Path, ports: &Ports) -> Vec<NodeSpec> 
             kafka_port: ports.pulsar + step + 2,
             mqtt_port: ports.pulsar + step + 6,
             amqp_port: ports.pulsar + step + 8,
+            sql_port: ports.pulsar + step + 4,
             tls_ports: options.tls.then(|| TlsPorts {
                 pulsar: ports.pulsar + step + 1,
                 https: ports.https + step,

@@ -57,6 +57,7 @@ pub(super) struct NodeSpec {
     pub(super) kafka_port: u16,
     pub(super) mqtt_port: u16,
     pub(super) amqp_port: u16,
+    pub(super) sql_port: u16,
     /// With `--tls`.
     pub(super) tls_ports: Option<TlsPorts>,
     pub(super) quic_port: u16,

@@ -118,7 +118,7 @@ fn node_toml(spec: &NodeSpec, secret: &Path) -> String {
     format!(
         "# Written by `meridian playground`.\n[server]\ndata = {data}\nregion = \"{region}\"\nregion_number = {number}\n\
          bind = \"127.0.0.1\"\npulsar_port = {pulsar}\nhttp_port = {http}\nkafka_port = {kafka}\n\
-         mqtt_port = {mqtt}\namqp_port = {amqp}\nquic_port = {quic}\n\n\
+         mqtt_port = {mqtt}\namqp_port = {amqp}\nsql_port = {sql}\nquic_port = {quic}\n\n\
          [auth]\nauthentication_enabled = true\nauthorization_enabled = true\n\
          super_user_roles = [\"admin\"]\ntoken_secret_key = {secret}\n",
         region = spec.region,
@@ -128,6 +128,7 @@ fn node_toml(spec: &NodeSpec, secret: &Path) -> String {
         kafka = spec.kafka_port,
         mqtt = spec.mqtt_port,
         amqp = spec.amqp_port,
+        sql = spec.sql_port,
         quic = spec.quic_port,
     )
 }

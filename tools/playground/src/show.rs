@@ -22,6 +22,7 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
         lines.push(format!("  {id} {service}   {admin}   console {}/ui/", spec.http_url()));
         let (mqtt, amqp, kafka) = (spec.mqtt_port, spec.amqp_port, spec.kafka_port);
         lines.push(format!("          mqtt://127.0.0.1:{mqtt}     amqp://127.0.0.1:{amqp}   Kafka 127.0.0.1:{kafka}"));
+        lines.push(format!("          postgresql://127.0.0.1:{}/acme.orders", spec.sql_port));
     }
     lines.push(String::new());
     lines.push("  namespaces  acme/orders     replicated everywhere".to_owned());
@@ -37,6 +38,7 @@ pub(super) fn welcome(world: &World, data: &Path, control: SocketAddr, no_load: 
     lines.push(
         "              MQTT, AMQP and Kafka: the user name is a namespace, and the password token:TOKEN".to_owned(),
     );
+    lines.push("              PostgreSQL: the password is a token".to_owned());
     if !no_load {
         lines.push(format!("  load        numbered messages from every region on {LOAD_TOPIC}"));
     }

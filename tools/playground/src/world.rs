@@ -32,10 +32,11 @@ pub(super) struct NodeStatus {
     pub(super) state: NodeState,
     pub(super) pulsar: String,
     pub(super) http: String,
-    /// `host:port`, like the next two.
+    /// `host:port`, like the next three.
     pub(super) kafka: String,
     pub(super) mqtt: String,
     pub(super) amqp: String,
+    pub(super) sql: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pulsar_tls: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -281,6 +282,7 @@ impl World {
                 kafka: format!("127.0.0.1:{}", spec.kafka_port),
                 mqtt: format!("127.0.0.1:{}", spec.mqtt_port),
                 amqp: format!("127.0.0.1:{}", spec.amqp_port),
+                sql: format!("127.0.0.1:{}", spec.sql_port),
                 pulsar_tls: spec.tls_ports.map(|_| spec.client_url()),
                 https: spec.tls_ports.map(|_| spec.admin_url()),
             }
@@ -319,6 +321,7 @@ mod tests {
             kafka_port: 5,
             mqtt_port: 6,
             amqp_port: 7,
+            sql_port: 8,
             tls_ports: None,
             quic_port: 3,
             peer_port: 4,

@@ -38,7 +38,17 @@ fn acceptor_with_timeout(
 ) -> Acceptor {
     let (log_limiter, clock) = (LogLimiter::default(), Clock::start());
     let handshake_permits = Arc::new(Semaphore::new(CONCURRENT_KEY_EXCHANGES));
-    Acceptor { protocol, port: 1, tls, other_port, handshake_permits, timeout, log_limiter, clock }
+    Acceptor {
+        protocol,
+        port: 1,
+        tls,
+        negotiable_tls: None,
+        other_port,
+        handshake_permits,
+        timeout,
+        log_limiter,
+        clock,
+    }
 }
 
 /// A TLS client that presents this certificate.

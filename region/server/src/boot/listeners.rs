@@ -55,6 +55,7 @@ impl Listeners {
         let number = |key| self.ports.get(key).map(|address| address.port());
         for Registration { protocol, handshake_limits, tls_config, handler } in PROTOCOLS {
             let (limiter, handler) = (HandshakeLimiter::new(protocol.plain.name, *handshake_limits), handler(context));
+            let negotiable_tls = tls.map(tls_config);
             let encrypted = tls.map(|tls| (&protocol.tls, &protocol.plain, Some(tls_config(tls))));
             for (own, other, tls) in [(&protocol.plain, &protocol.tls, None)].into_iter().chain(encrypted) {
                 let Some((socket, port)) = self.sockets.remove(own.ready_key).zip(number(own.ready_key)) else {
@@ -64,6 +65,7 @@ impl Listeners {
                     protocol,
                     port,
                     tls,
+                    negotiable_tls: negotiable_tls.clone(),
                     other_port: number(other.ready_key),
                     handshake_permits: Arc::clone(&handshake_permits),
                     timeout: HANDSHAKE_TIME_MAX,

@@ -58,6 +58,7 @@ pub struct ServerConfig {
     pub kafka_port: Option<u16>,
     pub mqtt_port: Option<u16>,
     pub amqp_port: Option<u16>,
+    pub sql_port: Option<u16>,
     pub quic_port: u16,
     /// Allow a non-loopback address without authentication.
     pub insecure: bool,
@@ -161,6 +162,7 @@ impl ServerConfig {
             kafka_port: None,
             mqtt_port: None,
             amqp_port: None,
+            sql_port: None,
             quic_port: 6660,
             insecure: false,
             create_defaults: true,

@@ -15,10 +15,11 @@ pub struct TlsConfig {
     /// `None`: no such port.
     pub pulsar_port: Option<u16>,
     pub https_port: Option<u16>,
-    /// Never opened by default, like the next two.
+    /// Never opened by default, like the next three.
     pub kafka_port: Option<u16>,
     pub mqtt_port: Option<u16>,
     pub amqp_port: Option<u16>,
+    pub sql_port: Option<u16>,
     /// Generate a CA and a certificate in the data directory, and use the default ports unless others are set.
     pub automatic: bool,
     pub certificate: Option<PathBuf>,
@@ -39,7 +40,8 @@ pub struct TlsConfig {
 impl TlsConfig {
     /// Whether any port speaks TLS.
     pub fn is_enabled(&self) -> bool {
-        self.has_pulsar_or_https_port() || self.kafka_port.or(self.mqtt_port).or(self.amqp_port).is_some()
+        self.has_pulsar_or_https_port()
+            || self.kafka_port.or(self.mqtt_port).or(self.amqp_port).or(self.sql_port).is_some()
     }
 
     /// Whether a port that has a default is set. Adding a Kafka port must not close the default ones.
@@ -112,6 +114,7 @@ impl ServerConfig {
             ("Kafka", self.kafka_port, tls.kafka_port),
             ("MQTT", self.mqtt_port, tls.mqtt_port),
             ("AMQP", self.amqp_port, tls.amqp_port),
+            ("SQL", self.sql_port, tls.sql_port),
         ];
         for (name, ..) in
             optional.iter().filter(|(_, plain, tls)| has_remote_logins && plain.is_some() && tls.is_none())

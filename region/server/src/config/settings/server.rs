@@ -28,6 +28,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "mqtt_port" "mqttPort" (port config.mqtt_port)
     /// Plaintext AMQP port, usually 5672. 0 picks a free port. [default: none]
     "server" "amqp_port" "amqpPort" (port config.amqp_port)
+    /// Port for PostgreSQL clients, usually 5432. It offers TLS if the server has a TLS port. 0 picks a free port. [default: none]
+    "server" "sql_port" "sqlPort" (port config.sql_port)
     /// UDP port for other regions; 0 picks a free port.
     "server" "quic_port" "" (number config.quic_port)
     /// Allow a non-loopback address without authentication.

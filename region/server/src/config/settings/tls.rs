@@ -25,6 +25,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "tls" "mqtt_port" "mqttPortTls" (port config.tls.mqtt_port)
     /// TLS port for AMQP clients, usually 5671. `automatic` and `enabled` do not open it. [default: none]
     "tls" "amqp_port" "amqpPortTls" (port config.tls.amqp_port)
+    /// Port for PostgreSQL clients that requires TLS. `automatic` and `enabled` do not open it. [default: none]
+    "tls" "sql_port" "sqlPortTls" (port config.tls.sql_port)
     /// Server certificate and its intermediates, PEM or DER. The flag also opens 6651 and 8443, as `enabled` does.
     "tls" "certificate_file" "tlsCertificateFilePath" (path config.tls.certificate)
     /// Private key. [default: the certificate file]

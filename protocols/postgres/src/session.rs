@@ -1,0 +1,306 @@
+//! The simple and the extended query protocol of an authenticated connection.
+//!
+//! A message that needs a worker changes nothing, and is handled again once the response has arrived. Transactions only keep
+//! portals and `SET LOCAL` alive, so an error does not abort one.
+
+mod prepared;
+#[cfg(test)]
+mod tests;
+
+use crate::backend::{self, message};
+use crate::command::{self, Command};
+use crate::error::{Error, sql_state};
+use crate::frontend::{Fields, HEADER_BYTES, MESSAGE_BYTES_MAX, message_size};
+use crate::request::{Binding, Request};
+use crate::settings::{FIXED_SETTINGS, Settings};
+use crate::startup::Startup;
+use bytes::{Buf, Bytes, BytesMut};
+use prepared::{Named, Portal, ResultSet, Statement};
+use std::collections::VecDeque;
+use std::sync::{Arc, OnceLock};
+
+const STATEMENTS_MAX: usize = 1024;
+const PORTALS_MAX: usize = 32;
+const OUTPUT_BYTES_MAX: usize = 16 << 10;
+
+/// What the connection does before the next [`Session::step`].
+#[derive(Debug, PartialEq, Eq)]
+pub enum Step {
+    Read,
+    Write(Bytes),
+    /// Pass the response to [`Session::complete`].
+    Call(Box<Request>),
+    Close,
+}
+
+enum Interrupt {
+    Call(Box<Request>),
+    Failed(Error),
+}
+
+impl From<Error> for Interrupt {
+    fn from(error: Error) -> Self {
+        Self::Failed(error)
+    }
+}
+
+#[derive(Debug)]
+pub struct Session {
+    settings: Settings,
+    statements: Named<Arc<Statement>>,
+    portals: Named<Portal>,
+    /// A simple query in progress, and the offset of its next statement.
+    script: Option<(String, usize)>,
+    response: Option<Result<Bytes, Error>>,
+    /// Output that precedes `out`. Rows are not copied.
+    queued: VecDeque<Bytes>,
+    out: Vec<u8>,
+    in_transaction: bool,
+    skips_until_sync: bool,
+}
+
+impl Session {
+    /// `key` identifies the session in a request to cancel.
+    pub fn new(startup: Startup, key: u64) -> Result<Self, Error> {
+        let mut session = Self {
+            settings: Settings::new(startup)?,
+            statements: Named::new("prepared statement", STATEMENTS_MAX, sql_state::INVALID_STATEMENT_NAME),
+            portals: Named::new("portal", PORTALS_MAX, sql_state::INVALID_CURSOR_NAME),
+            script: None,
+            response: None,
+            queued: VecDeque::new(),
+            out: Vec::new(),
+            in_transaction: false,
+            skips_until_sync: false,
+        };
+        message(&mut session.out, b'R', &[0; 4]);
+        FIXED_SETTINGS.iter().for_each(|(name, value)| backend::texts(&mut session.out, b'S', &[name, value]));
+        message(&mut session.out, b'K', &key.to_be_bytes());
+        session.ready();
+        Ok(session)
+    }
+
+    pub fn complete(&mut self, response: Result<Bytes, Error>) {
+        self.response = Some(response);
+    }
+
+    /// An error ends the connection.
+    pub fn step(&mut self, input: &mut BytesMut) -> Result<Step, Error> {
+        while self.queued.is_empty() && self.out.len() < OUTPUT_BYTES_MAX {
+            let (tag, size, outcome) = if let Some((script, at)) = &self.script {
+                let ((command, length), is_first) = (command::next(&script[*at..]), *at == 0);
+                (b'Q', 0, self.continue_script(&command, length, is_first))
+            } else {
+                match message_size(input, MESSAGE_BYTES_MAX)? {
+                    Some(size) if input[0] != b'X' => {
+                        (input[0], size, self.handle(input[0], &input[HEADER_BYTES..size]))
+                    }
+                    _ if !self.out.is_empty() => break,
+                    Some(_) => return Ok(Step::Close),
+                    None => return Ok(Step::Read),
+                }
+            };
+            match outcome {
+                Ok(()) => (),
+                Err(Interrupt::Call(request)) => return Ok(Step::Call(request)),
+                Err(Interrupt::Failed(error)) => self.fail(tag, error)?,
+            }
+            input.advance(size);
+        }
+        Ok(Step::Write(self.queued.pop_front().unwrap_or_else(|| std::mem::take(&mut self.out).into())))
+    }
+
+    fn fail(&mut self, tag: u8, error: Error) -> Result<(), Error> {
+        // A token that has expired ends the connection, so that a pool logs in again.
+        if [sql_state::PROTOCOL_VIOLATION, sql_state::INVALID_PASSWORD].contains(&error.sql_state.as_str()) {
+            return Err(error);
+        }
+        backend::report(&mut self.out, "ERROR", &error);
+        self.skips_until_sync = true;
+        if tag == b'Q' {
+            self.ready();
+        }
+        Ok(())
+    }
+
+    fn handle(&mut self, tag: u8, body: &[u8]) -> Result<(), Interrupt> {
+        let mut fields = Fields(body);
+        match tag {
+            b'S' => self.ready(),
+            _ if self.skips_until_sync => (),
+            // Flush: output is always written before the next read.
+            b'H' => (),
+            b'Q' => self.script = Some((fields.text()?.to_owned(), 0)),
+            b'P' => self.parse(body)?,
+            b'B' => self.bind(body)?,
+            b'D' => match (fields.array()?, fields.text()?) {
+                ([b'S'], name) => self.describe_statement(name)?,
+                (_, name) => match self.result_of(name)?.map(|result| result.columns.clone()) {
+                    Some(columns) => self.out.extend_from_slice(&columns),
+                    None => message(&mut self.out, b'n', &[]),
+                },
+            },
+            b'E' => self.execute(fields.text()?, fields.u32()?)?,
+            b'C' => {
+                match (fields.array()?, fields.text()?) {
+                    ([b'S'], name) => self.statements.remove(name),
+                    (_, name) => self.portals.remove(name),
+                }
+                message(&mut self.out, b'3', &[]);
+            }
+            _ => {
+                return Err(Error::protocol(format!("messages of type {:?} are not supported", char::from(tag))).into());
+            }
+        }
+        Ok(())
+    }
+
+    fn continue_script(&mut self, command: &Command, length: usize, is_first: bool) -> Result<(), Interrupt> {
+        if let Command::Query(query) = command {
+            let mut result = self.call(query, Binding { values: Some(Vec::new()), ..Binding::default() })?;
+            self.out.extend_from_slice(&result.columns);
+            self.send_rows(result.take_rows(0), true);
+        } else if is_first || *command != Command::Empty {
+            self.apply(command)?;
+        }
+        match &mut self.script {
+            Some((_, at)) if *command != Command::Empty => *at += length,
+            _ => self.ready(),
+        }
+        Ok(())
+    }
+
+    fn parse(&mut self, body: &[u8]) -> Result<(), Error> {
+        let mut fields = Fields(body);
+        let (name, text, parameter_types) = (fields.text()?, fields.text()?, fields.list(Fields::u32)?);
+        let (command, length) = command::next(text);
+        if command::next(&text[length..]).0 != Command::Empty {
+            return Err(Error::new(
+                sql_state::SYNTAX_ERROR,
+                "a prepared statement has one command; prepare each separately",
+            ));
+        }
+        self.statements.insert(
+            name,
+            Arc::new(Statement { command, parameter_types, column_types: OnceLock::new() }),
+            body.len(),
+        )?;
+        message(&mut self.out, b'1', &[]);
+        Ok(())
+    }
+
+    fn bind(&mut self, body: &[u8]) -> Result<(), Error> {
+        let mut fields = Fields(body);
+        let name = fields.text()?;
+        let (statement, statement_bytes) = self.statements.get(fields.text()?)?.clone();
+        let binding = fields.binding()?;
+        let bytes = statement_bytes + body.len() + binding.values.as_deref().map_or(0, size_of_val);
+        self.portals.insert(name, Portal { statement, binding, result: None }, bytes)?;
+        message(&mut self.out, b'2', &[]);
+        Ok(())
+    }
+
+    fn describe_statement(&mut self, name: &str) -> Result<(), Interrupt> {
+        let statement = Arc::clone(&self.statements.get(name)?.0);
+        if let Command::Query(query) = &statement.command {
+            let binding = Binding { types: statement.parameter_types.clone(), ..Binding::default() };
+            let result = self.call(query, binding)?.check_types(&statement)?;
+            self.out.extend([result.parameters, result.columns].concat());
+        } else {
+            backend::parameter_description(&mut self.out, &[]);
+            message(&mut self.out, b'n', &[]);
+        }
+        Ok(())
+    }
+
+    /// Runs a portal's query on first use. A session command has no result.
+    fn result_of(&mut self, name: &str) -> Result<Option<&mut ResultSet>, Interrupt> {
+        let portal = &self.portals.get(name)?.0;
+        let statement = Arc::clone(&portal.statement);
+        if let (Command::Query(query), None) = (&statement.command, &portal.result) {
+            let binding = Binding { types: statement.parameter_types.clone(), ..portal.binding.clone() };
+            self.portals.get(name)?.0.result = Some(self.call(query, binding)?.check_types(&statement)?);
+        }
+        Ok(self.portals.get(name)?.0.result.as_mut())
+    }
+
+    fn execute(&mut self, name: &str, rows_max: u32) -> Result<(), Interrupt> {
+        if let Some(result) = self.result_of(name)? {
+            let (rows, is_complete) = (result.take_rows(rows_max), result.rows.is_empty());
+            self.send_rows(rows, is_complete);
+            return Ok(());
+        }
+        let statement = Arc::clone(&self.portals.get(name)?.0.statement);
+        Ok(self.apply(&statement.command)?)
+    }
+
+    fn call(&mut self, query: &str, binding: Binding) -> Result<ResultSet, Interrupt> {
+        let response =
+            self.response.take().ok_or_else(|| Interrupt::Call(Box::new(self.settings.request(query, binding))))?;
+        Ok(ResultSet::parse(response?)?)
+    }
+
+    fn send_rows(&mut self, (rows, count): (Bytes, u32), is_complete: bool) {
+        self.queued.extend([std::mem::take(&mut self.out).into(), rows]);
+        if is_complete {
+            backend::texts(&mut self.out, b'C', &[&format!("SELECT {count}")]);
+        } else {
+            message(&mut self.out, b's', &[]);
+        }
+    }
+
+    fn apply(&mut self, command: &Command) -> Result<(), Error> {
+        let tag = match command {
+            Command::Empty | Command::Query(_) => {
+                message(&mut self.out, b'I', &[]);
+                return Ok(());
+            }
+            Command::Ignored(tag) => tag,
+            Command::Begin => {
+                self.in_transaction = true;
+                "BEGIN"
+            }
+            Command::End(tag) => {
+                self.end_transaction();
+                tag
+            }
+            Command::Set { name, value: Some(value), is_local } => {
+                self.settings.set(name, value, *is_local, &mut self.out)?;
+                "SET"
+            }
+            Command::Set { name, value: None, .. } => {
+                self.settings.reset(name);
+                "RESET"
+            }
+            Command::Deallocate(Some(name)) => {
+                self.statements.remove(name);
+                "DEALLOCATE"
+            }
+            Command::Deallocate(None) => {
+                self.statements.clear();
+                "DEALLOCATE ALL"
+            }
+            Command::DiscardAll => {
+                self.statements.clear();
+                self.settings.reset("all");
+                "DISCARD ALL"
+            }
+        };
+        backend::texts(&mut self.out, b'C', &[tag]);
+        Ok(())
+    }
+
+    fn end_transaction(&mut self) {
+        self.in_transaction = false;
+        self.portals.clear();
+        self.settings.local.clear();
+    }
+
+    fn ready(&mut self) {
+        (self.script, self.skips_until_sync) = (None, false);
+        if !self.in_transaction {
+            self.end_transaction();
+        }
+        message(&mut self.out, b'Z', if self.in_transaction { b"T" } else { b"I" });
+    }
+}
