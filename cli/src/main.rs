@@ -28,6 +28,7 @@ mod produce;
 #[cfg(test)]
 mod reference_tests;
 mod server_cmd;
+mod sql;
 mod support_bundle;
 mod template;
 mod token;
@@ -66,6 +67,8 @@ enum Command {
     Consume(consume::ConsumeArgs),
     /// Print the latest value of a key
     Get(get::GetArgs),
+    /// Query topics and their tables with SQL
+    Sql(sql::SqlArgs),
     /// Create, build and test a function on this machine
     Functions(functions_cmd::FunctionsArgs),
     /// Back up a region or a tenant to a directory or an S3 bucket; list, verify and prune backups
@@ -129,6 +132,7 @@ fn main() -> ExitCode {
         Command::Produce(args) => produce::run(&args),
         Command::Consume(args) => consume::run(&args),
         Command::Get(args) => get::run(&args),
+        Command::Sql(args) => sql::run(&args),
         Command::Functions(args) => functions_cmd::run(&args),
         Command::Backup(args) => backup_cmd::run(&args),
         Command::Restore(args) => backup_cmd::restore(&args),

@@ -6,6 +6,7 @@ use super::show::OutputFormat;
 use super::verbs::Action;
 use super::{listings, messages, nodes, offload, services, show, tenants};
 use client::admin::api::{Api, strings};
+use client::admin::functions::Component::Function;
 use client::admin::request::{Request, argument};
 use client::admin::value::scalar;
 use client::admin::{schema, yaml};
@@ -31,7 +32,8 @@ pub(super) async fn perform(
     }
     let response = match action {
         Action::Unsupported(reason) => return Err(Failure::with_code(64, reason)),
-        Action::Worker(action) => return super::functions::perform(api, action, &request, form).await,
+        Action::Worker(action) => return super::functions::perform(api, Function, action, &request, form).await,
+        Action::Connector(kind, action) => return super::functions::perform(api, kind, action, &request, form).await,
         Action::Export => return manifest::export(api, &request, form).await,
         Action::Apply => return manifest::apply(api, &request, form).await,
         Action::Peek => return messages::peek(api, &request, form).await,

@@ -1,11 +1,11 @@
-//! Execution of `functions`, `packages` and `functions-worker` commands. The worker validates the settings.
+//! Execution of the commands that a worker serves: functions, connectors, packages and tables. It validates the settings.
 
 use super::show::{self, OutputFormat};
 use super::verbs::WorkerAction;
 use crate::template::rfc3339;
 use base::NamespaceName;
 use client::admin::api::Api;
-use client::admin::functions::{self, CODE_KEYS, Code, ensure_success, function_path, list_path, read_file};
+use client::admin::functions::{self, CODE_KEYS, Code, Component, ensure_success, read_file};
 use client::admin::manifest;
 use client::admin::request::Request;
 use client::admin::value::scalar;
@@ -19,16 +19,17 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) async fn perform(
     api: &Api,
+    component: Component,
     action: WorkerAction,
     request: &Request,
     format: OutputFormat,
 ) -> Result<(), Failure> {
     let (method, file) = (request.method, Path::new(request.text("file")));
     let flags = split_fqfn(request.body.clone().unwrap_or_default())?;
-    let path = || Ok::<_, Failure>(path_of(&flags)? + request.path.trim_end_matches('/'));
+    let path = || Ok::<_, Failure>(path_of(component, &flags)? + request.path.trim_end_matches('/'));
     let response = match action {
         WorkerAction::Send => api.request(method, &request.path, request.body.as_ref()).await?,
-        WorkerAction::List => api.request(method, &list_path(&namespace_of(&flags)?), None).await?,
+        WorkerAction::List => api.request(method, &component.list_path(&namespace_of(&flags)?), None).await?,
         WorkerAction::QueryState if request.is("watch") => return watch(api, &path()?, format).await,
         WorkerAction::Call | WorkerAction::QueryState => api.request(method, &path()?, None).await?,
         WorkerAction::Logs => return logs(api, &path()?, &request.local["instance"], format).await,
@@ -38,8 +39,20 @@ pub(super) async fn perform(
         WorkerAction::Deploy => {
             let from_file = request.local["config"].as_str().map(manifest::load_function).transpose()?;
             let mut config = settings(from_file.unwrap_or_default(), &flags)?;
-            let (path, code) = (path_of(&config)?, Code::load(&mut config, Path::new(""))?);
-            api.transfer(method, &path, Some(&functions::form(&config, code.as_ref()))).await?
+            let (path, code) = (
+                path_of(component, &config)? + request.path.trim_start_matches('/'),
+                Code::load(&mut config, Path::new(""))?,
+            );
+            api.transfer(method, &path, Some(&component.form(&config, code.as_ref()))).await?
+        }
+        WorkerAction::Builtins => return builtins(api, &request.path, format).await,
+        WorkerAction::SetPositions => api.request(method, &path()?, Some(&request.local["positions"])).await?,
+        WorkerAction::ResetPositions => {
+            let path = path()?;
+            if !request.is("yes") {
+                term::confirm("Forget the source's positions, so that it publishes everything again?", "--yes")?;
+            }
+            api.request(method, &path, None).await?
         }
         WorkerAction::PutState => {
             let state = &request.local["state"];
@@ -82,13 +95,13 @@ fn namespace_of(config: &Value) -> Result<NamespaceName, Failure> {
     .map_err(Failure::usage)
 }
 
-fn path_of(config: &Value) -> Result<String, Failure> {
+fn path_of(component: Component, config: &Value) -> Result<String, Failure> {
     let name = config["name"].as_str().filter(|name| !name.is_empty());
-    let name = name.ok_or_else(|| Failure::usage("name the function with --name or --fqfn"))?;
-    Ok(function_path(&namespace_of(config)?, name))
+    let name = name.ok_or_else(|| Failure::usage(format!("name the {} with --name or --fqfn", component.name())))?;
+    Ok(component.path(&namespace_of(config)?, name))
 }
 
-/// Pulsar's `FunctionConfig`, with the default namespace and an inferred name.
+/// Pulsar's `FunctionConfig`, `SourceConfig` or `SinkConfig`, with the default namespace and an inferred name.
 fn settings(from_file: Value, flags: &Value) -> Result<Value, Failure> {
     let mut config = functions::overlay(&split_fqfn(from_file)?, flags);
     let namespace = namespace_of(&config)?;
@@ -98,6 +111,24 @@ fn settings(from_file: Value, flags: &Value) -> Result<Value, Failure> {
     let stem = file.and_then(|file| Path::new(file).file_stem()?.to_str());
     config["name"] = json!(config["name"].as_str().or(class).or(stem));
     Ok(config)
+}
+
+/// Prints the types of connectors, or the settings of one.
+async fn builtins(api: &Api, path: &str, format: OutputFormat) -> Result<(), Failure> {
+    let list = ensure_success(api.request("GET", path, None).await?)?.json();
+    if format != OutputFormat::Table {
+        return show::print(&list, format);
+    }
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let row = |item: &Value| match &item["attributes"] {
+        Value::Null => vec![text(&item["name"]), text(&item["description"])],
+        setting => {
+            let default =
+                if setting["required"] == "true" { "(required)".to_owned() } else { text(&setting["defaultValue"]) };
+            vec![text(&item["fieldName"]), default, text(&setting["help"])]
+        }
+    };
+    show::lines(&show::columns(&list.as_array().into_iter().flatten().map(row).collect::<Vec<_>>()))
 }
 
 async fn download(api: &Api, path: &str, file: &Path) -> Result<(), Failure> {
@@ -151,7 +182,7 @@ mod tests {
     use super::*;
 
     fn path(from_file: Value, flags: Value) -> Result<String, Failure> {
-        path_of(&settings(from_file, &split_fqfn(flags)?)?)
+        path_of(Component::Function, &settings(from_file, &split_fqfn(flags)?)?)
     }
 
     #[test]

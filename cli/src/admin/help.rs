@@ -115,6 +115,8 @@ fn permission(who: Permission) -> &'static str {
         Permission::Consumer => "consume, an admin of the tenant, or a super user",
         Permission::Functions => "functions, an admin of the tenant, or a super user",
         Permission::Packages => "packages, an admin of the tenant, or a super user",
+        Permission::Sources => "sources, an admin of the tenant, or a super user",
+        Permission::Sinks => "sinks, an admin of the tenant, or a super user",
         Permission::Admin => "An admin of the tenant, or a super user",
         Permission::Super => "A super user",
         Permission::Owner => "An admin of the tenant for its contents; a super user for tenants and resource groups",

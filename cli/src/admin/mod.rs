@@ -19,7 +19,7 @@ mod offload;
 pub(crate) mod reference;
 mod request;
 mod services;
-mod show;
+pub(crate) mod show;
 mod stats;
 mod tenants;
 #[cfg(test)]

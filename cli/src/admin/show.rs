@@ -30,7 +30,7 @@ pub(super) fn lines(lines: &[String]) -> Result<(), Failure> {
 }
 
 /// Left-aligned columns.
-pub(super) fn columns<R: AsRef<[String]>>(rows: &[R]) -> Vec<String> {
+pub(crate) fn columns<R: AsRef<[String]>>(rows: &[R]) -> Vec<String> {
     let count = rows.iter().map(|row| row.as_ref().len()).max().unwrap_or(0);
     let width =
         |column: usize| rows.iter().filter_map(|row| row.as_ref().get(column)).map(|cell| cell.chars().count()).max();

@@ -229,7 +229,7 @@ fn usage_errors_are_explained() {
         ("namespaces delete a/", "not TENANT/NAMESPACE"),
         ("namespaces unload a/b -d x:1", "needs --bundle"),
         ("resource-quotas get -n a/b", "--namespace and --bundle"),
-        ("sinks list", "not built yet"),
+        ("proxy-stats topics", "not built yet"),
         ("functions create --user-config [1]", "write a JSON object"),
         ("packages delete a/b/c", "not a package name"),
         ("packages delete function://a/b/c@", "not a package name"),

@@ -25,6 +25,7 @@ macro_rules! verbs {
     (@ $action:expr) => { $action };
 }
 
+mod connectors;
 mod encryption;
 pub(super) mod flags;
 mod functions;
@@ -37,6 +38,7 @@ mod topics;
 mod transactions;
 
 use super::field::{Field, Target};
+use client::admin::functions::Component;
 pub(super) use region::files;
 
 /// A group of commands.
@@ -63,6 +65,8 @@ pub(super) const NOUNS: &[Noun] = &[
     noun("mqtt", services::mqtt, "MQTT sessions, retained messages and permissions by topic filter"),
     noun("amqp", services::amqp, "AMQP queues, exchanges, bindings and connections"),
     noun("functions", functions::functions, "Functions that process messages, and their state"),
+    noun("sources|source", connectors::sources, "Connectors that read other systems into topics"),
+    noun("sinks|sink", connectors::sinks, "Connectors that write topics to other systems"),
     noun("packages", functions::packages, "Versioned code for functions"),
     noun("functions-worker", functions::workers, "The workers that run functions"),
     noun("resourcegroups", region::resource_groups, "Rates that several namespaces share"),
@@ -89,7 +93,7 @@ fn grouped<const N: usize>(groups: [(&'static str, Vec<Verb>); N]) -> Vec<Verb> 
 }
 
 /// pulsar-admin nouns for features that Meridian does not have.
-pub(super) const UNSUPPORTED_NOUNS: &str = "sinks|sink|sources|source|proxy-stats";
+pub(super) const UNSUPPORTED_NOUNS: &str = "proxy-stats";
 
 /// One command.
 #[derive(Debug)]
@@ -121,6 +125,8 @@ pub(super) enum Permission {
     Consumer,
     Functions,
     Packages,
+    Sources,
+    Sinks,
     Admin,
     Super,
     /// Depends on the scope of the file.
@@ -168,13 +174,14 @@ pub(super) enum Action {
     Export,
     Apply,
     Worker(WorkerAction),
+    Connector(Component, WorkerAction),
 }
 
 /// What a command does with a request that a worker serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum WorkerAction {
     Send,
-    /// Sends it to the function that the flags name.
+    /// Sends it to the function or connector that the flags name.
     Call,
     List,
     Deploy,
@@ -185,6 +192,9 @@ pub(super) enum WorkerAction {
     Download,
     UploadPackage,
     DownloadPackage,
+    Builtins,
+    SetPositions,
+    ResetPositions,
 }
 
 /// Whether `word` is one of `a|b`.

@@ -3,7 +3,7 @@
 use super::search::{self, Message};
 use api::insight::{DeliveryStage, MessageTrace};
 use base::NamespaceName;
-use client::admin::functions::{Wiring, list_path};
+use client::admin::functions::{Component, Wiring};
 use client::node::NodeClient;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -121,7 +121,8 @@ impl Walker<'_> {
         let mut functions = Vec::new();
         for namespace in namespaces {
             if !self.namespaces.contains_key(&namespace) {
-                let details = self.node.get(&format!("{}?details=true", list_path(&namespace))).await;
+                let details =
+                    self.node.get(&format!("{}?details=true", Component::Function.list_path(&namespace))).await;
                 self.namespaces.insert(namespace.clone(), details.ok().as_ref().map(Wiring::list));
             }
             let named = |one: &Wiring| Wiring { name: format!("{namespace}/{}", one.name), ..one.clone() };

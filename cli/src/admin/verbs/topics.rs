@@ -1,10 +1,10 @@
 //! Verbs for topics, subscriptions, messages and schemas.
 
 use super::flags::{ACTIONS, APPLIED, BUNDLE, DISABLE, ENABLE, FORCE, GLOBAL, ON, ROLE, SUB, SYSTEM};
-use super::{Action, Verb, grouped, policies};
+use super::{Action, Verb, WorkerAction, grouped, policies};
 use crate::admin::field::{Field, Target, body, key, local, path, query};
 use client::admin::value::Kind::{
-    Ago, Ahead, Bytes, Choice, EntryId, File, MessageId, Number, Pair, Pairs, Seconds, Text,
+    Ago, Ahead, Bytes, Choice, EntryId, File, MessageId, Millis, Number, Pair, Pairs, Seconds, Text,
 };
 
 const DOMAIN: Field = local("--topic-domain -td", "domain", Choice("persistent non-persistent"), "Only this kind");
@@ -47,9 +47,28 @@ pub(super) fn all() -> Vec<Verb> {
         ("Subscriptions", subscriptions()),
         ("Messages", messages()),
         ("Delayed messages", delayed()),
+        ("Iceberg table", table()),
     ]);
     verbs.extend(policies::of_topics(GLOBAL));
     verbs
+}
+
+fn table() -> Vec<Verb> {
+    let settings = [
+        key("--mode", "mode", Choice("append latest"), "A row for each message, or for each key's latest value"),
+        key("--partition-by", "partitionBy", Choice("none hour day month"), "The time span of a table partition"),
+        key("--commit-interval", "commitIntervalMs", Millis, "How often new rows are committed"),
+        key("--snapshot-retention", "snapshotRetentionSeconds", Seconds, "How long old snapshots are kept"),
+        key("--allow-unencrypted", "allowUnencrypted", ON, "Even if the tenant's messages are encrypted at rest"),
+    ];
+    let purge = query("--purge", "purge", ON, "Also delete the table's files");
+    let send = Action::Worker(WorkerAction::Send);
+    verbs! {
+        "enable-table" PUT "{topic}/table" settings Admin "Keep the topic as an Iceberg table, or change its settings"
+            -> "The table's status" => send;
+        "disable-table" DELETE "{topic}/table" [purge] Admin "Stop writing the table, and remove it from the catalog" => send;
+        "table-status" GET "{topic}/table" [] Consumer "The state, size and backlog of the topic's table" -> "The status" => send;
+    }
 }
 
 fn lifecycle() -> Vec<Verb> {

@@ -1,4 +1,4 @@
-//! The client side of the functions API: a function's code, its upload form, and the topics that it connects.
+//! The client side of the APIs of functions and connectors: code, upload forms, and the topics that they connect.
 
 use super::api;
 use crate::http::{Form, HttpResponse, TRANSFER_BYTES_MAX, encode};
@@ -11,14 +11,51 @@ use std::path::Path;
 
 /// The settings that name a function's code.
 pub const CODE_KEYS: [&str; 4] = ["wasm", "py", "jar", "go"];
+/// The settings that name a connector's type.
+const TYPE_KEYS: [&str; 3] = ["archive", "sourceType", "sinkType"];
 
-/// The path that lists a namespace's functions.
-pub fn list_path(namespace: &NamespaceName) -> String {
-    format!("/admin/v3/functions/{}/{}", encode(namespace.tenant().as_str()), encode(namespace.local()))
+/// What a worker runs. The three kinds share the names of a namespace.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Component {
+    #[default]
+    Function,
+    Source,
+    Sink,
 }
 
-pub fn function_path(namespace: &NamespaceName, name: &str) -> String {
-    format!("{}/{}", list_path(namespace), encode(name))
+impl Component {
+    pub const ALL: [Self; 3] = [Self::Function, Self::Source, Self::Sink];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Function => "function",
+            Self::Source => "source",
+            Self::Sink => "sink",
+        }
+    }
+
+    pub fn list_path(self, namespace: &NamespaceName) -> String {
+        format!("/admin/v3/{}s/{}/{}", self.name(), encode(namespace.tenant().as_str()), encode(namespace.local()))
+    }
+
+    pub fn path(self, namespace: &NamespaceName, name: &str) -> String {
+        format!("{}/{}", self.list_path(namespace), encode(name))
+    }
+
+    /// The form that creates or updates one.
+    pub fn form(self, config: &Value, code: Option<&Code>) -> Form {
+        let field = match self {
+            Self::Function => "functionConfig",
+            Self::Source => "sourceConfig",
+            Self::Sink => "sinkConfig",
+        };
+        let form = Form::default().json(field, config);
+        match code {
+            Some(Code::File { name, content }) => form.file("data", name, content.clone()),
+            Some(Code::Url(url)) => form.text("url", url),
+            None => form,
+        }
+    }
 }
 
 /// Fails with exit code 64 if the region has no worker.
@@ -62,20 +99,11 @@ impl Code {
     }
 }
 
-/// The form that creates or updates a function.
-pub fn form(config: &Value, code: Option<&Code>) -> Form {
-    let form = Form::default().json("functionConfig", config);
-    match code {
-        Some(Code::File { name, content }) => form.file("data", name, content.clone()),
-        Some(Code::Url(url)) => form.text("url", url),
-        None => form,
-    }
-}
-
 /// Applies the settings `above` to `below`. Maps such as `resources` are merged by key, and code replaces code of any language.
 pub fn overlay(below: &Value, above: &Value) -> Value {
-    let has_code = CODE_KEYS.iter().any(|key| above[key].is_string());
-    let kept = api::entries(below).filter(|(key, _)| !(has_code && CODE_KEYS.contains(&key.as_str())));
+    let is_code = |key: &str| CODE_KEYS.contains(&key) || TYPE_KEYS.contains(&key);
+    let has_code = api::entries(above).any(|(key, value)| is_code(key) && value.is_string());
+    let kept = api::entries(below).filter(|(key, _)| !(has_code && is_code(key)));
     let mut merged: Value = kept.map(|(key, value)| (key, value.clone())).collect();
     for (key, value) in api::entries(above) {
         match (&mut merged[key], value.clone()) {
@@ -86,9 +114,10 @@ pub fn overlay(below: &Value, above: &Value) -> Value {
     merged
 }
 
-/// The topics that a function reads and writes.
+/// The topics that a function or connector reads and writes.
 #[derive(Clone, Debug, Default)]
 pub struct Wiring {
+    pub component: Component,
     pub name: String,
     pub pipeline: Option<String>,
     pub subscription: String,
@@ -105,9 +134,14 @@ impl Wiring {
         let topic = |name: &str| TopicName::parse(name).ok();
         let parse = |one: &Value| {
             Some(Self {
+                component: match one["runtime"].as_str() {
+                    Some("SOURCE") => Component::Source,
+                    Some("SINK") => Component::Sink,
+                    _ => Component::Function,
+                },
                 name: one["name"].as_str()?.to_owned(),
                 pipeline: one["pipeline"].as_str().map(str::to_owned),
-                subscription: one["subscription"].as_str()?.to_owned(),
+                subscription: one["subscription"].as_str().unwrap_or_default().to_owned(),
                 inputs: api::strings(&one["inputs"]).filter_map(topic).collect(),
                 patterns: api::strings(&one["patterns"]).map(str::to_owned).collect(),
                 output: one["output"].as_str().and_then(topic),

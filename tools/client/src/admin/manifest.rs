@@ -61,7 +61,7 @@ pub fn load(file: &str) -> Result<Value, Failure> {
     read(&layout::FILE, file)
 }
 
-/// Like [`load`], for the settings of one function.
+/// Like [`load`], for the settings of one function or connector.
 pub fn load_function(file: &str) -> Result<Value, Failure> {
     read(&layout::FUNCTION, file)
 }

@@ -1,4 +1,4 @@
-//! The `pipelines` of a manifest: `chain` turns steps into functions, `plan` compares them with the region, and `operation`
+//! The `pipelines` of a manifest: `chain` turns steps into functions and connectors, `plan` compares them with the region, and `operation`
 //! makes the changes.
 //!
 //! A generated topic is named after the step that reads it, and chained steps share one subscription name. So a step keeps its
@@ -11,6 +11,7 @@
 //! No subscription with a backlog is deleted. Steps have `cleanupSubscription: false`, so the worker deletes none.
 
 pub(super) mod chain;
+mod connector;
 pub(super) mod operation;
 pub(super) mod plan;
 #[cfg(test)]

@@ -181,9 +181,9 @@ const OF_TOPIC: &[Key] = keys! {
 const PIPELINE: Shape = record! {
     "name" NAME => Fault; "namespace" Text; "input" Text; "inputs" List(&Text); "topicsPattern" Text; "output" Text;
     "defaults" FUNCTION;
-    "steps" List(&Open(&[keys! { "name" NAME => Fault; "input" Text; }, OF_FUNCTION])) => Fault;
+    "steps" List(&Open(&[keys! { "name" NAME => Fault; "input" Text; "source" Text; "sink" Text; }, OF_FUNCTION, OF_CONNECTOR])) => Fault;
 };
-pub(super) const FUNCTION: Shape = Open(&[keys! { "name" Text; }, OF_FUNCTION]);
+pub(super) const FUNCTION: Shape = Open(&[keys! { "name" Text; }, OF_FUNCTION, OF_CONNECTOR]);
 /// The settings that the client reads or converts.
 const OF_FUNCTION: &[Key] = keys! {
     "tenant" Text; "namespace" Text; "fqfn" Text; "className" Text; "wasm" Text; "py" Text; "jar" Text; "go" Text;
@@ -194,6 +194,15 @@ const OF_FUNCTION: &[Key] = keys! {
     "subscriptionPosition" Word("Latest Earliest");
     "resources" record! { "cpu" Fraction; "ram" BYTES; "disk" BYTES; };
     "windowConfig" Open(&[keys! { "lateDataTopic" Text; }]);
+};
+/// Credentials and names stay text even if they look like numbers.
+const OF_CONNECTOR: &[Key] = keys! {
+    "archive" Text; "sourceType" Text; "sinkType" Text; "topicName" Text; "sourceSubscriptionName" Text;
+    "sourceSubscriptionPosition" Word("Latest Earliest");
+    "configs" Open(&[keys! {
+        "userName" Text; "password" Text; "secret" Text; "token" Text; "accessKeyId" Text; "secretAccessKey" Text;
+        "database" Text; "tableName" Text; "bucket" Text; "pathPrefix" Text;
+    }]);
 };
 
 /// The full name of a topic whose key in the file is `new` or `non-persistent://new`.

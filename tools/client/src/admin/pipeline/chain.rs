@@ -1,7 +1,8 @@
 //! Expansion of pipelines into function settings: defaults, full topic names, and the topics between steps. No I/O.
 
+use super::connector::{self, component_of};
 use crate::admin::api::{entries, strings};
-use crate::admin::functions::{CODE_KEYS, Wiring, overlay};
+use crate::admin::functions::{CODE_KEYS, Component, Wiring, overlay};
 use base::{NamespaceName, TopicName};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -67,8 +68,9 @@ fn name_of(record: &Value) -> &str {
     record["name"].as_str().unwrap_or_default()
 }
 
+/// The input of a source is the other system.
 fn has_inputs(record: &Value) -> bool {
-    INPUT_KEYS.iter().chain(&INPUT_MAPS).any(|key| !record[key].is_null())
+    component_of(record) == Component::Source || INPUT_KEYS.iter().chain(&INPUT_MAPS).any(|key| !record[key].is_null())
 }
 
 impl Pipeline {
@@ -85,6 +87,12 @@ impl Pipeline {
         }
         let mut inputs: Value = INPUT_KEYS.into_iter().map(|key| (key, given[key].clone())).collect();
         for (at, step) in steps.iter().enumerate() {
+            let (component, step) = (component_of(step), &connector::with_function_keys(step));
+            let defaults = match component {
+                Component::Function => defaults.clone(),
+                Component::Source => json!({ "deadLetterTopic": defaults["deadLetterTopic"] }),
+                Component::Sink => json!({ "deadLetterTopic": defaults["deadLetterTopic"], "output": null }),
+            };
             let next = steps.get(at + 1).filter(|next| !has_inputs(next));
             let mut implied = if has_inputs(step) { json!({}) } else { inputs };
             implied["subscriptionPosition"] = json!("Earliest");
@@ -93,7 +101,7 @@ impl Pipeline {
             if !has_inputs(step) {
                 implied["subName"] = json!(format!("{}/pipeline/{}", pipeline.namespace, pipeline.name));
             }
-            let mut config = overlay(&overlay(&implied, defaults), step);
+            let mut config = overlay(&overlay(&implied, &defaults), step);
             if at > 0 && !has_inputs(step) && step["subscriptionPosition"].is_null() {
                 config["subscriptionPosition"] = json!("Earliest");
             }
@@ -136,12 +144,13 @@ impl Pipeline {
         if let Some(key) = RESERVED_KEYS.iter().find(|key| !config[key].is_null()) {
             return Err(format!("{key} is set by the pipeline: remove it"));
         }
-        if CODE_KEYS.iter().filter(|key| config[key].is_string()).count() != 1 {
-            return Err(format!("name its code with exactly one of {}", CODE_KEYS.join(", ")));
+        if CODE_KEYS.iter().chain(&["source", "sink"]).filter(|key| config[key].is_string()).count() != 1 {
+            return Err(format!("name its code with exactly one of {}, source, sink", CODE_KEYS.join(", ")));
         }
         let (name, single) = (name_of(&config).to_owned(), config["input"].take());
         let inputs = single.as_str().into_iter().chain(strings(&config["inputs"])).map(|name| self.topic(name));
         let mut wiring = Wiring {
+            component: component_of(&config),
             inputs: inputs.collect::<Result<_, _>>()?,
             subscription: config["subName"]
                 .as_str()
@@ -166,12 +175,13 @@ impl Pipeline {
                 }
             }
         }
-        if wiring.inputs.is_empty() && wiring.patterns.is_empty() {
+        if wiring.inputs.is_empty() && wiring.patterns.is_empty() && wiring.component != Component::Source {
             return Err("it has no input: add `input` to it, or to the pipeline if it is the first".to_owned());
         }
         config["tenant"] = json!(self.namespace.tenant().as_str());
         config["namespace"] = json!(self.namespace.local());
         (config["pipeline"], config["cleanupSubscription"]) = (json!(self.name), json!(false));
+        connector::convert(&mut config, &wiring)?;
         let set = entries(&config).filter(|(_, value)| !value.is_null());
         Ok(Function { config: set.map(|(key, value)| (key, value.clone())).collect(), wiring })
     }

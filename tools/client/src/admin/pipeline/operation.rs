@@ -114,7 +114,7 @@ impl Subscription {
             }
             Activity { backlog: 0, .. } => Ok(()),
             Activity { backlog, .. } => Err(Failure::refused(format!(
-                "its input has a backlog of {backlog} that is not shrinking: start or repair the function, or discard the \
+                "its input has a backlog of {backlog} that is not shrinking: start or repair the step, or discard the \
                  backlog with `meridian admin topics clear-backlog {topic} -s {name}`"
             ))),
         }

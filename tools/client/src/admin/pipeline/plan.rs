@@ -3,7 +3,7 @@
 use super::chain::{Function, Pipeline, sort};
 use super::operation::{Operation, Subscription};
 use crate::admin::api::{Api, entries};
-use crate::admin::functions::{Code, Wiring, ensure_success, form, function_path, list_path};
+use crate::admin::functions::{Code, Component, Wiring, ensure_success};
 use crate::admin::value::scalar;
 use crate::notice::Notice;
 use base::TopicName;
@@ -13,7 +13,8 @@ use sha2::{Digest, Sha256};
 use std::path::Path;
 
 /// Settings that the diff of a new function omits, because every step has them.
-const IMPLIED_KEYS: [&str; 5] = ["tenant", "namespace", "name", "subName", "cleanupSubscription"];
+const IMPLIED_KEYS: [&str; 6] =
+    ["tenant", "namespace", "name", "subName", "sourceSubscriptionName", "cleanupSubscription"];
 
 /// The creation, update or deletion of one function.
 #[derive(Debug, Default)]
@@ -35,14 +36,20 @@ pub(crate) struct Options<'a> {
 
 pub(crate) async fn changes(api: &Api, pipeline: &Pipeline, options: Options<'_>) -> Result<Vec<Change>, Failure> {
     let mut deployed = Vec::new();
-    if !options.is_new_namespace {
-        let response = api.request("GET", &format!("{}?details=true", list_path(&pipeline.namespace)), None).await?;
-        deployed = Wiring::list(&ensure_success(response)?.json());
+    for component in Component::ALL.into_iter().filter(|_| !options.is_new_namespace) {
+        let response =
+            api.request("GET", &format!("{}?details=true", component.list_path(&pipeline.namespace)), None).await?;
+        // A pipeline of functions needs neither a version with connectors nor the permission for them.
+        if component == Component::Function || !matches!(response.status, 403 | 404 | 501) {
+            deployed.extend(Wiring::list(&ensure_success(response)?.json()));
+        }
     }
     let planner = Planner::new(pipeline, deployed, options.prune).map_err(Failure::config)?;
     let mut changes = Vec::new();
     for name in planner.order() {
-        let path = function_path(&pipeline.namespace, name);
+        let step = pipeline.wirings().chain(&planner.deployed).find(|step| step.name == name);
+        let component = step.map(|step| step.component).unwrap_or_default();
+        let path = component.path(&pipeline.namespace, name);
         let change = match planner.wanted(name) {
             Some(function) => deployment(api, &path, function, options)
                 .await
@@ -53,7 +60,7 @@ pub(crate) async fn changes(api: &Api, pipeline: &Pipeline, options: Options<'_>
             }
         };
         changes.extend(change.map(|change| Change {
-            description: format!("function {}/{name}", pipeline.namespace),
+            description: format!("{} {}/{name}", component.name(), pipeline.namespace),
             operations: [planner.before(name), change.operations, planner.after(name)].concat(),
             ..change
         }));
@@ -82,14 +89,18 @@ async fn deployment(
 ) -> Result<Option<Change>, Failure> {
     let (mut config, path) = (function.config.clone(), format!("{path}?replace=true"));
     let code = Code::load(&mut config, options.directory)?;
+    let component = function.wiring.component;
+    let dry_run = async |query: &str, url: Option<&Code>| {
+        let form = component.form(&config, url);
+        ensure_success(api.transfer("PUT", &format!("{path}&dryRun=true{query}"), Some(&form)).await?)
+    };
     let mut difference = Value::Null;
     if !options.is_new_namespace {
         let (digest, url) = match &code {
             Some(Code::File { content, .. }) => (format!("&sha256={:x}", Sha256::digest(content)), None),
             url => (String::new(), url.as_ref()),
         };
-        let response = api.transfer("PUT", &format!("{path}&dryRun=true{digest}"), Some(&form(&config, url))).await?;
-        difference = ensure_success(response)?.json();
+        difference = dry_run(&format!("{digest}&skipConnectionTest=true"), url).await?.json();
     }
     let (mut from, mut to) = (Value::Null, Value::Null);
     let shown = |key: &str, value: &Value| if key.starts_with("secrets") { json!("(hidden)") } else { value.clone() };
@@ -101,8 +112,16 @@ async fn deployment(
     } else {
         let own = entries(&config).filter(|(key, _)| !IMPLIED_KEYS.contains(&key.as_str()));
         to = own.map(|(key, value)| (key, shown(key, value))).collect();
+        // Only the worker knows which of a connector's settings are secret.
+        if let Some(configs) = to.get_mut("configs") {
+            *configs = entries(configs).map(|(name, _)| name.clone()).collect();
+        }
     }
-    let operations = vec![Operation::Deploy(path, form(&config, code.as_ref()))];
+    // The connection test. An unchanged connector whose other side is down does not block the pipeline.
+    if component != Component::Function && !to.is_null() && !options.is_new_namespace {
+        dry_run("", None).await?;
+    }
+    let operations = vec![Operation::Deploy(path, component.form(&config, code.as_ref()))];
     Ok((!to.is_null()).then(|| Change { from, to, operations, ..Change::default() }))
 }
 
@@ -129,8 +148,17 @@ impl<'a> Planner<'a> {
         let (deployed, others): (Vec<_>, Vec<_>) =
             functions.into_iter().partition(|function| function.pipeline.as_ref() == Some(&pipeline.name));
         let planner = Self { pipeline, deployed };
-        if let Some(Wiring { name, .. }) = others.iter().find(|other| planner.wanted(&other.name).is_some()) {
-            return Err(format!("function {name} exists outside of this pipeline: rename the step, or delete it"));
+        if let Some(Wiring { name, component, .. }) = others.iter().find(|other| planner.wanted(&other.name).is_some())
+        {
+            return Err(format!(
+                "{} {name} exists outside of this pipeline: rename the step, or delete it",
+                component.name()
+            ));
+        }
+        let changes_kind =
+            |old: &&Wiring| planner.wanted(&old.name).is_some_and(|new| new.wiring.component != old.component);
+        if let Some(Wiring { name, component, .. }) = planner.deployed.iter().find(changes_kind) {
+            return Err(format!("step {name} is deployed as a {}: give the new step another name", component.name()));
         }
         match planner.deployed.iter().find(|old| !prune && planner.wanted(&old.name).is_none()) {
             Some(Wiring { name, .. }) => {
@@ -163,7 +191,9 @@ impl<'a> Planner<'a> {
                 let is_generated = self.is_generated(&new.topic, &wiring.name);
                 // An unused generated topic can only hold messages that an earlier step of this name has processed.
                 let is_unused = is_generated && !self.deployed.iter().any(|old| old.writes(&new.topic));
-                let is_latest = is_unused || config["subscriptionPosition"] == "Latest";
+                let is_latest = is_unused
+                    || config["subscriptionPosition"] == "Latest"
+                    || config["sourceSubscriptionPosition"] == "Latest";
                 operations.extend(is_generated.then(|| Operation::CreateTopic(new.topic.clone())));
                 operations.push(Operation::Subscribe(new, if is_latest { "latest" } else { "earliest" }));
             }

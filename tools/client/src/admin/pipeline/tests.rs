@@ -49,6 +49,21 @@ fn steps_are_chained_unless_they_name_their_topics() {
 }
 
 #[test]
+fn a_source_starts_a_branch_and_a_sink_ends_it() {
+    let found = pipeline("{name: a}, {name: b, source: http, topicName: mid}, {name: c, sink: file}").unwrap();
+    let source = json!({
+        "tenant": "t", "namespace": "n", "name": "b", "pipeline": "p", "sourceType": "http", "topicName": "persistent://t/n/mid",
+    });
+    let sink = json!({
+        "tenant": "t", "namespace": "n", "name": "c", "pipeline": "p", "sinkType": "file", "inputs": ["persistent://t/n/mid"],
+        "sourceSubscriptionName": "t/n/pipeline/p", "sourceSubscriptionPosition": "Earliest", "cleanupSubscription": false,
+    });
+    assert_eq!([&found.functions[1].config, &found.functions[2].config], [&source, &sink]);
+    let error = Planner::new(&found, chain("ab").wirings().cloned().collect(), true).unwrap_err();
+    assert!(error.contains("step b is deployed as a function"), "{error}");
+}
+
+#[test]
 fn invalid_pipelines_are_explained() {
     for (steps, part) in [
         ("{name: a}, {name: b, input: out, output: in}, {name: c, input: out, output: x}", "cycle through a, b:"),
@@ -58,6 +73,9 @@ fn invalid_pipelines_are_explained() {
         ("{name: a, output: null}, {name: b}", "step b: it has no input"),
         ("{name: a, output: x}", "no step writes to persistent://t/n/out"),
         ("{name: a, input: x}", "both the pipeline and its first step"),
+        ("{name: a, sink: http, output: x}", "a sink writes no topic"),
+        ("{name: a, sink: http}, {name: b}", "step b: it has no input"),
+        ("{name: a}, {name: b, source: http, input: x}", "a source reads no topic"),
         ("{name: a, py: null}", "exactly one of wasm"),
         ("{name: a, cleanupSubscription: true}", "is set by the pipeline"),
     ] {
