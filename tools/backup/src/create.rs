@@ -230,6 +230,10 @@ impl BackupJob<'_> {
         // Before the ends of the logs, so that the backup has whatever a group wrote for the records that it has passed.
         let commits = groups::read(&self.region, first.keys().collect()).await?;
         let created: BTreeMap<_, _> = first.iter().map(|(name, log)| (name.clone(), log.created_ms)).collect();
+        // Before the other logs are listed and cut, so that a source's positions are not ahead of its messages.
+        let states = self.logs().await?.0.into_iter().filter(system_topics::is_state).collect();
+        let mut states = self.snapshots(states).await?;
+        let state_notes = Box::pin(await_outcomes(&self.region, &mut states)).await.map_err(unreadable)?;
         // Listed before the settings are read, so that each log has its topic in them.
         let (mut names, mut notes) = self.logs().await?;
         let (settings, file) = self.region.settings(self.options.tenant.as_ref().map(|tenant| vec![tenant])).await?;
@@ -237,10 +241,13 @@ impl BackupJob<'_> {
             return Err(Failure::refused(format!("Tenant does not exist: {tenant}")));
         }
         names.retain(|name| settings.namespaces.contains_key(name.namespace()));
-        let mut second = self.snapshots(names).await?;
+        let (of_states, others): (Vec<_>, Vec<_>) = names.into_iter().partition(system_topics::is_state);
+        let mut second = self.snapshots(others).await?;
         let cut_ms = clock::wall_ms();
 
         notes.extend(Box::pin(await_outcomes(&self.region, &mut second)).await.map_err(unreadable)?);
+        notes.extend(state_notes);
+        second.extend(of_states.iter().filter_map(|name| states.remove_entry(name)));
         notes.extend(self.options.without.iter().map(|part| format!("of {part} only the settings are kept")));
         if second.values().any(|snapshot| !snapshot.has_all_acks) {
             notes.push(

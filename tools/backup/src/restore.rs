@@ -95,6 +95,7 @@ pub async fn restore(
         let reason = "only a super user can restore them";
         image.notes.extend(system_topics::leave_out(&mut image.contents.logs, system_topics::contains, reason));
     }
+    image.drop_unused_table_subscriptions();
     image.notes.iter().for_each(|text| note(text));
     let Image { contents, flags, .. } = image;
     let restoring = Restorer { meter: Meter::new(on_progress), region, catalog, contents };

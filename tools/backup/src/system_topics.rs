@@ -8,6 +8,10 @@ pub(super) fn is_catalog(topic: &TopicName) -> bool {
     FunctionTopic::of(topic) == Some(FunctionTopic::Catalog)
 }
 
+pub(super) fn is_state(topic: &TopicName) -> bool {
+    matches!(FunctionTopic::of(topic), Some(FunctionTopic::State(_)))
+}
+
 pub(super) fn is_function_topic(topic: &TopicName) -> bool {
     FunctionTopic::of(topic).is_some()
 }
@@ -32,7 +36,7 @@ pub(super) fn notes<'a>(topics: impl IntoIterator<Item = &'a TopicName>, reason:
         let data = match ServiceTopic::of(topic) {
             Some(ServiceTopic::State(kind)) if kind.name() == "mqtt" => "MQTT sessions and retained messages",
             Some(ServiceTopic::State(_)) => "AMQP exchanges, bindings and queue declarations",
-            _ if is_catalog(topic) => "functions and packages",
+            _ if is_catalog(topic) => "connectors, table settings, functions and packages",
             _ => return None,
         };
         Some(format!("the {data} of {} are left out: {reason}", topic.namespace()))

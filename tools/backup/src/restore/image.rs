@@ -4,13 +4,13 @@ use super::claim::MARK;
 use crate::manifest::{Contents, Manifest};
 use crate::names::Selector;
 use crate::settings::{Settings, topic_of};
-use crate::system_topics::{is_function_topic, leave_out};
+use crate::system_topics::{is_catalog, is_function_topic, leave_out};
 use base::{NamespaceName, TenantName, TopicName};
 use client::admin::api::strings;
 use exit::Failure;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
-use tenancy::{RESTORING_FUNCTIONS, RESTORING_SERVICES};
+use tenancy::{RESTORING_FUNCTIONS, RESTORING_SERVICES, is_table_subscription};
 
 /// The policies that name other regions, or wait for them.
 pub(super) const GEO_POLICIES: [&str; 3] = ["replication", "allowedClusters", "geoDurability"];
@@ -82,6 +82,16 @@ impl Image {
         rekey(registries, namespace)?;
         rekey(schemas, topic)?;
         rekey(logs, topic)
+    }
+
+    /// Without the table's settings, no worker would consume such a subscription, and it would retain every message.
+    pub(super) fn drop_unused_table_subscriptions(&mut self) {
+        let logs = &mut self.contents.logs;
+        let catalogs = logs.keys().filter(|topic| is_catalog(topic));
+        let with_settings: BTreeSet<_> = catalogs.map(|topic| topic.namespace().clone()).collect();
+        for (_, log) in logs.iter_mut().filter(|(topic, _)| !with_settings.contains(topic.namespace())) {
+            log.subscriptions.retain(|name, _| !is_table_subscription(name.as_str()));
+        }
     }
 
     /// Adapts the image to region `own`, which knows the regions `known` and has the settings `found`.
