@@ -93,10 +93,8 @@ pub(crate) fn dispatch(
         let (object, outcome) = check(context, identity, operation, target, &call)?;
         let object = crate::cluster::revocations::audit_object(&call).unwrap_or(object);
         let event = audit::change(request.peer, identity, line, (operation, object));
-        if let Err(error) = outcome {
-            *audit_event = Some(audit::denied(event, &error));
-            return Err(error);
-        }
+        outcome.inspect_err(|error| *audit_event = Some(audit::denied(event.clone(), error)))?;
+        audit_relayed_denial(context, &call, &event, audit_event)?;
         charge_tenant(context, slot, identity, operation, &call)?;
         *audit_event = audit::is_change(request.method, operation).then_some(event);
     }
@@ -105,6 +103,21 @@ pub(crate) fn dispatch(
     }
     non_persistent::check(route.method, &call)?;
     (route.handler)(context, call)
+}
+
+/// A topic that is denied to a SQL or Iceberg client is audited under that client's role, not the worker's.
+fn audit_relayed_denial(
+    context: &Context<'_>,
+    call: &Call,
+    of_worker: &AuditEvent,
+    audit_event: &mut Option<Box<AuditEvent>>,
+) -> Result<(), ApiError> {
+    let Some((caller, denied)) = crate::workers::readable::denial(context, call) else { return Ok(()) };
+    let (error, action) =
+        (ApiError::new(403, denied.to_string()), (Operation::ReadMessages, denied.object().to_owned()));
+    let event = audit::change(of_worker.peer.clone(), &caller, of_worker.request.clone(), action);
+    *audit_event = Some(audit::denied(event, &error));
+    Err(error)
 }
 
 /// The decoded segments of the path, and their route.

@@ -68,6 +68,15 @@ pub(crate) fn check(context: &Context<'_>, call: Call) -> Next {
     Listing { caller, query, namespace, topics: Vec::new(), namespaces: Vec::new() }.advance(context)
 }
 
+/// The caller and the denial, if this is a request that [`check`] would deny.
+pub(crate) fn denial(context: &Context<'_>, call: &Call) -> Option<(Identity, Denied)> {
+    let body = call.pattern.ends_with("worker/readable").then_some(&call.body)?;
+    let query: Query = serde_json::from_slice(body).ok()?;
+    let caller = decode_caller(&query.caller?).ok()?;
+    let denied = may_read(context, &caller, &query.topic?).err()?;
+    Some((caller, denied))
+}
+
 fn decide(context: &Context<'_>, caller: &Identity, operation: Operation, on: Object<'_>) -> Result<(), Denied> {
     authorize(context.directory(), Some(caller.caller()), &context.core.authorization, operation, on) // I1
 }

@@ -37,7 +37,8 @@ pub(super) async fn adapt<F: Future<Output = Response>>(
         Some(Ok(value)) => drop(request.headers_mut().insert(header::AUTHORIZATION, value)),
         _ if is_login => {
             let reason = "send a token as client_secret, or a user and password as client_id and client_secret";
-            return json_response(StatusCode::BAD_REQUEST, &oauth_error(StatusCode::BAD_REQUEST, reason));
+            let error = json_response(StatusCode::UNAUTHORIZED, &oauth_error(StatusCode::UNAUTHORIZED, reason));
+            return ([(header::WWW_AUTHENTICATE, "Bearer")], error).into_response();
         }
         _ => (),
     }
