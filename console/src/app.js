@@ -10,12 +10,14 @@ import { figures } from "./lib/region.js";
 import { link, useRoute } from "./lib/route.js";
 import { Notice, LoadStatus } from "./parts/bits.js";
 import { Backlogs } from "./views/backlogs.js";
+import { SinkPage, SourcePage } from "./views/connectors.js";
 import { FunctionPage } from "./views/function.js";
 import { Login } from "./views/login.js";
 import { Namespace } from "./views/namespace.js";
 import { Nodes } from "./views/nodes.js";
 import { Overview } from "./views/overview.js";
 import { Regions } from "./views/regions.js";
+import { Sql } from "./views/sql.js";
 import { Tenant } from "./views/tenant.js";
 import { Tenants } from "./views/tenants.js";
 import { Topic } from "./views/topic.js";
@@ -32,7 +34,10 @@ const VIEWS = [
   { view: "topic", under: "topics", title: "Topic", depth: 2, Page: Topic },
   { view: "namespace", under: "topics", title: "Namespace", depth: 2, Page: Namespace },
   { view: "function", under: "topics", title: "Function", depth: 2, Page: FunctionPage },
+  { view: "source", under: "topics", title: "Source", depth: 2, Page: SourcePage },
+  { view: "sink", under: "topics", title: "Sink", depth: 2, Page: SinkPage },
   { view: "subscriptions", title: "Subscriptions", depth: 2, Page: Backlogs },
+  { view: "sql", title: "SQL", depth: 2, Page: Sql },
   { view: "transactions", title: "Transactions", depth: 0, Page: Transactions },
   { view: "regions", title: "Regions", depth: 1, Page: Regions },
   { view: "tenants", title: "Tenants", depth: 1, Page: Tenants },
@@ -102,7 +107,7 @@ function Frame({ caller, logOut }) {
   const [chosen, choose] = useState(sessionStore.get("scope"));
   const { scopes, scope } = scopesOf(caller, chosen);
   const depth = scope === "" ? 0 : (scope?.split("/").length ?? 2);
-  const open = VIEWS.filter((one) => one.depth >= depth && (scope !== undefined || one.view.startsWith("topic")));
+  const open = VIEWS.filter((one) => one.depth >= depth && (scope !== undefined || /^(topic|sql)/.test(one.view)));
   const shown = open.find((one) => one.view === view) ?? open[0];
   const main = useRef(/** @type {HTMLElement | null} */ (null));
   const name = query.get("name");

@@ -248,7 +248,7 @@ def check_admin_of_a_tenant(page, world):
 
     page.on("response", record)
     log_in(page, token)
-    views = ["Overview", "Topics", "Subscriptions", "Regions", "Tenants"]
+    views = ["Overview", "Topics", "Subscriptions", "SQL", "Regions", "Tenants"]
     expect(page.get_by_label("Views").get_by_role("link")).to_have_text(views)
     for view, text in (("overview", "spread"), ("topics", "placed"), ("regions", "acme/shared"), ("tenants", "acme")):
         go(page, view)

@@ -25,10 +25,11 @@ export class ApiError extends Error {
 /** @param {unknown} error */
 export const reasonOf = (error) => (error instanceof Error ? error.message : String(error));
 
-/** With `isExact`, large integers in the response are bigints. @typedef {{ method?: string, body?: unknown, timeMs?: number, isExact?: boolean }} Options */
+/** With `isExact`, large integers in the response are bigints. @typedef {{ method?: string, body?: unknown, timeMs?: number, isExact?: boolean, signal?: AbortSignal }} Options */
 
 /** @param {string} path @param {Options} options */
-async function send(path, { method = "GET", body, timeMs }) {
+async function send(path, { method = "GET", body, timeMs, signal }) {
+  const timeout = AbortSignal.timeout(timeMs ?? (method === "GET" ? READ_MS_MAX : CHANGE_MS_MAX));
   const token = sessionStore.get("token");
   try {
     // Relative, so that the console works behind a proxy that adds a prefix.
@@ -38,10 +39,11 @@ async function send(path, { method = "GET", body, timeMs }) {
       body: body === undefined ? undefined : stringifyExact(body),
       redirect: "manual",
       cache: "no-store",
-      signal: AbortSignal.timeout(timeMs ?? (method === "GET" ? READ_MS_MAX : CHANGE_MS_MAX)),
+      signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
     });
     return { status: response.status, isRedirect: response.type === "opaqueredirect", text: await response.text() };
   } catch {
+    signal?.throwIfAborted();
     const outcome = method === "GET" ? "" : " The outcome is unknown: check before you retry.";
     if (!path.startsWith("ui/api/nodes/")) server.dispatchEvent(new Event("offline"));
     throw new ApiError(0, `No response from the server.${outcome}`);

@@ -2,7 +2,7 @@
 
 /** An apostrophe keeps spreadsheets from evaluating text that starts like a formula. @param {unknown} value */
 function cell(value) {
-  if (typeof value === "number") return String(value);
+  if (typeof value === "number" || typeof value === "bigint") return String(value);
   const text = String(value ?? "");
   return `"${(/^(\s*[=+\-@＝＋－＠]|[\t\r\n])/.test(text) ? `'${text}` : text).replaceAll('"', '""')}"`;
 }

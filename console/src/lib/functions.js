@@ -1,6 +1,6 @@
-// A namespace's functions, with their lag and the rates of their topics.
+// A namespace's functions and connectors, with their lag and the rates of their topics.
 /** @import { FunctionRow, SubscriptionRow } from "./types.js" */
-import { request } from "./api.js";
+import { ApiError, request } from "./api.js";
 import { scopePath, splitTopic, wholeTopic } from "./names.js";
 import { figuresOf } from "./region.js";
 import { ROWS_MAX, topSubscriptions } from "./subscriptions.js";
@@ -9,12 +9,31 @@ import { ROWS_MAX, topSubscriptions } from "./subscriptions.js";
 const NAMESPACES_MAX = 8;
 const TOPICS_MAX = 500;
 
-/** @param {string} namespace @param {string[]} words the segments that follow the namespace */
-export function functionsPath(namespace, ...words) {
+/** @typedef {"function" | "source" | "sink"} Component */
+
+/** @param {FunctionRow} row @returns {Component} */
+export const componentOf = ({ runtime }) =>
+  runtime === "SOURCE" ? "source" : runtime === "SINK" ? "sink" : "function";
+
+/** @param {Component} kind @param {string} namespace @param {string[]} words the segments that follow the namespace */
+export function componentPath(kind, namespace, ...words) {
   // Browsers resolve these segments even if encoded, and would request another path.
   const dots = words.find((word) => word === "." || word === "..");
-  if (dots) throw new Error(`A browser cannot address “${dots}”: use meridian admin functions.`);
-  return [`admin/v3/functions${scopePath(namespace)}`, ...words.map(encodeURIComponent)].join("/");
+  if (dots) throw new Error(`A browser cannot address “${dots}”: use meridian admin ${kind}s.`);
+  return [`admin/v3/${kind}s${scopePath(namespace)}`, ...words.map(encodeURIComponent)].join("/");
+}
+
+/** @param {string} namespace @param {string[]} words */
+export const functionsPath = (namespace, ...words) => componentPath("function", namespace, ...words);
+
+/** The sources and the sinks, or only the kind that the caller may manage. @param {string} namespace @returns {Promise<FunctionRow[]>} */
+export async function listConnectors(namespace) {
+  const list = (/** @type {Component} */ kind) => request(`${componentPath(kind, namespace)}?details=true`);
+  const lists = await Promise.allSettled([list("source"), list("sink")]);
+  const errors = lists.flatMap((one) => (one.status === "rejected" ? [one.reason] : []));
+  const error = errors.find((one) => errors.length > 1 || !(one instanceof ApiError && one.status === 403));
+  if (error) throw error;
+  return lists.flatMap((one) => (one.status === "fulfilled" ? one.value : []));
 }
 
 /** @param {string} namespace @returns {Promise<FunctionRow[]>} */

@@ -22,6 +22,14 @@ export function topicPath(name) {
   return words.map(encodeURIComponent).join("/");
 }
 
+/** A topic as a quoted table name. @param {string} name */
+export const sqlName = (name) =>
+  name
+    .replace("persistent://", "")
+    .split("/")
+    .map((part) => `"${part.replaceAll('"', '""')}"`)
+    .join(".");
+
 /** The admin API decodes these twice. @param {string} name */
 export const subscriptionWord = (name) => encodeURIComponent(encodeURIComponent(name).replaceAll(".", "%2E"));
 

@@ -300,7 +300,15 @@ export interface Stretch {
 }
 
 /** `parallelism`, `running` and `stopped` count instances. */
-export interface FunctionRow {
+/** A connector reports its lag in one of the two units, or in neither. */
+export interface ConnectorLag {
+  lagMessages?: number | null;
+  lagBytes?: number | null;
+}
+
+export interface FunctionRow extends ConnectorLag {
+  /** A connector's type. */
+  type?: string;
   name: string;
   pipeline: string | null;
   runtime: string;

@@ -1,22 +1,28 @@
 // A graph of topics and functions, with rates, lag and errors.
 /** @import { Traffic } from "../lib/functions.js" */
 /** @import { Box } from "../lib/pipeline.js" */
-/** @import { FunctionRow } from "../lib/types.js" */
+/** @import { ConnectorLag, FunctionRow } from "../lib/types.js" */
 /** @import { Tone } from "./bits.js" */
-import { count, counted, rate } from "../lib/format.js";
-import { lagOf, namespaceOf } from "../lib/functions.js";
+import { count, counted, rate, size } from "../lib/format.js";
+import { componentOf, lagOf, namespaceOf } from "../lib/functions.js";
 import { html } from "../lib/html.js";
 import { splitTopic } from "../lib/names.js";
 import { layOut } from "../lib/pipeline.js";
 import { link } from "../lib/route.js";
 import { state } from "./bits.js";
 
-/** @param {string} namespace @param {string} name */
-export const functionLink = (namespace, name) =>
-  html`<a class="name" href=${link("function", { name: `${namespace}/${name}` })}><bdi>${name}</bdi></a>`;
+/** @param {string} namespace @param {FunctionRow} row */
+export const functionLink = (namespace, row) =>
+  html`<a class="name" href=${link(componentOf(row), { name: `${namespace}/${row.name}` })}><bdi>${row.name}</bdi></a>`;
+
+export const TITLES = { function: "Function", source: "Source", sink: "Sink" };
+
+/** @param {ConnectorLag} lag */
+export const lagText = ({ lagMessages = null, lagBytes = null }) =>
+  lagMessages !== null ? count(lagMessages) : lagBytes !== null ? size(lagBytes) : "–";
 
 /** @param {FunctionRow} row @returns {[Tone, string]} */
-function statusOf({ running, stopped, parallelism, error }) {
+export function statusOf({ running, stopped, parallelism, error }) {
   if (stopped >= parallelism) return ["idle", "Stopped"];
   return [running + stopped >= parallelism ? "good" : error ? "bad" : "warn", `${running}/${parallelism} running`];
 }
@@ -29,13 +35,14 @@ const styleOf = ({ x, y, width }) => ({ left: `${x}px`, top: `${y}px`, width: `$
 /** @param {BoxProps & { row: FunctionRow }} props */
 function FunctionBox({ box, namespace, traffic, row }) {
   const [tone, label] = statusOf(row);
-  const lag = lagOf(row, traffic?.subscriptions ?? []);
+  const lag = lagText(row.type ? row : { lagMessages: lagOf(row, traffic?.subscriptions ?? []) });
   return html`
-    <div class="box function ${tone}" style=${styleOf(box)} role="group" aria-label="Function ${row.name}" title="${row.name} (${row.runtime})">
-      ${functionLink(namespace, row.name)}
+    <div class="box function ${tone}" style=${styleOf(box)} role="group" aria-label="${TITLES[componentOf(row)]} ${row.name}" title="${row.name} (${row.type ?? row.runtime})">
+      ${functionLink(namespace, row)}
       ${state(tone, label)}
-      <span class="dim">${rate(row.rate)}/s · lag ${lag === null ? "–" : count(lag)}</span>
+      <span class="dim">${rate(row.rate)}/s · lag ${lag}</span>
       ${row.failed > 0 && state("warn", counted(row.failed, "error"))}
+      ${row.type && !row.failed && html`<span class="dim">${row.type} ${componentOf(row)}</span>`}
     </div>`;
 }
 

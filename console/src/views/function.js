@@ -22,7 +22,7 @@ const listLink = (namespace) => link("namespace", { name: namespace, tab: "funct
 const errorCount = (status) => status.numUserExceptions + status.numSystemExceptions;
 
 /** @type {Column<FunctionInstance>[]} */
-const INSTANCES = [
+export const PLACEMENT = [
   { title: "Instance", cell: (row) => row.instanceId },
   {
     title: "State",
@@ -33,6 +33,11 @@ const INSTANCES = [
         : html`${state(error ? "warn" : "idle", "Not running")}<p class="output">${error}</p>`,
   },
   { title: "Worker", kind: "name extra", cell: (row) => row.status.workerId },
+];
+
+/** @type {Column<FunctionInstance>[]} */
+const INSTANCES = [
+  ...PLACEMENT,
   { title: "Processed", kind: "number", cell: (row) => count(row.status.numSuccessfullyProcessed) },
   { title: "Errors", kind: "number", cell: (row) => count(errorCount(row.status)) },
   { title: "Restarts", kind: "number extra", cell: (row) => count(row.status.numRestarts) },
@@ -44,7 +49,7 @@ const INSTANCES = [
 const Instances = ({ instances }) => html`<${Table} columns=${INSTANCES} rows=${instances} empty="No instances." />`;
 
 /** Newest first. @param {{ lines: Line[], levelTitle: string, empty: string }} props */
-function Lines({ lines, levelTitle, empty }) {
+export function Lines({ lines, levelTitle, empty }) {
   /** @type {Column<Line>[]} */
   const columns = [
     { title: "Time", kind: "extra", cell: (line) => moment(line.time) },
@@ -104,9 +109,9 @@ function StateLookup({ namespace, name, query }) {
     ${found.data && !type && html`<p class="empty" role="status">${key ? "The state has no such key." : "Enter a key to see its value."}</p>`}`;
 }
 
-/** @param {TabProps} props */
-function Settings({ namespace, name }) {
-  const settings = useLoad(() => request(functionsPath(namespace, name)), [], SLOW_POLL_MS);
+/** The keys and values of the object at `path`. @param {{ path: string }} props */
+export function Settings({ path }) {
+  const settings = useLoad(() => request(path), [path], SLOW_POLL_MS);
   const rows = Object.entries(settings.data ?? {}).filter(([, value]) => value !== null);
   return html`
     <${LoadStatus} of=${settings} />
@@ -127,9 +132,9 @@ const CONTROLS = [
   { verb: "Restart", effect: "All instances restart, and keep their stored state." },
 ];
 
-/** @param {ActionProps & (typeof CONTROLS)[number]} props */
-function Control({ namespace, name, verb, effect, onClose }) {
-  const run = async () => void (await request(functionsPath(namespace, name, verb.toLowerCase()), { method: "POST" }));
+/** @param {{ path: string, name: string, onClose: () => void } & (typeof CONTROLS)[number]} props */
+export function Control({ path, name, verb, effect, onClose }) {
+  const run = async () => void (await request(`${path}/${verb.toLowerCase()}`, { method: "POST" }));
   return html`<${FormDialog} title="${verb} ${name}" verb=${verb} run=${run} onClose=${onClose}><p>${effect}</p><//>`;
 }
 
@@ -160,11 +165,12 @@ function Totals({ instances }) {
 function Details({ namespace, name, query }) {
   const status = useLoad(() => request(functionsPath(namespace, name, "status")), [], FAST_POLL_MS);
   const { dialog, open } = useDialog(status.reload);
+  const path = functionsPath(namespace, name);
   const instances = status.data?.instances;
   const shown = TABS.find((one) => one.tab === query.get("tab")) ?? TABS[0];
   return html`
     <${Heading} title=${name} about=${html`Function in <a href=${listLink(namespace)}>${namespace}</a>`}>
-      ${CONTROLS.map((one) => html`<button disabled=${!instances} onClick=${() => open(Control, { namespace, name, ...one })}>${one.verb}…</button>`)}
+      ${CONTROLS.map((one) => html`<button disabled=${!instances} onClick=${() => open(Control, { path, name, ...one })}>${one.verb}…</button>`)}
       <button disabled=${!instances} onClick=${() => open(Delete, { namespace, name })}>Delete…</button>
     <//>
     <${LoadStatus} of=${status} />
@@ -174,17 +180,20 @@ function Details({ namespace, name, query }) {
       <${Totals} instances=${instances} />
       <section class="panel">
         <${Tabs} label="Function sections" view="function" name="${namespace}/${name}" tabs=${TABS} shown=${shown.tab} />
-        <${shown.Tab} namespace=${namespace} name=${name} instances=${instances} query=${query} />
+        <${shown.Tab} path=${path} namespace=${namespace} name=${name} instances=${instances} query=${query} />
       </section>`
     }
     ${dialog}`;
 }
 
-/** @param {ViewProps} props */
-export function FunctionPage({ query }) {
+/** Shows `Page` if the URL has a valid name. @param {{ kind: string, Page: Function, query: URLSearchParams }} props */
+export function Named({ kind, Page, query }) {
   const words = (query.get("name") ?? "").split("/");
   if (words.length !== 3 || words.some((word) => /^\.{0,2}$/.test(word))) {
-    return html`<${Notice} tone="bad">“${words.join("/")}” is not a function name: use tenant/namespace/function.<//>`;
+    return html`<${Notice} tone="bad">“${words.join("/")}” is not a ${kind} name: use tenant/namespace/${kind}.<//>`;
   }
-  return html`<${Details} namespace="${words[0]}/${words[1]}" name=${words[2]} query=${query} />`;
+  return html`<${Page} kind=${kind} namespace="${words[0]}/${words[1]}" name=${words[2]} query=${query} />`;
 }
+
+/** @param {ViewProps} props */
+export const FunctionPage = ({ query }) => html`<${Named} kind="function" Page=${Details} query=${query} />`;

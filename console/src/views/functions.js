@@ -3,7 +3,7 @@
 /** @import { FunctionRow, NamespaceTabProps } from "../lib/types.js" */
 import { ApiError } from "../lib/api.js";
 import { counted } from "../lib/format.js";
-import { listFunctions, loadTraffic } from "../lib/functions.js";
+import { listConnectors, listFunctions, loadTraffic } from "../lib/functions.js";
 import { html } from "../lib/html.js";
 import { FAST_POLL_MS, SLOW_POLL_MS, useLoad } from "../lib/load.js";
 import { pagesOf } from "../lib/pipeline.js";
@@ -14,7 +14,12 @@ import { FunctionGraph, functionLink } from "../parts/graph.js";
 /** Without `rows` if the region has no worker. @param {string} namespace @returns {Promise<{ rows?: FunctionRow[] }>} */
 async function load(namespace) {
   try {
-    return { rows: await listFunctions(namespace) };
+    // The Connectors tab reports why they cannot be listed.
+    const [functions, connectors] = await Promise.all([
+      listFunctions(namespace),
+      listConnectors(namespace).catch(() => []),
+    ]);
+    return { rows: [...functions, ...connectors.filter((row) => row.pipeline)] };
   } catch (error) {
     if (error instanceof ApiError && error.status === 501) return {};
     throw error;
@@ -28,12 +33,13 @@ function matches({ name, pipeline, inputs, patterns, output }, search) {
 }
 
 /** @param {string} namespace @param {FunctionRow} row */
-function problem(namespace, { name, error, lastError, running, stopped, parallelism }) {
+export function problem(namespace, row) {
+  const { error, lastError, running, stopped, parallelism } = row;
   const isDown = error && running + stopped < parallelism;
   if (!isDown && !lastError) return null;
   return html`
     <${Notice} tone=${isDown ? "bad" : "warn"}>
-      <p class="clamped">${functionLink(namespace, name)}${isDown ? ` is not running: ${error}` : `, latest error: ${lastError}`}</p>
+      <p class="clamped">${functionLink(namespace, row)}${isDown ? ` is not running: ${error}` : `, latest error: ${lastError}`}</p>
     <//>`;
 }
 
@@ -73,7 +79,7 @@ export function Functions({ namespace, query }) {
   return html`
     <header>
       <div class="tools"><${Search} label="Search functions" value=${search} /></div>
-      <span class="dim">${counted(rows.length, "function")}. Dashed arrows lead to dead-letter topics.</span>
+      <span class="dim">${counted(rows.length, rows.some((row) => row.type) ? "step" : "function")}. Dashed arrows lead to dead-letter topics.</span>
     </header>
     <${LoadStatus} of=${loaded} />
     ${rows.length ? html`<${Graphs} namespace=${namespace} graphs=${pages[page - 1]} />` : html`<p class="empty">${empty}</p>`}

@@ -11,6 +11,7 @@ import { totalSum } from "../lib/sums.js";
 import { Heading, Notice, Tabs, Totals, LoadStatus, primaryRegion } from "../parts/bits.js";
 import { Amqp } from "./amqp.js";
 import { Backlogs } from "./backlogs.js";
+import { Connectors } from "./connectors.js";
 import { CreateTopicButton } from "./create.js";
 import { Functions } from "./functions.js";
 import { KafkaGroups } from "./groups.js";
@@ -69,6 +70,7 @@ const TABS = [
   { tab: "mqtt", title: "MQTT", Tab: Mqtt, adminOnly: true },
   { tab: "amqp", title: "AMQP", Tab: Amqp, adminOnly: true },
   { tab: "functions", title: "Functions", Tab: Functions },
+  { tab: "connectors", title: "Connectors", Tab: Connectors },
   { tab: "policies", title: "Policies", Tab: NamespacePolicies, adminOnly: true },
   { tab: "permissions", title: "Permissions", Tab: NamespacePermissions, adminOnly: true },
 ];

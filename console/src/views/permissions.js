@@ -46,7 +46,7 @@ function EditGrant({ base, name, grant, existing, isTopic, onClose }) {
       <${Field} label="Role" hint="The subject of the client's token, or the common name of its certificate.">
         <input name="role" defaultValue=${grant?.role} readonly=${Boolean(grant)} required ...${VERBATIM} />
       <//>
-      <div class="checks">${[...new Set(["produce", "consume", ...(isTopic ? [] : ["functions", "packages"]), ...(grant?.actions ?? [])])].map(checkbox)}</div>
+      <div class="checks">${[...new Set(["produce", "consume", ...(isTopic ? [] : ["functions", "sources", "sinks", "packages"]), ...(grant?.actions ?? [])])].map(checkbox)}</div>
     <//>`;
 }
 

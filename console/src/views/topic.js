@@ -14,6 +14,7 @@ import { Heading, Notice, Tabs, Tile, LoadStatus, state } from "../parts/bits.js
 import { TrafficCharts } from "../parts/chart.js";
 import { Table } from "../parts/table.js";
 import { DelayedMessages } from "./delayed.js";
+import { TableTab } from "./iceberg.js";
 import { KeyLookup } from "./key.js";
 import { Messages } from "./messages.js";
 import { TopicPermissions } from "./permissions.js";
@@ -131,6 +132,7 @@ const TABS = [
   { tab: "delayed", title: "Delayed", Tab: DelayedMessages, persistentOnly: true },
   { tab: "tail", title: "Live tail", Tab: LiveTail },
   { tab: "schema", title: "Schema", Tab: SchemaTab },
+  { tab: "table", title: "Table", Tab: TableTab, persistentOnly: true },
   { tab: "policies", title: "Policies", Tab: TopicPolicies, adminOnly: true },
   { tab: "permissions", title: "Permissions", Tab: TopicPermissions, adminOnly: true },
   { tab: "ledgers", title: "Ledgers", Tab: Ledgers, persistentOnly: true },
