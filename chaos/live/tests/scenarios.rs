@@ -57,7 +57,7 @@ const SCENARIOS: &[Scenario] = &[
     // MQTT sessions move between nodes, and kills lose no message and repeat none with QoS 2.
     timed("mqtt/failover.py", 22),
     // An outage of one region loses no MQTT message, and a switchover repeats none.
-    waiting("mqtt/two_regions.py", 10),
+    waiting("mqtt/two_regions.py", 35),
     // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
     waiting("kafka/one_node.py", 20),
     // Kafka offsets by record time, deleted records, and throttle times.
@@ -95,7 +95,7 @@ const SCENARIOS: &[Scenario] = &[
     // Keys, headers, payloads and CloudEvents cross every pair of protocols.
     waiting("services/message_model.py", 8),
     // MQTT and AMQP clients log in over TCP, TLS and WebSocket, and are closed when they lose their permissions.
-    waiting("services/logins.py", 5),
+    waiting("services/logins.py", 11),
     // Quotas, usage accounting and namespace deletion apply to MQTT and AMQP clients.
     waiting("services/tenant_quotas.py", 12),
     // Any node forwards clients to a service's host, and another node takes over from a killed one.

@@ -162,6 +162,14 @@ def revoked_token(server):
     assert_closed(*clients)
 
 
+def expired_and_renewed_tokens(server):
+    fresh = server.keys.token("brief")
+    device, channel = connected(server, "brief", "--expiry", "6s")
+    channel.connection.update_secret(fresh, "renewal")
+    assert device.wait("DISCONNECT") == NOT_AUTHORIZED
+    echo_amqp(channel)
+
+
 def suspended_tenant(server):
     clients = connected(server, "app")
     server.admin("tenants", "suspend", "acme")
@@ -174,4 +182,4 @@ def suspended_tenant(server):
 if __name__ == "__main__":
     node = SecureServer(sys.argv[1])
     checks = [tokens_and_passwords, refusals, certificates, websockets, changed_permissions, revoked_token, suspended_tenant]
-    run_checks(checks, [node], node)
+    run_checks([*checks, expired_and_renewed_tokens], [node], node)

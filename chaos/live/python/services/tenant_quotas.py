@@ -34,7 +34,9 @@ class Tenant:
 
 def connections(server):
     tenant = Tenant(server, "small", maxConnections=2, lookupRate=1, maxTopics=2)
-    device, channel = tenant.mqtt(), tenant.amqp()
+    old, channel = tenant.mqtt("meter"), tenant.amqp()
+    device = tenant.mqtt("meter")
+    assert old.wait("DISCONNECT") == "Session taken over"
     assert not device.publish("t").is_failure
     assert tenant.mqtt(check=False).reason == "Quota exceeded"
     try:
