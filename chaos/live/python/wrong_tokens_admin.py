@@ -10,9 +10,10 @@ import pulsar
 from region import Region, parse
 from tokens import Keys
 
-METHODS = {"Get": "GET", "Put": "PUT", "Post": "POST", "Delete": "DELETE"}
 # What needs no token, all of it: a new open route is a decision to be written down here as well.
 OPEN = {"status.html", "livez", "readyz", "admin/v2/brokers/health", "admin/v2/brokers/ready"}
+# Its source authenticates the sender.
+WEBHOOK = "webhooks/:tenant/:namespace/:name"
 # What super users alone may do: Pulsar answers 401 to others, not 403.
 SUPER = {"WriteTenant", "ListTenants", "ReadCluster", "WriteCluster", "ReadBroker", "WriteBroker", "RunWorker"}
 ANY_ROLE = {"ListClusters"}
@@ -24,7 +25,8 @@ ADMIN = {"CreateTopic", "DeleteTopic", "UpdateTopic", "UnloadTopic", "TerminateT
          "OffloadTopic", "DeleteSchema", "ReadTopicPolicies", "WriteTopicPolicies", "ReadTopicPermissions",
          "WriteTopicPermissions", "CreateNamespace", "DeleteNamespace", "UnloadNamespace", "ReadNamespacePolicies",
          "WriteNamespacePolicies", "ReadNamespacePermissions", "WriteNamespacePermissions", "ClearNamespaceBacklog",
-         "ListNamespaces", "ReadTenant", "ManageRegistry", "ManageFunctions", "ManagePackages", "ManageServices"}
+         "ListNamespaces", "ReadTenant", "ManageRegistry", "ManageFunctions", "ManagePackages", "ManageServices",
+         "ManageSources", "ManageSinks"}
 FILLED = {"domain": "persistent", "tenant": "acme", "namespace": "orders", "topic": "known", "subscription": "inbox",
           "cluster": "standalone", "role": "somebody", "bundle": "0x00000000_0x40000000", "policy": "retention",
           "name": "x", "value": "1", "key": "k", "broker": "b"}
@@ -32,14 +34,12 @@ TOPIC = "persistent://acme/orders/known"
 
 
 def routes():
-    """The rows of region/admin/src/table/: method, pattern, operation ("open" and "any" for those without one)."""
-    source = "".join(file.read_text() for file in sorted(pathlib.Path(__file__).parents[3].glob("region/admin/src/table/*.rs")))
-    row = re.compile(r'(Get|Put|Post|Delete) "([^"]*)" (open|any|metrics|\(\w+ (\w+)\)) [\w:!()]+;')
-    groups = re.findall(r'rows! \{ "([^"]*)";(.*?)\n\};', source, re.S)
-    found = [(METHODS[m.group(1)], prefix + m.group(2), m.group(4) or m.group(3))
-             for prefix, body in groups for m in row.finditer(body)]
-    lines = len(re.findall(r'^    (?:Get|Put|Post|Delete) "', source, re.M))
-    assert len(found) == lines > 150, f"{len(found)} of {lines} rows of the table were understood"
+    """Method, pattern and operation ("open" and "any" without one), from the page that a unit test compares with the route table."""
+    page = (pathlib.Path(__file__).parents[3] / "docs/reference/permissions.md").read_text()
+    kinds = {"nothing": "open", "nothing;": "metrics"}
+    rows = re.findall(r"^\| `(GET|PUT|POST|DELETE) /(\S*)` \| (\S+) ", page, re.M)
+    found = [(method, pattern, kinds.get(needs, needs)) for method, pattern, needs in rows]
+    assert len(found) > 400, f"only {len(found)} rows of the table were understood"
     return found
 
 
@@ -67,8 +67,12 @@ class Door:
 
 
 def reason_of(pattern, body):
-    """The text of an error that has no other content. The schema registry uses Confluent's fields."""
+    """The text of an error that has no other content. The schema registry and the Iceberg catalog use their clients' fields."""
     fields = ["message", "error_code"] if pattern.startswith("schema-registry") else ["reason"]
+    if pattern.endswith("oauth/tokens"):
+        fields = ["error_description", "error"]
+    elif pattern.startswith("iceberg"):
+        [body], fields = body.values(), ["message", "type", "code"]
     assert set(body) == set(fields), (pattern, body)
     return body[fields[0]]
 
@@ -77,7 +81,7 @@ def check_the_rules_are_complete(rows):
     named = {operation for _, _, operation in rows} - {"open", "any", "metrics"}
     known = SUPER | ANY_ROLE | PRODUCE | CONSUME | ADMIN
     assert named <= known, f"operations that no column knows: {named - known}"
-    assert {pattern for _, pattern, operation in rows if operation == "open"} == OPEN
+    assert {pattern for _, pattern, operation in rows if operation == "open"} == OPEN | {WEBHOOK}
 
 
 def state_of(region):
