@@ -1,0 +1,175 @@
+//! The migration of one partition, or of a topic without partitions. Every step may be cancelled and repeated.
+
+use crate::cursors::Mirror;
+use crate::source::{Context, Observation, Source};
+use crate::target_log::TargetLog;
+use crate::verify::{compare, mismatch};
+use crate::writer::Writer;
+use backup::shared::path_of;
+use base::{Position, TopicName};
+use client::clock;
+use exit::Failure;
+use std::time::Duration;
+
+/// After this long a visit ends, so that other partitions get their turn.
+const VISIT_TIME_MAX: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Step {
+    Plan,
+    Observe,
+    Copy,
+    Finish,
+}
+
+pub(crate) struct Partition<'a> {
+    context: &'a Context<'a>,
+    source: &'a dyn Source,
+    log: TargetLog<'a>,
+    mirror: Mirror,
+    pub(crate) seen: Observation,
+    /// The target has everything in `seen`.
+    pub(crate) is_synced: bool,
+    /// The last observation differs from the one before.
+    pub(crate) has_changed: bool,
+    /// How far this run has read, including markers and aborted messages.
+    scanned: Position,
+}
+
+impl<'a> Partition<'a> {
+    pub(crate) fn new(context: &'a Context<'a>, source: &'a dyn Source, topic: TopicName) -> Self {
+        let (log, mirror, seen) = (TargetLog::new(&context.target, topic), Mirror::default(), Observation::default());
+        Self { context, source, log, mirror, seen, is_synced: false, has_changed: false, scanned: Position::EARLIEST }
+    }
+
+    pub(crate) fn lag(&self) -> u64 {
+        self.seen.spans.len() - self.seen.spans.ordinal(self.scanned.max(self.log.copied.next))
+    }
+
+    pub(crate) async fn run(&mut self, step: Step) -> Result<(), Failure> {
+        let done = match step {
+            Step::Plan => Box::pin(self.plan()).await,
+            Step::Observe => self.observe().await,
+            Step::Copy if self.is_synced => Ok(()),
+            Step::Copy => Box::pin(self.visit()).await,
+            Step::Finish => Box::pin(self.finish()).await,
+        };
+        done.map_err(|failure| failure.map_reason(|reason| format!("{}: {reason}", self.log.topic)))
+    }
+
+    /// Changes nothing.
+    async fn plan(&mut self) -> Result<(), Failure> {
+        self.log.refresh().await?;
+        self.seen = self.source.observe(&self.log.topic).await?;
+        if self.log.copied.messages == 0 && self.lag() > 0 {
+            self.log.check_appendable()?;
+        }
+        self.check_continuity()?;
+        compare(self.source, &self.seen, &self.log, self.log.in_sequence.saturating_sub(1)).await
+    }
+
+    async fn observe(&mut self) -> Result<(), Failure> {
+        let seen = self.source.observe(&self.log.topic).await?;
+        self.seen.held_from = seen.held_from;
+        self.has_changed = seen != self.seen;
+        self.is_synced &= !self.has_changed && !seen.has_open_transaction;
+        self.seen = seen;
+        if self.is_synced && self.seen.held_from.is_none() {
+            return Ok(());
+        }
+        self.source.hold(&self.log.topic, &self.seen, self.log.copied.next).await
+    }
+
+    /// Whether the source still has what follows the copy.
+    fn check_continuity(&self) -> Result<(), Failure> {
+        let (topic, stored, next) = (&self.log.topic, &self.seen.log, self.scanned.max(self.log.copied.next));
+        if self.log.copied.next > stored.end && (self.context.is_kafka() || !stored.is_empty()) {
+            return Err(mismatch(stored.end));
+        }
+        if self.log.copied.messages == 0 || stored.start <= next {
+            return Ok(());
+        }
+        if self.context.is_kafka() {
+            let gap = format!(
+                "Kafka deleted the offsets {} to {} before they were copied",
+                next.entry,
+                stored.start.previous().entry
+            );
+            if !self.context.options.accept_gaps {
+                return Err(Failure::refused(format!("{gap}; raise its retention, and continue with --accept-gaps")));
+            }
+            self.context.warn(format!("{topic}: {gap}"));
+        } else if self.seen.held_from.is_none_or(|held| held > next && held.entry.0 > 0) {
+            self.context.warn(format!(
+                "{topic}: the source may have deleted acknowledged or expired messages before they were copied"
+            ));
+        }
+        Ok(())
+    }
+
+    async fn visit(&mut self) -> Result<(), Failure> {
+        self.log.refresh().await?;
+        self.check_continuity()?;
+        let is_complete = Box::pin(self.copy()).await?;
+        self.mirror.update(self.context, &mut self.log, &self.seen.cursors).await?;
+        self.is_synced = is_complete;
+        Ok(())
+    }
+
+    /// Returns whether it has reached the observed end.
+    async fn copy(&mut self) -> Result<bool, Failure> {
+        let (topic, from, until) = (self.log.topic.clone(), self.log.copied, clock::now() + VISIT_TIME_MAX);
+        let mut feed = self.source.open(&topic, &self.seen, from.next);
+        let mut entries = feed.next().await?;
+        if !entries.is_empty() {
+            let mut writer = Box::pin(Writer::open(&mut self.log)).await?;
+            if writer.sent != from {
+                return Ok(false); // Entries of an interrupted visit have arrived meanwhile.
+            }
+            loop {
+                let (before, mut bytes) = (writer.sent, 0);
+                for entry in &entries {
+                    bytes += writer.send(entry).await? as u64;
+                }
+                let passed = self.seen.spans.ordinal(writer.sent.next) - self.seen.spans.ordinal(before.next);
+                self.count(writer.sent.messages - before.messages, bytes, passed);
+                entries = feed.next().await?;
+                if entries.is_empty() || clock::now() >= until {
+                    break;
+                }
+            }
+            Box::pin(writer.close(&mut self.log)).await?;
+        }
+        if entries.is_empty() && !self.seen.has_open_transaction {
+            self.scanned = self.seen.log.end;
+        }
+        Ok(entries.is_empty())
+    }
+
+    fn count(&self, messages: u64, bytes: u64, positions: u64) {
+        let mut status = self.context.status.borrow_mut();
+        status.messages += messages;
+        status.bytes += bytes;
+        status.lag = status.lag.saturating_sub(positions);
+    }
+
+    async fn finish(&self) -> Result<(), Failure> {
+        let (target, topic) = (&self.context.target, &self.log.topic);
+        if self.context.options.verify {
+            compare(self.source, &self.seen, &self.log, 0).await?;
+        }
+        self.log.store_checkpoint().await?;
+        if self.seen.has_open_transaction {
+            self.context
+                .warn(format!("{topic}: an open transaction holds back messages; migrate again once it has ended"));
+        }
+        if self.seen.is_compacted {
+            // From its first run on, compaction protects the latest values from retention.
+            target.request("PUT", &format!("{}/compaction", path_of(topic)), None, &[409]).await?;
+        }
+        if self.seen.is_terminated && !self.seen.has_open_transaction {
+            target.request("POST", &format!("{}/terminate", path_of(topic)), None, &[]).await?;
+        }
+        self.source.release(topic).await
+    }
+}
