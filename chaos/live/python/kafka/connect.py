@@ -33,10 +33,10 @@ plugin.discovery=service_load
 
 
 class Worker:
-    def __init__(self, directory, nodes, port):
+    def __init__(self, directory, nodes, port, settings=SETTINGS):
         self.address, config = f"127.0.0.1:{port}", directory / f"worker-{port}.properties"
         bootstrap = ",".join(f"127.0.0.1:{node.ports['kafka']}" for node in nodes)
-        config.write_text(f"{SETTINGS}bootstrap.servers={bootstrap}\nlisteners=http://{self.address}\n")
+        config.write_text(f"{settings}bootstrap.servers={bootstrap}\nlisteners=http://{self.address}\n")
         command = ["java", *FAST_START, "-cp", f"{JARS}/*", "org.apache.kafka.connect.cli.ConnectDistributed", config]
         with open(config.with_suffix(".log"), "ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log)
@@ -97,8 +97,12 @@ def copy_through_kills(directory, nodes):
     assert copied.count("0") == 1, "the connectors must resume from their stored offsets"
 
 
-if __name__ == "__main__":
+def fetch_connect():
     if not any(JARS.glob("*.jar")):
         subprocess.run(["mvn", "-q", "-B", "dependency:copy-dependencies", f"-DoutputDirectory={JARS}"], cwd=SOURCES, check=True)
+
+
+if __name__ == "__main__":
+    fetch_connect()
     cluster = KafkaCluster(sys.argv[1])
     run_checks([copy_through_kills], cluster.nodes, Path(sys.argv[1]).resolve(), cluster.nodes)
