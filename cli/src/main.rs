@@ -22,6 +22,7 @@ mod get;
 mod identity;
 mod logging;
 mod master_key;
+mod migrate_cmd;
 mod password;
 mod playground_cmd;
 mod produce;
@@ -75,6 +76,8 @@ enum Command {
     Backup(Box<backup_cmd::BackupArgs>),
     /// Restore a backup, or the history that a lost region has offloaded
     Restore(Box<backup_cmd::RestoreArgs>),
+    /// Copy a running Pulsar or Kafka cluster to a region, and follow it until the clients switch
+    Migrate(Box<migrate_cmd::MigrateArgs>),
     /// Benchmark a server against disk and loopback baselines
     Bench(bench::BenchArgs),
     /// Geo-replication: status, verification, switchover and failover
@@ -136,6 +139,7 @@ fn main() -> ExitCode {
         Command::Functions(args) => functions_cmd::run(&args),
         Command::Backup(args) => backup_cmd::run(&args),
         Command::Restore(args) => backup_cmd::restore(&args),
+        Command::Migrate(args) => migrate_cmd::run(*args),
         Command::Bench(args) => bench::run(args),
         Command::Admin(args) => admin::run(args),
         Command::Completions { shell } => admin::completions(Cli::command(), shell),

@@ -1,0 +1,176 @@
+//! `meridian migrate`: its flags, as the options of the `migrate` crate.
+
+mod output;
+
+use base::{NamespaceName, TenantName};
+use client::access::{AuthSettings, ClientConfig, ClientSettings, Credentials};
+use client::admin::yaml::read_text;
+use exit::Failure;
+use migrate::{Filter, KafkaOptions, Login, Mechanism, Options, Origin};
+use regex::Regex;
+use term::flags::{AdminApiArgs, HEADING};
+use term::format::OutputArgs;
+
+const SOURCE: &str = "Source";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct MigrateArgs {
+    /// Copy only this Pulsar tenant; repeatable
+    #[arg(long, value_name = "NAME", value_parser = TenantName::parse)]
+    tenant: Vec<TenantName>,
+    /// Copy only this Pulsar namespace; repeatable
+    #[arg(long, value_name = "TENANT/NAMESPACE", value_parser = NamespaceName::parse)]
+    namespace: Vec<NamespaceName>,
+    /// Copy only the topics whose whole name matches; repeatable
+    #[arg(long, value_name = "REGEX", value_parser = migrate::pattern)]
+    topic: Vec<Regex>,
+    /// Leave out the topics whose whole name matches; repeatable
+    #[arg(long, value_name = "REGEX", value_parser = migrate::pattern)]
+    exclude: Vec<Regex>,
+    /// The namespace that gets Kafka's topics [default: public/default]
+    #[arg(long, value_name = "TENANT/NAMESPACE", value_parser = NamespaceName::parse)]
+    into: Option<NamespaceName>,
+    /// Print the plan, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Start without asking
+    #[arg(short, long)]
+    yes: bool,
+    /// Finish when the target has caught up, instead of following the source
+    #[arg(long)]
+    once: bool,
+    /// Before finishing, read both sides again and compare every message
+    #[arg(long)]
+    verify: bool,
+    /// Continue although Kafka has deleted records that were not copied yet
+    #[arg(long)]
+    accept_gaps: bool,
+    /// Partitions to copy at the same time
+    #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..))]
+    jobs: u8,
+    #[command(flatten)]
+    output: OutputArgs,
+    #[command(flatten)]
+    source: SourceArgs,
+    /// Address of the target, pulsar://host:port or pulsar+ssl://host:port [env: MERIDIAN_SERVICE_URL]
+    /// [default: pulsar://127.0.0.1:6650]
+    #[arg(long, help_heading = HEADING, value_name = "URL")]
+    service_url: Option<String>,
+    #[command(flatten)]
+    target: AdminApiArgs,
+}
+
+#[derive(Debug, clap::Args)]
+struct SourceArgs {
+    /// The source: pulsar://, pulsar+ssl://, kafka:// or kafka+ssl://, and host:port of one or more brokers
+    #[arg(long, help_heading = SOURCE, value_name = "URL")]
+    from: String,
+    /// Pulsar's admin API, http://host:port or https://host:port
+    #[arg(long, help_heading = SOURCE, value_name = "URL")]
+    from_admin: Option<String>,
+    /// File with the token of a Pulsar super user, or token:… for the token itself
+    #[arg(long, help_heading = SOURCE, value_name = "FILE")]
+    from_auth_token: Option<String>,
+    /// User for Kafka's SASL, or for Pulsar's basic authentication
+    #[arg(long, help_heading = SOURCE, value_name = "NAME", requires = "from_password_file", conflicts_with = "from_auth_token")]
+    from_user: Option<String>,
+    /// File with that user's password
+    #[arg(long, help_heading = SOURCE, value_name = "FILE", requires = "from_user")]
+    from_password_file: Option<String>,
+    /// PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 [default: PLAIN]
+    #[arg(long, help_heading = SOURCE, value_name = "NAME", value_parser = Mechanism::parse, requires = "from_user")]
+    from_sasl_mechanism: Option<Mechanism>,
+    /// CA certificates for verifying the source [default: the system trust store]
+    #[arg(long, help_heading = SOURCE, value_name = "FILE")]
+    from_tls_trust_certs: Option<String>,
+    /// Client certificate for the source
+    #[arg(long, help_heading = SOURCE, value_name = "FILE")]
+    from_tls_cert: Option<String>,
+    /// Private key of that certificate [default: in the same file]
+    #[arg(long, help_heading = SOURCE, value_name = "FILE", requires = "from_tls_cert")]
+    from_tls_key: Option<String>,
+    /// A Confluent schema registry to copy with its IDs
+    #[arg(long, help_heading = SOURCE, value_name = "URL")]
+    from_registry: Option<String>,
+    /// File with USER:PASSWORD for the registry
+    #[arg(long, help_heading = SOURCE, value_name = "FILE", requires = "from_registry")]
+    from_registry_auth: Option<String>,
+}
+
+pub(crate) fn run(args: MigrateArgs) -> Result<(), Failure> {
+    let (origin, printer) = (origin(&args)?, output::Printer::new(args.output.is_json(), args.dry_run, args.yes));
+    let urls =
+        ClientSettings { service_url: args.service_url, admin_url: args.target.admin_url, ..ClientSettings::default() };
+    let options = Options {
+        origin,
+        target: args.target.connection.access(urls)?,
+        filter: Filter { tenants: args.tenant, namespaces: args.namespace, topics: args.topic, excluded: args.exclude },
+        jobs: args.jobs.into(),
+        once: args.once,
+        verify: args.verify,
+        accept_gaps: args.accept_gaps,
+    };
+    client::runtime::block_on(Box::pin(migrate::run(&options, &printer)))?
+        .map_or(Ok(()), |status| printer.result(&status))
+}
+
+fn read_secret(file: Option<&str>) -> Result<Option<String>, Failure> {
+    Ok(file.map(read_text).transpose()?.map(|text| text.trim_end_matches(['\r', '\n']).to_owned()))
+}
+
+/// The target's credentials, which may come from a context or the environment, never reach the source.
+fn origin(MigrateArgs { source, tenant, namespace, into, .. }: &MigrateArgs) -> Result<Origin, Failure> {
+    let (scheme, servers) = source.from.trim().split_once("://").unwrap_or_default();
+    let auth = AuthSettings {
+        auth_token: source.from_auth_token.clone(),
+        tls_trust_certs: source.from_tls_trust_certs.clone(),
+        tls_cert: source.from_tls_cert.clone(),
+        tls_key: source.from_tls_key.clone(),
+        ..AuthSettings::default()
+    };
+    let login = source.from_user.clone().zip(read_secret(source.from_password_file.as_deref())?);
+    match scheme.to_ascii_lowercase().as_str() {
+        scheme @ ("pulsar" | "pulsar+ssl") => {
+            if into.is_some() || source.from_registry.is_some() || source.from_sasl_mechanism.is_some() {
+                return Err(Failure::usage("--into, --from-registry and --from-sasl-mechanism are for a Kafka source"));
+            }
+            let admin = source
+                .from_admin
+                .clone()
+                .ok_or_else(|| Failure::usage("a Pulsar source needs --from-admin http://HOST:8080"))?;
+            let settings =
+                ClientSettings { service_url: Some(format!("{scheme}://{servers}")), admin_url: Some(admin), auth };
+            let mut access = ClientConfig::of(vec![settings])?;
+            if let Some((user, password)) = login {
+                access.caller.auth = Credentials::Basic { user, password };
+            }
+            Ok(Origin::Pulsar(access))
+        }
+        scheme @ ("kafka" | "kafka+ssl") => {
+            if !tenant.is_empty() || !namespace.is_empty() || source.from_admin.is_some() || auth.auth_token.is_some() {
+                let rule = "--tenant, --namespace, --from-admin and --from-auth-token are for a Pulsar source";
+                return Err(Failure::usage(rule).hint("--into names the namespace for Kafka's topics"));
+            }
+            let mut caller = ClientConfig::of(vec![ClientSettings { auth, ..ClientSettings::default() }])?.caller;
+            if let Some(text) = read_secret(source.from_registry_auth.as_deref())? {
+                let (user, password) = text
+                    .split_once(':')
+                    .ok_or_else(|| Failure::config("--from-registry-auth must contain USER:PASSWORD"))?;
+                caller.auth = Credentials::Basic { user: user.to_owned(), password: password.to_owned() };
+            }
+            let mechanism = source.from_sasl_mechanism.unwrap_or(Mechanism::Plain);
+            Ok(Origin::Kafka(Box::new(KafkaOptions {
+                bootstrap: servers.to_owned(),
+                uses_tls: scheme == "kafka+ssl",
+                caller,
+                login: login.map(|(user, password)| Login { mechanism, user, password }),
+                registry_url: source.from_registry.clone(),
+                namespace: into
+                    .clone()
+                    .map_or_else(|| NamespaceName::new("public", "default"), Ok)
+                    .map_err(Failure::usage)?,
+            })))
+        }
+        _ => Err(Failure::usage("--from must start with pulsar://, pulsar+ssl://, kafka:// or kafka+ssl://")),
+    }
+}
