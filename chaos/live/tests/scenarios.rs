@@ -78,6 +78,9 @@ const SCENARIOS: &[Scenario] = &[
     busy("kafka/operations.py", 20),
     // After a restore, Kafka groups continue at the same records under other offsets.
     waiting("kafka/group_backup.py", 15),
+    // `meridian migrate` copies settings, messages and positions exactly, through kills.
+    waiting("kafka/migration.py", 15),
+    waiting("migrate/from_pulsar.py", 20),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
     waiting("kafka/authentication.py", 15),
     // librdkafka and Java clients log in with SCRAM; librdkafka also with a client certificate.

@@ -1,0 +1,137 @@
+"""`meridian migrate` from Kafka, and the logins of both kinds of source."""
+
+import json
+
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import ConfigResource, NewPartitions
+from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks, values
+from migrate.fixture import FOLDER, MESSAGES, Migration, from_pulsar
+from other_cluster import OtherCluster, contents
+from region import until
+from scram_and_certificates import ACME, BOSS, MECHANISMS, PASSWORD, PasswordServer, sasl
+
+
+def migration_of(*topics):
+    return Migration([target], f"--from=kafka://127.0.0.1:{old.port}", *(f"--topic={topic}" for topic in topics))
+
+
+def assert_equal(topic, partition=0):
+    expected, found = contents(old.read(topic, partition)), contents(new.read(topic, partition))
+    assert expected and found == expected, (topic, partition, len(expected), len(found))
+
+
+def commit(group, topic, offset):
+    with old.consumer(group) as consumer:
+        consumer.commit(offsets=[TopicPartition(topic, 0, offset, "note")], asynchronous=False)
+
+
+def committed(group, topic):
+    with new.consumer(group) as consumer:
+        (found,) = consumer.committed([TopicPartition(topic, 0)], TIMEOUT)
+        return found.offset, found.metadata
+
+
+def configs_codecs_and_deleted_records():
+    topic = old.new_topic("plain", 1, {"retention.ms": "90000000", "segment.ms": "7200000"})
+    table = old.new_topic("table", 2, {"cleanup.policy": "compact"})
+    for codec in ("none", "gzip", "snappy", "zstd"):
+        old.send(topic, [{"value": b"%100d" % number} for number in range(20)], {"compression.type": codec})
+    result(old.admin.delete_records([TopicPartition(topic, 0, 5)]))
+    commit("early", topic, 30)
+    migration = migration_of(topic, table)
+    assert "segment.ms=7200000" in migration.run("--dry-run") and topic not in new.topics()
+    assert migration.once("--verify")["messages"] == 75
+    assert_equal(topic)
+    assert committed("early", topic) == (25, "note")
+    for name, key, value in ((topic, "retention.ms", "90000000"), (table, "cleanup.policy", "compact")):
+        assert result(new.admin.describe_configs([ConfigResource("topic", name)]))[key].value == value
+
+    old.send(topic, values(10))
+    result(old.admin.delete_records([TopicPartition(topic, 0, 83)]))
+    assert "offsets 80 to 82" in migration.run("--yes", "--once", code=1)
+    assert migration.once("--accept-gaps")["messages"] == 7
+
+    result(old.admin.delete_topics([topic]))
+    until("the topic is deleted", lambda: topic not in old.topics())
+    old.create(topic)
+    old.send(topic, values(100))
+    assert "recreated" in migration.run("--yes", "--once", code=1)
+
+
+def target_that_cannot_take_the_topic():
+    topic = old.new_topic("taken")
+    old.send(topic, [{"value": bytes(size)} for size in (1, 50_000, 2)], {"batch.num.messages": 1})
+    new.create(topic)
+    new.send(topic, values(1))
+    migration = migration_of(topic)
+    assert "from another client" in migration.run("--dry-run", code=1)
+    tenant = {"allowedClusters": ["standalone"], "maxMessageSize": 10_000}
+    target.http("PUT", "/admin/v2/tenants/small", tenant)
+    assert "maxMessageSize" in migration.run("--yes", "--once", "--into=small/ns", code=1)
+    target.http("POST", "/admin/v2/tenants/small", tenant | {"maxMessageSize": 100_000})
+    assert migration.once("--into=small/ns", "--verify")["messages"] == 2
+
+
+def logins_and_registry():
+    (folder := FOLDER / "secured").mkdir()
+    server, secret, registry_secret = PasswordServer(str(folder)), folder / "password", folder / "registry"
+    servers.append(server)
+    server.clients(sasl("PLAIN", f"{BOSS}@{ACME}")).send("secured", values(3))
+    registry = f"/schema-registry/namespaces/{ACME}"
+    inner = {"schema": json.dumps({"type": "enum", "name": "Inner", "symbols": ["A"]})}
+    outer = {"schema": json.dumps({"type": "record", "name": "Outer", "fields": [{"name": "a", "type": "Inner"}]})}
+    outer["references"] = [{"name": "Inner", "subject": "z", "version": 1}]
+    server.http("PUT", f"{registry}/mode", {"mode": "IMPORT"})
+    for number, (subject, schema) in enumerate((("z", inner), ("secured-value", outer), ("gone", {"schema": '"int"'})), 1):
+        server.http("POST", f"{registry}/subjects/{subject}/versions", {**schema, "id": number, "version": 1})
+    server.http("DELETE", f"{registry}/subjects/gone")
+    server.http("PUT", f"{registry}/config/z", {"compatibility": "FULL"})
+
+    address = f"--from=KAFKA+SSL://127.0.0.1:{server.ready['kafka_tls'].rsplit(':', 1)[1]}/"
+    migration = Migration([target], address, f"--from-user={BOSS}@{ACME}", f"--from-password-file={secret}")
+    secret.write_text("wrong")
+    assert "CA certificates" in migration.run("--dry-run", code=1)
+    migration.command.append(f"--from-tls-trust-certs={server.authority.certificate}")
+    assert "user name and password" in migration.run("--dry-run", code=1)
+    secret.write_text(f"\ufeff{PASSWORD}\r\n")
+    for mechanism in MECHANISMS:
+        assert "1 topic" in migration.run("--dry-run", f"--from-sasl-mechanism={mechanism.lower()}")
+    registry_secret.write_text(f"{BOSS}@{ACME}:{PASSWORD}\n")
+    flags = f"--from-registry=http://127.0.0.1:{server.ports['http']}/schema-registry/", f"--from-registry-auth={registry_secret}"
+    assert [migration.once(*flags)["messages"] for _ in range(2)] == [3, 0]
+    for path in ("schemas/ids/1/schema", "schemas/ids/2/versions", "schemas/ids/3/schema", "subjects", "config/z"):
+        assert target.http("GET", f"/schema-registry/{path}") == server.http("GET", f"{registry}/{path}"), path
+    assert target.http("GET", "/schema-registry/mode") == {"mode": "READWRITE"}
+
+    outbound = Migration([target], *from_pulsar(server), "--tenant=acme")
+    assert "the source" in outbound.run("--dry-run", f"--auth-token=token:{server.token}", code=1)
+    assert outbound.once(f"--from-auth-token=token:{server.token}")["messages"] == 3
+    inbound = Migration([server], f"--from=kafka://127.0.0.1:{target.ports['kafka']}", "--topic=secured")
+    assert inbound.once(f"--auth-token=token:{server.token}")["messages"] == 3
+
+
+def kills_and_transactions():
+    topic = old.new_topic("orders", 2)
+    migration = migration_of(f"(new-)?{topic}")
+    migration.kill_repeatedly(f"public/default/{topic}-partition-0", lambda: old.publish(topic, MESSAGES))
+    old.restart()
+    records = old.read(topic)
+    result(old.admin.create_partitions([NewPartitions(topic, 3)]))
+    until("the partition has a leader", lambda: len(old.leaders(topic)) == 3)
+    old.send(topic, [{"value": b"new", "partition": 2}])
+    old.send(added := old.new_topic("new-orders"), values(3))
+    for index in (len(records) * 2 // 3, 13):
+        commit("billing", topic, records[index].offset())
+        until("the group follows", lambda index=index: committed("billing", topic) == (index, "note"), 60)
+    assert_equal(added)
+    migration.interrupt()
+    assert migration.once("--verify")["lag"] == 0
+    for partition in range(3):
+        assert_equal(topic, partition)
+
+
+if __name__ == "__main__":
+    old, target = OtherCluster(FOLDER), KafkaServer(str(FOLDER))
+    new, servers = Clients(target.ports["kafka"], settings={"log_level": 2}), [target, *old.nodes]
+    checks = [configs_codecs_and_deleted_records, target_that_cannot_take_the_topic, logins_and_registry, kills_and_transactions]
+    run_checks(checks, servers)
