@@ -3,6 +3,7 @@
 //! Every command selects all packages and their tests: another selection would enable other features, and compile wasmtime again.
 
 use crate::metadata::{COMPUTE, Metadata, Scope};
+use crate::skips;
 use crate::steps::{self, Outcome, PROFILE};
 use anyhow::{Context, Result};
 use std::fs;
@@ -10,11 +11,19 @@ use std::path::Path;
 use std::process::Command;
 
 const BINARY: &str = "meridian-worker";
+const CLIPPY: [(&str, &str); 2] = [("RUSTC_WORKSPACE_WRAPPER", "clippy-driver"), ("CLIPPY_ARGS", "-Dwarnings")];
 
 fn cargo(root: &Path, verb: &str) -> Command {
     let mut command = steps::cargo(&root.join(COMPUTE));
     command.args([verb, "--locked", "--profile", PROFILE, "--workspace"]);
+    // In CI, the tests reuse the build of `lint`.
+    command.envs(CLIPPY.into_iter().filter(|_| skips::is_ci()));
     command
+}
+
+/// Runs clippy as the compiler of a build. `cargo clippy` would check DataFusion and wasmtime separately, which takes minutes.
+pub(crate) fn lint(root: &Path) -> Outcome {
+    steps::execute(cargo(root, "build").args(["--all-targets", "--keep-going"]).envs(CLIPPY))
 }
 
 /// Builds the worker and its tests, and puts the worker beside the binary `server`, which looks for it there.

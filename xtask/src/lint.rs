@@ -2,7 +2,7 @@
 
 use crate::metadata::{COMPUTE, Metadata, Package};
 use crate::steps::{self, Outcome, Steps};
-use crate::{python, tidy};
+use crate::{compute, python, tidy};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::thread;
@@ -29,7 +29,7 @@ pub(crate) fn run(root: &Path, metadata: &Metadata, steps: &Steps) -> Outcome {
             clippy(root, &["--workspace", "--all-targets"])
                 .and_then(|| clippy(root, &["--workspace", "--test", "scenarios"]))
         });
-        steps.run("clippy, worker", || clippy(&root.join(COMPUTE), &["--locked", "--workspace", "--all-targets"]));
+        steps.run("clippy, worker", || compute::lint(root));
         python.join().unwrap_or(Outcome::Failed(1))
     })
 }
