@@ -46,6 +46,17 @@ impl Bucket {
         }
     }
 
+    /// Creates an object atomically; false if it exists. After a retry, the existing object can be this call's own.
+    ///
+    /// # Errors
+    /// As for [`Self::put`].
+    pub async fn create(&self, key: &str, body: Bytes) -> Result<bool, Error> {
+        match &self.0 {
+            Backend::Cloud(cloud) => cloud.create(&path(key)?, body).await,
+            Backend::Directory(directory) => directory.create(&path(key)?, body).await,
+        }
+    }
+
     /// `None` if the object does not exist.
     ///
     /// # Errors

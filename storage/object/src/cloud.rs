@@ -13,7 +13,7 @@ use object_store::aws::AmazonS3;
 use object_store::gcp::GoogleCloudStorage;
 use object_store::list::{PaginatedListOptions, PaginatedListStore};
 use object_store::path::Path;
-use object_store::{GetOptions, GetRange, ObjectStore, ObjectStoreExt, PutPayload};
+use object_store::{GetOptions, GetRange, ObjectStore, ObjectStoreExt, PutMode, PutPayload};
 
 pub(crate) enum Store {
     S3(AmazonS3),
@@ -48,6 +48,13 @@ pub(crate) struct Cloud {
 impl Cloud {
     pub(crate) async fn put(&self, path: &Path, body: Bytes) -> Result<(), Error> {
         self.retrying(|| self.store.objects().put(path, PutPayload::from(body.clone()))).await.map(drop)
+    }
+
+    pub(crate) async fn create(&self, path: &Path, body: Bytes) -> Result<bool, Error> {
+        match self.retrying(|| self.store.objects().put_opts(path, body.clone().into(), PutMode::Create.into())).await {
+            Err(error) if error.has_status(409) || error.has_status(412) => Ok(false),
+            created => created.map(|_| true),
+        }
     }
 
     pub(crate) async fn get(&self, path: &Path, range: Option<GetRange>) -> Result<Option<Bytes>, Error> {

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use object_store::GetRange;
 use object_store::path::Path as Key;
 use std::fs::{self, File};
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
@@ -36,6 +37,24 @@ impl Directory {
                 file.write_all(&body).and_then(|()| file.sync_all()).and_then(|()| fs::rename(&partial, path));
             written.inspect_err(|_| drop(fs::remove_file(&partial)))?;
             files::sync_dir(parent)
+        })
+        .await
+    }
+
+    /// Competing callers need temporary files of their own. One that a crash leaves is listed, as `KEY.NUMBER.tmp`.
+    pub(crate) async fn create(&self, key: &Key, body: Bytes) -> Result<bool, Error> {
+        self.run(key.as_ref(), move |path| {
+            let parent = path.parent().unwrap_or(path);
+            let temporary = path.with_added_extension(format!("{:x}.tmp", RandomState::new().hash_one(path)));
+            files::create_dir_durable(parent)?;
+            let mut file = File::create_new(&temporary)?;
+            let linked =
+                file.write_all(&body).and_then(|()| file.sync_all()).and_then(|()| fs::hard_link(&temporary, path));
+            drop(fs::remove_file(&temporary));
+            match linked {
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
+                linked => linked.and_then(|()| files::sync_dir(parent)).map(|()| true),
+            }
         })
         .await
     }
@@ -128,6 +147,7 @@ mod tests {
         for key in ["a/b/1", "a/b/2", "a/bc", "ab"] {
             bucket.put(key, "0123456789".into()).await.unwrap();
         }
+        assert!(!bucket.create("ab", "other".into()).await.unwrap());
         for (range, expected) in [(2..5, "234"), (8..20, "89"), (10..12, "")] {
             assert_eq!(bucket.get_range("ab", range).await.unwrap().unwrap(), expected);
         }
