@@ -23,6 +23,7 @@ pub mod tagged;
 mod tests;
 mod time;
 mod view;
+pub mod with_head;
 
 pub use convert::{UNREADABLE_FORMAT, converted_len, to_pulsar, to_pulsar_metered, try_to_pulsar, with_format};
 pub use error::EntryError;

@@ -1,0 +1,27 @@
+//! Bodies with their stored head, for consumers that need offsets and origin positions, which Pulsar's MESSAGE command lacks.
+//!
+//! Layout: [`MAGIC`], u8 size of the head, u8 size of the origin region's name, the head in version 1, the name, the body.
+//! Like a tagged body, it cannot be read as one of Pulsar's.
+
+use bytes::{Bytes, BytesMut};
+use wire::stored::StoredHead;
+
+/// The key of a consumer's metadata that requests this form.
+pub const CONSUMER_KEY: &str = "meridian.entry-head";
+const MAGIC: [u8; 3] = [0xff, b'M', b'H'];
+
+/// `None` if the entry has no readable head. `origin` is empty for an entry that was published here.
+pub fn join(head: &[u8], origin: &str, body: &[u8]) -> Option<Bytes> {
+    let mut plain = BytesMut::new();
+    StoredHead::decode(head).ok()?.encode(&mut plain);
+    let sizes = [u8::try_from(plain.len()).ok()?, u8::try_from(origin.len()).ok()?];
+    Some([&MAGIC[..], &sizes, &plain, origin.as_bytes(), body].concat().into())
+}
+
+/// The parts of [`join`]'s result; `None` for any other body.
+pub fn split(joined: &Bytes) -> Option<(StoredHead, &str, Bytes)> {
+    let (&[head_bytes, origin_bytes], rest) = joined.strip_prefix(&MAGIC)?.split_first_chunk()?;
+    let (head, rest) = rest.split_at_checked(head_bytes.into())?;
+    let (origin, body) = rest.split_at_checked(origin_bytes.into())?;
+    Some((StoredHead::decode(head).ok()?, str::from_utf8(origin).ok()?, joined.slice_ref(body)))
+}
