@@ -57,6 +57,8 @@ pub struct Message {
     pub event_time_ms: u64,
     /// The schema with which the message was written.
     pub schema: Option<Arc<Schema>>,
+    /// The region in which it was published, if that is another one.
+    pub origin: Option<Arc<str>>,
 }
 
 impl Message {

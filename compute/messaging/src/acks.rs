@@ -18,7 +18,7 @@ pub(crate) fn cumulative(last: &Ticket) -> MessageIdData {
     part(last, 0..=last.index)
 }
 
-fn whole((ledger_id, entry_id): Position) -> MessageIdData {
+pub(crate) fn whole((ledger_id, entry_id): Position) -> MessageIdData {
     MessageIdData { ledger_id, entry_id, ..MessageIdData::default() }
 }
 
@@ -43,7 +43,7 @@ mod tests {
     #[test]
     fn a_part_of_a_batch_leaves_the_other_messages_unacknowledged() {
         let entry = Arc::new(Entry { messages: 67, ..Entry::default() });
-        let ticket = |index| Ticket { entry: Arc::clone(&entry), index };
+        let ticket = |index| Ticket { entry: Arc::clone(&entry), index, ends_entry: false };
         assert_eq!(individual(&[ticket(0), ticket(65)])[0].ack_set, [-2, 0b101]);
         assert_eq!(cumulative(&ticket(64)).ack_set, [0, 0b110]);
         assert_eq!(cumulative(&ticket(66)), whole((0, 0)));

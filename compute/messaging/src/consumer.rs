@@ -8,6 +8,7 @@ use crate::decode::{Decoder, Received, Ticket};
 use crate::error::Error;
 use crate::inbox::{Delivery, Inbox};
 use crate::lookup::Client;
+use crate::start::Start;
 use crate::transaction::Transaction;
 use crate::{Position, acks};
 use base::TopicName;
@@ -53,6 +54,15 @@ impl ConsumerOptions {
     }
 }
 
+/// The extent of a subscription's unacknowledged entries, as positions in this region's log.
+#[derive(Clone, Copy, Debug)]
+pub struct Backlog {
+    /// All entries before it are acknowledged.
+    pub start: Position,
+    /// `None` if there are none.
+    pub last: Option<Position>,
+}
+
 struct Partition {
     handle: Arc<Handle>,
     topic: Arc<str>,
@@ -86,8 +96,31 @@ impl Consumer {
         Self { client, options, inbox, partitions, decoder: Decoder::default(), ready, ready_bytes: 0, schemas }
     }
 
+    /// Requests [`Ticket::stored`]. Such a consumer creates no topic.
+    #[must_use]
+    pub fn with_heads(mut self) -> Self {
+        self.decoder.has_heads = true;
+        self
+    }
+
+    /// Returns an unreadable entry as a message with a [`Ticket::defect`], instead of failing.
+    #[must_use]
+    pub fn lenient(mut self) -> Self {
+        self.decoder.is_lenient = true;
+        self.inbox = Arc::new(Inbox::new(8 * PREFETCH_BYTES));
+        self
+    }
+
     /// Adds a partition, of which it prefetches up to `queue_size` messages. With 0, it only creates the subscription.
     pub async fn subscribe(&mut self, topic: &TopicName, queue_size: u32) -> Result<(), Error> {
+        self.subscribe_at(topic, queue_size, Start::Earliest).await
+    }
+
+    /// Any start but `Earliest` replaces the initial position of a non-durable subscription.
+    pub async fn subscribe_at(&mut self, topic: &TopicName, queue_size: u32, start: Start) -> Result<(), Error> {
+        let has_heads = self.decoder.has_heads;
+        let mut metadata = vec![KeyValue { key: "application".into(), value: "pulsar-function".into() }];
+        metadata.extend(has_heads.then(|| KeyValue { key: entry::with_head::CONSUMER_KEY.into(), value: "1".into() }));
         let (name, options) = (topic.to_string(), &self.options);
         let handle = Handle::consumer(self.client.owner(&name).await?, self.partitions.len(), Arc::clone(&self.inbox))?;
         let request = |request_id| CommandSubscribe {
@@ -98,7 +131,10 @@ impl Consumer {
             request_id,
             consumer_name: Some(options.name.clone()),
             durable: Some(options.durable),
-            metadata: vec![KeyValue { key: "application".into(), value: "pulsar-function".into() }],
+            metadata,
+            start_message_id: start.message_id(),
+            start_message_rollback_duration_sec: start.rollback_seconds(),
+            force_topic_creation: has_heads.then_some(false),
             read_compacted: Some(options.reads_compacted),
             initial_position: Some(options.from as i32),
             replicate_subscription_state: (options.durable && topic.is_persistent()).then_some(true),
@@ -216,6 +252,36 @@ impl Consumer {
         async { try_join_all(requests).await.map(drop) }
     }
 
+    /// Acknowledges all entries of a partition up to this one.
+    pub async fn ack_up_to(&self, partition: usize, last: Position) -> Result<(), Error> {
+        let (handle, message_id) = (&self.partitions[partition].handle, vec![acks::whole(last)]);
+        let ack = CommandAck {
+            consumer_id: handle.id,
+            ack_type: AckType::Cumulative as i32,
+            message_id,
+            ..Default::default()
+        };
+        handle.connection.call(|id| CommandAck { request_id: Some(id), ..ack }).await.map(drop)
+    }
+
+    pub async fn backlog(&self, partition: usize) -> Result<Backlog, Error> {
+        let handle = &self.partitions[partition].handle;
+        let request = |request_id| CommandGetLastMessageId { consumer_id: handle.id, request_id };
+        let Command::GetLastMessageIdResponse(response) = handle.connection.call(request).await? else {
+            return Err(Error::unexpected());
+        };
+        // The ledger or the entry is -1 in an ID that precedes all others.
+        let position = |id: wire::pulsar::MessageIdData| {
+            (id.ledger_id != u64::MAX).then(|| crate::encode::in_log(id.ledger_id, id.entry_id))
+        };
+        let acknowledged = response.consumer_mark_delete_position.and_then(position);
+        let start = acknowledged.map_or((0, 0), |(ledger, entry)| (ledger, entry.wrapping_add(1)));
+        Ok(Backlog {
+            start,
+            last: position(response.last_message_id).filter(|last| last.1 != u64::MAX && *last >= start),
+        })
+    }
+
     /// The partitions of these messages.
     pub fn topics_of(&self, tickets: &[Ticket]) -> Vec<String> {
         let mut indexes: Vec<_> = tickets.iter().map(|ticket| ticket.entry.partition).collect();
@@ -238,6 +304,10 @@ impl Consumer {
     /// For a consumer of one partition: the last entry of which it has returned all messages.
     pub(crate) fn position(&self) -> Option<Position> {
         self.partitions[0].last.filter(|_| self.ready.is_empty())
+    }
+
+    pub(crate) fn has_seen_chunks(&self) -> bool {
+        self.decoder.has_seen_chunks
     }
 
     pub(crate) fn handle(&self) -> Arc<Handle> {

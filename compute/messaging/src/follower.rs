@@ -98,9 +98,14 @@ async fn follow(
         tokio::task::consume_budget().await;
         // An entry is applied under one lock, so readers see all of it or nothing.
         let mut rows = rows.lock();
-        while let Some(Received { message, ticket }) = consumer.try_next() {
+        while let Some(Received { message, .. }) = consumer.try_next() {
             if let Some(key) = message.key.filter(|key| key.starts_with(prefix)) {
-                rows.apply(key, message.value.as_deref(), &ticket.entry.origin, message.publish_time_ms);
+                rows.apply(
+                    key,
+                    message.value.as_deref(),
+                    message.origin.as_deref().unwrap_or_default(),
+                    message.publish_time_ms,
+                );
             }
             if consumer.position().is_some() {
                 break;

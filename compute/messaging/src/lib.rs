@@ -16,17 +16,23 @@ mod follower;
 mod inbox;
 mod lookup;
 mod producer;
+mod reader;
+mod resolver;
 mod schema;
+mod start;
 mod task;
 mod transaction;
 
-pub use consumer::{Consumer, ConsumerOptions};
-pub use decode::{Received, Ticket};
+pub use consumer::{Backlog, Consumer, ConsumerOptions};
+pub use decode::{Received, Stored, Ticket};
 pub use encode::input_position;
 pub use error::Error;
 pub use follower::{Follower, RowWriter};
 pub use lookup::Client;
 pub use producer::{Publisher, Receipt};
+pub use reader::Reader;
+pub use resolver::Schemas;
+pub use start::Start;
 pub use task::{Task, lock};
 pub use transaction::{Coordinator, Transaction};
 

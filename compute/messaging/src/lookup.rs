@@ -106,8 +106,21 @@ impl Client {
 
     /// The partitions of a topic, or the topic itself. It may be created, by the policy of its namespace.
     pub async fn partitions(&self, topic: &TopicName) -> Result<Vec<TopicName>, Error> {
-        let request =
-            |request_id| CommandPartitionedTopicMetadata { topic: topic.to_string(), request_id, ..Default::default() };
+        self.find_partitions(topic, None).await
+    }
+
+    /// Like [`Self::partitions`], but creates no topic.
+    pub async fn existing_partitions(&self, topic: &TopicName) -> Result<Vec<TopicName>, Error> {
+        self.find_partitions(topic, Some(false)).await
+    }
+
+    async fn find_partitions(&self, topic: &TopicName, may_create: Option<bool>) -> Result<Vec<TopicName>, Error> {
+        let request = |request_id| CommandPartitionedTopicMetadata {
+            topic: topic.to_string(),
+            request_id,
+            metadata_auto_creation_enabled: may_create,
+            ..Default::default()
+        };
         let response = match self.any().await?.call(request).await {
             Ok(Command::PartitionMetadataResponse(response)) => response,
             Err(Error::Refused(code @ ServerError::TopicNotFound, _)) => {

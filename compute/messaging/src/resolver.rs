@@ -1,0 +1,171 @@
+//! Finds the schema of a message, whichever protocol has published it.
+
+use crate::decode::Received;
+use crate::error::Error;
+use crate::lookup::Client;
+use base::{NamespaceName, TopicName};
+use bytes::Bytes;
+use client::clock::now;
+use client::http::{HttpClient, encode};
+use functions::message::Schema;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+const CACHED_BYTES_MAX: usize = 16 << 20;
+/// How long a topic's latest schema, and the absence of an ID, are cached.
+const LIFETIME: Duration = Duration::from_secs(2);
+/// Binary payloads can look like ever new IDs. After this many, one listing of the registry replaces the lookups.
+const UNKNOWN_IDS_MAX: usize = 4;
+
+type Found = Option<Arc<Schema>>;
+
+/// A cache of schemas for `records::Decoder`.
+pub struct Schemas {
+    client: Client,
+    http: HttpClient,
+    /// By partition: an index into `topics`.
+    partitions: BTreeMap<Arc<str>, usize>,
+    topics: Vec<Topic>,
+    bytes: usize,
+}
+
+struct Topic {
+    name: TopicName,
+    by_version: BTreeMap<Vec<u8>, Found>,
+    by_id: BTreeMap<u32, Registered>,
+    latest: Option<(Instant, Found)>,
+    unknown_ids: BTreeMap<u32, Instant>,
+    listed_ids: Option<(Instant, Option<BTreeSet<u64>>)>,
+}
+
+struct Registered {
+    kind: String,
+    text: String,
+    /// A Protobuf file has a schema for each of its message types.
+    by_path: BTreeMap<Option<Vec<usize>>, Arc<Schema>>,
+}
+
+impl Schemas {
+    pub fn new(client: Client, http: HttpClient) -> Self {
+        Self { client, http, partitions: BTreeMap::new(), topics: Vec::new(), bytes: 0 }
+    }
+
+    /// Sets the schema that the message names by a version or a Confluent ID, or else the latest one of its topic.
+    pub async fn resolve(&mut self, Received { message, ticket }: &mut Received) -> Result<(), Error> {
+        let index = self.index_of(&message.topic)?;
+        let topic = &mut self.topics[index];
+        if let Some(version) = ticket.entry.schema_version.as_deref() {
+            if !topic.by_version.contains_key(version) {
+                let request = self.client.schema(&message.topic, Some(Bytes::copy_from_slice(version)));
+                let found = Box::pin(request).await?.map(Arc::new);
+                self.bytes += 256 + version.len() + found.as_ref().map_or(0, |schema| schema.definition.len());
+                topic.by_version.insert(version.to_vec(), found);
+            }
+            message.schema.clone_from(&topic.by_version[version]);
+            return Ok(());
+        }
+        if let Some(payload) = message.value.as_deref()
+            && let Some(id) = records::registry_id(payload)
+        {
+            if !topic.by_id.contains_key(&id)
+                && let Some(found) = Box::pin(topic.look_up(&self.http, id)).await?
+            {
+                topic.by_id.insert(id, found);
+            }
+            if let Some(Registered { kind, text, by_path }) = topic.by_id.get_mut(&id) {
+                let path = if kind == "PROTOBUF" { records::message_path(payload) } else { None };
+                message.schema = Some(Arc::clone(by_path.entry(path).or_insert_with(|| {
+                    self.bytes += 512 + 2 * text.len();
+                    Arc::new(records::registry_schema(kind, text, payload))
+                })));
+                return Ok(());
+            }
+        }
+        if topic.latest.as_ref().is_none_or(|(read, _)| read.elapsed() > LIFETIME) {
+            let found = Box::pin(self.client.schema(&message.topic, None)).await?.map(Arc::new);
+            // Callers compare schemas by their addresses first.
+            let unchanged = topic.latest.take().map(|(_, old)| old).filter(|old| *old == found);
+            topic.latest = Some((now(), unchanged.unwrap_or(found)));
+        }
+        message.schema = topic.latest.as_ref().and_then(|(_, found)| found.clone());
+        Ok(())
+    }
+
+    fn index_of(&mut self, partition: &Arc<str>) -> Result<usize, Error> {
+        if self.bytes > CACHED_BYTES_MAX {
+            (self.partitions, self.topics, self.bytes) = Default::default();
+        }
+        if let Some(index) = self.partitions.get(partition) {
+            return Ok(*index);
+        }
+        let name = TopicName::parse(partition).map_err(Error::failed)?.partitioned();
+        let index = self.topics.iter().position(|topic| topic.name == name).unwrap_or(self.topics.len());
+        if index == self.topics.len() {
+            let (by_version, by_id, latest, unknown_ids, listed_ids) = Default::default();
+            self.topics.push(Topic { name, by_version, by_id, latest, unknown_ids, listed_ids });
+        }
+        self.partitions.insert(Arc::clone(partition), index);
+        Ok(index)
+    }
+}
+
+impl Topic {
+    async fn look_up(&mut self, http: &HttpClient, id: u32) -> Result<Option<Registered>, Error> {
+        self.unknown_ids.retain(|_, asked| asked.elapsed() < LIFETIME);
+        if id > i32::MAX.cast_unsigned() || self.unknown_ids.contains_key(&id) {
+            return Ok(None);
+        }
+        let namespace = self.name.namespace();
+        if self.unknown_ids.len() >= UNKNOWN_IDS_MAX {
+            if self.listed_ids.as_ref().is_none_or(|(listed, _)| listed.elapsed() > LIFETIME) {
+                // A listing can be too large, or need a permission that single lookups do not.
+                let list = get(http, namespace, "schemas?deleted=true").await.ok().flatten();
+                let ids = list.and_then(|list| list.as_array()?.iter().map(|one| one["id"].as_u64()).collect());
+                self.listed_ids = Some((now(), ids));
+            }
+            if matches!(&self.listed_ids, Some((_, Some(ids))) if !ids.contains(&id.into())) {
+                return Ok(None);
+            }
+        }
+        let Some(found) = get(http, namespace, &format!("schemas/ids/{id}?format=resolved")).await? else {
+            self.unknown_ids.insert(id, now());
+            return Ok(None);
+        };
+        let kind = found["schemaType"].as_str().unwrap_or("AVRO").to_owned();
+        let text = match kind.as_str() {
+            "PROTOBUF" => protobuf_files(http, namespace, id).await?,
+            _ => found["schema"].as_str().unwrap_or_default().to_owned(),
+        };
+        Ok(Some(Registered { kind, text, by_path: BTreeMap::new() }))
+    }
+}
+
+/// The file and its imports, one per line. The registry limits their number and size.
+async fn protobuf_files(http: &HttpClient, namespace: &NamespaceName, id: u32) -> Result<String, Error> {
+    let (mut files, mut pending, mut seen) = (Vec::new(), vec![format!("schemas/ids/{id}")], BTreeSet::new());
+    while let Some(path) = pending.pop() {
+        let file = get(http, namespace, &format!("{path}?format=serialized&deleted=true")).await?.unwrap_or_default();
+        files.extend(file["schema"].as_str().map(str::to_owned));
+        for import in file["references"].as_array().into_iter().flatten() {
+            let path = format!(
+                "subjects/{}/versions/{}",
+                encode(import["subject"].as_str().unwrap_or_default()),
+                import["version"]
+            );
+            pending.extend(seen.insert(path.clone()).then_some(path));
+        }
+    }
+    Ok(files.join("\n"))
+}
+
+async fn get(http: &HttpClient, namespace: &NamespaceName, path: &str) -> Result<Option<Value>, Error> {
+    let path = format!("/schema-registry/namespaces/{namespace}/{path}");
+    let response = Box::pin(http.send("GET", &path, None)).await.map_err(|error| Error::failed(error.reason()))?;
+    match response.status {
+        200 => Ok(Some(response.json())),
+        404 | 422 => Ok(None),
+        _ => Err(format!("cannot read the schema registry of {namespace}: {}", response.reason()).into()),
+    }
+}
