@@ -1,0 +1,61 @@
+//! The table that has the last written message of each sink, region and partition.
+
+use crate::database::{Database, list};
+use connector::{Context, Error, Watermark};
+use functions::message::Message;
+use postgres_protocol::escape::escape_literal;
+use std::collections::BTreeMap;
+
+pub(super) struct PositionTable {
+    name: String,
+    /// The values of `sink` and `region`, as SQL.
+    owner: String,
+}
+
+impl PositionTable {
+    pub(super) fn new(schema: &str, context: &dyn Context) -> Self {
+        let sink = format!("{}/{}", context.name(), context.id());
+        let owner = list([escape_literal(&sink), escape_literal(context.region())]);
+        Self { name: format!("{schema}.meridian_sink_positions"), owner }
+    }
+
+    pub(super) async fn create(&self, database: &Database, end: &str) -> Result<(), Error> {
+        let name = &self.name;
+        // IF NOT EXISTS alone needs the permission to create, and fails if another sink does the same at once.
+        if database.value::<bool>(&format!("to_regclass({}) IS NOT NULL", escape_literal(name))).await? {
+            return Ok(());
+        }
+        let create = format!(
+            "BEGIN; SELECT pg_advisory_xact_lock(hashtext('meridian_sink_positions'));
+             CREATE TABLE IF NOT EXISTS {name} (sink text, region text, topic text, watermark jsonb, PRIMARY KEY (sink, region, topic));
+             {end}"
+        );
+        database.execute(&create).await.map_err(|error| Error(format!("cannot create the table {name}: {error}")))
+    }
+
+    /// Moves the positions past `messages` in the open transaction, and returns those that are not written yet.
+    pub(super) async fn advance<'m>(
+        &self,
+        database: &Database,
+        messages: &'m [Message],
+    ) -> Result<Vec<&'m Message>, Error> {
+        let runs = messages.chunk_by(|a, b| a.topic == b.topic);
+        let mut marks: BTreeMap<_, _> = runs.map(|run| (run[0].topic.to_string(), Watermark::default())).collect();
+        // This waits for the outcome of an earlier instance's transaction.
+        let lock = format!("{} RETURNING json_build_array(topic, watermark)", self.upsert(&marks, "stored"));
+        marks.extend(database.query::<(String, Watermark)>(&lock).await?);
+        let is_new = |message: &&Message| marks.get_mut(&*message.topic).is_none_or(|mark| mark.advance(message));
+        let unwritten = messages.iter().filter(is_new).collect();
+        database.execute(&self.upsert(&marks, "excluded")).await?;
+        Ok(unwritten)
+    }
+
+    fn upsert(&self, marks: &BTreeMap<String, Watermark>, winner: &str) -> String {
+        let Self { name, owner } = self;
+        format!(
+            "INSERT INTO {name} AS stored SELECT {owner}, key, value FROM jsonb_each({})
+             ON CONFLICT (sink, region, topic) DO UPDATE SET watermark = {winner}.watermark",
+            escape_literal(&serde_json::json!(marks).to_string())
+        )
+    }
+}
