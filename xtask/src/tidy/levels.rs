@@ -25,7 +25,7 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["runs", "registry", "mqtt", "queues"]),
     (Kind::Pure, &["api", "amqp1"]),
     (Kind::Pure, &["pulsar-protocol", "http-protocol", "kafka", "compacted", "delay", "txn", "groups"]),
-    (Kind::Pure, &["keys", "hosting", "amqp"]),
+    (Kind::Pure, &["keys", "hosting", "amqp", "postgres-wire"]),
     (Kind::Pure, &["context"]),
     (Kind::Pure, &["subscription"]),
     (Kind::Pure, &["topic"]),
@@ -36,13 +36,16 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Io, &["files", "exit"]),
     (Kind::Io, &["identity", "transport", "tls", "http-client"]),
     (Kind::Io, &["object", "disk", "meta", "peer", "quic", "client", "kafka-client"]),
-    (Kind::Io, &["term", "backup", "offload-io"]),
+    (Kind::Io, &["term", "backup", "offload-io", "kafka-client"]),
     (Kind::Io, &["server", "live", "bench", "playground", "migrate"]),
     (Kind::Io, &["meridian", "xtask"]),
     // The worker's workspace is above all others, so that the server cannot depend on it.
     (Kind::Pure, &["functions"]),
-    (Kind::Io, &["messaging", "wasm", "process"]),
-    (Kind::Io, &["project"]),
+    (Kind::Pure, &["records"]),
+    (Kind::Io, &["messaging", "wasm", "process", "connector"]),
+    (Kind::Io, &["connector-postgres", "connector-http", "connector-files", "connector-kafka", "connector-pulsar"]),
+    (Kind::Io, &["project", "tables"]),
+    (Kind::Io, &["sql"]),
     (Kind::Io, &["meridian-worker"]),
 ];
 
