@@ -25,7 +25,7 @@ use base::EntryData;
 use base::lazy_box::LazyBox;
 use base::{Now, Position, RegionName};
 use cursors::IdMapping;
-use entry::{EntryFormat, EntryView};
+use entry::{EntryFormat, EntryView, with_head};
 use managed::{AckSet, CursorId, CursorKind, Entry};
 use txn::participant::{Participant, intersect};
 use wire::stored::StoredHead;
@@ -207,7 +207,14 @@ impl DispatchCtx<'_> {
             }
             return env.out.deliver_stored(key.conn, delivery);
         }
-        let converted = converted_for(&consumer.spec, entry, self.filter);
+        let (mut converted, origin) = (converted_for(&consumer.spec, entry, self.filter), origin_of(entry, env));
+        if consumer.spec.metadata.contains_key(with_head::CONSUMER_KEY) && env.out.wire_protocol(key.conn).is_some() {
+            let body = &converted.as_ref().unwrap_or(entry).data.body;
+            if let Some(body) = with_head::join(&entry.data.head, origin.map_or("", RegionName::as_str), body) {
+                let data = EntryData::with_checksum(Default::default(), body, 0);
+                converted = Some(Entry { position: entry.position, data });
+            }
+        }
         let delivery = Delivery {
             consumer_id: key.consumer_id,
             entry: converted.as_ref().unwrap_or(entry),
@@ -217,7 +224,7 @@ impl DispatchCtx<'_> {
             permits: unacked.messages,
             ack_set: unacked.left,
             epoch: consumer.spec.epoch,
-            origin: origin_of(entry, env),
+            origin,
         };
         env.out.deliver(key.conn, delivery);
     }

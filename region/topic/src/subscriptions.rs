@@ -76,6 +76,12 @@ impl Subscriptions {
             .filter_map(|(mark, cursor)| Some((mark, self.of_cursor(ledger, cursor)?.id())))
     }
 
+    /// Those of [`Self::slowest`] that backlog quotas and TTL apply to. A table neither holds producers back nor loses messages.
+    pub(crate) fn slowest_limited(&self, ledger: &ManagedLedger) -> impl Iterator<Item = (Position, SubId)> {
+        let is_table = |sub: &Subscription| tenancy::is_table_subscription(sub.name().as_str());
+        self.slowest(ledger).filter(move |(_, id)| !self.by_id.get(id).is_some_and(is_table))
+    }
+
     /// The subscription that owns a cursor; links and compaction have cursors too.
     pub(crate) fn of_cursor(&self, ledger: &ManagedLedger, cursor: managed::CursorId) -> Option<&Subscription> {
         let name = SubscriptionName::parse(ledger.cursor(cursor)?.name()).ok()?;
@@ -98,9 +104,9 @@ impl Subscriptions {
         self.by_id.get_mut(id)
     }
 
-    /// The mark-delete of the slowest durable subscription; `None` without any.
+    /// The mark-delete of the slowest durable subscription but a table's; `None` without any.
     pub(crate) fn slowest_mark(&self, log: &TopicLog) -> Option<(Position, SubId)> {
-        self.slowest(&log.ledger).next()
+        self.slowest_limited(&log.ledger).next()
     }
 
     /// Bytes after the slowest durable subscription's mark-delete.
