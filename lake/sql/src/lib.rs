@@ -1,1 +1,39 @@
-//! SQL over tables and the newest messages of topics.
+//! SQL over tables and the newest messages of topics (ADR 0034).
+//!
+//! | module | job |
+//! |---|---|
+//! | `query` | runs one `request` |
+//! | `syntax`, `dialect`, `names`, `parameters`, `functions` | from PostgreSQL's SQL to DataFusion's |
+//! | `source`, `topic`, `system` | what a name refers to |
+//! | `scan`, `pruning`, `log`, `latest` | reads a table's files and the log after them |
+//! | `output`, `types`, `numeric` | encodes the result |
+//!
+//! A query can panic, overflow the stack, loop, and take any amount of memory. Call [`run`] only in a process that may be killed.
+//!
+//! **Out of scope**  Permissions and limits (`meridian-worker`); Parquet and the conversion of messages (`tables`).
+//!
+//! **Tests**  `chaos/live/python/sql`.
+
+mod dialect;
+mod error;
+mod functions;
+mod latest;
+mod log;
+mod names;
+mod numeric;
+mod output;
+mod parameters;
+mod pruning;
+mod query;
+mod request;
+mod scan;
+mod source;
+mod syntax;
+mod system;
+mod topic;
+mod types;
+
+pub use postgres_wire::{Error, sql_state};
+pub use query::run;
+pub use request::Request;
+pub use source::{Directory, Source};

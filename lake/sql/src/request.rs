@@ -1,0 +1,38 @@
+//! The body of `POST /admin/v2/sql`.
+
+use base::NamespaceName;
+use postgres_wire::{Binding, Error, sql_state};
+use serde::Deserialize;
+use serde_json::Value;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Request {
+    pub query: String,
+    namespace: Option<String>,
+    pub max_rows: Option<usize>,
+    pub timeout_ms: Option<u64>,
+    #[serde(default)]
+    pub parameters: Vec<Value>,
+    /// Set for a client of the PostgreSQL port.
+    pub postgres: Option<Binding>,
+}
+
+impl Request {
+    pub fn parse(body: &[u8]) -> Result<Self, Error> {
+        serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)).map_err(|error| {
+            let reason = format!(r#"the body must be JSON in UTF-8, such as {{"query": "select 1"}}: {error}"#);
+            Error::new(sql_state::SYNTAX_ERROR, reason)
+        })
+    }
+
+    /// For names that are not fully qualified.
+    pub fn namespace(&self) -> Result<NamespaceName, Error> {
+        NamespaceName::parse(self.namespace.as_deref().unwrap_or("public/default"))
+            .map_err(|error| Error::new(sql_state::INVALID_CATALOG_NAME, error))
+    }
+
+    pub(crate) fn only_describes(&self) -> bool {
+        self.postgres.as_ref().is_some_and(|binding| binding.values.is_none())
+    }
+}
