@@ -32,6 +32,8 @@ pub(crate) struct Partition<'a> {
     pub(crate) is_synced: bool,
     /// The last observation differs from the one before.
     pub(crate) has_changed: bool,
+    /// The target's last entry has been compared with the source, which has not shrunk since.
+    is_compared: bool,
     /// How far this run has read, including markers and aborted messages.
     scanned: Position,
 }
@@ -39,7 +41,17 @@ pub(crate) struct Partition<'a> {
 impl<'a> Partition<'a> {
     pub(crate) fn new(context: &'a Context<'a>, source: &'a dyn Source, topic: TopicName) -> Self {
         let (log, mirror, seen) = (TargetLog::new(&context.target, topic), Mirror::default(), Observation::default());
-        Self { context, source, log, mirror, seen, is_synced: false, has_changed: false, scanned: Position::EARLIEST }
+        Self {
+            context,
+            source,
+            log,
+            mirror,
+            seen,
+            is_synced: false,
+            has_changed: false,
+            is_compared: false,
+            scanned: Position::EARLIEST,
+        }
     }
 
     pub(crate) fn lag(&self) -> u64 {
@@ -64,8 +76,16 @@ impl<'a> Partition<'a> {
         if self.log.copied.messages == 0 && self.lag() > 0 {
             self.log.check_appendable()?;
         }
+        self.check_resumable().await
+    }
+
+    async fn check_resumable(&mut self) -> Result<(), Failure> {
         self.check_continuity()?;
-        compare(self.source, &self.seen, &self.log, self.log.in_sequence.saturating_sub(1)).await
+        if !self.is_compared {
+            Box::pin(compare(self.source, &self.seen, &self.log, self.log.in_sequence.saturating_sub(1))).await?;
+            self.is_compared = true;
+        }
+        Ok(())
     }
 
     async fn observe(&mut self) -> Result<(), Failure> {
@@ -109,7 +129,8 @@ impl<'a> Partition<'a> {
 
     async fn visit(&mut self) -> Result<(), Failure> {
         self.log.refresh().await?;
-        self.check_continuity()?;
+        self.is_compared &= self.log.copied.next <= self.seen.log.end;
+        self.check_resumable().await?;
         let is_complete = Box::pin(self.copy()).await?;
         self.mirror.update(self.context, &mut self.log, &self.seen.cursors).await?;
         self.is_synced = is_complete;

@@ -94,17 +94,18 @@ impl<'a> PulsarSource<'a> {
 
     /// A backlog over a quota would block the source's producers, or evict the messages of its consumers.
     async fn create_hold(&self, partition: &TopicName) -> Result<(), Failure> {
-        let mut quotas =
-            self.endpoint.find(&format!("{}/backlogQuotaMap?applied=true", path_of(&partition.partitioned()))).await?;
-        if quotas.is_null() {
-            quotas = self
-                .endpoint
-                .find(&(namespace_path("/admin/v2/namespaces", partition.namespace()) + "/backlogQuotaMap"))
-                .await?;
+        let default =
+            |unit: &str| self.defaults[format!("backlogQuotaDefaultLimit{unit}")].as_str()?.parse::<f64>().ok();
+        let mut is_limited = ["Bytes", "GB", "Second"].into_iter().filter_map(default).any(|limit| limit > 0.0);
+        let (topic, namespace) =
+            (path_of(&partition.partitioned()), namespace_path("/admin/v2/namespaces", partition.namespace()));
+        // With `applied=true`, Pulsar would add its defaults to the namespace's cached policies.
+        for (path, query) in [(&namespace, ""), (&topic, ""), (&topic, "?isGlobal=true")] {
+            let quotas = self.endpoint.find(&format!("{path}/backlogQuotaMap{query}")).await?;
+            is_limited |= entries(&quotas)
+                .any(|(_, quota)| quota["limitSize"].as_i64().max(quota["limitTime"].as_i64()) > Some(0));
         }
-        if entries(&quotas)
-            .any(|(_, quota)| ["limitSize", "limitTime"].iter().any(|limit| quota[limit].as_i64() > Some(0)))
-        {
+        if is_limited {
             return Err(Failure::refused("it has a backlog quota"));
         }
         self.endpoint.create_subscription(partition, CLIENT_NAME, &json!({})).await

@@ -51,10 +51,14 @@ def configs_codecs_and_deleted_records():
     assert "offsets 80 to 82" in migration.run("--yes", "--once", code=1)
     assert migration.once("--accept-gaps")["messages"] == 7
 
+    migration.start()
+    migration.reaches("following", "ready")
     result(old.admin.delete_topics([topic]))
-    until("the topic is deleted", lambda: topic not in old.topics())
+    until("the topic is deleted", lambda: "deleted in the source" in str(migration.status()))
     old.create(topic)
     old.send(topic, values(100))
+    until("the new topic is refused", lambda: "recreated" in str(migration.status()))
+    assert migration.interrupt()["messages"] == 0
     assert "recreated" in migration.run("--yes", "--once", code=1)
 
 

@@ -71,9 +71,8 @@ def settings_and_schemas():
     source.http("PUT", f"{NAMESPACES}/{name}/offloadThreshold", 1 << 40)
     source.http("POST", f"{TOPICS}/{name}/typed/maxConsumers", 7)
     granted = [f"{NAMESPACES}/{name}/permissions", f"{TOPICS}/{name}/typed/permissions"]
-    # Pulsar has no permissions while its authorization is off.
-    if not all(source.ask("POST", f"{path}/role{index}", ["consume"])[0] == 204 for index, path in enumerate(granted)):
-        assert isinstance(source, ExternalPulsar)
+    for index, path in enumerate(granted):
+        source.http("POST", f"{path}/role{index}", ["consume"])
     schemas = f"/admin/v2/schemas/{name}/typed"
     # The deleted version makes the target's numbers differ.
     source.http("POST", f"{schemas}/schema", {"type": "STRING", "schema": "", "properties": {}})
@@ -89,7 +88,7 @@ def settings_and_schemas():
     until("the quota is set", lambda: source.http("GET", f"{TOPICS}/{name}/typed/backlogQuotaMap"))
 
     plan = json.loads(migration.run("--dry-run", "--json", "--exclude=unw.*"))
-    assert (plan["topics"], plan["partitions"], plan["lag"]) == (2, 3, 2) and "offloadThreshold" in str(plan["warnings"]), plan
+    assert (plan["topics"], plan["partitions"], plan["lag"]) == (2, 3, 2) and "policy offload" in str(plan["warnings"]), plan
     assert "--yes" in migration.run(code=2) and "--topic" in migration.run("--topic=type", code=2)
     assert target.any().ask("GET", f"{NAMESPACES}/{name}")[0] == 404
 
@@ -148,20 +147,22 @@ def compacted_and_trimmed():
     name, migration = namespace("compacted", retention=None)
     topic = f"{name}/prices"
     send(topic, range(30), **BATCHED)
-    source.http("PUT", f"{TOPICS}/{topic}/compaction")
-    until("the compaction ends", lambda: source.http("GET", f"{TOPICS}/{topic}/compaction")["status"] == "SUCCESS")
-    source.http("PUT", f"{TOPICS}/{topic}/unload")
-    send(topic, [30], key=str)
+    # Pulsar 4.2.4 does not keep the first compaction, which ends in a batch.
+    for number in (30, 31):
+        source.http("PUT", f"{TOPICS}/{topic}/compaction")
+        until("the compaction ends", lambda: source.http("GET", f"{TOPICS}/{topic}/compaction")["status"] == "SUCCESS")
+        source.http("PUT", f"{TOPICS}/{topic}/unload")
+        send(topic, [number], key=str)
 
     def is_trimmed():
         source.http("POST", f"{TOPICS}/{topic}/trim")
-        return source.http("GET", f"{TOPICS}/{topic}/internalStats")["numberOfEntries"] == 1
+        return source.http("GET", f"{TOPICS}/{topic}/internalStats")["numberOfEntries"] <= 2
 
     until("only the compacted log has the old values", is_trimmed)
     send(f"{name}/plain", range(3))
     migration.once("--verify")
     until("the target compacts", lambda: target.http("GET", f"{TOPICS}/{topic}/compaction")["status"] == "SUCCESS")
-    assert [int(message[0]) for message in read(new, topic, is_read_compacted=True)] == list(range(20, 31))
+    assert [int(message[0]) for message in read(new, topic, is_read_compacted=True)] == list(range(20, 32))
     target.http("DELETE", f"{TOPICS}/{name}/plain/truncate")
     send(f"{name}/plain", [3])
     assert migration.once()["messages"] == 1
