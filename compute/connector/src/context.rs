@@ -29,6 +29,8 @@ pub trait Context: Send + Sync {
     fn set_lag(&self, lag: Lag);
     /// What the connector is doing, for its status, such as "snapshot of public.orders".
     fn set_activity(&self, activity: &str);
+    /// Shows why a sink that retries by itself makes no progress. The end of its write clears that.
+    fn set_error(&self, _error: Option<&str>) {}
     /// Shows a problem that does not stop the connector.
     fn warn(&self, problem: &str);
 }

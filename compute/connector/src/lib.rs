@@ -7,14 +7,19 @@
 
 mod context;
 mod error;
+mod grants;
+mod settings;
 mod sink;
 mod source;
+pub mod tls;
 mod watermark;
 
 pub use context::{Context, Lag};
 pub use error::Error;
+pub use grants::{Grants, HostGrant};
+pub use settings::{separate_secrets, validate};
 pub use sink::{BatchLimits, DeadLetters, Sink, SinkWriter};
-pub use source::{Batch, Positions, Source, SourceWriter};
+pub use source::{Batch, Positions, Rejection, Source, SourceWriter, Webhook};
 pub use watermark::Watermark;
 
 use serde_json::{Map, Value};

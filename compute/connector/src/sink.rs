@@ -12,6 +12,10 @@ use std::time::Duration;
 pub trait Sink: Send + Sync {
     fn guarantee(&self) -> Guarantee;
     fn batch_limits(&self) -> BatchLimits;
+    /// If so, a message without a schema version gets the schema of its Confluent ID, or else the latest one of its topic.
+    fn decodes_values(&self) -> bool {
+        true
+    }
     /// The connection test. It leaves nothing in the other system, and returns warnings.
     async fn check(&self, context: Arc<dyn Context>) -> Result<Vec<String>, Error>;
     async fn open(&self, context: Arc<dyn Context>) -> Result<Box<dyn SinkWriter>, Error>;

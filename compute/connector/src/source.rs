@@ -5,6 +5,7 @@ use crate::context::Context;
 use crate::error::Error;
 use async_trait::async_trait;
 use functions::message::{Output, Schema};
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -36,6 +37,25 @@ pub trait Source: Send + Sync {
     async fn clean_up(&self, _context: Arc<dyn Context>) -> Result<(), Error> {
         Ok(())
     }
+
+    /// Takes a request to the source's webhook URL while it runs, and returns once that is committed.
+    async fn receive(&self, _webhook: Webhook) -> Result<(), Rejection> {
+        Err(Rejection::NotFound)
+    }
+}
+
+/// An unauthenticated request.
+pub struct Webhook {
+    /// By lower-case name.
+    pub headers: BTreeMap<String, String>,
+    pub body: bytes::Bytes,
+}
+
+#[derive(Serialize, Deserialize)]
+pub enum Rejection {
+    NotFound,
+    Unauthenticated(String),
+    Unavailable,
 }
 
 /// Its parts are committed in one transaction. It should have at most about 4 MiB.
@@ -56,6 +76,11 @@ pub trait SourceWriter: Send + Sync {
     /// Queues a batch, and returns its number, from 1. It waits while the queue is full, which a quota can prolong for any time.
     /// Batches commit in order, and those that are queued share a transaction.
     async fn write(&self, batch: Batch) -> Result<u64, Error>;
+
+    /// The number of the last batch that is committed in this region.
+    fn committed(&self) -> watch::Receiver<u64> {
+        self.durable()
+    }
 
     /// The number of the last batch that the other system may forget: it is committed, and in a namespace with a standby region
     /// it is replicated.

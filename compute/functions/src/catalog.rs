@@ -47,9 +47,13 @@ pub struct FunctionRecord {
     /// Where it runs while its namespace has no primary region.
     pub region: String,
     pub scope: Scope,
-    /// Pulsar's FunctionConfig, normalized.
+    /// Pulsar's FunctionConfig, SourceConfig or SinkConfig, normalized.
     pub config: Value,
+    /// An empty file for a connector.
     pub code: Code,
+    /// What a connector achieves with its settings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guarantee: Option<String>,
     pub stopped: BTreeSet<u32>,
     /// Requested restarts, by instance.
     pub restarts: BTreeMap<u32, u64>,
@@ -84,6 +88,10 @@ pub struct Function {
 }
 
 impl Function {
+    pub fn is_stopped(&self) -> bool {
+        self.record.stopped.len() == self.spec.parallelism as usize
+    }
+
     /// Changes whenever the instance must be restarted.
     pub fn generation(&self, instance: u32) -> String {
         let record = &self.record;

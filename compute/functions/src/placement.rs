@@ -29,6 +29,9 @@ pub struct NamespaceView {
     pub clusters: Vec<String>,
     pub primary: Option<String>,
     pub moving: bool,
+    /// A failover raises it.
+    #[serde(default)]
+    pub term: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]

@@ -5,6 +5,7 @@
 //!
 //! **Tests**  `spec/tests.rs`.
 
+mod connector;
 mod fields;
 mod inputs;
 mod json;
@@ -12,6 +13,7 @@ mod resources;
 #[cfg(test)]
 mod tests;
 
+pub use connector::normalize_connector;
 pub use inputs::{Input, Pattern, Source};
 pub use json::{differences, merge, normalize, redact, restore_secrets};
 
@@ -30,6 +32,9 @@ pub enum Runtime {
     Wasm,
     Python,
     Java,
+    /// Built-in connectors.
+    Source,
+    Sink,
 }
 
 impl Runtime {
@@ -38,16 +43,35 @@ impl Runtime {
             Self::Wasm => "WASM",
             Self::Python => "PYTHON",
             Self::Java => "JAVA",
+            Self::Source => "SOURCE",
+            Self::Sink => "SINK",
         }
+    }
+
+    /// What users call a function of this runtime.
+    pub fn kind(self) -> &'static str {
+        match self {
+            Self::Wasm | Self::Python | Self::Java => "function",
+            Self::Source => "source",
+            Self::Sink => "sink",
+        }
+    }
+
+    pub fn is_connector(self) -> bool {
+        matches!(self, Self::Source | Self::Sink)
+    }
+
+    fn plural(self) -> String {
+        if self.is_connector() { format!("{}s", self.kind()) } else { format!("{} functions", self.as_str()) }
     }
 
     pub fn missing_worker(self) -> String {
         let flags = match self {
-            Self::Wasm => "--worker",
+            Self::Wasm | Self::Source | Self::Sink => "--worker",
             Self::Python => "--process-functions",
             Self::Java => "--process-functions and --java-runtime",
         };
-        format!("no worker runs {} functions: the operator allows them with {flags}", self.as_str())
+        format!("no worker runs {}: the operator allows them with {flags}", self.plural())
     }
 }
 
@@ -95,6 +119,8 @@ impl Default for Batching {
 pub struct Spec {
     pub runtime: Runtime,
     pub file_name: String,
+    /// The type of a connector; empty for a function.
+    pub builtin: String,
     pub pipeline: Option<String>,
     pub inputs: Vec<Input>,
     pub subscription: String,
@@ -119,11 +145,16 @@ pub struct Spec {
 }
 
 impl Spec {
-    /// Reads the result of [`normalize`].
+    /// Reads the result of [`normalize`] or [`normalize_connector`].
     ///
     /// # Errors
     /// The first setting that is invalid, unknown or unsupported.
     pub fn parse(config: &Value) -> Result<Self, String> {
+        for (field, runtime) in [("sourceType", Runtime::Source), ("sinkType", Runtime::Sink)] {
+            if config.get(field).is_some() {
+                return connector::parse(config, runtime);
+            }
+        }
         let (runtime, file_name) = json::runtime_of(config)?;
         let mut fields = Fields::new(config, runtime);
         fields.skip(&["tenant", "namespace", "name", "runtime", "wasm", "py", "jar"]);
@@ -131,6 +162,7 @@ impl Spec {
         let mut spec = Self {
             runtime,
             file_name,
+            builtin: String::new(),
             pipeline: fields.text("pipeline")?,
             inputs: inputs::parse(&mut fields)?,
             subscription: fields.text("subName")?.unwrap_or_default(),

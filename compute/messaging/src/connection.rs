@@ -9,6 +9,7 @@ use crate::task::lock;
 use bytes::{Buf, Bytes, BytesMut};
 use client::access::{Caller, ServiceUrl};
 use client::stream::Stream;
+use futures_util::future::BoxFuture;
 use std::collections::{BTreeMap, VecDeque};
 use std::io::IoSlice;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
@@ -34,6 +35,9 @@ const MESSAGE_BYTES_MAX: u32 = 12 << 20;
 const HANDSHAKE: u64 = 0;
 
 type Reply<T> = oneshot::Sender<Result<T, Error>>;
+
+/// Opens the socket to a node.
+pub type Dialer = Arc<dyn Fn(ServiceUrl) -> BoxFuture<'static, std::io::Result<Stream>> + Send + Sync>;
 
 /// Dropping it closes the socket once the queued frames are written.
 pub(crate) struct Connection {
@@ -61,9 +65,18 @@ struct Routes {
 }
 
 impl Connection {
-    pub(crate) async fn open(url: &ServiceUrl, shared_caller: &Arc<Mutex<Caller>>) -> Result<Self, Error> {
+    /// With `behind`, `url` is a proxy for that node.
+    pub(crate) async fn open(
+        url: &ServiceUrl,
+        behind: Option<String>,
+        shared_caller: &Arc<Mutex<Caller>>,
+        dialer: Option<&Dialer>,
+    ) -> Result<Self, Error> {
         let (caller, authority) = (lock(shared_caller).clone(), url.authority());
-        let stream = timeout(CONNECT_TIMEOUT, Box::pin(Stream::connect(&authority, url.security, &caller))).await;
+        let stream = match dialer {
+            Some(dial) => timeout(CONNECT_TIMEOUT, dial(url.clone())).await,
+            None => timeout(CONNECT_TIMEOUT, Box::pin(Stream::connect(&authority, url.security, &caller))).await,
+        };
         let stream =
             stream.unwrap_or_else(|late| Err(late.into())).map_err(|error| format!("cannot reach {url}: {error}"))?;
         let shared = Arc::new(Shared {
@@ -81,6 +94,7 @@ impl Connection {
             client_version: format!("Meridian-Worker-v{}", env!("CARGO_PKG_VERSION")),
             auth_method_name,
             auth_data,
+            proxy_to_broker_url: behind,
             protocol_version: Some(PROTOCOL_VERSION),
             feature_flags: Some(FeatureFlags { supports_auth_refresh: Some(true), ..FeatureFlags::default() }),
             ..CommandConnect::default()
@@ -322,6 +336,7 @@ fn outcome(response: &Command) -> Option<(u64, Option<i32>, &str)> {
         Command::ProducerSuccess(r) => (r.request_id, None, ""),
         Command::GetTopicsOfNamespaceResponse(r) => (r.request_id, None, ""),
         Command::GetLastMessageIdResponse(r) => (r.request_id, None, ""),
+        Command::ConsumerStatsResponse(r) => (r.request_id, r.error_code, r.error_message()),
         Command::Error(r) => (r.request_id, Some(r.error), &r.message),
         Command::GetSchemaResponse(r) => (r.request_id, r.error_code, r.error_message()),
         Command::LookupTopicResponse(r) => (r.request_id, r.error, r.message()),

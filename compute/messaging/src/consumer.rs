@@ -20,7 +20,10 @@ use std::sync::Arc;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
-use wire::pulsar::{CommandAck, CommandFlow, CommandGetLastMessageId, CommandSubscribe, KeyValue};
+use wire::pulsar::{
+    CommandAck, CommandConsumerStats, CommandFlow, CommandGetLastMessageId, CommandSubscribe, CommandUnsubscribe,
+    KeyValue,
+};
 
 /// Permits are chosen so that about this much is prefetched.
 const PREFETCH_BYTES: usize = 8 << 20;
@@ -280,6 +283,35 @@ impl Consumer {
             start,
             last: position(response.last_message_id).filter(|last| last.1 != u64::MAX && *last >= start),
         })
+    }
+
+    /// The unacknowledged entries of all partitions.
+    pub async fn backlog_entries(&self) -> Result<u64, Error> {
+        let mut requests = Vec::new();
+        for Partition { handle, .. } in &self.partitions {
+            requests
+                .push(handle.connection.call(|request_id| CommandConsumerStats { request_id, consumer_id: handle.id }));
+        }
+        try_join_all(requests).await?.iter().try_fold(0u64, |sum, response| match response {
+            Command::ConsumerStatsResponse(stats) => Ok(sum.saturating_add(stats.msg_backlog())),
+            _ => Err(Error::unexpected()),
+        })
+    }
+
+    /// Where the subscriptions start that it creates from now on.
+    pub fn start_at(&mut self, from: InitialPosition) {
+        self.options.from = from;
+    }
+
+    /// Deletes the subscription on all partitions.
+    pub async fn unsubscribe(self) -> Result<(), Error> {
+        for Partition { handle, .. } in &self.partitions {
+            handle
+                .connection
+                .call(|request_id| CommandUnsubscribe { consumer_id: handle.id, request_id, force: None })
+                .await?;
+        }
+        Ok(())
     }
 
     /// The partitions of these messages.

@@ -23,13 +23,14 @@ mod start;
 mod task;
 mod transaction;
 
+pub use connection::Dialer;
 pub use consumer::{Backlog, Consumer, ConsumerOptions};
 pub use decode::{Received, Stored, Ticket};
-pub use encode::input_position;
+pub use encode::{in_log, input_position};
 pub use error::Error;
 pub use follower::{Follower, RowWriter};
 pub use lookup::Client;
-pub use producer::{Publisher, Receipt};
+pub use producer::{Publisher, Receipt, SequencedProducer};
 pub use reader::Reader;
 pub use resolver::Schemas;
 pub use start::Start;

@@ -1,6 +1,6 @@
 //! The connections of one identity, and the requests that find topics.
 
-use crate::connection::Connection;
+use crate::connection::{Connection, Dialer};
 use crate::error::Error;
 use crate::schema;
 use crate::task::lock;
@@ -17,6 +17,8 @@ use wire::pulsar::{
 };
 
 const LOOKUPS_MAX: usize = 20;
+/// Bounds what the response of another cluster allocates.
+const PARTITIONS_MAX: u32 = 100_000;
 const THROTTLED_DELAY: Duration = Duration::from_millis(250);
 
 /// Clones share the connections, one per node.
@@ -24,14 +26,22 @@ const THROTTLED_DELAY: Duration = Duration::from_millis(250);
 pub struct Client {
     url: ServiceUrl,
     caller: Arc<Mutex<Caller>>,
+    dialer: Option<Dialer>,
     connections: Arc<tokio::sync::Mutex<Vec<Node>>>,
 }
 
-type Node = (ServiceUrl, Arc<Connection>);
+/// An address, the node behind it if it is a proxy, and the connection.
+type Node = (ServiceUrl, Option<String>, Arc<Connection>);
 
 impl Client {
     pub fn new(url: ServiceUrl, caller: Caller) -> Self {
-        Self { url, caller: Arc::new(Mutex::new(caller)), connections: Arc::default() }
+        Self { url, caller: Arc::new(Mutex::new(caller)), dialer: None, connections: Arc::default() }
+    }
+
+    /// For another cluster, which may be behind Pulsar's proxy.
+    #[must_use]
+    pub fn with_dialer(self, dialer: Dialer) -> Self {
+        Self { dialer: Some(dialer), ..self }
     }
 
     /// For new connections, and for open ones when their token expires.
@@ -39,29 +49,36 @@ impl Client {
         lock(&self.caller).auth = Credentials::token(token);
     }
 
-    async fn to(&self, node: &ServiceUrl) -> Result<Arc<Connection>, Error> {
+    async fn to(&self, node: &ServiceUrl, behind: Option<String>) -> Result<Arc<Connection>, Error> {
         let mut connections = self.connections.lock().await;
-        connections.retain(|(_, connection)| !connection.is_closed());
-        if let Some((_, connection)) = connections.iter().find(|(url, _)| url == node) {
+        connections.retain(|(.., connection)| !connection.is_closed());
+        if let Some((.., connection)) = connections.iter().find(|(url, target, _)| url == node && *target == behind) {
             return Ok(Arc::clone(connection));
         }
-        let connection = Arc::new(Box::pin(Connection::open(node, &self.caller)).await?);
-        connections.push((node.clone(), Arc::clone(&connection)));
+        let connection =
+            Arc::new(Box::pin(Connection::open(node, behind.clone(), &self.caller, self.dialer.as_ref())).await?);
+        connections.push((node.clone(), behind, Arc::clone(&connection)));
         Ok(connection)
     }
 
     async fn any(&self) -> Result<Arc<Connection>, Error> {
+        self.through_service_url(None).await
+    }
+
+    async fn through_service_url(&self, behind: Option<String>) -> Result<Arc<Connection>, Error> {
         let open = self
             .connections
             .lock()
             .await
             .iter()
-            .find(|(url, connection)| self.url.each().any(|own| own == *url) && !connection.is_closed())
+            .find(|(url, target, connection)| {
+                *target == behind && self.url.each().any(|own| own == *url) && !connection.is_closed()
+            })
             .cloned();
-        let mut result = open.map(|(_, connection)| connection).ok_or_else(Error::unexpected);
+        let mut result = open.map(|(.., connection)| connection).ok_or_else(Error::unexpected);
         for node in self.url.each() {
             if result.is_err() {
-                result = self.to(&node).await;
+                result = self.to(&node, behind.clone()).await;
             }
         }
         result
@@ -88,13 +105,18 @@ impl Client {
                 }
                 other => return other.and_then(|_| Err(Error::unexpected())),
             };
-            if !response.proxy_through_service_url() {
+            if !response.proxy_through_service_url() || self.dialer.is_some() {
                 let urls = [response.broker_service_url(), response.broker_service_url_tls()];
                 let mut urls =
                     urls.into_iter().filter(|url| !url.is_empty()).filter_map(|url| ServiceUrl::parse(url).ok());
                 // TLS is never given up, which would expose the token.
                 let url = urls.find(|url| url.security == Security::Tls || self.url.security == Security::Plaintext);
-                connection = self.to(&url.ok_or_else(|| format!("the node of {topic} has no TLS port"))?).await?;
+                let url = url.ok_or_else(|| format!("the node of {topic} has no TLS port"))?;
+                connection = if response.proxy_through_service_url() {
+                    self.through_service_url(Some(url.authority())).await?
+                } else {
+                    self.to(&url, None).await?
+                };
             }
             if response.response() == LookupType::Connect {
                 return Ok(connection);
@@ -102,6 +124,11 @@ impl Client {
             authoritative = response.authoritative;
         }
         Err(last)
+    }
+
+    /// Connects to the node that serves a partition.
+    pub async fn reach(&self, partition: &TopicName) -> Result<(), Error> {
+        self.owner(&partition.to_string()).await.map(drop)
     }
 
     /// The partitions of a topic, or the topic itself. It may be created, by the policy of its namespace.
@@ -130,6 +157,7 @@ impl Client {
         };
         Ok(match response.partitions() {
             0 => vec![topic.clone()],
+            count if count > PARTITIONS_MAX => return Err(Error::unexpected()),
             count => (0..count).map(|index| topic.with_partition(index)).collect(),
         })
     }

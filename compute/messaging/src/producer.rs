@@ -13,7 +13,7 @@ use futures_util::future::try_join_all;
 use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 use wire::pulsar::base_command::Command;
-use wire::pulsar::{CommandProducer, CommandSend, CompressionType, MessageMetadata};
+use wire::pulsar::{CommandCloseProducer, CommandProducer, CommandSend, CompressionType, MessageMetadata};
 
 const OPENED_AT_ONCE: usize = 32;
 const CHUNKS_MAX: usize = 1000;
@@ -164,6 +164,56 @@ impl Producer {
             reply,
         );
         Receipt(receipt)
+    }
+}
+
+/// A named producer of one partition, whose caller chooses increasing sequence IDs for the server's deduplication.
+pub struct SequencedProducer(Producer);
+
+impl SequencedProducer {
+    pub async fn open(
+        client: &Client,
+        partition: &TopicName,
+        name: &str,
+        schema: Option<&Schema>,
+    ) -> Result<Self, Error> {
+        Producer::open(client, partition.to_string(), Some(name), schema).await.map(Self)
+    }
+
+    pub fn name(&self) -> &str {
+        &self.0.name
+    }
+
+    pub fn entry_bytes_max(&self) -> usize {
+        self.0.message_bytes_max + PADDING_BYTES
+    }
+
+    pub fn has_stored(&self, sequence_id: u64) -> bool {
+        sequence_id < self.0.next_sequence
+    }
+
+    /// Stores the messages as one entry, in which the last has this sequence ID.
+    pub async fn send(&mut self, messages: &[Output], last_sequence_id: u64) -> Result<(), Error> {
+        if messages.is_empty() {
+            return Ok(());
+        }
+        self.0.next_sequence = last_sequence_id.saturating_sub(messages.len() as u64 - 1);
+        let metadata = MessageMetadata {
+            publish_time: client::clock::wall_ms(),
+            producer_name: self.0.name.clone(),
+            schema_version: self.0.schema_version.clone(),
+            ..MessageMetadata::default()
+        };
+        Receipt::all(vec![self.0.send_entry(messages, metadata, CompressionType::None, None)]).await.map(drop)
+    }
+
+    /// Waits until the name is free.
+    pub async fn close(self) -> Result<(), Error> {
+        let Handle { connection, id } = &self.0.handle;
+        connection
+            .call(|request_id| CommandCloseProducer { producer_id: *id, request_id, ..Default::default() })
+            .await
+            .map(drop)
     }
 }
 

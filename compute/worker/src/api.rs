@@ -1,8 +1,10 @@
 //! The routes of docs/reference/functions-api.md. The node has authenticated and authorized each request.
 
+mod connectors;
 mod deploy;
 mod form;
 mod http;
+mod iceberg;
 mod lifecycle;
 mod metrics;
 mod packages;
@@ -10,7 +12,9 @@ mod reports;
 mod source;
 mod state;
 mod status;
+mod tables;
 mod trigger;
+mod webhook;
 
 pub(crate) use http::{Request, Response};
 
@@ -18,6 +22,7 @@ use crate::error::ApiError;
 use crate::worker::Worker;
 use base::{NamespaceName, TenantName};
 use functions::name::FunctionName;
+use functions::spec::Runtime;
 use http::{Reply, no_function, no_route};
 use serde_json::json;
 
@@ -28,9 +33,8 @@ pub(crate) async fn handle(worker: &Worker, request: &Request) -> Reply {
     let segments = request.segments()?;
     let segments: Vec<_> = segments.iter().map(String::as_str).collect();
     let slots = match segments[..] {
-        [_, _, "functions", tenant, _, ..] | [_, _, "packages", _, tenant, _, ..] => {
-            TenantName::parse(tenant).ok().map(|tenant| worker.slots.of(&tenant))
-        }
+        [_, _, "functions" | "sources" | "source" | "sinks" | "sink", tenant, _, ..]
+        | [_, _, "packages", _, tenant, _, ..] => TenantName::parse(tenant).ok().map(|tenant| worker.slots.of(&tenant)),
         _ => None,
     };
     let permits =
@@ -46,12 +50,22 @@ async fn route(worker: &Worker, request: &Request, segments: &[&str]) -> Reply {
     match (request.method.as_str(), segments) {
         ("GET", ["admin", "v3", "functions", "builtins" | "connectors"]) => Ok(Response::json(&json!([]))),
         ("GET", ["admin", "v3", "functions", tenant, local]) => {
-            status::list(worker, request, &namespace(tenant, local)?).await
+            status::list(worker, request, &namespace(tenant, local)?, "function").await
         }
         (_, ["admin", "v3", "functions", tenant, local, name, rest @ ..]) => {
             let name = FunctionName::new(namespace(tenant, local)?, name).map_err(ApiError::invalid)?;
             Box::pin(on_function(worker, request, &name, rest)).await
         }
+        (_, ["admin", "v3", "sources" | "source", rest @ ..]) => {
+            Box::pin(connectors::handle(worker, request, Runtime::Source, rest)).await
+        }
+        (_, ["admin", "v3", "sinks" | "sink", rest @ ..]) => {
+            Box::pin(connectors::handle(worker, request, Runtime::Sink, rest)).await
+        }
+        ("POST", ["webhooks", tenant, local, name]) => {
+            Box::pin(webhook::receive(worker, request, [tenant, local, name])).await
+        }
+        ("POST", ["admin", "v2", "worker", "peers", _, "webhook"]) => webhook::receive_from_peer(worker, request).await,
         (_, ["admin", "v3", "packages", kind, tenant, local, rest @ ..]) => {
             Box::pin(packages::handle(worker, request, &namespace(tenant, local)?, kind, rest)).await
         }
@@ -64,6 +78,11 @@ async fn route(worker: &Worker, request: &Request, segments: &[&str]) -> Reply {
         ("GET", ["admin", "v2", "worker" | "worker-stats", rest @ ..]) => {
             status::of_workers(worker, request, rest).await
         }
+        (_, ["admin", "v2", "persistent", tenant, local, topic, "table"]) => {
+            Box::pin(tables::handle(worker, request, namespace(tenant, local)?, topic)).await
+        }
+        ("POST", ["admin", "v2", "worker", "peers", _, "tables"]) => tables::own_reports(worker, request),
+        (_, ["iceberg", rest @ ..]) => Box::pin(iceberg::handle(worker, request, rest)).await,
         ("GET", ["metrics", "functions"]) => metrics::render(worker).await,
         _ => Err(no_route(request)),
     }
@@ -74,19 +93,9 @@ async fn on_function(worker: &Worker, request: &Request, name: &FunctionName, pa
         return Box::pin(deploy::deploy(worker, request, name)).await;
     }
     let catalog = worker.catalogs.current(&worker.region, &name.namespace).await?.ok_or_else(|| no_function(name))?;
-    let function = catalog.function(name).ok_or_else(|| no_function(name))?;
-    let (instance, path) = match path {
-        [number, action] if *number != "state" => {
-            let last = function.spec.parallelism - 1;
-            let unknown =
-                || ApiError::invalid(format!("function {name} has the instances 0 to {last}, not '{number}'"));
-            (
-                Some(number.parse().ok().filter(|index| *index <= last).ok_or_else(unknown)?),
-                std::slice::from_ref(action),
-            )
-        }
-        _ => (None, path),
-    };
+    let function =
+        catalog.function(name).filter(|found| !found.spec.runtime.is_connector()).ok_or_else(|| no_function(name))?;
+    let (instance, path) = http::split_instance(&function, path)?;
     match (request.method.as_str(), path) {
         ("GET", []) => Ok(Response::json(&functions::spec::redact(&function.record.config))),
         ("DELETE", []) => Box::pin(lifecycle::delete(worker, &catalog, name)).await,

@@ -29,6 +29,8 @@ pub(crate) struct Slots {
     pub transferring: Semaphore,
     /// Requests in progress: one permit each, and one per MiB. A node does not know of those that their clients have given up.
     pub requests: Semaphore,
+    /// Webhooks on their way to another worker. They share a node's queue with all other requests between workers.
+    pub forwarding: Semaphore,
 }
 
 #[derive(Default)]
@@ -37,9 +39,9 @@ pub(crate) struct TenantSlots(Mutex<BTreeMap<TenantName, Arc<Slots>>>);
 impl TenantSlots {
     pub(crate) fn of(&self, tenant: &TenantName) -> Arc<Slots> {
         let new = || {
-            let [running, starting, compiling, transferring, requests] =
-                [cores(), 2 * cores(), 1, 2, 512].map(Semaphore::new);
-            Arc::new(Slots { running, starting, compiling, transferring, requests })
+            let [running, starting, compiling, transferring, requests, forwarding] =
+                [cores(), 2 * cores(), 1, 2, 512, 16].map(Semaphore::new);
+            Arc::new(Slots { running, starting, compiling, transferring, requests, forwarding })
         };
         Arc::clone(lock(&self.0).entry(tenant.clone()).or_insert_with(new))
     }

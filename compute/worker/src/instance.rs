@@ -1,17 +1,21 @@
-//! One instance of a function.
+//! One instance of a function, a source or a sink.
 //!
 //! An instance is a series of *sessions*. A session has its own connections, and ends at the first error. The next one starts
 //! from the subscription and the state as the region has them, so recovery is the same after any failure, and on any worker.
 
 mod commit;
 mod context;
+mod destinations;
 mod inputs;
 mod java;
 mod outbox;
 mod retries;
 mod runner;
 mod session;
+mod sink;
+mod source;
 mod span;
+mod standby;
 mod store;
 
 pub(crate) use context::Instance;
@@ -72,8 +76,11 @@ async fn run_session<'a>(
     let id = &instance.function.record.id;
     let login = instance.log_in(id).await?;
     let session = async {
-        if instance.spec().runtime == Runtime::Java {
-            return Box::pin(java::run(instance, &login.client)).await;
+        match instance.spec().runtime {
+            Runtime::Java => return Box::pin(java::run(instance, &login.client)).await,
+            Runtime::Source => return Box::pin(source::run(instance, &login.client, pace)).await,
+            Runtime::Sink => return Box::pin(sink::run(instance, &login, pace)).await,
+            Runtime::Wasm | Runtime::Python => (),
         }
         let runner = match runner {
             Some(runner) => runner,

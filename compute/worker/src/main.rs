@@ -4,10 +4,12 @@
 //! worker, `instance` runs one, and `api` serves the requests that `relay` fetches from the nodes.
 
 mod api;
+mod builtin;
 mod catalog;
 mod cleanup;
 mod code;
 mod cpu;
+mod environment;
 mod error;
 mod instance;
 mod region;
@@ -15,6 +17,8 @@ mod relay;
 mod scheduler;
 mod settings;
 mod stats;
+mod table_reports;
+mod tables;
 mod usage;
 mod worker;
 
@@ -95,7 +99,11 @@ async fn serve(settings: Settings) -> Result<(), Failure> {
     let listen = |kind| signal(kind).map_err(|error| Failure::io("signals", error));
     let (mut terminate, mut interrupt) = (listen(SignalKind::terminate())?, listen(SignalKind::interrupt())?);
     let worker = Arc::new(Worker::new(settings)?);
-    let background = [Task::spawn(relay::run(Arc::clone(&worker))), Task::spawn(cleanup::run(Arc::clone(&worker)))];
+    let background = [
+        Task::spawn(relay::run(Arc::clone(&worker))),
+        Task::spawn(tables::run(Arc::clone(&worker))),
+        Task::spawn(cleanup::run(Arc::clone(&worker))),
+    ];
     let mut scheduler = scheduler::Scheduler::new(Arc::clone(&worker));
     let server_ended = async { tokio::io::copy(&mut tokio::io::stdin(), &mut tokio::io::sink()).await };
     tokio::select! {

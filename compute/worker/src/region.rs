@@ -9,6 +9,7 @@ use functions::catalog::Scope;
 use functions::message::Schema;
 use functions::name::{FunctionName, SystemTopic};
 use functions::placement::{NamespaceView, RegionView, TenantView, WorkerView};
+use functions::positions::Writer;
 use messaging::{Client, Publisher, lock};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -36,7 +37,7 @@ pub(crate) struct Region {
 pub(crate) struct Login {
     pub token: Option<String>,
     pub client: Client,
-    http: HttpClient,
+    pub http: HttpClient,
 }
 
 impl Login {
@@ -75,6 +76,11 @@ impl Region {
 
     pub(crate) fn namespace(&self, name: &NamespaceName) -> Option<NamespaceView> {
         self.view().namespaces.iter().find(|namespace| namespace.name == *name).cloned()
+    }
+
+    pub(crate) fn position_writer(&self, namespace: &NamespaceName) -> Writer {
+        let (regions, term) = self.namespace(namespace).map(|view| (view.clusters, view.term)).unwrap_or_default();
+        Writer { region: self.view().region.clone(), regions, term }
     }
 
     pub(crate) async fn refresh_view(&self) -> Result<(), ApiError> {
@@ -184,7 +190,7 @@ pub(crate) fn transfer_client(caller: Caller, response_timeout: Duration) -> htt
 
 pub(crate) const CODE_BYTES_MAX: usize = 128 << 20;
 
-fn topic_path(topic: &TopicName) -> String {
+pub(crate) fn topic_path(topic: &TopicName) -> String {
     format!("/admin/v2/{}/{}/{}", topic.domain().as_str(), topic.namespace(), encode(topic.local()))
 }
 

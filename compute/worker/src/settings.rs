@@ -2,12 +2,12 @@
 
 use client::access::{AuthSettings, ClientConfig, ClientSettings};
 use client::admin::value::{Kind, read};
+use connector::{Grants, HostGrant};
 use exit::Failure;
 use functions::catalog::Function;
 use functions::guest::Limits;
 use functions::spec::Secret;
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use url::Url;
@@ -59,12 +59,21 @@ pub(crate) struct Settings {
     /// Let all tenants take code from below this http, https or file URL; repeatable
     #[arg(long, value_name = "URL")]
     pub allow_url: Vec<Url>,
-    /// Let a tenant's functions request this directory; repeatable
+    /// Let a tenant's functions and connectors use this directory; repeatable
     #[arg(long, value_name = "TENANT=DIR", value_parser = grant::<PathBuf>)]
     allow_dir: Vec<(String, PathBuf)>,
-    /// Let a tenant's functions request TCP connections to this address; repeatable
-    #[arg(long, value_name = "TENANT=IP:PORT", value_parser = grant::<SocketAddr>)]
-    allow_net: Vec<(String, SocketAddr)>,
+    /// Let a tenant's functions and connectors connect to this address; HOST may be *.DOMAIN or *, and PORT *; repeatable
+    #[arg(long, alias = "allow-host", value_name = "TENANT=HOST:PORT", value_parser = grant::<HostGrant>)]
+    allow_net: Vec<(String, HostGrant)>,
+    /// Where new Iceberg tables go: a directory, or an s3, gs or abfss URL [default: DATA/tables]
+    #[arg(long, value_name = "DIR|URL", env = "MERIDIAN_TABLES")]
+    tables: Option<String>,
+    /// Endpoint of that store, unless it is the cloud's own
+    #[arg(long, value_name = "URL")]
+    tables_endpoint: Option<String>,
+    /// Region of that S3 bucket
+    #[arg(long, value_name = "REGION")]
+    tables_region: Option<String>,
     /// Read the token from standard input, and stop when that closes
     #[arg(long, hide = true)]
     pub supervised: bool,
@@ -88,6 +97,12 @@ impl Settings {
         ClientConfig::of(vec![settings])
     }
 
+    pub(crate) fn warehouse(&self) -> Result<tables::Warehouse, String> {
+        let place = self.tables.clone().unwrap_or_else(|| self.data.join("tables").display().to_string());
+        tables::Warehouse::new(&place, self.tables_endpoint.clone(), self.tables_region.clone())
+            .map_err(|reason| format!("--tables is invalid: {reason}"))
+    }
+
     pub(crate) fn check_cache_is_private(&self, data: &Path) -> Result<(), String> {
         let mut granted = self.allow_dir.iter().filter_map(|(_, path)| path.canonicalize().ok());
         granted.find(|path| data.starts_with(path) || path.starts_with(data)).map_or(Ok(()), |path| {
@@ -100,15 +115,26 @@ impl Settings {
 
     /// A subdirectory is not covered by a grant, since the function could replace it with a link.
     pub(crate) fn check_grants(&self, tenant: &str, limits: &Limits) -> Result<(), String> {
-        let directories =
-            limits.directories.iter().filter(|path| !self.allow_dir.contains(&(tenant.into(), (*path).clone())));
-        let addresses = limits.network.iter().filter(|address| !self.allow_net.contains(&(tenant.into(), **address)));
-        let mut missing = directories
-            .map(|path| ("dir", path.display().to_string()))
-            .chain(addresses.map(|to| ("net", to.to_string())));
-        missing.next().map_or(Ok(()), |(kind, what)| {
-            Err(format!("tenant {tenant} may not use {what}: the operator allows it with the worker's --allow-{kind} {tenant}={what}"))
-        })
+        let grants = self.grants(tenant);
+        if let Some(path) = limits.directories.iter().find(|path| !grants.directories.contains(path)) {
+            return Err(grants.refusal("dir", &path.to_string_lossy()).0);
+        }
+        limits
+            .network
+            .iter()
+            .try_for_each(|to| grants.check_host(&to.ip().to_string(), to.port()))
+            .map_err(|error| error.0)
+    }
+
+    pub(crate) fn grants(&self, tenant: &str) -> Grants {
+        fn of<T: Clone>(all: &[(String, T)], tenant: &str) -> Vec<T> {
+            all.iter().filter(|(owner, _)| owner == tenant).map(|(_, grant)| grant.clone()).collect()
+        }
+        Grants {
+            tenant: tenant.to_owned(),
+            hosts: of(&self.allow_net, tenant),
+            directories: of(&self.allow_dir, tenant),
+        }
     }
 
     pub(crate) async fn secrets(&self, function: &Function) -> Result<BTreeMap<String, String>, String> {

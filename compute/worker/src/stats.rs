@@ -1,6 +1,7 @@
 //! The status and the counters of this worker's instances.
 
 use client::clock::wall_ms;
+use connector::Source;
 use functions::host::{Level, shortened};
 use functions::name::FunctionName;
 use messaging::{Follower, lock};
@@ -63,6 +64,10 @@ pub(crate) struct Report {
     pub system_errors: VecDeque<(u64, String)>,
     pub logs: VecDeque<(u64, String, String)>,
     pub metrics: BTreeMap<String, f64>,
+    /// Of a connector.
+    pub activity: String,
+    pub lag_messages: Option<u64>,
+    pub lag_bytes: Option<u64>,
 }
 
 impl Report {
@@ -103,6 +108,8 @@ pub(crate) struct InstanceStats {
     report: Mutex<Report>,
     /// Serves queries of the state, while the instance has it loaded.
     pub state: Mutex<Weak<Follower>>,
+    /// Takes webhooks, while the instance runs a source.
+    pub source: Mutex<Option<Weak<dyn Source>>>,
 }
 
 impl InstanceStats {
@@ -123,6 +130,10 @@ impl Registry {
             mut report => selects(selector, &report.function).then(|| report.summary()),
         };
         lock(&self.0).values().filter_map(select).collect()
+    }
+
+    pub(crate) fn source(&self, name: &FunctionName) -> Option<Arc<dyn Source>> {
+        lock(&lock(&self.0).get(&(name.clone(), 0))?.source).as_ref()?.upgrade()
     }
 
     pub(crate) fn state(&self, name: &FunctionName, function_id: &str) -> Option<Arc<Follower>> {

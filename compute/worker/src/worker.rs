@@ -6,6 +6,7 @@ use crate::cpu::TenantSlots;
 use crate::region::Region;
 use crate::settings::{Settings, is_id_char};
 use crate::stats::Registry;
+use crate::table_reports::TableReports;
 use crate::usage::UsageLog;
 use exit::Failure;
 use functions::placement::{WorkerView, stable_hash};
@@ -23,6 +24,7 @@ pub(crate) struct Worker {
     pub processes: Option<process::Runtime>,
     pub slots: TenantSlots,
     pub instances: Registry,
+    pub tables: TableReports,
     pub usage: UsageLog,
     _directory_lock: File,
 }
@@ -30,6 +32,7 @@ pub(crate) struct Worker {
 impl Worker {
     pub(crate) fn new(settings: Settings) -> Result<Self, Failure> {
         let region = Region::new(settings.client_config()?);
+        settings.warehouse().map_err(Failure::config)?;
         let failed = |error| Failure::io(settings.data.display(), error);
         // The directory holds native code, so nobody else may write to it.
         DirBuilder::new().recursive(true).mode(0o700).create(settings.data.join("code")).map_err(failed)?;
@@ -49,6 +52,8 @@ impl Worker {
             (settings.python.clone(), settings.java.clone(), settings.java_runtime.clone());
         let runtimes = [
             (Runtime::Wasm, true),
+            (Runtime::Source, true),
+            (Runtime::Sink, true),
             (Runtime::Python, settings.process_functions),
             (Runtime::Java, java_runtime.is_some()),
         ];
@@ -72,6 +77,7 @@ impl Worker {
                 .map_err(Failure::config)?,
             slots: TenantSlots::default(),
             instances: Registry::default(),
+            tables: TableReports::default(),
             usage: UsageLog::default(),
             settings,
             _directory_lock: lock,

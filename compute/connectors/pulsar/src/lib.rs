@@ -1,1 +1,12 @@
 //! A source and a sink for another Pulsar cluster.
+//!
+//! **Tests**  `chaos/live/python/connectors/other_cluster.py`, `chaos/live/python/connectors/kills.py`.
+
+mod cluster;
+mod sink;
+mod source;
+
+use connector::{Definition, Sink, Source};
+
+pub const SOURCES: &[Definition<dyn Source>] = &[source::DEFINITION];
+pub const SINKS: &[Definition<dyn Sink>] = &[sink::DEFINITION];

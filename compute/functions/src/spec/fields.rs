@@ -87,7 +87,7 @@ impl Fields {
     /// Settings that these runtimes read themselves, and that others cannot follow.
     pub(super) fn only_for(&mut self, runtimes: &[Runtime], names: &[&str]) -> Result<(), String> {
         match self.skip(names).first().filter(|_| !runtimes.contains(&self.runtime)) {
-            Some(name) => Err(format!("{name} is not supported for {} functions; remove it", self.runtime.as_str())),
+            Some(name) => Err(format!("{name} is not supported for {}; remove it", self.runtime.plural())),
             None => Ok(()),
         }
     }
@@ -102,7 +102,7 @@ impl Fields {
 
     pub(super) fn without_effect(&mut self, names: &[&str]) {
         for name in self.skip(names) {
-            self.warnings.push(format!("{name} has no effect on {} functions", self.runtime.as_str()));
+            self.warnings.push(format!("{name} has no effect on {}", self.runtime.plural()));
         }
     }
 

@@ -19,14 +19,26 @@ const CODE_FIELDS: [(&str, Runtime); 3] = [("wasm", Runtime::Wasm), ("py", Runti
 /// # Errors
 /// The settings are too large, name another function, or have an invalid topic.
 pub fn normalize(name: &FunctionName, mut config: Value) -> Result<Value, String> {
+    identify(name, "function", &mut config)?;
+    let (runtime, _) = runtime_of(&config)?;
+    config["inputSpecs"] = collect_inputs(&mut config)?.into();
+    // Pulsar's clients cannot parse the name of another runtime.
+    config["runtime"] = (runtime != Runtime::Wasm).then(|| runtime.as_str()).into();
+    add_defaults(name, runtime, &mut config);
+    complete_topics(&mut config, &["/output", "/logTopic", "/deadLetterTopic", "/windowConfig/lateDataTopic"])?;
     prune(&mut config);
-    if !config.is_object() || config.to_string().len() > CONFIG_BYTES_MAX || depth(&config) > DEPTH_MAX {
+    Ok(config)
+}
+
+/// Removes unset fields, checks the size, and sets the name.
+pub(super) fn identify(name: &FunctionName, kind: &str, config: &mut Value) -> Result<(), String> {
+    prune(config);
+    if !config.is_object() || config.to_string().len() > CONFIG_BYTES_MAX || depth(config) > DEPTH_MAX {
         return Err(format!(
-            "functionConfig must be a JSON object of at most {} KiB and {DEPTH_MAX} levels",
+            "{kind}Config must be a JSON object of at most {} KiB and {DEPTH_MAX} levels",
             CONFIG_BYTES_MAX >> 10
         ));
     }
-    let (runtime, _) = runtime_of(&config)?;
     let full_name = name.to_string();
     let identity = [name.namespace.tenant().as_str(), name.namespace.local(), &name.local, &full_name];
     for (field, expected) in ["tenant", "namespace", "name", "fqfn"].into_iter().zip(identity) {
@@ -38,49 +50,54 @@ pub fn normalize(name: &FunctionName, mut config: Value) -> Result<Value, String
         }
         config[field] = expected.into();
     }
-    config["inputSpecs"] = collect_inputs(&mut config)?.into();
     config["fqfn"] = Value::Null;
-    // Pulsar's clients cannot parse the name of another runtime.
-    config["runtime"] = (runtime != Runtime::Wasm).then(|| runtime.as_str()).into();
-    add_defaults(name, runtime, &mut config);
-    for field in ["/output", "/logTopic", "/deadLetterTopic", "/windowConfig/lateDataTopic"] {
-        if let Some(Value::String(topic)) = config.pointer_mut(field) {
+    Ok(())
+}
+
+pub(super) fn complete_topics(config: &mut Value, pointers: &[&str]) -> Result<(), String> {
+    for pointer in pointers {
+        if let Some(Value::String(topic)) = config.pointer_mut(pointer) {
             *topic = full_topic(topic)?;
         }
     }
-    prune(&mut config);
-    Ok(config)
+    Ok(())
+}
+
+pub(super) fn set_default(field: &mut Value, value: Value) {
+    if field.is_null() {
+        *field = value;
+    }
+}
+
+/// The first choice is the default.
+pub(super) fn correct_choice(field: &mut Value, choices: &[&'static str]) {
+    set_default(field, choices[0].into());
+    if let Some(choice) = field.as_str().and_then(|text| spelling(text, choices)) {
+        *field = choice.into();
+    }
+}
+
+pub(super) fn add_resources(runtime: Runtime, config: &mut Value) {
+    set_default(&mut config["parallelism"], 1.into());
+    set_default(&mut config["resources"], json!({}));
+    if let resources @ Value::Object(_) = &mut config["resources"] {
+        set_default(&mut resources["cpu"], 1.0.into());
+        set_default(&mut resources["ram"], resources::default_memory_bytes(runtime).into());
+        set_default(&mut resources["disk"], Limits::default().disk_bytes.into());
+    }
 }
 
 fn add_defaults(name: &FunctionName, runtime: Runtime, config: &mut Value) {
-    let default = |field: &mut Value, value: Value| {
-        if field.is_null() {
-            *field = value;
-        }
-    };
-    default(&mut config["subName"], name.to_string().into());
-    default(&mut config["parallelism"], 1.into());
-    default(&mut config["cleanupSubscription"], true.into());
-    default(&mut config["resources"], json!({}));
-    if let resources @ Value::Object(_) = &mut config["resources"] {
-        default(&mut resources["cpu"], 1.0.into());
-        default(&mut resources["ram"], resources::default_memory_bytes(runtime).into());
-        default(&mut resources["disk"], Limits::default().disk_bytes.into());
-    }
+    set_default(&mut config["subName"], name.to_string().into());
+    set_default(&mut config["cleanupSubscription"], true.into());
+    add_resources(runtime, config);
     match config["maxMessageRetries"].as_i64() {
         Some(..0) => config["maxMessageRetries"] = Value::Null,
-        Some(_) => default(&mut config["deadLetterTopic"], format!("{name}-DLQ").into()),
+        Some(_) => set_default(&mut config["deadLetterTopic"], format!("{name}-DLQ").into()),
         None => (),
     }
-    let guarantees = ["ATLEAST_ONCE", "ATMOST_ONCE", "EFFECTIVELY_ONCE", "MANUAL"];
-    for (field, choices) in
-        [("processingGuarantees", &guarantees[..]), ("subscriptionPosition", &["Latest", "Earliest"])]
-    {
-        default(&mut config[field], choices[0].into());
-        if let Some(choice) = config[field].as_str().and_then(|text| spelling(text, choices)) {
-            config[field] = choice.into();
-        }
-    }
+    correct_choice(&mut config["processingGuarantees"], &["ATLEAST_ONCE", "ATMOST_ONCE", "EFFECTIVELY_ONCE", "MANUAL"]);
+    correct_choice(&mut config["subscriptionPosition"], &["Latest", "Earliest"]);
     if let Some(options @ Value::Object(_)) = config.get_mut("customRuntimeOptions") {
         *options = options.to_string().into();
     }
@@ -101,7 +118,7 @@ pub(super) fn runtime_of(config: &Value) -> Result<(Runtime, String), String> {
     }
 }
 
-fn collect_inputs(config: &mut Value) -> Result<Map<String, Value>, String> {
+pub(super) fn collect_inputs(config: &mut Value) -> Result<Map<String, Value>, String> {
     let mut given: Vec<(String, Value)> = Vec::new();
     for field in INPUT_FIELDS {
         match (field, config[field].take()) {
@@ -146,11 +163,11 @@ fn full_topic(name: &str) -> Result<String, String> {
 }
 
 /// Removes nulls and empty values, which Pulsar's clients send for unset fields.
-fn prune(config: &mut Value) {
+pub(super) fn prune(config: &mut Value) {
     let Value::Object(fields) = config else { return };
     fields.retain(|name, value| {
         match (name.as_str(), &mut *value) {
-            ("userConfig" | "secrets", _) => (),
+            ("userConfig" | "configs" | "secrets", _) => (),
             ("inputSpecs", Value::Object(specs)) => specs.values_mut().for_each(prune),
             (_, other) => prune(other),
         }

@@ -11,7 +11,7 @@ use std::time::Duration;
 pub(super) fn default_memory_bytes(runtime: Runtime) -> u64 {
     match runtime {
         Runtime::Wasm => Limits::default().memory_bytes,
-        Runtime::Python => 256 << 20,
+        Runtime::Python | Runtime::Source | Runtime::Sink => 256 << 20,
         Runtime::Java => 1 << 30,
     }
 }

@@ -1,7 +1,7 @@
 //! Creates and updates functions.
 
 use super::form::Form;
-use super::http::{Reply, Request, Response, no_function};
+use super::http::{Reply, Request, Response, capitalized, not_found};
 use super::{lifecycle, reports, source};
 use crate::catalog::{check_primary, put};
 use crate::code::{CodeFile, identify};
@@ -19,14 +19,8 @@ use std::sync::Arc;
 
 pub(super) async fn deploy(worker: &Worker, request: &Request, name: &FunctionName) -> Reply {
     let form = Form::parse(request).await?;
-    let old =
-        worker.catalogs.current(&worker.region, &name.namespace).await?.and_then(|catalog| catalog.function(name));
+    let old = previous(worker, request, name, "function").await?;
     let old = old.as_deref();
-    match (request.method.as_str(), old) {
-        ("POST", Some(_)) => return Err(exists(name)),
-        ("PUT", None) if !request.flag("replace") => return Err(no_function(name)),
-        _ => (),
-    }
     let (config, spec) = settings(worker, request, &form, name, old)?;
     let mut warnings = spec.warnings.clone();
     warnings.extend(old.into_iter().flat_map(|old| abandoned_subscriptions(&old.spec, &spec)));
@@ -58,10 +52,25 @@ pub(super) async fn deploy(worker: &Worker, request: &Request, name: &FunctionNa
     Ok(Response { warnings, ..Response::done() })
 }
 
+/// What the request updates. Functions, sources and sinks share their names.
+pub(super) async fn previous(
+    worker: &Worker,
+    request: &Request,
+    name: &FunctionName,
+    kind: &str,
+) -> Result<Option<Arc<Function>>, ApiError> {
+    match worker.catalogs.current(&worker.region, &name.namespace).await?.and_then(|catalog| catalog.function(name)) {
+        Some(old) if request.method == "POST" || old.spec.runtime.kind() != kind => Err(exists(&old)),
+        None if request.method == "PUT" && !request.flag("replace") => Err(not_found(kind, name)),
+        old => Ok(old),
+    }
+}
+
 /// Tools look for Pulsar's wording.
-fn exists(name: &FunctionName) -> ApiError {
+fn exists(Function { name, spec, .. }: &Function) -> ApiError {
+    let kind = capitalized(spec.runtime.kind());
     ApiError::invalid(format!(
-        "Function {} already exists in {}; update it, or use another name",
+        "{kind} {} already exists in {}; update it, or use another name",
         name.local, name.namespace
     ))
 }
@@ -108,7 +117,7 @@ fn name_code(config: &mut Value, form: &Form) {
     config[field] = file.into();
 }
 
-fn abandoned_subscriptions(old: &Spec, new: &Spec) -> Vec<String> {
+pub(super) fn abandoned_subscriptions(old: &Spec, new: &Spec) -> Vec<String> {
     let sources = |spec: &Spec| spec.inputs.iter().map(|input| input.source.to_string()).collect::<Vec<_>>();
     let kept = if old.subscription == new.subscription { sources(new) } else { Vec::new() };
     let left = sources(old).into_iter().filter(|source| old.pipeline.is_none() && !kept.contains(source));
@@ -119,7 +128,7 @@ fn abandoned_subscriptions(old: &Spec, new: &Spec) -> Vec<String> {
     .collect()
 }
 
-fn changes(old: Option<&Function>, config: &Value, sha256: Option<String>) -> Value {
+pub(super) fn changes(old: Option<&Function>, config: &Value, sha256: Option<String>) -> Value {
     let mut changes = spec::differences(old.map_or(&Value::Null, |old| &old.record.config), config);
     let before = old.map(|old| &old.record.code.sha256);
     changes.extend(
@@ -148,7 +157,13 @@ async fn check_code(
     checked.map(|()| file).map_err(ApiError::invalid)
 }
 
-fn new_record(worker: &Worker, request: &Request, config: Value, code: Code, old: Option<&Function>) -> FunctionRecord {
+pub(super) fn new_record(
+    worker: &Worker,
+    request: &Request,
+    config: Value,
+    code: Code,
+    old: Option<&Function>,
+) -> FunctionRecord {
     let (now_ms, scope) = (wall_ms(), request.scope);
     match old.map(|old| old.record.clone()) {
         Some(old) => FunctionRecord { version: now_ms.max(old.version + 1), scope, config, code, ..old },
@@ -162,6 +177,7 @@ fn new_record(worker: &Worker, request: &Request, config: Value, code: Code, old
                 scope,
                 config,
                 code,
+                guarantee: None,
                 stopped,
                 restarts,
             }
@@ -169,21 +185,21 @@ fn new_record(worker: &Worker, request: &Request, config: Value, code: Code, old
     }
 }
 
-async fn store(
+pub(super) async fn store(
     worker: &Worker,
     mut new: Function,
     content: Option<Bytes>,
     old: Option<&Function>,
 ) -> Result<(), ApiError> {
     let (region, name) = (&worker.region, &new.name);
-    let is_stopped = old.is_some_and(|old| old.record.stopped.len() == old.spec.parallelism as usize);
+    let is_stopped = old.is_some_and(Function::is_stopped);
     new.record.stopped =
         (0..new.spec.parallelism).filter(|index| is_stopped || new.record.stopped.contains(index)).collect();
     let catalog = worker.catalogs.create(region, &name.namespace).await?;
     let mut lock = catalog.lock(region).await?;
     if catalog.function(name).as_ref().map(|current| &current.record) != old.map(|old| &old.record) {
         return Err(old.map_or_else(
-            || exists(name),
+            || exists(&new),
             |_| ApiError::new(409, format!("another request changed {name}; try again")),
         ));
     }

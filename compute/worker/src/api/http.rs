@@ -2,7 +2,7 @@
 
 use crate::error::ApiError;
 use bytes::Bytes;
-use functions::catalog::Scope;
+use functions::catalog::{Function, Scope};
 use functions::name::FunctionName;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -23,6 +23,12 @@ pub(crate) struct Request {
     pub content_type: String,
     /// What the caller administers.
     pub scope: Scope,
+    /// Identifies the caller to `/admin/v2/worker/readable`.
+    #[serde(default)]
+    pub caller: String,
+    /// By lower-case name; only on some routes.
+    #[serde(default)]
+    pub headers: std::collections::BTreeMap<String, String>,
     #[serde(skip)]
     pub body: Bytes,
 }
@@ -85,11 +91,34 @@ impl From<ApiError> for Response {
     }
 }
 
-/// Tools look for Pulsar's wording.
 pub(super) fn no_function(name: &FunctionName) -> ApiError {
-    ApiError::new(404, format!("Function {} doesn't exist in {}", name.local, name.namespace))
+    not_found("function", name)
+}
+
+/// Tools look for Pulsar's wording.
+pub(super) fn not_found(kind: &str, name: &FunctionName) -> ApiError {
+    ApiError::new(404, format!("{} {} doesn't exist in {}", capitalized(kind), name.local, name.namespace))
+}
+
+pub(super) fn capitalized(kind: &str) -> String {
+    kind[..1].to_ascii_uppercase() + &kind[1..]
+}
+
+/// Takes the number of an instance from the start of a path.
+pub(super) fn split_instance<'a>(
+    Function { name, spec, .. }: &Function,
+    path: &'a [&'a str],
+) -> Result<(Option<u32>, &'a [&'a str]), ApiError> {
+    match path {
+        [number, _] if *number != "state" => {
+            let (kind, last) = (spec.runtime.kind(), spec.parallelism - 1);
+            let unknown = || ApiError::invalid(format!("{kind} {name} has the instances 0 to {last}, not '{number}'"));
+            Ok((Some(number.parse().ok().filter(|index| *index <= last).ok_or_else(unknown)?), &path[1..]))
+        }
+        _ => Ok((None, path)),
+    }
 }
 
 pub(super) fn no_route(request: &Request) -> ApiError {
-    ApiError::new(404, format!("the functions API has no route {} {}", request.method, request.path))
+    ApiError::new(404, format!("the worker has no route {} {}", request.method, request.path))
 }

@@ -6,18 +6,37 @@ use crate::stats::{Counts, Report};
 use crate::worker::Worker;
 use base::NamespaceName;
 use functions::name::FunctionName;
-use functions::spec::Source;
+use functions::spec::{Runtime, Source};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
 
-pub(super) async fn list(worker: &Worker, request: &Request, namespace: &NamespaceName) -> Reply {
+pub(super) async fn list(worker: &Worker, request: &Request, namespace: &NamespaceName, kind: &str) -> Reply {
     let catalog = worker.catalogs.current(&worker.region, namespace).await?;
     let items: Value = if request.flag("details") {
-        observe(worker, &format!("{namespace}/")).await.iter().map(details).collect()
+        let all = observe(worker, &format!("{namespace}/")).await;
+        all.iter().filter(|one| one.function.spec.runtime.kind() == kind).map(details).collect()
     } else {
-        catalog.iter().flat_map(|catalog| catalog.functions()).map(|function| function.name.local.clone()).collect()
+        let all = catalog.iter().flat_map(|catalog| catalog.functions());
+        all.filter(|one| one.spec.runtime.kind() == kind).map(|one| one.name.local.clone()).collect()
     };
     Ok(Response::json(&items))
+}
+
+pub(super) async fn of_connector(worker: &Worker, name: &FunctionName, instance: Option<u32>) -> Reply {
+    let Observed { function, reports, .. } =
+        observe(worker, &name.to_string()).await.pop().ok_or_else(|| no_function(name))?;
+    let render = |report| connector_status(function.spec.runtime, report);
+    if let Some(one) = reports.iter().find(|report| Some(report.instance) == instance) {
+        return Ok(Response::json(&render(one)));
+    }
+    let instances: Value =
+        reports.iter().map(|one| json!({"instanceId": one.instance, "status": render(one)})).collect();
+    Ok(Response::json(&json!({
+        "numInstances": reports.len(),
+        "numRunning": running(&reports),
+        "guarantee": function.record.guarantee,
+        "instances": instances,
+    })))
 }
 
 pub(super) async fn of_function(worker: &Worker, name: &FunctionName, instance: Option<u32>, view: &str) -> Reply {
@@ -73,10 +92,35 @@ fn with(mut object: Value, field: &str, value: Value) -> Value {
     object
 }
 
-fn status(report: &Report) -> Value {
-    let errors = |list: &VecDeque<(u64, String)>| -> Value {
-        list.iter().map(|(time, text)| json!({"exceptionString": text, "timestampMs": time})).collect()
+fn errors(list: &VecDeque<(u64, String)>) -> Value {
+    list.iter().map(|(time, text)| json!({"exceptionString": text, "timestampMs": time})).collect()
+}
+
+fn connector_status(runtime: Runtime, report: &Report) -> Value {
+    let [received, written, count, latest] = match runtime {
+        Runtime::Source => ["numReceivedFromSource", "numWritten", "numSourceExceptions", "latestSourceExceptions"],
+        _ => ["numReadFromPulsar", "numWrittenToSink", "numSinkExceptions", "latestSinkExceptions"],
     };
+    json!({
+        "running": report.running,
+        "error": report.error,
+        "activity": report.activity,
+        "numRestarts": report.restarts,
+        received: report.total.received,
+        written: report.total.processed,
+        "numDeadLetters": report.dead_letters,
+        "lagMessages": report.lag_messages,
+        "lagBytes": report.lag_bytes,
+        count: report.total.user_errors,
+        latest: errors(&report.user_errors),
+        "numSystemExceptions": report.total.system_errors,
+        "latestSystemExceptions": errors(&report.system_errors),
+        "lastReceivedTime": report.last_invocation_ms,
+        "workerId": report.worker,
+    })
+}
+
+fn status(report: &Report) -> Value {
     json!({
         "running": report.running,
         "error": report.error,
@@ -132,7 +176,7 @@ fn details(Observed { function, reports, .. }: &Observed) -> Value {
         let matching = spec.inputs.iter().filter(|input| matches!(input.source, Source::Pattern(_)) == are_patterns);
         matching.map(|input| input.source.to_string()).collect()
     };
-    json!({
+    let mut details = json!({
         "name": function.name.local,
         "pipeline": spec.pipeline,
         "runtime": spec.runtime.as_str(),
@@ -153,5 +197,18 @@ fn details(Observed { function, reports, .. }: &Observed) -> Value {
         "rate": reports.iter().map(|report| report.rate).sum::<f64>(),
         "lastError": reports.iter().filter_map(|report| report.user_errors.back()).max().map(|(_, text)| text),
         "error": reports.iter().map(|report| &report.error).find(|error| !error.is_empty()),
-    })
+    });
+    if spec.runtime.is_connector() {
+        let lag = |pick: fn(&Report) -> Option<u64>| reports.iter().filter_map(pick).reduce(u64::saturating_add).into();
+        (details["lagMessages"], details["lagBytes"]) =
+            (lag(|report| report.lag_messages), lag(|report| report.lag_bytes));
+        (details["type"], details["guarantee"]) = (json!(spec.builtin), json!(function.record.guarantee));
+        details["activity"] = json!(reports.iter().map(|report| &report.activity).find(|text| !text.is_empty()));
+    }
+    if spec.runtime == Runtime::Source {
+        details["subscription"] = Value::Null;
+        details["output"] =
+            spec.output.as_ref().map_or_else(|| format!("persistent://{}", function.name), ToString::to_string).into();
+    }
+    details
 }

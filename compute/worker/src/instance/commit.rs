@@ -27,16 +27,22 @@ const SLOWDOWN_MAX: u32 = 6;
 #[derive(Default)]
 pub(super) struct Pace {
     pub commits: u64,
+    /// A sink's status keeps the error until a write succeeds.
+    pub has_failed_write: bool,
     /// Each step doubles the timeout, and quarters the size.
     slowdown: u32,
 }
 
 impl Pace {
-    fn timeout(&self) -> Duration {
+    pub(super) fn bytes_max(&self) -> usize {
+        TRANSACTION_BYTES >> (2 * self.slowdown)
+    }
+
+    pub(super) fn timeout(&self) -> Duration {
         TRANSACTION_TIMEOUT * (1 << self.slowdown)
     }
 
-    fn record(&mut self, took: Duration) {
+    pub(super) fn record(&mut self, took: Duration) {
         if took > self.timeout() / 2 {
             self.slowdown = (self.slowdown + 1).min(SLOWDOWN_MAX);
         } else if took < self.timeout() / 32 {
@@ -76,7 +82,7 @@ impl<'a> Committer<'a> {
     }
 
     pub(super) fn batch_bytes_max(&self) -> usize {
-        if self.coordinator.is_some() { TRANSACTION_BYTES >> (2 * self.pace.slowdown) } else { BATCH_BYTES }
+        if self.coordinator.is_some() { self.pace.bytes_max() } else { BATCH_BYTES }
     }
 
     pub(super) async fn commit(

@@ -29,7 +29,7 @@ impl<'a> Runner<'a> {
         let (file, host) = (instance.code().await?, Host::new(instance.info().await?));
         let program = match instance.spec().runtime {
             Runtime::Wasm => Some(instance.worker.code.program(&file, &instance.slots.compiling).await?),
-            Runtime::Python | Runtime::Java => None,
+            _ => None,
         };
         let mut runner = Self {
             instance,

@@ -1,0 +1,85 @@
+//! Shows, sets and resets the positions of a source.
+
+use crate::api::http::{Reply, Request, Response};
+use crate::catalog::Catalog;
+use crate::environment::Environment;
+use crate::error::ApiError;
+use crate::worker::Worker;
+use connector::{Context, Positions};
+use functions::catalog::Function;
+use functions::name::SystemTopic;
+use functions::positions::{self, COMMITTED, REPLICATED};
+use messaging::{Follower, RowWriter};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use wire::pulsar::ServerError;
+
+const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(20);
+/// Of the positions that a request may add to.
+const STORED_BYTES_MAX: u64 = 32 << 20;
+
+async fn follow(catalog: &Catalog, source: &Function) -> Result<Follower, messaging::Error> {
+    let topic = SystemTopic::state(&source.name.namespace, &source.record.id);
+    let bytes_max = 2 * (source.spec.limits.memory_bytes + STORED_BYTES_MAX);
+    let follower = Follower::open(&catalog.client, &topic, String::new(), bytes_max).await?;
+    follower.catch_up().await.map(|()| follower)
+}
+
+pub(super) async fn show(catalog: &Catalog, source: &Function) -> Reply {
+    Ok(Response::json(&match follow(catalog, source).await {
+        Err(error) if error.is(ServerError::TopicNotFound) => Positions::new(),
+        follower => positions::read(&follower?.rows.lock(), COMMITTED),
+    }))
+}
+
+pub(super) async fn change(worker: &Worker, request: &Request, catalog: &Catalog, source: &Function) -> Reply {
+    let (region, name) = (&worker.region, &source.name);
+    // The lock keeps the source from being started.
+    let _lock = catalog.lock(region).await?;
+    if !catalog.function(name).is_some_and(|current| current.record.id == source.record.id && current.is_stopped()) {
+        return Err(ApiError::new(409, format!("source {name} is not stopped; stop it to change its positions")));
+    }
+    let topic = SystemTopic::state(&name.namespace, &source.record.id);
+    region.create_topic(&topic).await?;
+    let (follower, mut writer) =
+        (follow(catalog, source).await?, RowWriter::open(&catalog.client, &topic, None).await?);
+    // This write also waits for the source's last transaction.
+    let changes = region.position_writer(&name.namespace).take_over(&follower.rows.lock());
+    writer.write(changes, &follower).await?;
+    let (mut warnings, mut wanted) = (Vec::new(), BTreeMap::<String, Option<String>>::new());
+    if request.method == "DELETE" {
+        warnings.extend(clean_up(worker, source).await.err());
+        for prefix in [COMMITTED, REPLICATED] {
+            wanted.extend(positions::read(&follower.rows.lock(), prefix).into_keys().map(|key| (key, None)));
+        }
+    } else if follower.rows.lock().bytes() > STORED_BYTES_MAX {
+        return Err(ApiError::new(412, format!("source {name} has more than 32 MiB of positions; reset them")));
+    } else {
+        wanted = request.json()?;
+    }
+    let mut changes = Vec::new();
+    for (key, value) in wanted {
+        positions::check(&key, value.as_deref()).map_err(ApiError::invalid)?;
+        changes.extend([COMMITTED, REPLICATED].map(|prefix| positions::row(prefix, &key, value.as_deref())));
+    }
+    writer.write(changes, &follower).await?;
+    Ok(Response { warnings, ..Response::done() })
+}
+
+/// Removes what a source has created in the other system. The error is a warning.
+pub(super) async fn clean_up(worker: &Worker, source: &Function) -> Result<(), String> {
+    let attempt = async {
+        let environment = Environment::new(worker, source, 0, Arc::default()).await?;
+        let connector = environment.source()?;
+        connector
+            .clean_up(Arc::clone(&environment) as Arc<dyn Context>)
+            .await
+            .map_err(|error| environment.redact(&error.0))
+    };
+    let result =
+        tokio::time::timeout(CLEAN_UP_TIMEOUT, attempt).await.unwrap_or_else(|_| Err("no response".to_owned()));
+    result.map_err(|reason| {
+        format!("the other system may still keep data for this source (ID {}); remove its slot or subscription there: {reason}", source.record.id)
+    })
+}

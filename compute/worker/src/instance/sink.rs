@@ -1,0 +1,203 @@
+//! The session of a sink. While one batch is written, the next is collected and the previous is acknowledged.
+//!
+//! **Tests**  `chaos/live/python/connectors/kills.py`, `chaos/live/python/connectors/webhooks.py`.
+
+use super::Instance;
+use super::commit::Pace;
+use super::destinations::Destinations;
+use super::inputs::Inputs;
+use crate::environment::Environment;
+use crate::region::Login;
+use async_trait::async_trait;
+use client::clock::{now, wall_ms};
+use connector::{BatchLimits, Context, DeadLetters, Lag};
+use functions::message::{Message, Output};
+use futures_util::future::BoxFuture;
+use messaging::{Error, Receipt, Schemas, Ticket};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
+use tokio::time::sleep_until;
+
+/// For the lag, and for new partitions.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
+const MESSAGES_PER_POLL: usize = 512;
+
+/// An entry, with the cause.
+type Unreadable = (Message, String);
+type Acknowledgement = BoxFuture<'static, Result<(), Error>>;
+/// The permit is held until the messages are written.
+type Batch<'a> = (Vec<Message>, Vec<Unreadable>, Acknowledgement, SemaphorePermit<'a>);
+
+pub(super) async fn run(instance: &Instance, Login { client, http, .. }: &Login, pace: &mut Pace) -> Result<(), Error> {
+    let Instance { worker, function, index, stats, .. } = instance;
+    let environment = Environment::new(worker, function, *index, Arc::clone(stats)).await?;
+    let sink = environment.sink()?;
+    let mut limits = sink.batch_limits();
+    limits.bytes = limits.bytes.min(instance.spec().limits.memory_bytes as usize / 3);
+    let (mut inputs, (messages, unreadable, tickets)) = (Inputs::new(instance, client), Default::default());
+    inputs.consumer = inputs.consumer.lenient();
+    let schemas = sink.decodes_values().then(|| Schemas::new(client.clone(), http.clone()));
+    let mut reader = Reader {
+        instance,
+        environment: &environment,
+        inputs,
+        schemas,
+        limits,
+        messages,
+        unreadable,
+        tickets,
+        bytes: 0,
+        due: now(),
+    };
+    // Subscribing comes first: it excludes the previous instance, and shows the lag while the other system is down.
+    let backlog = Box::pin(reader.refresh()).await?;
+    let opened = sink.open(Arc::clone(&environment) as Arc<dyn Context>).await;
+    let mut writer = opened.map_err(|error| environment.failure(&error))?;
+    if !pace.has_failed_write || backlog == 0 {
+        environment.set_error(None);
+    }
+    let turn = Semaphore::new(1);
+    let ((collected, mut batches), (written, mut acks)) = (mpsc::channel::<Batch>(1), mpsc::channel(2));
+    let write = async {
+        let mut dead_letters = Destinations::new(instance, &environment, client);
+        while let Some((messages, unreadable, ack, _turn)) = batches.recv().await {
+            let rejected = unreadable.iter().map(|(entry, cause)| (entry, cause.clone())).collect();
+            let mut result =
+                if messages.is_empty() { Ok(()) } else { writer.write(&messages, &mut dead_letters).await };
+            if result.is_ok() {
+                result = dead_letters.send(rejected).await;
+            }
+            pace.has_failed_write = result.is_err();
+            result.map_err(|error| environment.failure(&error))?;
+            pace.commits += 1;
+            environment.set_error(None);
+            let rejected = std::mem::take(&mut dead_letters.dead_letters);
+            stats.report().total.processed += ((messages.len() + unreadable.len()) as u64).saturating_sub(rejected);
+            stats.report().dead_letters += rejected;
+            written.send(ack).await.map_err(Error::failed)?;
+        }
+        drop(written);
+        Ok(())
+    };
+    let acknowledge = async {
+        while let Some(ack) = acks.recv().await {
+            ack.await?;
+        }
+        Ok(())
+    };
+    tokio::try_join!(Box::pin(reader.run(&turn, collected)), write, acknowledge)?.0
+}
+
+struct Reader<'a> {
+    instance: &'a Instance,
+    environment: &'a Environment,
+    inputs: Inputs,
+    schemas: Option<Schemas>,
+    limits: BatchLimits,
+    messages: Vec<Message>,
+    unreadable: Vec<Unreadable>,
+    tickets: Vec<Ticket>,
+    bytes: usize,
+    /// When the batch is written even if it is not full.
+    due: Instant,
+}
+
+impl Reader<'_> {
+    /// The outer error ends the session at once, and the inner one after the writes in progress.
+    async fn run<'t>(
+        &mut self,
+        turn: &'t Semaphore,
+        batches: mpsc::Sender<Batch<'t>>,
+    ) -> Result<Result<(), Error>, Error> {
+        let (mut refresh_at, mut state, mut last_bytes) = (now() + REFRESH_INTERVAL, Ok(()), 0);
+        while state.is_ok() || !self.tickets.is_empty() {
+            self.collect().await?;
+            let in_flight = if turn.available_permits() == 0 { last_bytes } else { 0 };
+            self.instance.stats.report().memory_bytes =
+                (in_flight + self.bytes + self.inputs.consumer.buffered_bytes()) as u64;
+            let (has_messages, is_complete) = (!self.tickets.is_empty(), self.is_full() || state.is_err());
+            let is_due = has_messages && (is_complete || self.due <= now());
+            tokio::select! {
+                biased;
+                _ = self.instance.stopped() => return Ok(Ok(())),
+                () = sleep_until(refresh_at.into()) => {
+                    Box::pin(self.refresh()).await?;
+                    refresh_at = now() + REFRESH_INTERVAL;
+                }
+                result = self.inputs.consumer.wait(!is_complete), if state.is_ok() => if result.is_err() {
+                    // If the subscription is still this instance's, the messages before the error are written.
+                    self.inputs.consumer.backlog_entries().await.or_else(|_| result.clone().map(|()| 0))?;
+                    state = result;
+                },
+                Ok(permit) = turn.acquire(), if is_due => {
+                    let ack: Acknowledgement = Box::pin(self.inputs.consumer.ack(std::mem::take(&mut self.tickets), None));
+                    last_bytes = std::mem::take(&mut self.bytes);
+                    let batch = (std::mem::take(&mut self.messages), std::mem::take(&mut self.unreadable), ack, permit);
+                    batches.send(batch).await.map_err(Error::failed)?;
+                }
+                () = sleep_until(self.due.into()), if has_messages && !is_due => (),
+            }
+        }
+        Ok(state)
+    }
+
+    fn is_full(&self) -> bool {
+        self.tickets.len() >= self.limits.messages || self.bytes >= self.limits.bytes
+    }
+
+    async fn collect(&mut self) -> Result<(), Error> {
+        let before = self.tickets.len();
+        if before == 0 {
+            self.due = now() + self.limits.linger;
+        }
+        while !self.is_full()
+            && let Some(mut received) = self.inputs.consumer.try_next()
+        {
+            match &mut self.schemas {
+                Some(schemas) => schemas.resolve(&mut received).await?,
+                None => self.inputs.consumer.resolve_schema(&mut received).await?,
+            }
+            // A redelivery may have another ID, but has the same position.
+            let id = &mut received.message.id;
+            (id.ledger, id.entry) = messaging::in_log(id.ledger, id.entry);
+            self.bytes += received.message.bytes();
+            match received.ticket.defect() {
+                Some(defect) => self.unreadable.push((received.message, format!("the entry cannot be read: {defect}"))),
+                None => self.messages.push(received.message),
+            }
+            self.tickets.push(received.ticket);
+            if self.tickets.len().is_multiple_of(MESSAGES_PER_POLL) {
+                tokio::task::yield_now().await;
+            }
+        }
+        if self.tickets.len() > before {
+            let mut report = self.instance.stats.report();
+            report.total.received += (self.tickets.len() - before) as u64;
+            report.last_invocation_ms = wall_ms();
+        }
+        Ok(())
+    }
+
+    /// Returns the backlog.
+    async fn refresh(&mut self) -> Result<u64, Error> {
+        self.inputs.discover(self.instance).await?;
+        let backlog = self.inputs.consumer.backlog_entries().await?;
+        self.environment.set_lag(Lag::Messages(backlog));
+        Ok(backlog)
+    }
+}
+
+#[async_trait]
+impl DeadLetters for Destinations<'_> {
+    async fn send(&mut self, rejected: Vec<(&Message, String)>) -> Result<(), connector::Error> {
+        let failed = |error: Error| connector::Error(format!("cannot publish a dead letter: {error}"));
+        self.prune().await.map_err(failed)?;
+        for (message, cause) in rejected {
+            let mut letter = Output { topic: Some(message.topic.to_string()), ..Output::copy_of(message) };
+            letter.set_property("ORIGIN_MESSAGE_ID", message.id.to_string());
+            self.queue_dead_letter(letter, &cause).await.map_err(failed)?;
+        }
+        Receipt::all(self.flush(None)).await.map(drop).map_err(failed)
+    }
+}

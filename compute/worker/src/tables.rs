@@ -1,0 +1,26 @@
+//! Runs the Iceberg tables of topics (ADR 0033). `scheduler` starts a `session` for each `record` that is placed on this worker.
+
+mod context;
+pub(crate) mod lifecycle;
+pub(crate) mod record;
+mod scheduler;
+mod session;
+pub(crate) mod topic;
+
+pub(crate) use scheduler::run;
+
+use crate::error::ApiError;
+use crate::region::unless_missing;
+use crate::worker::Worker;
+use base::TopicName;
+use tables::Location;
+
+/// The table of a topic, or its error table if the name has that suffix. The caller must authorize the request.
+pub(crate) async fn locate(worker: &Worker, name: &TopicName) -> Result<Option<Location>, ApiError> {
+    let (region, topic) = (&worker.region, topic::of_table(name));
+    let catalog = Box::pin(worker.catalogs.current(region, topic.namespace())).await?;
+    let Some(table) = catalog.and_then(|catalog| record::Table::find(&catalog, &topic)) else { return Ok(None) };
+    let found = unless_missing(topic::describe(region, &topic, None).await)?;
+    let location = found.filter(|found| table.belongs_to(region, found)).map(|_| table.location(&worker.settings));
+    Ok(location.map(|location| if topic == *name { location } else { location.errors() }))
+}

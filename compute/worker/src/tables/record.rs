@@ -1,0 +1,87 @@
+//! A table's record in the catalog topic, and its placement. The JSON is a data format: add only fields that have a default.
+
+use super::topic::TopicInfo;
+use crate::catalog::{Catalog, put};
+use crate::region::Region;
+use base::{Domain, TopicName};
+use functions::placement::{Assignment, stable_hash};
+use functions::state::Change;
+use serde::{Deserialize, Serialize};
+use tables::{Location, Settings};
+
+const TABLES: &str = "table/";
+
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct TableRecord {
+    pub id: String,
+    pub settings: Settings,
+    pub location: Location,
+    /// The region that has last written the table, and the topic's incarnation there.
+    pub region: String,
+    pub incarnation: String,
+    /// The worker that created it. A directory may be visible to no other.
+    pub worker: String,
+}
+
+#[derive(Clone, PartialEq)]
+pub(crate) struct Table {
+    pub topic: TopicName,
+    pub record: TableRecord,
+}
+
+impl Table {
+    pub(crate) fn all(catalog: &Catalog) -> Vec<Self> {
+        let table = |(local, record): (String, TableRecord)| {
+            Some(Self { topic: TopicName::new(Domain::Persistent, catalog.namespace.clone(), &local).ok()?, record })
+        };
+        catalog.records(TABLES).into_iter().filter_map(table).collect()
+    }
+
+    pub(crate) fn find(catalog: &Catalog, topic: &TopicName) -> Option<Self> {
+        let record = catalog.record(&format!("{TABLES}{}", topic.local())).filter(|_| topic.is_persistent())?;
+        Some(Self { topic: topic.clone(), record })
+    }
+
+    pub(crate) fn row(&self) -> Change {
+        put(format!("{TABLES}{}", self.topic.local()), &self.record)
+    }
+
+    /// This worker may reach the same bucket at another endpoint.
+    pub(crate) fn location(&self, settings: &crate::settings::Settings) -> Location {
+        let mut location = self.record.location.clone();
+        if let Some(own) = settings.warehouse().ok().filter(|own| own.url == location.warehouse.url) {
+            location.warehouse = own;
+        }
+        location
+    }
+
+    /// Whether the table's positions refer to this topic or a replica of it, and not to a deleted one or the source of a backup.
+    pub(crate) fn belongs_to(&self, region: &Region, topic: &TopicInfo) -> bool {
+        if self.record.region == region.view().region {
+            return self.record.incarnation == topic.incarnation;
+        }
+        let namespace = region.namespace(self.topic.namespace());
+        namespace.is_none_or(|view| view.primary.is_some() || view.clusters.contains(&self.record.region))
+    }
+
+    /// Every worker computes the same result. While they disagree, the store admits one commit per version.
+    pub(crate) fn place(&self, region: &Region) -> Assignment {
+        let (name, record) = (self.topic.namespace(), &self.record);
+        let Some(namespace) = region.namespace(name).filter(|namespace| !namespace.moving) else {
+            return Assignment::Blocked(format!("namespace {name} waits for its primary region"));
+        };
+        let last = namespace.clusters.iter().find(|known| **known == record.region);
+        let writer = namespace.primary.as_ref().or(last).or_else(|| namespace.clusters.iter().min());
+        if let Some(other) = writer.filter(|writer| **writer != region.view().region) {
+            return Assignment::Region(other.clone());
+        }
+        if region.tenant(name).suspended {
+            return Assignment::Blocked(format!("tenant {} is suspended", name.tenant()));
+        }
+        let is_directory = record.location.warehouse.directory().is_some();
+        let workers = region.workers().into_iter().map(|worker| worker.id);
+        let chosen = workers
+            .max_by_key(|id| (is_directory && *id == record.worker, stable_hash(&format!("{}/{id}", record.id))));
+        chosen.map_or_else(|| Assignment::Blocked("no worker runs".to_owned()), Assignment::Worker)
+    }
+}

@@ -1,0 +1,95 @@
+//! Starts and stops tables until this worker writes those that are placed on it. A table can be stopped at any point.
+
+use super::context::{Context, TenantBudget};
+use super::record::Table;
+use super::{lifecycle, session};
+use crate::catalog::Catalog;
+use crate::usage::Amounts;
+use crate::worker::Worker;
+use base::TenantName;
+use client::clock::now;
+use functions::placement::Assignment;
+use messaging::{Task, lock};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+const FIRST_DELAY: Duration = Duration::from_millis(100);
+const DELAY_MAX: Duration = Duration::from_secs(5);
+/// One table runs on one thread at a time.
+const CPU_MILLIS: u32 = 1000;
+
+pub(crate) async fn run(worker: Arc<Worker>) {
+    let (region, here) = (&worker.region, Assignment::Worker(worker.identity.id.clone()));
+    let (mut changes, mut cleanups) = (region.changes.subscribe(), BTreeMap::new());
+    let mut running = BTreeMap::<String, (Arc<Context>, Task)>::new();
+    let mut budgets = BTreeMap::<TenantName, Arc<TenantBudget>>::new();
+    loop {
+        let (catalogs, mut previous) = (worker.catalogs.all(region), std::mem::take(&mut running));
+        for table in catalogs.iter().flat_map(|catalog| Table::all(catalog)).filter(|table| table.place(region) == here)
+        {
+            let name = table.topic.to_string();
+            let entry = previous.remove(&name).filter(|(context, _)| context.table == table).unwrap_or_else(|| {
+                let budget = Arc::clone(budgets.entry(table.topic.tenant().clone()).or_default());
+                let context = Arc::new(Context { worker: Arc::clone(&worker), table, report: Arc::default(), budget });
+                (Arc::clone(&context), Task::spawn(run_metered(context)))
+            });
+            running.insert(name, entry);
+        }
+        drop(previous);
+        budgets.retain(|_, budget| Arc::strong_count(budget) > 1);
+        *lock(&worker.tables.0) =
+            running.values().map(|(one, _)| (one.table.record.id.clone(), Arc::clone(&one.report))).collect();
+        let is_first = region.workers().first().is_some_and(|first| first.id == worker.identity.id);
+        let cleanup = |catalog: Arc<Catalog>| {
+            let identity = Arc::as_ptr(&catalog).addr();
+            (
+                identity,
+                cleanups
+                    .remove(&identity)
+                    .unwrap_or_else(|| Task::spawn(lifecycle::clean_up_regularly(Arc::clone(&worker), catalog))),
+            )
+        };
+        cleanups = catalogs.into_iter().filter(|_| is_first).map(cleanup).collect();
+        drop(changes.changed().await);
+    }
+}
+
+async fn run_metered(context: Arc<Context>) {
+    let (worker, namespace) = (&context.worker, context.table.topic.namespace());
+    let record_cpu = |used: Duration| lock(&context.report).cpu_ns += used.as_nanos() as u64;
+    let bill = async {
+        let mut billed_ns = 0;
+        loop {
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
+            let report = lock(&context.report);
+            let cpu_ns = report.cpu_ns - std::mem::replace(&mut billed_ns, report.cpu_ns);
+            let memory_kib_ms = (report.memory_bytes as u64 >> 10) * SAMPLE_INTERVAL.as_millis() as u64;
+            worker.usage.add(namespace, Amounts { cpu_ns, memory_kib_ms, ..Amounts::default() });
+        }
+    };
+    let slots = worker.slots.of(namespace.tenant());
+    tokio::select! {
+        () = crate::cpu::limit(Box::pin(run_sessions(&context)), CPU_MILLIS, &slots, record_cpu) => (),
+        () = bill => (),
+    }
+}
+
+async fn run_sessions(context: &Context) {
+    let mut delay = FIRST_DELAY;
+    loop {
+        let started = now();
+        let result = Box::pin(session::run(context)).await;
+        context.set_memory(0);
+        if let Err(error) = result {
+            let (mut report, error) = (lock(&context.report), error.to_string());
+            if report.error.as_ref() != Some(&error) {
+                tracing::warn!(topic = %context.table.topic, "cannot write a table; trying again: {error}");
+            }
+            (report.running, report.error, report.failures) = (false, Some(error), report.failures + 1);
+        }
+        delay = if started.elapsed() > 2 * DELAY_MAX { FIRST_DELAY } else { (2 * delay).min(DELAY_MAX) };
+        tokio::time::sleep(delay).await;
+    }
+}

@@ -1,0 +1,216 @@
+//! Writes a topic to its table until something fails or the topic changes.
+//!
+//! The table's positions say what it has. The subscription only keeps the log, and is acknowledged after each commit.
+
+use super::context::Context;
+use super::lifecycle;
+use super::topic::{self, TopicInfo};
+use base::{LedgerId, TopicName};
+use client::clock::{now, wall_ms};
+use client::http::HttpClient;
+use futures_util::future::try_join_all;
+use messaging::{Client, Consumer, ConsumerOptions, Error, Position, Reader, Received, Schemas, Start, lock};
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use tables::{Maintenance, Writer};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout, timeout_at};
+use wire::pulsar::ServerError;
+use wire::pulsar::command_subscribe::InitialPosition;
+
+const QUEUE_SIZE: u32 = 50_000;
+/// The work between two yields, and the least that an early commit has.
+const SLICE_BYTES: usize = 512 << 10;
+const TOPIC_CHECK_INTERVAL: Duration = Duration::from_secs(4);
+const TOPIC_CHECKS_PER_ENCRYPTION_CHECK: u64 = 15;
+/// While nothing is committed.
+const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(60);
+
+pub(super) async fn run(context: &Context) -> Result<(), Error> {
+    let (worker, table, region) = (&context.worker, &context.table, &context.worker.region);
+    let (name, record) = (&table.topic, &table.record);
+    let info = topic::describe(region, name, None).await?;
+    if record.region != region.view().region || record.incarnation != info.incarnation {
+        Box::pin(lifecycle::enable(worker, name, None)).await?;
+        return Ok(());
+    }
+    topic::check_encryption(region, name, record.settings).await?;
+    let (writer, [main, errors]) =
+        Box::pin(Writer::open(&table.location(&worker.settings), record.settings, info.partitions.max(1))).await?;
+    let client = Client::new(region.config.service.clone(), region.config.caller.clone());
+    let partitions = match info.partitions {
+        0 => vec![name.clone()],
+        count => (0..count).map(|index| name.with_partition(index)).collect(),
+    };
+    let consumer = Box::pin(subscribe(context, &client, &partitions)).await?;
+    // The topic may have been replaced before the consumer connected.
+    if topic::describe(region, name, None).await? != info {
+        return Ok(());
+    }
+    let http = HttpClient::new(region.config.web.clone(), region.config.caller.clone()).with_keep_alive();
+    let (schemas, (commits, committed)) = (Schemas::new(client.clone(), http), watch::channel(()));
+    let (acks, due, slice_bytes) = Default::default();
+    let mut session = Box::new(Session { context, writer, consumer, schemas, commits, acks, due, slice_bytes });
+    tokio::select! {
+        result = Box::pin(session.run(&client, &partitions)) => result,
+        error = Box::pin(maintain(context, main, 0, committed.clone())) => Err(error),
+        error = Box::pin(maintain(context, errors, 1, committed)) => Err(error),
+        () = Box::pin(topic_changed(context, &info)) => Ok(()),
+    }
+}
+
+async fn subscribe(context: &Context, client: &Client, partitions: &[TopicName]) -> Result<Consumer, Error> {
+    let (id, name) = (&context.table.record.id, context.worker.identity.id.clone());
+    let options = ConsumerOptions {
+        subscription: topic::subscription(id),
+        name,
+        durable: true,
+        ..ConsumerOptions::reader(InitialPosition::Earliest)?
+    };
+    let mut consumer = Consumer::new(client.clone(), options).with_heads().lenient();
+    for partition in partitions {
+        let result = consumer.subscribe(partition, QUEUE_SIZE).await;
+        if result.as_ref().is_err_and(|error| error.is(ServerError::SubscriptionNotFound)) {
+            topic::subscribe(&context.worker.region, &context.table.topic, id).await?;
+        }
+        result?;
+    }
+    Ok(consumer)
+}
+
+async fn topic_changed(context: &Context, known: &TopicInfo) {
+    let (region, table) = (&context.worker.region, &context.table);
+    for round in 1u64.. {
+        sleep(TOPIC_CHECK_INTERVAL).await;
+        let is_encrypted = round.is_multiple_of(TOPIC_CHECKS_PER_ENCRYPTION_CHECK)
+            && topic::check_encryption(region, &table.topic, table.record.settings)
+                .await
+                .is_err_and(|error| error.status == 412);
+        if is_encrypted || topic::describe(region, &table.topic, None).await.is_ok_and(|info| info != *known) {
+            return;
+        }
+    }
+}
+
+/// A file that cannot be merged or deleted does not stop the writer.
+async fn maintain(context: &Context, mut table: Maintenance, index: usize, mut commits: watch::Receiver<()>) -> Error {
+    let interval =
+        MAINTENANCE_INTERVAL.min(Duration::from_secs(context.table.record.settings.snapshot_retention_seconds));
+    loop {
+        let result = table.step(&context.budget.merges, || wall_ms().cast_signed()).await;
+        let (totals, is_stale) = (table.totals().await, table.is_stale().await);
+        lock(&context.report).totals[index] = totals;
+        lock(&context.report).maintenance_errors[index] = result.clone().err();
+        match result {
+            Ok(true) => (),
+            Ok(false) => drop(timeout(interval, commits.changed()).await),
+            Err(reason) if is_stale => return reason.into(),
+            Err(_) => sleep(interval).await,
+        }
+    }
+}
+
+struct Session<'a> {
+    context: &'a Context,
+    writer: Writer,
+    consumer: Consumer,
+    schemas: Schemas,
+    commits: watch::Sender<()>,
+    /// By partition: the last entry that the next commit releases.
+    acks: BTreeMap<usize, Position>,
+    /// The time of the next commit, while messages are buffered.
+    due: Option<Instant>,
+    slice_bytes: usize,
+}
+
+impl Session<'_> {
+    async fn run(&mut self, client: &Client, partitions: &[TopicName]) -> Result<(), Error> {
+        let mut has_backlog = false;
+        for (index, partition) in partitions.iter().enumerate() {
+            let backlog = self.consumer.backlog(index).await?;
+            has_backlog |= backlog.last.is_some();
+            Box::pin(self.backfill(client, partition, backlog.start)).await?;
+        }
+        // After a failure, only a commit with messages shows that its cause is gone.
+        if !has_backlog || lock(&self.context.report).error.is_none() {
+            Box::pin(self.commit()).await?;
+        }
+        loop {
+            while let Some(received) = self.consumer.try_next() {
+                if received.ticket.ends_entry()
+                    && let Some((ledger, entry @ 1..)) = received.ticket.stored().map(|stored| stored.resume_at)
+                {
+                    self.acks.insert(received.ticket.partition(), (ledger, entry - 1));
+                }
+                self.push(received).await?;
+            }
+            let waited = match self.due {
+                Some(due) => timeout_at(due.into(), self.consumer.wait(true)).await.ok(),
+                None => Some(self.consumer.wait(true).await),
+            };
+            if !matches!(waited, Some(Ok(()))) && self.due.is_some() {
+                Box::pin(self.commit()).await?;
+            }
+            waited.transpose()?;
+        }
+    }
+
+    /// Reads what the table lacks before the subscription's backlog: a compacted history, or messages that were skipped there.
+    async fn backfill(&mut self, client: &Client, partition: &TopicName, end: Position) -> Result<(), Error> {
+        let start = self.writer.positions().start(partition.partition().unwrap_or(0));
+        if matches!(start, Start::At(next) if next >= end && LedgerId(next.0).region() == LedgerId(end.0).region()) {
+            return Ok(());
+        }
+        let mut reader = Reader::open(client, partition, start, true).await?;
+        loop {
+            match reader.next().await {
+                Ok(Some(received)) if received.ticket.stored().is_none_or(|at| at.position < end) => {
+                    self.push(received).await?
+                }
+                Ok(_) => return Ok(()),
+                Err(error) => return Box::pin(self.commit()).await.and(Err(error)),
+            }
+        }
+    }
+
+    async fn push(&mut self, mut received: Received) -> Result<(), Error> {
+        self.schemas.resolve(&mut received).await?;
+        let before = self.writer.buffered_bytes();
+        self.writer.push(&received)?;
+        self.slice_bytes += received.message.bytes().max(self.writer.buffered_bytes() - before);
+        if self.slice_bytes >= SLICE_BYTES {
+            self.slice_bytes = 0;
+            if self.report_memory() == 0 {
+                self.due = Some(now());
+            }
+            tokio::task::yield_now().await;
+        }
+        if received.ticket.ends_entry() {
+            let (now, interval) = (now(), Duration::from_millis(self.context.table.record.settings.commit_interval_ms));
+            if *self.due.get_or_insert(now + interval) <= now || self.writer.is_full() {
+                Box::pin(self.commit()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the bytes that the tenant has left.
+    fn report_memory(&self) -> usize {
+        self.context
+            .set_memory(self.writer.buffered_bytes() + self.writer.cached_bytes() + self.consumer.buffered_bytes())
+    }
+
+    async fn commit(&mut self) -> Result<(), Error> {
+        let cache_bytes_max = (self.report_memory() + self.writer.cached_bytes()) / 2;
+        let totals = self.writer.commit(cache_bytes_max, wall_ms().cast_signed()).await?;
+        self.due = None;
+        self.commits.send_replace(());
+        self.report_memory();
+        {
+            let mut report = lock(&self.context.report);
+            (report.running, report.error, report.totals) = (true, None, totals);
+        }
+        let acks = std::mem::take(&mut self.acks).into_iter();
+        try_join_all(acks.map(|(partition, last)| self.consumer.ack_up_to(partition, last))).await.map(drop)
+    }
+}
