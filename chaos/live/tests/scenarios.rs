@@ -81,6 +81,8 @@ const SCENARIOS: &[Scenario] = &[
     // `meridian migrate` copies settings, messages and positions exactly, through kills.
     waiting("kafka/migration.py", 15),
     waiting("migrate/from_pulsar.py", 20),
+    // The Kafka source and sink are exactly-once through kills, and reach only granted brokers.
+    waiting("kafka/source_and_sink.py", 20),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
     waiting("kafka/authentication.py", 15),
     // librdkafka and Java clients log in with SCRAM; librdkafka also with a client certificate.
