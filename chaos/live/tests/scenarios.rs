@@ -48,6 +48,12 @@ const SCENARIOS: &[Scenario] = &[
     busy("functions/sdks.py", 15),
     busy("functions/sdk_python.py", 70),
     busy("functions/sdk_javascript.py", 90),
+    // Change capture and the PostgreSQL sink: types, changed tables, lost slots, bad rows and TLS.
+    waiting("connectors/postgres.py", 25),
+    // They stay exact through kills inside a snapshot, a large transaction and a commit.
+    waiting("connectors/postgres_kills.py", 25),
+    // Files and objects are read and written once, through rotation, kills and failed uploads.
+    waiting("connectors/files.py", 20),
     // The console draws pipelines, and controls functions.
     busy("ui/pipelines.py", 30),
     // paho uses the features of MQTT 3.1, 3.1.1 and 5.
