@@ -10,6 +10,7 @@ mod metrics;
 mod packages;
 mod reports;
 mod source;
+mod sql;
 mod state;
 mod status;
 mod tables;
@@ -75,6 +76,8 @@ async fn route(worker: &Worker, request: &Request, segments: &[&str]) -> Reply {
         ("POST", ["admin", "v2", "worker", "peers", _, "state"]) => {
             Box::pin(state::query_here(worker, request.json()?)).await
         }
+        ("POST", ["admin", "v2", "sql"]) => sql::query(worker, request).await,
+        ("GET", ["admin", "v2", "worker", "peers", _, "sql"]) => Ok(Response::json(&worker.queries.stats())),
         ("GET", ["admin", "v2", "worker" | "worker-stats", rest @ ..]) => {
             status::of_workers(worker, request, rest).await
         }

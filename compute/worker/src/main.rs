@@ -16,6 +16,7 @@ mod region;
 mod relay;
 mod scheduler;
 mod settings;
+mod sql;
 mod stats;
 mod table_reports;
 mod tables;
@@ -47,6 +48,9 @@ enum Command {
     /// Compile a module; the worker runs this as a child process
     #[command(hide = true)]
     Compile { source: PathBuf, target: PathBuf },
+    /// Run one SQL query; the worker runs this as a child process
+    #[command(hide = true)]
+    Query(Box<Settings>),
 }
 
 fn main() -> ExitCode {
@@ -56,6 +60,10 @@ fn main() -> ExitCode {
     let result = match Command::parse() {
         Command::Run(settings) => run(*settings),
         Command::Functions(command) => project::run(command),
+        Command::Query(mut settings) => sql::child::main(|auth_token| {
+            settings.auth_token = auth_token;
+            settings.client_config()
+        }),
         Command::Compile { source, target } => {
             // Running functions, and a server on this machine, come first.
             _ = rustix::process::nice(5);

@@ -7,9 +7,10 @@ use base64::Engine;
 use bytes::Bytes;
 use http_client::http::{self, header};
 use messaging::Task;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 /// A poll's response can carry an upload.
@@ -41,12 +42,13 @@ struct Node {
 impl Node {
     /// The node bounds the requests in progress.
     async fn serve(self: Arc<Self>, start: String) {
-        let (mut handlers, mut failures) = (JoinSet::new(), 0u64);
+        let (mut handlers, mut awaited, mut failures) = (JoinSet::new(), BTreeMap::new(), 0u64);
         loop {
             while handlers.try_join_next().is_some() {}
-            match Box::pin(self.poll(&start)).await {
+            match Box::pin(self.poll(&start, &mut awaited)).await {
                 Ok(request) => {
                     failures = 0;
+                    awaited.extend(request.as_ref().map(|request| (request.id, Arc::clone(&request.abandoned))));
                     handlers.extend(request.map(|request| Arc::clone(&self).handle(request)));
                 }
                 Err(error) => {
@@ -63,7 +65,8 @@ impl Node {
         }
     }
 
-    async fn poll(&self, start: &str) -> Result<Option<Request>, String> {
+    /// `awaited` has the requests whose clients were still waiting at the last poll.
+    async fn poll(&self, start: &str, awaited: &mut BTreeMap<u64, Arc<Notify>>) -> Result<Option<Request>, String> {
         let identity = &self.worker.identity;
         let body = Response::json(&serde_json::json!({"runtimes": identity.runtimes}));
         let (head, body) = self.post(&format!("poll?worker={}&start={start}", identity.id), body).await?.into_parts();
@@ -72,6 +75,9 @@ impl Node {
         {
             self.worker.region.record_workers(&self.url, workers);
         }
+        let listed = head.headers.get("x-meridian-requests").and_then(|ids| ids.to_str().ok()).unwrap_or_default();
+        let listed: BTreeSet<u64> = listed.split(',').filter_map(|id| id.parse().ok()).collect();
+        awaited.extract_if(.., |id, _| !listed.contains(id)).for_each(|(_, abandoned)| abandoned.notify_one());
         let Some(request) = head.headers.get("x-meridian-request") else { return Ok(None) };
         let request = base64::engine::general_purpose::STANDARD.decode(request).map_err(|error| error.to_string())?;
         Ok(Some(Request { body, ..serde_json::from_slice(&request).map_err(|error| error.to_string())? }))

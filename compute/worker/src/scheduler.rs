@@ -41,11 +41,7 @@ pub(crate) struct Scheduler {
 
 impl Scheduler {
     pub(crate) fn new(worker: Arc<Worker>) -> Self {
-        let machine = rustix::system::sysinfo();
-        let container =
-            std::fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(|text| text.trim().parse().ok());
-        let available = (machine.totalram * u64::from(machine.mem_unit)).min(container.unwrap_or(u64::MAX));
-        Self { memory_bytes_max: worker.settings.memory.unwrap_or(available / 2), worker, running: BTreeMap::new() }
+        Self { memory_bytes_max: worker.settings.memory_bytes(), worker, running: BTreeMap::new() }
     }
 
     pub(crate) async fn run(&mut self) {

@@ -74,12 +74,22 @@ pub(crate) struct Settings {
     /// Region of that S3 bucket
     #[arg(long, value_name = "REGION")]
     tables_region: Option<String>,
+    #[command(flatten)]
+    pub sql: crate::sql::Settings,
     /// Read the token from standard input, and stop when that closes
     #[arg(long, hide = true)]
     pub supervised: bool,
 }
 
 impl Settings {
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        let machine = rustix::system::sysinfo();
+        let container =
+            std::fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(|text| text.trim().parse().ok());
+        let available = (machine.totalram * u64::from(machine.mem_unit)).min(container.unwrap_or(u64::MAX));
+        self.memory.unwrap_or(available / 2)
+    }
+
     pub(crate) fn client_config(&self) -> Result<ClientConfig, Failure> {
         let auth = AuthSettings {
             auth_token: self.auth_token.clone(),

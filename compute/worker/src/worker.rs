@@ -26,6 +26,7 @@ pub(crate) struct Worker {
     pub instances: Registry,
     pub tables: TableReports,
     pub usage: UsageLog,
+    pub queries: crate::sql::Accounts,
     _directory_lock: File,
 }
 
@@ -79,6 +80,7 @@ impl Worker {
             instances: Registry::default(),
             tables: TableReports::default(),
             usage: UsageLog::default(),
+            queries: crate::sql::Accounts::new(settings.sql, settings.memory_bytes() / 2),
             settings,
             _directory_lock: lock,
         })

@@ -29,6 +29,11 @@ pub(crate) struct Request {
     /// By lower-case name; only on some routes.
     #[serde(default)]
     pub headers: std::collections::BTreeMap<String, String>,
+    #[serde(default)]
+    pub role: String,
+    /// Notified when the client no longer waits.
+    #[serde(skip)]
+    pub abandoned: std::sync::Arc<tokio::sync::Notify>,
     #[serde(skip)]
     pub body: Bytes,
 }

@@ -108,5 +108,6 @@ pub(super) async fn render(worker: &Worker) -> Reply {
         text += &format!("meridian_function_user_metric{{{labels},metric=\"{metric}\"}} {value}\n");
     }
     text += &super::tables::metrics(worker).await;
+    text += &crate::sql::metrics(&worker.region).await;
     Ok(Response::new("text/plain; version=0.0.4; charset=utf-8", text))
 }

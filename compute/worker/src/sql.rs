@@ -1,0 +1,103 @@
+//! Runs each SQL query in a `child` process (ADR 0034).
+//!
+//! The worker never parses SQL. The child sends the names that it finds through a `channel`, and `access` checks them for the
+//! caller. `process` holds the child to the limits in `accounts`.
+
+mod access;
+mod accounts;
+mod channel;
+pub(crate) mod child;
+mod metrics;
+mod process;
+
+pub(crate) use accounts::{Accounts, Settings};
+pub(crate) use metrics::render as metrics;
+
+use crate::region::Region;
+use crate::usage::UsageLog;
+use access::Access;
+use accounts::Ticket;
+use base::TopicName;
+use channel::{Call, Job};
+use futures_util::future::BoxFuture;
+use process::Process;
+use sql::{Error, Request};
+use tables::Location;
+use tokio::io::{AsyncReadExt, BufReader};
+use tokio::process::{ChildStdin, ChildStdout};
+
+type Locate<'a> = dyn Fn(TopicName) -> BoxFuture<'a, Result<Option<Location>, crate::error::ApiError>> + Sync + 'a;
+
+/// A relayed request, and the parts of the worker that it needs.
+pub(crate) struct Query<'a> {
+    pub region: &'a Region,
+    pub usage: &'a UsageLog,
+    pub accounts: &'a Accounts,
+    pub locate: &'a Locate<'a>,
+    /// The worker's own `--auth-token`.
+    pub auth_token: Option<&'a str>,
+    pub caller: &'a str,
+    pub role: &'a str,
+    pub body: &'a [u8],
+}
+
+impl Query<'_> {
+    /// Returns a content type and a body. Dropping the future kills the query.
+    pub(crate) async fn run(&self) -> Result<(&'static str, Vec<u8>), Error> {
+        // Only the child keeps the parsed request, which can be many times the size of the body.
+        let (namespace, timeout_ms, is_json) = {
+            let request = Request::parse(self.body)?;
+            (request.namespace()?, request.timeout_ms, request.postgres.is_none())
+        };
+        let access = Access { region: self.region, caller: self.caller, namespace };
+        let ticket = self.accounts.enter(self.role, timeout_ms).await?;
+        let (mut process, input, output) = Process::spawn(&ticket, self.usage).map_err(|error| {
+            Error::unavailable(format!(
+                "the worker cannot start a process: {error}; ask the operator to check its limits"
+            ))
+        })?;
+        let outcome = tokio::select! {
+            outcome = Box::pin(self.serve(&access, &ticket, input, BufReader::new(output))) => outcome,
+            exceeded = process.enforce_limits() => Some(Err(exceeded)),
+        };
+        let outcome = match outcome {
+            Some(outcome) => outcome,
+            None => Err(process.cause_of_exit().await),
+        };
+        ticket.set_outcome(outcome.as_ref().err());
+        Ok((if is_json { "application/json" } else { "application/octet-stream" }, outcome?))
+    }
+
+    /// `None` if the child has exited without a result.
+    async fn serve(
+        &self,
+        access: &Access<'_>,
+        ticket: &Ticket<'_>,
+        mut input: ChildStdin,
+        mut output: BufReader<ChildStdout>,
+    ) -> Option<Result<Vec<u8>, Error>> {
+        let job = Job {
+            auth_token: self.auth_token.map(str::to_owned),
+            role: self.role.to_owned(),
+            body: String::from_utf8_lossy(self.body).into_owned(),
+        };
+        channel::send(&mut input, &job).await?;
+        loop {
+            match channel::receive(&mut output).await? {
+                Call::Admit(topic) => channel::send(&mut input, &access.admit(ticket, topic).await).await?,
+                Call::Authorize(topic) => {
+                    channel::send(&mut input, &access.describe(&topic).await.map(|found| found.partitions)).await?
+                }
+                Call::Locate(table) => {
+                    channel::send(&mut input, &(self.locate)(table).await.map_err(access::converted)).await?
+                }
+                Call::List(tenant) => channel::send(&mut input, &access.list(tenant).await).await?,
+                Call::Fail(error) => return Some(Err(error)),
+                Call::Finish { bytes } => {
+                    let mut body = vec![0; bytes];
+                    return output.read_exact(&mut body).await.ok().map(|_| Ok(body));
+                }
+            }
+        }
+    }
+}
