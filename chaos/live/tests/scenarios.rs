@@ -48,6 +48,16 @@ const SCENARIOS: &[Scenario] = &[
     busy("functions/sdks.py", 15),
     busy("functions/sdk_python.py", 70),
     busy("functions/sdk_javascript.py", 90),
+    // Sources and sinks are validated, hide secrets, obey grants and quotas, and work with Pulsar's admin client.
+    busy("connectors/rest_api.py", 10),
+    // Webhooks are authenticated and stored once; the HTTP sink signs, retries and makes dead letters.
+    waiting("connectors/webhooks.py", 8),
+    // The Pulsar source and sink copy messages and schemas.
+    waiting("connectors/other_cluster.py", 5),
+    // Connectors lose and repeat nothing while workers, nodes and the other side are killed.
+    timed("connectors/kills.py", 25),
+    // Connectors follow a switchover, and a source reads again what a lost region had not replicated.
+    timed("connectors/failover.py", 12),
     // Change capture and the PostgreSQL sink: types, changed tables, lost slots, bad rows and TLS.
     waiting("connectors/postgres.py", 25),
     // They stay exact through kills inside a snapshot, a large transaction and a commit.

@@ -1,0 +1,62 @@
+"""Connectors follow a switchover exactly, and a source reads again what a lost region had not replicated."""
+
+from endpoint import Endpoint
+from fixture import FOLDER, Connectors, eventually, grants, texts
+from region import Region, joined, run
+
+NAMESPACE = "acme/orders"
+
+
+def geo(at: Connectors, *words: str) -> None:
+    result = run("geo", *words, "--namespace", NAMESPACE, "--admin-url", f"http://127.0.0.1:{at.node.ports['http']}")
+    assert result[0] == 0, (words, result)
+
+
+def main() -> None:
+    east, west = (Connectors(region, "source", NAMESPACE) for region in joined(FOLDER, *grants()).values())
+    remote, endpoint, sinks = Connectors(Region(FOLDER, "other"), "source"), Endpoint(), Connectors(east.node, "sink", NAMESPACE)
+
+    def kept() -> int:
+        return int(remote.admin("GET", "log/stats")["subscriptions"]["own"]["msgBacklog"])
+
+    east.retain()
+    geo(east, "set-primary", "--to", "east")
+    remote.admin("PUT", "log")
+    url = f"pulsar://127.0.0.1:{remote.node.ports['pulsar']}"
+    east.create("copy", "pulsar", configs={"serviceUrl": url, "topics": "log", "subscriptionName": "own"})
+    sinks.create("call", "http", configs={"url": endpoint.url}, inputs=[east.topic("copy-out")])
+    remote.send("log", "ab")
+    eventually(endpoint.accepted, list("ab"))
+    eventually(lambda: east.admin("GET", "copy-out/stats")["subscriptions"][f"{NAMESPACE}/call"]["msgBacklog"], 0)
+    geo(east, "switchover", "--to", "west", "--pause", "9s")
+    remote.send("log", "cd")
+    eventually(endpoint.accepted, list("abcd"))
+    eventually(kept, 0)
+
+    # Replication of the messages nearly stops, while that of the positions goes on.
+    rate = {"dispatchThrottlingRateInMsg": 1, "dispatchThrottlingRateInByte": -1, "ratePeriodInSecond": 3600}
+    west.admin("POST", "copy-out/replicatorDispatchRate", rate)
+    for text in "efgh":
+        remote.send("log", text)
+        eventually(lambda: endpoint.accepted()[-1], text)
+    eventually(lambda: east.call("GET", "copy/positions"), west.call("GET", "copy/positions"))
+    assert kept() >= west.admin("GET", "copy-out/stats")["replication"]["east"]["replicationBacklog"] > 0
+    west.node.kill()
+    geo(east, "failover", "--to", "east")
+    remote.send("log", "i")
+    output, got = east.subscribe("copy-out"), []
+    while "i" not in got:
+        got += texts(output, 1)
+    assert list(dict.fromkeys(got)) == list("abcdefghi") and got.count("d") == 1, got
+    eventually(lambda: endpoint.accepted()[-1], "i")
+    assert kept() > 0, "the other cluster keeps what only one region has"
+    east.node.http("POST", f"/admin/v2/namespaces/{NAMESPACE}/replication", ["east"])
+    eventually(kept, 0)
+    for api in (east, west, sinks, remote):
+        api.client.close()
+    east.node.stop()
+    remote.node.stop()
+
+
+if __name__ == "__main__":
+    main()
