@@ -183,7 +183,8 @@ def crc32c(data):
 
 
 METADATA = {"producer": (1, BYTES), "sequence_id": (2, NUMBER), "time": (3, NUMBER), "key": (6, BYTES), "batch": (11, NUMBER),
-            "deliver_at": (19, NUMBER), "uuid": (26, BYTES), "chunks": (27, NUMBER), "total_size": (28, NUMBER), "chunk": (29, NUMBER)}
+            "deliver_at": (19, NUMBER), "uuid": (26, BYTES), "chunks": (27, NUMBER), "total_size": (28, NUMBER), "chunk": (29, NUMBER),
+            "compression": (8, NUMBER), "uncompressed_size": (9, NUMBER), "schema_version": (16, BYTES)}
 
 
 def payload(text, sequence_id=0, checksum=None, **more):

@@ -64,6 +64,12 @@ const SCENARIOS: &[Scenario] = &[
     waiting("connectors/postgres_kills.py", 25),
     // Files and objects are read and written once, through rotation, kills and failed uploads.
     waiting("connectors/files.py", 20),
+    // Records of all formats become the rows that PyIceberg reads, through changes of schemas, topics and files.
+    busy("tables/contents.py", 15),
+    // Tables follow permissions, a failover with late messages, and a restore.
+    waiting("tables/regions.py", 20),
+    // A table in S3 stays exact while workers are killed within commits, and while its bucket is gone.
+    busy("tables/faults.py", 20),
     // The console draws pipelines, and controls functions.
     busy("ui/pipelines.py", 30),
     // paho uses the features of MQTT 3.1, 3.1.1 and 5.
