@@ -36,7 +36,7 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Io, &["files", "exit"]),
     (Kind::Io, &["identity", "transport", "tls", "http-client"]),
     (Kind::Io, &["object", "disk", "meta", "peer", "quic", "client", "kafka-client"]),
-    (Kind::Io, &["term", "backup", "offload-io", "kafka-client"]),
+    (Kind::Io, &["term", "backup", "offload-io"]),
     (Kind::Io, &["server", "live", "bench", "playground", "migrate"]),
     (Kind::Io, &["meridian", "xtask"]),
     // The worker's workspace is above all others, so that the server cannot depend on it.
