@@ -116,6 +116,7 @@ fn readable(fixture: &mut Fixture, caller: &Value, mut query: Value) -> (u16, Va
 #[test]
 fn a_topic_is_readable_with_any_role_of_a_token_and_only_if_a_proxy_may_read_it_too() {
     let mut fixture = Fixture::seeded();
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/t", "");
     for (caller, expected) in [
         (json!([["consumer", [], null], null]), [200, 404]),
         (json!([["stranger", ["consumer"], null], null]), [200, 404]),
@@ -133,6 +134,7 @@ fn a_topic_is_readable_with_any_role_of_a_token_and_only_if_a_proxy_may_read_it_
 fn readable_topics_are_listed_in_pages_and_without_their_partitions() {
     let (mut fixture, caller) = (Fixture::seeded(), json!([["analyst", [], null], null]));
     fixture.ok(Put, "/admin/v2/persistent/acme/orders/many/partitions", "120");
+    fixture.ok(Put, "/admin/v2/persistent/acme/orders/t", "");
     for topic in ["many", "t"] {
         fixture.ok(Post, &format!("/admin/v2/persistent/acme/orders/{topic}/permissions/analyst"), r#"["consume"]"#);
     }
