@@ -56,7 +56,8 @@ impl Schemas {
     pub async fn resolve(&mut self, Received { message, ticket }: &mut Received) -> Result<(), Error> {
         let index = self.index_of(&message.topic)?;
         let topic = &mut self.topics[index];
-        if let Some(version) = ticket.entry.schema_version.as_deref() {
+        // The server refuses to look up a version of another size.
+        if let Some(version) = ticket.entry.schema_version.as_deref().filter(|version| version.len() == 8) {
             if !topic.by_version.contains_key(version) {
                 let request = self.client.schema(&message.topic, Some(Bytes::copy_from_slice(version)));
                 let found = Box::pin(request).await?.map(Arc::new);
