@@ -21,5 +21,7 @@ VOLUME /var/lib/meridian
 EXPOSE 6650 6651 8080 8443 6655 6660/udp
 # MQTT and AMQP, each also under TLS. They are off without --mqtt-port, --amqp-port and their TLS twins.
 EXPOSE 1883 8883 5672 5671
+# SQL over PostgreSQL's protocol. It is off without --sql-port.
+EXPOSE 5432
 ENTRYPOINT ["/usr/bin/meridian"]
 CMD ["server", "--bind", "0.0.0.0"]

@@ -138,12 +138,13 @@ def check_values():
 
 
 def check_protocol_ports():
-    ports = {"kafka": 9092, "mqtt": 1883, "mqttssl": 8883, "amqpssl": 5671}
+    ports = {"kafka": 9092, "mqtt": 1883, "mqttssl": 8883, "amqpssl": 5671, "sqlssl": 5432}
     objects = render(GUARDED | {"broker": {"ports": ports}})
     check_wiring(objects)
     config = tomllib.loads(one(objects, "ConfigMap")["data"]["meridian.toml"])
     found = [config[section].get(f"{name}_port") for section in ("server", "tls") for name in ("kafka", "mqtt", "amqp")]
     assert found == [9092, 1883, None, None, 8883, 5671], config
+    assert config["tls"]["sql_port"] == 5432, config
     exposed = {port["name"]: port["port"] for it in objects if it["kind"] == "Service" for port in it["spec"]["ports"]}
     assert ports.items() <= exposed.items() and "amqp" not in exposed, exposed
 
@@ -153,18 +154,22 @@ def check_worker() -> None:
         objects = render(IMAGE | {"meridian": {"insecure": True, "worker": worker}})
         assert "Deployment" not in [it["kind"] for it in objects]
     host = "east-meridian-broker.messages.svc.cluster.local"
+    tables = {"location": "s3://lake/east", "endpoint": "http://store:9000", "region": "eu", "credentialsSecret": "lake"}
+    settings = {"enabled": True, "allowHosts": ["acme=db:5432"], "tables": tables}
     for values, url, secret_names in (
         (OPEN, f"http://{host}:8080", set()),
         (GUARDED, f"https://{host}:8443", {"east-token-admin", "east-tls-broker"}),
     ):
-        objects = render(values | {"meridian": values["meridian"] | {"worker": {"enabled": True}}})
+        objects = render(values | {"meridian": values["meridian"] | {"worker": settings}})
         pod = one(objects, "Deployment")["spec"]["template"]
         selector = one(objects, "StatefulSet")["spec"]["selector"]["matchLabels"]
         assert not selector.items() <= pod["metadata"]["labels"].items(), "the nodes' Services must not select workers"
         assert one(objects, "PodMonitor")["spec"]["podMetricsEndpoints"][1]["path"] == "/metrics/functions"
         [container] = pod["spec"]["containers"]
-        options = dict(word.split("=") for word in container["args"][1:])
+        options = dict(word.split("=", 1) for word in container["args"][1:])
         assert options["--admin-url"] == url, options
+        assert (options["--allow-host"], options["--tables"]) == ("acme=db:5432", "s3://lake/east"), options
+        assert container["envFrom"] == [{"secretRef": {"name": "lake"}}]
         mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
         volumes = {mounts[volume["name"]]: volume["secret"] for volume in pod["spec"]["volumes"] if "secret" in volume}
         assert {secret["secretName"] for secret in volumes.values()} == secret_names

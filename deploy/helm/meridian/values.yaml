@@ -21,6 +21,15 @@ meridian:
     tokenSecret: ""
     # With TLS: the key of the CA in the nodes' TLS Secret. Empty: trust the public CAs.
     caKey: ca.crt
+    # Addresses that connectors may reach, each as TENANT=HOST:PORT.
+    allowHosts: []
+    # Iceberg tables need a location that all workers share: s3://BUCKET/PREFIX, or a directory of extraVolumeMounts.
+    tables:
+      location: ""
+      endpoint: ""
+      region: ""
+      # A Secret with the store's environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+      credentialsSecret: ""
     # Options of `meridian-worker run`, such as --memory, --secrets-dir and --process-functions.
     extraArgs: []
     resources:
@@ -119,6 +128,9 @@ broker:
     mqttssl: 0
     amqp: 0
     amqpssl: 0
+    # Likewise for SQL over PostgreSQL's protocol, usually 5432. It needs meridian.worker.enabled.
+    sql: 0
+    sqlssl: 0
     peer: 6655
     quic: 6660
   probe:

@@ -27,7 +27,7 @@
 {{- $files := dict "certificate_file" "/etc/meridian/tls/tls.crt" "key_file" "/etc/meridian/tls/tls.key" }}
 {{- $_ := set $all "tls" (merge $files (dict "pulsar_port" $ports.pulsarssl "https_port" $ports.https)) }}
 {{- end }}
-{{- range $name := list "kafka" "mqtt" "amqp" }}
+{{- range $name := list "kafka" "mqtt" "amqp" "sql" }}
 {{- with int (get $ports $name) }}{{ $_ := set $server (print $name "_port") . }}{{ end }}
 {{- with int (get $ports (print $name "ssl")) }}
 {{- if not $all.tls }}

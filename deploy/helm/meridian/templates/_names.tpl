@@ -52,7 +52,7 @@ component: {{ .Values.broker.component | quote }}
 {{- define "meridian.ports" -}}
 {{- $names := list "pulsar" "http" -}}
 {{- if include "meridian.tls" . }}{{ $names = concat $names (list "pulsarssl" "https") }}{{ end -}}
-{{- range list "kafka" "kafkassl" "mqtt" "mqttssl" "amqp" "amqpssl" -}}
+{{- range list "kafka" "kafkassl" "mqtt" "mqttssl" "amqp" "amqpssl" "sql" "sqlssl" -}}
 {{- if int (get $.Values.broker.ports .) }}{{ $names = append $names . }}{{ end -}}
 {{- end -}}
 {{ join " " $names }}

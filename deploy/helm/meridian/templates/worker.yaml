@@ -63,9 +63,21 @@ spec:
             {{- if $secrets.tls }}
             - --tls-trust-certs=/etc/meridian/tls/ca.crt
             {{- end }}
+            {{- range $worker.allowHosts }}
+            - {{ print "--allow-host=" . | quote }}
+            {{- end }}
+            {{- range $key, $flag := dict "location" "--tables=" "endpoint" "--tables-endpoint=" "region" "--tables-region=" }}
+            {{- with get ($worker.tables | default dict) $key }}
+            - {{ print $flag . | quote }}
+            {{- end }}
+            {{- end }}
             {{- range $worker.extraArgs }}
             - {{ include "meridian.text" . | quote }}
             {{- end }}
+          {{- with ($worker.tables).credentialsSecret }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
           resources: {{- toYaml $worker.resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
