@@ -1,15 +1,21 @@
-"""The console draws a pipeline with its lag and errors, and operates a function. Screenshots go to FOLDER/screenshots."""
+"""The console draws a pipeline with its lag and errors, operates a function, connectors and a table, and runs SQL.
 
+Screenshots go to FOLDER/screenshots.
+"""
+
+import json
 import os
 import re
 import sys
+from pathlib import Path
 
 from browser import chromium, program
 from functions.plain import FLAGS, deploy
 from playwright.sync_api import Locator, Page, expect
-from region import Region
+from region import Region, run
 
 FOLDER = sys.argv[1]
+FILES = Path(FOLDER).resolve() / "files"
 RAW, VALID, DEAD = (f"persistent://public/default/{name}" for name in ("raw", "valid", "dead"))
 LIST = "namespace?name=public/default&tab=functions"
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -105,10 +111,61 @@ def check_tenant(page: Page, region: Region) -> None:
     screenshot(page, "tenant")
 
 
+def check_connectors(page: Page, region: Region) -> None:
+    (FILES / "in/a.json").write_text(f'{{"n": 1}}\n{MARKUP}\n')
+    steps = [
+        {"name": "read", "source": "file", "output": "lines", "configs": {"inputDirectory": f"{FILES}/in", "format": "json"}},
+        {"name": "write", "sink": "file", "configs": {"directory": f"{FILES}/out", "batchTimeMs": 100}},
+    ]
+    region.http("POST", "/admin/v2/namespaces/public/default/retention", {"retentionTimeInMinutes": -1, "retentionSizeInMB": -1})
+    manifest, url = json.dumps({"pipelines": [{"name": "copy", "steps": steps}]}), f"http://127.0.0.1:{region.ports['http']}"
+    applied = run("admin", "apply", "-", "--yes", "--admin-url", url, stdin=manifest)
+    assert applied[0] == 0, applied
+    go(page, region, LIST)
+    expect(page.get_by_role("group", name="Sink write")).to_contain_text(re.compile("1/1 running.*lag 0"))
+    screenshot(page, "connector-graph")
+    follow(page, "Connectors")
+    expect(page.get_by_role("row", name="file source")).to_contain_text("1/1 running")
+    screenshot(page, "connectors")
+    follow(page, "read")
+    for tab, text in (("Errors", "JSON"), ("Positions", "a.json"), ("Settings", "inputDirectory"), ("Instances", "Running")):
+        follow(page, tab)
+        expect(page.locator(".panel")).to_contain_text(text)
+    screenshot(page, "source")
+    follow(page, "public/default", "write")
+    control(page, "Stop")
+    expect(page.get_by_role("cell", name="Not running")).to_be_visible()
+    control(page, "Delete", "write")
+    expect(page.get_by_role("row", name="file")).to_have_count(1)
+
+
+def check_table_and_sql(page: Page) -> None:
+    follow(page, "lines", "Table")
+    control(page, "Enable")
+    expect(page.locator("dl")).to_contain_text(re.compile("running.*Rows1"))
+    screenshot(page, "table")
+    follow(page, "Query with SQL")
+    page.get_by_role("button", name="Run").click()
+    expect(page.get_by_role("region", name="Result")).to_contain_text("1 row")
+    screenshot(page, "sql")
+    for statement, place, text in (
+        (f"select {LARGE} as n, '{MARKUP}' as t", page.get_by_role("table"), f"{LARGE}{MARKUP}"),
+        ("select * from missing", page.get_by_role("alert"), "missing"),
+    ):
+        page.get_by_label("Statement").fill(statement)
+        page.keyboard.press("Control+Enter")
+        expect(place).to_contain_text(text)
+    page.go_back()
+    control(page, "Disable", "lines")
+    expect(page.get_by_text("no Iceberg table")).to_be_visible()
+
+
 def main() -> None:
     program()
     # The worker runs the python3 on its PATH, and this one has the package `pulsar`.
     os.environ["PATH"] = os.pathsep.join([os.path.dirname(sys.executable), os.environ["PATH"]])
+    for directory in ("in", "out"):
+        (FILES / directory).mkdir(parents=True)
     region = Region(FOLDER)
     try:
         with chromium() as browser:
@@ -116,12 +173,14 @@ def main() -> None:
             go(page, region, LIST)
             expect(page.get_by_text("Functions need a worker")).to_be_visible()
             region.stop()
-            region.flags += FLAGS
+            region.flags += (*FLAGS, f"--allow-dir=public={FILES}")
             region.start()
             expect(page.get_by_text("No functions yet")).to_be_visible()
             check_graph(page, region)
             check_function(page)
             check_tenant(page, region)
+            check_connectors(page, region)
+            check_table_and_sql(page)
     finally:
         region.kill()
 
