@@ -215,3 +215,32 @@ groups:
           severity: warning
         annotations:
           summary: 'messages keep failing in {{ $labels.fqfn }}'
+  - name: meridian-connectors-tables
+    rules:
+      - alert: MeridianConnectorDown
+        expr: min by (cluster, fqfn) (meridian_connector_up) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'connector {{ $labels.fqfn }} is not running'
+      - alert: MeridianConnectorDeadLetters
+        expr: sum by (cluster, fqfn) (increase(meridian_connector_dead_letters_total[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: 'connector {{ $labels.fqfn }} rejects records'
+      - alert: MeridianTableDown
+        expr: max by (cluster, topic) (meridian_table_up) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the table of {{ $labels.topic }} is not written'
+      - alert: MeridianTableMaintenanceFailing
+        expr: max by (cluster, topic) (meridian_table_maintenance_up) == 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'files of the table of {{ $labels.topic }} are not merged or deleted'

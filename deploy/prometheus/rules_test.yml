@@ -350,3 +350,36 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster: east, fqfn: a/b/f}
             exp_annotations: {summary: messages keep failing in a/b/f}
+  - name: connectors and tables that fail, but not those that restart
+    interval: 1m
+    input_series:
+      - {series: 'meridian_connector_up{cluster="east", fqfn="a/b/c"}', values: 0x70}
+      - {series: 'meridian_connector_up{cluster="east", fqfn="a/b/once"}', values: 1 0 1x68}
+      - {series: 'meridian_connector_dead_letters_total{cluster="east", fqfn="a/b/c"}', values: 0x55 1x14}
+      - {series: 'meridian_table_up{cluster="east", topic="a/b/c"}', values: 0x70}
+      - {series: 'meridian_table_maintenance_up{cluster="east", topic="a/b/c"}', values: 0x70}
+    alert_rule_test:
+      - {alertname: MeridianConnectorDown, eval_time: 9m}
+      - alertname: MeridianConnectorDown
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, fqfn: a/b/c}
+            exp_annotations: {summary: connector a/b/c is not running}
+      - {alertname: MeridianConnectorDeadLetters, eval_time: 9m}
+      - alertname: MeridianConnectorDeadLetters
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, fqfn: a/b/c}
+            exp_annotations: {summary: connector a/b/c rejects records}
+      - {alertname: MeridianTableDown, eval_time: 9m}
+      - alertname: MeridianTableDown
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, topic: a/b/c}
+            exp_annotations: {summary: the table of a/b/c is not written}
+      - {alertname: MeridianTableMaintenanceFailing, eval_time: 9m}
+      - alertname: MeridianTableMaintenanceFailing
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: east, topic: a/b/c}
+            exp_annotations: {summary: files of the table of a/b/c are not merged or deleted}

@@ -17,7 +17,7 @@ from typing import Any
 import dashboards
 import yaml
 from functions.plain import FLAGS, deploy
-from region import joined, until
+from region import Region, joined, run, until
 from scraped import KEPT, NAMESPACE, PLACES, Prometheus, exchange
 from services.fixtures import Mqtt, amqp_channel
 
@@ -60,6 +60,21 @@ def check_board(prometheus: Prometheus, file: Path) -> int:
     return len(queries)
 
 
+def use_worker(region: Region, files: Path) -> None:
+    """Gives a function, both kinds of connectors, a table and SQL their series."""
+    deploy(region, "public/default/echo", "def process(input):\n    return input\n", inputs=["in"])
+    region.http("PUT", "/admin/v2/persistent/public/default/lines")
+    source, sink = (json.dumps({key: str(files)}) for key in ("inputDirectory", "directory"))
+    for words in (
+        ["admin", "sources", "create", "--name", "lines", "-t", "file", "--source-config", source],
+        ["admin", "sinks", "create", "--name", "copy", "-t", "file", "-i", "lines", "--sink-config", sink],
+        ["admin", "topics", "enable-table", "lines"],
+        ["sql", "select count(*) from lines"],
+    ):
+        code, _, error = run(*words, "--admin-url", f"http://127.0.0.1:{region.ports['http']}")
+        assert code == 0, (words, error)
+
+
 def main() -> None:
     rules = [rule for group in yaml.safe_load(RULES.read_text())["groups"] for rule in group["rules"]]
     check_lines(rules)
@@ -69,13 +84,15 @@ def main() -> None:
         return
     check_tests(promtool, rules)
     folder = Path(sys.argv[1])
+    files = folder.resolve() / "files"
+    files.mkdir()
     with ExitStack() as stack:
         os.environ["MERIDIAN_AUDIT__ENABLED"] = "true"
-        regions = joined(folder, *FLAGS, "--mqtt-port", "0", "--amqp-port", "0")
+        regions = joined(folder, *FLAGS, f"--allow-dir=public={files}", "--mqtt-port", "0", "--amqp-port", "0")
         for region in regions.values():
             stack.callback(region.kill)
         for region in regions.values():
-            deploy(region, "public/default/echo", "def process(input):\n    return input\n", inputs=["in"])
+            use_worker(region, files)
         prometheus = Prometheus(program, folder / "prometheus", regions, [RULES])
         stack.enter_context(prometheus.process)
         stack.callback(prometheus.process.kill)

@@ -183,8 +183,10 @@ fn documented_alert_metrics_exist() {
         include_str!("../../../../protocols/mqtt/src/metrics.rs"),
         include_str!("../../../../protocols/queues/src/admin.rs")
     );
-    /// Exported by the server's I/O layer.
-    const OF_THE_SERVER: [&str; 7] = [
+    /// Exported by the server's I/O layer, or relayed by it. `chaos/live/python/monitoring.py` scrapes them.
+    const OF_THE_SERVER: [&str; 9] = [
+        "meridian_table_up",
+        "meridian_table_maintenance_up",
         "meridian_slow_steps_total",
         "meridian_metadata_size_bytes",
         "meridian_metadata_limit_bytes",
