@@ -50,6 +50,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("functions/sdk_javascript.py", 90),
     // Sources and sinks are validated, hide secrets, obey grants and quotas, and work with Pulsar's admin client.
     busy("connectors/rest_api.py", 10),
+    // The CLI, pipelines, logins and backups with connectors, tables and SQL.
+    waiting("connectors/operations.py", 18),
     // Webhooks are authenticated and stored once; the HTTP sink signs, retries and makes dead letters.
     waiting("connectors/webhooks.py", 8),
     // The Pulsar source and sink copy messages and schemas.
@@ -70,8 +72,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("tables/regions.py", 20),
     // A table in S3 stays exact while workers are killed within commits, and while its bucket is gone.
     busy("tables/faults.py", 20),
-    // The console draws pipelines, and controls functions.
-    busy("ui/pipelines.py", 30),
+    // The console draws pipelines, controls functions, connectors and tables, and runs SQL.
+    busy("ui/pipelines.py", 45),
     // paho uses the features of MQTT 3.1, 3.1.1 and 5.
     waiting("mqtt/features.py", 4),
     // Invalid MQTT packets, a reconnect storm and stalled subscribers harm no other client.
