@@ -10,13 +10,14 @@ use std::path::Path;
 /// The only allowed source of third-party code.
 const REGISTRY: &str = "registry+https://github.com/rust-lang/crates.io-index";
 /// Licences that need nothing from us but their text.
-const LICENCES: [&str; 8] = [
+const LICENCES: [&str; 9] = [
     "MIT",
     "Apache-2.0",
     "BSD-2-Clause",
     "BSD-3-Clause",
     "ISC",
     "Zlib",
+    "CC0-1.0",
     "Unicode-3.0",
     "Apache-2.0 WITH LLVM-exception",
 ];
