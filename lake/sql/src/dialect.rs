@@ -47,7 +47,11 @@ impl Dialect<'_> {
             Statement::Explain { statement, .. } if matches!(**statement, Statement::Query(_)) => (),
             _ => return Err(read_only()),
         }
-        syntax::rewrite(&mut statement, &mut replace_if_empty, &mut |expr| self.replacement(expr))?;
+        let mut on_query = |query: &mut Query| {
+            names::assign_recursive(query);
+            replace_if_empty(query)
+        };
+        syntax::rewrite(&mut statement, &mut on_query, &mut |expr| self.replacement(expr))?;
         Ok(statement)
     }
 
@@ -87,6 +91,8 @@ impl Dialect<'_> {
                 let template = match op {
                     BinaryOperator::Arrow => "json_extract_path($1, $2)",
                     BinaryOperator::LongArrow => "json_extract_path_text($1, $2)",
+                    BinaryOperator::Custom(name) if name == "->-" => "json_extract_path($1, -$2)",
+                    BinaryOperator::Custom(name) if name == "->>-" => "json_extract_path_text($1, -$2)",
                     BinaryOperator::PGCustomBinaryOperator(name) if *name == ["pg_catalog", "~"] => "$1 ~ $2",
                     _ => return Ok(None),
                 };

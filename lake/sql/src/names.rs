@@ -26,7 +26,7 @@ pub(crate) fn assign(query: &mut Query, as_postgres: bool) {
         .iter()
         .any(|item| matches!(item, SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..)));
     // What each name means in ORDER BY, if it has changed.
-    let mut renamed = BTreeMap::new();
+    let (mut renamed, mut by_expression) = (BTreeMap::new(), BTreeMap::new());
     for (index, item) in select.projection.iter_mut().enumerate() {
         let (expr, name, keeps_name) = match &*item {
             SelectItem::ExprWithAlias { expr, alias } => (expr, folded(alias), true),
@@ -43,6 +43,10 @@ pub(crate) fn assign(query: &mut Query, as_postgres: bool) {
             '"',
             format!("{}{SEPARATOR}{index}", if is_named { name.clone() } else { expr.to_string() }),
         );
+        // A number in ORDER BY is a position.
+        if !matches!(expr, Expr::Value(_) | Expr::Identifier(_)) {
+            by_expression.insert(expr.to_string(), alias.clone());
+        }
         renamed.entry(name).or_insert_with(|| Some(alias.clone()));
         *item = SelectItem::ExprWithAlias { expr: expr.clone(), alias };
     }
@@ -52,6 +56,20 @@ pub(crate) fn assign(query: &mut Query, as_postgres: bool) {
             && let Some(Some(alias)) = renamed.get(&folded(name))
         {
             *name = alias.clone();
+        } else if let Some(alias) = by_expression.get(&key.expr.to_string()) {
+            key.expr = Expr::Identifier(alias.clone());
+        }
+    }
+}
+
+/// Within its own definition, DataFusion ignores the column names in `WITH RECURSIVE t(a, b)`.
+pub(crate) fn assign_recursive(query: &mut Query) {
+    for table in query.with.iter_mut().filter(|with| with.recursive).flat_map(|with| &mut with.cte_tables) {
+        let items = first_select(&mut table.query.body).into_iter().flat_map(|select| &mut select.projection);
+        for (item, column) in items.zip(&table.alias.columns) {
+            if let SelectItem::UnnamedExpr(expr) = item {
+                *item = SelectItem::ExprWithAlias { expr: expr.clone(), alias: column.name.clone() };
+            }
         }
     }
 }

@@ -154,10 +154,21 @@ fn from_text(kind: Type, bytes: &[u8]) -> Option<String> {
     Some(match kind {
         Type::Bytea => text.strip_prefix("\\x").map_or_else(|| hex(bytes), str::to_owned),
         Type::Date | Type::Timestamp => without_offset("2000-01-01".len()).trim().to_owned(),
+        Type::Interval => text.split_whitespace().map(with_units).collect::<Vec<_>>().join(" "),
         Type::Time => without_offset(0).to_owned(),
         Type::Numeric if text.contains(['e', 'E']) => text.parse::<f64>().ok()?.to_string(),
         _ => text.to_owned(),
     })
+}
+
+/// Spells out the `-1:02:03` of an interval.
+fn with_units(word: &str) -> String {
+    if !word.contains(':') {
+        return word.to_owned();
+    }
+    let sign = if word.starts_with('-') { "-" } else { "" };
+    let amounts = word.trim_start_matches(['+', '-']).splitn(3, ':').zip(["hours", "minutes", "seconds"]);
+    amounts.map(|(amount, unit)| format!("{sign}{amount} {unit}")).collect::<Vec<_>>().join(" ")
 }
 
 fn from_binary(kind: Type, bytes: &[u8]) -> Option<String> {
