@@ -63,9 +63,11 @@ fn java(sources: &Path, examples: &Path, dir: &Path) -> Result<(), NotBuilt> {
     let kafka = dir.join("java-kafka");
     fetch_jars(&sources.join("driver/kafka"), &kafka)?;
     compiled(javac(&kafka, &kafka).args(java_sources(&sources.join("kafka"))?))?;
-    let jms = dir.join("java-jms");
-    fetch_jars(&sources.join("jms"), &jms)?;
-    compiled(javac(&jms, &jms).args(java_sources(&sources.join("jms"))?))
+    ["jms", "jdbc"].into_iter().try_for_each(|name| {
+        let jars = dir.join(format!("java-{name}"));
+        fetch_jars(&sources.join(name), &jars)?;
+        compiled(javac(&jars, &jars).args(java_sources(&sources.join(name))?))
+    })
 }
 
 /// Replaces the contents of `jars` with the dependencies of the Maven project in `project`.

@@ -72,6 +72,10 @@ const SCENARIOS: &[Scenario] = &[
     waiting("tables/regions.py", 20),
     // A table in S3 stays exact while workers are killed within commits, and while its bucket is gone.
     busy("tables/faults.py", 20),
+    // SQL reads a table and the log after it exactly once, on three nodes, and prunes both.
+    busy("sql/queries.py", 20),
+    // psql, psycopg, JDBC and Grafana's statements work, under permissions and limits.
+    busy("sql/clients.py", 12),
     // The console draws pipelines, controls functions, connectors and tables, and runs SQL.
     busy("ui/pipelines.py", 45),
     // paho uses the features of MQTT 3.1, 3.1.1 and 5.
