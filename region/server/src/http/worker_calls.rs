@@ -9,7 +9,7 @@ use crate::spans::FunctionSpans;
 use crate::workers::RelayError;
 use crate::workers::bodies::BodyMemory;
 use crate::workers::hub::{Delivery, Hub, Pool, worker_lost};
-use crate::workers::refusals::Refusals;
+use crate::workers::refusals::{Refusals, Sender};
 use admin::{RelayedRequest, WorkerCall};
 use axum::body::{Body, to_bytes};
 use axum::extract::Request;
@@ -61,8 +61,10 @@ impl WorkerCalls {
 
     async fn relay_webhook(&self, relayed: RelayedRequest, request: &mut Request) -> Result<Response, RelayError> {
         let refusals = || self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
-        let sender = (request.extensions().get::<IpAddr>().copied(), relayed.account.clone());
-        refusals().check(&sender, Instant::now())?;
+        let forwarded_for =
+            request.headers().get_all("x-forwarded-for").iter().next_back().and_then(|list| list.to_str().ok());
+        let sender = Sender::new(request.extensions().get::<IpAddr>().copied(), forwarded_for);
+        refusals().check(sender, self.hub.in_progress(), Instant::now())?;
         // The body has arrived, so a slow sender holds no ticket.
         let body = to_bytes(std::mem::take(request.body_mut()), BODY_BYTES_MAX).await.map_err(invalid)?;
         let ticket = self.hub.admit(Pool::Webhooks, &relayed.account)?;

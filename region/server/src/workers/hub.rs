@@ -137,6 +137,10 @@ impl Hub {
         listed.map(|(id, worker)| json!({ "id": id, "runtimes": worker.runtimes })).collect()
     }
 
+    pub(crate) fn in_progress(&self) -> usize {
+        self.state().requests.len()
+    }
+
     /// The IDs of the requests that a worker has taken and whose clients still wait, separated by commas.
     pub(crate) fn taken_by(&self, worker: &str) -> String {
         let state = self.state();

@@ -1,6 +1,7 @@
-//! A rate limit on webhook requests that their source refuses, by sender address and tenant.
+//! A rate limit on webhook requests that their source refuses, by sender.
 //!
-//! Accepted requests are limited by the tenant's publish quotas instead.
+//! It applies only while the relay is busy, because valid senders may share an address with a refused one. Accepted requests are
+//! limited by the tenant's publish quotas instead.
 
 use super::RelayError;
 use axum::http::StatusCode;
@@ -11,9 +12,23 @@ use tokio::time::Instant;
 
 const WINDOW: Duration = Duration::from_secs(1);
 const REFUSALS_MAX: u32 = 50;
+/// The relay is busy with this many requests in progress.
+const BUSY_REQUESTS: usize = 32;
 
-/// An address, and the account that it sends to.
-pub(crate) type Sender = (Option<IpAddr>, String);
+/// The peer's address, and that of its client if the peer is a proxy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Sender(Option<IpAddr>, Option<IpAddr>);
+
+impl Sender {
+    /// Only a peer in a private network counts as a proxy. It appends its client to `X-Forwarded-For`.
+    pub(crate) fn new(peer: Option<IpAddr>, forwarded_for: Option<&str>) -> Self {
+        let is_proxy = peer.is_some_and(|peer| match peer.to_canonical() {
+            IpAddr::V4(peer) => peer.is_loopback() || peer.is_private(),
+            IpAddr::V6(peer) => peer.is_loopback() || peer.is_unique_local(),
+        });
+        Self(peer, forwarded_for.filter(|_| is_proxy).and_then(|list| list.rsplit(',').next()?.trim().parse().ok()))
+    }
+}
 
 /// The refusals of the current window.
 #[derive(Debug, Default)]
@@ -23,11 +38,11 @@ pub(crate) struct Refusals {
 }
 
 impl Refusals {
-    pub(crate) fn check(&mut self, sender: &Sender, now: Instant) -> Result<(), RelayError> {
+    pub(crate) fn check(&mut self, sender: Sender, in_progress: usize, now: Instant) -> Result<(), RelayError> {
         if self.since.is_none_or(|since| since + WINDOW <= now) {
             *self = Self { since: Some(now), counts: BTreeMap::new() };
         }
-        if self.counts.get(sender).is_none_or(|count| *count < REFUSALS_MAX) {
+        if in_progress < BUSY_REQUESTS || self.counts.get(&sender).is_none_or(|count| *count < REFUSALS_MAX) {
             return Ok(());
         }
         let reason = format!(
@@ -48,15 +63,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_refused_sender_is_throttled_and_only_for_a_second() {
-        let (mut refusals, now) = (Refusals::default(), Instant::now());
-        let [refused, accepted] = [1, 2].map(|last| (Some(IpAddr::from([127, 0, 0, last])), "acme".to_owned()));
+    fn only_a_refused_sender_is_throttled_for_a_second_and_while_the_relay_is_busy() {
+        let (mut refusals, now, proxy) = (Refusals::default(), Instant::now(), "10.0.0.1".parse().ok());
+        let [refused, accepted] = ["192.0.2.2, 192.0.2.1", "192.0.2.2"].map(|list| Sender::new(proxy, Some(list)));
         for _ in 0..REFUSALS_MAX {
-            assert!(refusals.check(&refused, now).is_ok());
-            refusals.record(refused.clone(), StatusCode::UNAUTHORIZED);
-            refusals.record(accepted.clone(), StatusCode::OK);
+            assert!(refusals.check(refused, BUSY_REQUESTS, now).is_ok());
+            refusals.record(refused, StatusCode::UNAUTHORIZED);
+            refusals.record(accepted, StatusCode::OK);
         }
-        assert!(refusals.check(&refused, now).is_err() && refusals.check(&accepted, now).is_ok());
-        assert!(refusals.check(&refused, now + WINDOW).is_ok());
+        assert!(refusals.check(refused, BUSY_REQUESTS, now).is_err());
+        assert!(refusals.check(accepted, BUSY_REQUESTS, now).is_ok());
+        assert!(refusals.check(refused, BUSY_REQUESTS - 1, now).is_ok());
+        assert!(refusals.check(refused, BUSY_REQUESTS, now + WINDOW).is_ok());
+    }
+
+    #[test]
+    fn a_public_peer_cannot_name_another_address() {
+        let peer = "192.0.2.1".parse().ok();
+        assert_eq!(Sender::new(peer, Some("192.0.2.2")), Sender::new(peer, None));
     }
 }
