@@ -74,6 +74,9 @@ spec:
             {{- range $worker.extraArgs }}
             - {{ include "meridian.text" . | quote }}
             {{- end }}
+          env:
+            # Read-only, so that without --tables no table is written to the cache and lost with the pod.
+            - {name: MERIDIAN_TABLES, value: /set-meridian.worker.tables.location}
           {{- with ($worker.tables).credentialsSecret }}
           envFrom:
             - secretRef: {name: {{ quote . }}}
