@@ -84,6 +84,11 @@ impl Session {
         self.response = Some(response);
     }
 
+    /// Whether the client has yet to fetch a part of a result.
+    pub fn holds_rows(&self) -> bool {
+        self.portals.values().any(|portal| portal.result.as_ref().is_some_and(|result| !result.rows.is_empty()))
+    }
+
     /// An error ends the connection.
     pub fn step(&mut self, input: &mut BytesMut) -> Result<Step, Error> {
         while self.queued.is_empty() && self.out.len() < OUTPUT_BYTES_MAX {

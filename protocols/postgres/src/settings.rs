@@ -49,6 +49,7 @@ impl Settings {
 
     pub(crate) fn set(&mut self, name: &str, value: &str, is_local: bool, out: &mut Vec<u8>) -> Result<(), Error> {
         check(name, value)?;
+        self.local.remove(name);
         let values = if is_local { &mut self.local } else { &mut self.session };
         if name.len() + value.len() > SETTING_BYTES_MAX || (values.len() >= SETTINGS_MAX && !values.contains_key(name))
         {
@@ -57,7 +58,8 @@ impl Settings {
             return Err(Error::new(sql_state::LIMIT_EXCEEDED, reason));
         }
         if name == "timezone" && !["utc", "etc/utc", "gmt"].contains(&value.to_lowercase().as_str()) {
-            let reason = "the session's time zone is always UTC; convert times with AT TIME ZONE";
+            let reason =
+                "the session's time zone is always UTC; convert times with to_local_time(t AT TIME ZONE 'zone')";
             backend::report(out, "WARNING", &Error::new(sql_state::WARNING, reason));
         }
         values.insert(name.to_owned(), value.to_owned());

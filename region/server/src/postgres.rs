@@ -160,6 +160,12 @@ impl PostgresHandler {
             tokio::task::yield_now().await;
             match session.step(&mut client.input)? {
                 Step::Close => return Ok(()),
+                Step::Read if session.holds_rows() => timeout(WRITE_TIMEOUT, client.read()).await.map_err(|_| {
+                    Error::new(
+                        sql_state::QUERY_CANCELED,
+                        "a result was not fetched for 5 minutes; fetch or close it sooner",
+                    )
+                })??,
                 Step::Read => client.read().await?,
                 Step::Write(bytes) => client.write(&bytes).await?,
                 Step::Call(request) => {

@@ -37,7 +37,8 @@ pub(super) struct ResultSet {
 impl ResultSet {
     pub(super) fn parse(mut rows: Bytes) -> Result<Self, Error> {
         let mut next = || match message_size(&rows, usize::MAX)? {
-            Some(size) => Ok(rows.split_to(size)),
+            // A copy, so that the response is freed with its last row.
+            Some(size) => Ok(Bytes::copy_from_slice(&rows.split_to(size))),
             None => {
                 Err(Error::unavailable("the worker's response is incomplete; run the server's version of the worker"))
             }
@@ -99,6 +100,10 @@ impl<T> Named<T> {
     pub(super) fn get(&mut self, name: &str) -> Result<&mut (T, usize), Error> {
         let missing = || Error::new(self.missing_state, format!("{} \"{name}\" does not exist", self.kind));
         self.objects.get_mut(name).ok_or_else(missing)
+    }
+
+    pub(super) fn values(&self) -> impl Iterator<Item = &T> {
+        self.objects.values().map(|(object, _)| object)
     }
 
     pub(super) fn remove(&mut self, name: &str) {
