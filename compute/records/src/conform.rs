@@ -3,10 +3,11 @@
 use arrow_array::cast::AsArray;
 use arrow_array::{Array, ArrayRef, ListArray, MapArray, StructArray, new_null_array};
 use arrow_cast::{CastOptions, cast_with_options};
-use arrow_schema::{ArrowError, DataType, Fields};
+use arrow_schema::{ArrowError, DataType, FieldRef, Fields};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Nested fields are matched by name, and missing ones are null.
+/// Nested fields are matched by their Parquet IDs if both sides have them and otherwise by name, and missing ones are null.
 ///
 /// # Errors
 /// The type or a value cannot be converted.
@@ -34,7 +35,11 @@ fn convert(array: &ArrayRef, to: &DataType) -> Result<ArrayRef, ArrowError> {
 }
 
 fn convert_fields(array: &StructArray, fields: &Fields) -> Result<StructArray, ArrowError> {
-    let columns = fields.iter().map(|field| match array.column_by_name(field.name()) {
+    let id = |field: &FieldRef| field.metadata().get("PARQUET:field_id").cloned();
+    let has_ids = fields.iter().chain(array.fields()).all(|field| id(field).is_some());
+    let key = |field: &FieldRef| id(field).filter(|_| has_ids).unwrap_or_else(|| field.name().clone());
+    let by_key: BTreeMap<_, _> = array.fields().iter().map(key).zip(array.columns()).collect();
+    let columns = fields.iter().map(|field| match by_key.get(&key(field)) {
         Some(column) => convert(column, field.data_type()),
         None => Ok(new_null_array(field.data_type(), array.len())),
     });

@@ -21,7 +21,7 @@ pub const PUBLISH_TIME: &str = "__publish_time";
 pub const EVENT_TIME: &str = "__event_time";
 pub const KEY: &str = "__key";
 /// The number of the region in which the message was published.
-pub(crate) const REGION: &str = "__region";
+pub const REGION: &str = "__region";
 /// Their field IDs are 1, 2 and so on, in every table.
 pub(crate) const METADATA: [&str; 9] =
     [PARTITION, OFFSET, TIME, PUBLISH_TIME, EVENT_TIME, KEY, REGION, "__message_id", "__headers"];

@@ -199,7 +199,8 @@ impl MetadataColumns {
             time,
             publish_time,
             event_time,
-            &mut self.keys, &mut self.regions,
+            &mut self.keys,
+            &mut self.regions,
             &mut self.ids,
             &mut self.headers,
         ];

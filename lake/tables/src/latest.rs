@@ -4,10 +4,10 @@
 
 use crate::columns::{Columns, KEY, OFFSET, PARTITION, PUBLISH_TIME, REGION, metadata_id};
 use crate::convert::TIME_MAX_MS;
-use crate::positions::partition_of;
 use crate::error::{Result, text};
 use crate::file::DataFile;
 use crate::manifests::Change;
+use crate::positions::partition_of;
 use crate::read::{ParquetFile, deleted_rows};
 use crate::store::Store;
 use crate::table::Table;
@@ -32,15 +32,15 @@ type FileKeys = Vec<(KeyHash, u32, Version)>;
 
 /// A publish time, with the origin region in the lowest byte.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Version(u64);
+pub struct Version(u64);
 
 impl Version {
-    fn new(publish_time_ms: u64, region: u8) -> Self {
+    pub fn new(publish_time_ms: u64, region: u8) -> Self {
         Self((publish_time_ms.min(TIME_MAX_MS) << 8) | u64::from(region))
     }
 
     /// As in compaction, the log's order decides within a region, and the publish time between regions.
-    fn replaces(self, earlier: Self) -> bool {
+    pub fn replaces(self, earlier: Self) -> bool {
         self.0 as u8 == earlier.0 as u8 || self > earlier
     }
 }
@@ -88,7 +88,9 @@ impl KeyIndex {
         let changed = std::mem::take(&mut self.changed);
         let retain = |batch: RecordBatch| {
             let rows = self.hashes(&batch).into_iter().zip(batch[OFFSET].as_primitive::<Int64Type>().values());
-            let latest: Vec<_> = rows.map(|(key, offset)| changed.get(&key).is_some_and(|(last, _)| *last == offset.cast_unsigned())).collect();
+            let latest: Vec<_> = rows
+                .map(|(key, offset)| changed.get(&key).is_some_and(|(last, _)| *last == offset.cast_unsigned()))
+                .collect();
             filter_record_batch(&batch, &BooleanArray::from(latest)).map_err(text)
         };
         batches.into_iter().map(retain).collect()
@@ -124,15 +126,25 @@ impl KeyIndex {
     }
 
     async fn read_keys(&self, store: &Store, file: &DataFile) -> Result<FileKeys> {
-        let schema = Columns::new().arrow().project(&[PARTITION, PUBLISH_TIME, KEY, REGION].map(|name| metadata_id(name) as usize - 1));
+        let schema = Columns::new()
+            .arrow()
+            .project(&[PARTITION, PUBLISH_TIME, KEY, REGION].map(|name| metadata_id(name) as usize - 1));
         let parquet = ParquetFile::open(store, file).await?;
         let (mut keys, mut batches, mut rows) =
             (Vec::new(), parquet.read_all(schema.map_err(text)?.into())?, 0..DELETED);
         while let Some(batch) = batches.try_next().await? {
             let live = rows.by_ref().filter(|row| parquet.deleted.binary_search(&i64::from(*row)).is_err());
             let times = batch[PUBLISH_TIME].as_primitive::<TimestampMicrosecondType>().iter();
-let versions = times.zip(batch[REGION].as_primitive::<Int32Type>().values()).map(|(time_us, region)| Version::new(time_us.unwrap_or(0).unsigned_abs() / 1000, *region as u8));
-keys.extend(self.hashes(&batch).into_iter().zip(live).zip(versions).map(|((key, row), version)| (key, row, version)));
+            let versions = times
+                .zip(batch[REGION].as_primitive::<Int32Type>().values())
+                .map(|(time_us, region)| Version::new(time_us.unwrap_or(0).unsigned_abs() / 1000, *region as u8));
+            keys.extend(
+                self.hashes(&batch)
+                    .into_iter()
+                    .zip(live)
+                    .zip(versions)
+                    .map(|((key, row), version)| (key, row, version)),
+            );
             tokio::task::yield_now().await;
         }
         keys.sort_unstable();

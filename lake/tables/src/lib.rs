@@ -30,10 +30,10 @@ mod version;
 mod write;
 mod writer;
 
-pub use columns::{Columns, EVENT_TIME, KEY, OFFSET, PARTITION, PUBLISH_TIME, TIME};
+pub use columns::{Columns, EVENT_TIME, KEY, OFFSET, PARTITION, PUBLISH_TIME, REGION, TIME};
 pub use convert::{Converter, ErrorRows};
 pub use file::{Bounds, DataFile};
-pub use latest::is_tombstone;
+pub use latest::{Version, is_tombstone};
 pub use maintenance::Maintenance;
 pub use positions::Positions;
 pub use read::ParquetFile;

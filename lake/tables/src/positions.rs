@@ -4,7 +4,7 @@
 //! entry of each origin therefore describes the same set of messages everywhere.
 
 use crate::error::Result;
-use iceberg::spec::TableMetadata;
+use iceberg::spec::{Snapshot, TableMetadata};
 use messaging::{Position, Received, Start, Stored};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -54,6 +54,15 @@ impl Positions {
     pub fn contains(&self, received: &Received) -> bool {
         let known = self.0.get(&partition_of(received)).zip(received.ticket.stored());
         known.is_some_and(|(partition, at)| partition.origins.get(&at.origin_region()) >= Some(&at.origin))
+    }
+
+    pub(crate) fn of_snapshot(snapshot: &Snapshot) -> Option<Self> {
+        serde_json::from_str(snapshot.summary().additional_properties.get(POSITIONS)?).ok()
+    }
+
+    pub(crate) fn covers(&self, other: &Self) -> bool {
+        let last = |number: &u32, region: &u8| self.0.get(number)?.origins.get(region);
+        other.0.iter().all(|(number, one)| one.origins.iter().all(|(region, at)| last(number, region) >= Some(at)))
     }
 
     pub(crate) fn include(&mut self, partitions: u32) {

@@ -19,7 +19,7 @@ use iceberg::spec::{
     TableMetadataBuilder,
 };
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const LATEST_VALUES: &str = "meridian.latest-values";
@@ -163,6 +163,23 @@ impl Table {
         Box::pin(self.publish(Some(snapshot), now_ms)).await?;
         self.manifests = manifests;
         Ok(())
+    }
+
+    /// Removes the files of the current snapshot, if that is an append of ours.
+    pub(crate) async fn revert_append(&mut self, now_ms: i64) -> Result<()> {
+        let own = self.metadata.current_snapshot().filter(|last| Positions::of_snapshot(last).is_some());
+        let Some(last) = own.filter(|last| last.summary().operation == Operation::Append) else { return Ok(()) };
+        let mut removed: BTreeSet<_> = entries(&self.manifests, Data).map(|entry| entry.file.path.clone()).collect();
+        self.positions = match last.parent_snapshot_id().map(|id| self.metadata.snapshot_by_id(id)) {
+            None => Positions::default(),
+            Some(None) => return Ok(()),
+            Some(Some(parent)) => {
+                let earlier = manifests::load(&self.store, &manifests::list(&self.store, parent).await?).await?;
+                entries(&earlier, Data).for_each(|entry| _ = removed.remove(&entry.file.path));
+                Positions::of_snapshot(parent).unwrap_or_default()
+            }
+        };
+        Box::pin(self.commit(Operation::Delete, Change { added: Vec::new(), removed }, now_ms)).await
     }
 
     /// Commits a version without a new snapshot. It expires old ones, and fences all other writers (I2).

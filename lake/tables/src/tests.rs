@@ -7,6 +7,7 @@ use crate::table::Table;
 use crate::{Columns, Location, Maintenance, Mode, OFFSET, Settings, Snapshot, Warehouse, Writer};
 use arrow_array::cast::AsArray;
 use arrow_array::types::Int64Type;
+use arrow_array::{ArrayRef, Int64Array, StructArray};
 use arrow_schema::{DataType, Field};
 use base::{LedgerId, RegionId, TopicName};
 use functions::message::{Message, Schema};
@@ -120,6 +121,27 @@ async fn i2_a_paused_writer_cannot_commit_and_its_files_are_swept() {
 }
 
 #[tokio::test]
+async fn a_message_that_decodes_differently_after_a_failed_commit_is_in_one_table() {
+    let fixture = Fixture::new(Mode::Append).await;
+    let (mut writer, _) = fixture.open().await;
+    write(&mut writer, &[message(0, 0, b"\xff")]).await.unwrap();
+    Table::load(&fixture.location).await.unwrap().fence(now()).await.unwrap();
+    write(&mut writer, &[message(1, 0, b"a"), message(2, 0, b"\xff")]).await.unwrap_err();
+    assert_eq!(offsets(&fixture.location.errors()).await, [0, 2]);
+    write(&mut fixture.open().await.0, &[message(1, 0, b"\xff"), message(2, 0, b"a")]).await.unwrap();
+    assert_eq!((offsets(&fixture.location).await, offsets(&fixture.location.errors()).await), (vec![2], vec![0, 1]));
+}
+
+#[test]
+fn a_nested_field_that_another_program_has_renamed_keeps_its_values() {
+    let field = |name| Arc::new(crate::columns::with_id(Field::new(name, DataType::Int64, true), 20));
+    let values: ArrayRef = Arc::new(Int64Array::from(vec![7]));
+    let stored: ArrayRef = Arc::new(StructArray::from(vec![(field("old"), Arc::clone(&values))]));
+    let read = records::conform(&stored, &DataType::Struct([field("new")].into())).unwrap();
+    assert_eq!(read.as_struct().column(0), &values);
+}
+
+#[tokio::test]
 async fn late_messages_of_a_lost_region_are_added_once() {
     let fixture = Fixture::new(Mode::Append).await;
     write(&mut fixture.open().await.0, &[message(0, 0, b"a"), message(1, 0, b"b")]).await.unwrap();
@@ -162,7 +184,9 @@ async fn a_late_older_value_of_another_region_replaces_nothing() {
     for (offset, region, publish_time_ms, latest) in [(0, 1, 20, 0), (1, 2, 10, 0), (2, 2, 30, 2), (3, 2, 5, 3)] {
         let Received { message, ticket } = message(offset, 0, b"a");
         let stored = Stored { origin: (LedgerId::compose(RegionId(region), 1).0, offset), ..ticket.stored().unwrap() };
-        write(&mut fixture.open().await.0, &[Received::detached(Message { publish_time_ms, ..message }, stored)]).await.unwrap();
+        write(&mut fixture.open().await.0, &[Received::detached(Message { publish_time_ms, ..message }, stored)])
+            .await
+            .unwrap();
         assert_eq!(offsets(&fixture.location).await, [latest]);
     }
 }

@@ -1,6 +1,7 @@
 //! Buffers the messages of a topic as rows, and commits them to its table and its error table.
 //!
-//! The error table commits first, and has positions of its own. A message that is read again therefore reaches neither twice.
+//! The error table commits first, and has positions of its own. If the table's commit does not follow, the next writer reverts it:
+//! with a newer schema, other messages may fail when they are read again.
 
 use crate::columns::Columns;
 use crate::convert::{Converter, ErrorRows};
@@ -88,7 +89,13 @@ impl Writer {
     /// Also returns the maintenance of the table and of its error table.
     pub async fn open(location: &Location, settings: Settings, partitions: u32) -> Result<(Self, [Maintenance; 2])> {
         let (main, columns) = Target::open(location, settings, partitions).await?;
-        let (errors, error_columns) = Target::open(&location.errors(), settings, partitions).await?;
+        let (mut errors, error_columns) = Target::open(&location.errors(), settings, partitions).await?;
+        if !main.positions.covers(&errors.positions) {
+            let (mut table, now_ms) = (errors.table.lock().await, client::clock::wall_ms().cast_signed());
+            main.table.lock().await.fence(now_ms).await?;
+            Box::pin(table.revert_append(now_ms)).await?;
+            errors.positions = table.positions.clone();
+        }
         let maintenance =
             [&main, &errors].map(|target| Maintenance { table: Arc::clone(&target.table), sweep_at_ms: 0 });
         let (rows, error_rows) = (Converter::new(columns), ErrorRows::new(error_columns)?);
@@ -124,8 +131,8 @@ impl Writer {
         let Some(keys) = self.keys.as_mut().filter(|_| received.ticket.defect().is_none()) else {
             return self.rows.push(received);
         };
-        
-            received.message.key.as_ref().ok_or("the message has no key, which a table of latest values needs")?;
+
+        received.message.key.as_ref().ok_or("the message has no key, which a table of latest values needs")?;
         if !is_tombstone(received) {
             self.rows.push(received)?;
         }
@@ -159,7 +166,7 @@ impl Writer {
             let (mut rows, mut change) = (self.rows.take()?, Change::default());
             if let Some(keys) = &mut self.keys {
                 change = Box::pin(keys.delete_replaced(&table, cache_bytes_max)).await?;
-rows = keys.retain_latest(rows)?;
+                rows = keys.retain_latest(rows)?;
             }
             Box::pin(self.main.commit(&mut table, &self.rows.columns, rows, change, now_ms)).await?;
         }
