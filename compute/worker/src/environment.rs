@@ -16,6 +16,8 @@ use tokio::net::TcpStream;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
+/// Keep-alive does not notice a lost host while data is unacknowledged.
+const UNACKNOWLEDGED_MS_MAX: u32 = 90_000;
 /// Hiding a shorter text would garble errors, and so reveal it.
 const HIDDEN_BYTES_MIN: usize = 4;
 
@@ -132,6 +134,7 @@ impl Context for Environment {
             sockopt::set_socket_keepalive(&stream, true)?;
             sockopt::set_tcp_keepidle(&stream, KEEP_ALIVE)?;
             sockopt::set_tcp_keepintvl(&stream, KEEP_ALIVE)?;
+            sockopt::set_tcp_user_timeout(&stream, UNACKNOWLEDGED_MS_MAX)?;
             std::io::Result::Ok(stream)
         };
         connect.await.map_err(|error| {

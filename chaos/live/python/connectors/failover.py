@@ -25,12 +25,17 @@ def main() -> None:
     url = f"pulsar://127.0.0.1:{remote.node.ports['pulsar']}"
     east.create("copy", "pulsar", configs={"serviceUrl": url, "topics": "log", "subscriptionName": "own"})
     sinks.create("call", "http", configs={"url": endpoint.url}, inputs=[east.topic("copy-out")])
+    east.node.http("PUT", "/admin/v2/namespaces/acme/local", {"replication_clusters": ["east"]})
+    east.create("local", "pulsar", configs={"serviceUrl": url, "topics": "log"}, topicName="acme/local/log")
+    remote.send("log", "z")
+    east.reports("local", "acme/local/log is not replicated")
+    east.call("DELETE", "local")
     remote.send("log", "ab")
-    eventually(endpoint.accepted, list("ab"))
+    eventually(endpoint.accepted, list("zab"))
     eventually(lambda: east.admin("GET", "copy-out/stats")["subscriptions"][f"{NAMESPACE}/call"]["msgBacklog"], 0)
     geo(east, "switchover", "--to", "west", "--pause", "9s")
     remote.send("log", "cd")
-    eventually(endpoint.accepted, list("abcd"))
+    eventually(endpoint.accepted, list("zabcd"))
     eventually(kept, 0)
 
     # Replication of the messages nearly stops, while that of the positions goes on.
@@ -47,7 +52,7 @@ def main() -> None:
     output, got = east.subscribe("copy-out"), []
     while "i" not in got:
         got += texts(output, 1)
-    assert list(dict.fromkeys(got)) == list("abcdefghi") and got.count("d") == 1, got
+    assert list(dict.fromkeys(got)) == list("zabcdefghi") and got.count("d") == 1, got
     eventually(lambda: endpoint.accepted()[-1], "i")
     assert kept() > 0, "the other cluster keeps what only one region has"
     east.node.http("POST", f"/admin/v2/namespaces/{NAMESPACE}/replication", ["east"])

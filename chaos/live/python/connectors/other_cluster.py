@@ -42,6 +42,7 @@ def a_rewound_subscription_repeats_nothing(sources: Connectors, _: Connectors, r
     remote.admin("POST", "log/subscription/own/resetcursor/1")
     remote.send("log", "d")
     assert texts(output, 1) == ["d"]
+    sources.reports("log", "redelivered messages")
     eventually(lambda: remote.admin("GET", "log/stats")["subscriptions"]["own"]["msgBacklog"], 0)
 
 

@@ -24,6 +24,8 @@ const QUEUE_SIZE: u32 = 20_000;
 const BATCH_BYTES: usize = 1 << 20;
 /// Messages that wait for a standby region. Further ones are acknowledged when they are delivered again.
 const UNACKNOWLEDGED_MAX: usize = 2_000_000;
+const LOOKUPS_AT_ONCE: usize = 32;
+const DISCOVERY_INTERVAL: Duration = Duration::from_secs(30);
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(crate) const DEFINITION: Definition<dyn Source> = Definition {
@@ -78,8 +80,10 @@ impl PulsarSource {
 
     async fn partitions(&self, client: &Client) -> Result<BTreeSet<TopicName>, Error> {
         let mut all = BTreeSet::new();
-        for name in &self.topics {
-            all.extend(client.existing_partitions(&persistent_topic(name)?).await.map_err(failed)?);
+        let topics = self.topics.iter().map(|name| persistent_topic(name)).collect::<Result<Vec<_>, _>>()?;
+        for topics in topics.chunks(LOOKUPS_AT_ONCE) {
+            let lookups: Vec<_> = topics.iter().map(|topic| client.existing_partitions(topic)).collect();
+            all.extend(futures_util::future::try_join_all(lookups).await.map_err(failed)?.concat());
         }
         Ok(all)
     }
@@ -155,12 +159,17 @@ impl Source for PulsarSource {
             writer.write(Batch { positions: vec![(started, Some("true".to_owned()))], ..Batch::default() }).await?;
         }
         let (mut durable, mut refresh) = (writer.durable(), tokio::time::interval(REFRESH_INTERVAL));
+        let mut discovery = tokio::time::interval(DISCOVERY_INTERVAL);
+        discovery.reset();
         let (mut unacknowledged, mut has_overflowed) = (VecDeque::<(u64, Ticket)>::new(), false);
         loop {
             tokio::select! {
                 biased;
-                _ = refresh.tick() => {
+                _ = discovery.tick() => {
                     self.discover(&client, &*context, &positions, &mut reader).await?;
+                    discovery.reset();
+                }
+                _ = refresh.tick() => {
                     context.set_lag(Lag::Messages(reader.consumer.backlog_entries().await.map_err(failed)?));
                     refresh.reset();
                 }
@@ -177,6 +186,11 @@ impl Source for PulsarSource {
                 result = reader.consumer.wait(true) => result.map_err(failed)?,
             }
             let (batch, tickets) = reader.next_batch().await?;
+            if let count @ 1.. = tickets.len() - batch.messages.len() - batch.rejected.len() {
+                context.warn(&format!(
+                    "skipped {count} redelivered messages; if the cluster was replaced, reset the positions"
+                ));
+            }
             if !tickets.is_empty() {
                 let number = writer.write(batch).await?;
                 has_overflowed |= unacknowledged.len() > UNACKNOWLEDGED_MAX;

@@ -63,10 +63,14 @@ async fn on_connector(
             Ok(Response::json(&config))
         }
         ("DELETE", []) => {
-            let mut response = Box::pin(lifecycle::delete(worker, &catalog, name)).await?;
+            let mut warning = None;
             if runtime == Runtime::Source {
-                response.warnings.extend(positions::clean_up(worker, &connector).await.err());
+                // The record goes last, so that an interrupted request can be repeated.
+                lifecycle::control(worker, &catalog, name, None, "stop").await?;
+                warning = positions::clean_up(worker, &connector).await.err();
             }
+            let mut response = Box::pin(lifecycle::delete(worker, &catalog, name)).await?;
+            response.warnings.extend(warning);
             Ok(response)
         }
         ("GET", ["status"]) => status::of_connector(worker, name, instance).await,

@@ -22,6 +22,9 @@ use tokio::sync::watch;
 
 const INTERVAL: Duration = Duration::from_millis(500);
 const INTERVALS_PER_WARNING: u64 = 60;
+/// How long a topic may take to get its replication cursors.
+const INTERVALS_FOR_CURSORS: u64 = 10;
+const CURSOR_PREFIX: &str = "pulsar.repl.";
 
 /// What is committed, and not known to be replicated.
 #[derive(Default)]
@@ -93,7 +96,17 @@ impl<'a> Standby<'a> {
             for (topic, mut end) in std::mem::take(&mut waiting) {
                 let path = format!("{}/internalStats", topic_path(&topic));
                 let stats = unless_missing(self.instance.worker.region.call("GET", &path, None).await);
-                problem = Some(match stats.map(|stats| lagging_region(&stats?.json(), &mut end)) {
+                let stats = stats.map(|found| found.map(|response| response.json()));
+                let is_local = matches!(&stats, Ok(Some(stats)) if replication_cursors(stats).next().is_none());
+                problem = Some(match stats.map(|stats| lagging_region(&stats?, &mut end)) {
+                    Ok(None) if is_local => {
+                        let problem = format!("{topic} is not replicated, so a failover loses its messages");
+                        if round >= INTERVALS_FOR_CURSORS {
+                            context.warn(&problem);
+                            continue;
+                        }
+                        problem
+                    }
                     Ok(None) => continue,
                     Ok(Some(region)) => format!(
                         "region {region} lacks messages of {topic}; restore the region, or remove it from the namespace"
@@ -121,6 +134,11 @@ fn lagging_region(stats: &Value, end: &mut Option<(i64, i64)>) -> Option<String>
     let lags = |cursor: &Value| {
         position(&cursor["markDeletePosition"]) < *end && cursor["numberOfEntriesSinceFirstNotAckedMessage"] != 0
     };
-    let mut cursors = stats["cursors"].as_object()?.iter();
-    cursors.find_map(|(name, cursor)| name.strip_prefix("pulsar.repl.").filter(|_| lags(cursor))).map(str::to_owned)
+    replication_cursors(stats).find(|(_, cursor)| lags(cursor)).map(|(region, _)| region.to_owned())
+}
+
+/// By region.
+fn replication_cursors(stats: &Value) -> impl Iterator<Item = (&str, &Value)> {
+    let cursors = stats["cursors"].as_object().into_iter().flatten();
+    cursors.filter_map(|(name, cursor)| Some((name.strip_prefix(CURSOR_PREFIX)?, cursor)))
 }
