@@ -1,6 +1,6 @@
 //! Reads a cluster's topics, configs, offsets and groups. It creates nothing.
 
-use crate::apis::name;
+use crate::apis::{Api, TopicIds, name};
 use crate::cluster::{Cluster, Route};
 use crate::connection::Address;
 use crate::error::{Error, check};
@@ -9,7 +9,8 @@ use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
-    DescribeConfigsRequest, ListGroupsRequest, ListOffsetsRequest, MetadataRequest, OffsetFetchRequest,
+    ApiVersionsRequest, DescribeConfigsRequest, ListGroupsRequest, ListOffsetsRequest, MetadataRequest,
+    OffsetFetchRequest,
 };
 use std::collections::BTreeMap;
 use std::fmt;
@@ -44,11 +45,26 @@ impl Metadata {
     }
 }
 
-/// Of these topics, which must exist, or of all but Kafka's internal ones.
-pub async fn metadata(cluster: &Cluster, topics: Option<&[String]>) -> Result<Metadata, Error> {
+fn metadata_request(topics: Option<&[String]>) -> MetadataRequest {
     let named = |topic: &String| MetadataRequestTopic::default().with_name(Some(name(topic)));
     let request = MetadataRequest::default().with_topics(topics.map(|topics| topics.iter().map(named).collect()));
-    let response = cluster.request(Route::Any, &request.with_allow_auto_topic_creation(false), "topics").await?;
+    request.with_allow_auto_topic_creation(false)
+}
+
+/// By name. A recreated topic has a new ID; before Kafka 2.8, topics have none.
+pub async fn topic_ids(cluster: &Cluster, topics: &[String]) -> Result<BTreeMap<String, String>, Error> {
+    let apis = cluster.request(Route::Any, &ApiVersionsRequest::default(), "the cluster").await?.api_keys;
+    if !apis.iter().any(|api| api.api_key == TopicIds::KEY as i16 && api.max_version >= TopicIds::VERSION) {
+        return Ok(BTreeMap::new());
+    }
+    let response = cluster.request(Route::Any, &TopicIds(metadata_request(Some(topics))), "topics").await?;
+    let found = response.topics.into_iter().filter(|topic| !topic.topic_id.is_nil());
+    Ok(found.filter_map(|topic| Some((topic.name?.as_str().to_owned(), topic.topic_id.to_string()))).collect())
+}
+
+/// Of these topics, which must exist, or of all but Kafka's internal ones.
+pub async fn metadata(cluster: &Cluster, topics: Option<&[String]>) -> Result<Metadata, Error> {
+    let response = cluster.request(Route::Any, &metadata_request(topics), "topics").await?;
     let brokers = response.brokers.iter().map(|one| Ok((one.node_id.0, Address::new(&one.host, one.port)?)));
     let (brokers, mut partitions) = (brokers.collect::<Result<BTreeMap<_, _>, Error>>()?, BTreeMap::new());
     for found in response.topics.iter().filter(|found| topics.is_some() || !found.is_internal) {

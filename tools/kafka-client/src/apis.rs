@@ -1,14 +1,16 @@
-//! The requests that the client sends, each in one version that Kafka supports from 2.5 on.
+//! The requests that the client sends, each in one version that Kafka supports from 2.5 on, except [`TopicIds`].
 
 use kafka_protocol::messages::{self, ApiKey};
 use kafka_protocol::protocol::{Decodable, Encodable};
 
-pub(crate) trait Api: Encodable + Sync {
+pub(crate) trait Api: Sync {
     const KEY: ApiKey;
     const VERSION: i16;
     /// Of the response after its correlation id; see [`crate::layout`].
     const LAYOUT: &'static str;
     type Response: Decodable + Send;
+
+    fn body(&self) -> &impl Encodable;
 
     /// The error code that fails the whole request, or 0.
     fn error_code(response: &Self::Response) -> i16;
@@ -22,6 +24,10 @@ macro_rules! apis {
             const LAYOUT: &'static str = $layout;
             type Response = messages::$response;
 
+            fn body(&self) -> &impl Encodable {
+                self
+            }
+
             fn error_code($it: &Self::Response) -> i16 {
                 IntoIterator::into_iter($codes).find(|code: &i16| *code != 0).unwrap_or(0)
             }
@@ -30,6 +36,7 @@ macro_rules! apis {
 }
 
 apis! {
+    ApiVersions 0 ApiVersionsRequest ApiVersionsResponse "2[222]" |it| [it.error_code];
     SaslHandshake 1 SaslHandshakeRequest SaslHandshakeResponse "2[s]" |it| [it.error_code];
     SaslAuthenticate 1 SaslAuthenticateRequest SaslAuthenticateResponse "2sb8" |it| [it.error_code];
     Metadata 4 MetadataRequest MetadataResponse "4[4s4s]s4[2s1[244ii]]" |_| [];
@@ -50,6 +57,24 @@ apis! {
     TxnOffsetCommit 2 TxnOffsetCommitRequest TxnOffsetCommitResponse "4[s[42]]"
         |it| it.topics.iter().flat_map(|topic| &topic.partitions).map(|one| one.error_code);
     EndTxn 1 EndTxnRequest EndTxnResponse "42" |it| [it.error_code];
+}
+
+/// The first version of Metadata with topic IDs.
+pub(crate) struct TopicIds(pub(crate) messages::MetadataRequest);
+
+impl Api for TopicIds {
+    const KEY: ApiKey = ApiKey::Metadata;
+    const VERSION: i16 = 10;
+    const LAYOUT: &'static str = "t4[4s4st]s4[2s881[2444iiit]4t]4t";
+    type Response = messages::MetadataResponse;
+
+    fn body(&self) -> &impl Encodable {
+        &self.0
+    }
+
+    fn error_code(response: &Self::Response) -> i16 {
+        response.topics.iter().map(|topic| topic.error_code).find(|code| *code != 0).unwrap_or(0)
+    }
 }
 
 /// A text as any of the protocol's string types.

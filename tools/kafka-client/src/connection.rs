@@ -6,7 +6,7 @@ use crate::layout::{self, ITEMS_MAX};
 use crate::sasl::{Login, Mechanism};
 use bytes::{BufMut, Bytes, BytesMut};
 use kafka_protocol::messages::{ResponseHeader, SaslAuthenticateRequest, SaslHandshakeRequest};
-use kafka_protocol::protocol::Decodable;
+use kafka_protocol::protocol::{Decodable, Encodable};
 use rustls::pki_types::ServerName;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -145,7 +145,10 @@ impl Connection {
         frame.put_u16(CLIENT_ID.len() as u16);
         frame.put_slice(CLIENT_ID);
         frame.put_bytes(0, R::LAYOUT.starts_with('t').into());
-        request.encode(&mut frame, R::VERSION).map_err(|error| Error::Failed(format!("{:?}: {error}", R::KEY)))?;
+        request
+            .body()
+            .encode(&mut frame, R::VERSION)
+            .map_err(|error| Error::Failed(format!("{:?}: {error}", R::KEY)))?;
         let length = frame.len() as u32 - 4;
         frame[..4].copy_from_slice(&length.to_be_bytes());
         self.write(&frame).await

@@ -27,6 +27,12 @@ impl Translated {
         let earlier = self.acknowledged[..self.acknowledged.partition_point(|own| own.start <= range.start)].last();
         earlier.map_or(0, |own| own.end).max(range.start)..range.end
     }
+
+    /// Whether it lacks an acknowledgement that `other` has.
+    fn is_behind(&self, other: &Self) -> bool {
+        let lacks = |range: &Range<u64>| !self.rest_of(&(range.start.max(self.next)..range.end)).is_empty();
+        other.next > self.next || other.acknowledged.iter().any(lacks)
+    }
 }
 
 #[derive(Default)]
@@ -82,21 +88,19 @@ async fn commit(
     before: Option<&Translated>,
     now: &Translated,
 ) -> Result<Option<&'static str>, Failure> {
-    let path = format!("{}/groups/{}", namespace_path("/admin/v2/kafka", log.topic.namespace()), encode(group));
+    let path = format!("{}/groups/{}/offsets", namespace_path("/admin/v2/kafka", log.topic.namespace()), encode(group));
     let (topic, partition) = (log.topic.partitioned(), log.topic.partition().unwrap_or(0));
-    if before.is_none() {
-        let stored = log.target.find(&format!("{path}?lag=false")).await?;
-        let mut rows = stored["partitions"].as_array().into_iter().flatten();
-        if rows.any(|row| {
-            row["topic"] == topic.local() && row["partition"] == partition && row["offset"].as_u64() > Some(now.next)
-        }) {
+    let offset =
+        json!({ "topic": topic.local(), "partition": partition, "offset": now.next, "metadata": now.metadata });
+    let body = |is_dry_run: bool| Some(json!({ "offsets": [offset], "dryRun": is_dry_run }));
+    if !before.is_some_and(|before| now.is_behind(before)) {
+        // A dry run asks one partition, whereas describing the group would ask all of its partitions.
+        let stored = log.target.request("POST", &path, body(true), &[412]).await?.json();
+        if stored[0]["previous"].as_u64() > Some(now.next) {
             return Ok(Some(AHEAD));
         }
     }
-    let offset =
-        json!({ "topic": topic.local(), "partition": partition, "offset": now.next, "metadata": now.metadata });
-    let response =
-        log.target.request("POST", &format!("{path}/offsets"), Some(json!({ "offsets": [offset] })), &[412]).await?;
+    let response = log.target.request("POST", &path, body(false), &[412]).await?;
     Ok((response.status == 412).then_some(IN_USE))
 }
 
@@ -116,7 +120,7 @@ async fn acknowledge(
     let mut known = &Translated::default();
     match before {
         _ if stored.is_null() => target.create_subscription(topic, name, &now.metadata).await?,
-        Some(before) if before.next > now.next => {
+        Some(before) if now.is_behind(before) => {
             let earliest = json!({ "ledgerId": -1, "entryId": -1 });
             target.request("POST", &format!("{path}/resetcursor"), Some(earliest), &[]).await?;
         }

@@ -7,7 +7,7 @@ mod registry;
 use crate::options::KafkaOptions;
 use crate::source::{Context, Cursor, Feed, Listing, Observation, Pending, Source, collect};
 use crate::spans::at_offset;
-use base::{Domain, NamespaceName, Position, TopicName};
+use base::{Domain, NamespaceName, Position, SubscriptionName, TopicName};
 use exit::Failure;
 use feed::{KafkaFeed, failure};
 use kafka_client::admin::{self, Bound, Metadata, Partition};
@@ -70,6 +70,10 @@ impl<'a> KafkaSource<'a> {
         let reads = lists.iter().flatten().map(async |(group, protocol)| {
             if protocol == "share" {
                 self.context.warn(format!("the position of share group {group} is not copied"));
+                return Ok((group, Vec::new()));
+            }
+            if let Err(error) = SubscriptionName::parse(group) {
+                self.context.warn(format!("group {group:?} is left out, and needs another name: {}", error.rule));
                 return Ok((group, Vec::new()));
             }
             Ok((group, admin::commits(&self.cluster, group, None).await.map_err(failure)?))

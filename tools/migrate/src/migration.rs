@@ -21,6 +21,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 const IDLE_AFTER: Duration = Duration::from_secs(5);
 /// How long a migration that is to finish retries without progress.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+const PAUSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Migration<'a> {
     context: &'a Context<'a>,
@@ -92,6 +93,8 @@ impl<'a> Migration<'a> {
         if !self.context.options.once {
             tokio::select! { failure = Box::pin(self.follow()) => return Err(failure), () = stop() => () }
             if self.context.status.borrow().state != State::Ready {
+                // A pause also succeeds while the target is down.
+                _ = tokio::time::timeout(PAUSE_TIMEOUT, Box::pin(self.for_all(Step::Pause))).await;
                 return Ok(());
             }
         }
@@ -212,7 +215,10 @@ impl<'a> Migration<'a> {
         for settings in self.applied.values().chain(&self.unapplied) {
             self.locks.acquire(&self.context.target, &settings.name).await?;
         }
-        for settings in &self.unapplied {
+        let switched = self.partitions.iter().filter(|(_, one)| one.log.has_foreign_entries());
+        let switched: BTreeSet<_> = switched.map(|(name, _)| name.partitioned()).collect();
+        for settings in &mut self.unapplied {
+            settings.switched = settings.topics.keys().filter(|name| switched.contains(*name)).cloned().collect();
             settings.apply(self.context, Stage::Suspended).await?;
             self.source.copy_schemas(&settings.topics.keys().cloned().collect::<Vec<_>>()).await?;
         }

@@ -6,7 +6,7 @@ use crate::target_log::TargetLog;
 use crate::verify::{compare, mismatch};
 use crate::writer::Writer;
 use backup::shared::path_of;
-use base::{Position, TopicName};
+use base::TopicName;
 use client::clock;
 use exit::Failure;
 use std::time::Duration;
@@ -19,43 +19,32 @@ pub(crate) enum Step {
     Plan,
     Observe,
     Copy,
+    Pause,
     Finish,
 }
 
 pub(crate) struct Partition<'a> {
     context: &'a Context<'a>,
     source: &'a dyn Source,
-    log: TargetLog<'a>,
+    pub(crate) log: TargetLog<'a>,
     mirror: Mirror,
     pub(crate) seen: Observation,
     /// The target has everything in `seen`.
     pub(crate) is_synced: bool,
     /// The last observation differs from the one before.
     pub(crate) has_changed: bool,
-    /// The target's last entry has been compared with the source, which has not shrunk since.
+    /// The target's last entry has been compared with the source, which has not been replaced since.
     is_compared: bool,
-    /// How far this run has read, including markers and aborted messages.
-    scanned: Position,
 }
 
 impl<'a> Partition<'a> {
     pub(crate) fn new(context: &'a Context<'a>, source: &'a dyn Source, topic: TopicName) -> Self {
         let (log, mirror, seen) = (TargetLog::new(&context.target, topic), Mirror::default(), Observation::default());
-        Self {
-            context,
-            source,
-            log,
-            mirror,
-            seen,
-            is_synced: false,
-            has_changed: false,
-            is_compared: false,
-            scanned: Position::EARLIEST,
-        }
+        Self { context, source, log, mirror, seen, is_synced: false, has_changed: false, is_compared: false }
     }
 
     pub(crate) fn lag(&self) -> u64 {
-        self.seen.spans.len() - self.seen.spans.ordinal(self.scanned.max(self.log.copied.next))
+        self.seen.spans.len() - self.seen.spans.ordinal(self.log.scanned.max(self.log.copied.next))
     }
 
     pub(crate) async fn run(&mut self, step: Step) -> Result<(), Failure> {
@@ -64,6 +53,7 @@ impl<'a> Partition<'a> {
             Step::Observe => self.observe().await,
             Step::Copy if self.is_synced => Ok(()),
             Step::Copy => Box::pin(self.visit()).await,
+            Step::Pause => Box::pin(self.pause()).await,
             Step::Finish => Box::pin(self.finish()).await,
         };
         done.map_err(|failure| failure.map_reason(|reason| format!("{}: {reason}", self.log.topic)))
@@ -73,10 +63,19 @@ impl<'a> Partition<'a> {
     async fn plan(&mut self) -> Result<(), Failure> {
         self.log.refresh().await?;
         self.seen = self.source.observe(&self.log.topic).await?;
-        if self.log.copied.messages == 0 && self.lag() > 0 {
+        // The lag may consist of markers and aborted messages.
+        if self.log.has_foreign_entries()
+            && self.lag() > 0
+            && (self.log.copied.messages == 0 || self.has_uncopied_entry().await?)
+        {
             self.log.check_appendable()?;
         }
         self.check_resumable().await
+    }
+
+    async fn has_uncopied_entry(&self) -> Result<bool, Failure> {
+        let mut feed = self.source.open(&self.log.topic, &self.seen, self.log.copied.next);
+        Ok(!feed.next().await?.is_empty())
     }
 
     async fn check_resumable(&mut self) -> Result<(), Failure> {
@@ -102,7 +101,7 @@ impl<'a> Partition<'a> {
 
     /// Whether the source still has what follows the copy.
     fn check_continuity(&self) -> Result<(), Failure> {
-        let (topic, stored, next) = (&self.log.topic, &self.seen.log, self.scanned.max(self.log.copied.next));
+        let (topic, stored, next) = (&self.log.topic, &self.seen.log, self.log.scanned.max(self.log.copied.next));
         if self.log.copied.next > stored.end && (self.context.is_kafka() || !stored.is_empty()) {
             return Err(mismatch(stored.end));
         }
@@ -130,6 +129,8 @@ impl<'a> Partition<'a> {
     async fn visit(&mut self) -> Result<(), Failure> {
         self.log.refresh().await?;
         self.is_compared &= self.log.copied.next <= self.seen.log.end;
+        // A recreated Kafka topic uses the same offsets again, and may have outgrown the copy since the last visit.
+        self.is_compared &= !self.context.is_kafka() || self.lag() == 0;
         self.check_resumable().await?;
         let is_complete = Box::pin(self.copy()).await?;
         self.mirror.update(self.context, &mut self.log, &self.seen.cursors).await?;
@@ -162,7 +163,7 @@ impl<'a> Partition<'a> {
             Box::pin(writer.close(&mut self.log)).await?;
         }
         if entries.is_empty() && !self.seen.has_open_transaction {
-            self.scanned = self.seen.log.end;
+            self.log.scanned = self.seen.log.end;
         }
         Ok(entries.is_empty())
     }
@@ -174,11 +175,19 @@ impl<'a> Partition<'a> {
         status.lag = status.lag.saturating_sub(positions);
     }
 
+    /// Records trailing markers, so that the next run does not take their deletion for a gap.
+    async fn pause(&mut self) -> Result<(), Failure> {
+        if !self.context.is_kafka() || self.log.scanned <= self.log.copied.next {
+            return Ok(());
+        }
+        self.log.refresh().await?;
+        self.log.store_checkpoint().await
+    }
+
     async fn finish(&self) -> Result<(), Failure> {
         let (target, topic) = (&self.context.target, &self.log.topic);
-        if self.context.options.verify {
-            compare(self.source, &self.seen, &self.log, 0).await?;
-        }
+        let first = if self.context.options.verify { 0 } else { self.log.in_sequence.saturating_sub(1) };
+        compare(self.source, &self.seen, &self.log, first).await?;
         self.log.store_checkpoint().await?;
         if self.seen.has_open_transaction {
             self.context

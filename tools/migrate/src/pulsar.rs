@@ -36,6 +36,16 @@ impl<'a> PulsarSource<'a> {
         }
         let endpoint = Endpoint::new("source", access);
         endpoint.check().await?;
+        let filter = &context.options.filter;
+        let tenants = filter.tenants.iter().map(|name| ("tenant", name.to_string()));
+        for (kind, name) in tenants.chain(filter.namespaces.iter().map(|name| ("namespace", name.to_string()))) {
+            let path = name.split('/').map(encode).collect::<Vec<_>>().join("/");
+            if endpoint.find(&format!("/admin/v2/{kind}s/{path}")).await?.is_null() {
+                return Err(Failure::usage(format!(
+                    "the source has no {kind} {name}; check --{kind} and --from-admin"
+                )));
+            }
+        }
         let defaults = endpoint.find("/admin/v2/brokers/configuration/runtime").await?;
         context.warn("message IDs change, so those that applications have stored are not valid in the target");
         context.warn(
@@ -108,6 +118,10 @@ impl<'a> PulsarSource<'a> {
         if is_limited {
             return Err(Failure::refused("it has a backlog quota"));
         }
+        // The subscription would recreate a topic that was deleted since the listing.
+        if partition.partition().is_none() && self.endpoint.find(&format!("{topic}/subscriptions")).await?.is_null() {
+            return Ok(());
+        }
         self.endpoint.create_subscription(partition, CLIENT_NAME, &json!({})).await
     }
 
@@ -140,7 +154,14 @@ impl Source for PulsarSource<'_> {
     }
 
     fn namespace<'a>(&'a self, name: &'a NamespaceName) -> Pending<'a, Value> {
-        Box::pin(policies::of_namespace(self.context, &self.endpoint, name, &self.defaults))
+        Box::pin(async move {
+            // Only Meridian has this route.
+            let path = namespace_path("/admin/v2/kafka", name) + "/groups?lag=false";
+            if self.endpoint.find(&path).await.is_ok_and(|page| page["groups"].get(0).is_some()) {
+                self.context.warn(format!("{name}: Kafka groups are copied only with --from kafka://"));
+            }
+            policies::of_namespace(self.context, &self.endpoint, name, &self.defaults).await
+        })
     }
 
     fn topic<'a>(&'a self, name: &'a TopicName) -> Pending<'a, Value> {
@@ -186,7 +207,11 @@ impl Source for PulsarSource<'_> {
     fn hold<'a>(&'a self, partition: &'a TopicName, seen: &'a Observation, next: Position) -> Pending<'a, ()> {
         Box::pin(async move {
             let held = match seen.held_from {
-                None => self.create_hold(partition).await,
+                None => {
+                    // The topic may have been recreated, with other schemas under the same versions.
+                    self.schemas.forget(&partition.partitioned());
+                    self.create_hold(partition).await
+                }
                 Some(held) if held < next => {
                     self.endpoint
                         .acknowledge(partition, CLIENT_NAME, Some(next.previous()), &mut std::iter::empty())

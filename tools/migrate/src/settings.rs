@@ -8,7 +8,7 @@ use client::admin::api::{entries, strings};
 use client::admin::manifest::{self, Outcome, Step, setup};
 use exit::Failure;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Namespace policies that no topic policy can suspend.
 const DEFERRED: [&str; 2] = ["encryptionRequired", "maxTopicsPerNamespace"];
@@ -27,6 +27,8 @@ pub(crate) struct Settings {
     /// The tenant and the namespace as they were in the target.
     existing: Value,
     pub(crate) topics: BTreeMap<TopicName, Value>,
+    /// Clients publish to these topics in the target, so their policies stay in force.
+    pub(crate) switched: BTreeSet<TopicName>,
 }
 
 impl Settings {
@@ -44,7 +46,8 @@ impl Settings {
             settings["partitions"] = json!(partitions);
             Ok((topic.clone(), settings))
         });
-        Ok(Self { name: name.clone(), namespace, existing, topics: collect(read).await?.into_iter().collect() })
+        let topics = collect(read).await?.into_iter().collect();
+        Ok(Self { name: name.clone(), namespace, existing, topics, switched: BTreeSet::new() })
     }
 
     fn manifest(&self, stage: Stage, has_schemas: bool) -> Value {
@@ -60,6 +63,7 @@ impl Settings {
             for (name, topic) in &self.topics {
                 let (mut topic, domain) = (topic.clone(), if name.is_persistent() { "" } else { "non-persistent://" });
                 if name.is_persistent() {
+                    let stage = if self.switched.contains(name) { Stage::Final } else { stage };
                     suspend(&mut topic["policies"], inherited, stage, has_schemas);
                 }
                 namespace["topics"][format!("{domain}{}", name.local())] = topic;

@@ -34,12 +34,22 @@ pub(crate) struct TargetLog<'a> {
     /// The number of stored entries that are in sequence.
     pub(crate) in_sequence: u64,
     pub(crate) copied: Checkpoint,
+    /// How far the source has been read, including markers and aborted messages.
+    pub(crate) scanned: Position,
     anchors: Anchors,
 }
 
 impl<'a> TargetLog<'a> {
     pub(crate) fn new(target: &'a Endpoint, topic: TopicName) -> Self {
-        Self { target, topic, spans: Spans::default(), in_sequence: 0, copied: NOTHING, anchors: Anchors::new() }
+        Self {
+            target,
+            topic,
+            spans: Spans::default(),
+            in_sequence: 0,
+            copied: NOTHING,
+            scanned: Position::EARLIEST,
+            anchors: Anchors::new(),
+        }
     }
 
     /// Returns the partition's internal stats. If it fails or is cancelled, nothing has changed.
@@ -49,8 +59,10 @@ impl<'a> TargetLog<'a> {
         if now.spans == self.spans && self.in_sequence > 0 {
             return Ok(stats);
         }
-        let stored = stats["properties"][CHECKPOINT].as_str().and_then(|text| serde_json::from_str(text).ok());
-        now.copied = stored.unwrap_or(NOTHING);
+        let stored: Value =
+            stats["properties"][CHECKPOINT].as_str().and_then(|text| text.parse().ok()).unwrap_or_default();
+        now.copied = Checkpoint::deserialize(&stored).unwrap_or(NOTHING);
+        now.scanned = Position::deserialize(&stored["scanned"]).unwrap_or(Position::EARLIEST);
         let mut end = now.spans.len();
         while now.in_sequence < end {
             let ordinal = if end == now.spans.len() { end - 1 } else { now.in_sequence.midpoint(end) };
@@ -61,6 +73,9 @@ impl<'a> TargetLog<'a> {
         }
         if now.spans.position(0) == self.spans.position(0) && self.anchors.len() < ANCHORS_MAX {
             now.anchors.append(&mut self.anchors);
+        }
+        if now.copied.next >= self.copied.next {
+            now.scanned = now.scanned.max(self.scanned);
         }
         *self = now;
         Ok(stats)
@@ -102,13 +117,19 @@ impl<'a> TargetLog<'a> {
         }
     }
 
+    pub(crate) fn has_foreign_entries(&self) -> bool {
+        self.in_sequence != self.spans.len()
+    }
+
     pub(crate) fn check_appendable(&self) -> Result<(), Failure> {
-        if self.in_sequence == self.spans.len() { Ok(()) } else { Err(out_of_sequence()) }
+        if self.has_foreign_entries() { Err(out_of_sequence()) } else { Ok(()) }
     }
 
     pub(crate) async fn store_checkpoint(&self) -> Result<(), Failure> {
         if self.copied != NOTHING {
-            let properties = json!({ CHECKPOINT: json!(self.copied).to_string() });
+            let mut stored = json!(self.copied);
+            stored["scanned"] = json!(self.scanned);
+            let properties = json!({ CHECKPOINT: stored.to_string() });
             self.target.request("PUT", &format!("{}/properties", path_of(&self.topic)), Some(properties), &[]).await?;
         }
         Ok(())
@@ -117,7 +138,7 @@ impl<'a> TargetLog<'a> {
 
 fn out_of_sequence() -> Failure {
     Failure::refused(
-        "the target has messages that do not continue the copy, from another client or after a rejected message; delete the \
-         topic in the target, or leave it out with --exclude",
+        "the target has messages that do not continue the copy, from another client or after a rejected message; leave the \
+         topic out with --exclude, or delete it in the target if no client has switched to it",
     )
 }

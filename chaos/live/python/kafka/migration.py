@@ -2,7 +2,7 @@
 
 import json
 
-from confluent_kafka import TopicPartition
+from confluent_kafka import OFFSET_END, TopicPartition
 from confluent_kafka.admin import ConfigResource, NewPartitions
 from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks, values
 from migrate.fixture import FOLDER, MESSAGES, Migration, from_pulsar
@@ -20,8 +20,8 @@ def assert_equal(topic, partition=0):
     assert expected and found == expected, (topic, partition, len(expected), len(found))
 
 
-def commit(group, topic, offset):
-    with old.consumer(group) as consumer:
+def commit(group, topic, offset, cluster=None):
+    with (cluster or old).consumer(group) as consumer:
         consumer.commit(offsets=[TopicPartition(topic, 0, offset, "note")], asynchronous=False)
 
 
@@ -39,6 +39,9 @@ def configs_codecs_and_deleted_records():
     result(old.admin.delete_records([TopicPartition(topic, 0, 5)]))
     commit("early", topic, 30)
     migration = migration_of(topic, table)
+    if not old.nodes:  # Only Kafka accepts this name.
+        commit("g" * 300, topic, 30)
+        assert "needs another name" in migration.run("--dry-run")
     assert "segment.ms=7200000" in migration.run("--dry-run") and topic not in new.topics()
     assert migration.once("--verify")["messages"] == 75
     assert_equal(topic)
@@ -60,6 +63,53 @@ def configs_codecs_and_deleted_records():
     until("the new topic is refused", lambda: "recreated" in str(migration.status()))
     assert migration.interrupt()["messages"] == 0
     assert "recreated" in migration.run("--yes", "--once", code=1)
+
+
+def topic_recreated_between_two_observations():
+    for count in (3, 5):
+        old.send(topic := old.new_topic(f"regrown{count}"), values(3))
+        migration = migration_of(topic)
+        migration.once()
+        with migration.at_prompt():
+            old.recreate(topic)
+            old.send(topic, values(count, 10))
+        assert migration.process.returncode == 1 and len(new.read(topic)) == 3, count
+
+
+def stragglers_after_the_switch():
+    old.send(topic := old.new_topic("switched", 1, {"retention.ms": "600000"}), values(9))
+    commit("late", topic, 1)
+    migration, retention = migration_of(topic), f"/admin/v2/persistent/public/default/{topic}/retention"
+    migration.once()
+    new.send(topic, values(1))
+    migration.start()
+    migration.reaches("following", "ready")
+    in_force = target.http("GET", retention)
+    commit("late", topic, 7, new)
+    commit("late", topic, 2)
+    until("the commit is seen", lambda: "further" in str(migration.status()) or committed("late", topic)[0] != 7)
+    migration.interrupt()
+    assert (in_force["retentionTimeInMinutes"], committed("late", topic)[0]) == (10, 7)
+    old.send(topic, values(1))
+    assert "from another client" in migration.run("--dry-run", code=1)
+    if old.nodes:
+        assert "Kafka groups" in Migration(old.nodes, *from_pulsar(target), "--exclude=.*").run("--dry-run")
+
+
+def deleted_aborted_records_are_no_gap():
+    old.send(topic := old.new_topic("emptied"), values(3))
+    migration = migration_of(topic)
+
+    def pause():
+        migration.start()
+        migration.reaches("following", "ready")
+        migration.interrupt()
+
+    for run in (migration.once, pause):
+        old.publish(topic, 0)
+        run()
+        result(old.admin.delete_records([TopicPartition(topic, 0, OFFSET_END)]))
+        assert "Kafka deleted" not in migration.run("--dry-run")
 
 
 def target_that_cannot_take_the_topic():
@@ -138,4 +188,5 @@ if __name__ == "__main__":
     old, target = OtherCluster(FOLDER), KafkaServer(str(FOLDER))
     new, servers = Clients(target.ports["kafka"], settings={"log_level": 2}), [target, *old.nodes]
     checks = [configs_codecs_and_deleted_records, target_that_cannot_take_the_topic, logins_and_registry, kills_and_transactions]
+    checks += [topic_recreated_between_two_observations, stragglers_after_the_switch, deleted_aborted_records_are_no_gap]
     run_checks(checks, servers)

@@ -2,7 +2,8 @@
 
 import os
 
-from kafka_clients import TIMEOUT, Clients, KafkaServer
+from kafka_clients import TIMEOUT, Clients, KafkaServer, result
+from region import until
 
 
 class OtherCluster(Clients):
@@ -15,6 +16,11 @@ class OtherCluster(Clients):
     def new_topic(self, name, partitions=1, config=None):
         self.create(topic := f"{name}-{os.getpid()}", partitions, config)
         return topic
+
+    def recreate(self, topic):
+        result(self.admin.delete_topics([topic]))
+        until("the topic is deleted", lambda: topic not in self.topics())
+        self.create(topic)
 
     def restart(self):
         for node in self.nodes:

@@ -6,7 +6,8 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -57,6 +58,27 @@ class Migration:
     def is_running(self) -> bool:
         assert self.process.poll() is None, f"the migration exited with code {self.process.returncode}"
         return True
+
+    @contextmanager
+    def frozen(self) -> Iterator[None]:
+        self.process.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.process.send_signal(signal.SIGCONT)
+
+    @contextmanager
+    def at_prompt(self) -> Iterator[None]:
+        """Runs the block between the plan and the copy of a run with `--once`."""
+        keyboard, terminal = os.openpty()
+        with self.output.open("w") as output:
+            self.process = subprocess.Popen([*self.command, "--once"], stdin=terminal, stdout=output)
+        until("the plan is shown", lambda: self.is_running() and "Plan" in self.output.read_text(), 60)
+        yield
+        os.write(keyboard, b"y\n")
+        self.process.wait(90)
+        os.close(keyboard)
+        os.close(terminal)
 
     def interrupt(self) -> Any:
         self.process.send_signal(signal.SIGINT)

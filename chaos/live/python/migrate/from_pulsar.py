@@ -168,6 +168,42 @@ def compacted_and_trimmed():
     assert migration.once()["messages"] == 1
 
 
+def deleted_topic_stays_deleted():
+    name, migration = namespace("deleted")
+    assert "no tenant typo" in migration.run("--tenant=typo", code=2)
+    send(f"{name}/gone", [0])
+    with migration.at_prompt():
+        source.http("DELETE", f"{TOPICS}/{name}/gone?force=true")
+    assert migration.process.returncode == 0 and "gone" not in str(source.http("GET", f"{TOPICS}/{name}"))
+
+
+def recreated_schema_and_cleared_acknowledgements():
+    name, migration = namespace("changes")
+    typed, acked = f"{name}/typed", f"{name}/acked"
+
+    def publish(field):
+        record = {"type": "record", "name": "R", "fields": [{"name": field, "type": "int"}]}
+        producer = old.create_producer(typed, schema=pulsar.schema.AvroSchema(None, schema_definition=record))
+        producer.send({field: 1})
+        producer.close()
+
+    publish("before")
+    send(acked, range(3))
+    acknowledge(acked, "s", 3, lambda number: number == 1)
+    migration.start()
+    migration.reaches("following", "ready")
+    until("the acknowledgement follows", lambda: backlog(target, acked, "s") == 2)
+    until("the migration is idle", lambda: backlog(source, typed, "meridian-migrate") == 0)
+    with migration.frozen():
+        source.http("DELETE", f"{TOPICS}/{typed}?force=true")
+        source.ask("DELETE", f"/admin/v2/schemas/{typed}/schema?force=true")
+        publish("after")
+    source.http("POST", f"{TOPICS}/{acked}/subscription/s/resetcursor/0")
+    until("the schema follows", lambda: "after" in target.http("GET", f"/admin/v2/schemas/{typed}/schema")["data"])
+    until("the reset follows", lambda: backlog(target, acked, "s") == 3)
+    migration.interrupt()
+
+
 def kills_and_live_traffic():
     name, migration = namespace("live")
     topic, numbers = f"{name}/orders", iter(range(0, 10**9, MESSAGES))
@@ -205,4 +241,5 @@ if __name__ == "__main__":
     source.http("PUT", f"/admin/v2/tenants/{TENANT}", {"adminRoles": ["boss"], "allowedClusters": clusters})
     old, new = source.client(), target.client()
     checks = [settings_and_schemas, chunks_delays_and_acknowledgements, compacted_and_trimmed, kills_and_live_traffic]
+    checks += [deleted_topic_stays_deleted, recreated_schema_and_cleared_acknowledgements]
     run_checks(checks, target.nodes if ports else [source, *target.nodes])

@@ -43,6 +43,11 @@ impl<'a> Schemas<'a> {
         Ok(())
     }
 
+    pub(super) fn forget(&self, topic: &TopicName) {
+        let all = (topic.clone(), 0)..=(topic.clone(), u64::MAX);
+        self.versions.borrow_mut().extract_if(all, |_, _| true).for_each(drop);
+    }
+
     /// The version for a copied message.
     pub(super) async fn translate(
         &self,
