@@ -132,10 +132,7 @@ pub(crate) async fn disable(
 ) -> Result<Disabled, ApiError> {
     let mut lock = Box::pin(catalog.lock(&worker.region)).await?;
     let table = Table::find(catalog, name).ok_or_else(|| no_table(name))?;
-    let location = table.location(&worker.settings);
-    // A record that was restored into another tenant names the files of the original.
-    let is_own = location == Location::new(location.warehouse.clone(), name, &table.record.id);
-    let disabled = Disabled::new(&table, (purge && is_own).then_some(location));
+    let disabled = Disabled::new(&table, (purge && table.owns_files()).then(|| table.location(&worker.settings)));
     lock.write(vec![disabled.row(), (table.row().0, None)]).await?;
     Ok(disabled)
 }

@@ -57,11 +57,18 @@ impl Table {
 
     /// Whether the table's positions refer to this topic or a replica of it, and not to a deleted one or the source of a backup.
     pub(crate) fn belongs_to(&self, region: &Region, topic: &TopicInfo) -> bool {
-        if self.record.region == region.view().region {
-            return self.record.incarnation == topic.incarnation;
-        }
-        let namespace = region.namespace(self.topic.namespace());
-        namespace.is_none_or(|view| view.primary.is_some() || view.clusters.contains(&self.record.region))
+        let is_same_log = if self.record.region == region.view().region {
+            self.record.incarnation == topic.incarnation
+        } else {
+            region.namespace(self.topic.namespace()).is_none_or(|view| view.clusters.contains(&self.record.region))
+        };
+        is_same_log && self.owns_files()
+    }
+
+    /// A record that was restored into another tenant names the files of the original.
+    pub(crate) fn owns_files(&self) -> bool {
+        let TableRecord { location, id, .. } = &self.record;
+        *location == Location::new(location.warehouse.clone(), &self.topic, id)
     }
 
     /// Every worker computes the same result. While they disagree, the store admits one commit per version.

@@ -30,7 +30,7 @@ pub(super) async fn run(context: &Context) -> Result<(), Error> {
     let (worker, table, region) = (&context.worker, &context.table, &context.worker.region);
     let (name, record) = (&table.topic, &table.record);
     let info = topic::describe(region, name, None).await?;
-    if record.region != region.view().region || record.incarnation != info.incarnation {
+    if record.region != region.view().region || !table.belongs_to(region, &info) {
         Box::pin(lifecycle::enable(worker, name, None)).await?;
         return Ok(());
     }
