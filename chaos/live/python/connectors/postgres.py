@@ -179,6 +179,39 @@ def a_gap_is_reported_until_a_new_snapshot_is_requested():
     sources.call("DELETE", "gaps")
 
 
+def unread_changes_of_a_replaced_table_are_published():
+    pg.sql("create table swapped (id int primary key); insert into swapped values (1)")
+    consumer = capture("swapped")
+    assert changes(consumer, 1) == [("r", "swapped", {"id": 1})]
+    sources.call("POST", "swapped/stop")
+    eventually(lambda: pg.sql("select active from pg_replication_slots"), "f")
+    pg.sql("insert into swapped values (2); alter table swapped rename to earlier; create table swapped (id int primary key)")
+    sources.call("POST", "swapped/start")
+    assert changes(consumer, 1) == [("c", "swapped", {"id": 2})]
+    assert changes(consumer, 1) == [("t", "swapped", None)]
+    sources.call("DELETE", "swapped")
+
+
+def the_sink_waits_for_partitions_and_parents_and_never_applies_another_table():
+    def send(op, table, key):
+        sinks.send("child-in", [json.dumps({"op": op, "after": {"id": key}, "source": {"table": table}})])
+
+    pg.sql("create table child (id int primary key references tested) partition by range (id)")
+    write("child")
+    send("c", "own", 1)
+    sinks.reports("child", "create the partition")
+    pg.sql("create table child_rest partition of child default")
+    sinks.reports("child", "drop the foreign key")
+    pg.sql("insert into tested values (1), (2)")
+    eventually(lambda: pg.sql("table child"), "1")
+    send("t", "other", None)
+    sinks.send("child-in", [""], partition_key='{"id": 1}')
+    send("c", "own", 2)
+    sinks.reports("child", "set sourceTable")
+    sinks.update("child", configs=pg.settings | {"tableName": "child", "sourceTable": "own"})
+    eventually(lambda: pg.sql("table child order by id").split(), ["1", "2"])
+
+
 def bad_rows_are_dead_letters_and_their_neighbours_are_written():
     pg.sql(
         "create table picky (id int primary key, name short not null, day date, parent int references picky initially deferred)"
@@ -251,6 +284,7 @@ def the_connection_test_names_the_cause():
         connection_test(connectors, "does not exist", table="x'); drop table tested; --")
         connection_test(connectors, "does not offer TLS", sslMode="require")
     pg.sql("create table heap (n int)")
+    connection_test(sources, "topicPrefix", topicPrefix="acme/cdc")
     connection_test(sources, "add a primary key", table="heap")
     connection_test(sinks, "create a unique index", table="heap", key="n")
 
@@ -284,6 +318,8 @@ with ExitStack() as stack:
         rows_are_whole_and_deletes_are_tombstones,
         a_wildcard_adds_tables_and_never_breaks_one_without_a_key,
         a_gap_is_reported_until_a_new_snapshot_is_requested,
+        unread_changes_of_a_replaced_table_are_published,
+        the_sink_waits_for_partitions_and_parents_and_never_applies_another_table,
         bad_rows_are_dead_letters_and_their_neighbours_are_written,
         the_sink_reads_avro_protobuf_and_debezium,
         the_connection_test_names_the_cause,

@@ -36,7 +36,8 @@ impl Source for FileSource {
         let directory = Arc::new(Directory::granted(&*context, &self.0.input_directory)?);
         let mut tracker = self.scan(Tracker::new(directory, self.0.file_filter.clone(), &Positions::new())?).await?;
         let warning = format!("no file in {} matches fileFilter yet", self.0.input_directory);
-        Ok(Vec::from_iter(tracker.files().is_empty().then_some(warning)))
+        let is_empty = tracker.files().is_empty();
+        Ok(tracker.warnings.into_iter().take(10).chain(is_empty.then_some(warning)).collect())
     }
 
     async fn run(
@@ -51,6 +52,8 @@ impl Source for FileSource {
             tracker = self.poll(tracker, &|lag| context.set_lag(lag), &|problem| context.warn(problem), writer).await?;
             context.set_activity(&format!("following {} files", tracker.files().len()));
             tokio::time::sleep(Duration::from_millis(self.0.polling_interval)).await;
+            // The path may lead to a new directory or mount.
+            tracker.directory = Arc::new(Directory::granted(&*context, &self.0.input_directory)?);
         }
     }
 }
@@ -70,6 +73,7 @@ impl FileSource {
         writer: &dyn SourceWriter,
     ) -> Result<Tracker, Error> {
         let mut tracker = self.scan(tracker).await?;
+        tracker.warnings.drain(..).for_each(|warning| warn(&warning));
         let (positions, directory) = (std::mem::take(&mut tracker.changes), Arc::clone(&tracker.directory));
         if !positions.is_empty() {
             writer.write(Batch { positions, ..Batch::default() }).await?;

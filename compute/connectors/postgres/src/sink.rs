@@ -94,7 +94,9 @@ impl SinkWriter for Writer {
         database.execute(&begin).await?;
         self.table = Table::describe(database, &self.settings).await?;
         let mut unwritten = self.positions.advance(database, messages).await?.into_iter();
-        let (mut converter, mut rejected) = (Converter::new(&self.table, &self.settings), Vec::new());
+        let source_table = self.positions.source_table(database).await?;
+        let (mut converter, mut rejected) =
+            (Converter::new(&self.table, &self.settings, source_table.clone()), Vec::new());
         let mut chunk = Vec::new();
         while !chunk.is_empty() || unwritten.len() > 0 {
             // The next chunk is converted while the server works.
@@ -105,6 +107,9 @@ impl SinkWriter for Writer {
             let (refused, next) = tokio::try_join!(apply::apply(database, &self.table, &chunk), convert)?;
             rejected.extend(refused);
             chunk = next;
+        }
+        if let (None, Some(first)) = (source_table, &converter.source_table) {
+            self.positions.set_source_table(database, first).await?;
         }
         // After the commit, a redelivery would skip them.
         if !rejected.is_empty() {

@@ -43,6 +43,16 @@ pub(crate) fn configure(settings: Settings) -> Result<Box<dyn Source>, Error> {
     if !(1..=catalog::TABLES_MAX).contains(&settings.tables.len()) {
         return Err(Error(format!("tables must have 1 to {} names", catalog::TABLES_MAX)));
     }
+    let is_short_name = |prefix: &String| {
+        prefix.len() <= 100
+            && prefix.starts_with(|first: char| first.is_ascii_alphanumeric())
+            && prefix.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte))
+    };
+    if !settings.topic_prefix.iter().all(is_short_name) {
+        return Err(Error::new(
+            "topicPrefix has up to 100 letters, digits and - _ . and starts with a letter or digit",
+        ));
+    }
     let has_several = settings.tables.len() > 1 || settings.tables[0].is_wildcard();
     if has_several && settings.format == Format::Rows && settings.topic_prefix.is_none() {
         return Err(Error::new(
@@ -73,7 +83,7 @@ impl Source for PostgresSource {
         writer: &dyn SourceWriter,
     ) -> Result<Infallible, Error> {
         let session = Session::open(&self.server, &self.settings, &*context).await?;
-        let (mut progress, publisher) = (Progress::load(&positions)?, Publisher::new(writer));
+        let (mut progress, publisher) = (Progress::load(&positions, context.region())?, Publisher::new(writer));
         slot::check_server(&session).await?;
         let origin = slot::identify(&session, &progress).await?;
         loop {
@@ -81,6 +91,10 @@ impl Source for PostgresSource {
             let tables = catalog::publish(&session).await?;
             if progress.origin.as_ref() != Some(&origin) {
                 progress.restart(origin.clone(), slot::create(&session).await?);
+            }
+            if progress.has_replaced(&tables) {
+                // The stream may still have changes that were made before the table was renamed or replaced.
+                stream::run(&session, &publisher, &mut progress, Until::Lsn(session.current_lsn().await?)).await?;
             }
             let incomplete = progress.reconcile(&tables, &self.settings);
             publisher.flush(&mut progress).await?;

@@ -130,3 +130,14 @@ async fn a_symbolic_link_is_not_followed() {
     std::os::unix::fs::symlink(other.append("private\n").path("log"), fixture.path("log")).unwrap();
     assert!(fixture.read().await.is_empty());
 }
+
+#[tokio::test]
+async fn positions_survive_a_volume_that_is_not_mounted() {
+    let (fixture, empty) = (Fixture::new("lines"), Fixture::new("lines"));
+    assert_eq!(fixture.append("1\n").read().await, ["1"]);
+    let directory = Directory::at(File::open(empty.path("")).unwrap(), ".").unwrap();
+    let mut tracker =
+        Tracker::new(directory.into(), fixture.source.0.file_filter, &fixture.positions.into_inner().unwrap()).unwrap();
+    (0..10).for_each(|_| tracker.scan().unwrap());
+    assert!(tracker.changes.is_empty());
+}

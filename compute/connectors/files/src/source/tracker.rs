@@ -48,6 +48,11 @@ pub(super) struct Tracker {
     files: Vec<Tracked>,
     /// Positions to commit.
     pub(super) changes: Vec<(String, Option<String>)>,
+    pub(super) warnings: Vec<String>,
+    /// The inodes that the last scan could not read.
+    unreadable: BTreeSet<u64>,
+    /// Until then no position is removed, because the volume may not be mounted yet.
+    has_seen_files: bool,
 }
 
 /// `app.log` for `app.log.1` and `app.log-2025-01-31`.
@@ -66,7 +71,15 @@ impl Tracker {
         });
         let mut files = files.collect::<Result<Vec<_>, Error>>()?;
         files.sort_by_key(|file| file.number);
-        Ok(Self { directory, filter, files, changes: Vec::new() })
+        Ok(Self {
+            directory,
+            filter,
+            files,
+            changes: Vec::new(),
+            warnings: Vec::new(),
+            unreadable: BTreeSet::new(),
+            has_seen_files: false,
+        })
     }
 
     /// Those that exist, in the order in which they appeared.
@@ -76,10 +89,14 @@ impl Tracker {
 
     pub(super) fn scan(&mut self) -> io::Result<()> {
         let by_inode: BTreeMap<_, _> = self.files.iter().map(|file| file.position.inode).zip(0..).collect();
-        let by_name: BTreeMap<_, _> = self.files.iter().map(|file| file.position.name.clone()).zip(0..).collect();
-        self.files.iter_mut().for_each(|file| file.misses += 1);
+        // The oldest wins: after a truncation, it is the one that a copy continues.
+        let by_name: BTreeMap<_, _> =
+            self.files.iter().enumerate().rev().map(|(index, file)| (file.position.name.clone(), index)).collect();
+        self.files.iter_mut().for_each(|file| file.misses = if self.has_seen_files { file.misses + 1 } else { 1 });
+        let reported = std::mem::take(&mut self.unreadable);
         let (mut unknown, mut inodes) = (Vec::new(), BTreeSet::new());
         for entry in self.directory.list()? {
+            self.has_seen_files = true;
             match by_inode.get(&entry.inode).filter(|index| self.is_same(**index, &entry)) {
                 Some(index) => self.assign(*index, entry),
                 None if entry.size > 0 && self.is_selected(&entry) && inodes.insert(entry.inode) => unknown.push(entry),
@@ -95,6 +112,15 @@ impl Tracker {
             match self.recognize(&entry, original, candidates) {
                 Ok(Some(index)) => self.assign(index, entry),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => {
+                    // It may be a copy whose owner is not set yet, so its position must stay.
+                    for index in by_name.get(&*name).into_iter().chain(&original) {
+                        self.files[*index].misses = self.files[*index].misses.min(1);
+                    }
+                    self.unreadable.insert(entry.inode);
+                    self.warnings
+                        .extend((!reported.contains(&entry.inode)).then(|| format!("cannot read {name}: {error}")));
+                }
                 _ if original.is_some_and(|index| self.is_being_rotated(index, &entry)) => {}
                 _ => {
                     self.files

@@ -1,12 +1,13 @@
 //! Executes operations in their order, and finds those that the table refuses by bisection.
 
-use super::operation::{Operation, Rejected};
+use super::operation::{Action, Operation, Rejected};
 use super::statement::{self, Statement};
 use super::table::Table;
 use crate::database::Database;
 use connector::Error;
 use futures_util::FutureExt;
 use tokio_postgres::Client;
+use tokio_postgres::error::DbError;
 use tokio_postgres::types::{ToSql, Type};
 
 const PIPELINE_DEPTH: usize = 64;
@@ -27,6 +28,9 @@ pub(super) async fn apply<'m>(
         }
         database.execute("ROLLBACK TO part; RELEASE part").await?;
         if let [operation] = part {
+            if let Some(remedy) = error.as_db_error().and_then(|error| reason_to_wait(operation, error)) {
+                return Err(Error(format!("{}; {remedy}", database.explain(&error))));
+            }
             rejected.push((operation.message, database.explain(&error).0));
         } else {
             let (first, second) = part.split_at(part.len() / 2);
@@ -34,6 +38,18 @@ pub(super) async fn apply<'m>(
         }
     }
     Ok(rejected)
+}
+
+/// The remedy, if the operation is valid and the database is not ready for it.
+fn reason_to_wait(operation: &Operation<'_>, error: &DbError) -> Option<&'static str> {
+    match error.code().code() {
+        _ if operation.action == Action::Truncate => {
+            Some("the source table was truncated, so let the sink delete all rows")
+        }
+        "23503" if operation.is_event => Some("if the other table does not catch up, drop the foreign key"),
+        "23514" if error.constraint().is_none() && error.table().is_some() => Some("create the partition"),
+        _ => None,
+    }
 }
 
 async fn attempt(

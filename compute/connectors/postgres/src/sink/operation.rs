@@ -4,7 +4,6 @@ use super::fields::Fields;
 use super::table::Table;
 use super::values::{self, Hint};
 use crate::settings::{InsertMode, SinkSettings, TimeUnit, UnknownFields};
-use crate::types::UNAVAILABLE;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use connector::Error;
@@ -32,6 +31,7 @@ pub(super) struct Operation<'m> {
     pub(super) message: &'m Message,
     pub(super) action: Action,
     pub(super) cells: Cells,
+    pub(super) is_event: bool,
 }
 
 enum Refusal {
@@ -58,10 +58,14 @@ pub(super) struct Converter<'a> {
     hints: BTreeMap<String, Hint>,
     /// The last change event came from Debezium's PostgreSQL connector, whose units follow from a column's precision.
     is_debezium: bool,
+    /// The current message is a change event.
+    is_event: bool,
+    /// Without the setting `sourceTable`: the schema and table of all change events so far.
+    pub(super) source_table: Option<[String; 2]>,
 }
 
 impl<'a> Converter<'a> {
-    pub(super) fn new(table: &'a Table, settings: &'a SinkSettings) -> Self {
+    pub(super) fn new(table: &'a Table, settings: &'a SinkSettings, source_table: Option<[String; 2]>) -> Self {
         Self {
             table,
             settings,
@@ -69,6 +73,8 @@ impl<'a> Converter<'a> {
             schema: String::new(),
             hints: BTreeMap::new(),
             is_debezium: false,
+            is_event: false,
+            source_table,
         }
     }
 
@@ -83,7 +89,7 @@ impl<'a> Converter<'a> {
             match self.convert(message) {
                 Ok(Some((action, cells))) => {
                     bytes += cells.iter().map(|(_, text)| 32 + text.as_ref().map_or(0, String::len)).sum::<usize>();
-                    operations.push(Operation { message, action, cells });
+                    operations.push(Operation { message, action, cells, is_event: self.is_event });
                 }
                 Ok(None) => {}
                 Err(Refusal::Message(cause)) => rejected.push((message, cause)),
@@ -99,8 +105,13 @@ impl<'a> Converter<'a> {
     }
 
     fn convert(&mut self, message: &Message) -> Outcome {
+        self.is_event = false;
         let json = self.json(message)?;
         let Some(fields) = self.unwrap(&json)? else {
+            // A tombstone names no table. The event before it has deleted the row.
+            if self.settings.source_table.is_some() {
+                return Ok(None);
+            }
             return Ok(Some((Action::Delete, self.message_key(message)?)));
         };
         // A table with such a column stores the events themselves.
@@ -158,9 +169,8 @@ impl<'a> Converter<'a> {
     fn event(&mut self, message: &Message, op: &str, event: &Fields<'_>) -> Outcome {
         let source = event.object("source");
         let origin = |name| source.as_ref().and_then(|source| source.text(name));
-        if let Some(wanted) = &self.settings.source_table
-            && !wanted.matches(origin("schema").as_deref().unwrap_or("public"), &origin("table").unwrap_or_default())
-        {
+        self.is_event = true;
+        if !self.accepts(origin("schema").as_deref().unwrap_or("public"), &origin("table").unwrap_or_default())? {
             return Ok(None);
         }
         self.is_debezium = origin("connector").is_some_and(|name| name == "postgresql");
@@ -193,6 +203,21 @@ impl<'a> Converter<'a> {
         }))
     }
 
+    /// The deletes and truncations of another table must not reach the target.
+    fn accepts(&mut self, schema: &str, table: &str) -> Result<bool, Refusal> {
+        if let Some(wanted) = &self.settings.source_table {
+            return Ok(wanted.matches(schema, table));
+        }
+        if [schema, table].iter().any(|name| name.len() > 512 || name.contains('\0')) {
+            return Err("the change event's source has an invalid schema or table".into());
+        }
+        let first = self.source_table.get_or_insert_with(|| [schema, table].map(str::to_owned));
+        if *first == [schema, table] {
+            return Ok(true);
+        }
+        Err(Refusal::Table(format!("the events are of both {} and {schema}.{table}; set sourceTable", first.join("."))))
+    }
+
     /// An event has all columns of its table, so a missing one means that the tables differ.
     fn check_complete(&self, row: &Fields<'_>) -> Result<(), Refusal> {
         let Table { name, columns, .. } = self.table;
@@ -212,7 +237,7 @@ impl<'a> Converter<'a> {
             (self.table, Vec::with_capacity(self.table.columns.len().min(fields.0.len())), None);
         for (name, json) in &fields.0 {
             match table.find(name) {
-                Some(index) if table.columns[index].is_generated || *json == UNAVAILABLE => {}
+                Some(index) if table.columns[index].is_generated || values::is_unavailable(json) => {}
                 Some(index) => cells.push(self.cell(index, name, json)?),
                 None if *json != "null" => unknown = unknown.or(Some(name)),
                 None => {}

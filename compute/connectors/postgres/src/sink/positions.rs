@@ -50,12 +50,22 @@ impl PositionTable {
         Ok(unwritten)
     }
 
-    fn upsert(&self, marks: &BTreeMap<String, Watermark>, winner: &str) -> String {
+    /// The table whose change events the sink applies. Its row has an empty topic.
+    pub(super) async fn source_table(&self, database: &Database) -> Result<Option<[String; 2]>, Error> {
+        let Self { name, owner } = self;
+        database.value(&format!("(SELECT watermark FROM {name} WHERE (sink, region, topic) = ({owner}, ''))")).await
+    }
+
+    pub(super) async fn set_source_table(&self, database: &Database, table: &[String; 2]) -> Result<(), Error> {
+        database.execute(&self.upsert(&BTreeMap::from([("", table)]), "stored")).await
+    }
+
+    fn upsert(&self, by_topic: &impl serde::Serialize, winner: &str) -> String {
         let Self { name, owner } = self;
         format!(
             "INSERT INTO {name} AS stored SELECT {owner}, key, value FROM jsonb_each({})
              ON CONFLICT (sink, region, topic) DO UPDATE SET watermark = {winner}.watermark",
-            escape_literal(&serde_json::json!(marks).to_string())
+            escape_literal(&serde_json::json!(by_topic).to_string())
         )
     }
 }

@@ -1,11 +1,21 @@
 //! Tests of the conversion of values.
 
-use super::values::{Hint, to_text};
+use super::values::{Hint, is_unavailable, to_text};
 use crate::settings::TimeUnit;
 use crate::types::{ColumnType, Scalar};
 
 fn text(json: &str, kind: Scalar, hint: Hint) -> Result<String, String> {
     to_text(json, ColumnType::Scalar(kind), hint).map(Option::unwrap)
+}
+
+#[test]
+fn the_placeholder_is_recognized_in_the_forms_of_other_types() {
+    use base64::Engine;
+    let text = "__debezium_unavailable_value";
+    let forms =
+        serde_json::json!([text, [text], base64::engine::general_purpose::STANDARD.encode(text), text.as_bytes()]);
+    assert!(forms.as_array().unwrap().iter().all(|form| is_unavailable(&form.to_string())));
+    assert!(!is_unavailable("[95,95]"));
 }
 
 #[test]

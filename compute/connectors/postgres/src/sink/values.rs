@@ -2,7 +2,7 @@
 
 use super::fields::{Fields, unquote};
 use crate::settings::TimeUnit;
-use crate::types::{ColumnType, Scalar};
+use crate::types::{ColumnType, Scalar, UNAVAILABLE};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use chrono::DateTime;
@@ -51,6 +51,14 @@ pub(super) fn hints(schema: &str) -> Result<BTreeMap<String, Hint>, String> {
         )
     });
     Ok(hints.collect())
+}
+
+/// Whether it is the placeholder of an unchanged value: as text or Base64, alone or in an array, or as an array of bytes.
+pub(super) fn is_unavailable(json: &str) -> bool {
+    let element = json.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(json);
+    let bytes = || element.split(',').map(|byte| byte.trim().parse().ok());
+    [UNAVAILABLE, "\"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==\""].contains(&element)
+        || (element.starts_with("95,") && bytes().eq(UNAVAILABLE.trim_matches('"').bytes().map(Some)))
 }
 
 pub(super) fn to_text(json: &str, kind: ColumnType, hint: Hint) -> Result<Option<String>, String> {

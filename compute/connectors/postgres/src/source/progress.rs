@@ -78,13 +78,21 @@ fn decode<T: DeserializeOwned>(json: &str) -> Result<T, Error> {
 }
 
 impl Progress {
-    pub(super) fn load(positions: &Positions) -> Result<Self, Error> {
+    pub(super) fn load(positions: &Positions, region: &str) -> Result<Self, Error> {
         let mut progress = Self::default();
         for (key, json) in positions {
             if key == "stream" {
                 (progress.origin, progress.position) = decode(json)?;
-            } else {
+            } else if key != "region" {
                 progress.entries.insert(key.clone(), decode(json)?);
+            }
+        }
+        if positions.get("region").is_none_or(|last| last != region) {
+            progress.batch.positions.push(("region".to_owned(), Some(region.to_owned())));
+            // After a failover, the topics can have more of a snapshot than the positions say.
+            for (key, entry) in progress.entries.iter_mut().filter(|(_, entry)| entry.coverage != Coverage::Complete) {
+                entry.coverage = Coverage::Stale;
+                progress.changed.insert(key.clone());
             }
         }
         Ok(progress)
@@ -103,6 +111,15 @@ impl Progress {
                 self.changed.insert(key.clone());
             }
         }
+    }
+
+    /// Whether a covered table's name or OID now belongs to a table that differs from it.
+    pub(super) fn has_replaced(&self, tables: &[Table]) -> bool {
+        let covered = self.covered();
+        tables.iter().any(|table| {
+            let namesake = self.entries.get(&key_of(table)).map(|entry| entry.table.oid);
+            namesake.iter().chain([&table.oid]).filter_map(|oid| covered.get(oid)).any(|entry| entry.table != *table)
+        })
     }
 
     /// Adopts the current tables, and returns those that need a snapshot.

@@ -51,7 +51,7 @@ pub(super) async fn run(
     );
     connection.command(&start).await?;
     let (activity, end_lsn) = match until {
-        Until::Lsn(end_lsn) => ("catching up with the snapshot", end_lsn),
+        Until::Lsn(end_lsn) => ("catching up", end_lsn),
         Until::TablesChange(_) => ("streaming changes", u64::MAX),
     };
     session.context.set_activity(&format!("{activity} from slot {}", session.slot()));

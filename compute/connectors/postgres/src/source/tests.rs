@@ -57,10 +57,22 @@ fn a_transaction_resumes_after_any_change_even_if_changes_share_an_lsn() {
     }
 }
 
+/// Resumes a snapshot in the region `east`.
+fn interrupted_in(region: &str) -> Progress {
+    let mut progress = Progress::load(&[].into(), region).unwrap();
+    progress.cover(&table(), Coverage::UpTo(vec![KeyPart::Integer(20)]));
+    let saved = progress.take_batch().positions.into_iter().map(|(key, json)| (key, json.unwrap()));
+    Progress::load(&saved.collect(), "east").unwrap()
+}
+
+#[test]
+fn a_snapshot_of_another_region_starts_again() {
+    assert_eq!(interrupted_in("west").coverage(&table()), Coverage::Stale);
+}
+
 #[test]
 fn changes_beyond_an_interrupted_snapshot_are_left_to_the_next_one() {
-    let saved = covering(Coverage::UpTo(vec![KeyPart::Integer(20)])).take_batch().positions;
-    let mut progress = Progress::load(&saved.into_iter().map(|(key, json)| (key, json.unwrap())).collect()).unwrap();
+    let mut progress = interrupted_in("east");
     let changes = [(1, None, "9"), (2, None, "100"), (3, Some("20"), "21"), (4, Some("30"), "-1")];
     assert_eq!(capture(&mut progress, &changes), ["c9", "d20", "c-1"]);
 }
