@@ -177,6 +177,10 @@ fn replace_if_empty(query: &mut Query) -> Result<()> {
             SelectItem::UnnamedExpr(expr) => names::default_name(expr),
             other => other.to_string(),
         };
+        if item.to_string().to_lowercase().starts_with("count(") {
+            // It has a row, so the catalog is reported as unsupported instead.
+            return Ok(());
+        }
         columns.push((name, expression(NULL, &[])?));
     }
     *query = *select(&columns, "SELECT 1 WHERE false")?;

@@ -30,17 +30,22 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+const ATTEMPTS_MAX: usize = 5;
+
 /// Returns the body of the response.
 pub async fn run(request: &Request, role: &str, source: Source) -> Result<Vec<u8>, Error> {
     let (started, namespace, source) = (client::clock::now(), request.namespace()?, Arc::new(source));
     let dialect =
         Dialect { namespace: &namespace, role, settings: request.postgres.as_ref().map(|binding| &binding.settings) };
-    loop {
+    for _ in 0..ATTEMPTS_MAX {
         let outcome = Box::pin(attempt(request, &dialect, &source)).await;
         if !source.is_stale.swap(false, Ordering::SeqCst) {
             return outcome.map(|output| output.finish(started.elapsed())).map_err(|error| for_client(&error));
         }
     }
+    Err(Error::unavailable(
+        "a topic's log was trimmed during each attempt of the query; give it a retention of a few minutes",
+    ))
 }
 
 async fn attempt<'a>(request: &'a Request, dialect: &Dialect<'_>, source: &Arc<Source>) -> Result<Output<'a>> {

@@ -87,13 +87,17 @@ async fn add_log(scan: &mut Scan, filters: &[Expr]) -> Result<()> {
             // A message that does not match still replaces a row that does.
             let whole = LogRange { ranges: Ranges::ALL, ..range };
             explained.push(explain(&whole));
-            scan.changes.read(whole, &scan.input).await.map_err(|error| topic.unreadable(error))?;
+            scan.changes.read(whole).await.map_err(|error| topic.unreadable(error))?;
         } else {
             explained.push(explain(&range));
             scan.parts.push(Part::Log(Box::new(range)));
         }
     }
-    scan.parts.extend(scan.changes.rows.drain(..).map(Part::Rows));
+    if let Some(snapshot) = topic.snapshot() {
+        scan.changes.drop_outdated(snapshot).await.map_err(|error| topic.unreadable(error))?;
+        let rows = scan.changes.rows(&topic.columns, &scan.input).map_err(|error| topic.unreadable(error))?;
+        scan.parts.extend(rows.into_iter().map(Part::Rows));
+    }
     scan.explanation.push(format!("log_partitions={}/{}", explained.len(), topic.partitions.len()));
     scan.explanation.extend(explained.into_iter().flatten().take(EXPLAINED_PARTITIONS_MAX));
     Ok(())

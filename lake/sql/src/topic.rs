@@ -37,7 +37,8 @@ impl Topic {
     pub(crate) async fn authorize(source: &Source, name: TopicName) -> Result<Authorized> {
         let mut error = match source.directory.authorize(&name).await {
             Ok(partitions) => return Ok(Authorized { name, partitions, errors_name: None }),
-            Err(error) => error,
+            Err(error) if matches!(error.http_status(), 403 | 404) => error,
+            Err(error) => return Err(external(error)),
         };
         if let Some(topic) = name.to_string().strip_suffix(ERRORS_SUFFIX).and_then(|full| TopicName::parse(full).ok())
             && let Ok(partitions) = source.directory.authorize(&topic).await
