@@ -76,6 +76,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("sql/queries.py", 20),
     // psql, psycopg, JDBC and Grafana's statements work, under permissions and limits.
     busy("sql/clients.py", 12),
+    // In SQL, a late message from another region does not replace a newer value.
+    waiting("sql/regions.py", 4),
     // The console draws pipelines, controls functions, connectors and tables, and runs SQL.
     busy("ui/pipelines.py", 45),
     // paho uses the features of MQTT 3.1, 3.1.1 and 5.
