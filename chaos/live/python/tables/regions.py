@@ -51,11 +51,17 @@ def permissions(east: Tables, _: Tables) -> None:
         east.node.http("DELETE", east.route(topic))
 
 
+def queried(t: Tables) -> list[int]:
+    result = t.node.http("POST", "/admin/v2/sql", {"query": "select value::text::int from acme.orders.t order by 1"})
+    return [value for [value] in result["rows"]]
+
+
 def failover(east: Tables, west: Tables) -> None:
     east.enable("t")
     east.send("t", range(10))
     east.wait_for("t", rows=10, backlog=0)
     west.wait_for("t", state="standby", backlog=0)
+    assert queried(west) == list(range(10))
     west.node.kill()
     # The standby region lacks both of these, and the table has the first.
     east.send("t", range(10, 20))
@@ -68,11 +74,13 @@ def failover(east: Tables, west: Tables) -> None:
     west.node.start()
     operate(west, "geo", "failover", "--namespace", "acme/orders", "--to", "west")
     west.send("t", range(30, 40))
+    assert queried(west) == [*range(20), *range(30, 40)]
     west.wait_for("t", rows=30)
     east.node.start()
     west.wait_for("t", rows=40, backlog=0)
     operate(west, "geo", "failback", "--namespace", "acme/orders", "--to", "east", "--pause", "9s")
     east.send("t", range(40, 50))
+    assert queried(east) == list(range(50))
     east.wait_for("t", state="running", backlog=0)
     assert sorted(map(int, west.rows("t", "value"))) == list(range(50))
     east.node.http("DELETE", east.route("t"))
