@@ -127,7 +127,9 @@ impl SinkWriter for Writer {
             let previous = self.producers.entry(self.target.route(last)).or_default();
             let reopened = self.target.open(previous.take(), last).await.map_err(failed)?;
             if !previous.insert(reopened).has_stored(sequence_id(last)) {
-                self.target.context.warn("the other cluster does not deduplicate the topic, so a failure may repeat messages; enable deduplication there");
+                self.target
+                    .context
+                    .warn("the other topic does not deduplicate, so messages may repeat; enable deduplication");
             }
         }
         dead_letters.send(rejected).await

@@ -177,7 +177,7 @@ impl Source for PulsarSource {
                     let last = *durable.borrow();
                     let count = unacknowledged.partition_point(|(batch, _)| *batch <= last);
                     let tickets = unacknowledged.drain(..count).map(|(_, ticket)| ticket).collect();
-                    reader.consumer.ack(tickets, None).await.map_err(failed)?;
+                    reader.acknowledge(tickets).await.map_err(failed)?;
                     if has_overflowed && unacknowledged.is_empty() {
                         return Err(Error::new("replication has caught up; subscribing again to acknowledge the backlog"));
                     }
@@ -223,6 +223,15 @@ struct Reader {
 }
 
 impl Reader {
+    /// A broker does not respond once it has closed the consumer.
+    async fn acknowledge(&self, tickets: Vec<Ticket>) -> Result<(), messaging::Error> {
+        tokio::select! {
+            biased;
+            result = self.consumer.ack(tickets, None) => result,
+            closed = self.consumer.wait(false) => closed,
+        }
+    }
+
     /// A batch has whole entries, because Pulsar may ignore the acknowledgement of a part.
     async fn next_batch(&mut self) -> Result<(Batch, Vec<Ticket>), Error> {
         let (mut batch, mut tickets, mut advanced) = (Batch::default(), Vec::new(), BTreeSet::new());

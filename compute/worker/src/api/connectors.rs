@@ -21,7 +21,10 @@ pub(super) async fn handle(worker: &Worker, request: &Request, runtime: Runtime,
     match (request.method.as_str(), path) {
         ("GET", [first]) if *first == builtins => {
             // Pulsar's tools list only those that have a class.
-            let describe = |Builtin { name, description, .. }| json!({"name": name, "description": description, format!("{kind}Class"): format!("builtin://{name}")});
+            let describe = |Builtin { name, description, .. }| {
+                let class = format!("builtin://{name}");
+                json!({"name": name, "description": description, format!("{kind}Class"): class})
+            };
             Ok(Response::json(&Builtin::all(runtime).into_iter().map(describe).collect::<Value>()))
         }
         ("GET", [first, name, "configdefinition"]) if *first == builtins => {
