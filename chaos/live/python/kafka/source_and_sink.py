@@ -61,6 +61,24 @@ def latest_and_deleted_records():
     sources.call("DELETE", "latest")
 
 
+def recreated_topic():
+    topic = other.new_topic("again")
+    other.send(topic, values(2))
+    sources.create("again", "kafka", configs=configs(topic))
+    eventually(lambda: sources.call("GET", "again/positions").get(f"{topic}/0"), "2")
+    sources.call("POST", "again/stop")
+    eventually(lambda: put_positions("again", {f"{topic}/0": "2"}), 204)
+    other.recreate(topic)
+    other.send(topic, values(3, 2))
+    sources.call("POST", "again/start")
+    sources.reports("again", "has a new ID")
+    sources.call("POST", "again/stop")
+    eventually(lambda: put_positions("again", {f"{topic}/0": None}), 204)
+    sources.call("POST", "again/start")
+    assert texts(sources.subscribe("again-out"), 5) == list("01234")
+    sources.call("DELETE", "again")
+
+
 def put_positions(name, positions):
     return node.ask("PUT", f"/admin/v3/sources/public/default/{name}/positions", positions)[0]
 
@@ -103,4 +121,5 @@ if __name__ == "__main__":
     sources, sinks = Connectors(node, "source"), Connectors(node, "sink")
     sources.retain()
     eventually(lambda: node.ask("GET", "/admin/v3/sinks/builtinsinks")[0], 200)
-    run_checks([connection_test, dead_letters, latest_and_deleted_records, round_trip_with_kills], [node, *other.nodes])
+    checks = [connection_test, dead_letters, latest_and_deleted_records, recreated_topic, round_trip_with_kills]
+    run_checks(checks, [node, *other.nodes])

@@ -32,6 +32,10 @@ pub(crate) fn to_output(record: &Record<'_>) -> Output {
     }
 }
 
+pub(crate) fn timestamp_ms(message: &Message) -> u64 {
+    if message.event_time_ms > 0 { message.event_time_ms } else { message.publish_time_ms }
+}
+
 /// A message with its binary key and headers restored.
 pub(crate) struct Decoded<'a> {
     pub(crate) message: &'a Message,
@@ -56,13 +60,11 @@ impl<'a> Decoded<'a> {
     }
 
     pub(crate) fn record(&self) -> Record<'_> {
-        let Message { event_time_ms, publish_time_ms, value, .. } = self.message;
         Record {
             offset_delta: 0,
-            timestamp_ms: i64::try_from(if *event_time_ms > 0 { *event_time_ms } else { *publish_time_ms })
-                .unwrap_or(i64::MAX),
+            timestamp_ms: i64::try_from(timestamp_ms(self.message)).unwrap_or(i64::MAX),
             key: self.key.as_deref(),
-            value: value.as_deref(),
+            value: self.message.value.as_deref(),
             headers: self.headers.iter().map(|(name, value)| (name.as_bytes(), Some(&**value))).collect(),
         }
     }

@@ -1,7 +1,7 @@
 //! The Kafka sink. Each input partition has its own transactional id, so that its next owner fences the previous one, and commits
 //! the ID of its last message together with the records.
 
-use crate::convert::Decoded;
+use crate::convert::{Decoded, timestamp_ms};
 use crate::settings::{self, Access};
 use async_trait::async_trait;
 use connector::{BatchLimits, Context, DeadLetters, Error, Guarantee, Settings, Sink, SinkWriter, Watermark};
@@ -70,24 +70,28 @@ struct TopicRules {
 impl TopicRules {
     fn new(configs: &BTreeMap<String, TopicConfig>) -> Self {
         let number = |name: &str| configs.get(name)?.value.parse::<u64>().ok();
+        let keeps_times = configs.get("message.timestamp.type").is_none_or(|kind| kind.value != "LogAppendTime");
+        // Before Kafka 3.6, one config limits both directions.
+        let limit =
+            |name: &str| number(name).or_else(|| number("message.timestamp.difference.max.ms")).filter(|_| keeps_times);
         Self {
             bytes_max: number("max.message.bytes").map_or(RECORD_BATCH_BYTES, |bytes| bytes as usize),
             needs_key: configs.get("cleanup.policy").is_some_and(|policy| policy.value.contains("compact")),
-            ahead_ms_max: number("message.timestamp.after.max.ms").unwrap_or(u64::MAX),
-            behind_ms_max: number("message.timestamp.before.max.ms").unwrap_or(u64::MAX),
+            ahead_ms_max: limit("message.timestamp.after.max.ms").unwrap_or(u64::MAX),
+            behind_ms_max: limit("message.timestamp.before.max.ms").unwrap_or(u64::MAX),
         }
     }
 
-    fn violation(&self, message: &Message) -> Option<String> {
-        let published = message.publish_time_ms;
-        let times = published.saturating_sub(self.behind_ms_max)..=published.saturating_add(self.ahead_ms_max);
+    fn violation(&self, message: &Message, now_ms: u64) -> Option<String> {
+        let times = now_ms.saturating_sub(self.behind_ms_max)..=now_ms.saturating_add(self.ahead_ms_max);
         if message.bytes() > self.bytes_max {
             Some(format!("the message exceeds the Kafka topic's max.message.bytes of {}; raise it", self.bytes_max))
         } else if self.needs_key && message.key.is_none() {
             Some("the Kafka topic is compacted, so a message needs a key".to_owned())
-        } else if message.event_time_ms > 0 && !times.contains(&message.event_time_ms) {
+        } else if !times.contains(&timestamp_ms(message)) {
             Some(
-                "the event time is outside the Kafka topic's message.timestamp limits; give it in Unix milliseconds"
+                "the time is outside the Kafka topic's message.timestamp limits; raise them, and give event times in \
+                 Unix milliseconds"
                     .to_owned(),
             )
         } else {
@@ -116,9 +120,9 @@ impl SinkWriter for Writer {
                 Some(open) => open,
                 None => self.open_producer(input).await?,
             };
-            let (mut accepted, mut rejected) = (Vec::new(), Vec::new());
+            let (mut accepted, mut rejected, now_ms) = (Vec::new(), Vec::new(), client::clock::wall_ms());
             for message in messages.into_iter().filter(|message| checkpoint.advance(message)) {
-                match self.rules.violation(message) {
+                match self.rules.violation(message, now_ms) {
                     Some(cause) => rejected.push((message, cause)),
                     None => accepted.push(Decoded::new(message)),
                 }
@@ -168,5 +172,26 @@ impl Writer {
         }
         let checkpoint = serde_json::to_string(&checkpoint).map_err(Error::new)?;
         producer.commit(&self.cluster, metadata, batches, &checkpoint).await.map_err(Error::new)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timestamp_limits_count_from_the_time_of_the_write() {
+        let accepts = |kind: &str, event_time_ms, now_ms| {
+            let config = |(name, value): (&str, &str)| {
+                (format!("message.timestamp.{name}"), TopicConfig { value: value.to_owned(), is_own: true })
+            };
+            let rules = TopicRules::new(&[("type", kind), ("before.max.ms", "10")].map(config).into());
+            rules.violation(&Message { publish_time_ms: 100, event_time_ms, ..Message::default() }, now_ms).is_none()
+        };
+        for event_time_ms in [0, 100] {
+            assert!(accepts("CreateTime", event_time_ms, 110));
+            assert!(!accepts("CreateTime", event_time_ms, 111));
+            assert!(accepts("LogAppendTime", event_time_ms, 111));
+        }
     }
 }

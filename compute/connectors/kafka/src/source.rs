@@ -1,4 +1,5 @@
 //! The Kafka source. Its positions are the next offsets, under the keys `TOPIC/PARTITION`; it joins no group.
+//! `TOPIC/PARTITION/id` has the ID of the topic to which the offset belongs.
 
 use crate::convert::to_output;
 use crate::settings::{self, Access};
@@ -63,12 +64,13 @@ impl Source for KafkaSource {
         let cluster = self.access.cluster(&context)?;
         let mut session =
             Session { source: self, context: &*context, cluster: &cluster, writer, stored, next: BTreeMap::new() };
-        let (mut fetchers, mut known) = (Vec::new(), BTreeMap::new());
+        let (mut fetchers, mut known, mut known_ids) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
         loop {
             let metadata = settings::metadata(&cluster, &self.topic).await?;
-            if metadata.partitions != known {
-                fetchers = session.assign(&metadata).await?;
-                known = metadata.partitions;
+            let ids = admin::topic_ids(&cluster, &self.topic).await.map_err(Error::new)?;
+            if metadata.partitions != known || ids != known_ids {
+                fetchers = session.assign(&metadata, &ids).await?;
+                (known, known_ids) = (metadata.partitions, ids);
             }
             session.read(&mut fetchers, Instant::now() + METADATA_INTERVAL).await?;
         }
@@ -84,14 +86,14 @@ struct Session<'a> {
     context: &'a dyn Context,
     cluster: &'a Cluster,
     writer: &'a dyn SourceWriter,
-    /// The positions at the start.
+    /// The positions at the start, and the topic IDs seen since.
     stored: Positions,
     next: BTreeMap<Partition, i64>,
 }
 
 impl<'a> Session<'a> {
     /// A fetcher for each leader of this instance's partitions.
-    async fn assign(&mut self, metadata: &Metadata) -> Result<Vec<Fetcher<'a>>, Error> {
+    async fn assign(&mut self, metadata: &Metadata, ids: &BTreeMap<String, String>) -> Result<Vec<Fetcher<'a>>, Error> {
         let (instance, instances) = self.context.instance();
         // Partitions that are added after the first start are read from their beginning.
         let started = format!("started-{instance}");
@@ -106,6 +108,9 @@ impl<'a> Session<'a> {
                 continue;
             }
             let leader = metadata.leader(partition).map_err(Error::new)?;
+            if let Some(id) = ids.get(&*partition.topic) {
+                positions.push(self.check_topic_id(partition, id)?);
+            }
             if !self.next.contains_key(partition) {
                 let offset = self.first_offset(leader, partition, skips_history).await?;
                 positions.push((key_of(partition), Some(offset.to_string())));
@@ -115,6 +120,20 @@ impl<'a> Session<'a> {
         }
         self.writer.write(Batch { positions, ..Batch::default() }).await?;
         Ok(by_leader.into_iter().map(|(leader, offsets)| Fetcher::new(self.cluster, leader.clone(), offsets)).collect())
+    }
+
+    /// Returns the position that records the ID.
+    fn check_topic_id(&mut self, partition: &Partition, id: &str) -> Result<(String, Option<String>), Error> {
+        let (topic, key) = (&partition.topic, key_of(partition));
+        let has_offset = self.next.contains_key(partition) || self.stored.contains_key(&key);
+        let id_key = key + "/id";
+        if self.stored.insert(id_key.clone(), id.to_owned()).is_some_and(|old| has_offset && old != id) {
+            return Err(Error(format!(
+                "topic {topic} has a new ID: it was recreated, or this is another cluster. To read it from its start, stop \
+                 the source and remove the positions that begin with {topic}/"
+            )));
+        }
+        Ok((id_key, Some(id.to_owned())))
     }
 
     async fn first_offset(&self, leader: &Address, partition: &Partition, skips_history: bool) -> Result<i64, Error> {
