@@ -14,8 +14,8 @@ from typing import Any
 import fastavro
 import pyarrow
 import pyarrow.parquet
-from fixture import FOLDER, Tables, Worker, avro, record
 from region import Region
+from tables.fixture import FOLDER, Tables, Worker, avro, record
 
 SCHEMA = record(
     id="long",

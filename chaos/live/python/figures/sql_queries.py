@@ -16,9 +16,9 @@ from typing import Any
 import duckdb
 import fastavro
 from confluent_kafka import Producer
-from fixture import FOLDER, Sql, equal
 from pyiceberg.catalog.rest import RestCatalog
 from region import Region, until
+from sql.fixture import FOLDER, Sql, equal
 
 FIELDS = {"customer": "long", "city": "string", "cents": "long"}
 SCHEMA = {"type": "record", "name": "Sale", "fields": [{"name": name, "type": kind} for name, kind in FIELDS.items()]}
