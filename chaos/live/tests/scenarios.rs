@@ -52,6 +52,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("connectors/rest_api.py", 10),
     // The CLI, pipelines, logins and backups with connectors, tables and SQL.
     waiting("connectors/operations.py", 18),
+    // A sink writes the new messages of a restored region.
+    waiting("connectors/restored_sink.py", 8),
     // Webhooks are authenticated and stored once; the HTTP sink signs, retries and makes dead letters.
     waiting("connectors/webhooks.py", 8),
     // The Pulsar source and sink copy messages and schemas.
