@@ -1,5 +1,8 @@
 """The Pulsar source and sink copy keys, properties and schemas, and reach only granted addresses."""
 
+import json
+import time
+
 import pulsar.schema
 from fixture import FOLDER, Connectors, eventually, grants, receive, run_checks, texts
 from region import Region
@@ -30,6 +33,7 @@ def round_trip(sources: Connectors, sinks: Connectors, remote: Connectors) -> No
     assert sent == got, got
     assert remote.node.http("GET", "/admin/v2/schemas/public/default/back/schema")["type"] == "AVRO"
     sinks.reports("out", "does not deduplicate")
+    assert len(remote.admin("GET", "back/stats")["publishers"]) == 2, "each schema keeps its producer"
     sources.call("DELETE", "in")
     assert remote.admin("GET", "orders/subscriptions") == ["check"]
 
@@ -44,6 +48,21 @@ def a_rewound_subscription_repeats_nothing(sources: Connectors, _: Connectors, r
     assert texts(output, 1) == ["d"]
     sources.reports("log", "redelivered messages")
     eventually(lambda: remote.admin("GET", "log/stats")["subscriptions"]["own"]["msgBacklog"], 0)
+
+
+def the_position_of_a_replaced_cluster_loses_nothing(sources: Connectors, _: Connectors, remote: Connectors) -> None:
+    remote.admin("PUT", "rebuilt")
+    sources.create("rebuilt", "pulsar", configs=url(remote) | {"topics": "rebuilt"})
+    sources.call("POST", "rebuilt/stop")
+    eventually(lambda: any(own["consumers"] for own in remote.admin("GET", "rebuilt/stats")["subscriptions"].values()), False)
+    remote.send("rebuilt", "ab")
+    last = [2**60, 0, -1, int(time.time() * 1000)]
+    position = json.dumps({"id": last[:3], "publish_time_ms": last[3], "last": last})
+    sources.node.http("PUT", "/admin/v3/sources/public/default/rebuilt/positions", {remote.topic("rebuilt"): position})
+    sources.call("POST", "rebuilt/start")
+    sources.reports("rebuilt", "skipped")
+    remote.send("rebuilt", "c")
+    assert texts(sources.subscribe("rebuilt-out"), 3) == list("abc")
 
 
 def refusals(sources: Connectors, _: Connectors, remote: Connectors) -> None:
@@ -62,7 +81,8 @@ if __name__ == "__main__":
     apis = Connectors(one, "source"), Connectors(one, "sink"), Connectors(other, "source")
     for api in apis:
         api.retain()
-    run_checks([round_trip, a_rewound_subscription_repeats_nothing, refusals], *apis)
+    redeliveries = [a_rewound_subscription_repeats_nothing, the_position_of_a_replaced_cluster_loses_nothing]
+    run_checks([round_trip, *redeliveries, refusals], *apis)
     for api in apis:
         api.client.close()
     one.stop()

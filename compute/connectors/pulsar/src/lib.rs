@@ -3,6 +3,7 @@
 //! **Tests**  `chaos/live/python/connectors/other_cluster.py`, `chaos/live/python/connectors/kills.py`.
 
 mod cluster;
+mod redelivery;
 mod sink;
 mod source;
 

@@ -25,6 +25,8 @@ use std::time::Duration;
 use wire::pulsar::ServerError;
 
 const BATCH_INDEX_BITS: u32 = 24;
+/// Schema versions alternate during a rolling upgrade, and each needs its own producer.
+const PRODUCERS_PER_ROUTE: usize = 4;
 
 pub(crate) const DEFINITION: Definition<dyn Sink> = Definition {
     name: "pulsar",
@@ -102,10 +104,13 @@ impl Sink for PulsarSink {
     }
 }
 
+/// Those of one route, each with its ledger. The last one was used last.
+type Producers = Vec<(u64, SequencedProducer)>;
+
 struct Writer {
     target: Target,
     /// By input partition and output partition.
-    producers: BTreeMap<(Arc<str>, usize), Option<SequencedProducer>>,
+    producers: BTreeMap<(Arc<str>, usize), Producers>,
     must_verify: bool,
 }
 
@@ -125,8 +130,10 @@ impl SinkWriter for Writer {
         // The protocol shows deduplication only to a producer that returns.
         if let Some(last) = messages.last().filter(|_| rejected.is_empty() && std::mem::take(&mut self.must_verify)) {
             let previous = self.producers.entry(self.target.route(last)).or_default();
-            let reopened = self.target.open(previous.take(), last).await.map_err(failed)?;
-            if !previous.insert(reopened).has_stored(sequence_id(last)) {
+            if let Some((_, producer)) = previous.pop() {
+                producer.close().await.map_err(failed)?;
+            }
+            if !self.target.producer(previous, last).await.map_err(failed)?.has_stored(sequence_id(last)) {
                 self.target
                     .context
                     .warn("the other topic does not deduplicate, so messages may repeat; enable deduplication");
@@ -158,31 +165,35 @@ impl Target {
         format!("meridian-{}-{stream:016x}-{}", self.context.id(), id.ledger)
     }
 
-    async fn open(
+    async fn producer<'p>(
         &self,
-        previous: Option<SequencedProducer>,
+        open: &'p mut Producers,
         message: &Message,
-    ) -> Result<SequencedProducer, messaging::Error> {
-        if let Some(previous) = previous {
-            previous.close().await?;
-        }
+    ) -> Result<&'p mut SequencedProducer, messaging::Error> {
         let (partition, name) = (&self.partitions[self.route(message).1], self.producer_name(message));
-        Box::pin(SequencedProducer::open(&self.client, partition, &name, message.schema.as_deref())).await
+        let producer = if let Some(index) = open.iter().position(|(_, producer)| producer.name() == name) {
+            open.remove(index).1
+        } else {
+            while open.len() >= PRODUCERS_PER_ROUTE || open.first().is_some_and(|first| first.0 != message.id.ledger) {
+                open.remove(0).1.close().await?;
+            }
+            Box::pin(SequencedProducer::open(&self.client, partition, &name, message.schema.as_deref())).await?
+        };
+        let index = open.len();
+        open.push((message.id.ledger, producer));
+        Ok(&mut open[index].1)
     }
 
     /// Sends the messages of one route, and returns the dead letters.
     async fn send<'a>(
         &self,
-        slot: &mut Option<SequencedProducer>,
+        open: &mut Producers,
         messages: &[&'a Message],
     ) -> Result<Vec<(&'a Message, String)>, messaging::Error> {
         let runs: Vec<_> = messages.chunk_by(|a, b| a.id.ledger == b.id.ledger && a.schema == b.schema).collect();
         let mut rejected = Vec::new();
         for run in runs {
-            let producer = match slot.take() {
-                Some(producer) if producer.name() == self.producer_name(run[0]) => slot.insert(producer),
-                previous => slot.insert(self.open(previous, run[0]).await?),
-            };
+            let producer = self.producer(open, run[0]).await?;
             let (limit, mut entry, mut bytes, mut last) = (producer.entry_bytes_max(), Vec::new(), 0, 0);
             for &message in run {
                 let output = copy(message.clone());

@@ -1,13 +1,13 @@
 //! The Pulsar source. Its subscription makes the other cluster keep messages, and its positions drop those that come twice.
 
 use crate::cluster::{self, Cluster, copy, failed, persistent_topic};
+use crate::redelivery::{Position, Verdict};
 use async_trait::async_trait;
 use base::TopicName;
 use connector::Presence::{self, Optional, Required};
 use connector::SettingType::{Choice, List, Text};
 use connector::{
-    Batch, Context, Definition, Error, Guarantee, Lag, Positions, Setting, Settings, Source, SourceWriter, Watermark,
-    tls,
+    Batch, Context, Definition, Error, Guarantee, Lag, Positions, Setting, Settings, Source, SourceWriter, tls,
 };
 use functions::message::Output;
 use functions::placement::stable_hash;
@@ -111,12 +111,14 @@ impl PulsarSource {
             let number = (stable_hash(topic.partitioned().local()) >> 1) + u64::from(topic.partition().unwrap_or(0));
             let name = topic.to_string();
             if number % u64::from(instances) == u64::from(index) && !reader.partitions.contains_key(&name) {
-                let position = stored
-                    .get(&name)
-                    .map_or_else(|| Some(Watermark::default()), |text| serde_json::from_str(text).ok());
+                let position =
+                    stored.get(&name).map_or_else(|| Some(Position::default()), |text| serde_json::from_str(text).ok());
                 let position = position.ok_or_else(|| format!("the position of {name} is invalid; reset it"))?;
                 reader.consumer.subscribe(&topic, QUEUE_SIZE).await.map_err(failed)?;
-                reader.partitions.insert(name, (position, self.destination(&topic)));
+                reader.partitions.insert(
+                    name,
+                    Partition { position, destination: self.destination(&topic), unverified: Vec::new() },
+                );
             }
         }
         // Partitions that are added from now on are read whole.
@@ -152,8 +154,13 @@ impl Source for PulsarSource {
         let (client, started) = (self.cluster.client(&context)?, format!("started/{}", context.instance().0));
         let skips_backlog = self.subscription_position == "Latest" && !positions.contains_key(&started);
         let from = if skips_backlog { InitialPosition::Latest } else { InitialPosition::Earliest };
-        let mut reader =
-            Reader { consumer: self.consumer(&client, &*context, from)?, partitions: BTreeMap::new(), next: None };
+        let mut reader = Reader {
+            consumer: self.consumer(&client, &*context, from)?,
+            partitions: BTreeMap::new(),
+            next: None,
+            unverified: 0,
+            replaced: None,
+        };
         self.discover(&client, &*context, &positions, &mut reader).await?;
         if skips_backlog {
             writer.write(Batch { positions: vec![(started, Some("true".to_owned()))], ..Batch::default() }).await?;
@@ -185,11 +192,11 @@ impl Source for PulsarSource {
                 () = std::future::ready(()), if reader.next.is_some() => (),
                 result = reader.consumer.wait(true) => result.map_err(failed)?,
             }
-            let (batch, tickets) = reader.next_batch().await?;
-            if let count @ 1.. = tickets.len() - batch.messages.len() - batch.rejected.len() {
-                context.warn(&format!(
-                    "skipped {count} redelivered messages; if the cluster was replaced, reset the positions"
-                ));
+            let (mut batch, tickets) = reader.next_batch(&*context).await?;
+            if let Some(name) = reader.replaced.take() {
+                batch.positions.push((name.to_string(), None));
+                writer.write(batch).await?;
+                return Err(Error(format!("{name} has been replaced; copying its unacknowledged messages")));
             }
             if !tickets.is_empty() {
                 let number = writer.write(batch).await?;
@@ -214,10 +221,19 @@ impl Source for PulsarSource {
     }
 }
 
+struct Partition {
+    position: Position,
+    destination: Option<String>,
+    unverified: Vec<Ticket>,
+}
+
 struct Reader {
     consumer: Consumer,
-    /// With the topic to which each is copied.
-    partitions: BTreeMap<String, (Watermark, Option<String>)>,
+    partitions: BTreeMap<String, Partition>,
+    /// The number of unverified messages in all partitions.
+    unverified: usize,
+    /// A partition whose position belongs to another log.
+    replaced: Option<Arc<str>>,
     /// The message that did not fit into the last batch.
     next: Option<Received>,
 }
@@ -233,9 +249,9 @@ impl Reader {
     }
 
     /// A batch has whole entries, because Pulsar may ignore the acknowledgement of a part.
-    async fn next_batch(&mut self) -> Result<(Batch, Vec<Ticket>), Error> {
+    async fn next_batch(&mut self, context: &dyn Context) -> Result<(Batch, Vec<Ticket>), Error> {
         let (mut batch, mut tickets, mut advanced) = (Batch::default(), Vec::new(), BTreeSet::new());
-        let (mut bytes, mut last_entry) = (0, None);
+        let (mut bytes, mut last_entry, mut skipped) = (0, None, 0_usize);
         while let Some(mut received) = self.next.take().or_else(|| self.consumer.try_next()) {
             let entry =
                 Some((Arc::clone(&received.message.topic), received.message.id.ledger, received.message.id.entry));
@@ -249,21 +265,42 @@ impl Reader {
             }
             let Received { message, ticket, .. } = received;
             bytes += message.bytes();
-            if let Some((position, topic)) = self.partitions.get_mut(&*message.topic)
-                && position.advance(&message)
-            {
-                advanced.insert(Arc::clone(&message.topic));
-                let output = Output { topic: topic.clone(), ..copy(message) };
-                match ticket.defect() {
-                    Some(defect) => batch.rejected.push((output, format!("the entry cannot be read: {defect}"))),
-                    None => batch.messages.push(output),
+            let Some(partition) = self.partitions.get_mut(&*message.topic) else { continue };
+            match partition.position.advance(&message) {
+                Verdict::New => {
+                    advanced.insert(Arc::clone(&message.topic));
+                    let output = Output { topic: partition.destination.clone(), ..copy(message) };
+                    match ticket.defect() {
+                        Some(defect) => batch.rejected.push((output, format!("the entry cannot be read: {defect}"))),
+                        None => batch.messages.push(output),
+                    }
+                    tickets.push(ticket);
+                    continue;
+                }
+                Verdict::Unverified if self.unverified < UNACKNOWLEDGED_MAX => {
+                    self.unverified += 1;
+                    partition.unverified.push(ticket);
+                }
+                Verdict::Unverified | Verdict::Redelivered => {
+                    self.unverified -= partition.unverified.len();
+                    tickets.extend(std::mem::take(&mut partition.unverified));
+                    tickets.push(ticket);
+                }
+                Verdict::OtherLog => {
+                    self.replaced = Some(message.topic);
+                    break;
                 }
             }
-            tickets.push(ticket);
+            skipped += 1;
+        }
+        if skipped > 0 {
+            context.warn(&format!(
+                "skipped {skipped} redelivered messages; if the cluster was replaced, remove the positions"
+            ));
         }
         batch.positions = advanced
             .iter()
-            .map(|name| (name.to_string(), Some(serde_json::json!(self.partitions[&**name].0).to_string())))
+            .map(|name| (name.to_string(), Some(serde_json::json!(self.partitions[&**name].position).to_string())))
             .collect();
         Ok((batch, tickets))
     }
