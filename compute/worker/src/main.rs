@@ -16,6 +16,7 @@ mod region;
 mod relay;
 mod scheduler;
 mod settings;
+mod source_cleanup;
 mod sql;
 mod stats;
 mod table_reports;

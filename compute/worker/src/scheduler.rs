@@ -47,6 +47,7 @@ impl Scheduler {
     pub(crate) async fn run(&mut self) {
         let (mut changes, mut ticks) = (self.worker.region.changes.subscribe(), tokio::time::interval(SAMPLE_INTERVAL));
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let _cleanup = Task::spawn(crate::source_cleanup::follow_namespaces(Arc::clone(&self.worker)));
         changes.mark_changed();
         loop {
             tokio::select! {

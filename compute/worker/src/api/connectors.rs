@@ -70,7 +70,7 @@ async fn on_connector(
             if runtime == Runtime::Source {
                 // The record goes last, so that an interrupted request can be repeated.
                 lifecycle::control(worker, &catalog, name, None, "stop").await?;
-                warning = positions::clean_up(worker, &connector).await.err();
+                warning = crate::source_cleanup::clean_up(worker, &connector).await.err();
             }
             let mut response = Box::pin(lifecycle::delete(worker, &catalog, name)).await?;
             response.warnings.extend(warning);

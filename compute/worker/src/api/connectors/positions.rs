@@ -2,20 +2,17 @@
 
 use crate::api::http::{Reply, Request, Response};
 use crate::catalog::Catalog;
-use crate::environment::Environment;
 use crate::error::ApiError;
+use crate::source_cleanup::clean_up;
 use crate::worker::Worker;
-use connector::{Context, Positions};
+use connector::Positions;
 use functions::catalog::Function;
 use functions::name::SystemTopic;
 use functions::positions::{self, COMMITTED, REPLICATED};
 use messaging::{Follower, RowWriter};
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::time::Duration;
 use wire::pulsar::ServerError;
 
-const CLEAN_UP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Of the positions that a request may add to.
 const STORED_BYTES_MAX: u64 = 32 << 20;
 
@@ -65,21 +62,4 @@ pub(super) async fn change(worker: &Worker, request: &Request, catalog: &Catalog
     }
     writer.write(changes, &follower).await?;
     Ok(Response { warnings, ..Response::done() })
-}
-
-/// Removes what a source has created in the other system. The error is a warning.
-pub(super) async fn clean_up(worker: &Worker, source: &Function) -> Result<(), String> {
-    let attempt = async {
-        let environment = Environment::new(worker, source, 0, Arc::default()).await?;
-        let connector = environment.source()?;
-        connector
-            .clean_up(Arc::clone(&environment) as Arc<dyn Context>)
-            .await
-            .map_err(|error| environment.redact(&error.0))
-    };
-    let result =
-        tokio::time::timeout(CLEAN_UP_TIMEOUT, attempt).await.unwrap_or_else(|_| Err("no response".to_owned()));
-    result.map_err(|reason| {
-        format!("the other system may still keep data for this source (ID {}); remove its slot or subscription there: {reason}", source.record.id)
-    })
 }
