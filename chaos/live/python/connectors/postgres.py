@@ -212,6 +212,44 @@ def the_sink_waits_for_partitions_and_parents_and_never_applies_another_table():
     eventually(lambda: pg.sql("table child order by id").split(), ["1", "2"])
 
 
+def the_sink_waits_for_columns_that_were_altered_in_the_source_first():
+    pg.sql(
+        "create type size as enum ('s'); create table narrow (id int2 primary key, name varchar(1), size size, n int not null)"
+    )
+    write("narrow")
+    sinks.send("narrow-in", [json.dumps({"op": "c", "after": {"id": 70000, "name": "long", "size": "s", "n": None}})])
+    sinks.send("narrow-in", [json.dumps({"op": "c", "after": {"id": 1, "size": "xl", "n": 1}})])
+    for problem, change in [("22003", "id type int"), ("22001", "name type text"), ("23502", "n drop not null")]:
+        sinks.reports("narrow", f"SQLSTATE {problem}")
+        pg.sql(f"alter table narrow alter {change}")
+    sinks.reports("narrow", "22P02); alter the column")
+    sinks.update("narrow", configs=pg.settings | {"tableName": "narrow", "unknownFields": "reject"})
+    assert b"xl" in sinks.dead_letters("narrow", 1)[0].data()
+    eventually(lambda: pg.sql("table narrow"), "70000|long|s|")
+
+
+def empty_cells_are_null_and_a_column_may_be_named_after():
+    pg.sql("create table audit (id int primary key, op text, after text, day date)")
+    row = {"id": 1, "op": "u", "after": "", "day": None}
+    event = {"op": "c", "after": row, "source": {"table": "audit"}}
+    sinks.send("audit-in", map(json.dumps, [event, row | {"id": "2", "day": ""}]))
+    write("audit")
+    eventually(lambda: pg.sql("select count(*) from audit"), "2")
+    assert pg.rows("table audit order by id") == [row, row | {"id": 2}]
+
+
+def deleting_a_namespace_drops_the_slots_of_its_sources():
+    node.http("PUT", "/admin/v2/namespaces/public/brief")
+    brief = Connectors(node, "source", "public/brief")
+    for name in ("running", "stopped"):
+        brief.create(name, "postgres", configs=pg.settings | {"tables": "tested", "snapshot": False})
+        brief.reports(name, "streaming changes")
+    brief.call("POST", "stopped/stop")
+    brief.client.close()
+    node.http("DELETE", "/admin/v2/namespaces/public/brief?force=true")
+    eventually(lambda: pg.sql("select count(*) from pg_replication_slots"), "0")
+
+
 def bad_rows_are_dead_letters_and_their_neighbours_are_written():
     pg.sql(
         "create table picky (id int primary key, name short not null, day date, parent int references picky initially deferred)"
@@ -320,6 +358,9 @@ with ExitStack() as stack:
         a_gap_is_reported_until_a_new_snapshot_is_requested,
         unread_changes_of_a_replaced_table_are_published,
         the_sink_waits_for_partitions_and_parents_and_never_applies_another_table,
+        the_sink_waits_for_columns_that_were_altered_in_the_source_first,
+        empty_cells_are_null_and_a_column_may_be_named_after,
+        deleting_a_namespace_drops_the_slots_of_its_sources,
         bad_rows_are_dead_letters_and_their_neighbours_are_written,
         the_sink_reads_avro_protobuf_and_debezium,
         the_connection_test_names_the_cause,

@@ -104,7 +104,8 @@ impl SinkWriter for Writer {
                 tokio::task::yield_now().await;
                 converter.chunk(&mut unwritten, &mut rejected)
             };
-            let (refused, next) = tokio::try_join!(apply::apply(database, &self.table, &chunk), convert)?;
+            let apply = apply::apply(database, &self.table, &chunk, self.settings.unknown_fields);
+            let (refused, next) = tokio::try_join!(apply, convert)?;
             rejected.extend(refused);
             chunk = next;
         }

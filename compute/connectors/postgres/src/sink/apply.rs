@@ -4,6 +4,7 @@ use super::operation::{Action, Operation, Rejected};
 use super::statement::{self, Statement};
 use super::table::Table;
 use crate::database::Database;
+use crate::settings::UnknownFields;
 use connector::Error;
 use futures_util::FutureExt;
 use tokio_postgres::Client;
@@ -19,6 +20,7 @@ pub(super) async fn apply<'m>(
     database: &Database,
     table: &Table,
     operations: &[Operation<'m>],
+    policy: UnknownFields,
 ) -> Result<Rejected<'m>, Error> {
     let (mut parts, mut rejected) = (vec![operations], Vec::new());
     while let Some(part) = parts.pop().filter(|part| !part.is_empty()) {
@@ -28,7 +30,8 @@ pub(super) async fn apply<'m>(
         }
         database.execute("ROLLBACK TO part; RELEASE part").await?;
         if let [operation] = part {
-            if let Some(remedy) = error.as_db_error().and_then(|error| reason_to_wait(operation, error)) {
+            if let Some(remedy) = error.as_db_error().and_then(|error| reason_to_wait(table, operation, error, policy))
+            {
                 return Err(Error(format!("{}; {remedy}", database.explain(&error))));
             }
             rejected.push((operation.message, database.explain(&error).0));
@@ -41,11 +44,22 @@ pub(super) async fn apply<'m>(
 }
 
 /// The remedy, if the operation is valid and the database is not ready for it.
-fn reason_to_wait(operation: &Operation<'_>, error: &DbError) -> Option<&'static str> {
+fn reason_to_wait(
+    table: &Table,
+    operation: &Operation<'_>,
+    error: &DbError,
+    policy: UnknownFields,
+) -> Option<&'static str> {
+    // The source table has accepted the event's values, so it was altered before this one.
+    let alter = (operation.is_event && policy == UnknownFields::Wait)
+        .then_some("alter the column like the source's, or set unknownFields to reject");
+    let is_null = |index| operation.cells.contains(&(index, None));
     match error.code().code() {
         _ if operation.action == Action::Truncate => {
             Some("the source table was truncated, so let the sink delete all rows")
         }
+        "22001" | "22003" | "22P02" => alter,
+        "23502" if error.column().and_then(|name| table.find(name)).is_some_and(is_null) => alter,
         "23503" if operation.is_event => Some("if the other table does not catch up, drop the foreign key"),
         "23514" if error.constraint().is_none() && error.table().is_some() => Some("create the partition"),
         _ => None,

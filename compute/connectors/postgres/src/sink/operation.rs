@@ -114,11 +114,10 @@ impl<'a> Converter<'a> {
             }
             return Ok(Some((Action::Delete, self.message_key(message)?)));
         };
-        // A table with such a column stores the events themselves.
         if let Some(op) = fields.text("op")
             && (fields.get("after").or_else(|| fields.get("before")).is_some()
                 || op == "t" && fields.object("source").is_some())
-            && self.table.find("after").is_none()
+            && !self.stores_as_row(&fields)
         {
             return self.event(message, &op, &fields);
         }
@@ -131,6 +130,15 @@ impl<'a> Converter<'a> {
             cells.sort_unstable();
         }
         Ok(Some((Action::Write, cells)))
+    }
+
+    /// A table with the columns of an event stores the events themselves.
+    fn stores_as_row(&self, event: &Fields<'_>) -> bool {
+        let has = |column| self.table.find(column).is_some();
+        let takes_source = || {
+            has("source") || self.settings.unknown_fields == UnknownFields::Ignore || event.object("source").is_none()
+        };
+        has("after") && self.settings.source_table.is_none() && takes_source()
     }
 
     fn json<'m>(&mut self, message: &'m Message) -> Result<Cow<'m, str>, String> {

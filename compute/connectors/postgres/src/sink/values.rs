@@ -64,6 +64,10 @@ pub(super) fn is_unavailable(json: &str) -> bool {
 pub(super) fn to_text(json: &str, kind: ColumnType, hint: Hint) -> Result<Option<String>, String> {
     match kind {
         _ if json == "null" => Ok(None),
+        // An empty cell of a CSV file.
+        ColumnType::Scalar(kind) if json == "\"\"" && !matches!(kind, Scalar::Text | Scalar::Bytes | Scalar::Json) => {
+            Ok(None)
+        }
         ColumnType::Scalar(kind) => scalar(json, kind, hint).map(Some),
         ColumnType::Array(kind) if json.starts_with('[') => array(json, kind, hint, DIMENSIONS_MAX).map(Some),
         ColumnType::Array(_) => scalar(json, Scalar::Text, hint).map(Some),
