@@ -88,6 +88,15 @@ impl Directory {
         let flags = FLAGS | OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL;
         let mut file = File::from(fs::openat(&self.0, &temporary, flags, Mode::from_raw_mode(0o666))?);
         file.write_all(content).and_then(|()| file.sync_all()).inspect_err(|_| drop(self.unlink(&temporary)))?;
+        self.publish(&file, name)
+    }
+
+    fn publish(&self, file: &File, name: &str) -> io::Result<()> {
+        let temporary = temporary(name);
+        // During a slow fsync, the next session may have started the same file.
+        if fs::statat(&self.0, &temporary, AtFlags::SYMLINK_NOFOLLOW)?.st_ino != fs::fstat(file)?.st_ino {
+            return Err(io::Error::other("another instance is writing it"));
+        }
         fs::renameat(&self.0, &temporary, &self.0, name)?;
         self.sync()
     }
@@ -112,4 +121,21 @@ impl Directory {
 
 fn temporary(name: &str) -> String {
     format!(".{name}.tmp")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replaced_writer_does_not_publish_the_file_of_its_successor() {
+        let root = tempfile::tempdir().unwrap();
+        let directory = Directory::at(File::open(root.path()).unwrap(), ".").unwrap();
+        let [first, second] = [(); 2].map(|()| {
+            directory.remove("a").unwrap();
+            File::create(root.path().join(temporary("a"))).unwrap()
+        });
+        assert!(directory.publish(&first, "a").is_err());
+        directory.publish(&second, "a").unwrap();
+    }
 }

@@ -43,6 +43,11 @@ pub(crate) fn describe(message: &Message, headers: &mut HeaderMap) {
     add_header(headers, "PulsarTopic", &message.topic);
     add_header(headers, "PulsarMessageId", &message.id.to_string());
     message.key.iter().for_each(|key| add_header(headers, "PulsarKey", key));
+    // The source keeps a compressed body as it is.
+    let is_gzip = message.value.as_ref().is_some_and(|value| value.starts_with(b"\x1f\x8b"));
+    if is_gzip && message.property("content-encoding").is_some_and(|name| name.eq_ignore_ascii_case("gzip")) {
+        add_header(headers, "content-encoding", "gzip");
+    }
     for (name, value) in message.properties.iter().take(HEADERS_MAX) {
         add_header(headers, &format!("PulsarProperties-{name}"), value);
     }
@@ -69,6 +74,17 @@ pub(crate) fn retry_after(text: &str, now_ms: u64) -> Option<Duration> {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn only_a_body_that_is_still_compressed_keeps_its_encoding() {
+        for (value, is_kept) in [(b"\x1f\x8b", true), (b"{}", false)] {
+            let properties = vec![("content-encoding".to_owned(), "gzip".to_owned())];
+            let message = super::Message { value: Some(value.to_vec().into()), properties, ..Default::default() };
+            let mut headers = super::HeaderMap::new();
+            super::describe(&message, &mut headers);
+            assert_eq!(headers.contains_key("content-encoding"), is_kept);
+        }
+    }
+
     #[test]
     fn retry_after_has_seconds_or_a_date_and_is_bounded() {
         let texts = ["7", "Thu, 01 Jan 1970 00:01:00 GMT", "18446744073709551615", "soon"];
