@@ -1,5 +1,8 @@
 //! The identity of a client connection.
 
+use bytes::Bytes;
+use std::fmt;
+
 /// One client connection; never reused within the life of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
@@ -18,4 +21,24 @@ pub struct ConnInfo {
     pub tls_common_name: Option<String>,
     /// Whether the connection is encrypted; decides which URL a lookup names first.
     pub tls: bool,
+}
+
+/// A client's credentials.
+#[derive(Clone, Default)]
+pub struct Credentials {
+    /// `token`, `basic`, `tls` …; empty when none are given.
+    pub method: String,
+    pub data: Bytes,
+    /// The principal on whose behalf a proxy connects.
+    pub original_principal: Option<String>,
+    /// The original principal's authentication method.
+    pub original_method: Option<String>,
+    pub original_data: Option<String>,
+}
+
+impl fmt::Debug for Credentials {
+    /// Omits the secrets.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Credentials").field("method", &self.method).finish_non_exhaustive()
+    }
 }

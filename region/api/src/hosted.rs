@@ -3,8 +3,7 @@
 //! A client on the host's node exchanges bytes with the host directly. The bytes of a *forwarded* client, which has a remote
 //! session, pass through the broker. Both directions have their own flow control, so these events use no outbound window.
 
-use crate::conn::ConnId;
-use crate::request::Credentials;
+use crate::conn::{ConnId, Credentials};
 use base::{NamespaceName, NodeId};
 use bytes::Bytes;
 use service::{AdminRequest, AdminResponse, ClientInfo, Kind, Permissions, Refusal, StopReason};

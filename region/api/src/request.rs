@@ -10,11 +10,11 @@
 use crate::admin_command::{Force, StartAt};
 use crate::client::{Durability, KeySharedSpec, SubType};
 use crate::client_library::ClientLibrary;
+pub use crate::conn::Credentials;
 use base::{Domain, NamespaceName, Position, TxnId};
 use bytes::Bytes;
 use entry::EntryFormat;
 use std::collections::BTreeMap;
-use std::fmt;
 use wire::pulsar::Schema;
 
 /// A request from a client.
@@ -177,26 +177,6 @@ pub enum SchemaSelector {
     Version(u64),
     /// Not a version; reported only to an authorized client.
     Malformed,
-}
-
-/// A client's credentials.
-#[derive(Clone, Default)]
-pub struct Credentials {
-    /// `token`, `basic`, `tls` …; empty when none are given.
-    pub method: String,
-    pub data: Bytes,
-    /// The principal on whose behalf a proxy connects.
-    pub original_principal: Option<String>,
-    /// The original principal's authentication method.
-    pub original_method: Option<String>,
-    pub original_data: Option<String>,
-}
-
-impl fmt::Debug for Credentials {
-    /// Omits the secrets.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Credentials").field("method", &self.method).finish_non_exhaustive()
-    }
 }
 
 /// Lists the topics of a namespace that match a pattern.
