@@ -40,6 +40,7 @@ fn deletion(name: SubscriptionName) -> TopicOp {
 pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8], env: &mut TopicEnv<'_>) -> Option<()> {
     let ControlFrame::Declined { subscription, deleted } = ControlFrame::decode(reply).ok()? else { return None };
     let (namespace, name) = (topic.log.name.namespace(), SubscriptionName::parse(&subscription).ok()?);
+    // I3
     let is_queue = is_queue_subscription(&subscription) && env.core.directory.has_state_topic(Kind::Amqp, namespace);
     let is_from_primary = env.core.primary_record(namespace)?.home.as_ref() == Some(from);
     let sub = topic
