@@ -66,6 +66,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("connectors/postgres.py", 25),
     // They stay exact through kills inside a snapshot, a large transaction and a commit.
     waiting("connectors/postgres_kills.py", 25),
+    // The copy of a changing table equals its source after a switchover and a failover.
+    timed("connectors/postgres_failover.py", 15),
     // Files and objects are read and written once, through rotation, kills and failed uploads.
     waiting("connectors/files.py", 20),
     // Records of all formats become the rows that PyIceberg reads, through changes of schemas, topics and files.
