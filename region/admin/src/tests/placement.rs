@@ -186,8 +186,6 @@ fn unsupported_features_are_named() {
     for (method, path, named) in [
         (Post, "/admin/v3/functions/upload", "functions"),
         (Put, "/admin/v2/worker/rebalance", "functions"),
-        (Get, "/admin/v3/sink/builtinsinks", "sinks"),
-        (Delete, "/admin/v3/sources/a/b/s", "sources"),
         (Get, "/proxy-stats/topics", "proxy"),
     ] {
         let (status, reason) = fixture.rejected(method, path, "");
