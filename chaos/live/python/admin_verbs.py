@@ -37,6 +37,7 @@ LAST = ["tenants delete-key", "topics delete", "namespaces delete", "tenants del
 LAST += ["brokers shutdown"]
 DELAYED = ["topics reschedule-delayed", "topics cancel-delayed"]
 IMPORT = ["tenants import-key"]
+TABLES = ["topics enable-table", "topics table-status", "topics disable-table"]
 UNDOES = re.compile(r" (remove|delete|clear|revoke-|unsubscribe|truncate|skip|reset-namespace)")
 # The examples that this region refuses, and a word of the reason.
 REFUSALS = {
@@ -48,8 +49,8 @@ REFUSALS = {
 
 
 class Cli:
-    def __init__(self, folder, config, tokens):
-        self.region, self.tokens = Region(folder, "east", "--config", config), tokens
+    def __init__(self, folder, config, tokens, *flags):
+        self.region, self.tokens = Region(folder, "east", "--config", config, *flags), tokens
         self.region.token = tokens["admin"]
         self.node = f"127.0.0.1:{self.region.ports['http']}"
 
@@ -196,6 +197,15 @@ def check_changes(cli):
     assert "tenants far with" in cli("clusters delete west --all", USAGE)
 
 
+def check_tables(cli, examples):
+    try:
+        run_examples(cli, examples, FIRST, {})
+        cli("namespaces grant-permission acme/orders --role reader --actions consume")
+        run_examples(cli, examples, TABLES, {})
+    finally:
+        cli.region.kill()
+
+
 def check_three_nodes(folder):
     """A topic is made by its owner, and its policies are set at once by a node that may not know it yet."""
     topic = {"policies": {"maxProducers": 3}, "schemas": [{"type": "STRING"}]}
@@ -255,7 +265,7 @@ def main(folder, namespaces=20, topics=2):
             "app,audit": "reader,audit",
         }
         check_delayed(one, examples)
-        rest = [name for name in examples if name not in FIRST + DELAYED + IMPORT + LAST]
+        rest = [name for name in examples if name not in FIRST + DELAYED + IMPORT + TABLES + LAST]
         run_examples(one, examples, [name for name in rest if not UNDOES.search(name)], real)
         Path("acme.key.json").write_text(json.dumps(one.json("tenants export-key acme")))
         run_examples(one, examples, IMPORT, {})
@@ -271,6 +281,7 @@ def main(folder, namespaces=20, topics=2):
     finally:
         one.region.kill()
         other.region.kill()
+    check_tables(Cli(f"{folder}/tables", config, tokens, "--worker"), examples)
     check_three_nodes(folder)
 
 
