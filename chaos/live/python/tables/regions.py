@@ -56,6 +56,11 @@ def queried(t: Tables) -> list[int]:
     return [value for [value] in result["rows"]]
 
 
+def subscriptions(t: Tables, topic: str) -> list[str]:
+    status, names = t.node.ask("GET", f"/admin/v2/persistent/acme/orders/{topic}/subscriptions")
+    return [] if status == 404 else names
+
+
 def failover(east: Tables, west: Tables) -> None:
     east.enable("t")
     east.send("t", range(10))
@@ -78,6 +83,8 @@ def failover(east: Tables, west: Tables) -> None:
     west.wait_for("t", rows=30)
     east.node.start()
     west.wait_for("t", rows=40, backlog=0)
+    # Each region removes the subscriptions of the disabled tables by itself, and a failback is refused while they differ.
+    eventually(lambda: [name for t in (east, west) for topic in ("open", "closed") for name in subscriptions(t, topic)], [])
     operate(west, "geo", "failback", "--namespace", "acme/orders", "--to", "east", "--pause", "9s")
     east.send("t", range(40, 50))
     assert queried(east) == list(range(50))
