@@ -15,10 +15,9 @@ mod delayed;
 use crate::TopicEnv;
 use crate::backlog::delayed::DelayedBacklog;
 use crate::call::reply::respond_move;
-use crate::call::spec::send_close_producer;
 use crate::call::takeover::PendingTakeovers;
 use crate::log::TopicLog;
-use crate::publishing::producers::Producers;
+use crate::publishing::Publishing;
 use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose, broker_ms};
 use crate::subscriptions::{Subscriptions, fail_if_deleted};
 use api::client::Durability;
@@ -101,13 +100,13 @@ impl BacklogGuard {
         &mut self,
         log: &mut TopicLog,
         subs: &mut Subscriptions,
-        producers: &mut Producers,
+        publishing: &mut Publishing,
         takeovers: &mut PendingTakeovers,
         env: &mut TopicEnv<'_>,
     ) {
         if log.is_ready() && has_backlog_limit(log) {
             self.state.due = Some(env.now.mono);
-            self.on_backlog_deadline(log, subs, producers, takeovers, env);
+            self.on_backlog_deadline(log, subs, publishing, takeovers, env);
         }
     }
 
@@ -115,7 +114,7 @@ impl BacklogGuard {
         &mut self,
         log: &mut TopicLog,
         subs: &mut Subscriptions,
-        producers: &mut Producers,
+        publishing: &mut Publishing,
         takeovers: &mut PendingTakeovers,
         env: &mut TopicEnv<'_>,
     ) {
@@ -127,12 +126,12 @@ impl BacklogGuard {
             self.refresh_oldest(log, subs, env);
         }
         if self.has_delayed(log) {
-            return self.check_delayed(log, subs, producers, takeovers, env);
+            return self.check_delayed(log, subs, publishing, takeovers, env);
         }
         match self.check_backlog_quota(log, subs, env) {
             BacklogAction::Within => (),
             BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => {
-                close_producers_over_quota(producers, takeovers, env)
+                close_producers_over_quota(publishing, takeovers, env)
             }
             BacklogAction::Evict { down_to_bytes, down_to_age_s } => {
                 if let Some(bytes) = down_to_bytes {
@@ -168,7 +167,7 @@ impl BacklogGuard {
         &mut self,
         log: &mut TopicLog,
         subs: &mut Subscriptions,
-        producers: &mut Producers,
+        publishing: &mut Publishing,
         takeovers: &mut PendingTakeovers,
         env: &mut TopicEnv<'_>,
     ) {
@@ -176,7 +175,7 @@ impl BacklogGuard {
         match action {
             BacklogAction::Within => (),
             BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => {
-                close_producers_over_quota(producers, takeovers, env)
+                close_producers_over_quota(publishing, takeovers, env)
             }
             BacklogAction::Evict { down_to_bytes, .. } => excess = down_to_bytes,
         }
@@ -394,11 +393,9 @@ fn has_backlog_limit(log: &TopicLog) -> bool {
 }
 
 /// Closes all producers. They get the reason when they reconnect (`check_producer`).
-fn close_producers_over_quota(producers: &mut Producers, takeovers: &mut PendingTakeovers, env: &mut TopicEnv<'_>) {
+fn close_producers_over_quota(publishing: &mut Publishing, takeovers: &mut PendingTakeovers, env: &mut TopicEnv<'_>) {
     takeovers.record_departure();
-    for key in producers.take_all() {
-        send_close_producer(key, env);
-    }
+    publishing.close_producers_after_receipts(env);
 }
 
 /// Advances lagging durable subscriptions until at most `bytes` of backlog remain.

@@ -79,6 +79,19 @@ impl Publishing {
         self.disconnect_waiting_producers(env);
     }
 
+    /// Accepts no further message. A producer on the internal API first gets its pending receipts: it would otherwise send those
+    /// messages again, without its client having seen a failure. Pulsar's clients are closed at once.
+    pub(crate) fn close_producers_after_receipts(&mut self, env: &mut TopicEnv<'_>) {
+        for key @ ProducerKey { conn, producer_id } in self.producers.take_all() {
+            let closed = ClientEvent::ProducerClosed { producer_id };
+            if env.out.wire_protocol(conn).is_none() && self.queue.close_after(key, closed).is_ok() {
+                env.out.notify(TopicEvent::ProducerGone { conn, producer_id });
+            } else {
+                send_close_producer(key, env);
+            }
+        }
+    }
+
     pub(crate) fn disconnect_waiting_producers(&mut self, env: &mut TopicEnv<'_>) {
         for spec in self.producers.take_waiting() {
             send_close_producer(spec.key, env);

@@ -156,9 +156,22 @@ def requests_overtake_publishes_that_a_backlog_quota_holds(node):
         return all(node.http("GET", f"{QUEUES}/{name}")["messagesReady"] < len(sent) - 5 for name in names)
 
     until("the quota holds publishes", is_held)
-    assert consume(channel, "drained", len(sent) + 1) == [0, *sent]
+    received = consume(channel, "drained", len(sent) + 1)
+    assert received == [0, *sent], received
     channel.queue_delete("dropped")
     assert declare(channel, "dropped") <= len(sent)
+
+
+def reaching_a_backlog_quota_doubles_no_publish_in_flight(node):
+    for name in ("burst0", "burst1", "burst2"):
+        channel, quota, sent = amqp_channel(node, confirms=False), f"{TOPICS}/{name}/backlogQuota", 0
+        declare(channel, name)
+        node.http("POST", quota, {"limitSize": 1000, "policy": "producer_request_hold"})
+        while sent < 30_000 and node.http("GET", f"{QUEUES}/{name}")["messagesReady"] > sent - 1500:
+            fill(channel, name, range(sent, sent + 1000))
+            sent += 1000
+        node.http("DELETE", quota)
+        assert consume(channel, name, sent) == list(range(sent))
 
 
 def skipped_messages_leave_a_queue_and_delayed_ones_keep_it(node):
@@ -231,6 +244,7 @@ CHECKS = [
     the_limit_of_unacknowledged_messages_bounds_the_window_only,
     retries_delays_and_limits_survive_a_crash,
     requests_overtake_publishes_that_a_backlog_quota_holds,
+    reaching_a_backlog_quota_doubles_no_publish_in_flight,
     skipped_messages_leave_a_queue_and_delayed_ones_keep_it,
     a_queue_deletes_only_a_topic_of_its_own,
     a_queue_starts_with_the_messages_of_a_recreated_topic,

@@ -299,7 +299,7 @@ impl Topic {
         self.backlog.check_backlog_now(
             &mut self.log,
             &mut self.subs,
-            &mut self.publishing.producers,
+            &mut self.publishing,
             &mut self.clients.takeovers,
             env,
         );

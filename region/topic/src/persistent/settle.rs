@@ -300,7 +300,7 @@ impl Topic {
         self.backlog.on_backlog_deadline(
             &mut self.log,
             &mut self.subs,
-            &mut self.publishing.producers,
+            &mut self.publishing,
             &mut self.clients.takeovers,
             env,
         );
