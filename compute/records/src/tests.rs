@@ -107,3 +107,21 @@ fn nested_columns_are_widened_by_name() {
     assert_eq!(widened.data_type(), new.fields()[0].data_type());
     assert_eq!(array_value_to_string(&widened, 0).unwrap(), "{k: [{added: , n: 7}]}");
 }
+
+#[test]
+fn the_properties_of_json_subschemas_are_columns() {
+    let (integer, base) = (json!({"type": "integer"}), json!({"$ref": "#/$defs/base"}));
+    let schema = json!({
+        "$defs": {"base": {"properties": {"id": integer, "next": base}}},
+        "$ref": "#/$defs/base",
+        "properties": {"id": {"minimum": 1}, "nested": {"properties": {"x": integer}}},
+        "allOf": [base, {"properties": {"all": integer}}],
+        "oneOf": [{"properties": {"one": integer, "mixed": integer}}, {"properties": {"mixed": {"type": "string"}}}],
+        "then": {"properties": {"nested": {"properties": {"y": integer}}}},
+    });
+    let mut decoder = decoder("JSON", &schema).unwrap();
+    let payload = br#"{"id":1,"nested":{"x":2,"y":3},"next":{"id":4},"all":5,"one":6,"mixed":"m"}"#;
+    assert_eq!(row(&mut decoder, payload).unwrap(), r#"1|{"x":2,"y":3}|{"id":4}|5|6|m"#);
+    let integers = decoder.fields().iter().filter(|field| field.data_type().is_integer());
+    assert_eq!(integers.map(|field| field.name().as_str()).collect::<Vec<_>>(), ["id", "all", "one"]);
+}
