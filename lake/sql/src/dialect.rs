@@ -98,6 +98,10 @@ impl Dialect<'_> {
                 };
                 expression(template, &[Expr::clone(left), Expr::clone(right)])?
             }
+            // DataFusion would take the pattern as a regular expression.
+            Expr::SimilarTo { .. } => {
+                return Err(failed(sql_state::FEATURE_NOT_SUPPORTED, "SIMILAR TO is not supported; use LIKE or ~"));
+            }
             // Grafana splits the search path with set-returning functions. It has one element here.
             Expr::InSubquery { expr, subquery, negated: false }
                 if ["'\"$user\"'", "array_lower("].iter().all(|part| subquery.to_string().contains(part)) =>
@@ -125,6 +129,10 @@ impl Dialect<'_> {
                 arguments().first().map(Expr::to_string).unwrap_or_default().to_lowercase().trim_matches('\''),
             )?,
             "parse_ident" => expression("string_to_array(identifier_lines($1), chr(10))", &arguments())?,
+            "to_char" if arguments().get(1).is_some_and(is_postgres_time_format) => {
+                let reason = "to_char takes a strftime format, such as '%Y-%m-%d %H:%M:%S'";
+                return Err(failed(sql_state::FEATURE_NOT_SUPPORTED, reason));
+            }
             // See `system::listing`.
             "pg_table_is_visible" => expression("$1 % 2 = 1", &arguments())?,
             "pg_get_expr" | "obj_description" | "col_description" | "pg_size_pretty" | "to_regtype" => {
@@ -135,6 +143,12 @@ impl Dialect<'_> {
             _ => return Ok(None),
         }))
     }
+}
+
+/// DataFusion would return such a format itself. It has two named formats for durations.
+fn is_postgres_time_format(format: &Expr) -> bool {
+    let Expr::Value(value) = format else { return false };
+    value.clone().into_string().is_some_and(|text| !text.contains('%') && text != "pretty" && text != "ISO8601")
 }
 
 fn positional(argument: &FunctionArg) -> Option<Expr> {

@@ -3,7 +3,7 @@
 //! | module | job |
 //! |---|---|
 //! | `query` | runs one `request` |
-//! | `syntax`, `dialect`, `names`, `parameters`, `functions` | from PostgreSQL's SQL to DataFusion's |
+//! | `syntax`, `dialect`, `names`, `parameters`, `functions`, `casts` | from PostgreSQL's SQL to DataFusion's |
 //! | `source`, `topic`, `system` | what a name refers to |
 //! | `scan`, `pruning`, `log`, `latest` | reads a table's files and the log after them |
 //! | `output`, `types`, `numeric` | encodes the result |
@@ -14,6 +14,7 @@
 //!
 //! **Tests**  `chaos/live/python/sql`.
 
+mod casts;
 mod dialect;
 mod error;
 mod functions;

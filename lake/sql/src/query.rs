@@ -1,5 +1,6 @@
 //! Plans and executes one statement. DataFusion gets only the tables that it names, no object store and no disk.
 
+use crate::casts::Casts;
 use crate::dialect::Dialect;
 use crate::error::{external, failed, for_client, read_only};
 use crate::output::Output;
@@ -105,6 +106,7 @@ fn new_context(namespace: &NamespaceName) -> Result<SessionContext> {
     runtime.deregister_object_store(ObjectStoreUrl::local_filesystem().as_ref())?;
     let context = SessionContext::new_with_config_rt(config, runtime);
     functions::all().for_each(|function| context.register_udf(function));
+    context.add_analyzer_rule(Arc::new(Casts));
     Ok(context)
 }
 

@@ -27,6 +27,8 @@ pub(crate) const METADATA: [&str; 9] =
     [PARTITION, OFFSET, TIME, PUBLISH_TIME, EVENT_TIME, KEY, REGION, "__message_id", "__headers"];
 /// The name of the partition field.
 pub(crate) const PERIOD: &str = "__period";
+/// Precedes the field's name in the comment of a column with a numbered name.
+const FIELD_COMMENT: &str = "Values of the field ";
 
 /// With nested ones.
 const COLUMNS_MAX: i32 = 2000;
@@ -37,6 +39,8 @@ pub struct Columns {
     fields: Vec<NestedFieldRef>,
     arrow: SchemaRef,
     last_id: i32,
+    /// Whether numbers also fit a double or string column. A query without a table shows no column `NAME_2` for them.
+    pub converts_numbers: bool,
 }
 
 impl Default for Columns {
@@ -73,7 +77,12 @@ impl Columns {
 
     fn from_fields(fields: Vec<NestedFieldRef>, last_id: i32) -> Result<Self> {
         let schema = Schema::builder().with_fields(fields.clone()).build().map_err(text)?;
-        Ok(Self { fields, arrow: Arc::new(schema_to_arrow_schema(&schema).map_err(text)?), last_id })
+        Ok(Self {
+            fields,
+            arrow: Arc::new(schema_to_arrow_schema(&schema).map_err(text)?),
+            last_id,
+            converts_numbers: false,
+        })
     }
 
     pub fn arrow(&self) -> SchemaRef {
@@ -96,13 +105,30 @@ impl Columns {
 
     /// Finds or adds a column for each field, and returns their IDs. After an error, nothing has changed.
     pub(crate) fn bind(&mut self, fields: &Fields) -> Result<Vec<i32>> {
-        let (mut columns, mut ids, mut bound) = (self.fields.clone(), Ids(self.last_id), Vec::new());
+        let (mut columns, mut bound) = (self.fields.clone(), Vec::new());
+        let mut ids = Ids { last: self.last_id, converts_numbers: self.converts_numbers };
         // Most query engines ignore letter case.
         let by_name: BTreeMap<_, _> = columns.iter().map(|column| column.name.to_lowercase()).zip(0..).collect();
         let own: BTreeSet<_> = fields.iter().map(|field| field.name().to_lowercase()).collect();
         let mut taken: BTreeSet<_> = METADATA.into_iter().chain([PERIOD]).map(str::to_owned).collect();
+        // Exact names go first, so that `id` and `ID` keep their columns in any order.
+        let mut unbound: BTreeMap<_, _> = fields.iter().map(|field| (field.name().as_str(), field)).collect();
+        let mut exact = BTreeMap::new();
+        for column in columns.iter_mut().filter(|column| metadata_id(&column.name) == 0) {
+            if let Some(&field) = unbound.get(field_name(column))
+                && ids.fit(column, field)
+            {
+                unbound.remove(field.name().as_str());
+                taken.insert(column.name.to_lowercase());
+                exact.insert(field.name(), column.id);
+            }
+        }
         let mut numbers = BTreeMap::new();
         for field in fields {
+            if let Some(id) = exact.get(field.name()) {
+                bound.push(*id);
+                continue;
+            }
             let number = numbers.entry(field.name().to_lowercase()).or_insert(0);
             let index = loop {
                 *number += 1;
@@ -112,12 +138,13 @@ impl Columns {
                     continue;
                 }
                 let Some(&index) = by_name.get(&key) else {
-                    columns.push(ids.column(&name, field.data_type(), 0)?);
+                    let column = Arc::unwrap_or_clone(ids.column(&name, field.data_type(), 0)?);
+                    let doc = (*number > 1).then(|| format!("{FIELD_COMMENT}{}", field.name()));
+                    columns.push(NestedField { doc, ..column }.into());
                     break columns.len() - 1;
                 };
-                let mut attempt = ids;
-                if let Some(wider) = attempt.widen(&columns[index], field.data_type(), 0) {
-                    (columns[index], ids) = (wider, attempt);
+                let column = &mut columns[index];
+                if field_name(column).to_lowercase() == field.name().to_lowercase() && ids.fit(column, field) {
                     break index;
                 }
             };
@@ -125,25 +152,41 @@ impl Columns {
         }
         if columns != self.fields {
             columns.sort_by_key(|column| METADATA.contains(&column.name.as_str()));
-            *self = Self::from_fields(columns, ids.0)?;
+            *self = Self { converts_numbers: self.converts_numbers, ..Self::from_fields(columns, ids.last)? };
         }
         Ok(bound)
     }
 }
 
-/// The last field ID that was assigned.
+/// The field for which the column was added.
+fn field_name(column: &NestedField) -> &str {
+    column.doc.as_deref().and_then(|doc| doc.strip_prefix(FIELD_COMMENT)).unwrap_or(&column.name)
+}
+
+/// Assigns field IDs to new and widened columns.
 #[derive(Clone, Copy)]
-struct Ids(i32);
+struct Ids {
+    last: i32,
+    converts_numbers: bool,
+}
 
 impl Ids {
+    /// Widens the column for the field, or returns false and changes nothing.
+    fn fit(&mut self, column: &mut NestedFieldRef, field: &Field) -> bool {
+        let mut attempt = *self;
+        let Some(wider) = attempt.widen(column, field.data_type(), 0) else { return false };
+        (*column, *self) = (wider, attempt);
+        true
+    }
+
     fn column(&mut self, name: &str, kind: &DataType, depth: usize) -> Result<NestedFieldRef> {
-        if self.0 >= COLUMNS_MAX || depth > DEPTH_MAX {
+        if self.last >= COLUMNS_MAX || depth > DEPTH_MAX {
             return Err(format!(
                 "field {name} does not fit: a table has at most {COLUMNS_MAX} columns, nested {DEPTH_MAX} deep"
             ));
         }
-        self.0 += 1;
-        let id = self.0;
+        self.last += 1;
+        let id = self.last;
         let mut nested = |field: &Field| self.column(field.name(), field.data_type(), depth + 1);
         let kind = match kind {
             DataType::Struct(fields) => {
@@ -182,6 +225,11 @@ impl Ids {
             (Type::Map(old), DataType::Map(entry, _)) if let DataType::Struct(pair) = entry.data_type() => {
                 let value = self.widen(&old.value_field, pair[1].data_type(), depth + 1)?;
                 Type::Map(MapType::new(Arc::clone(&old.key_field), value))
+            }
+            (Type::Primitive(old @ (PrimitiveType::Double | PrimitiveType::String)), new)
+                if self.converts_numbers && new.is_numeric() =>
+            {
+                old.clone().into()
             }
             (Type::Primitive(old), new) if !new.is_nested() => {
                 promote(old, arrow_type_to_type(new).ok()?.as_primitive_type()?)?.clone().into()

@@ -235,3 +235,18 @@ fn settings_ignore_letter_case_and_name_what_is_wrong() {
         assert!(change(Some(latest), request).unwrap_err().contains(error), "{error}");
     }
 }
+
+#[test]
+fn fields_with_similar_names_never_share_a_column() {
+    let mut columns = Columns::new();
+    let mut bind = |names: &[&str], kind: DataType| {
+        columns.bind(&names.iter().map(|name| Field::new(*name, kind.clone(), true)).collect()).unwrap()
+    };
+    assert_eq!(bind(&["id", "ID", "a"], DataType::Int32), [12, 13, 14]);
+    assert_eq!(bind(&["ID", "id"], DataType::Int32), [13, 12]);
+    assert_eq!(bind(&["ID"], DataType::Int32), [13]);
+    assert_eq!(bind(&["a"], DataType::Utf8), [15]);
+    assert_eq!(bind(&["a_2", "a"], DataType::Utf8), [16, 15]);
+    assert_eq!(bind(&["a_3"], DataType::Boolean), [17]);
+    assert_eq!(bind(&["a"], DataType::Boolean), [18]);
+}

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster
 from fixture import FOLDER, Sql, equal, run_checks
-from pulsar.schema import AvroSchema, Long, Record, String
+from pulsar.schema import AvroSchema, Double, Long, Record, String
 from region import until
 
 
@@ -25,6 +25,28 @@ def topic_without_schema(sql):
     sql.returns("show tables like '%vents'", [["public", "default", "Raw-Events"]])
     assert ["__headers", "map(key text, value text)"] in sql.rows('describe "Raw-Events"')
     until("no subscription is left", lambda: not sql.admin("GET", "Raw-Events/stats")["subscriptions"])
+
+
+def literals_and_patterns(sql):
+    prices = "(select column1::numeric(12, 2) d, column1::float8 f from (values ('1234567.89'), ('-0.07')))"
+    conditions = "d = 1234567.89, d > 1234567.89, d in (1234567.89, -0.07), d = $1, d = f, d > 1e-300"
+    expected = [[False, False, True, False, True, False], [True, False, True, True, True, True]]
+    sql.returns(f"select {conditions} from {prices} order by d", expected, parameters=[1234567.89])
+    sql.producer("bytes").send(b"\xff")
+    sql.returns(r"select '\xff'::bytea, try_cast(value as text) from bytes where value = '\xFF'", [["/w==", None]])
+    sql.returns("select to_char(date '2026-01-02', '%d.%m.')", [["02.01."]])
+    sql.fails("select to_char(now(), 'YYYY-MM-DD')", 400, "strftime")
+    sql.fails("select 'abc' similar to 'a%'", 400, "use LIKE")
+
+
+def changed_types_without_a_table(sql):
+    class Order(Record):
+        id = Double()
+
+    sql.send_orders("retyped", [1])
+    sql.admin("PUT", "retyped/schemaCompatibilityStrategy", "ALWAYS_COMPATIBLE")
+    sql.producer("retyped", schema=AvroSchema(Order)).send(Order(id=0.5))
+    sql.returns("select sum(id) from retyped", [[1.5]])
 
 
 def seeks_in_the_log(sql):
@@ -163,5 +185,5 @@ if __name__ == "__main__":
     cluster = Cluster(FOLDER, extra=f'[worker]\nenabled = true\nargs = ["--tables={FOLDER / "tables"}"]')
     checks = [topic_without_schema, seeks_in_the_log, compacted_topic, table_and_log, latest_values_and_errors]
     checks += [corrupt_records_and_recursive_schemas, log_trimmed_during_a_query, missing_files]
-    checks += [exact_during_commits_and_after_a_kill]
+    checks += [literals_and_patterns, changed_types_without_a_table, exact_during_commits_and_after_a_kill]
     run_checks(checks, Sql(cluster.nodes[0], peers=cluster.nodes[1:]), cluster.stop)
