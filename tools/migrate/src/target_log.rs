@@ -1,7 +1,7 @@
 //! What a partition of the target has of its source, as read from the stamps of its entries.
 //!
 //! An entry is *in sequence* if its stamp counts as many messages before it as the server does. A lost, doubled or foreign entry
-//! puts all later ones out of sequence, so the last entry vouches for the whole log.
+//! puts all later ones out of sequence, so checking the last entry checks the whole log.
 
 use crate::anchors::{Anchor, Anchors, Search, search};
 use crate::endpoint::Endpoint;
