@@ -9,6 +9,10 @@ pub struct DiskOptions {
     pub file_bytes: u64,
     /// Maximum bytes of records covered by one write and one fdatasync.
     pub group_bytes_max: u32,
+    /// While small writes are arriving, bulk writes may lengthen a group commit by this percentage; 0 = first in, first out.
+    pub bulk_write_percent: u32,
+    /// Long reads are paced while they lengthen small group commits by more than this percentage; 0 = never.
+    pub bulk_read_percent: u32,
     /// Size of the block cache, bytes.
     pub cache_bytes: usize,
     /// Number of reader threads; at least 1.
@@ -25,6 +29,8 @@ impl DiskOptions {
         Self {
             file_bytes: 64 << 20,
             group_bytes_max: 8 << 20,
+            bulk_write_percent: 100,
+            bulk_read_percent: 100,
             cache_bytes: 64 << 20,
             reader_threads: 1,
             pool_files_max: 4,
