@@ -2,7 +2,9 @@
 
 pub(crate) mod format;
 mod listeners;
+mod options;
 mod records;
+mod storage;
 mod supervisor;
 
 use crate::audit::{AuditLog, AuditThread};
@@ -10,9 +12,8 @@ use crate::boot_error::{BootError, io_error};
 use crate::certificates::Certificates;
 use crate::clock::Clock;
 use crate::cluster::startup::{ClusterStartup, LocalNode};
-use crate::config::{ConfigError, DeduplicationConfig, ServerConfig, StoreConfig};
+use crate::config::{ConfigError, ServerConfig};
 use crate::conn::ConnContext;
-use crate::data_dir::{self, DataDirState};
 use crate::geo::GeoHandle;
 use crate::http::Renderer;
 use crate::http::pages::Pages;
@@ -30,18 +31,19 @@ use crate::tiered::{self, StoreThreads};
 use crate::urls::Urls;
 use crate::watch::{ResponseQueue, feed_snapshot, watch};
 use crate::workers::hub::Hub;
-use crate::{cluster, geo, spans, stop, task};
+use crate::{cluster, geo, spans, task};
 use admin::{AdminApi, AdminOptions};
 use auth::{Authenticator, InternalKey};
 use base::{NodeId, RegionId, RegionName, Rng};
-use bookie::{Bookie, BookieOptions, LedgerListing};
+use bookie::{Bookie, LedgerListing};
 use broker::Broker;
 use context::keyring::Keyring;
 use context::{BrokerContext, BrokerOptions};
-use disk::{DiskOptions, LogDevice};
+use disk::LogDevice;
 use listeners::Listeners;
-use meta::{MetaHandle, MetaOptions, MetaStore, Watch};
-use node::{ADMIN_OWNER, Input, Node, Output};
+use meta::{MetaHandle, MetaStore};
+use node::{ADMIN_OWNER, Node, Output};
+use options::{broker_options, defaults, io_threads, set_cluster_options};
 use peer::OwnerThread;
 use quic::{Identity, QuicConfig, QuicLimits};
 use std::hash::{BuildHasher, RandomState};
@@ -50,14 +52,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
+use storage::{STANDALONE_NODE, bookie_options, lock_data_dir, open_log, open_metadata};
 use supervisor::Supervisor;
-use tenancy::BrokerDefaults;
 use tokio::runtime::{Builder, Handle, Runtime};
 
-/// The node id in a single-node region.
-const STANDALONE_NODE: NodeId = NodeId(1);
-/// How long a bookie keeps an orphaned ledger in a multi-node region.
-const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
 /// How often the node thread yields to its connections after the node has stopped.
 const SHUTDOWN_YIELDS: u32 = 64;
 
@@ -80,14 +78,6 @@ pub struct Server {
     _guards: (StoreThreads, DataLock),
 }
 
-struct Storage {
-    meta: MetaStore,
-    number: RegionId,
-    ledgers: LedgerListing,
-    watch: Watch,
-    internal_key: Option<InternalKey>,
-}
-
 impl Server {
     /// Starts a server and returns when it is ready.
     ///
@@ -106,7 +96,7 @@ impl Server {
         let secrets = (config.authenticator()?, crate::master_key::keyring(&config)?);
         let (issuer_client, offload) = (IssuerClient::of(&config)?, tiered::configure(&config)?);
         let (worker, (lock, dir_state)) = (supervisor::binary(&config)?, lock_data_dir(&config)?);
-        let pool = io_threads().map_err(io_error("start threads"))?;
+        let pool = io_threads(&config).map_err(io_error("start threads"))?;
         let name_detected = complete_config(&mut config, &pool)?;
         // The certificate needs the host name resolved above.
         let mut certificates = Certificates::open(&config)?;
@@ -257,41 +247,6 @@ fn spawn_cluster_tasks(
     task::spawn(pool, "stamps", cluster::stamps::run(meta.clone(), data, startup.address_book, identity));
 }
 
-fn io_threads() -> std::io::Result<Runtime> {
-    Builder::new_multi_thread().worker_threads(2).thread_name("meridian-io").enable_all().build()
-}
-
-/// Creates and locks the data directory, and checks that its contents are consistent.
-fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirState), BootError> {
-    let data = config.data.display();
-    files::create_dir_durable(&config.data).map_err(io_error(format!("create the data directory {data}")))?;
-    let lock = DataLock::try_acquire(&config.data).map_err(io_error(format!("lock the data directory {data}")))?;
-    let lock = lock.ok_or_else(|| BootError::Busy(config.data.clone()))?;
-    format::check(&config.data)?;
-    let dir_state = DataDirState::inspect(&config.data)?;
-    dir_state.check(config)?;
-    format::update(&config.data, config.data_format)?;
-    Ok((lock, dir_state))
-}
-
-fn open_log(
-    config: &ServerConfig,
-    dir_state: DataDirState,
-    node: NodeHandle,
-) -> Result<(LogDevice, bookie::RecoveredLog), BootError> {
-    let opened = LogDevice::open(
-        &config.data.join("log"),
-        DiskOptions::standard(),
-        move |event| node.send_blocking(ShardInput::Node(Input::Disk(event))),
-        |error| stop::storage_failed("the message log", &error),
-    );
-    let (device, log) = opened.map_err(|error| BootError::Storage(error.to_string()))?;
-    if !config.node.is_multi_node() {
-        dir_state.check_meta_present(config, data_dir::count_ledgers(&log))?; // DataDirState I3
-    }
-    Ok((device, log))
-}
-
 /// The directory of the region's identity: the configured one that all nodes share, or one in the data directory.
 pub(crate) fn identity_dir(config: &ServerConfig) -> PathBuf {
     config.node.identity.clone().unwrap_or_else(|| config.data.join("identity"))
@@ -362,43 +317,6 @@ fn broker_context(
     core
 }
 
-fn broker_options(
-    config: &ServerConfig,
-    urls: &Urls,
-    number: RegionId,
-    me: LocalNode,
-    store: Option<&StoreConfig>,
-) -> BrokerOptions {
-    BrokerOptions {
-        offload: store.map(|store| store.options.clone()),
-        node: me.node,
-        incarnation: me.incarnation,
-        shared: me.shared,
-        urls: urls.broker(),
-        http_url: urls.web_url(),
-        https_url: urls.https_url(),
-        kafka_address: urls.kafka_address(),
-        kafka_tls_address: urls.kafka_tls_address(),
-        server_version: format!("Pulsar Server 4.2.0 (Meridian {})", env!("CARGO_PKG_VERSION")),
-        message_bytes_max: config.message_bytes_max,
-        keep_alive: Duration::from_secs(config.keep_alive_s),
-        ordered_negative_ack: config.ordered_negative_ack,
-        load_backlogs: config.load_backlogs,
-        data_format: config.data_format,
-        metrics: config.metrics,
-        traces: config.traces.is_some(),
-        debug_log: crate::debug_log::is_enabled(),
-        auth_check: Duration::from_secs(config.auth_check_s),
-        ..BrokerOptions::standard(config.region.clone(), number)
-    }
-}
-
-/// In a multi-node region, orphans are kept longer: a slow node may still be using an unlisted ledger.
-fn bookie_options(me: LocalNode) -> BookieOptions {
-    let standard = BookieOptions::standard();
-    if me.shared { BookieOptions { orphan_grace: ORPHAN_GRACE, ..standard } } else { standard }
-}
-
 /// Builds the node from its state machines, and returns its initial effects.
 fn build_node(
     config: &ServerConfig,
@@ -419,28 +337,6 @@ fn build_node(
     let mut machines = Node::new(clock.now(), node, broker, bookie, AdminApi::new(options), ledgers, &mut first);
     set_cluster_options(&mut machines, config);
     (machines, first)
-}
-
-/// Configures the auditor and the balancer of a multi-node region.
-fn set_cluster_options(machines: &mut Node, config: &ServerConfig) {
-    let (lost_after, rate) = (Duration::from_secs(config.node.lost_after_s), config.node.repair_bytes_per_s);
-    machines.set_auditor_options(membership::AuditorOptions::new(lost_after, rate));
-    let every = membership::BalanceOptions::interval(Duration::from_secs(config.node.balance_interval_s.max(1)));
-    let excluded = config.topics.balancing.excluded.clone();
-    machines.set_balance_options(membership::BalanceOptions { excluded, ..every });
-}
-
-fn defaults(config: &ServerConfig) -> BrokerDefaults {
-    let DeduplicationConfig { enabled, snapshot_interval_s, entries_interval, inactivity_minutes } =
-        config.deduplication;
-    BrokerDefaults {
-        max_message_bytes: config.message_bytes_max,
-        deduplication_enabled: enabled,
-        deduplication_snapshot_interval_s: snapshot_interval_s,
-        deduplication_entries_interval: entries_interval,
-        deduplication_inactivity_minutes: inactivity_minutes,
-        ..config.topics.clone()
-    }
 }
 
 /// Starts the node thread, whose runtime can also serve connections.
@@ -465,31 +361,4 @@ fn spawn_node(
         .spawn(move || runtime.block_on(run))
         .map_err(io_error("start the node thread"))?;
     Ok((thread, context))
-}
-
-async fn open_metadata(
-    config: &ServerConfig,
-    identity: &Identity,
-    mut startup: Option<&mut ClusterStartup>,
-) -> Result<Storage, BootError> {
-    let fatal = |error: meta::MetaFatal| stop::storage_failed("the metadata log", &error);
-    let mut options =
-        startup.as_ref().map_or_else(|| MetaOptions::single(STANDALONE_NODE), |startup| startup.meta_options());
-    options.admission.growth_prefixes = &tenancy::keys::GROWTH_PREFIXES;
-    let meta = MetaStore::open(&config.data.join("meta"), options, fatal)
-        .await
-        .map_err(|error| BootError::Storage(error.to_string()))?;
-    let handle = meta.handle();
-    if let Some(startup) = &mut startup {
-        startup.wait_for_metadata(config, &handle).await?;
-    }
-    let number = records::region_number(&handle, config, identity).await?;
-    if config.create_defaults {
-        records::create_defaults(&handle, &config.region).await?;
-    }
-    let ledgers = records::list_ledgers(&handle, number).await?;
-    let internal_key = records::internal_key(&handle, config).await;
-    let prefixes = Broker::watched_prefixes();
-    let watch = handle.watch(&prefixes).await.map_err(|error| BootError::Storage(error.to_string()))?;
-    Ok(Storage { meta, number, ledgers, watch, internal_key })
 }

@@ -1,0 +1,68 @@
+//! Derives the thread pool and the options of the state machines from the configuration.
+
+use crate::cluster::startup::LocalNode;
+use crate::config::{DeduplicationConfig, ServerConfig, StoreConfig};
+use crate::urls::Urls;
+use base::RegionId;
+use context::BrokerOptions;
+use node::Node;
+use std::time::Duration;
+use tenancy::BrokerDefaults;
+use tokio::runtime::{Builder, Runtime};
+
+pub(super) fn io_threads(_config: &ServerConfig) -> std::io::Result<Runtime> {
+    Builder::new_multi_thread().worker_threads(2).thread_name("meridian-io").enable_all().build()
+}
+
+pub(super) fn broker_options(
+    config: &ServerConfig,
+    urls: &Urls,
+    number: RegionId,
+    me: LocalNode,
+    store: Option<&StoreConfig>,
+) -> BrokerOptions {
+    BrokerOptions {
+        offload: store.map(|store| store.options.clone()),
+        node: me.node,
+        incarnation: me.incarnation,
+        shared: me.shared,
+        urls: urls.broker(),
+        http_url: urls.web_url(),
+        https_url: urls.https_url(),
+        kafka_address: urls.kafka_address(),
+        kafka_tls_address: urls.kafka_tls_address(),
+        server_version: format!("Pulsar Server 4.2.0 (Meridian {})", env!("CARGO_PKG_VERSION")),
+        message_bytes_max: config.message_bytes_max,
+        keep_alive: Duration::from_secs(config.keep_alive_s),
+        ordered_negative_ack: config.ordered_negative_ack,
+        load_backlogs: config.load_backlogs,
+        data_format: config.data_format,
+        metrics: config.metrics,
+        traces: config.traces.is_some(),
+        debug_log: crate::debug_log::is_enabled(),
+        auth_check: Duration::from_secs(config.auth_check_s),
+        ..BrokerOptions::standard(config.region.clone(), number)
+    }
+}
+
+/// Configures the auditor and the balancer of a multi-node region.
+pub(super) fn set_cluster_options(machines: &mut Node, config: &ServerConfig) {
+    let (lost_after, rate) = (Duration::from_secs(config.node.lost_after_s), config.node.repair_bytes_per_s);
+    machines.set_auditor_options(membership::AuditorOptions::new(lost_after, rate));
+    let every = membership::BalanceOptions::interval(Duration::from_secs(config.node.balance_interval_s.max(1)));
+    let excluded = config.topics.balancing.excluded.clone();
+    machines.set_balance_options(membership::BalanceOptions { excluded, ..every });
+}
+
+pub(super) fn defaults(config: &ServerConfig) -> BrokerDefaults {
+    let DeduplicationConfig { enabled, snapshot_interval_s, entries_interval, inactivity_minutes } =
+        config.deduplication;
+    BrokerDefaults {
+        max_message_bytes: config.message_bytes_max,
+        deduplication_enabled: enabled,
+        deduplication_snapshot_interval_s: snapshot_interval_s,
+        deduplication_entries_interval: entries_interval,
+        deduplication_inactivity_minutes: inactivity_minutes,
+        ..config.topics.clone()
+    }
+}

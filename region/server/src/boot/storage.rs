@@ -1,0 +1,96 @@
+//! Opens the data directory, the message log and the metadata store.
+
+use super::{format, records};
+use crate::boot_error::{BootError, io_error};
+use crate::cluster::startup::{ClusterStartup, LocalNode};
+use crate::config::ServerConfig;
+use crate::data_dir::{self, DataDirState};
+use crate::lock::DataLock;
+use crate::node_handle::{NodeHandle, ShardInput};
+use crate::stop;
+use auth::InternalKey;
+use base::{NodeId, RegionId};
+use bookie::{BookieOptions, LedgerListing};
+use broker::Broker;
+use disk::{DiskOptions, LogDevice};
+use meta::{MetaOptions, MetaStore, Watch};
+use node::Input;
+use quic::Identity;
+use std::time::Duration;
+
+/// The node id in a single-node region.
+pub(super) const STANDALONE_NODE: NodeId = NodeId(1);
+/// How long a bookie keeps an orphaned ledger in a multi-node region.
+const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
+
+pub(super) struct Storage {
+    pub(super) meta: MetaStore,
+    pub(super) number: RegionId,
+    pub(super) ledgers: LedgerListing,
+    pub(super) watch: Watch,
+    pub(super) internal_key: Option<InternalKey>,
+}
+
+/// Creates and locks the data directory, and checks that its contents are consistent.
+pub(super) fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirState), BootError> {
+    let data = config.data.display();
+    files::create_dir_durable(&config.data).map_err(io_error(format!("create the data directory {data}")))?;
+    let lock = DataLock::try_acquire(&config.data).map_err(io_error(format!("lock the data directory {data}")))?;
+    let lock = lock.ok_or_else(|| BootError::Busy(config.data.clone()))?;
+    format::check(&config.data)?;
+    let dir_state = DataDirState::inspect(&config.data)?;
+    dir_state.check(config)?;
+    format::update(&config.data, config.data_format)?;
+    Ok((lock, dir_state))
+}
+
+pub(super) fn open_log(
+    config: &ServerConfig,
+    dir_state: DataDirState,
+    node: NodeHandle,
+) -> Result<(LogDevice, bookie::RecoveredLog), BootError> {
+    let opened = LogDevice::open(
+        &config.data.join("log"),
+        DiskOptions::standard(),
+        move |event| node.send_blocking(ShardInput::Node(Input::Disk(event))),
+        |error| stop::storage_failed("the message log", &error),
+    );
+    let (device, log) = opened.map_err(|error| BootError::Storage(error.to_string()))?;
+    if !config.node.is_multi_node() {
+        dir_state.check_meta_present(config, data_dir::count_ledgers(&log))?; // DataDirState I3
+    }
+    Ok((device, log))
+}
+
+/// In a multi-node region, orphans are kept longer: a slow node may still be using an unlisted ledger.
+pub(super) fn bookie_options(me: LocalNode) -> BookieOptions {
+    let standard = BookieOptions::standard();
+    if me.shared { BookieOptions { orphan_grace: ORPHAN_GRACE, ..standard } } else { standard }
+}
+
+pub(super) async fn open_metadata(
+    config: &ServerConfig,
+    identity: &Identity,
+    mut startup: Option<&mut ClusterStartup>,
+) -> Result<Storage, BootError> {
+    let fatal = |error: meta::MetaFatal| stop::storage_failed("the metadata log", &error);
+    let mut options =
+        startup.as_ref().map_or_else(|| MetaOptions::single(STANDALONE_NODE), |startup| startup.meta_options());
+    options.admission.growth_prefixes = &tenancy::keys::GROWTH_PREFIXES;
+    let meta = MetaStore::open(&config.data.join("meta"), options, fatal)
+        .await
+        .map_err(|error| BootError::Storage(error.to_string()))?;
+    let handle = meta.handle();
+    if let Some(startup) = &mut startup {
+        startup.wait_for_metadata(config, &handle).await?;
+    }
+    let number = records::region_number(&handle, config, identity).await?;
+    if config.create_defaults {
+        records::create_defaults(&handle, &config.region).await?;
+    }
+    let ledgers = records::list_ledgers(&handle, number).await?;
+    let internal_key = records::internal_key(&handle, config).await;
+    let prefixes = Broker::watched_prefixes();
+    let watch = handle.watch(&prefixes).await.map_err(|error| BootError::Storage(error.to_string()))?;
+    Ok(Storage { meta, number, ledgers, watch, internal_key })
+}
