@@ -307,7 +307,10 @@ fn drain_status_and_watermarks_show_the_outstanding_work() {
     regions.brokers[EAST].ack(2, &[1], None);
     assert_eq!(drain(&mut regions), (1, 2, 0, 1), "west has not confirmed it");
     regions.settle();
+    regions.brokers[EAST].hold_storage = true;
     regions.brokers[EAST].ack(2, &[0, 2], None);
+    assert_eq!(drain(&mut regions), (1, 0, 0, 1), "they are sent once they are durable");
+    regions.brokers[EAST].release_storage();
     regions.settle();
     assert_eq!(drain(&mut regions), (1, 0, 0, 0));
     regions.cut();
