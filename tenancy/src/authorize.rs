@@ -75,7 +75,7 @@ pub fn authorize(
     Err(Denied {
         missing: format!("tenant {tenant} is suspended, and its data is kept"),
         remedy: format!("a super user ends that with `meridian admin tenants resume {tenant}`"),
-        ..deny(caller.map(|caller| caller.original.unwrap_or(caller.principal)), op, on)
+        ..deny(directory, caller.map(|caller| caller.original.unwrap_or(caller.principal)), op, on)
     })
 }
 
@@ -87,7 +87,7 @@ fn check_permissions(
     on: Object<'_>,
 ) -> Result<(), Denied> {
     let Authorization::Enforced { super_users } = rules else { return Ok(()) };
-    let Some(Caller { principal, original }) = caller else { return Err(deny(None, op, on)) };
+    let Some(Caller { principal, original }) = caller else { return Err(deny(directory, None, op, on)) };
     let allowed = |one: &Principal| {
         op.applies_to(on)
             && (is_super_user(super_users, one)
@@ -96,12 +96,12 @@ fn check_permissions(
                 || allows_service(one, op, on))
     };
     if let Some(original) = original.filter(|original| !allowed(original)) {
-        return Err(deny(Some(original), op, on));
+        return Err(deny(directory, Some(original), op, on));
     }
     if allowed(principal) {
         return Ok(());
     }
-    let mut denied = deny(Some(principal), op, on);
+    let mut denied = deny(directory, Some(principal), op, on);
     if let Some(original) = original {
         denied.who = format!("the proxy's {}, which asks for '{}',", denied.who, original.role);
     }
@@ -109,7 +109,7 @@ fn check_permissions(
 }
 
 fn allows(directory: &Directory, role: &str, op: Operation, on: Object<'_>) -> bool {
-    if is_system(op, on) {
+    if is_system(directory, op, on) {
         // I3. Every client must find the transaction coordinators.
         return op == Operation::Lookup && on.topic().is_some_and(TopicName::is_coordinator);
     }
@@ -128,7 +128,7 @@ fn allows_function(directory: &Directory, principal: &Principal, op: Operation, 
         return false;
     };
     let is_own = *namespace == function.namespace;
-    if is_system(op, on) || on.topic().is_some_and(TopicName::is_system) {
+    if is_system(directory, op, on) || on.topic().is_some_and(TopicName::is_system) {
         return is_own && on.topic().and_then(FunctionTopic::of) == Some(FunctionTopic::State(&function.id));
     }
     match (function.scope, on.subscription().zip(directory.namespace(namespace))) {
@@ -154,13 +154,14 @@ fn allows_service(principal: &Principal, op: Operation, on: Object<'_>) -> bool 
         && on.topic().is_some_and(is_own)
 }
 
-fn is_system(op: Operation, on: Object<'_>) -> bool {
+fn is_system(directory: &Directory, op: Operation, on: Object<'_>) -> bool {
     let is_for_groups =
         |topic: &TopicName| topic.is_group_coordinator() && matches!(op, Operation::Lookup | Operation::Consume);
     let system = |namespace: &NamespaceName| namespace.tenant().as_str() == "pulsar" && namespace.local() == "system";
     on.topic().is_some_and(|topic| topic.is_system() && !is_for_groups(topic))
         || on.namespace().is_some_and(system)
-        || on.subscription().is_some_and(|name| is_table_subscription(name.as_str()))
+        || (on.subscription().is_some_and(|name| is_table_subscription(name.as_str()))
+            && on.namespace().is_some_and(|namespace| directory.has_worker_catalog(namespace)))
 }
 
 fn administers(directory: &Directory, role: &str, on: Object<'_>) -> bool {
@@ -194,7 +195,7 @@ fn is_granted(directory: &Directory, role: &str, op: Operation, actions: &[Actio
 }
 
 /// Builds a denial from the request alone (I2).
-fn deny(principal: Option<&Principal>, op: Operation, on: Object<'_>) -> Denied {
+fn deny(directory: &Directory, principal: Option<&Principal>, op: Operation, on: Object<'_>) -> Denied {
     let who = principal.map_or_else(|| "an unknown caller".to_owned(), describe);
     let role = principal.map_or("ROLE", |own| own.role.as_str());
     let (missing, remedy) = match (op.needs(), on.tenant(), on.namespace()) {
@@ -202,11 +203,11 @@ fn deny(principal: Option<&Principal>, op: Operation, on: Object<'_>) -> Denied 
         _ if !op.applies_to(on) => {
             ("the operation does not apply to it".to_owned(), "specify the correct object".to_owned())
         }
-        (Needs::TenantAdmin, Some(tenant), _) if !is_system(op, on) => (
+        (Needs::TenantAdmin, Some(tenant), _) if !is_system(directory, op, on) => (
             format!("it needs to be an admin role of tenant {tenant}"),
             format!("a super user adds it with `meridian admin tenants update {tenant} --admin-roles {role}`"),
         ),
-        (Needs::Any(actions), _, Some(namespace)) if !is_system(op, on) => {
+        (Needs::Any(actions), _, Some(namespace)) if !is_system(directory, op, on) => {
             missing_grant_text(actions, namespace, role, on)
         }
         _ => ("it needs to be a super user".to_owned(), "add the role to superUserRoles of the server".to_owned()),

@@ -51,6 +51,8 @@ pub struct EffectivePolicies {
     pub schema_validation_enforced: bool,
     pub allow_auto_update_schema: bool,
     pub encryption_required: bool,
+    /// The names of tables' subscriptions are reserved.
+    pub may_have_table: bool,
     /// Empty: all four kinds.
     pub subscription_types_enabled: BTreeSet<SubscriptionKind>,
     /// The regions to which the topic is replicated.
@@ -179,6 +181,7 @@ impl EffectivePolicies {
                 defaults.allow_auto_update_schema,
             ),
             encryption_required: namespace.encryption_required || defaults.encryption_required,
+            may_have_table: false,
             subscription_types_enabled: pick(
                 topic.subscription_types_enabled.clone(),
                 Some(namespace.subscription_types_enabled.clone()).filter(|kinds| !kinds.is_empty()),

@@ -348,6 +348,7 @@ impl BacklogGuard {
         for id in expiry.remaining.by_ref() {
             let is_behind = |sub: &Subscription| {
                 sub.durability() == Durability::Durable
+                    && !log.settings.is_table(sub)
                     && log.ledger.cursor(sub.cursor()).is_some_and(|cursor| cursor.mark_delete() < up_to)
             };
             if subs.by_id.get(&id).is_some_and(is_behind) {
@@ -414,7 +415,7 @@ fn evict_to_bytes(bytes: u64, log: &mut TopicLog, subs: &mut Subscriptions, env:
 }
 
 fn expire_slowest_up_to(position: Position, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-    let behind = subs.slowest_limited(&log.ledger).take_while(|(mark_delete, _)| *mark_delete < position);
+    let behind = subs.slowest_limited(log).take_while(|(mark_delete, _)| *mark_delete < position);
     let ids: Vec<SubId> = behind.take(EXPIRED_AT_ONCE_MAX).map(|(_, id)| id).collect();
     for id in ids {
         subs.with_sub(id, log, env, |sub, sub_env| sub.acks.expire_up_to(position, MoveReply::Ignore, sub_env));

@@ -8,7 +8,7 @@ use managed::{CheckpointRule, ManagedOptions, OffloadRule, Retention};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use subscription::SubscriptionOptions;
+use subscription::{Subscription, SubscriptionOptions};
 use tenancy::{EffectivePolicies, Rollover};
 
 /// Maximum distinct log options kept for sharing.
@@ -83,6 +83,11 @@ impl TopicSettings {
     /// Whether the topic derives state from its log that a restart must rebuild.
     pub(crate) fn derives_state(&self) -> bool {
         self.policies.deduplication_enabled || !self.remote_regions.is_empty()
+    }
+
+    /// Whether a worker writes the topic's table from this subscription.
+    pub(crate) fn is_table(&self, sub: &Subscription) -> bool {
+        self.policies.may_have_table && tenancy::is_table_subscription(sub.name().as_str())
     }
 
     /// Whether entries from `region` are accepted.

@@ -77,9 +77,9 @@ impl Subscriptions {
     }
 
     /// Those of [`Self::slowest`] that backlog quotas and TTL apply to. A table neither holds producers back nor loses messages.
-    pub(crate) fn slowest_limited(&self, ledger: &ManagedLedger) -> impl Iterator<Item = (Position, SubId)> {
-        let is_table = |sub: &Subscription| tenancy::is_table_subscription(sub.name().as_str());
-        self.slowest(ledger).filter(move |(_, id)| !self.by_id.get(id).is_some_and(is_table))
+    pub(crate) fn slowest_limited(&self, log: &TopicLog) -> impl Iterator<Item = (Position, SubId)> {
+        let is_table = |sub: &Subscription| log.settings.is_table(sub);
+        self.slowest(&log.ledger).filter(move |(_, id)| !self.by_id.get(id).is_some_and(is_table))
     }
 
     /// The subscription that owns a cursor; links and compaction have cursors too.
@@ -106,7 +106,7 @@ impl Subscriptions {
 
     /// The mark-delete of the slowest durable subscription but a table's; `None` without any.
     pub(crate) fn slowest_mark(&self, log: &TopicLog) -> Option<(Position, SubId)> {
-        self.slowest_limited(&log.ledger).next()
+        self.slowest_limited(log).next()
     }
 
     /// Bytes after the slowest durable subscription's mark-delete.

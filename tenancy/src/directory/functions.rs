@@ -40,12 +40,17 @@ impl<'a> FunctionTopic<'a> {
     }
 }
 
-/// Whether it is the subscription from which a worker writes a topic's table.
+/// Whether a worker could write a topic's table from it. The name is reserved only with [`Directory::has_worker_catalog`].
 pub fn is_table_subscription(name: &str) -> bool {
     name.strip_prefix("__table_").is_some_and(FunctionTopic::is_id)
 }
 
 impl Directory {
+    /// Whether the namespace has had a function, a connector or a table.
+    pub fn has_worker_catalog(&self, namespace: &NamespaceName) -> bool {
+        self.topics.get(namespace).is_some_and(|topics| topics.persistent.contains_key(CATALOG))
+    }
+
     /// The namespaces that have a complete catalog of functions, sorted.
     pub fn namespaces_with_functions(&self) -> impl Iterator<Item = &NamespaceName> {
         self.topics
@@ -59,7 +64,7 @@ impl Directory {
     /// the rates of the namespace and the tenant still apply.
     pub(super) fn with_function_rules(&self, topic: &TopicName, policies: EffectivePolicies) -> EffectivePolicies {
         if FunctionTopic::of(topic).is_none() {
-            return policies;
+            return EffectivePolicies { may_have_table: self.has_worker_catalog(topic.namespace()), ..policies };
         }
         let mut policies = without_restrictions(self, policies);
         let is_held = is_restoring(self, topic.namespace());

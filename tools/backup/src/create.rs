@@ -22,7 +22,7 @@ use super::{groups, system_topics};
 use crate::manifest::Summary;
 use crate::options::CreateOptions;
 use crate::options::{RegionOptions, Repository};
-use base::{Position, TopicName};
+use base::{NamespaceName, Position, TopicName};
 use bytes::Bytes;
 use client::admin::api::entries;
 use client::clock;
@@ -235,7 +235,7 @@ impl BackupJob<'_> {
         let mut states = self.snapshots(states).await?;
         let state_notes = Box::pin(await_outcomes(&self.region, &mut states)).await.map_err(unreadable)?;
         // Listed before the settings are read, so that each log has its topic in them.
-        let (mut names, mut notes) = self.logs().await?;
+        let (mut names, mut notes, without_catalog) = self.logs().await?;
         let (settings, file) = self.region.settings(self.options.tenant.as_ref().map(|tenant| vec![tenant])).await?;
         if let Some(tenant) = self.options.tenant.as_ref().filter(|tenant| !settings.tenants.contains_key(tenant)) {
             return Err(Failure::refused(format!("Tenant does not exist: {tenant}")));
@@ -271,6 +271,9 @@ impl BackupJob<'_> {
         let trimmed_early = cuts.iter().filter(is_overtaken).map(|(name, _)| name.clone()).collect();
 
         let mut contents = Contents { settings, logs, ..Contents::default() };
+        for (_, log) in contents.logs.iter_mut().filter(|(topic, _)| without_catalog.contains(topic.namespace())) {
+            log.subscriptions.retain(|name, _| !tenancy::is_table_subscription(name.as_str()));
+        }
         contents.registries = crate::registries::read(&self.region, contents.settings.namespaces.keys()).await?;
         contents.schemas = self.schemas(&contents, &file).await?;
         for tenant in contents.settings.tenants.keys() {
@@ -282,16 +285,18 @@ impl BackupJob<'_> {
         Ok((Manifest { id, region, tenant, begun_ms, cut_ms, notes, contents }, trimmed_early))
     }
 
-    /// Also returns notes on logs that the caller may not read.
-    async fn logs(&self) -> Result<(Vec<TopicName>, Vec<String>), Failure> {
+    /// Also returns notes on logs that the caller may not read, and the namespaces whose worker catalog is left out.
+    async fn logs(&self) -> Result<(Vec<TopicName>, Vec<String>, BTreeSet<NamespaceName>), Failure> {
         let mut names = self.region.logs(self.options.tenant.as_ref()).await?;
+        let with_catalog = system_topics::with_catalog(&names);
         names.retain(|name| !self.options.without.iter().any(|part| part.covers(name)));
         let mut notes = Vec::new();
         if self.region.denies_system_topics(&names).await? {
             notes = system_topics::notes(&names, "only a super user can back them up");
             names.retain(|name| !system_topics::contains(name));
         }
-        Ok((names, notes))
+        let without_catalog = &with_catalog - &system_topics::with_catalog(&names);
+        Ok((names, notes, without_catalog))
     }
 
     async fn snapshots(&self, names: Vec<TopicName>) -> Result<BTreeMap<TopicName, LogSnapshot>, Failure> {

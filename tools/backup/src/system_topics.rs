@@ -1,11 +1,16 @@
 //! The system topics of functions and of the MQTT and AMQP services, which only a super user can back up and restore.
 
-use base::TopicName;
-use std::collections::BTreeMap;
+use base::{NamespaceName, TopicName};
+use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{FunctionTopic, RESTORING_FUNCTIONS, RESTORING_SERVICES, ServiceTopic};
 
 pub(super) fn is_catalog(topic: &TopicName) -> bool {
     FunctionTopic::of(topic) == Some(FunctionTopic::Catalog)
+}
+
+/// The namespaces whose catalog is among `topics`.
+pub(super) fn with_catalog<'a>(topics: impl IntoIterator<Item = &'a TopicName>) -> BTreeSet<NamespaceName> {
+    topics.into_iter().filter(|topic| is_catalog(topic)).map(|topic| topic.namespace().clone()).collect()
 }
 
 pub(super) fn is_state(topic: &TopicName) -> bool {

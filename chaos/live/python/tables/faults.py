@@ -72,6 +72,9 @@ def missing_bucket(s: Setup) -> None:
     s.send()
     s.tables.reports("t", "NoSuchBucket")
     s.send()
+    s.cluster.http("POST", "/admin/v2/namespaces/public/default/clearBacklog")
+    s.tables.admin("POST", "t/all_subscription/expireMessages/0")
+    s.tables.wait_for("t", backlog=200)
     s.store.proxy.fault = None
     s.check()
 

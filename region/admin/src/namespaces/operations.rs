@@ -46,11 +46,13 @@ pub(crate) fn clear_backlog(context: &Context<'_>, call: Call) -> Next {
     }
     let work: Work = Arc::new(|topics, then| {
         let queries = topics.iter().map(|topic| command(topic.clone(), TopicOp::Subscriptions)).collect();
-        Step::commands(queries, move |_, replies| {
+        Step::commands(queries, move |context, replies| {
             let mut commands = Vec::new();
             for (topic, reply) in topics.iter().zip(&replies) {
                 let AdminReply::Names(names) = reply else { continue };
-                let names = names.iter().filter_map(|name| SubscriptionName::parse(name).ok());
+                let may_have_table = context.directory().has_worker_catalog(topic.namespace());
+                let names = names.iter().filter(|name| !(may_have_table && tenancy::is_table_subscription(name)));
+                let names = names.filter_map(|name| SubscriptionName::parse(name).ok());
                 commands.extend(names.map(|name| command(topic.clone(), TopicOp::SkipAll { name })));
             }
             run_in_steps(commands.into_iter(), replies, then)

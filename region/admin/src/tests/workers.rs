@@ -151,8 +151,13 @@ fn readable_topics_are_listed_in_pages_and_without_their_partitions() {
 #[test]
 fn a_tenant_cannot_create_the_subscription_of_a_table() {
     let mut fixture = Fixture::seeded();
+    fixture.ok(Put, "/admin/v2/namespaces/acme/without-tables", "");
+    assert_eq!(create(&mut fixture, CATALOG), 204);
     fixture.set_role(Some("boss"));
-    let status =
-        |name| fixture.exec(Put, &format!("/admin/v2/persistent/acme/orders/t/subscription/{name}"), "").status;
-    assert_eq!(["__table_0123456789abcdef", "__table_own"].map(status), [403, 204]);
+    let mut status = |namespace, name| {
+        fixture.exec(Put, &format!("/admin/v2/persistent/acme/{namespace}/t/subscription/{name}"), "").status
+    };
+    assert_eq!(status("orders", "__table_0123456789abcdef"), 403);
+    assert_eq!(status("orders", "__table_own"), 204);
+    assert_eq!(status("without-tables", "__table_0123456789abcdef"), 204);
 }

@@ -125,6 +125,9 @@ impl Broker {
                 self.clients.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
             }
             DirectoryChange::Topic(topic) => {
+                if tenancy::FunctionTopic::of(topic) == Some(tenancy::FunctionTopic::Catalog) {
+                    self.maintenance.handle_policy_change(Scope::Namespace(topic.namespace().clone()), router);
+                }
                 self.clients.listings.watchers.record_topic(now, topic);
                 if !gone {
                     return router.topics.creating.end(topic);

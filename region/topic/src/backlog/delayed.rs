@@ -223,8 +223,7 @@ fn start_ms(entry: &Entry, log: &TopicLog) -> u64 {
 
 /// The durable subscriptions with their cursors.
 fn cursors<'a>(log: &'a TopicLog, subs: &'a Subscriptions) -> impl Iterator<Item = (SubId, &'a Cursor)> {
-    subs.slowest_limited(&log.ledger)
-        .filter_map(|(_, id)| Some((id, log.ledger.cursor(subs.by_id.get(&id)?.cursor())?)))
+    subs.slowest_limited(log).filter_map(|(_, id)| Some((id, log.ledger.cursor(subs.by_id.get(&id)?.cursor())?)))
 }
 
 /// Skips the entries that are held or acknowledged by all cursors (I2). Returns where it stopped, and whether that is an

@@ -4,7 +4,7 @@ use super::claim::MARK;
 use crate::manifest::{Contents, Manifest};
 use crate::names::Selector;
 use crate::settings::{Settings, topic_of};
-use crate::system_topics::{is_catalog, is_function_topic, leave_out};
+use crate::system_topics::{is_function_topic, leave_out, with_catalog};
 use base::{NamespaceName, TenantName, TopicName};
 use client::admin::api::strings;
 use exit::Failure;
@@ -24,12 +24,22 @@ pub(super) struct Image {
     /// Flags that select the same image at any later time.
     pub(super) flags: String,
     pub(super) notes: Vec<String>,
+    /// The subscriptions of tables. Each name has its table's random ID.
+    pub(super) tables: BTreeSet<String>,
 }
 
 impl Image {
     pub(super) fn of(manifest: Manifest) -> Self {
         let Manifest { id, region, notes, contents, .. } = manifest;
-        Self { contents, region, replicates: false, flags: format!("--backup {id}"), notes }
+        Self { contents, region, replicates: false, flags: format!("--backup {id}"), notes, tables: BTreeSet::new() }
+    }
+
+    /// Call it before any topic is left out.
+    pub(super) fn find_table_subscriptions(&mut self) {
+        let with_settings = with_catalog(self.contents.logs.keys());
+        let logs = self.contents.logs.iter().filter(|(topic, _)| with_settings.contains(topic.namespace()));
+        let names = logs.flat_map(|(_, log)| log.subscriptions.keys()).map(ToString::to_string);
+        self.tables = names.filter(|name| is_table_subscription(name)).collect();
     }
 
     /// Keeps only the selected parts and their parents.
@@ -86,11 +96,10 @@ impl Image {
 
     /// Without the table's settings, no worker would consume such a subscription, and it would retain every message.
     pub(super) fn drop_unused_table_subscriptions(&mut self) {
+        let with_settings = with_catalog(self.contents.logs.keys());
         let logs = &mut self.contents.logs;
-        let catalogs = logs.keys().filter(|topic| is_catalog(topic));
-        let with_settings: BTreeSet<_> = catalogs.map(|topic| topic.namespace().clone()).collect();
         for (_, log) in logs.iter_mut().filter(|(topic, _)| !with_settings.contains(topic.namespace())) {
-            log.subscriptions.retain(|name, _| !is_table_subscription(name.as_str()));
+            log.subscriptions.retain(|name, _| !self.tables.contains(name.as_str()));
         }
     }
 

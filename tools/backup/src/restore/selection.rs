@@ -26,6 +26,7 @@ pub(super) async fn image(catalog: &Catalog, options: &RestoreOptions) -> Result
         (Some(id), _) => Image::of(choice.read(id).await?),
         (None, at) => choice.at(at).await?,
     };
+    image.find_table_subscriptions();
     if let Some(tenant) = &options.tenant {
         image.narrow(&[Selector::Tenant(tenant.clone())])?;
         image.flags += &format!(" --tenant {tenant}");
