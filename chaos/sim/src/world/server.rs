@@ -165,14 +165,14 @@ impl World {
             Output::LeaderWrite { id, request } => {
                 self.plan_meta(index, PendingMeta { id, request, since: self.now, leader_only: true })
             }
-            Output::Region { to, group, frame } => self.send_frame(index, &to, group, frame),
+            Output::Region { to, group, frame, .. } => self.send_frame(index, &to, group, frame),
             Output::Http { id, response } => {
                 self.trace.record(self.now, format_args!("http {} {}", id.0, response.status));
                 self.on_http_response(id, &response);
                 self.on_status(id, &response);
                 self.apps.on_http_response(id, &response, self.step);
             }
-            Output::ConnectRegions { active } => self.set_active(index, active),
+            Output::ConnectRegions { active, .. } => self.set_active(index, active),
             Output::PeerRequest { to, request } => {
                 let (id, fake) = (request.id(), self.injector.fake_response(&request));
                 let request = self.injector.to_bookie(request);
