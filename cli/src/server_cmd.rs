@@ -23,8 +23,20 @@ pub(crate) struct ServerArgs {
     /// Data directory, created if missing; one process at a time [default: ./data]
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// TOML file with sections [server], [node], [topics], [rates], [admin], [deduplication], [replication], [auth],
-    /// [tls], [encryption], [offload], [audit], [metrics], [tracing] and [worker]
+    /// Directory of the message log; repeat it for each disk [default: DATA/log]
+    #[arg(long, value_name = "DIR")]
+    log_dir: Vec<String>,
+    /// Directory of the metadata log [default: DATA/meta]
+    #[arg(long, value_name = "DIR")]
+    metadata_dir: Option<String>,
+    /// Broker shards, each with its own thread; auto = half the cores [default: 1]
+    #[arg(long, value_name = "N|auto")]
+    shards: Option<String>,
+    /// Memory limit, such as 4G [default: 90% of the memory of the machine or its cgroup]
+    #[arg(long, value_name = "SIZE")]
+    memory_limit: Option<String>,
+    /// TOML file with sections [server], [resources], [storage], [node], [topics], [rates], [admin], [deduplication],
+    /// [replication], [auth], [tls], [encryption], [offload], [audit], [metrics], [tracing] and [worker]
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// A Pulsar broker.conf or standalone.conf; unknown keys are listed once in the log
@@ -276,6 +288,10 @@ impl ServerArgs {
         let switch = |is_given: bool| is_given.then(|| "true".to_owned());
         let own = [
             ("--data", "server", "data", self.data.as_ref().map(|path| path.display().to_string())),
+            ("--log-dir", "storage", "log_dirs", list(&self.log_dir)),
+            ("--metadata-dir", "storage", "metadata_dir", self.metadata_dir.clone()),
+            ("--shards", "resources", "shards", self.shards.clone()),
+            ("--memory-limit", "resources", "memory_limit_bytes", self.memory_limit.clone()),
             ("--region", "server", "region", self.region.clone()),
             ("--region-number", "server", "region_number", self.region_number.clone()),
             ("--bind", "server", "bind", self.bind.clone()),
@@ -306,7 +322,6 @@ impl ServerArgs {
 
     /// The flags that the worker receives.
     fn worker_flags(&self) -> impl Iterator<Item = (&'static str, &'static str, &'static str, Option<String>)> {
-        let list = |items: &[String]| (!items.is_empty()).then(|| items.join(","));
         let seconds = self.sql_timeout.map(|time| time.as_millis().div_ceil(1000).to_string());
         let rows = [
             ("--allow-host", "allow_hosts", list(&self.allow_host)),
@@ -320,6 +335,10 @@ impl ServerArgs {
         ];
         rows.into_iter().map(|(flag, key, value)| (flag, "worker", key, value))
     }
+}
+
+fn list(items: &[String]) -> Option<String> {
+    (!items.is_empty()).then(|| items.join(","))
 }
 
 fn size(text: &str) -> Result<u64, String> {

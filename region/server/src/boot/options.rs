@@ -10,8 +10,12 @@ use std::time::Duration;
 use tenancy::BrokerDefaults;
 use tokio::runtime::{Builder, Runtime};
 
-pub(super) fn io_threads(_config: &ServerConfig) -> std::io::Result<Runtime> {
-    Builder::new_multi_thread().worker_threads(2).thread_name("meridian-io").enable_all().build()
+pub(super) fn io_threads(config: &ServerConfig) -> std::io::Result<Runtime> {
+    Builder::new_multi_thread()
+        .worker_threads(config.resources().io_threads)
+        .thread_name("meridian-io")
+        .enable_all()
+        .build()
 }
 
 pub(super) fn broker_options(
@@ -41,7 +45,7 @@ pub(super) fn broker_options(
         traces: config.traces.is_some(),
         debug_log: crate::debug_log::is_enabled(),
         auth_check: Duration::from_secs(config.auth_check_s),
-        ..BrokerOptions::standard(config.region.clone(), number)
+        ..config.resources().broker_options(BrokerOptions::standard(config.region.clone(), number))
     }
 }
 

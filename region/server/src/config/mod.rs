@@ -11,10 +11,13 @@ mod encryption;
 mod file;
 #[doc(hidden)]
 pub mod fuzz;
+pub(crate) mod machine;
 mod node;
 mod offload;
+mod resources;
 mod security_keys;
 mod settings;
+mod storage;
 #[cfg(test)]
 mod tests;
 mod tls;
@@ -28,8 +31,11 @@ pub use self::tls::TlsConfig;
 pub(crate) use address::url_host;
 pub use audit::{AuditConfig, AuditTarget};
 pub use encryption::EncryptionConfig;
+pub use machine::Machine;
 pub use node::NodeConfig;
+pub use resources::{Resources, ResourcesConfig};
 pub use settings::{Setting, Settings, read_key};
+pub use storage::StorageConfig;
 pub use traces::TracesConfig;
 
 use base::{RegionId, RegionName};
@@ -60,6 +66,8 @@ pub struct ServerConfig {
     pub amqp_port: Option<u16>,
     pub sql_port: Option<u16>,
     pub quic_port: u16,
+    /// The first port of the shards after the first; 0: free ports.
+    pub shard_port_base: u16,
     /// Allow a non-loopback address without authentication.
     pub insecure: bool,
     /// Create the default tenants and namespaces, such as `public/default`, at the first start.
@@ -80,6 +88,9 @@ pub struct ServerConfig {
     pub load_backlogs: bool,
     /// The newest data format that this node may write. Raising it rules out a rollback.
     pub data_format: u32,
+    pub machine: Machine,
+    pub resources: ResourcesConfig,
+    pub storage: StorageConfig,
     pub node: NodeConfig,
     pub replication: ReplicationConfig,
     pub deduplication: DeduplicationConfig,
@@ -132,6 +143,8 @@ pub struct ReplicationConfig {
     pub congestion: quic::Congestion,
     /// Compress messages in transit that producers did not compress.
     pub compression: bool,
+    /// The most nodes that connect to other regions.
+    pub gateways: usize,
 }
 
 /// An invalid setting, with the rule that it breaks and the remedy.
@@ -164,6 +177,7 @@ impl ServerConfig {
             amqp_port: None,
             sql_port: None,
             quic_port: 6660,
+            shard_port_base: 6700,
             insecure: false,
             create_defaults: true,
             auth: AuthConfig::default(),
@@ -177,18 +191,21 @@ impl ServerConfig {
             ordered_negative_ack: false,
             load_backlogs: true,
             data_format: entry::DATA_FORMAT_DEFAULT,
+            machine: Machine::detect(),
+            resources: ResourcesConfig::default(),
+            storage: StorageConfig::default(),
             node: NodeConfig {
                 peer_port: 6655,
                 encrypt_entries: true,
                 voter_grace_s: 600,
                 lost_after_s: 30,
-                repair_bytes_per_s: 16 << 20,
+                repair_bytes_per_s: 0,
                 watchdog_ms: 500,
                 watchdog_single_node: false,
                 balance_interval_s: 10,
                 ..NodeConfig::default()
             },
-            replication: ReplicationConfig { congestion: quic::Congestion::Bbr, compression: true },
+            replication: ReplicationConfig { congestion: quic::Congestion::Bbr, compression: true, gateways: 3 },
             deduplication: DeduplicationConfig {
                 enabled: false,
                 snapshot_interval_s: 30,
@@ -225,6 +242,8 @@ impl ServerConfig {
         quorums.map_err(|rule| ConfigError::new("topics.ensemble_size, write_quorum, ack_quorum", rule.to_string()))?;
         self.check_tls()?;
         self.check_audit()?;
+        self.check_resources()?;
+        self.check_storage()?;
         self.check_node()
     }
 

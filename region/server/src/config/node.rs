@@ -25,7 +25,7 @@ pub struct NodeConfig {
     pub encrypt_entries: bool,
     /// How long a node may be down before its bookie's ledgers are re-replicated.
     pub lost_after_s: u64,
-    /// Rate limit for re-replication.
+    /// Rate limit for re-replication; 0: follow spare capacity.
     pub repair_bytes_per_s: u64,
     /// How long the process may be stalled before the watchdog kills it; 0: never.
     pub watchdog_ms: u64,

@@ -16,7 +16,9 @@ mod metrics;
 mod node;
 mod offload;
 mod replication;
+mod resources;
 mod server;
+mod storage;
 mod tls;
 mod traces;
 mod value;
@@ -89,7 +91,7 @@ impl Setting {
         [server::ROWS, REGION_ROWS.as_slice(), auth::ROWS, encryption::ROWS, offload::ROWS]
             .into_iter()
             .chain(rest)
-            .chain([worker::ROWS])
+            .chain([worker::ROWS, resources::ROWS, storage::ROWS])
             .flatten()
     }
 

@@ -43,7 +43,10 @@ fn congestion_control_is_selected_by_a_case_insensitive_name() {
     let mut settings = settings();
     settings.toml(&path).unwrap();
     let (config, _) = settings.finish().unwrap();
-    assert_eq!(config.replication, ReplicationConfig { congestion: quic::Congestion::Cubic, compression: false });
+    assert_eq!(
+        config.replication,
+        ReplicationConfig { congestion: quic::Congestion::Cubic, compression: false, ..config.replication }
+    );
     assert_eq!(
         toml_error("[replication]\ncongestion_control = \"reno\"\n"),
         "node.toml:2: replication.congestion_control: 'reno' is not a congestion controller: use bbr or cubic"

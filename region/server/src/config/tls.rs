@@ -96,6 +96,7 @@ impl ServerConfig {
     /// Warnings about settings that are valid but probably unintended, one line each.
     pub fn warnings(&self) -> Vec<String> {
         let mut doubts = Vec::from_iter(self.traces_warning.clone());
+        doubts.extend(self.resource_warnings());
         let tls = &self.tls;
         if !tls.ignored.is_empty() {
             doubts.push(format!("unsupported TLS versions or ciphers are ignored: {}", tls.ignored.join(", ")));

@@ -20,7 +20,7 @@ pub(super) const ROWS: &[Setting] = settings! {
     "node" "voter_grace_seconds" "" (number config.node.voter_grace_s)
     /// How long a node may be down before its entries are re-replicated.
     "node" "lost_bookie_recovery_delay_seconds" "lostBookieRecoveryDelay" (number config.node.lost_after_s)
-    /// Re-replication rate limit for the whole region.
+    /// Re-replication rate limit for the whole region. With 0, the rate follows spare capacity.
     "node" "re_replication_bytes_per_second" "" (number config.node.repair_bytes_per_s)
     /// Kill a process that is suspended (by a signal or debugger) for this long while its machine is running, so that
     /// clients fail over; its supervisor must restart it. 100 to 60000, or 0 to disable.

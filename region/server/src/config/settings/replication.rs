@@ -1,6 +1,6 @@
 //! `[replication]`: the links to other regions.
 
-use super::value::flag;
+use super::value::{count, flag};
 use super::{Setting, settings};
 
 #[rustfmt::skip]
@@ -15,4 +15,10 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// Compress entries in transit with LZ4 if the producer did not compress them and it saves space. They are stored
     /// unchanged.
     "replication" "compression" "" (flag config.replication.compression)
+    /// How many nodes carry the traffic to other regions, 1 to 16. A smaller region uses all its nodes.
+    "replication" "gateways" "" (gateways config.replication.gateways)
 };
+
+fn gateways(value: &str) -> Result<usize, String> {
+    count(value, 16)
+}

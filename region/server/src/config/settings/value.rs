@@ -12,6 +12,21 @@ pub(super) fn number<T: FromStr>(value: &str) -> Result<T, String> {
     value.parse().map_err(|_| format!("'{value}' is not a whole number of at most {} bits", size_of::<T>() * 8))
 }
 
+pub(super) fn count(value: &str, max: usize) -> Result<usize, String> {
+    let count = value.parse().ok().filter(|count| (1..=max).contains(count));
+    count.ok_or_else(|| format!("'{value}' is not a valid count: use 1 to {max}"))
+}
+
+/// Parses a number of bytes with an optional binary unit, such as `512M`, `4Gi` or `4 GiB`.
+pub(super) fn size(value: &str) -> Result<Option<u64>, String> {
+    let (digits, unit) = value.split_at(value.find(|c: char| !c.is_ascii_digit()).unwrap_or(value.len()));
+    let unit = unit.trim_start().to_ascii_uppercase();
+    let unit = unit.trim_end_matches('B').trim_end_matches('I');
+    let power = ["", "K", "M", "G", "T"].iter().position(|known| *known == unit);
+    let bytes = power.and_then(|power| digits.parse::<u64>().ok()?.checked_mul(1 << (10 * power)));
+    bytes.map(Some).ok_or_else(|| format!("'{value}' is not a size: write a whole number of bytes, or 512M or 4G"))
+}
+
 /// Parses a port. An empty value disables it, as in Pulsar's files.
 pub(super) fn port(value: &str) -> Result<Option<u16>, String> {
     let port = (!value.is_empty()).then(|| value.parse()).transpose();

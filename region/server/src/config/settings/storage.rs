@@ -1,0 +1,22 @@
+//! `[storage]`: the node's disks.
+
+use super::value::{list, plain_path};
+use super::{Setting, settings};
+
+#[rustfmt::skip]
+pub(super) const ROWS: &[Setting] = settings! {
+    /// Directories of the message log, one per disk. To add disks to an existing node, list `DATA/log` too.
+    /// [default: `DATA/log`]
+    "storage" "log_dirs" "" (list config.storage.log_dirs)
+    /// Directory of the metadata log. [default: `DATA/meta`]
+    "storage" "metadata_dir" "" (plain_path config.storage.metadata_dir)
+    /// While small writes wait, bulk writes may lengthen an fsync by this percentage; 0 disables write scheduling.
+    "storage" "bulk_write_percent" "" (percent config.storage.bulk_write_percent)
+    /// Long reads are paced while they lengthen small writes by more than this percentage; 0 disables pacing.
+    "storage" "bulk_read_percent" "" (percent config.storage.bulk_read_percent)
+};
+
+fn percent(value: &str) -> Result<u32, String> {
+    let percent = value.parse().ok().filter(|percent| *percent <= 10_000);
+    percent.ok_or_else(|| format!("'{value}' is not a valid percentage: use 0 to 10000"))
+}
