@@ -10,9 +10,32 @@ pub const LEDGER_COUNTER_BITS: u32 = 40;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct RegionId(pub u8);
 
-/// A node of a region.
+/// Maximum number of broker shards of one node.
+pub const SHARDS_MAX: usize = 64;
+/// The shard index starts at this bit of a [`NodeId`], which leaves the id within the range of Kafka's broker ids.
+const SHARD_SHIFT: u32 = 24;
+
+/// A node of a region, or one of its broker shards. Shard 0 has the id of the node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct NodeId(pub u64);
+
+impl NodeId {
+    /// The id of a shard of the same node.
+    #[must_use]
+    pub const fn shard(self, index: usize) -> Self {
+        Self(self.node().0 | (index as u64) << SHARD_SHIFT)
+    }
+
+    /// The node that runs this shard.
+    #[must_use]
+    pub const fn node(self) -> Self {
+        Self(self.0 & !((SHARDS_MAX as u64 - 1) << SHARD_SHIFT))
+    }
+
+    pub const fn shard_index(self) -> usize {
+        (self.0 >> SHARD_SHIFT) as usize % SHARDS_MAX
+    }
+}
 
 /// A fencing epoch: the holder of a higher epoch has replaced the holder of a lower one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -26,7 +26,7 @@ mod traffic;
 pub use effects::{Effects, OwnerId, RequestId};
 pub use entry::EntryData;
 pub use error::ErrorClass;
-pub use ids::{Epoch, LEDGER_COUNTER_BITS, LedgerId, NodeId, RegionId, TxnId};
+pub use ids::{Epoch, LEDGER_COUNTER_BITS, LedgerId, NodeId, RegionId, SHARDS_MAX, TxnId};
 pub use interval::IntervalSet;
 pub use log::LogRecord;
 pub use map::{FixedMap, FixedSet};
