@@ -29,6 +29,9 @@ pub(crate) struct ServerArgs {
     /// Directory of the metadata log [default: DATA/meta]
     #[arg(long, value_name = "DIR")]
     metadata_dir: Option<String>,
+    /// Start without this disk, which is gone for good; may be repeated
+    #[arg(long, value_name = "ID")]
+    lost_disk: Vec<String>,
     /// Broker shards, each with its own thread; auto = half the cores [default: 1]
     #[arg(long, value_name = "N|auto")]
     shards: Option<String>,
@@ -290,6 +293,7 @@ impl ServerArgs {
             ("--data", "server", "data", self.data.as_ref().map(|path| path.display().to_string())),
             ("--log-dir", "storage", "log_dirs", list(&self.log_dir)),
             ("--metadata-dir", "storage", "metadata_dir", self.metadata_dir.clone()),
+            ("--lost-disk", "storage", "lost_disks", list(&self.lost_disk)),
             ("--shards", "resources", "shards", self.shards.clone()),
             ("--memory-limit", "resources", "memory_limit_bytes", self.memory_limit.clone()),
             ("--region", "server", "region", self.region.clone()),

@@ -205,7 +205,7 @@ impl ServerConfig {
                 balance_interval_s: 10,
                 ..NodeConfig::default()
             },
-            replication: ReplicationConfig { congestion: quic::Congestion::Bbr, compression: true, gateways: 3 },
+            replication: ReplicationConfig { congestion: quic::Congestion::Bbr, compression: true, gateways: 1 },
             deduplication: DeduplicationConfig {
                 enabled: false,
                 snapshot_interval_s: 30,

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 pub struct StorageConfig {
     pub log_dirs: Vec<PathBuf>,
     pub metadata_dir: Option<PathBuf>,
+    pub lost_disks: Vec<String>,
     pub bulk_write_percent: u32,
     pub bulk_read_percent: u32,
 }
@@ -16,7 +17,7 @@ pub struct StorageConfig {
 impl Default for StorageConfig {
     fn default() -> Self {
         let DiskOptions { bulk_write_percent, bulk_read_percent, .. } = DiskOptions::standard();
-        Self { log_dirs: Vec::new(), metadata_dir: None, bulk_write_percent, bulk_read_percent }
+        Self { log_dirs: Vec::new(), metadata_dir: None, lost_disks: Vec::new(), bulk_write_percent, bulk_read_percent }
     }
 }
 

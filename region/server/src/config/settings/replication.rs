@@ -15,10 +15,10 @@ pub(super) const ROWS: &[Setting] = settings! {
     /// Compress entries in transit with LZ4 if the producer did not compress them and it saves space. They are stored
     /// unchanged.
     "replication" "compression" "" (flag config.replication.compression)
-    /// How many nodes carry the traffic to other regions, 1 to 16. A smaller region uses all its nodes.
+    /// Nodes that carry this region's traffic to other regions, 1 to 8. The smallest value among the live nodes applies.
     "replication" "gateways" "" (gateways config.replication.gateways)
 };
 
 fn gateways(value: &str) -> Result<usize, String> {
-    count(value, 16)
+    count(value, 8)
 }

@@ -32,7 +32,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "server" "sql_port" "sqlPort" (port config.sql_port)
     /// UDP port for other regions; 0 picks a free port.
     "server" "quic_port" "" (number config.quic_port)
-    /// First of the consecutive Pulsar and Kafka ports of additional [shards](docs/guides/shards.md); 0 picks free ports.
+    /// Each [shard](docs/guides/shards.md) after the first has four ports from here on: Pulsar, Pulsar TLS, Kafka and
+    /// Kafka TLS. 0 picks free ports.
     "server" "shard_port_base" "" (number config.shard_port_base)
     /// Allow a non-loopback address without authentication.
     "server" "insecure" "" (flag config.insecure)

@@ -10,6 +10,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "storage" "log_dirs" "" (list config.storage.log_dirs)
     /// Directory of the metadata log. [default: `DATA/meta`]
     "storage" "metadata_dir" "" (plain_path config.storage.metadata_dir)
+    /// IDs of disks that are gone for good. The node starts without them, and their ledgers are repaired from other nodes.
+    "storage" "lost_disks" "" (list config.storage.lost_disks)
     /// While small writes wait, bulk writes may lengthen an fsync by this percentage; 0 disables write scheduling.
     "storage" "bulk_write_percent" "" (percent config.storage.bulk_write_percent)
     /// Long reads are paced while they lengthen small writes by more than this percentage; 0 disables pacing.
