@@ -87,7 +87,12 @@ impl Cluster {
             (scope.local.0.to_string(), scope.local.1.into())
         } else {
             let (host, port) = if scope.is_tls { &node.kafka_tls } else { &node.kafka }.as_ref()?.rsplit_once(':')?;
-            (host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?)
+            // A standalone node's other shards are on the host that the client used.
+            let is_sibling = list.keep_address && region == list.own_region && node.id.node() == list.own.node();
+            (
+                if is_sibling { scope.local.0.to_string() } else { host.trim_matches(['[', ']']).to_owned() },
+                port.parse().ok()?,
+            )
         };
         Some(
             MetadataResponseBroker::default()

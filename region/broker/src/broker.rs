@@ -68,13 +68,15 @@ impl Broker {
     pub fn new(core: BrokerContext, rng: Rng) -> Self {
         let options: &BrokerOptions = &core.options;
         let (region, pending) = (options.region, options.pending_bytes_max);
+        let mut limits = Limits::new();
+        limits.pools.is_sharded = options.shard_count() > 1;
         Self {
             core,
             sessions: Sessions::default(),
             clients: Clients::new(rng.fork("boot").next_u64() >> 32),
             out: Outbox::new(),
             ingress: Ingress::new(pending),
-            limits: Limits::new(),
+            limits,
             close_limiter: CloseLimiter::default(),
             deleting_namespaces: DeletingNamespaces::default(),
             settings: SharedSettings::default(),
@@ -147,7 +149,7 @@ impl Broker {
     /// Sets whether this node's bookie is full; returns true if that changed and an alarm was raised.
     pub fn set_log_full(&mut self, full: bool) -> bool {
         let alarm = self.core.set_log_full(full);
-        if let Some(text) = alarm {
+        if let Some(text) = alarm.filter(|_| self.core.options.node.shard_index() == 0) {
             self.out.effect(BrokerEffect::Alarm { text: text.to_owned() });
         }
         alarm.is_some()

@@ -1,4 +1,4 @@
-//! Bundle ownership in a multi-node region (ADR 0009).
+//! Bundle ownership in a region of several nodes or shards (ADR 0009, ADR 0035).
 //!
 //! The topics of a lost bundle are dropped at once. A released bundle's topics are closed first; then it is handed over or left
 //! for the next lookup to assign. [`Bundles`] decides from the shared view of nodes and owners, and emits [`OwnershipAction`]s
@@ -19,7 +19,7 @@ use api::io::BrokerEffect;
 use base::{Domain, Mono, NamespaceName, NodeId, RequestId, TopicName};
 use context::BrokerContext;
 use context::owners::Component;
-use membership::{BundleId, Owner, Ownership, ViewChange};
+use membership::{AliveRecord, BundleId, Owner, Ownership, UNSTORED, ViewChange};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -113,10 +113,10 @@ impl Bundles {
     /// `NotReady`: the client looks the topic up again.
     pub(crate) fn require_owned(&self, core: &BrokerContext, topic: &TopicName) -> Result<(), BrokerError> {
         let view = match &core.cluster {
-            Ownership::Shared(view) => view,
-            Ownership::Sole if self.draining => {
+            _ if self.draining && !core.options.shared => {
                 return Err((ErrorCode::NotReady, format!("the server is stopping; look topic {topic} up again")));
             }
+            Ownership::Shared(view) => view,
             Ownership::Sole => return Ok(()),
         };
         let Some(bundle) = core.bundle_of(topic) else { return Err(not_owned(topic)) };
@@ -201,11 +201,14 @@ impl Bundles {
             ViewChange::Node(node) => {
                 self.liveness_changed_at.entry(node).or_insert(env.now.mono);
                 refresh_bookies(env);
+                if me.shard_index() > 0 {
+                    self.refresh_all(env); // That node's version may activate or deactivate this shard.
+                }
             }
             ViewChange::Alive(node) => {
                 self.liveness_changed_at.insert(node, env.now.mono);
                 refresh_bookies(env);
-                if node == me {
+                if node == me.node() {
                     self.refresh_all(env);
                 }
                 self.retry_all_lookups(env);
@@ -218,6 +221,14 @@ impl Bundles {
             ViewChange::Unchanged => (),
         }
         true
+    }
+
+    /// Enters a standalone node with several shards into its own view.
+    pub(crate) fn register_standalone(&mut self, env: &mut BundleEnv<'_>) {
+        let Some(record) = env.core.options.standalone_record() else { return };
+        let (node, alive) = (env.core.options.node.node(), AliveRecord { incarnation: record.incarnation });
+        self.handle_record(&tenancy::keys::node_key(node), UNSTORED, Some(&record.encode()), env);
+        self.handle_record(&tenancy::keys::alive_key(node), UNSTORED, Some(&alive.encode()), env);
     }
 
     /// Sets whether this node is partitioned from the majority. An isolated node serves nothing; others take over its bundles.

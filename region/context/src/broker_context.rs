@@ -9,7 +9,7 @@ use auth::Authenticator;
 use base::{FixedSet, Mono, NodeId, RegionId, RegionName, TopicName};
 use entry::{EntryFormat, FormatSet};
 use ledger::Zones;
-use membership::{Ownership, View};
+use membership::{Ownership, ShardAddresses, View};
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,7 +23,10 @@ use wire::commands::BrokerUrls;
 /// A broker's settings, all taken from the server's configuration.
 #[derive(Clone, Debug)]
 pub struct BrokerOptions {
+    /// This shard's id.
     pub node: NodeId,
+    /// All shards of this node, starting with shard 0; empty if there is only one.
+    pub shards: Vec<ShardAddresses>,
     /// This node's incarnation: one per start.
     pub incarnation: u64,
     /// Whether other nodes serve topics of this region as well.
@@ -82,6 +85,7 @@ impl BrokerOptions {
     pub fn standard(region_name: RegionName, region: RegionId) -> Self {
         Self {
             node: NodeId(1),
+            shards: Vec::new(),
             incarnation: 0,
             shared: false,
             region_name,
@@ -224,13 +228,10 @@ impl BrokerContext {
         if options.shared {
             defaults.persistence = defaults.persistence_shared.clone();
         }
-        let (cluster, bookies) = if options.shared {
-            (Ownership::Shared(View::new(options.node, options.incarnation)), Vec::new())
-        } else {
-            (Ownership::Sole, vec![options.node])
-        };
+        let cluster = options.ownership();
+        let bookies = if options.shared { Vec::new() } else { vec![options.node.node()] };
         let directory = Directory::new(options.region_name.clone(), defaults);
-        let link_numbers = Cell::new(first_link_count(options.incarnation));
+        let link_numbers = Cell::new(first_link_count(options.incarnation) / options.shard_count() as u64);
         Self {
             nodes: bookies.len(),
             bookies,
@@ -239,9 +240,9 @@ impl BrokerContext {
             cluster,
             audit: membership::AuditStats::default(),
             offloader: api::stats::OffloaderStats::default(),
-            leader: (!options.shared).then_some(options.node),
+            leader: (!options.shared).then_some(options.node.node()),
             members: Members::default(),
-            is_gateway: !options.shared,
+            is_gateway: !options.shared && options.node.shard_index() == 0,
             options,
             directory,
             schemas: SchemaRegistry::default(),
@@ -326,7 +327,7 @@ impl BrokerContext {
     /// Records whether this node's bookie is full, and returns the alarm text if that changed. A full bookie blocks publishing
     /// only if it is the only one.
     pub fn set_log_full(&mut self, full: bool) -> Option<&'static str> {
-        let alone = self.bookies == [self.options.node];
+        let alone = self.bookies == [self.options.node.node()];
         let changed = std::mem::replace(&mut self.log_full, full && alone) != (full && alone);
         let changed = std::mem::replace(&mut self.bookie_full, full) != full || changed;
         changed.then_some(match (self.log_full, full) {
@@ -374,7 +375,9 @@ impl BrokerContext {
         match self.cluster {
             Ownership::Sole => count,
             Ownership::Shared(_) => {
-                (self.options.node.0 & 0xffff) << LINK_COUNT_BITS | count & ((1 << LINK_COUNT_BITS) - 1)
+                let (shards, index) = (self.options.shard_count() as u64, self.options.node.shard_index() as u64);
+                (self.options.node.0 & 0xffff) << LINK_COUNT_BITS
+                    | (count % ((1 << LINK_COUNT_BITS) / shards) * shards + index)
             }
         }
     }

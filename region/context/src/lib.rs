@@ -17,6 +17,7 @@ pub mod remote_counts;
 pub mod routes;
 pub mod scheduling;
 pub mod schema;
+mod shards;
 pub mod tenant_memory;
 pub mod tombstones;
 pub mod usage_view;

@@ -98,7 +98,7 @@ impl Limits {
         self.topics.insert(slot, (publish, dispatch));
         self.exempt.extend(tenancy::ServiceTopic::is_state(name).then_some(slot));
         self.classes.attach(slot, name.tenant(), &core.directory);
-        self.pools.join(self.now, slot, name.tenant(), &policies.rates, &core.directory);
+        self.pools.join(self.now, slot, name.namespace(), &policies.rates, &core.directory);
     }
 
     /// Applies a topic's changed rates.
@@ -112,7 +112,7 @@ impl Limits {
         if let Some((publish, dispatch)) = self.topics.get(&slot) {
             self.publish.reconfigure(self.now, *publish, below_tenant(rates.publish_path()));
             self.dispatch.reconfigure(self.now, *dispatch, below_tenant(rates.dispatch_path()));
-            self.pools.join(self.now, slot, name.tenant(), rates, &core.directory);
+            self.pools.join(self.now, slot, name.namespace(), rates, &core.directory);
         }
     }
 

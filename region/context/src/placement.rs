@@ -59,7 +59,7 @@ impl BrokerContext {
     /// `Storage`, which names the policy.
     pub fn require_bookies(&self, topic: &TopicName) -> Result<(), BrokerError> {
         let Ownership::Shared(view) = &self.cluster else { return Ok(()) };
-        if !topic.is_persistent() {
+        if !topic.is_persistent() || !self.options.shared {
             return Ok(());
         }
         let policies = self.directory.namespace(topic.namespace());

@@ -75,7 +75,7 @@ impl RemoteCounts {
 
     /// Drops a lost node's counts, since its clients now reconnect to other nodes (I1).
     pub fn forget_node(&mut self, node: NodeId) {
-        self.retain(|from, _| *from != (None, node));
+        self.retain(|from, _| from.0.is_some() || from.1.node() != node);
     }
 
     pub fn elsewhere(&self, tenant: &TenantName, resource: Resource) -> u32 {

@@ -1,4 +1,4 @@
-//! Load manager: balances the bundles of a region across its nodes.
+//! Load manager: balances the bundles of a region across its nodes. Each shard that gets bundles counts as a node here.
 //!
 //! On each tick every node reports its traffic and its busiest bundles. The metadata leader moves bundles off a node that stays
 //! hotter than the others and, where traffic does not decide, to nodes with fewer bundles, so that a returning node gets work
@@ -224,7 +224,7 @@ impl Balancer {
 
     /// A bundle that violates the placement rules, and its destination.
     fn find_misplaced(&self, view: &View, chooser: &Chooser<'_>) -> Option<(BundleId, NodeId)> {
-        if !view.has_rules() {
+        if !view.has_rules() && view.shards.is_empty() {
             return None;
         }
         let gives = |node: &NodeId| !view.is_full(*node) && view.node(*node).is_some_and(|record| !record.draining);
@@ -232,7 +232,7 @@ impl Balancer {
         view.bundles().filter(|(bundle, _)| !self.excluded.contains(&bundle.0)).find_map(|(bundle, _)| {
             let from = view.served_by(bundle).filter(|from| gives(from) && seen.insert((&bundle.0, *from)))?;
             let candidates = chooser.candidates(&bundle.0, Some(from));
-            let lingers = || view.may_stay(&bundle.0, from) && !view.allowed(&bundle.0).contains(&from);
+            let lingers = || view.may_stay(&bundle.0, from) && !view.allowed(&bundle.0).contains(&from.node());
             if candidates.contains(&from) || lingers() {
                 return None;
             }
@@ -348,9 +348,9 @@ fn node_usages(view: &View, chooser: &Chooser<'_>) -> Option<Vec<NodeUsage>> {
     let usage = |node: NodeId| {
         let load = view.load(node)?;
         let count = chooser.weight_of(node);
-        Some(NodeUsage { node, units: load.units, count, writable: !load.read_only })
+        Some(NodeUsage { node, units: load.units, count, writable: !view.is_full(node) })
     };
-    view.open_nodes().map(usage).collect()
+    view.open_nodes().flat_map(|node| view.shards.owners(node)).map(usage).collect()
 }
 
 #[cfg(test)]

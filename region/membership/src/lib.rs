@@ -11,6 +11,7 @@ mod balance;
 mod controller;
 mod isolation;
 mod records;
+mod shards;
 mod view;
 
 pub use auditor::{AuditStats, Auditor, AuditorEffect, AuditorOptions};
@@ -18,7 +19,9 @@ pub use balance::{BalanceEffect, BalanceOptions, Balancer, HOT_MIN, NodeLoad, RE
 pub use balance::{SHEDDING_EXCLUDED, parse_namespaces};
 pub use controller::{Controller, ControllerEffect, ControllerInput, FAILURE_TIMEOUT};
 pub use isolation::{CompiledPolicy, Isolation, IsolationRole};
-pub use records::{AliveRecord, NodeRecord, OwnerRecord, VERSION, address_of};
+pub use records::{AliveRecord, NodeRecord, OwnerRecord, ShardAddresses, VERSION, address_of};
+pub use shards::default_bundles;
 pub use view::{
-    Assignment, BundleId, Owner, OwnerChange, Ownership, PlacementRule, VIEW_PREFIXES, View, ViewChange, written_values,
+    Assignment, BundleId, Owner, OwnerChange, Ownership, PlacementRule, UNSTORED, VIEW_PREFIXES, View, ViewChange,
+    written_values,
 };

@@ -53,9 +53,35 @@ pub struct NodeRecord {
     /// The newest data format that the node's binary reads. Versions before format 6 drop the field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub newest_format: Option<u32>,
+    /// All shards, starting with shard 0; empty if there is only one. Older versions drop the field.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shards: Vec<ShardAddresses>,
+}
+
+/// Where clients reach one broker shard; `None` for a port that is off.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ShardAddresses {
+    pub pulsar_url: Option<String>,
+    pub pulsar_tls_url: Option<String>,
+    pub kafka_address: Option<String>,
+    pub kafka_tls_address: Option<String>,
+}
+
+impl ShardAddresses {
+    pub fn broker_urls(&self) -> BrokerUrls {
+        BrokerUrls { plain: self.pulsar_url.clone(), tls: self.pulsar_tls_url.clone() }
+    }
 }
 
 impl NodeRecord {
+    /// Replaces the client addresses with those of a shard.
+    #[must_use]
+    pub fn with_addresses(mut self, shard: &ShardAddresses) -> Self {
+        self.set_broker_urls(shard.broker_urls());
+        Self { kafka_address: shard.kafka_address.clone(), kafka_tls_address: shard.kafka_tls_address.clone(), ..self }
+    }
+
     /// Pulsar's name of a broker: `host:port` of its HTTP side.
     pub fn name(&self) -> &str {
         address_of(&self.http_url)
@@ -106,6 +132,7 @@ pub struct AliveRecord {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct OwnerRecord {
+    /// The id of a shard.
     pub node: NodeId,
     pub incarnation: u64,
     /// Raised by one with every change of the owner.

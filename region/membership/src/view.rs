@@ -14,6 +14,7 @@
 //!
 //! **Tests**  `view/tests.rs`.
 
+use crate::shards::ActiveShards;
 use crate::{AliveRecord, NodeLoad, NodeRecord, OwnerRecord};
 use base::{NamespaceName, NodeId};
 use bytes::Bytes;
@@ -34,6 +35,9 @@ pub use rules::PlacementRule;
 /// The metadata prefixes that a view must be fed with.
 pub const VIEW_PREFIXES: [&str; 3] = [keys::NODES, keys::ALIVE, keys::OWNERS];
 
+/// The version of the node and liveness records of a standalone node with shards, which exist only in its views.
+pub const UNSTORED: u64 = 0;
+
 /// A bundle of a namespace.
 pub type BundleId = (NamespaceName, BundleRange);
 
@@ -47,9 +51,9 @@ struct VersionedRecord<R> {
 /// The owner of a bundle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Owner {
-    /// This node; `moving_to` is the target of a handover in progress.
+    /// This shard; `moving_to` is the target of a handover in progress.
     Local { version: u64, epoch: u64, moving_to: Option<NodeId> },
-    /// Another node that is alive.
+    /// Another shard that is alive, of this node or another.
     Remote(NodeId),
     /// No live node owns the bundle.
     Unowned,
@@ -81,6 +85,7 @@ pub struct View {
     me: NodeId,
     incarnation: u64,
     nodes: BTreeMap<NodeId, VersionedRecord<NodeRecord>>,
+    pub(crate) shards: ActiveShards,
     alive: BTreeMap<NodeId, VersionedRecord<AliveRecord>>,
     owners: BTreeMap<BundleId, VersionedRecord<OwnerRecord>>,
     /// Revision of the newest applied change.
@@ -103,6 +108,7 @@ impl View {
             me,
             incarnation,
             nodes: BTreeMap::new(),
+            shards: ActiveShards::default(),
             alive: BTreeMap::new(),
             owners: BTreeMap::new(),
             revision: 0,
@@ -139,11 +145,12 @@ impl View {
                 let read = value.map(NodeRecord::decode);
                 let change = apply_record(&mut self.nodes, node, version, read, ViewChange::Node(node));
                 self.update_placement(node);
+                self.shards = ActiveShards::of(&self.nodes().map(|(id, record, _)| (id, record)).collect::<Vec<_>>());
                 change
             }
             Some(Key::Alive(node)) => {
                 let read = value.map(AliveRecord::decode);
-                self.loads.remove(&node); // The node started or stopped.
+                self.loads.retain(|shard, _| shard.node() != node); // The node started or stopped.
                 apply_record(&mut self.alive, node, version, read, ViewChange::Alive(node))
             }
             Some(Key::Owner(namespace, range)) => {
@@ -162,8 +169,14 @@ impl View {
 
     // ---- nodes ----
 
+    /// The active shards of a node, starting with shard 0.
+    pub fn shards_of(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+        (0..self.shards.count(node)).map(move |index| node.shard(index))
+    }
+
+    /// The record of a node, or of an active shard.
     pub fn node(&self, node: NodeId) -> Option<&NodeRecord> {
-        self.nodes.get(&node).map(|stored| &stored.record)
+        self.nodes.get(&node).map(|stored| &stored.record).or_else(|| self.shards.record(node))
     }
 
     /// All registered nodes with the versions of their records.
@@ -171,9 +184,10 @@ impl View {
         self.nodes.iter().map(|(node, stored)| (*node, &stored.record, stored.version))
     }
 
-    /// Which incarnation counts as alive, and the version of that record.
+    /// Which incarnation counts as alive, and the version of that record. An active shard is alive with its node.
     pub fn alive(&self, node: NodeId) -> Option<(u64, u64)> {
-        self.alive.get(&node).map(|stored| (stored.record.incarnation, stored.version))
+        let stored = self.alive.get(&node.node()).filter(|_| node.shard_index() < self.shards.count(node.node()));
+        stored.map(|stored| (stored.record.incarnation, stored.version))
     }
 
     /// Nodes that count as alive, ascending.
@@ -203,13 +217,23 @@ impl View {
         Owner::Local { version: *version, epoch: record.epoch, moving_to: record.moving_to }
     }
 
-    /// The node that serves a bundle, this one or another.
+    /// The shard that serves a bundle, this one or another.
     pub fn served_by(&self, bundle: &BundleId) -> Option<NodeId> {
         match self.owner(bundle) {
             Owner::Local { .. } => Some(self.me),
             Owner::Remote(node) => Some(node),
             Owner::Unowned => None,
         }
+    }
+
+    /// The bundles that the shards of a node serve.
+    pub fn bundles_on(&self, node: NodeId) -> impl Iterator<Item = (&BundleId, &OwnerRecord)> {
+        self.bundles().filter(move |(bundle, _)| self.served_by(bundle).map(NodeId::node) == Some(node))
+    }
+
+    /// The shard of a node that should get its next bundle.
+    pub fn least_loaded_shard(&self, node: NodeId) -> NodeId {
+        Chooser::new(self).least_loaded(self.shards.owners(node).collect()).unwrap_or(node)
     }
 
     /// All bundles that have an owner record, whether or not the owner is alive.
@@ -232,7 +256,7 @@ impl View {
 
     /// Stores a node's load report; ignored unless the node is alive.
     pub fn set_load(&mut self, node: NodeId, load: NodeLoad) {
-        if self.alive.contains_key(&node) {
+        if self.alive(node).is_some() {
             self.loads.insert(node, load);
         }
     }
@@ -244,7 +268,7 @@ impl View {
 
     /// A full node gets bundles last: if its metadata log is full too, it never sees the assignment.
     pub fn is_full(&self, node: NodeId) -> bool {
-        self.loads.get(&node).is_some_and(|load| load.read_only)
+        self.loads.get(&node.node()).is_some_and(|load| load.read_only)
     }
 
     /// The least loaded node. The score is its bundle count plus its traffic, measured in average bundles.
@@ -283,7 +307,7 @@ impl View {
             None => (Compare::Absent { key: key.clone() }, 0),
         };
         let record = OwnerRecord { node, incarnation, epoch: epoch + 1, moving_to: None };
-        let is_alive = Compare::Version { key: keys::alive_key(node), version: alive_version };
+        let is_alive = still_alive(node, alive_version);
         let writes = vec![Write::Put { key, value: record.encode() }];
         Some(Assignment { record, request: MetaRequest::Txn { compare: vec![condition, is_alive], writes } })
     }
@@ -296,9 +320,9 @@ impl View {
         Some(MetaRequest::Txn { compare, writes: vec![Write::Delete { key }] })
     }
 
-    /// Marks this node as draining. `None` when its record is unknown or says so already.
+    /// Marks this node as draining. `None` on shards other than 0, and when its record is not stored or says so already.
     pub fn drain(&self) -> Option<MetaRequest> {
-        let stored = self.nodes.get(&self.me).filter(|stored| !stored.record.draining)?;
+        let stored = self.nodes.get(&self.me).filter(|stored| !stored.record.draining && stored.version != UNSTORED)?;
         let key = keys::node_key(self.me);
         let record = NodeRecord { draining: true, ..stored.record.clone() };
         let compare = vec![Compare::Version { key: key.clone(), version: stored.version }];
@@ -310,6 +334,12 @@ impl View {
         let Owner::Local { version, .. } = self.owner(bundle) else { return None };
         Some(Compare::Version { key: keys::owner_key(&bundle.0, bundle.1), version })
     }
+}
+
+/// The condition that the liveness record of a shard's node is unchanged.
+fn still_alive(shard: NodeId, version: u64) -> Compare {
+    let key = keys::alive_key(shard.node());
+    if version == UNSTORED { Compare::Absent { key } } else { Compare::Version { key, version } }
 }
 
 fn apply_record<K: Ord, R>(
@@ -339,7 +369,7 @@ fn apply_record<K: Ord, R>(
 /// How a broker determines which bundles it owns.
 #[derive(Clone, Debug)]
 pub enum Ownership {
-    /// The only node of its region: it owns every bundle without a lookup.
+    /// The only shard of its region: it owns every bundle without a lookup.
     Sole,
     /// One of several.
     Shared(View),
@@ -376,5 +406,7 @@ pub fn written_values(request: &MetaRequest) -> Vec<(String, Option<Bytes>)> {
     writes.iter().map(change).collect()
 }
 
+#[cfg(test)]
+mod shard_tests;
 #[cfg(test)]
 mod tests;

@@ -79,9 +79,15 @@ impl Relay {
         Self { versions: BTreeMap::new(), links: Links::new(incarnation), origin, owner }
     }
 
+    /// Allows sessions on the other shards of this process.
+    pub(crate) fn with_own_node(mut self, me: NodeId) -> Self {
+        self.versions.insert(me.node(), RELAY_VERSION);
+        self
+    }
+
     /// Whether a node is known to run a version without remote sessions.
     pub(crate) fn is_unsupported_by(&self, node: NodeId) -> bool {
-        self.versions.get(&node) == Some(&0)
+        self.versions.get(&node.node()) == Some(&0)
     }
 
     /// `identify` returns the identity of a local connection.
@@ -119,9 +125,9 @@ impl Relay {
         client: Option<AuthenticatedClient>,
         fx: &mut Effects<RelayEffect>,
     ) {
-        let reason = match (client, self.versions.get(&node)) {
+        let reason = match (client, self.versions.get(&node.node())) {
             (None, _) => "the client is not authenticated".to_owned(),
-            (_, None) => format!("node {} is not connected", node.0),
+            (_, None) => format!("node {} is not connected", node.node()),
             (_, Some(0)) => format!("node {} runs an older version without remote sessions", node.0), // I3
             (Some(client), Some(_)) => {
                 self.links.connect(now, node);
@@ -159,8 +165,7 @@ impl Relay {
 
     pub(crate) fn handle_peer_down(&mut self, node: NodeId, fx: &mut Effects<RelayEffect>) {
         self.versions.remove(&node);
-        for key in [(node, Role::Origin), (node, Role::Owner)] {
-            self.links.remove(key);
+        for key in self.links.remove_node(node) {
             self.end_sessions(key, "the connection was lost", fx);
         }
     }

@@ -12,6 +12,7 @@ mod limiters;
 mod offloading;
 mod peers;
 mod remote;
+mod shards;
 mod transit;
 
 pub use io::{Input, Output};
@@ -23,7 +24,7 @@ use admin::{AdminApi, AdminEffect};
 use api::io::{BrokerEffect, BrokerInput};
 use base::{Effects, Mono, NodeId, Now, OwnerId, earliest};
 use bookie::disk::DiskEvent;
-use bookie::{Bookie, BookieEffect, LedgerListing};
+use bookie::{Bookie, BookieEffect, BookieOptions, LedgerListing};
 use broker::Broker;
 use context::owners::Component;
 use link::RelayRouter;
@@ -32,7 +33,7 @@ use membership::{
     View,
 };
 use offloader::{Collector, Uploader, UploaderEffect};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use wire::cluster::ClusterFrame;
 
 /// The owner of the admin API's requests.
@@ -50,7 +51,7 @@ enum Step {
     Uploader(UploaderEffect),
 }
 
-/// The state machines of one process.
+/// The state machines of one shard of a process.
 pub struct Node {
     id: NodeId,
     broker: Broker,
@@ -69,6 +70,7 @@ pub struct Node {
     /// Outstanding requests to other nodes' bookies.
     requests: PeerRequests,
     limiters: limiters::Limiters,
+    shards: shards::Shards,
     steps: VecDeque<Step>,
     /// Empty between calls; kept to reuse its allocation.
     bookie_fx: Effects<BookieEffect>,
@@ -86,7 +88,7 @@ impl Node {
         out: &mut Vec<Output>,
     ) -> Self {
         let region = broker.core().options.region_name.clone();
-        let relay = Relay::new(broker.core().options.incarnation);
+        let relay = Relay::new(broker.core().options.incarnation).with_own_node(id);
         let uploader = Uploader::new(Component::Uploader.id(), id, broker.core().options.incarnation);
         let mut node = Self {
             id,
@@ -104,6 +106,7 @@ impl Node {
             sole_view: None,
             requests: PeerRequests::default(),
             limiters: limiters::Limiters::new(),
+            shards: shards::Shards::default(),
             steps: VecDeque::new(),
             bookie_fx: Effects::new(),
         };
@@ -118,6 +121,20 @@ impl Node {
         node.steps.extend(fx.take().into_iter().map(Step::Bookie));
         node.route(now, out);
         node
+    }
+
+    /// A further shard, whose broker has the options of [`context::BrokerOptions::for_shard`]. Its bookie stays empty.
+    pub fn new_shard(broker: Broker, admin: AdminApi) -> Self {
+        let (id, options) =
+            (broker.core().options.node, BookieOptions { scrub_pass: None, ..BookieOptions::standard() });
+        let bookie = Bookie::new(id, options, bookie::RecoveredLog::default());
+        let listing = LedgerListing { known: BTreeSet::new(), below: base::LedgerId(0) };
+        Self::new(Now { mono: Mono(0), wall_ms: 0 }, id, broker, bookie, admin, &listing, &mut Vec::new())
+    }
+
+    /// Whether this shard may serve clients: shard 0 always, the others while every node of the region knows shards.
+    pub fn is_active(&self) -> bool {
+        self.id.shard_index() == 0 || self.view().is_some_and(|view| view.node(self.id).is_some())
     }
 
     pub fn broker(&self) -> &Broker {
@@ -140,7 +157,15 @@ impl Node {
 
     /// Handles one input to completion.
     pub fn handle(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
+        let start = out.len();
+        self.dispatch(now, input, out);
+        self.route(now, out);
+        shards::finish_step(self, now, start, out);
+    }
+
+    fn dispatch(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
         match input {
+            Input::Shard { from, message } => shards::handle_message(self, now, from, message, out),
             Input::Client(input) => self.handle_client(now, input),
             Input::Relay(input) => self.with_relay(|relay, broker, fx| {
                 relay.handle(now.mono, input, |conn| broker.authenticated_client(conn), fx);
@@ -168,6 +193,7 @@ impl Node {
             },
             Input::MetaEvents(events) => {
                 self.send_to_broker(now, BrokerInput::MetaEvents(events));
+                shards::refresh(self, now, out);
                 self.with_admin(|admin, core, fx| admin.poll(now, core, fx));
                 self.control(now, ControllerInput::ViewChanged);
                 self.audit(|auditor, view, _| auditor.handle_view(now, view));
@@ -194,9 +220,8 @@ impl Node {
             | Input::PeerUp { .. }
             | Input::PeerDown { .. }
             | Input::PeerActivity { .. }
-            | Input::ClusterFrame { .. } => self.handle_peer(now, input),
+            | Input::ClusterFrame { .. } => self.handle_peer(now, input, out),
         }
-        self.route(now, out);
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
@@ -204,12 +229,14 @@ impl Node {
         let leader = earliest(leader, earliest(self.balancer.next_deadline(), self.admin.next_deadline()));
         let broker = earliest(self.broker.next_deadline(), self.broker.usage_report_due());
         let broker = earliest(broker, earliest(self.limiters.next_deadline(), self.relay.next_deadline()));
+        let broker = earliest(broker, self.shards.commands.next_deadline());
         let offloading = earliest(self.uploader.next_deadline(), self.collector.next_deadline());
         let storage = earliest(self.bookie.next_deadline(), offloading);
         earliest(leader, earliest(broker, storage))
     }
 
     pub fn on_deadline(&mut self, now: Now, out: &mut Vec<Output>) {
+        let start = out.len();
         if self.broker.next_deadline().is_some_and(|at| at <= now.mono) {
             self.broker.on_deadline(now);
             self.collect();
@@ -237,13 +264,16 @@ impl Node {
             self.audit(|auditor, view, fx| auditor.on_deadline(now, view, fx));
         }
         self.route(now, out);
+        shards::finish_step(self, now, start, out);
     }
 
     /// Starts a graceful shutdown by closing every topic; finished when [`Node::is_idle`].
     pub fn begin_shutdown(&mut self, now: Now, out: &mut Vec<Output>) {
+        let start = out.len();
         self.broker.begin_shutdown(now);
         self.collect();
         self.route(now, out);
+        shards::finish_step(self, now, start, out);
     }
 
     pub fn is_idle(&self) -> bool {
@@ -274,7 +304,7 @@ impl Node {
         self.steps.extend(effects.into_iter().map(Step::Gateway));
     }
 
-    /// This node's view of its region; `None` in a single-node region.
+    /// This node's view of its region; `None` on a standalone node with one shard.
     fn view(&self) -> Option<&View> {
         self.broker.core().cluster.view()
     }
@@ -315,6 +345,10 @@ impl Node {
             }
             BrokerEffect::Region { to, group, frame } => {
                 self.with_gateway(|gateway, effects| gateway.send(to, group, frame, effects));
+            }
+            BrokerEffect::Admin { id, reply } if self.broker.core().options.shard_count() > 1 => {
+                let message = crate::shard_commands::reply(id, reply, self.broker.core());
+                shards::send_command(self, now, message, out);
             }
             BrokerEffect::Admin { id, reply } => {
                 self.with_admin(|admin, core, fx| admin.handle_broker(now, id, reply, core, fx));

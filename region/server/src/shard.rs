@@ -348,6 +348,7 @@ impl Shard {
             Output::Log(record) => crate::debug_log::write(&record),
             Output::Audit(event) => self.executors.audit.write(event),
             Output::Spans(spans) => self.executors.spans.as_ref().map_or((), |queue| queue.offer(spans)),
+            Output::Shard { .. } => unreachable!("the server runs one shard"),
             Output::Stop => crate::signals::request_shutdown(),
         }
     }

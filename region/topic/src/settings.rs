@@ -149,7 +149,7 @@ impl TopicSettings {
         options.debug_log = core.options.debug_log;
         options.guard = core.guard_of(name);
         options.retention = log_retention(self, false);
-        options.local_bookie = Some(core.options.node);
+        options.local_bookie = Some(core.options.node.node());
         options.cache_bytes_max = core.options.topic_cache_bytes;
         set_rollover(&mut options, core.directory.defaults().rollover);
         if let Some(rehearsal) = core.options.sim_overrides {

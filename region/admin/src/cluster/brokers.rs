@@ -96,7 +96,7 @@ pub(crate) fn owned_namespaces(context: &Context<'_>, call: Call) -> Next {
     };
     let mut owned: BTreeMap<String, Owned> = BTreeMap::new();
     if let Some(view) = core.cluster.view() {
-        for ((namespace, range), record) in view.bundles().filter(|(bundle, _)| view.served_by(bundle) == Some(node)) {
+        for ((namespace, range), record) in view.bundles_on(node) {
             owned.insert(format!("{namespace}/{range}"), state(namespace, record.moving_to.is_none()));
         }
     } else {

@@ -31,7 +31,7 @@ pub(crate) fn status(context: &Context<'_>, _call: Call) -> Next {
         let node = describe(core, core.options.node, &record, true, bundles);
         return Ok(Step::Reply(json(&object!({ "region": core.options.region_name, "nodes": [node] }))));
     };
-    let bundles = |node: NodeId| view.bundles().filter(|(bundle, _)| view.served_by(bundle) == Some(node)).count();
+    let bundles = |node: NodeId| view.bundles_on(node).count();
     let nodes: Vec<Value> = view
         .nodes()
         .map(|(node, record, _)| describe(core, node, record, view.alive(node).is_some(), bundles(node)))
@@ -54,11 +54,12 @@ fn describe(core: &BrokerContext, node: NodeId, record: &NodeRecord, up: bool, b
         "up": up,
         "draining": record.draining,
         "diskFull": core.cluster.view().map_or_else(|| core.is_bookie_full(), |view| view.is_full(node)),
-        "incarnation": record.incarnation,
+        "incarnation": if core.options.shared { record.incarnation } else { 0 },
         "version": record.version,
         "metadata": metadata,
         "gateway": is_leader,
         "bundles": bundles,
+        "shards": shards(core, node, record),
         "peerAddress": record.peer_address,
         "pulsarUrl": record.pulsar_url,
         "pulsarTlsUrl": record.pulsar_tls_url,
@@ -68,12 +69,31 @@ fn describe(core: &BrokerContext, node: NodeId, record: &NodeRecord, up: bool, b
     })
 }
 
+/// Empty for a node with one shard.
+fn shards(core: &BrokerContext, node: NodeId, record: &NodeRecord) -> Vec<Value> {
+    let Some(view) = core.cluster.view() else { return Vec::new() };
+    let owners: Vec<usize> = view.bundles_on(node).map(|(_, owner)| owner.node.shard_index()).collect();
+    let shards = record.shards.iter().enumerate().map(|(index, shard)| {
+        object!({
+            "index": index,
+            "active": view.node(node.shard(index)).is_some(),
+            "bundles": owners.iter().filter(|owner| **owner == index).count(),
+            "pulsarUrl": shard.pulsar_url,
+            "pulsarTlsUrl": shard.pulsar_tls_url,
+            "kafkaAddress": shard.kafka_address,
+            "kafkaTlsAddress": shard.kafka_tls_address,
+        })
+    });
+    shards.collect()
+}
+
 /// Removes a node permanently.
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     let node = NodeId(call.number("node")?);
     let force = call.flag("force");
     let core = context.core;
-    let view = core.cluster.view().filter(|view| view.node(node).is_some()).ok_or_else(|| unknown(node))?;
+    let view =
+        core.cluster.view().filter(|view| view.nodes().any(|(id, ..)| id == node)).ok_or_else(|| unknown(node))?;
     check_removable(core, view, node, force)?;
     if force { delete_node(node, force) } else { require_other_replicas(node, move |_| delete_node(node, force)) }
 }
@@ -108,8 +128,7 @@ fn check_removable(core: &BrokerContext, view: &View, node: NodeId, force: bool)
     if view.nodes().count() < 2 {
         return Err(ApiError::new(412, format!("node {node} is the only one of its region")));
     }
-    let drained = view.node(node).is_some_and(|record| record.draining)
-        && !view.bundles().any(|(bundle, _)| view.served_by(bundle) == Some(node));
+    let drained = view.node(node).is_some_and(|record| record.draining) && view.bundles_on(node).next().is_none();
     if !force && !drained && view.alive(node).is_some() {
         let reason = format!(
             "node {node} is up: stop it first, so that it hands its topics over, or pass --force, which stops it at \

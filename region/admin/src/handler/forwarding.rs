@@ -63,6 +63,8 @@ pub(crate) fn destination(core: &BrokerContext, command: &AdminCommand) -> Desti
     };
     match core.owner_of(topic) {
         Owner::Local { .. } => Destination::Local,
+        // The node passes the command to its shard.
+        Owner::Remote(shard) if core.options.is_on_this_node(shard) => Destination::Local,
         Owner::Remote(node) => Destination::Node(node),
         // Any node can report that a namespace does not exist.
         Owner::Unowned if core.directory.namespace(topic.namespace()).is_none() => Destination::Local,

@@ -55,7 +55,8 @@ impl MetricsSnapshot {
 
     /// Bytes of messages in memory; the equivalent of Pulsar's direct memory.
     pub(crate) fn message_memory(&self) -> ResourceUsage {
-        let limit = self.options.cache_bytes_max as f64 + self.options.pending_bytes_max as f64;
+        let limit = (self.options.cache_bytes_max as f64 + self.options.pending_bytes_max as f64)
+            * self.options.shard_count() as f64;
         ResourceUsage { usage: (self.broker.cache_bytes + self.broker.pending_publish_bytes) as f64, limit }
     }
 }

@@ -44,5 +44,5 @@ pub(super) fn collect(context: &Context<'_>, then: impl FnOnce(Option<GroupMetri
 }
 
 fn is_remote(context: &Context<'_>, topic: &TopicName) -> bool {
-    matches!(context.core.owner_of(topic), Owner::Remote(_))
+    matches!(context.core.owner_of(topic), Owner::Remote(shard) if !context.core.options.is_on_this_node(shard))
 }

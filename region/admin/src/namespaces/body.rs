@@ -36,7 +36,8 @@ pub(crate) fn read(context: &Context<'_>, call: &Call) -> Result<Policies, ApiEr
     let has_bundles = field_mut(&mut body, "bundles").is_some_and(|bundles| !bundles.is_null());
     let mut policies: Policies = call.read(body, "Policies")?;
     if !has_bundles {
-        policies.bundles = Bundles::even(context.directory().defaults().namespace_bundles);
+        let configured = context.directory().defaults().namespace_bundles;
+        policies.bundles = Bundles::even(membership::default_bundles(configured, context.core.options.shard_count()));
     }
     check(call, &policies)?;
     permissions::check_grants(call, &policies.grants)?;

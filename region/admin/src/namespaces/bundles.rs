@@ -156,11 +156,13 @@ fn release(context: &Context<'_>, scheme: crate::Scheme, bundle: BundleId, path:
         return Sweep::of(bundle.0, DOMAINS, bundle.1).each(context, TopicOp::Unload, done);
     }
     match context.core.cluster.owner(&bundle) {
-        Owner::Remote(node) => {
+        Owner::Remote(node) if !context.core.options.is_on_this_node(node) => {
             redirect(context.core, node, scheme, path).map(Step::Reply).ok_or_else(|| unreachable(node))
         }
         Owner::Unowned => Ok(Step::Reply(no_content())),
-        Owner::Local { .. } => run(vec![AdminCommand::UnloadBundle { namespace: bundle.0, bundle: bundle.1 }]),
+        Owner::Local { .. } | Owner::Remote(_) => {
+            run(vec![AdminCommand::UnloadBundle { namespace: bundle.0, bundle: bundle.1 }])
+        }
     }
 }
 
@@ -184,15 +186,10 @@ fn find_node(view: &View, text: &str) -> Result<NodeId, ApiError> {
 
 /// Requests a handover from the current owner through the metadata, and responds when it is complete.
 fn move_to(view: &View, bundle: BundleId, to: NodeId) -> Next {
-    let there = match view.owner(&bundle) {
-        Owner::Remote(node) => node == to,
-        Owner::Local { .. } => view.me() == to,
-        Owner::Unowned => false,
-    };
-    if there {
+    if view.served_by(&bundle).map(NodeId::node) == Some(to) {
         return Ok(Step::Reply(no_content()));
     }
-    let Some(request) = view.move_bundle(&bundle, to) else { return Err(busy()) };
+    let Some(request) = view.move_bundle(&bundle, view.least_loaded_shard(to)) else { return Err(busy()) };
     Step::meta(request, move |_, response| match response {
         MetaResponse::Committed { revision } => {
             let moved = move |core: &BrokerContext| {
@@ -222,7 +219,9 @@ fn split_bundle(context: &Context<'_>, call: &Call, bundle: BundleId) -> Next {
     let strategy = split_how(call)?;
     let unload = call.flag("unload");
     let (namespace, range) = bundle.clone();
-    if let Owner::Remote(node) = context.core.cluster.owner(&bundle) {
+    if let Owner::Remote(node) = context.core.cluster.owner(&bundle)
+        && !context.core.options.is_on_this_node(node)
+    {
         let algorithm = call.query.get("splitAlgorithmName").map_or("", String::as_str);
         let path = format!(
             "/admin/v2/namespaces/{namespace}/{range}/split?unload={unload}&splitAlgorithmName={}",

@@ -144,7 +144,7 @@ impl PeerRequests {
 
     /// Fails all pending requests to a node that went down.
     pub(crate) fn handle_node_down(&mut self, node: NodeId, core: &BrokerContext) -> Vec<(u64, AdminReply)> {
-        let pending = self.outgoing.extract_if(.., |_, outgoing| outgoing.node == node);
+        let pending = self.outgoing.extract_if(.., |_, outgoing| outgoing.node.node() == node);
         let detail = "went down before it responded, so the outcome is not known";
         pending.map(|(number, _)| (number, unavailable(node, core, detail))).collect()
     }
@@ -247,6 +247,7 @@ fn failed(kind: FailureKind, reason: impl Into<String>) -> AdminReply {
 
 /// A failure that names the node, the problem and the remedy.
 fn unavailable(node: NodeId, core: &BrokerContext, what: &str) -> AdminReply {
+    let node = node.node();
     let url = core.cluster.view().and_then(|view| view.node(node)).map(|record| record.http_url.as_str());
     let at = url.filter(|url| !url.is_empty()).map(|url| format!(" at {url}")).unwrap_or_default();
     let reason = format!(

@@ -74,22 +74,18 @@ fn redirect_to_region(url: &str, topic: &TopicName) -> HttpResponse {
 fn lookup_local(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
     let core = context.core;
-    let options = &core.options;
-    match core.owner_of(&topic) {
-        Owner::Local { .. } => {
-            let host = call.host.as_deref().filter(|_| core.keep_client_address).and_then(host_name);
-            let there = |url: &str| host.map_or_else(|| url.to_owned(), |host| at_host(url, host));
-            let [plain, tls] = [&options.urls.plain, &options.urls.tls].map(|url| url.as_deref().map(there));
-            let https = options.https_url.as_deref().map(there);
-            lookup_response(&BrokerUrls { plain, tls }, Some(&there(&options.http_url)), https.as_deref())
+    let owner = match core.owner_of(&topic) {
+        Owner::Local { .. } => core.local_lookup_result(),
+        Owner::Remote(shard) => core.lookup_result_for(shard),
+        Owner::Unowned => {
+            return Step::command(AdminCommand::FindOwner { topic }, move |context, _| broker(context, call));
         }
-        Owner::Remote(node) => {
-            let record = core.cluster.view().and_then(|view| view.node(node));
-            let http = record.map(|record| record.http_url.as_str());
-            lookup_response(&core.urls_of(node), http, record.and_then(|record| record.https_url.as_deref()))
-        }
-        Owner::Unowned => Step::command(AdminCommand::FindOwner { topic }, move |context, _| broker(context, call)),
-    }
+    };
+    let host = call.host.as_deref().filter(|_| core.keep_client_address).and_then(host_name);
+    let there = |url: String| host.map(|host| at_host(&url, host)).unwrap_or(url);
+    let [plain, tls, http, https] =
+        [owner.urls.plain, owner.urls.tls, owner.http_url, owner.https_url].map(|url| url.map(there));
+    lookup_response(&BrokerUrls { plain, tls }, http.as_deref(), https.as_deref())
 }
 
 /// The host in `host:port`; `None` if it is not valid in a URL.
@@ -118,7 +114,7 @@ fn lookup_response(urls: &BrokerUrls, http: Option<&str>, https: Option<&str>) -
     Ok(Step::Reply(json(&object!({
         "brokerUrl": urls.plain,
         "brokerUrlTls": urls.tls,
-        "httpUrl": http.filter(|url| !url.starts_with("https:")),
+        "httpUrl": http,
         "httpUrlTls": https,
         "nativeUrl": urls.plain,
     }))))

@@ -46,6 +46,10 @@ impl Broker {
                 let bundle = (namespace, bundle);
                 self.router(now).with_bundles(|bundles, env| bundles.split(Some(id), &bundle, strategy, unload, env));
             }
+            // Shard 0 probes the storage; the others only show that they respond.
+            AdminCommand::CheckHealth if self.core.options.node.shard_index() > 0 => {
+                self.reply_to_admin(id, AdminReply::Done)
+            }
             AdminCommand::CheckHealth => {
                 let is_stopping = self.bundles.is_stopping();
                 self.router(now).with_health(|health, env| health.check(id, is_stopping, env));

@@ -78,6 +78,11 @@ impl Broker {
                 namespaces.insert(namespace);
             }
         }
+        // Only after the snapshot, because an owner loads topics at once.
+        if self.core.cluster.view().is_some_and(|view| view.nodes().next().is_none()) && !self.core.options.shared {
+            self.primaries.start(&mut router!(self, now));
+            self.router(now).with_bundles(crate::ownership::Bundles::register_standalone);
+        }
         for namespace in split {
             self.router(now).with_bundles(|bundles, env| bundles.load_after_split(&namespace, env));
         }

@@ -74,7 +74,7 @@ impl KeyMaintenance {
     }
 
     pub(crate) fn on_deadline(&mut self, now: Now, core: &BrokerContext, out: &mut Outbox) {
-        if self.due.is_some_and(|due| due <= now.mono) {
+        if self.due.take_if(|due| *due <= now.mono).is_some() && core.options.node.shard_index() == 0 {
             let is_pending = self.announce_masters(now, core, out) | self.create_keys(now, core, out);
             self.due = is_pending.then_some(now.mono + RETRY_AFTER);
         }

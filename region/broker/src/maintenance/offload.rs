@@ -43,6 +43,7 @@ impl OffloadConditions {
         let is_early = is_enabled && (self.is_disk_filling || core.cluster.view().is_some_and(is_other_filling));
         let was_early = std::mem::replace(&mut core.offloads_early, is_early);
         let alarm = (is_early != was_early).then_some(if is_early { EARLY_STARTS } else { EARLY_ENDS });
-        (std::mem::replace(&mut self.was_enabled, is_enabled) != is_enabled || alarm.is_some()).then_some(alarm)
+        (std::mem::replace(&mut self.was_enabled, is_enabled) != is_enabled || alarm.is_some())
+            .then_some(alarm.filter(|_| core.options.node.shard_index() == 0))
     }
 }

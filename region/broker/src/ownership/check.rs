@@ -85,7 +85,7 @@ fn keys_to_check(core: &BrokerContext, topic: &TopicName, reads_compacted: bool)
     if let (Some(bundle), Ownership::Shared(view)) = (core.bundle_of(topic), &core.cluster) {
         let owner_key = || keys::owner_key(&bundle.0, bundle.1);
         match view.owner(&bundle) {
-            Owner::Remote(_) | Owner::Unowned => to_check.extend([keys::alive_key(view.me()), owner_key()]),
+            Owner::Remote(_) | Owner::Unowned => to_check.extend([keys::alive_key(view.me().node()), owner_key()]),
             Owner::Local { .. } => to_check.extend(reads_compacted.then(owner_key)),
         }
     }

@@ -85,7 +85,9 @@ impl LoadSample {
     pub(crate) fn hottest(self, namespace: &NamespaceName, core: &BrokerContext) -> Option<BundleRange> {
         let own = self.0.into_iter().map(|(bundle, loads)| (loads.units(), bundle));
         let view = core.cluster.view();
-        let others = view.into_iter().flat_map(|view| view.live_nodes().filter_map(|node| view.load(node)));
+        let others = view.into_iter().flat_map(|view| {
+            view.live_nodes().flat_map(|node| view.shards_of(node)).filter_map(|node| view.load(node))
+        });
         let others = others.flat_map(|load| load.bundles.iter().map(|(bundle, units)| (*units, bundle.clone())));
         let known = core.directory.namespace(namespace)?;
         let exists = |range: BundleRange| known.bundles.ranges().any(|own| own == range);

@@ -12,6 +12,7 @@
 
 use crate::ownership::{BundleEnv, BundleRequest, Bundles};
 use api::admin_command::{AdminReply, FailureKind};
+use api::client_library::ClientLibrary;
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::io::{AdminId, ConnId};
 use base::{Mono, NamespaceName, NodeId, TopicName, earliest};
@@ -103,7 +104,7 @@ impl Bundles {
         let lookups = &mut self.lookups;
         let owner = env.core.cluster.owner(&bundle);
         let changes = match owner {
-            Owner::Remote(node) => lookups.lost.contains(&node),
+            Owner::Remote(node) => lookups.lost.contains(&node.node()),
             Owner::Local { moving_to, .. } => moving_to.is_some() || self.releasing.contains_key(&bundle),
             Owner::Unowned => false,
         };
@@ -268,8 +269,26 @@ impl Bundles {
                 Err((if isolated { ErrorCode::NodeUnavailable } else { ErrorCode::NotReady }, text))
             }
         };
+        let outcome = outcome.map(|owner| reachable_by(conn, owner, &bundle.0, env));
         env.out.emit(conn, ClientEvent::Lookup { request_id, outcome });
     }
+}
+
+/// The detected host of a standalone node may be unreachable, so clients reach its shards through the address that they know.
+/// The Go client would then also dial other regions of its service URL, and gets the registered host instead.
+fn reachable_by(conn: ConnId, owner: LookupResult, namespace: &NamespaceName, env: &BundleEnv<'_>) -> LookupResult {
+    let core = &*env.core;
+    let mut owner = LookupResult { keep_address: core.keep_client_address, ..owner };
+    if owner.keep_address && env.out.library(conn) == ClientLibrary::Go && core.primary_record(namespace).is_some() {
+        let registered = core.broker_urls(&core.options.region_name, conn);
+        for (own, registered) in [(&mut owner.urls.plain, registered.plain), (&mut owner.urls.tls, registered.tls)] {
+            if let (Some(own), Some((host, _))) = (own, registered.as_deref().and_then(|url| url.rsplit_once(':'))) {
+                own.replace_range(..own.rfind(':').unwrap_or(0), host);
+                owner.keep_address = false;
+            }
+        }
+    }
+    owner
 }
 
 /// Why a bundle cannot be assigned to any node.

@@ -98,6 +98,9 @@ impl Bundles {
     /// Drains the node for shutdown: it gets no new bundles and releases those it has.
     pub(crate) fn drain(&mut self, env: &mut BundleEnv<'_>) {
         self.draining = true;
+        if !env.core.options.shared {
+            return; // No other node can take them.
+        }
         self.announce_draining(env);
         for bundle in self.owned.keys().cloned().collect::<Vec<_>>() {
             self.begin_release(&bundle, env);

@@ -24,8 +24,11 @@ impl Bundles {
     /// Without a rate, all bundles are released at once. A repeated request replaces the rate.
     pub(crate) fn stop(&mut self, bundles_per_s: Option<NonZeroU32>, env: &mut BundleEnv<'_>) {
         self.announce_draining(env);
+        // All shards step through the same list, and each releases its own bundles.
+        let view = env.core.cluster.view().filter(|_| env.core.options.shared);
+        let of_node = view.into_iter().flat_map(|view| view.bundles_on(view.me().node()));
         let (interval, remaining) = match bundles_per_s {
-            Some(pace) => (Duration::from_secs(1) / pace.get(), self.owned.keys().cloned().collect()),
+            Some(pace) => (Duration::from_secs(1) / pace.get(), of_node.map(|(bundle, _)| bundle.clone()).collect()),
             None => (Duration::ZERO, Vec::new()),
         };
         self.stopping = Some(Stopping { due: Some(env.now.mono + REPLY_GRACE), interval, remaining });
@@ -43,6 +46,7 @@ impl Bundles {
         stopping.due = next.is_some().then(|| now + stopping.interval);
         match next {
             Some(bundle) => self.unload(bundle, env),
+            None if env.core.options.node.shard_index() > 0 => (),
             None => env.out.effect(BrokerEffect::Stop),
         }
     }

@@ -1,4 +1,4 @@
-//! The list of the nodes that serve a namespace.
+//! The list of the nodes that serve a namespace. Each shard is listed as a node.
 
 use crate::session::env::SessionEnv;
 use api::event::ClientEvent;
@@ -74,9 +74,10 @@ fn recently_down(
 ) -> Vec<(RegionId, NodeAddresses)> {
     let Some(view) = core.cluster.view() else { return Vec::new() };
     view.nodes()
-        .filter(|(id, ..)| *id != core.options.node && view.alive(*id).is_none())
+        .filter(|(id, ..)| *id != core.options.node.node() && view.alive(*id).is_none())
         .filter(|(id, ..)| changed_at.get(id).is_some_and(|at| now < *at + DOWN_NODES_LISTED))
-        .map(|(id, record, _)| (core.options.region, addresses(id, record)))
+        .flat_map(|(node, ..)| view.shards_of(node))
+        .filter_map(|id| Some((core.options.region, addresses(id, view.node(id)?))))
         .collect()
 }
 
@@ -104,8 +105,8 @@ fn own_addresses(core: &BrokerContext) -> NodeAddresses {
 pub(crate) fn live_nodes(core: &BrokerContext) -> Vec<NodeAddresses> {
     let mut nodes = vec![own_addresses(core)];
     if let Some(view) = core.cluster.view() {
-        let others = view.nodes().filter(|(id, ..)| *id != core.options.node && view.alive(*id).is_some());
-        nodes.extend(others.map(|(id, record, _)| addresses(id, record)));
+        let others = view.live_nodes().flat_map(|node| view.shards_of(node)).filter(|id| *id != core.options.node);
+        nodes.extend(others.filter_map(|id| Some(addresses(id, view.node(id)?))));
     }
     nodes.sort_by_key(|node| node.id);
     nodes

@@ -1,6 +1,6 @@
 //! Usage reports for shared quotas: between the nodes of a region, and between regions for tenants that opt in.
 //!
-//! Each value is named `group|tenant/RESOURCE/NAME`. Between regions, reports travel as a record under [`USAGE_KEY`] that is
+//! Each value is named `KIND/RESOURCE/NAME`. Between regions, reports travel as a record under [`USAGE_KEY`] that is
 //! never stored; versions that do not know the key ignore it.
 //!
 //! **Invariants**
@@ -10,7 +10,7 @@
 
 use crate::resource_usage::ResourceUsage;
 use api::io::BrokerEffect;
-use base::{NodeId, Now, RegionName, TenantName};
+use base::{NamespaceName, NodeId, Now, RegionName, TenantName};
 use context::BrokerContext;
 use context::limits::Limits;
 use context::limits::pools::{PoolName, Pools};
@@ -27,6 +27,8 @@ const RATES: [&str; 2] = ["publish", "dispatch"];
 
 fn format_name(name: &PoolName, resource: &str) -> String {
     match name {
+        PoolName::Node => format!("node/{resource}/"),
+        PoolName::Namespace(name) => format!("namespace/{resource}/{name}"),
         PoolName::Group(name) => format!("group/{resource}/{name}"),
         PoolName::Tenant(name) => format!("tenant/{resource}/{name}"),
     }
@@ -36,6 +38,8 @@ fn parse_name(text: &str) -> Option<(PoolName, &str)> {
     let (kind, rest) = text.split_once('/')?;
     let (resource, name) = rest.split_once('/')?;
     match kind {
+        "node" => Some((PoolName::Node, resource)),
+        "namespace" => Some((PoolName::Namespace(NamespaceName::parse(name).ok()?), resource)),
         "group" => Some((PoolName::Group(name.to_owned()), resource)),
         "tenant" => Some((PoolName::Tenant(TenantName::parse(name).ok()?), resource)),
         _ => None,
@@ -89,6 +93,9 @@ impl<'a> UsageReports<'a> {
         if from.0.as_ref().is_some_and(|region| !self.regions_sharing(&name).any(|own| own == region)) {
             return; // I1
         }
+        if matches!(name, PoolName::Node | PoolName::Namespace(_)) && !self.core.options.is_on_this_node(from.1) {
+            return;
+        }
         if let Some(index) = RATES.iter().position(|rate| *rate == resource) {
             if let Some(rates) = self.pools.rates(&name) {
                 rates[index].handle_report(now.mono, from, used);
@@ -121,7 +128,7 @@ impl<'a> UsageReports<'a> {
     fn regions_sharing(&self, name: &PoolName) -> impl Iterator<Item = &RegionName> {
         let regions = match name {
             PoolName::Tenant(tenant) => self.core.directory.tenant(tenant).and_then(|info| info.quota_regions()),
-            PoolName::Group(_) => None,
+            PoolName::Group(_) | PoolName::Node | PoolName::Namespace(_) => None,
         };
         regions.into_iter().flatten().filter(|region| **region != self.core.options.region_name)
     }

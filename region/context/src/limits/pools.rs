@@ -9,7 +9,7 @@
 //! **Out of scope**  Computing shares (`tenancy::SharedRate`), reporting usage to other nodes (`reporting`).
 
 use super::throttle_history::LimitScope;
-use base::{FixedMap, Mono, OwnerId, TenantName};
+use base::{FixedMap, Mono, NamespaceName, OwnerId, TenantName};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tenancy::{Directory, EffectiveRates, Rate, RateLimiter, SharedRate, Thousandths};
@@ -21,11 +21,17 @@ const TURNS: u64 = 100_000;
 pub enum PoolName {
     Group(String),
     Tenant(TenantName),
+    /// The node's own rates, if it has several shards.
+    Node,
+    /// A namespace's rates on this node, if it has several shards.
+    Namespace(NamespaceName),
 }
 
 impl PoolName {
     fn scope(&self) -> LimitScope {
         match self {
+            Self::Node => LimitScope::Node,
+            Self::Namespace(_) => LimitScope::Namespace,
             Self::Group(_) => LimitScope::Group,
             Self::Tenant(_) => LimitScope::Tenant,
         }
@@ -44,6 +50,8 @@ struct Pool {
 /// All rate pools of a node.
 #[derive(Debug, Default)]
 pub struct Pools {
+    /// Whether the rates that apply per node are divided among its shards.
+    pub is_sharded: bool,
     node_publish: Option<RateLimiter>,
     node_dispatch: Option<RateLimiter>,
     pools: BTreeMap<PoolName, Pool>,
@@ -61,7 +69,7 @@ impl Pools {
         &mut self,
         now: Mono,
         slot: OwnerId,
-        tenant: &TenantName,
+        namespace: &NamespaceName,
         rates: &EffectiveRates,
         directory: &Directory,
     ) {
@@ -82,7 +90,15 @@ impl Pools {
         }
         if !rates.tenant_publish.is_none() || !rates.tenant_dispatch.is_none() {
             let both = [rates.tenant_publish, rates.tenant_dispatch];
-            names.push(self.enter(now, PoolName::Tenant(tenant.clone()), both, rates.tenant_burst_s));
+            names.push(self.enter(now, PoolName::Tenant(namespace.tenant().clone()), both, rates.tenant_burst_s));
+        }
+        if self.is_sharded {
+            let of_namespace = [rates.namespace_publish, rates.namespace_dispatch];
+            for (name, both) in [(PoolName::Node, of_node), (PoolName::Namespace(namespace.clone()), of_namespace)] {
+                if !both.iter().all(|rate| rate.is_none()) {
+                    names.push(self.enter(now, name, both, 0));
+                }
+            }
         }
         self.leave(slot); // Leave last, so that a pool keeps its debt when its only topic stays.
         if !names.is_empty() {

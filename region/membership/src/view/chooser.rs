@@ -20,7 +20,7 @@ type Counts = BTreeMap<NodeId, usize>;
 #[derive(Debug)]
 pub(crate) struct Chooser<'a> {
     view: &'a View,
-    /// Weighted bundle count of each open node.
+    /// Weighted bundle count of each shard of the open nodes.
     weights: Counts,
     /// Bundle counts of each namespace that is in an anti-affinity group.
     own: BTreeMap<&'a NamespaceName, Counts>,
@@ -30,7 +30,7 @@ pub(crate) struct Chooser<'a> {
 
 impl<'a> Chooser<'a> {
     pub(crate) fn new(view: &'a View) -> Self {
-        let weights = view.open_nodes().map(|node| (node, 0)).collect();
+        let weights = view.open_nodes().flat_map(|node| view.shards_of(node)).map(|shard| (shard, 0)).collect();
         let mut chooser = Self { view, weights, own: BTreeMap::new(), groups: BTreeMap::new() };
         for (bundle, record) in view.bundles() {
             if view.alive(record.node).is_some_and(|(incarnation, _)| incarnation == record.incarnation) {
@@ -55,7 +55,7 @@ impl<'a> Chooser<'a> {
         *weight = by(*weight, self.view.weight(bundle));
         let Some((namespace, group)) = self.view.rules.groups.get_key_value(&bundle.0) else { return };
         for counts in [self.own.entry(namespace).or_default(), self.groups.entry(group).or_default()] {
-            let count = counts.entry(node).or_default();
+            let count = counts.entry(node.node()).or_default();
             *count = by(*count, 1);
         }
     }
@@ -74,8 +74,13 @@ impl<'a> Chooser<'a> {
         self.view.least_loaded(nodes.into_iter().map(|node| (node, self.weight_of(node))))
     }
 
-    /// The nodes that the rules rank best for a bundle of this namespace; `from` is where it is counted now.
+    /// The shards that the rules rank best for a bundle of this namespace; `from` is where it is counted now.
     pub(crate) fn candidates(&self, namespace: &NamespaceName, from: Option<NodeId>) -> Vec<NodeId> {
+        let nodes = self.best_nodes(namespace, from.map(NodeId::node));
+        nodes.into_iter().flat_map(|node| self.view.shards.owners(node)).collect()
+    }
+
+    fn best_nodes(&self, namespace: &NamespaceName, from: Option<NodeId>) -> Vec<NodeId> {
         let (mut nodes, rules) = (self.view.allowed(namespace), &self.view.rules);
         keep_least(&mut nodes, |node| self.view.is_full(node));
         let Some(group) = rules.groups.get(namespace) else { return nodes };
@@ -85,7 +90,8 @@ impl<'a> Chooser<'a> {
             let (others, own) = (all.saturating_sub(own), own.saturating_sub(usize::from(from == Some(*node))));
             (*node, Colocated { others, own })
         };
-        let colocated: Vec<(NodeId, Colocated)> = self.weights.keys().map(colocated).collect();
+        let colocated: Vec<(NodeId, Colocated)> =
+            self.weights.keys().filter(|id| id.shard_index() == 0).map(colocated).collect();
         let members = rules.members.get(group).map_or(1, BTreeSet::len);
         let by_domain =
             crowding(&nodes, &colocated, members, |node| rules.placements.get(&node).map(|site| &site.domain));

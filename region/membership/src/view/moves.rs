@@ -2,7 +2,7 @@
 //!
 //! **Out of scope**  Closing topics before the owner releases a bundle (`broker`); when to move (`balance`).
 
-use super::{BundleId, Chooser, Owner, VersionedRecord, View};
+use super::{BundleId, Chooser, Owner, VersionedRecord, View, still_alive};
 use crate::OwnerRecord;
 use base::{NamespaceName, NodeId};
 use meta_api::{Compare, MetaRequest, Write};
@@ -26,7 +26,7 @@ impl View {
 
     /// Asks the other owners of a namespace's bundles to hand them to this node. `None` when it has all that are served.
     pub fn gather(&self, namespace: &NamespaceName) -> Option<MetaRequest> {
-        self.hand_over(namespace, Some(self.me), |node| node != self.me)
+        self.hand_over(namespace, Some(self.me), |owner| owner.node() != self.me.node())
     }
 
     /// Requests a handover of the namespace's bundles on nodes that isolation forbids. `None` if there are none.
@@ -43,7 +43,7 @@ impl View {
 
     fn is_misplaced(&self, namespace: &NamespaceName, node: NodeId) -> bool {
         let allowed = self.allowed(namespace);
-        !allowed.is_empty() && !allowed.contains(&node) && !self.may_stay(namespace, node)
+        !allowed.is_empty() && !allowed.contains(&node.node()) && !self.may_stay(namespace, node)
     }
 
     /// A bundle that no node may take is handed back to its current owner.
@@ -89,7 +89,9 @@ impl View {
     /// moving, or already there.
     pub fn move_bundle(&self, bundle: &BundleId, to: NodeId) -> Option<MetaRequest> {
         let held = self.owners.get(bundle).filter(|held| held.record.moving_to.is_none() && held.record.node != to)?;
-        if self.owner(bundle) == Owner::Unowned || !self.open_nodes().any(|node| node == to) {
+        if self.owner(bundle) == Owner::Unowned
+            || !self.open_nodes().flat_map(|node| self.shards_of(node)).any(|shard| shard == to)
+        {
             return None;
         }
         let key = keys::owner_key(&bundle.0, bundle.1);
@@ -118,7 +120,7 @@ impl View {
             let target = least.and_then(|node| Some((node, self.alive(node)?)));
             let (node, incarnation) = match target {
                 Some((node, (incarnation, alive))) if node != self.me => {
-                    let lives = Compare::Version { key: keys::alive_key(node), version: alive };
+                    let lives = still_alive(node, alive);
                     if !change.compare.contains(&lives) {
                         change.compare.push(lives);
                     }

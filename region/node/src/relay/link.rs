@@ -196,7 +196,12 @@ impl Links {
         self.by_key.insert(key, Link::new(now, key, id)).is_some()
     }
 
-    pub(super) fn remove(&mut self, key: LinkKey) {
+    /// Removes the links to all shards of a node.
+    pub(super) fn remove_node(&mut self, node: NodeId) -> Vec<LinkKey> {
+        self.by_key.extract_if(.., |(shard, _), _| shard.node() == node).map(|(key, _)| key).collect()
+    }
+
+    fn remove(&mut self, key: LinkKey) {
         self.by_key.remove(&key);
     }
 

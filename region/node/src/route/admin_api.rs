@@ -1,9 +1,10 @@
 //! Routing between the admin API, the broker, and the admin APIs of the region's other nodes.
 
 use super::balance::parse_load;
-use super::{ADMIN_OWNER, Node, Output, Step};
+use super::{ADMIN_OWNER, Node, Output, Step, shards};
 use admin::{AdminApi, AdminEffect, Requester};
-use api::io::BrokerInput;
+use api::admin_command::AdminCommand;
+use api::io::{AdminId, BrokerInput};
 use api::stats::OffloaderStats;
 use base::{Effects, NodeId, Now, RequestId};
 use context::BrokerContext;
@@ -24,11 +25,12 @@ impl Node {
             AdminEffect::Warn { text } => out.push(Output::Alarm { text }),
             AdminEffect::Meta { id, request } => out.push(Output::Meta { id, request }),
             AdminEffect::Store { id, request } => out.push(Output::Store { id, request }),
-            AdminEffect::Broker { id, command } => {
-                let (uploader, collector) = (self.uploader.stats(), self.collector_stats());
-                self.broker.set_offloader_stats(OffloaderStats { uploader, collector });
-                self.send_to_broker(now, BrokerInput::Admin { id, command });
+            AdminEffect::Broker { id, command } if self.broker.core().options.shard_count() > 1 => {
+                for message in self.shards.commands.send(id, command, self.broker.core()) {
+                    shards::send_command(self, now, message, out);
+                }
             }
+            AdminEffect::Broker { id, command } => self.run_command(now, id, command),
             AdminEffect::PeerRequest { to, id, content } => {
                 let incarnation = self.broker.core().options.incarnation;
                 out.push(Output::ClusterFrame { to, frame: ClusterFrame::AdminRequest { incarnation, id, content } });
@@ -39,10 +41,19 @@ impl Node {
         }
     }
 
+    pub(super) fn run_command(&mut self, now: Now, id: AdminId, command: AdminCommand) {
+        let (uploader, collector) = (self.uploader.stats(), self.collector_stats());
+        self.broker.set_offloader_stats(OffloaderStats { uploader, collector });
+        self.send_to_broker(now, BrokerInput::Admin { id, command });
+    }
+
     /// Handles a frame from another node: a load or usage report, an admin request or response, or gateway traffic.
     pub(super) fn handle_cluster_frame(&mut self, now: Now, from: NodeId, frame: ClusterFrame) {
         match frame {
             ClusterFrame::Load { units, read_only, is_filling, bundles } => {
+                if from == self.id.node() {
+                    self.broker.set_log_full(read_only); // Shard 0 has this node's bookie.
+                }
                 self.broker.set_load(now, from, parse_load(units, read_only, is_filling, bundles));
                 self.collect();
                 self.audit(|auditor, view, _| auditor.handle_view(now, view));

@@ -1,6 +1,7 @@
 //! A node's inputs, and the effects that it leaves to the I/O layer.
 
 use crate::relay::{RelayInput, RelayOutput};
+use crate::shard_message::ShardMessage;
 use admin::{HttpId, HttpRequest, HttpResponse};
 use api::io::{ClientEffect, ClientInput, RegionEvent};
 use auth::{AuditEvent, FetchedKeys};
@@ -19,6 +20,11 @@ pub enum Input {
     Client(ClientInput),
     /// For remote sessions.
     Relay(RelayInput),
+    /// From another shard of this process.
+    Shard {
+        from: NodeId,
+        message: ShardMessage,
+    },
     Disk(DiskEvent),
     Meta {
         id: RequestId,
@@ -102,6 +108,11 @@ pub enum Input {
 pub enum Output {
     Client(ClientEffect),
     Relay(RelayOutput),
+    /// For another shard of this process, as [`Input::Shard`].
+    Shard {
+        to: NodeId,
+        message: ShardMessage,
+    },
     Disk(DiskOp),
     Meta {
         id: RequestId,

@@ -1,6 +1,6 @@
 //! Routing of inputs from the region's other nodes, and from other regions through the gateway.
 
-use super::{Input, Node, Output, Step};
+use super::{Input, Node, Output, Step, shards};
 use crate::gateway::GatewayEffect;
 use api::io::{BrokerInput, RegionEvent};
 use base::{Now, TopicName};
@@ -24,7 +24,7 @@ impl Node {
     }
 
     /// Handles an input concerning other nodes of this region.
-    pub(super) fn handle_peer(&mut self, now: Now, input: Input) {
+    pub(super) fn handle_peer(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
         match input {
             Input::PeerUnsent { to, id } => {
                 if !self.handle_unsent_admin(now, to, id)
@@ -49,6 +49,8 @@ impl Node {
             Input::Members { voters, learners } => self.broker.set_members(voters, learners),
             Input::PeerUp { node, incarnation } => {
                 self.with_gateway(|gateway, effects| gateway.handle_node_up(node, effects));
+                self.shards.connected.insert(node);
+                shards::refresh(self, now, out);
                 self.control(now, ControllerInput::PeerUp { node, incarnation });
                 self.broker.set_peer(now, node, true);
                 self.collect();
@@ -58,6 +60,8 @@ impl Node {
                     self.route_bookie_response(now, node, response);
                 }
                 self.with_gateway(|gateway, effects| gateway.handle_node_down(node, effects));
+                self.shards.connected.remove(&node);
+                shards::refresh(self, now, out);
                 self.with_relay(|relay, _, fx| relay.handle_peer_down(node, fx));
                 self.control(now, ControllerInput::PeerDown { node, refused });
                 self.broker.set_peer(now, node, false);

@@ -97,6 +97,9 @@ impl Lookups {
         if !is_go || !env.router.core.keep_client_address || env.router.core.primary_record(namespace).is_none() {
             return false;
         }
+        if env.router.core.options.shard_count() > 1 {
+            return false; // The port depends on the owner.
+        }
         let urls = env.router.core.broker_urls(&env.router.core.options.region_name, conn);
         if urls.plain.is_none() && urls.tls.is_none() {
             return false;
