@@ -177,6 +177,7 @@ export interface Member {
   draining: boolean;
   metadata: string;
   bundles: number;
+  shards?: { bundles: number }[];
   httpUrl: string;
 }
 

@@ -13,6 +13,10 @@ import { Table } from "../parts/table.js";
 const used = (use, format) =>
   use?.limit ? gauge(use.usage, use.limit, `${format(use.usage)} of ${format(use.limit)}`) : "";
 
+/** @param {NodeRow} row */
+const shardsOf = ({ shards }) =>
+  shards?.length ? ` on ${shards.filter((shard) => shard.bundles).length} of ${shards.length} shards` : "";
+
 /** @type {Column<NodeRow>[]} */
 const NODES = [
   {
@@ -28,7 +32,7 @@ const NODES = [
   { title: "Disk", cell: (row) => used(row.health?.disk, size) },
   { title: "Memory", kind: "extra", cell: (row) => used(row.health?.memory, size) },
   { title: "CPU cores", kind: "extra", cell: (row) => used(row.health?.cpu, rate) },
-  { title: "Bundles", kind: "number extra", cell: (row) => count(row.bundles) },
+  { title: "Bundles", kind: "number extra", cell: (row) => count(row.bundles) + shardsOf(row) },
   { title: "Topics", kind: "number extra", cell: (row) => row.health && count(row.health.topics) },
   { title: "Connections", kind: "number extra", cell: (row) => row.health && count(row.health.connections) },
   { title: "Version", kind: "extra", cell: (row) => row.health?.version },
