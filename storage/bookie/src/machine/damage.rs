@@ -97,11 +97,9 @@ impl Bookie {
         let status = if self.limbo.is_global() {
             LimboStatus::Unmeasured
         } else {
-            let mut above = self.incomplete_ledgers().into_iter().filter(|ledger| *ledger > after);
+            let above = self.incomplete_ledgers().into_iter().filter(|ledger| *ledger > after);
             let loss = |ledger| self.index.mark(ledger).filter(|mark| !mark.repaired).map_or(0, |mark| mark.loss);
-            let page = above.by_ref().take(LEDGERS_PER_RESPONSE);
-            let ledgers = page.map(|ledger| LimboLedger { ledger, loss: loss(ledger) }).collect();
-            LimboStatus::Ledgers { ledgers, more: above.next().is_some() }
+            limbo_page(above.map(|ledger| LimboLedger { ledger, loss: loss(ledger) }))
         };
         respond(to, BookieResponse::Limbo { id, status }, fx);
     }
@@ -121,32 +119,39 @@ impl Bookie {
     /// The absent or unreadable entries in the range, and the entry id up to which that list is complete: the end of the range,
     /// an earlier id if the response is full, or the start of the range while a loss is unmeasured.
     pub fn missing(&self, ledger: LedgerId, requested: EntryRange) -> (Vec<EntryRange>, EntryId) {
-        let (mut ranges, mut until) = (Vec::new(), requested.first);
-        if !self.limbo.is_global() {
-            until = requested.end.max(requested.first);
-            let mut damaged = self
-                .damaged
-                .entries_from(ledger, requested.first)
-                .take_while(|entry| *entry < requested.end)
-                .peekable();
-            let held = self.index.get(ledger).map(|known| known.runs.present_ranges(requested)).unwrap_or_default();
-            let mut next = requested.first;
-            for held in held.into_iter().chain([EntryRange { first: until, end: until }]) {
-                if held.first > next {
-                    push_range(&mut ranges, next, held.first);
-                }
-                while let Some(entry) = damaged.next_if(|entry| *entry < held.end) {
-                    push_range(&mut ranges, entry, entry.next()); // I3
-                }
-                next = held.end;
-                if ranges.len() >= RANGES_PER_RESPONSE {
-                    until = next;
-                    break;
-                }
-            }
-        }
-        (ranges, until)
+        if self.limbo.is_global() { (Vec::new(), requested.first) } else { missing_in(&[self], ledger, requested) }
     }
+}
+
+/// As many of the ledgers as fit in one response.
+pub(crate) fn limbo_page(mut all: impl Iterator<Item = LimboLedger>) -> LimboStatus {
+    let ledgers = all.by_ref().take(LEDGERS_PER_RESPONSE).collect();
+    LimboStatus::Ledgers { ledgers, more: all.next().is_some() }
+}
+
+/// [`Bookie::missing`] for the disks of a node: the entries that none of them has, or that are damaged on one.
+pub(crate) fn missing_in(bookies: &[&Bookie], ledger: LedgerId, requested: EntryRange) -> (Vec<EntryRange>, EntryId) {
+    let (mut held, mut damaged) = (Vec::new(), BTreeSet::new());
+    for bookie in bookies {
+        held.extend(bookie.index.get(ledger).into_iter().flat_map(|known| known.runs.present_ranges(requested)));
+        damaged.extend(bookie.damaged.entries_from(ledger, requested.first).take_while(|entry| *entry < requested.end));
+    }
+    held.sort_by_key(|range| range.first);
+    let mut damaged = damaged.into_iter().peekable();
+    let (mut ranges, mut next, until) = (Vec::new(), requested.first, requested.end.max(requested.first));
+    for held in held.into_iter().chain([EntryRange { first: until, end: until }]) {
+        if held.first > next {
+            push_range(&mut ranges, next, held.first);
+        }
+        while let Some(entry) = damaged.next_if(|entry| *entry < held.end) {
+            push_range(&mut ranges, entry, entry.next()); // I3
+        }
+        next = next.max(held.end);
+        if ranges.len() >= RANGES_PER_RESPONSE {
+            return (ranges, next);
+        }
+    }
+    (ranges, until)
 }
 
 /// Appends a range, merging it with an adjacent one.

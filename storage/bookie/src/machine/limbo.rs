@@ -28,7 +28,8 @@ use wire::bookie::BookieResponse;
 pub(super) struct LimboState {
     /// Losses whose affected ledgers are not yet known or not yet durably marked.
     unmeasured: Vec<Loss>,
-    measuring: bool,
+    pub(super) measuring: bool,
+    pub(super) marks_in_flight: usize,
     /// A whole-disk loss that is not durable yet, and whether its append is in flight.
     unrecorded: Option<(Loss, bool)>,
 }
@@ -92,11 +93,20 @@ impl Bookie {
         let before = self.index.ledgers().filter_map(|(_, ledger)| ledger.mark).map(|(mark, _)| mark.loss).max();
         let mark = LimboMark { loss: before.unwrap_or(0) + 1, repaired: false }; // I2
         for &ledger in on_disk.union(known) {
-            self.append(AppendOp::Mark { ledger, mark }, layout::mark_record(ledger, mark), None, fx);
+            self.append_mark(ledger, mark, None, fx);
         }
+        self.record_measured(fx); // I1: after all marks.
+    }
+
+    pub(super) fn append_mark(&mut self, ledger: LedgerId, mark: LimboMark, waiter: Option<Waiter>, fx: &mut Fx) {
+        self.limbo.marks_in_flight += 1;
+        self.append(AppendOp::Mark { ledger, mark }, layout::mark_record(ledger, mark), waiter, fx);
+    }
+
+    pub(super) fn record_measured(&mut self, fx: &mut Fx) {
         for loss in self.limbo.unmeasured.clone() {
             let loss = Loss { measured: true, ..loss };
-            self.append(AppendOp::Loss { loss }, layout::loss_record(loss), None, fx); // I1: after all marks.
+            self.append(AppendOp::Loss { loss }, layout::loss_record(loss), None, fx);
         }
     }
 
@@ -121,7 +131,7 @@ impl Bookie {
             {
                 let mark = LimboMark { repaired: true, ..mark };
                 let waiting = Waiter::Repaired { to, id, ledger };
-                self.append(AppendOp::Mark { ledger, mark }, layout::mark_record(ledger, mark), Some(waiting), fx);
+                self.append_mark(ledger, mark, Some(waiting), fx);
             }
             Some(_) | None => self.respond_repaired(to, id, ledger, fx),
         }

@@ -27,6 +27,7 @@ mod files;
 mod id_ranges;
 mod index;
 mod limbo;
+mod member;
 mod orphans;
 mod pending;
 mod reads;
@@ -42,9 +43,12 @@ use crate::options::{BookieEffect, BookieOptions, BookieStats};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use cleaner::Cleaner;
 use damage::DamagedEntries;
+pub(crate) use damage::{limbo_page, missing_in};
 use files::file_no;
 use index::Index;
 use limbo::LimboState;
+pub(crate) use member::Member;
+use member::MemberMut;
 use orphans::Orphans;
 use pending::{AppendOp, Pending, ReadParams, Waiter};
 use reads::Reads;
@@ -70,6 +74,8 @@ pub struct Bookie {
     orphans: Orphans,
     unverified: UnverifiedLedgers,
     read_only: bool,
+    /// Free and total bytes, as last reported.
+    space: Option<(u64, u64)>,
     stats: BookieStats,
 }
 
@@ -104,6 +110,7 @@ impl Bookie {
             orphans: Orphans::default(),
             unverified: UnverifiedLedgers::default(),
             read_only: false,
+            space: None,
             options,
             index,
             stats,
@@ -206,16 +213,34 @@ impl Bookie {
             log_bytes,
             live_bytes,
             files: self.index.files.len() as u64,
-            ledgers: self.index.ledger_count() as u64,
             limbo_ledgers: self.incomplete_ledgers().len() as u64,
             limbo: self.limbo.is_global(),
             index_points: self.index.points() as u64,
+            ..self.counters()
+        }
+    }
+
+    /// The statistics that take constant time: without those of files, limbo and index points.
+    pub fn counters(&self) -> BookieStats {
+        let (free_bytes, total_bytes) = self.space.unwrap_or_default();
+        BookieStats {
+            free_bytes,
+            total_bytes,
+            ledgers: self.index.ledger_count() as u64,
             read_only: self.read_only,
             pending_appends: self.pending.len() as u64,
             pending_bytes: self.pending.bytes(),
             pending_reads: self.reads.len() as u64,
             ..self.stats
         }
+    }
+
+    pub(crate) fn member(&self) -> Member<'_> {
+        Member(self)
+    }
+
+    pub(crate) fn member_mut(&mut self) -> MemberMut<'_> {
+        MemberMut(self)
     }
 
     fn add(&mut self, to: NodeId, add: Add, fx: &mut Fx) {
@@ -362,7 +387,10 @@ impl Bookie {
             }
             AppendOp::Fence { ledger } => self.index.apply_fence(ledger, file),
             AppendOp::Delete { ledger } => self.index.apply_tombstone(ledger, file),
-            AppendOp::Mark { ledger, mark } => self.index.apply_mark(ledger, mark, file),
+            AppendOp::Mark { ledger, mark } => {
+                self.limbo.marks_in_flight -= 1;
+                self.index.apply_mark(ledger, mark, file);
+            }
             AppendOp::Loss { loss } => {
                 self.index.apply_loss(loss, file);
                 self.on_loss_durable(loss);
@@ -413,8 +441,7 @@ impl Bookie {
     }
 
     fn update_space(&mut self, free_bytes: u64, total_bytes: u64) {
-        self.stats.free_bytes = free_bytes;
-        self.stats.total_bytes = total_bytes;
+        self.space = Some((free_bytes, total_bytes));
         let reserve = self.options.reserve_bytes;
         // Hysteresis of half the reserve, so that one freed file does not cause flapping.
         self.read_only = free_bytes < if self.read_only { reserve + reserve / 2 } else { reserve };

@@ -208,6 +208,17 @@ impl Pending {
         self.entries.contains_key(&ledger) || self.fences.contains_key(&ledger)
     }
 
+    pub(crate) fn ledgers(&self) -> impl Iterator<Item = LedgerId> {
+        self.entries.keys().chain(self.fences.keys()).copied()
+    }
+
+    /// Every waiting request, with its append.
+    pub(crate) fn into_waiters(self) -> impl Iterator<Item = (AppendOp, Waiter)> {
+        self.appends.into_iter().flat_map(|InFlightAppend { op, first, more, .. }| {
+            first.into_iter().chain(more).map(move |waiter| (op, waiter))
+        })
+    }
+
     pub(crate) fn bytes(&self) -> u64 {
         self.bytes
     }

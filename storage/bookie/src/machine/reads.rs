@@ -66,6 +66,10 @@ impl Reads {
         ReadId(self.last_id)
     }
 
+    pub(super) fn abort(self, fx: &mut Fx) {
+        self.in_flight.values().for_each(|read| respond_unknown(read.to, &read.params, fx));
+    }
+
     pub(super) fn len(&self) -> usize {
         self.in_flight.len()
     }

@@ -53,6 +53,10 @@ impl UnverifiedLedgers {
         self.ids.contains(ledger)
     }
 
+    pub(super) fn checking(&self) -> Vec<LedgerId> {
+        self.waiting.keys().copied().collect()
+    }
+
     /// Whether a metadata lookup is in flight.
     pub(super) fn is_checking(&self, ledger: LedgerId) -> bool {
         self.waiting.contains_key(&ledger)
