@@ -74,6 +74,7 @@ REFUSED = [
     ({**OPEN, "auth": {"authorization": {"enabled": True}}}, "needs auth.authentication.enabled"),
     ({**GUARDED, "certs": {"internal_issuer": {"enabled": True}}}, "Secret east-tls-broker"),
     ({**OPEN, "broker": {"ports": {"mqttssl": 8883}}}, "broker.ports.mqttssl needs TLS"),
+    ({**IMAGE, "meridian": {"insecure": True, "shards": "auto"}}, "meridian.shards"),
     ({**OPEN, "fullnameOverride": "m" * 46}, "set fullnameOverride"),
 ]
 
@@ -147,6 +148,22 @@ def check_protocol_ports():
     assert config["tls"]["sql_port"] == 5432, config
     exposed = {port["name"]: port["port"] for it in objects if it["kind"] == "Service" for port in it["spec"]["ports"]}
     assert ports.items() <= exposed.items() and "amqp" not in exposed, exposed
+
+
+def check_shards_and_volumes() -> None:
+    chosen = {"shards": 3, "disks": 2, "metadataVolume": {"size": "20Gi", "storageClassName": "fast"}}
+    objects = render(GUARDED | {"meridian": chosen})
+    check_wiring(objects)
+    stateful = one(objects, "StatefulSet")["spec"]
+    ports = one(objects, "Service", stateful["serviceName"])["spec"]["ports"]
+    assert sorted(port["port"] for port in ports if "-" in port["name"]) == [6700, 6701, 6704, 6705], ports
+    claims = {it["metadata"]["name"]: it["spec"]["resources"]["requests"]["storage"] for it in stateful["volumeClaimTemplates"]}
+    assert claims == {"data": "50Gi", "disk-1": "50Gi", "metadata": "20Gi"}, claims
+    mounts = {it["name"]: it["mountPath"] for it in stateful["template"]["spec"]["containers"][0]["volumeMounts"]}
+    config = tomllib.loads(one(objects, "ConfigMap")["data"]["meridian.toml"])
+    assert config["resources"] == {"shards": 3}, config
+    log_dirs = [f"{config['server']['data']}/log", f"{mounts['disk-1']}/log"]
+    assert config["storage"] == {"log_dirs": log_dirs, "metadata_dir": f"{mounts['metadata']}/meta"}, config
 
 
 def check_worker() -> None:
@@ -286,6 +303,7 @@ def main(folder):
     apart = shutil.which("openssl") and step_apart(folder)
     check_values()
     check_protocol_ports()
+    check_shards_and_volumes()
     check_worker()
     objects = render(GUARDED)
     check_wiring(objects)

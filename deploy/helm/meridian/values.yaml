@@ -9,6 +9,14 @@ meridian:
   # A Secret with ca.pem, cert.pem and key.pem of `meridian identity create`. Empty: the chart makes one and keeps it, which
   # needs `helm install`; with `helm template` or Argo CD, name one.
   identitySecret: ""
+  # Broker shards per node, 1 to 64. Threads and caches follow broker.resources.limits (docs/guides/sizing.md).
+  shards: 1
+  # Volumes per node for the message log, each as in bookkeeper.volumes.ledgers.
+  disks: 1
+  # With a size, the metadata log gets its own volume. Choose it at the first install.
+  metadataVolume:
+    size: ""
+    storageClassName:
   # Added to the node's TOML file, for settings that Pulsar's broker.conf has no name for: {node: {watchdog_ms: 0}}.
   config: {}
   # Pods that run functions. They keep no data and open no port.
@@ -67,7 +75,7 @@ volumes:
   # false is for trying it out: a pod that is deleted loses its data.
   persistence: true
 
-# The one volume of a node, which holds all that it stores.
+# The volume of a node's data directory, and each further one of meridian.disks.
 bookkeeper:
   volumes:
     ledgers:
@@ -131,6 +139,8 @@ broker:
     # Likewise for SQL over PostgreSQL's protocol, usually 5432. It needs meridian.worker.enabled.
     sql: 0
     sqlssl: 0
+    # Each shard after the first has four ports from here on: pulsar, pulsarssl, kafka and kafkassl.
+    shardBase: 6700
     peer: 6655
     quic: 6660
   probe:
@@ -167,6 +177,7 @@ broker:
     anti_affinity_topology_key: kubernetes.io/hostname
     # Each node holds a copy. preferredDuringSchedulingIgnoredDuringExecution lets them share a machine.
     type: requiredDuringSchedulingIgnoredDuringExecution
+  # Without limits, a node sizes its threads and caches for the whole machine.
   resources:
     requests:
       memory: 1Gi

@@ -69,6 +69,10 @@ def check_upgrades(kubeconfig: Path) -> None:
         running["spec"]["replicas"], running["status"] = before, {"readyReplicas": ready}
         done = helm(values(after, size), *words)
         assert refusal in done.stderr if refusal else done.returncode == 0, (before, after, size, done.stderr)
+    two_disks = values(3, "1Ti") | {"meridian": {"insecure": True, "disks": 2}}
+    assert "does not let an upgrade add volumes" in helm(two_disks, *words).stderr
+    running["spec"] = rendered(two_disks, "StatefulSet")["spec"]
+    assert "keep data on the volume disk-1" in helm(values(3, "1Ti"), *words).stderr
 
 
 def check_settings() -> None:

@@ -23,6 +23,12 @@
 {{- $_ := set $node "founders" $founders }}
 {{- end }}
 {{- $all := dict "server" $server "node" $node }}
+{{- /* Defaults are left out, because older images refuse these settings. */}}
+{{- if gt (int .Values.meridian.shards) 1 }}
+{{- $_ := set $all "resources" (dict "shards" (int .Values.meridian.shards)) }}
+{{- $_ := set $server "shard_port_base" ($ports.shardBase | default 6700) }}
+{{- end }}
+{{- with include "meridian.storage" . | fromYaml }}{{ $_ := set $all "storage" . }}{{ end }}
 {{- if include "meridian.tls" . }}
 {{- $files := dict "certificate_file" "/etc/meridian/tls/tls.crt" "key_file" "/etc/meridian/tls/tls.key" }}
 {{- $_ := set $all "tls" (merge $files (dict "pulsar_port" $ports.pulsarssl "https_port" $ports.https)) }}

@@ -58,6 +58,18 @@ component: {{ .Values.broker.component | quote }}
 {{ join " " $names }}
 {{- end }}
 
+{{/* The ports of the shards after the first, by name. Clients reach them through the pods' own names. */}}
+{{- define "meridian.shardPorts" -}}
+{{- $open := include "meridian.ports" . | splitList " " }}
+{{- range $shard := untilStep 1 (int .Values.meridian.shards) 1 }}
+{{- range $offset, $name := list "pulsar" "pulsarssl" "kafka" "kafkassl" }}
+{{- if has $name $open }}
+{{ $name }}-{{ $shard }}: {{ add ($.Values.broker.ports.shardBase | default 6700) (mul 4 (sub $shard 1)) $offset }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* A Kubernetes quantity in bytes, since the API server rewrites 1024Gi as 1Ti. Empty for a form that is not handled. */}}
 {{- define "meridian.bytes" -}}
 {{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}

@@ -12,6 +12,11 @@
 {{- if and (.Values.broker.storageOffload).driver (not .Values.broker.storageOffload.bucket) }}
 {{- fail "broker.storageOffload.bucket must name the bucket, container or directory of the driver" }}
 {{- end }}
+{{- range $key, $count := pick .Values.meridian "shards" "disks" }}
+{{- if or (lt (int $count) 1) (gt (int $count) 64) }}
+{{- fail (printf "meridian.%s: the chart declares ports and volumes for a fixed count; use 1 to 64" $key) }}
+{{- end }}
+{{- end }}
 {{- /* Empty at the first install, and where the chart is rendered without a cluster. */}}
 {{- $running := lookup "apps/v1" "StatefulSet" (include "meridian.namespace" .) (include "meridian.broker" .) }}
 {{- /* Without a ready pod the region may never have formed, as with three pods on one machine. */}}
@@ -23,12 +28,21 @@
 {{- if and (gt $after 0) (le (mul $after 2) $before) }}
 {{- fail (printf "broker.replicaCount: going from %d nodes to %d can stop most metadata voters; lower it by one at a time, and run `meridian admin cluster remove-node` after each step" $before $after) }}
 {{- end }}
-{{- range dig "spec" "volumeClaimTemplates" list $running }}
+{{- $volumes := include "meridian.volumes" . | fromYaml }}
+{{- $claims := dig "spec" "volumeClaimTemplates" list $running }}
+{{- if and $claims (gt (len $volumes) (len $claims)) }}
+{{- fail (printf "meridian.disks, meridian.metadataVolume: Kubernetes does not let an upgrade add volumes; for more disks, run `kubectl -n %s delete statefulset %s --cascade=orphan` (the pods keep running), then upgrade again; a metadata volume needs a new release" (include "meridian.namespace" .) (include "meridian.broker" .)) }}
+{{- end }}
+{{- range $claims }}
+{{- $volume := get $volumes .metadata.name }}
+{{- if not $volume }}
+{{- fail (printf "meridian.disks, meridian.metadataVolume: the running nodes keep data on the volume %s; restore the value" .metadata.name) }}
+{{- end }}
 {{- $size := .spec.resources.requests.storage }}
 {{- $old := include "meridian.bytes" $size }}
-{{- $new := include "meridian.bytes" $.Values.bookkeeper.volumes.ledgers.size }}
+{{- $new := include "meridian.bytes" $volume.size }}
 {{- if and $old $new (ne $old $new) }}
-{{- fail (printf "bookkeeper.volumes.ledgers.size: the StatefulSet has %s, which Kubernetes does not let an upgrade change; enlarge each PersistentVolumeClaim, run `kubectl -n %s delete statefulset %s --cascade=orphan` (the pods keep running), then upgrade again" $size (include "meridian.namespace" $) (include "meridian.broker" $)) }}
+{{- fail (printf "%s.size: the StatefulSet has %s, which Kubernetes does not let an upgrade change; enlarge each PersistentVolumeClaim, run `kubectl -n %s delete statefulset %s --cascade=orphan` (the pods keep running), then upgrade again" $volume.value $size (include "meridian.namespace" $) (include "meridian.broker" $)) }}
 {{- end }}
 {{- end }}
 {{- if eq $after 2 }}

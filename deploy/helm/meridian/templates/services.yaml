@@ -14,6 +14,9 @@ spec:
     {{- range append (include "meridian.ports" . | splitList " ") "peer" }}
     - {name: {{ . }}, port: {{ get $.Values.broker.ports . | int }}}
     {{- end }}
+    {{- range $name, $port := include "meridian.shardPorts" . | fromYaml }}
+    - {name: {{ $name }}, port: {{ int $port }}}
+    {{- end }}
     - {name: quic, port: {{ int .Values.broker.ports.quic }}, protocol: UDP}
 ---
 # Where clients begin: only nodes that are ready.

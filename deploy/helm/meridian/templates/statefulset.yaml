@@ -1,6 +1,7 @@
 {{- $broker := .Values.broker }}
 {{- $store := $broker.storageOffload | default dict }}
 {{- $image := .Values.images.broker }}
+{{- $volumes := include "meridian.volumes" . | fromYaml }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -73,6 +74,9 @@ spec:
             {{- range append (include "meridian.ports" . | splitList " ") "peer" }}
             - {name: {{ . }}, containerPort: {{ get $broker.ports . | int }}}
             {{- end }}
+            {{- range $name, $port := include "meridian.shardPorts" . | fromYaml }}
+            - {name: {{ $name }}, containerPort: {{ int $port }}}
+            {{- end }}
             - {name: quic, containerPort: {{ int $broker.ports.quic }}, protocol: UDP}
           {{- range $kind, $path := dict "startup" "/readyz" "liveness" "/livez" "readiness" "/readyz" }}
           {{- $probe := get $broker.probe $kind }}
@@ -88,7 +92,9 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
-            - {name: data, mountPath: /var/lib/meridian}
+            {{- range $name, $volume := $volumes }}
+            - {name: {{ $name }}, mountPath: {{ $volume.path }}}
+            {{- end }}
             - {name: config, mountPath: /etc/meridian/config, readOnly: true}
             - {name: identity, mountPath: /etc/meridian/identity, readOnly: true}
             {{- if include "meridian.tls" . }}
@@ -135,19 +141,23 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
         {{- if not .Values.volumes.persistence }}
-        - name: data
+        {{- range $name, $_ := $volumes }}
+        - name: {{ $name }}
           emptyDir: {}
+        {{- end }}
         {{- end }}
   {{- if .Values.volumes.persistence }}
   volumeClaimTemplates:
+    {{- range $name, $volume := $volumes }}
     - metadata:
-        name: data
+        name: {{ $name }}
       spec:
         accessModes: [ReadWriteOnce]
-        {{- with .Values.bookkeeper.volumes.ledgers.storageClassName }}
+        {{- with $volume.storageClassName }}
         storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.bookkeeper.volumes.ledgers.size }}
+            storage: {{ $volume.size }}
+    {{- end }}
   {{- end }}
