@@ -1,4 +1,4 @@
-//! `meridian admin cluster status` as a table: one line per node.
+//! `meridian admin cluster status` as a table: one line per node, and one per shard if it has several.
 
 use serde_json::Value;
 
@@ -7,7 +7,10 @@ const HEADERS: [&str; 9] = ["node", "zone", "state", "start", "metadata", "gatew
 pub(super) fn table(status: &Value) -> Vec<String> {
     let nodes = status["nodes"].as_array().map(Vec::as_slice).unwrap_or_default();
     let mut lines = vec![HEADERS.map(str::to_owned)];
-    lines.extend(nodes.iter().map(line));
+    for node in nodes {
+        lines.push(line(node));
+        lines.extend(node["shards"].as_array().into_iter().flatten().map(|shard| shard_line(node, shard)));
+    }
     super::show::columns(&lines)
 }
 
@@ -36,6 +39,16 @@ fn line(node: &Value) -> [String; 9] {
         text("pulsarUrl"),
         text("version"),
     ]
+}
+
+fn shard_line(node: &Value, shard: &Value) -> [String; HEADERS.len()] {
+    HEADERS.map(|header| match header {
+        "node" => format!("{}/{}", node["id"], shard["index"]),
+        "state" if shard["active"] == false => "inactive".to_owned(),
+        "bundles" => shard["bundles"].to_string(),
+        "clients" => shard["pulsarUrl"].as_str().or_else(|| shard["pulsarTlsUrl"].as_str()).unwrap_or("-").to_owned(),
+        _ => "-".to_owned(),
+    })
 }
 
 #[cfg(test)]

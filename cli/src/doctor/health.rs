@@ -75,6 +75,11 @@ fn nodes(facts: &Facts) -> Vec<Finding> {
                         .of("nodes", format!("{node} is not checked in full: {reason}"))
                         .remedy("run the check again")
                 }));
+                found.extend(member.shards.iter().any(|shard| !shard.active).then(|| {
+                    Warning
+                        .of("nodes", format!("{node} uses one of its {} shards", member.shards.len()))
+                        .remedy("upgrade or remove the nodes that run an older version")
+                }));
                 found.extend(member.draining.then(|| Note.of("nodes", format!("{node} is draining its topics"))));
             }
         }

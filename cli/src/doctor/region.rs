@@ -33,6 +33,13 @@ pub(crate) struct Member {
     pub(super) metadata: String,
     pub(super) http_url: String,
     pub(super) https_url: Option<String>,
+    /// Empty for a node with one shard.
+    pub(super) shards: Vec<Shard>,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub(super) struct Shard {
+    pub(super) active: bool,
 }
 
 /// One node's responses, or their errors.

@@ -2,7 +2,7 @@
 
 use super::columns::{Column, sum};
 use super::process::ProcessUsage;
-use super::snapshot::{Members, MetricsSnapshot};
+use super::snapshot::{Members, MetricsSnapshot, ShardLoad};
 use super::text::{Families, Labels};
 use super::{latency, number};
 use api::admin_command::BrokerStats;
@@ -64,6 +64,12 @@ const MEMBERS: &[Column<Members>] = &[
 ];
 
 #[rustfmt::skip]
+const SHARD: &[Column<ShardLoad>] = &[
+    sum("meridian_shard_bundles", "Bundles that the shard owns.", |own| own.bundles as f64),
+    sum("meridian_shard_load", "Messages plus KiB per second, in and out, as reported to the balancer.", |own| number(own.units)),
+];
+
+#[rustfmt::skip]
 const ALL_TOPICS: &[Column<TopicMetrics>] = &[
     sum("pulsar_broker_producers_count", "Connected producers.", |own| number(own.producers)),
     sum("pulsar_broker_consumers_count", "Connected consumers.", |own| number(own.consumers())),
@@ -106,6 +112,9 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
     families.add("jvm_info", help, &cluster.and("runtime", "none"), 1.0);
     families.add_row(BROKER, cluster, broker);
     families.add_row(MEMBERS, cluster, &snapshot.members);
+    for (index, shard) in snapshot.members.shards.iter().enumerate().filter(|_| snapshot.options.shard_count() > 1) {
+        families.add_row(SHARD, &cluster.and("shard", &index.to_string()), shard);
+    }
     families.add_row(AUDIT, cluster, &broker.audit);
     if snapshot.options.offload.is_some() {
         families.add_row(OFFLOADER, cluster, &broker.offloader);

@@ -19,18 +19,31 @@ pub(crate) struct MetricsSnapshot {
 }
 
 /// The nodes of the region, as this node sees them.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Members {
     pub registered: usize,
     pub up: usize,
+    /// This node's active shards.
+    pub shards: Vec<ShardLoad>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ShardLoad {
+    pub bundles: usize,
+    pub units: u64,
 }
 
 impl Members {
     pub(crate) fn of(view: Option<&membership::View>) -> Self {
-        let Some(view) = view else { return Self { registered: 1, up: 1 } };
+        let Some(view) = view else { return Self { registered: 1, up: 1, shards: Vec::new() } };
         // Without a majority no node can be marked as down, so the liveness records are stale.
         let up = if view.is_isolated() { 1 } else { view.live_nodes().count() };
-        Self { registered: view.nodes().count(), up }
+        let owners: Vec<_> = view.bundles_on(view.me().node()).map(|(_, owner)| owner.node).collect();
+        let shards = view.shards_of(view.me().node()).map(|shard| ShardLoad {
+            bundles: owners.iter().filter(|owner| **owner == shard).count(),
+            units: view.load(shard).map_or(0, |load| load.units),
+        });
+        Self { registered: view.nodes().count(), up, shards: shards.collect() }
     }
 }
 
