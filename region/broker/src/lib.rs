@@ -32,6 +32,7 @@ mod fixture;
 pub mod fuzz;
 mod health;
 mod maintenance;
+mod memory;
 mod ownership;
 mod pending_meta;
 mod quotas;
@@ -49,3 +50,4 @@ mod usage;
 
 pub use crate::usage::reports::USAGE_KEY;
 pub use broker::Broker;
+pub use memory::MemoryBudgets;

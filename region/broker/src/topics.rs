@@ -290,7 +290,7 @@ impl Topics {
     }
 
     /// While the caches exceed their total budget, evicts topics of the tenants furthest over their share (I3).
-    fn bound_caches(&mut self, bytes_max: u64) {
+    pub(crate) fn bound_caches(&mut self, bytes_max: u64) {
         while self.cache.total() > bytes_max
             && let Some(slot) = self.cache.next_victim()
         {

@@ -1,7 +1,7 @@
 //! Inbound backpressure: each connection's unacknowledged publish bytes, and which sockets are paused.
 //!
 //! **Invariants**
-//! - I1  a connection is paused exactly while its throttle queue is full, it is over [`PENDING_BYTES_CONN_MAX`], the broker is
+//! - I1  a connection is paused exactly while its throttle queue is full, it is over `conn_bytes_max`, the broker is
 //!   over its total and the tenant over its share, or too many of its receipts are held. Each pause and resume is emitted once.
 //! - I2  `total` is the sum of all connections' pending bytes.
 //! - I3  `receipts` holds, by tenant, all connections' receipts that wait for other regions.
@@ -35,6 +35,10 @@ struct ConnFlow {
 /// The read side of all connections.
 #[derive(Debug)]
 pub struct Ingress {
+    /// [`PENDING_BYTES_CONN_MAX`], or less under memory pressure.
+    pub conn_bytes_max: u64,
+    /// The process is at its memory limit.
+    pub is_memory_exhausted: bool,
     flows: BTreeMap<ConnId, ConnFlow>,
     total: u64,
     total_max: u64,
@@ -51,6 +55,8 @@ impl Ingress {
     /// `total_max`: bytes published on all connections and not yet durable.
     pub fn new(total_max: u64) -> Self {
         Self {
+            conn_bytes_max: PENDING_BYTES_CONN_MAX,
+            is_memory_exhausted: false,
             flows: BTreeMap::new(),
             total: 0,
             total_max: total_max.max(PENDING_BYTES_CONN_MAX),
@@ -178,7 +184,7 @@ impl Ingress {
         let Some(flow) = self.flows.get_mut(&conn) else { return };
         let stalled = self.stalled.contains(&conn) || self.receipt_blocked.contains(&(flow.receipts_class, conn));
         // Resume at half, so that a connection does not flap at the limit.
-        let bound = if flow.paused { PENDING_BYTES_CONN_MAX / 2 } else { PENDING_BYTES_CONN_MAX };
+        let bound = if flow.paused { self.conn_bytes_max / 2 } else { self.conn_bytes_max };
         let pause = stalled || flow.is_full || flow.pending_bytes >= bound; // I1
         if pause != flow.paused {
             flow.paused = pause;

@@ -114,9 +114,10 @@ impl Window {
         self.outstanding < self.bytes_max
     }
 
-    fn update_memory(&mut self, unsent: &mut TenantMemory) {
+    fn update_memory(&mut self, unsent: &mut TenantMemory, unsent_max: Option<u64>) {
         if let Some(sum) = unsent.set(&mut self.memory, self.outstanding) {
-            self.bytes_max = if sum < TENANT_UNSENT_BYTES_MAX { WINDOW_BYTES } else { GRAIN_BYTES }; // I3
+            let has_room = sum < unsent_max.unwrap_or(TENANT_UNSENT_BYTES_MAX);
+            self.bytes_max = if has_room { WINDOW_BYTES } else { GRAIN_BYTES }; // I3
         }
     }
 
@@ -138,6 +139,8 @@ pub struct Outbox {
     topic_events: Vec<TopicEvent>,
     windows: FixedMap<ConnId, Window>,
     unsent: TenantMemory,
+    /// Replaces [`TENANT_UNSENT_BYTES_MAX`].
+    pub unsent_bytes_max: Option<u64>,
     /// Buffer for the headers of delivered entries.
     frames: BytesMut,
     /// Kept here because every part of the broker has the outbox at hand.
@@ -274,7 +277,7 @@ impl Outbox {
             Protocol::Wire(wire, _) => window.send(conn, wire.encode_delivery(delivery, frames), effects),
             Protocol::Events => window.emit(conn, ClientEvent::Entry(Box::new(OwnedDelivery::from(delivery))), effects),
         }
-        window.update_memory(unsent);
+        window.update_memory(unsent, self.unsent_bytes_max);
     }
 
     /// Sends an entry with its head to a consumer of an API client.
@@ -282,7 +285,7 @@ impl Outbox {
         self.work.add(1);
         let Some(window) = self.windows.get_mut(&conn) else { return };
         window.emit(conn, ClientEvent::Stored(Box::new(delivery)), &mut self.effects);
-        window.update_memory(&mut self.unsent);
+        window.update_memory(&mut self.unsent, self.unsent_bytes_max);
     }
 
     /// Sends encoded bytes; dropped when the connection is gone.
@@ -311,7 +314,7 @@ impl Outbox {
         let Some(window) = self.windows.get_mut(&conn) else { return false };
         let blocked = !window.is_writable();
         window.outstanding = window.outstanding.saturating_sub(bytes);
-        window.update_memory(&mut self.unsent);
+        window.update_memory(&mut self.unsent, self.unsent_bytes_max);
         blocked && window.is_writable()
     }
 

@@ -203,6 +203,7 @@ impl Node {
             Input::Http { id, request } => {
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
+            Input::Memory(budgets) => budgets.apply(&mut self.broker),
             Input::Store { id, result } => self.handle_store(now, id, result),
             Input::JobDone(done) if done.owner == ADMIN_OWNER => {
                 self.with_admin(|admin, core, fx| admin.handle_job(now, done, core, fx));

@@ -30,6 +30,9 @@ use base::{Mono, OwnerId, RequestId, earliest};
 use context::outbox::Protocol;
 use meta_api::MetaResponse;
 
+/// Connections that are accepted even at the memory limit, so that a node whose topics fill it stays reachable.
+pub(crate) const CONNECTIONS_RESERVED: usize = 100;
+
 /// The components that serve clients.
 pub(crate) struct Clients {
     pub(crate) auth: Authentication,
@@ -73,6 +76,9 @@ impl Clients {
             let text =
                 format!("this broker has reached its limit of {max} connections; close some or connect to another");
             env.reject_connection(conn, ErrorCode::TooMany, &text);
+        } else if env.router.ingress.is_memory_exhausted && env.sessions.polled().len() > CONNECTIONS_RESERVED {
+            let text = "this broker is at its memory limit; retry later, or raise its --memory-limit";
+            env.reject_connection(conn, ErrorCode::TooMany, text);
         }
     }
 

@@ -23,6 +23,8 @@ const ALLOWANCE_MAX: usize = 16 << 20;
 /// The node-wide limits of key indexes and compaction.
 #[derive(Debug, Default)]
 pub struct KeyIndexLimits {
+    /// Replaces [`MEMORY_BYTES`].
+    pub memory_bytes: Option<usize>,
     running: Vec<OwnerId>,
     tickets: BTreeMap<OwnerId, u64>,
     queue: BTreeSet<u64>,
@@ -68,7 +70,8 @@ impl KeyIndexLimits {
     pub fn allowance(&mut self, slot: OwnerId, used: usize) -> usize {
         let others = self.used_total - self.used.insert(slot, used).unwrap_or(0);
         self.used_total = others + used;
-        let share = (MEMORY_BYTES / self.used.len()).max(MEMORY_BYTES.saturating_sub(others));
+        let total = self.memory_bytes.unwrap_or(MEMORY_BYTES);
+        let share = (total / self.used.len()).max(total.saturating_sub(others));
         if self.running.contains(&slot) { ALLOWANCE_MAX } else { share.clamp(ALLOWANCE_MIN, ALLOWANCE_MAX) }
     }
 

@@ -31,6 +31,8 @@ pub enum Input {
         response: MetaResponse,
     },
     MetaEvents(Vec<MetaEvent>),
+    /// Sent at startup, and when memory pressure changes.
+    Memory(broker::MemoryBudgets),
     /// An event on this node's own connection to another region.
     Region(RegionEvent),
     /// The transport could not accept a frame for another region or its relay.

@@ -81,6 +81,8 @@ pub(crate) struct ThrottleQueues {
     by_conn: FixedMap<ConnId, ConnTotals>,
     by_tenant: BTreeMap<TenantName, u64>,
     total: u64,
+    /// Replaces [`TOTAL_BYTES_MAX`].
+    pub(crate) total_max: Option<u64>,
 }
 
 impl ThrottleQueues {
@@ -156,7 +158,8 @@ impl ThrottleQueues {
         for sum in [&mut sums.bytes, &mut *of_tenant, &mut self.total] {
             *sum += parked.queue.bytes;
         }
-        let is_over = sums.bytes >= CONN_BYTES_MAX || *of_tenant >= TENANT_BYTES_MAX || self.total >= TOTAL_BYTES_MAX;
+        let total_max = self.total_max.unwrap_or(TOTAL_BYTES_MAX);
+        let is_over = sums.bytes >= CONN_BYTES_MAX || *of_tenant >= TENANT_BYTES_MAX || self.total >= total_max;
         parked.pauses = parked.lacks_capacity || is_over; // I3
         sums.pausing += usize::from(parked.pauses);
         self.due.extend(parked.due.map(|at| (at, key)));

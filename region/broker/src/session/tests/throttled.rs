@@ -1,8 +1,10 @@
 //! A producer whose quota is used up.
 
 use super::shares::acme;
+use crate::MemoryBudgets;
 use crate::fixture::clients::named;
 use crate::fixture::{TOPIC, TestBroker, options};
+use crate::session::clients::CONNECTIONS_RESERVED;
 use crate::session::handles::throttle_queue::{CONN_BYTES_MAX, TENANT_BYTES_MAX};
 use api::admin_command::TopicOp;
 use std::time::Duration;
@@ -64,6 +66,32 @@ fn requests_of_a_throttled_producer_keep_their_order_and_others_overtake() {
         ["producer 10 again", &next, "success 9"],
         "I1; a receipt waits for storage, as always"
     );
+}
+
+#[test]
+fn at_the_memory_limit_producers_are_slowed_and_new_connections_are_refused() {
+    let mut fixture = setup();
+    let budgets = MemoryBudgets {
+        cache_bytes: 0,
+        pending_publish_bytes: 2,
+        throttle_queue_bytes: 1,
+        dispatch_buffer_bytes: 1,
+        key_index_bytes: 1,
+        is_exhausted: true,
+    };
+    budgets.apply(&mut fixture.broker);
+    let held = exhaust(&mut fixture);
+    assert!(fixture.paused.contains(&1) && !fixture.paused.contains(&2));
+    fixture.advance(SECOND);
+    assert_eq!(fixture.lines(1), [format!("receipt 1:{held} at {held}")]);
+    assert!(!fixture.paused.contains(&1));
+
+    let refused = CONNECTIONS_RESERVED as u64 + 1;
+    (3..=refused).for_each(|conn| fixture.open(conn));
+    assert_eq!(fixture.error_line(refused, &["memory limit"]), "error - TooManyRequests");
+    MemoryBudgets { is_exhausted: false, ..budgets }.apply(&mut fixture.broker);
+    fixture.connect(refused + 1);
+    assert_eq!(Vec::from_iter(fixture.closed.keys()), [&refused]);
 }
 
 #[test]
