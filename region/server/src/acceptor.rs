@@ -27,8 +27,6 @@ use transport::{BufferLimits, Socket, SocketReader, TlsSide, tls_error};
 
 /// Timeout for a client's first byte, and again for its TLS handshake.
 pub(crate) const HANDSHAKE_TIME_MAX: Duration = Duration::from_secs(10);
-/// Concurrent handshake computations. The pool has one more thread, which stays free for established connections.
-pub(crate) const CONCURRENT_KEY_EXCHANGES: usize = 1;
 /// How long a rejected client may take to read the error.
 const REJECTION_TIMEOUT: Duration = Duration::from_secs(2);
 /// Java also allows 32 KiB of handshake. After it, four TLS records are buffered: much less would be slow, and much more would be
@@ -77,7 +75,7 @@ pub(crate) struct Acceptor {
     pub negotiable_tls: Option<ServerTls>,
     /// The TLS port of the same protocol if this one is plaintext, and vice versa.
     pub other_port: Option<u16>,
-    /// [`CONCURRENT_KEY_EXCHANGES`] permits, shared by all ports.
+    /// Limits concurrent key exchanges; shared by all ports.
     pub handshake_permits: Arc<Semaphore>,
     /// [`HANDSHAKE_TIME_MAX`], except in tests.
     pub timeout: Duration,

@@ -1,13 +1,14 @@
 //! Server startup, in dependency order, and shutdown.
 
+mod executors;
 pub(crate) mod format;
 mod listeners;
 mod options;
 mod records;
+mod shards;
 mod storage;
 mod supervisor;
 
-use crate::audit::{AuditLog, AuditThread};
 use crate::boot_error::{BootError, io_error};
 use crate::certificates::Certificates;
 use crate::clock::Clock;
@@ -15,49 +16,34 @@ use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::{ConfigError, ServerConfig};
 use crate::conn::ConnContext;
 use crate::geo::GeoHandle;
-use crate::http::Renderer;
 use crate::http::pages::Pages;
-use crate::http::worker_calls::WorkerCalls;
-use crate::issuers::{IssuerClient, Issuers};
+use crate::issuers::IssuerClient;
 use crate::listener::Ports;
 use crate::lock::DataLock;
 use crate::metrics::{ServerMetrics, metadata, volume};
-use crate::node_handle::{NodeHandle, ShardInput};
+use crate::node_handle::ShardInput;
 use crate::protocols::HandlerContext;
-use crate::services::Hosts;
-use crate::shard::{Executors, Shard};
-use crate::spans::{ExporterHandle, FunctionSpans};
-use crate::tiered::{self, StoreThreads};
+use crate::shard_set::ShardSet;
 use crate::urls::Urls;
 use crate::watch::{ResponseQueue, feed_snapshot, watch};
-use crate::workers::hub::Hub;
-use crate::{cluster, geo, spans, task};
-use admin::{AdminApi, AdminOptions};
-use auth::{Authenticator, InternalKey};
-use base::{NodeId, RegionId, RegionName, Rng};
-use bookie::{Bookie, LedgerListing};
-use broker::Broker;
-use context::keyring::Keyring;
-use context::{BrokerContext, BrokerOptions};
-use disk::LogDevice;
+use crate::{cluster, geo, task, tiered};
+use base::{RegionId, RegionName};
+use bookie::Bookie;
+use executors::{Background, Parts};
 use listeners::Listeners;
 use meta::{MetaHandle, MetaStore};
-use node::{ADMIN_OWNER, Node, Output};
-use options::{broker_options, defaults, io_threads, set_cluster_options};
+use options::{broker_options, io_threads};
 use peer::OwnerThread;
 use quic::{Identity, QuicConfig, QuicLimits};
+use shards::ShardThreads;
 use std::hash::{BuildHasher, RandomState};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::thread::JoinHandle;
 use std::time::Duration;
 use storage::{STANDALONE_NODE, bookie_options, lock_data_dir, open_log, open_metadata};
 use supervisor::Supervisor;
-use tokio::runtime::{Builder, Handle, Runtime};
-
-/// How often the node thread yields to its connections after the node has stopped.
-const SHUTDOWN_YIELDS: u32 = 64;
+use tokio::runtime::{Handle, Runtime};
 
 /// A running server.
 #[derive(Debug)]
@@ -66,16 +52,16 @@ pub struct Server {
     pub ports: Ports,
     pub quic: SocketAddr,
     pub data: PathBuf,
-    node: NodeHandle,
-    thread: JoinHandle<LogDevice>,
+    /// The ports of the shards after the first.
+    shard_ports: Vec<Ports>,
+    shards: ShardSet,
+    threads: ShardThreads,
     meta: MetaStore,
     pool: Runtime,
-    audit: AuditThread,
-    last_spans: ExporterHandle,
     worker: Option<Supervisor>,
-    hosts: Arc<Hosts>,
-    /// Released last, in this order.
-    _guards: (StoreThreads, DataLock),
+    background: Background,
+    /// Released last.
+    _lock: DataLock,
 }
 
 impl Server {
@@ -93,15 +79,16 @@ impl Server {
     /// [`BootError`] with its exit code.
     pub fn start_with(mut config: ServerConfig, pages: Option<Arc<dyn Pages>>) -> Result<Self, BootError> {
         config.check()?;
-        let secrets = (config.authenticator()?, crate::master_key::keyring(&config)?);
+        let secrets = shards::load_secrets(&config)?;
         let (issuer_client, offload) = (IssuerClient::of(&config)?, tiered::configure(&config)?);
-        let (worker, (lock, dir_state)) = (supervisor::binary(&config)?, lock_data_dir(&config)?);
+        let (worker, (_lock, dir_state)) = (supervisor::binary(&config)?, lock_data_dir(&config)?);
         let pool = io_threads(&config).map_err(io_error("start threads"))?;
         let name_detected = complete_config(&mut config, &pool)?;
         // The certificate needs the host name resolved above.
         let mut certificates = Certificates::open(&config)?;
         let (clock, listeners) = (Clock::start(), pool.block_on(Listeners::open(&config))?);
-        let ((node, inputs), (meta_responses, responses)) = (NodeHandle::channel(), ResponseQueue::channel());
+        let (shards, inputs) = ShardSet::channels(secrets.len());
+        let node = shards.first();
         let (device, log) = open_log(&config, dir_state, node.clone())?;
         let identity = load_identity(&config)?;
         certificates.add_region(identity.clone(), config.region.clone(), identity_dir(&config));
@@ -120,56 +107,45 @@ impl Server {
         pool.block_on(records::publish_own_cluster(&meta, &config, &urls, me.shared, &mut storage.watch.items))?;
 
         let options = broker_options(&config, &urls, storage.number, me, offload.as_ref());
-        let core = broker_context(&config, options, secrets, storage.internal_key.clone(), name_detected);
-        let parts = (Broker::new(core, Rng::new(seed).fork("broker")), Bookie::new(me.node, bookie_options(me), log));
-        let (mut machines, mut first) = build_node(&config, clock, me.node, parts, &storage.ledgers);
-        let clusters = feed_snapshot(&mut machines, clock, &storage.watch, &mut first);
+        let brokers = shards::brokers(&config, &options, (secrets, storage.internal_key.as_ref()), name_detected, seed);
+        let bookie = Bookie::new(me.node, bookie_options(me), log);
+        let mut nodes = shards::nodes(&config, clock.now(), brokers, bookie, &storage.ledgers);
+        let clusters = feed_snapshot(&mut nodes, clock, &storage.watch);
         geo.set_peers(&config.region, &clusters);
 
-        let (metrics, log, audit) = open_audit(&config, clock)?;
-        let (spans, last_spans) = spans::start(&config, me.node, &metrics, pool.handle());
-        let (store, tier) = tiered::start(offload, &config.region, me.peer_id(), (&meta, &metrics, pool.handle()))?;
-        let renderer = Renderer { metrics: metrics.clone(), store, workers: worker_calls(&config, clock, &spans) };
-        let hosts = Hosts::new(&config, (&node, &pool), clock, (&metrics, &log), storage.internal_key.clone());
-        let hosts = hosts.map_err(io_error("start threads"))?;
-        let executors = Executors {
-            clock,
-            device,
-            meta: storage.meta.handle(),
-            meta_responses,
-            geo: geo.clone(),
-            pool: pool.handle().clone(),
-            node: node.clone(),
-            issuers: Issuers::start(issuer_client, &config, pool.handle(), &node),
-            audit: log,
-            spans,
-            store: renderer.store.clone(),
-            hosts: Arc::clone(&hosts),
-            peers: startup.as_ref().map(|startup| (Arc::clone(&startup.endpoint), startup.active.clone())),
-        };
-        let shard = Shard::new(machines, executors, first, metrics.clone());
-        let (thread, connections) = spawn_node(shard, inputs, node.clone(), config.message_bytes_max)?;
+        let (meta_responses, responses) = ResponseQueue::channel();
+        let parts =
+            Parts { clock, me, shards: shards.clone(), geo: geo.clone(), meta_responses, issuer_client, offload };
+        let (executors, renderer, background) = executors::start(&config, &pool, &storage, startup.as_ref(), parts)?;
+        let metrics = renderer.metrics.clone();
+        let (threads, connections) = ShardThreads::spawn(nodes, inputs, &executors, device, &metrics)?;
         task::spawn(pool.handle(), "quic-events", geo::forward_events(geo_events, node.clone(), metrics.clone()));
         let contacts = startup.as_ref().map(|startup| (startup.address_book.clone(), me));
-        let view = watch(storage.watch, responses, node.clone(), geo, config.region.clone(), clusters, contacts);
+        let view = watch(storage.watch, responses, shards.clone(), geo, config.region.clone(), clusters, contacts);
         task::spawn(pool.handle(), "meta-watch", view);
         if let Some(startup) = startup {
-            spawn_cluster_tasks(startup, &config, &meta, &connections, pool.handle());
+            spawn_cluster_tasks(startup, &config, &meta, &shards, &connections, pool.handle());
             pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
-        let context = HandlerContext::new(connections, pool.handle(), pages, renderer, &hosts, &config)?;
-        let ports = listeners.serve(certificates.ports().as_ref(), &context);
+        let served = (&shards, connections, &listeners.ports[..]);
+        let context = HandlerContext::new(served, pool.handle(), pages, renderer, &background.hosts, &config)?;
+        let mut shard_ports = listeners.serve(certificates.ports().as_ref(), &context);
+        let ports = shard_ports.remove(0);
         spawn_size_monitors(&config, &meta, &metrics, pool.handle());
         task::spawn(pool.handle(), "certificates", certificates.watch(clock, metrics));
         let worker = worker.map(|binary| supervisor::command(binary, &config, &urls, me.node));
         let worker = worker.map(|command| Supervisor::start(command, storage.internal_key, clock, pool.handle()));
-        let (region, data, quic, meta, _guards) = (config.region, config.data, urls.quic, storage.meta, (tier, lock));
-        Ok(Self { region, ports, quic, data, node, thread, meta, pool, audit, last_spans, worker, hosts, _guards })
+        let (region, data, quic, meta) = (config.region, config.data, urls.quic, storage.meta);
+        Ok(Self { region, ports, quic, data, shard_ports, shards, threads, meta, pool, worker, background, _lock })
     }
 
     /// The line that reports readiness; scripts wait for it.
     pub fn ready_line(&self) -> String {
-        format!("ready region={}{} quic={} data={}", self.region, self.ports, self.quic, self.data.display())
+        let mut ports = self.ports.to_string();
+        for (shard, Ports(own)) in (1..).zip(&self.shard_ports) {
+            ports.extend(own.iter().map(|(key, address)| format!(" shard{shard}_{key}={address}")));
+        }
+        format!("ready region={}{ports} quic={} data={}", self.region, self.quic, self.data.display())
     }
 
     /// Closes topics, flushes queued writes and stops the threads; waits at most 8 s, after the worker and the hosts have stopped.
@@ -177,14 +153,12 @@ impl Server {
         if let Some(worker) = self.worker {
             self.pool.block_on(worker.stop());
         }
-        self.pool.block_on(self.hosts.stop());
-        self.node.send_blocking(ShardInput::Shutdown);
+        self.pool.block_on(self.background.hosts.stop());
+        self.shards.all().iter().for_each(|shard| shard.send_blocking(ShardInput::Shutdown));
         let (done, finished) = std::sync::mpsc::sync_channel(1);
-        let (thread, audit) = (self.thread, self.audit);
+        let (threads, audit) = (self.threads, self.background.audit);
         let waiter = std::thread::Builder::new().name("meridian-stop".to_owned()).spawn(move || {
-            if let Ok(device) = thread.join() {
-                device.close();
-            }
+            threads.join();
             audit.finish();
             // The receiver is gone if the wait below timed out.
             let _ = done.send(());
@@ -192,9 +166,9 @@ impl Server {
         if waiter.is_ok() && finished.recv_timeout(Duration::from_secs(8)).is_err() {
             tracing::warn!("topics did not close within 8 s; exiting anyway: no acknowledged data is lost");
         }
-        self.last_spans.wait();
+        self.background.last_spans.wait();
         drop(self.meta);
-        self.hosts.stop_threads();
+        self.background.hosts.stop_threads();
         self.pool.shutdown_timeout(Duration::from_secs(1));
     }
 }
@@ -204,19 +178,6 @@ fn complete_config(config: &mut ServerConfig, pool: &Runtime) -> Result<bool, Co
     config.clamp_message_size();
     let name_detected = config.detect_host(pool);
     config.check().map(|()| name_detected) // The seed node list must contain the resolved name.
-}
-
-fn worker_calls(config: &ServerConfig, clock: Clock, spans: &Option<Arc<spans::SpanQueue>>) -> Arc<WorkerCalls> {
-    let hub = Hub::new(config.worker.is_enabled(), clock.now().wall_ms);
-    Arc::new(WorkerCalls::new(hub, spans.as_ref().map(FunctionSpans::of)))
-}
-
-/// Creates the server metrics and starts the audit log, which reports to them.
-fn open_audit(config: &ServerConfig, clock: Clock) -> Result<(ServerMetrics, AuditLog, AuditThread), BootError> {
-    let metrics = ServerMetrics::new(&config.region).with_process(clock, config.network_gbps);
-    let started = AuditLog::start(config, clock, &metrics);
-    let (log, thread) = started.map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;
-    Ok((metrics, log, thread))
 }
 
 /// Spawns the tasks that export the size of the metadata and of the data volume.
@@ -230,19 +191,23 @@ fn spawn_cluster_tasks(
     startup: ClusterStartup,
     config: &ServerConfig,
     meta: &MetaHandle,
-    connections: &ConnContext,
+    shards: &ShardSet,
+    connections: &[ConnContext],
     pool: &Handle,
 ) {
-    let (node, load) = (&connections.node, connections.load.clone());
-    startup.endpoint.set_owner_thread(OwnerThread::new(connections.thread.clone(), move || load.is_busy()));
-    task::spawn(
-        &connections.thread,
-        "peer-events",
-        cluster::events::forward(startup.events, node.clone(), meta.clone()),
-    );
-    task::spawn(pool, "leadership", cluster::events::forward_leadership(meta.clone(), node.clone()));
+    let ConnContext { thread, load, .. } = connections[0].clone();
+    startup.endpoint.set_owner_thread(OwnerThread::new(thread, move || load.is_busy()));
+    let mut reporter = Some(meta.clone());
+    for (events, shard) in startup.events.into_iter().zip(connections) {
+        task::spawn(
+            &shard.thread,
+            "peer-events",
+            cluster::events::forward(events, shard.node.clone(), reporter.take()),
+        );
+    }
+    task::spawn(pool, "leadership", cluster::events::forward_leadership(meta.clone(), shards.clone()));
     let grace = Duration::from_secs(config.node.voter_grace_s);
-    task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), node.clone(), grace));
+    task::spawn(pool, "voters", cluster::voters::manage_voters(meta.clone(), shards.clone(), grace));
     let (data, identity) = (config.data.clone(), startup.membership.identity);
     task::spawn(pool, "stamps", cluster::stamps::run(meta.clone(), data, startup.address_book, identity));
 }
@@ -295,70 +260,4 @@ fn open_quic(
         },
     };
     GeoHandle::open(quic).map_err(|error| BootError::Storage(error.to_string()))
-}
-
-/// Builds the context that all parts of the broker share.
-fn broker_context(
-    config: &ServerConfig,
-    options: BrokerOptions,
-    secrets: (Authenticator, Keyring),
-    internal_key: Option<InternalKey>,
-    name_detected: bool,
-) -> BrokerContext {
-    let (mut authenticator, keyring) = secrets;
-    if let Authenticator::On(providers) = &mut authenticator {
-        providers.internal = internal_key;
-    }
-    let clients_stay = name_detected && !options.shared;
-    let mut core = BrokerContext::new(options, defaults(config), authenticator, config.authorization());
-    core.proxies = config.auth.proxies.clone();
-    core.keyring = keyring;
-    core.keep_client_address = clients_stay;
-    core
-}
-
-/// Builds the node from its state machines, and returns its initial effects.
-fn build_node(
-    config: &ServerConfig,
-    clock: Clock,
-    node: NodeId,
-    (broker, bookie): (Broker, Bookie),
-    ledgers: &LedgerListing,
-) -> (Node, Vec<Output>) {
-    let auth = &config.auth;
-    if auth.authorization_enabled && !auth.authenticate_metrics {
-        tracing::warn!(
-            "/metrics needs no credentials and names all tenants' topics: set authenticate_metrics_endpoint"
-        );
-    }
-    let metrics_roles = auth.authenticate_metrics.then(|| auth.metrics_roles.clone());
-    let options = AdminOptions { owner: ADMIN_OWNER, metrics_roles };
-    let mut first = Vec::new();
-    let mut machines = Node::new(clock.now(), node, broker, bookie, AdminApi::new(options), ledgers, &mut first);
-    set_cluster_options(&mut machines, config);
-    (machines, first)
-}
-
-/// Starts the node thread, whose runtime can also serve connections.
-fn spawn_node(
-    shard: Shard,
-    inputs: tokio::sync::mpsc::Receiver<ShardInput>,
-    node: NodeHandle,
-    message_bytes_max: u32,
-) -> Result<(JoinHandle<LogDevice>, ConnContext), BootError> {
-    let runtime = Builder::new_current_thread().enable_all().build().map_err(io_error("start the node thread"))?;
-    let context = ConnContext { node, thread: runtime.handle().clone(), load: shard.load(), message_bytes_max };
-    let run = async move {
-        let device = Box::pin(shard.run(inputs)).await;
-        // Let the connections served here move back to the pool with their unsent data.
-        for _ in 0..SHUTDOWN_YIELDS {
-            tokio::task::yield_now().await;
-        }
-        device
-    };
-    let thread = std::thread::Builder::new()
-        .name("meridian-node".to_owned())
-        .spawn(move || runtime.block_on(run))
-        .map_err(io_error("start the node thread"))?;
-    Ok((thread, context))
 }

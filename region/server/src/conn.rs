@@ -7,11 +7,11 @@
 //! unauthenticated and high-traffic connections, and all of them while the node is busy. Low-traffic connections migrate to the
 //! node thread, so that a message wakes only that thread and the log's.
 
+mod first_frame;
 mod inbound;
 mod outbound;
 
 use crate::acceptor::{AcceptedConn, Acceptor};
-use crate::handshake_limiter::UnauthenticatedConn;
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::load::Load;
 use crate::node_handle::{NodeHandle, ShardInput};
@@ -19,14 +19,15 @@ use crate::task;
 use crate::write_buffer::WriteBuffer;
 use api::client::ConnInfo;
 use api::io::ConnId;
+use bytes::BytesMut;
 use inbound::{Inbound, StopReason};
 use outbound::Outbound;
+use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use transport::SocketReader;
@@ -34,7 +35,7 @@ use transport::SocketReader;
 /// How long a peer may take to read the remaining bytes of a closing connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Context shared by all connections.
+/// Context shared by the connections of one shard.
 #[derive(Clone, Debug)]
 pub(crate) struct ConnContext {
     pub node: NodeHandle,
@@ -55,32 +56,39 @@ pub(crate) struct NewConn {
 /// Serves the connections of Pulsar clients.
 #[derive(Debug)]
 pub(crate) struct PulsarHandler {
-    context: ConnContext,
-    last_conn_id: Arc<AtomicU64>,
+    pub shards: Vec<ConnContext>,
+    pub shard_by_port: BTreeMap<u16, usize>,
+    pub last_conn_id: Arc<AtomicU64>,
 }
 
-impl PulsarHandler {
-    pub(crate) fn new(context: ConnContext, last_conn_id: Arc<AtomicU64>) -> Self {
-        Self { context, last_conn_id }
-    }
-}
-
-impl ConnectionHandler for PulsarHandler {
-    fn serve(&self, Incoming { stream, from, acceptor, pending }: Incoming) -> ConnectionFuture {
-        let conn = ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1);
-        Box::pin(serve(stream, NewConn { conn, from, acceptor }, pending, self.context.clone()))
+impl ConnectionHandler for Arc<PulsarHandler> {
+    fn serve(&self, incoming: Incoming) -> ConnectionFuture {
+        Box::pin(serve(ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1), incoming, Self::clone(self)))
     }
 }
 
 /// Serves a connection until it closes.
-async fn serve(stream: TcpStream, new_conn: NewConn, pending: UnauthenticatedConn, context: ConnContext) {
-    let (conn, peer) = (new_conn.conn, new_conn.from);
+async fn serve(
+    conn: ConnId,
+    Incoming { stream, from: peer, shard, acceptor, pending }: Incoming,
+    handler: Arc<PulsarHandler>,
+) {
+    let accept = async {
+        let mut accepted = acceptor.accept(stream, peer).await?;
+        if shard > 0 || handler.shards.len() == 1 {
+            return Some((accepted, BytesMut::new(), shard));
+        }
+        let (first, port) =
+            tokio::time::timeout(acceptor.timeout, first_frame::read(&mut accepted.reader)).await.ok()??;
+        Some((accepted, first, port.and_then(|port| handler.shard_by_port.get(&port).copied()).unwrap_or(shard)))
+    };
     let evicted = pending.evicted();
     let accepted = tokio::select! {
-        accepted = new_conn.acceptor.accept(stream, peer) => accepted,
+        accepted = Box::pin(accept) => accepted,
         () = evicted.notified() => return,
     };
-    let Some(AcceptedConn { reader, tls, tls_common_name }) = accepted else { return };
+    let Some((AcceptedConn { reader, tls, tls_common_name }, first, shard)) = accepted else { return };
+    let (context, new_conn) = (&handler.shards[shard], NewConn { conn, from: peer, acceptor });
     let write_buffer = WriteBuffer::new(pending);
     let info = ConnInfo { peer: peer.to_string(), tls_common_name, tls };
     let opened = tokio::select! {
@@ -92,7 +100,7 @@ async fn serve(stream: TcpStream, new_conn: NewConn, pending: UnauthenticatedCon
     }
     let mut node_task = JoinSet::new();
     let outcome = tokio::select! {
-        outcome = run_io(reader, new_conn, &write_buffer, &context, &mut node_task) => outcome,
+        outcome = run_io(reader, first, new_conn, &write_buffer, context, &mut node_task) => outcome,
         outcome = close_timeout(&write_buffer) => outcome,
         () = evicted.notified() => Err(io::Error::other("too many connections before the handshake, and this is the oldest")),
     };
@@ -108,9 +116,10 @@ async fn serve(stream: TcpStream, new_conn: NewConn, pending: UnauthenticatedCon
 /// The reader returned by the node thread, and why it stopped.
 type NodeThreadResult = io::Result<(Inbound, StopReason)>;
 
-/// Reads and writes until either direction ends.
+/// Reads and writes until either direction ends. `first` has been read already.
 async fn run_io(
     reader: SocketReader,
+    first: BytesMut,
     new_conn: NewConn,
     write_buffer: &Arc<WriteBuffer>,
     context: &ConnContext,
@@ -118,6 +127,9 @@ async fn run_io(
 ) -> io::Result<()> {
     let mut outbound = Outbound::new(new_conn.conn, Arc::clone(write_buffer), context.node.clone());
     let mut inbound = Inbound::new(new_conn, reader, Arc::clone(write_buffer), context);
+    if !first.is_empty() {
+        inbound.start_with(first).await;
+    }
     loop {
         let socket = Arc::clone(inbound.socket());
         // Both futures are cancel-safe.

@@ -18,12 +18,12 @@ mod websocket;
 pub(crate) mod worker_calls;
 
 use crate::acceptor::{AcceptedConn, Acceptor};
-use crate::conn::ConnContext;
 use crate::handshake_limiter::UnauthenticatedConn;
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::metrics::{Encoding, ServerMetrics};
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::services::ServiceHandler;
+use crate::shard_set::ShardSet;
 use crate::tiered::StoreHandle;
 use admin::{HttpBody, HttpRequest, HttpResponse, Method, Scheme, WorkerCall};
 use axum::Router;
@@ -77,20 +77,21 @@ pub(crate) struct HttpHandler {
 impl HttpHandler {
     /// `conns` is the connection id counter of all ports; `pages` handles the paths under `/ui`.
     pub(crate) fn new(
-        context: &ConnContext,
+        shards: &ShardSet,
+        message_bytes_max: u32,
         conns: Arc<AtomicU64>,
         renderer: Renderer,
         pool: Handle,
         pages: Option<Arc<dyn Pages>>,
         mqtt: Option<Arc<ServiceHandler>>,
     ) -> Self {
-        let (node, sessions) = (context.node.clone(), SessionRegistry::new(context, conns, pool));
+        let (node, sessions) = (shards.first().clone(), SessionRegistry::new(shards, message_bytes_max, conns, pool));
         Self { node, renderer, free_connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)), sessions, pages, mqtt }
     }
 }
 
 impl ConnectionHandler for HttpHandler {
-    fn serve(&self, Incoming { stream, from, acceptor, pending }: Incoming) -> ConnectionFuture {
+    fn serve(&self, Incoming { stream, from, acceptor, pending, .. }: Incoming) -> ConnectionFuture {
         let (handler, evicted) = (self.clone(), pending.evicted());
         Box::pin(async move {
             tokio::select! {

@@ -11,7 +11,7 @@
 //! **Out of scope**  Parsing the documents, key expiry, rate limits on refreshes (`auth`).
 
 use crate::config::{ConfigError, IssuersConfig, ServerConfig};
-use crate::node_handle::{NodeHandle, ShardInput};
+use crate::shard_set::ShardSet;
 use crate::task;
 use auth::{FetchedKeys, IssuerError, IssuerKeys, discovery_url, keys_url};
 use bytes::Bytes;
@@ -119,15 +119,15 @@ pub(crate) struct Issuers {
 }
 
 impl Issuers {
-    /// Starts a refresh task for each configured issuer; the results go to the node.
-    pub(crate) fn start(client: Option<IssuerClient>, config: &ServerConfig, pool: &Handle, node: &NodeHandle) -> Self {
+    /// Starts a refresh task for each configured issuer; the results go to every shard.
+    pub(crate) fn start(client: Option<IssuerClient>, config: &ServerConfig, pool: &Handle, shards: &ShardSet) -> Self {
         let Some(client) = client else { return Self::default() };
-        let node = node.clone();
+        let shards = shards.clone();
         Self::spawn_all(pool, client, &config.auth.issuers, move |issuer, fetched| {
-            let node = node.clone();
+            let shards = shards.clone();
             async move {
                 // An error means that the process is exiting.
-                let _ = node.send(ShardInput::Node(Input::Keys { issuer, fetched })).await;
+                let _ = shards.broadcast((issuer, fetched), |(issuer, fetched)| Input::Keys { issuer, fetched }).await;
             }
         })
     }

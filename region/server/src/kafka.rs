@@ -46,20 +46,19 @@ const TURN: Duration = Duration::from_micros(500);
 /// Serves the connections of Kafka clients.
 #[derive(Clone, Debug)]
 pub(crate) struct KafkaHandler {
-    context: ConnContext,
+    /// Each shard is a Kafka broker, with share sessions of its own.
+    shards: Arc<[(ConnContext, ShareSessions)]>,
     last_conn_id: Arc<AtomicU64>,
     scram_users: Arc<ScramUsers>,
-    share_sessions: ShareSessions,
     request_memory: Arc<Semaphore>,
 }
 
 impl KafkaHandler {
-    pub(crate) fn new(context: ConnContext, last_conn_id: Arc<AtomicU64>, scram_users: Arc<ScramUsers>) -> Self {
+    pub(crate) fn new(shards: &[ConnContext], last_conn_id: Arc<AtomicU64>, scram_users: Arc<ScramUsers>) -> Self {
         Self {
-            context,
+            shards: shards.iter().map(|context| (context.clone(), ShareSessions::default())).collect(),
             last_conn_id,
             scram_users,
-            share_sessions: ShareSessions::default(),
             request_memory: RequestMemory::node_limit(),
         }
     }
@@ -71,8 +70,9 @@ impl ConnectionHandler for KafkaHandler {
     }
 }
 
-async fn serve(conn: ConnId, Incoming { stream, from, acceptor, pending }: Incoming, handler: KafkaHandler) {
-    let KafkaHandler { context, scram_users, share_sessions, request_memory, .. } = handler;
+async fn serve(conn: ConnId, Incoming { stream, from, shard, acceptor, pending }: Incoming, handler: KafkaHandler) {
+    let KafkaHandler { shards, scram_users, request_memory, .. } = handler;
+    let (context, share_sessions) = shards[shard].clone();
     let Ok(scram_nonce) = ring::rand::generate(&ring::rand::SystemRandom::new()) else { return };
     let (evicted, Ok(local)) = (pending.evicted(), stream.local_addr()) else { return };
     let accepted = tokio::select! {

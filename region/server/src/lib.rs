@@ -3,7 +3,7 @@
 //! Executes the effects of a [`node::Node`]: socket writes, log device operations, metadata requests, frames to other regions and
 //! HTTP responses. It contains no protocol logic.
 //!
-//! **Threads**  One for the node (all state machines of the process), one writer and several readers for the log device, one for
+//! **Threads**  One for each shard (its *node thread*), one writer and several readers for the log device, one for
 //! the metadata store, a small pool for sockets, HTTP and QUIC, and another for the object store, if there is one.
 
 mod acceptor;
@@ -39,6 +39,7 @@ pub mod preflight;
 mod protocols;
 mod services;
 mod shard;
+mod shard_set;
 pub mod signals;
 mod spans;
 pub mod stop;

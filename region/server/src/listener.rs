@@ -37,6 +37,8 @@ impl fmt::Display for Ports {
 pub(crate) struct Incoming {
     pub stream: TcpStream,
     pub from: SocketAddr,
+    /// The shard that its port belongs to.
+    pub shard: usize,
     /// Performs the handshake of its port.
     pub acceptor: Arc<Acceptor>,
     /// Drop it when the client has authenticated, and close the connection if it is evicted before.
@@ -64,6 +66,7 @@ pub(crate) trait ConnectionHandler: Send + Sync {
 /// One bound port, ready to be served.
 pub(crate) struct Listener {
     pub socket: TcpListener,
+    pub shard: usize,
     pub acceptor: Arc<Acceptor>,
     pub budget: FdBudget,
     /// Shared by both ports of the protocol, like the handler.
@@ -82,7 +85,7 @@ impl Listener {
             };
             let (stream, from) = self.accept().await;
             let (acceptor, pending) = (Arc::clone(&self.acceptor), self.limiter.admit(from.ip()));
-            let served = self.handler.serve(Incoming { stream, from, acceptor, pending });
+            let served = self.handler.serve(Incoming { stream, from, shard: self.shard, acceptor, pending });
             task::spawn(&pool, "connection", async move {
                 served.await;
                 drop(slot);

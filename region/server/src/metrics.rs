@@ -12,6 +12,7 @@ mod encoding;
 pub(crate) mod metadata;
 mod process;
 mod scrape;
+mod shards;
 pub(crate) mod volume;
 
 use crate::clock::Clock;
@@ -22,6 +23,7 @@ use base::RegionName;
 pub(crate) use encoding::Encoding;
 use process::Process;
 use scrape::ScrapeLimiter;
+pub(crate) use shards::ShardMetrics;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -51,6 +53,7 @@ pub(crate) struct ServerMetrics {
     scrapes: ScrapeLimiter,
     writers: Arc<Semaphore>,
     process: Process,
+    shards: Arc<Mutex<Vec<Arc<ShardMetrics>>>>,
 }
 
 impl ServerMetrics {
@@ -61,12 +64,20 @@ impl ServerMetrics {
             scrapes: ScrapeLimiter::default(),
             writers: Arc::new(Semaphore::new(WRITERS_MAX)),
             process: Process::default(),
+            shards: Arc::default(),
         }
     }
 
     /// Also measures the process's resource usage from now on. `network_gbps` overrides the detected network speed.
     pub(crate) fn with_process(self, clock: Clock, network_gbps: Option<f64>) -> Self {
         Self { process: Process::new(clock, network_gbps), ..self }
+    }
+
+    /// Registers the next shard.
+    pub(crate) fn add_shard(&self) -> Arc<ShardMetrics> {
+        let shard = Arc::default();
+        self.shards.lock().unwrap_or_else(PoisonError::into_inner).push(Arc::clone(&shard));
+        shard
     }
 
     /// Sets a gauge.
@@ -112,6 +123,7 @@ impl ServerMetrics {
 
     /// All metrics in Prometheus text format.
     pub(crate) fn text(&self) -> String {
+        shards::export(&self.shards.lock().unwrap_or_else(PoisonError::into_inner), self);
         let mut text = String::new();
         for (name, family) in &*self.families.lock().unwrap_or_else(PoisonError::into_inner) {
             let _ = writeln!(text, "# HELP {name} {}\n# TYPE {name} {}", family.help, family.kind);

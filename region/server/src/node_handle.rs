@@ -63,6 +63,8 @@ pub(crate) enum ShardInput {
         request: HttpRequest,
         reply: oneshot::Sender<HttpResponse>,
     },
+    /// Another shard of this node has left a batch of messages (`shard::siblings`).
+    Mailbox,
     Shutdown,
 }
 
@@ -105,6 +107,11 @@ impl NodeHandle {
     pub(crate) async fn send_low_priority(&self, input: ShardInput) -> Result<(), NodeGone> {
         let _permit = self.low_priority.acquire().await;
         self.send(input).await
+    }
+
+    /// Returns whether the channel had room.
+    pub(crate) fn try_send(&self, input: ShardInput) -> bool {
+        self.inputs.try_send(input).is_ok()
     }
 
     /// For threads outside of a runtime.

@@ -73,7 +73,7 @@ impl PostgresHandler {
         Arc::new(Self { node, renderer, needs_password, sessions: Sessions::new() })
     }
 
-    async fn serve_connection(&self, Incoming { stream, from, acceptor, pending }: Incoming) {
+    async fn serve_connection(&self, Incoming { stream, from, acceptor, pending, .. }: Incoming) {
         let Ok(Some((accepted, header))) = timeout(LOGIN_TIMEOUT, Box::pin(negotiate(stream, from, &acceptor))).await
         else {
             return;

@@ -7,6 +7,7 @@ use crate::config::ServerConfig;
 use crate::data_dir::DataDirState;
 use crate::issuers::IssuerClient;
 use crate::lock::DataLock;
+use crate::protocols::{SHARD_PORTS_SETTING, enabled_ports, shard_ports};
 pub use crate::tiered::StoreReport;
 use bookie::BookieOptions;
 use disk::DiskOptions;
@@ -80,9 +81,15 @@ pub fn check_data_dir(config: &ServerConfig) -> Result<(), String> {
 pub fn ports(config: &ServerConfig) -> Vec<Port> {
     let peers = config.node.is_multi_node().then_some(("[node] peer_port", config.node.peer_port));
     let (mut ports, mut held) = (Vec::new(), Vec::new());
-    for (setting, port) in
-        crate::protocols::enabled_ports(config).map(|(port, number)| (port.flag, number)).chain(peers)
-    {
+    let mut wanted: Vec<_> = enabled_ports(config).map(|(port, number)| (port.flag, number)).chain(peers).collect();
+    match (1..config.resources().shards).map(|shard| shard_ports(config, shard)).collect::<Result<Vec<_>, _>>() {
+        Ok(shards) => wanted.extend(shards.iter().flatten().map(|(_, number)| (SHARD_PORTS_SETTING, *number))),
+        Err(error) => {
+            let address = SocketAddr::new(config.bind, config.shard_port_base);
+            ports.push(Port { setting: SHARD_PORTS_SETTING, address, bound: Err(io::Error::other(error)) });
+        }
+    }
+    for (setting, port) in wanted {
         let address = SocketAddr::new(config.bind, port);
         ports.push(Port { setting, address, bound: TcpListener::bind(address).map(|listener| held.push(listener)) });
     }

@@ -10,11 +10,13 @@ use crate::handshake_limiter::HandshakeLimits;
 use crate::http::pages::Pages;
 use crate::http::{self, HttpHandler, Renderer};
 use crate::kafka::KafkaHandler;
-use crate::listener::ConnectionHandler;
+use crate::listener::{ConnectionHandler, Ports};
 use crate::postgres::PostgresHandler;
 use crate::services::{self, Hosts, ServiceHandler};
+use crate::shard_set::ShardSet;
 use bytes::Bytes;
 use service::Kind;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use tls::ServerTls;
@@ -38,7 +40,10 @@ pub(crate) struct Registration {
 
 /// What connection handlers are built from.
 pub(crate) struct HandlerContext {
-    connections: ConnContext,
+    shards: ShardSet,
+    /// By shard.
+    connections: Vec<ConnContext>,
+    shard_by_port: BTreeMap<u16, usize>,
     /// The connection id counter of all protocols.
     last_conn_id: Arc<AtomicU64>,
     pub pool: Handle,
@@ -52,15 +57,19 @@ pub(crate) struct HandlerContext {
 
 impl HandlerContext {
     pub(crate) fn new(
-        connections: ConnContext,
+        (shards, connections, ports): (&ShardSet, Vec<ConnContext>, &[Ports]),
         pool: &Handle,
         pages: Option<Arc<dyn Pages>>,
         renderer: Renderer,
         hosts: &Arc<Hosts>,
         config: &ServerConfig,
     ) -> Result<Self, ConfigError> {
+        let ports =
+            ports.iter().enumerate().flat_map(|(shard, ports)| ports.0.iter().map(move |port| (port.1.port(), shard)));
         Ok(Self {
+            shards: shards.clone(),
             connections,
+            shard_by_port: ports.collect(),
             last_conn_id: Arc::default(),
             pool: pool.clone(),
             pages,
@@ -103,7 +112,13 @@ pub(crate) static PULSAR: Registration = Registration {
     // High enough for all clients reconnecting after a restart.
     handshake_limits: HandshakeLimits { total_max: 4096, per_address_max: 1024 },
     tls_config: ServerTls::clone,
-    handler: |context| Arc::new(PulsarHandler::new(context.connections.clone(), Arc::clone(&context.last_conn_id))),
+    handler: |context| {
+        Arc::new(Arc::new(PulsarHandler {
+            shards: context.connections.clone(),
+            shard_by_port: context.shard_by_port.clone(),
+            last_conn_id: Arc::clone(&context.last_conn_id),
+        }))
+    },
 };
 
 pub(crate) static HTTP: Registration = Registration {
@@ -139,10 +154,11 @@ pub(crate) static HTTP: Registration = Registration {
     handshake_limits: HandshakeLimits { total_max: http::CONNECTIONS_MAX / 4, per_address_max: 512 },
     tls_config: ServerTls::for_web,
     handler: |context| {
-        let HandlerContext { connections, last_conn_id, pool, pages, renderer, .. } = context;
+        let HandlerContext { shards, connections, last_conn_id, pool, pages, renderer, .. } = context;
         let mqtt = context.has_mqtt_port.then(|| context.service_handler(Kind::Mqtt));
         Arc::new(HttpHandler::new(
-            connections,
+            shards,
+            connections[0].message_bytes_max,
             Arc::clone(last_conn_id),
             renderer.clone(),
             pool.clone(),
@@ -180,7 +196,7 @@ static KAFKA: Registration = Registration {
     tls_config: ServerTls::clone,
     handler: |context| {
         Arc::new(KafkaHandler::new(
-            context.connections.clone(),
+            &context.connections,
             Arc::clone(&context.last_conn_id),
             Arc::clone(&context.scram_users),
         ))
@@ -269,7 +285,7 @@ static SQL: Registration = Registration {
     handshake_limits: HandshakeLimits { total_max: 1024, per_address_max: 256 },
     tls_config: ServerTls::clone,
     handler: |context| {
-        let (node, renderer) = (context.connections.node.clone(), context.renderer.clone());
+        let (node, renderer) = (context.shards.first().clone(), context.renderer.clone());
         Arc::new(PostgresHandler::new(node, renderer, context.has_authentication))
     },
 };
@@ -285,11 +301,39 @@ pub(crate) fn enabled_ports(config: &ServerConfig) -> impl Iterator<Item = (&'st
     all_ports().filter_map(|port| Some((port, (port.configured)(config)?)))
 }
 
+/// The setting that chooses the ports of the shards after the first.
+pub(crate) const SHARD_PORTS_SETTING: &str = "[server] shard_port_base";
+
+/// The enabled ports of a shard after the first. Each protocol has a fixed offset, so that enabling one moves no other.
+///
+/// # Errors
+/// When a port would be above 65535.
+pub(crate) fn shard_ports(config: &ServerConfig, shard: usize) -> Result<Vec<(&'static PortSpec, u16)>, ConfigError> {
+    let ports = [&PULSAR.protocol.plain, &PULSAR.protocol.tls, &KAFKA.protocol.plain, &KAFKA.protocol.tls];
+    let base = usize::from(config.shard_port_base);
+    let enabled = ports.into_iter().zip(base + ports.len() * (shard - 1)..).filter_map(|(port, number)| {
+        let number = if (port.configured)(config)? == 0 || base == 0 { 0 } else { number };
+        let rule = |_| format!("shard {shard} would listen on port {number}, which is above 65535: use a lower base");
+        Some(u16::try_from(number).map(|number| (port, number)).map_err(rule))
+    });
+    enabled.collect::<Result<_, _>>().map_err(|rule| ConfigError::new(SHARD_PORTS_SETTING, rule))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::config::Settings;
     use base::RegionName;
+
+    #[test]
+    fn shards_have_four_ports_each_and_follow_a_free_port_of_the_node() {
+        let mut config = ServerConfig::standalone("data".into(), RegionName::parse("east").unwrap());
+        (config.kafka_port, config.tls.pulsar_port) = (Some(9092), Some(0));
+        let ports: Vec<_> = shard_ports(&config, 2).unwrap().iter().map(|port| (port.0.ready_key, port.1)).collect();
+        assert_eq!(ports, [("pulsar", 6704), ("pulsar_tls", 0), ("kafka", 6706)]);
+        config.shard_port_base = 65_530;
+        assert!(shard_ports(&config, 2).unwrap_err().to_string().contains("port 65536"));
+    }
 
     #[test]
     fn each_port_is_enabled_by_the_setting_that_its_entry_names() {

@@ -85,7 +85,7 @@ impl ServiceHandler {
         self.admit(Channel::websocket(io), from, (info, web), pending).await;
     }
 
-    async fn serve_tcp(self: Arc<Self>, Incoming { stream, from, acceptor, pending }: Incoming) {
+    async fn serve_tcp(self: Arc<Self>, Incoming { stream, from, acceptor, pending, .. }: Incoming) {
         if let Err(error) = sockopt::set_tcp_keepidle(&stream, KEEPALIVE_IDLE)
             .and_then(|()| sockopt::set_socket_keepalive(&stream, true))
         {
@@ -110,7 +110,7 @@ impl ServiceHandler {
         pending: UnauthenticatedConn,
     ) {
         let conn = ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1);
-        let mut session = Session::new(conn, self.hosts.context.node.clone());
+        let mut session = Session::new(conn, self.hosts.shards.pick());
         let (evicted, mut pending) = (pending.evicted(), Some(pending));
         let admission = Admission::new(self.kind, &mut channel, &mut session, client, &mut pending);
         let outcome = tokio::select! {

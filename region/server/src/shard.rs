@@ -1,4 +1,4 @@
-//! The node thread: the event loop that feeds inputs to the state machines and executes their effects.
+//! A shard's node thread: the event loop that feeds inputs to the state machines and executes their effects.
 //!
 //! One thread owns the [`Node`]; other threads reach it through [`NodeHandle`]. Effects never block: the log device and the write
 //! buffers accept them immediately, and metadata requests and HTTP responses go to their own tasks. While it is not busy, the
@@ -7,7 +7,10 @@
 
 mod api_clients;
 mod fair_queue;
+mod siblings;
 mod steps;
+
+pub(crate) use siblings::Siblings;
 
 use crate::audit::AuditLog;
 use crate::clock::{Clock, DeadlineTimer};
@@ -16,8 +19,9 @@ use crate::geo::GeoHandle;
 use crate::inbox::InboxItem;
 use crate::issuers::Issuers;
 use crate::load::{Load, LoadMeter};
-use crate::metrics::ServerMetrics;
+use crate::metrics::ShardMetrics;
 use crate::node_handle::{NodeHandle, ShardInput};
+use crate::shard_set::ShardSet;
 use crate::task;
 use crate::tiered::StoreHandle;
 use crate::write_buffer::WriteBuffer;
@@ -48,16 +52,16 @@ const BATCH_MAX: usize = 512;
 /// Time slice for queued tenant inputs, after which effects are flushed and new inputs are received.
 const SLICE: Duration = Duration::from_micros(200);
 
-/// What the node thread needs to execute effects.
+/// What all shards use to execute effects.
+#[derive(Clone)]
 pub(crate) struct Executors {
     pub clock: Clock,
-    pub device: LogDevice,
     pub meta: MetaHandle,
     /// Responses reach the node through the watch, which keeps them behind earlier changes.
-    pub meta_responses: mpsc::Sender<Input>,
+    pub meta_responses: mpsc::Sender<(usize, Input)>,
     pub geo: GeoHandle,
     pub pool: Handle,
-    pub node: NodeHandle,
+    pub shards: ShardSet,
     pub issuers: Issuers,
     pub audit: AuditLog,
     pub spans: Option<Arc<crate::spans::SpanQueue>>,
@@ -69,8 +73,13 @@ pub(crate) struct Executors {
 
 /// The node and its I/O state.
 pub(crate) struct Shard {
+    id: NodeId,
     node: Node,
     executors: Executors,
+    /// Only shard 0 has the bookie.
+    device: Option<LogDevice>,
+    siblings: Siblings,
+    metrics: Arc<ShardMetrics>,
     write_buffers: FixedMap<ConnId, Arc<WriteBuffer>>,
     api_clients: ApiClients,
     replies: FixedMap<HttpId, oneshot::Sender<HttpResponse>>,
@@ -96,10 +105,21 @@ pub(crate) struct Shard {
 }
 
 impl Shard {
-    pub(crate) fn new(node: Node, executors: Executors, first: Vec<Output>, metrics: ServerMetrics) -> Self {
+    pub(crate) fn new(
+        node: Node,
+        first: Vec<Output>,
+        executors: Executors,
+        device: Option<LogDevice>,
+        siblings: Siblings,
+        metrics: Arc<ShardMetrics>,
+    ) -> Self {
         Self {
+            id: node.broker().core().options.node,
             node,
             executors,
+            device,
+            siblings,
+            metrics: Arc::clone(&metrics),
             write_buffers: FixedMap::default(),
             api_clients: ApiClients::default(),
             replies: FixedMap::default(),
@@ -125,13 +145,14 @@ impl Shard {
     }
 
     /// Runs until a shutdown is complete.
-    pub(crate) async fn run(mut self, mut inputs: mpsc::Receiver<ShardInput>) -> LogDevice {
+    pub(crate) async fn run(mut self, mut inputs: mpsc::Receiver<ShardInput>) -> Option<LogDevice> {
         let mut batch = Vec::with_capacity(BATCH_MAX);
         let threads = Handle::current().metrics();
         let mut timer = DeadlineTimer::new(self.executors.clock);
         self.execute();
         loop {
             self.switch_step(None);
+            self.siblings.set_active(self.node.is_active());
             let deadline = self.node.next_deadline();
             let has_work = !self.written.is_empty() || !self.fair_queue.is_empty();
             let is_due = has_work || deadline.is_some_and(|at| at <= self.executors.clock.now().mono);
@@ -142,7 +163,7 @@ impl Shard {
                 biased;
                 count = inputs.recv_many(&mut batch, BATCH_MAX), if !self.fair_queue.is_full() => {
                     if count == 0 {
-                        return self.executors.device;
+                        return self.device;
                     }
                 }
                 () = std::future::ready(()), if is_due => (),
@@ -152,6 +173,9 @@ impl Shard {
             let now = self.switch_step(Some(Step::internal("timers")));
             let worked = threads.worker_total_busy_duration(0);
             self.meter.record(Duration::from_nanos(now.mono.0), worked);
+            self.metrics.busy_seconds.set(worked.as_secs_f64());
+            self.metrics.connections.set((self.write_buffers.len() + self.api_clients.len()) as f64);
+            self.metrics.queued_inputs.set((inputs.len() + self.fair_queue.len()) as f64);
             if self.node.next_deadline().is_some_and(|at| at <= now.mono) {
                 self.node.on_deadline(now, &mut self.outputs);
             }
@@ -161,11 +185,15 @@ impl Shard {
                 self.node.handle(now, Input::Client(ClientInput::Written { conn, bytes }), &mut self.outputs);
             }
             self.execute();
-            if self.stopping && self.node.is_idle() {
+            if self.stopping && self.siblings.may_exit(self.node.is_idle()) {
                 self.api_clients.close_all("the server is stopping: connect again");
-                return self.executors.device;
+                return self.device;
             }
         }
+    }
+
+    fn handle(&self) -> &NodeHandle {
+        &self.executors.shards.all()[self.id.shard_index()]
     }
 
     /// Ends the running step and starts the next one, if any. Returns the time.
@@ -178,7 +206,9 @@ impl Shard {
     }
 
     fn handle_batch(&mut self, batch: &mut Vec<ShardInput>) {
-        while let Some(node) = self.executors.peers.as_ref().and_then(|(_, active)| active.pop()) {
+        while self.id.shard_index() == 0
+            && let Some(node) = self.executors.peers.as_ref().and_then(|(_, active)| active.pop())
+        {
             self.handle_input(ShardInput::Node(Input::PeerActivity { node }));
         }
         let is_fair = !self.fair_queue.is_empty() || self.node.broker().is_shared(self.executors.clock.now().mono);
@@ -251,6 +281,13 @@ impl Shard {
                 self.replies.insert(id, reply);
                 Input::Http { id, request }
             }
+            ShardInput::Mailbox => {
+                return self
+                    .siblings
+                    .receive()
+                    .into_iter()
+                    .for_each(|input| self.handle_input(ShardInput::Node(input)));
+            }
             ShardInput::Shutdown => {
                 // Handle earlier acknowledgements while their topics are still open.
                 while let Some((_, input)) = self.fair_queue.pop() {
@@ -278,7 +315,10 @@ impl Shard {
             self.node.handle(now, unsent, &mut outputs);
         }
         self.outputs = outputs;
-        self.executors.device.submit_all(&mut self.disk_ops);
+        if let Some(device) = &self.device {
+            device.submit_all(&mut self.disk_ops);
+        }
+        self.siblings.flush();
         self.flush_peers();
         for conn in std::mem::take(&mut self.touched) {
             self.flush(conn);
@@ -341,14 +381,16 @@ impl Shard {
                     }
                 }
             }
-            Output::Store { id, request } => self.executors.store.submit(id, request, &self.executors.node),
-            Output::Job(job) => self.executors.node.run_job(job, &self.executors.pool),
+            Output::Store { id, request } => self.executors.store.submit(id, request, self.handle()),
+            Output::Job(job) => self.handle().run_job(job, &self.executors.pool),
             Output::FetchKeys { issuer } => self.executors.issuers.refresh(&issuer),
             Output::Alarm { text } => tracing::warn!("{text}"),
             Output::Log(record) => crate::debug_log::write(&record),
             Output::Audit(event) => self.executors.audit.write(event),
             Output::Spans(spans) => self.executors.spans.as_ref().map_or((), |queue| queue.offer(spans)),
-            Output::Shard { .. } => unreachable!("the server runs one shard"),
+            Output::Shard { to, message } => {
+                self.siblings.queue(to.shard_index(), Input::Shard { from: self.id, message })
+            }
             Output::Stop => crate::signals::request_shutdown(),
         }
     }
@@ -371,7 +413,7 @@ impl Shard {
                 self.api_clients.push(conn, InboxItem::Closed(reason));
             }
             ClientEffect::StartHost { conn, spec } => {
-                self.api_clients.insert(conn, self.executors.hosts.start(conn, *spec));
+                self.api_clients.insert(conn, self.executors.hosts.start(self.id.shard_index(), conn, *spec));
             }
             ClientEffect::PauseReads { conn } => {
                 self.with_write_buffer(conn, WriteBuffer::pause);
@@ -390,17 +432,18 @@ impl Shard {
         A: Future<Output = MetaResponse> + Send + 'static,
     {
         let (pending, responses) = (ask(self.executors.meta.clone()), self.executors.meta_responses.clone());
+        let shard = self.id.shard_index();
         task::spawn(&self.executors.pool, "meta-request", async move {
             let response = pending.await;
-            let _ = responses.send(Input::Meta { id, response }).await;
+            let _ = responses.send((shard, Input::Meta { id, response })).await;
         });
     }
 
     /// Returns whether the frame was queued.
     fn send_to_node(&mut self, to: NodeId, kind: FrameKind, chunks: Vec<Bytes>) -> bool {
         let Some((peers, _)) = &self.executors.peers else { return false };
-        self.peers_to_flush.insert(to);
-        peers.queue(to, kind, chunks) == SendOutcome::Queued
+        self.peers_to_flush.insert(to.node());
+        peers.queue(self.id.shard_index(), to, kind, chunks) == SendOutcome::Queued
     }
 
     /// Flushes this batch's frames; small ones are written inline while the thread is not busy.

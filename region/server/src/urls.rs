@@ -7,6 +7,7 @@ use crate::acceptor::PortSpec;
 use crate::config::ServerConfig;
 use crate::listener::Ports;
 use crate::protocols::{HTTP, PULSAR};
+use membership::ShardAddresses;
 use std::net::SocketAddr;
 use wire::commands::BrokerUrls;
 
@@ -14,18 +15,30 @@ use wire::commands::BrokerUrls;
 pub(crate) struct Urls {
     /// In URL form (IPv6 in brackets).
     host: String,
-    ports: Ports,
+    /// By shard.
+    ports: Vec<Ports>,
     pub(crate) quic: SocketAddr,
 }
 
 impl Urls {
-    pub(crate) fn of(config: &ServerConfig, ports: Ports, quic: SocketAddr) -> Self {
+    pub(crate) fn of(config: &ServerConfig, ports: Vec<Ports>, quic: SocketAddr) -> Self {
         Self { host: config.host(), ports, quic }
+    }
+
+    /// The addresses of every shard; empty if there is only one.
+    pub(crate) fn shards(&self) -> Vec<ShardAddresses> {
+        let addresses = |ports: &Ports| {
+            let shard = Self { host: self.host.clone(), ports: vec![ports.clone()], quic: self.quic };
+            let BrokerUrls { plain: pulsar_url, tls: pulsar_tls_url } = shard.broker();
+            let (kafka_address, kafka_tls_address) = (shard.kafka_address(), shard.kafka_tls_address());
+            ShardAddresses { pulsar_url, pulsar_tls_url, kafka_address, kafka_tls_address }
+        };
+        if self.ports.len() > 1 { self.ports.iter().map(addresses).collect() } else { Vec::new() }
     }
 
     /// `host:port`.
     fn address(&self, ready_key: &str) -> Option<String> {
-        self.ports.get(ready_key).map(|address| format!("{}:{}", self.host, address.port()))
+        self.ports[0].get(ready_key).map(|address| format!("{}:{}", self.host, address.port()))
     }
 
     fn url(&self, port: &PortSpec) -> Option<String> {
@@ -78,12 +91,12 @@ mod tests {
         let port = |port| SocketAddr::from(([0, 0, 0, 0], port));
         let urls = Urls {
             host: crate::config::url_host("2001:db8::7"),
-            ports: Ports(vec![
+            ports: vec![Ports(vec![
                 ("pulsar", port(6650)),
                 ("pulsar_tls", port(6651)),
                 ("https", port(8443)),
                 ("kafka_tls", port(9093)),
-            ]),
+            ])],
             quic: SocketAddr::from(([0, 0, 0, 0], 6660)),
         };
         let BrokerUrls { plain, tls } = urls.broker();

@@ -1,13 +1,14 @@
-//! The metadata watch: feeds the node a snapshot and then every change, and updates peer nodes and regions.
+//! The metadata watch: feeds each shard a snapshot and then every change, and updates peer nodes and regions.
 //!
 //! **Invariants**
-//! - I1  a metadata response reaches the node after the changes that were queued before it. Otherwise a client could be told that
+//! - I1  a metadata response is queued after earlier changes are queued for all shards. Otherwise a client could be told that
 //!   its topic is created, and then get 404 for it.
 
 use crate::clock::Clock;
 use crate::cluster::startup::{AddressBook, LocalNode};
 use crate::geo::GeoHandle;
-use crate::node_handle::{NodeHandle, ShardInput};
+use crate::node_handle::ShardInput;
+use crate::shard_set::ShardSet;
 use crate::stop;
 use base::RegionName;
 use membership::NodeRecord;
@@ -110,10 +111,9 @@ fn apply_node_change(address_book: &AddressBook, me: LocalNode, key: &str, value
 }
 
 pub(crate) fn feed_snapshot(
-    node: &mut Node,
+    shards: &mut [(Node, Vec<node::Output>)],
     clock: Clock,
     watch: &Watch,
-    out: &mut Vec<node::Output>,
 ) -> BTreeMap<RegionName, ClusterData> {
     let mut clusters = BTreeMap::new();
     let mut events = Vec::with_capacity(watch.items.len());
@@ -122,14 +122,16 @@ pub(crate) fn feed_snapshot(
         let value = Some(versioned.value.clone());
         events.push(MetaEvent { revision: versioned.version, key: key.clone(), value });
     }
-    node.handle(clock.now(), Input::MetaEvents(events), out);
+    for (events, (node, out)) in std::iter::repeat_n(events, shards.len()).zip(shards) {
+        node.handle(clock.now(), Input::MetaEvents(events), out);
+    }
     clusters
 }
 
 pub(crate) async fn watch(
     mut watch: Watch,
-    mut responses: ResponseQueue<Input>,
-    node: NodeHandle,
+    mut responses: ResponseQueue<(usize, Input)>,
+    shards: ShardSet,
     geo: GeoHandle,
     own: RegionName,
     mut clusters: BTreeMap<RegionName, ClusterData>,
@@ -142,8 +144,8 @@ pub(crate) async fn watch(
     }
     watch.items = Vec::new(); // Free the snapshot, which has a record for every topic.
     loop {
-        let input = match responses.next(&mut watch).await {
-            Next::Response(response) => response,
+        let sent = match responses.next(&mut watch).await {
+            Next::Response((shard, response)) => shards.all()[shard].send(ShardInput::Node(response)).await,
             Next::Change(Ok(events)) => {
                 let changed = events.iter().fold(false, |changed, event| {
                     apply_cluster_change(&mut clusters, &event.key, event.value.as_deref()) | changed
@@ -156,13 +158,13 @@ pub(crate) async fn watch(
                 if changed {
                     geo.set_peers(&own, &clusters);
                 }
-                Input::MetaEvents(events)
+                shards.broadcast(events, Input::MetaEvents).await
             }
             // In a graceful shutdown, the node thread exits before the metadata store.
-            Next::Change(Err(_)) if node.is_gone() => return,
+            Next::Change(Err(_)) if shards.first().is_gone() => return,
             Next::Change(Err(reason)) => stop::storage_failed("the metadata watch ended", &reason),
         };
-        if node.send(ShardInput::Node(input)).await.is_err() {
+        if sent.is_err() {
             return;
         }
     }

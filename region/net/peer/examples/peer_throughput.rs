@@ -46,6 +46,7 @@ fn open(identity: &Identity, number: u64) -> Result<(PeerEndpoint, mpsc::Receive
         cookie: number,
         address: "127.0.0.1".to_owned(),
         relay_version: 0,
+        supports_shards: true,
     };
     let limits = PeerLimits::standard();
     let config = PeerConfig {

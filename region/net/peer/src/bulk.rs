@@ -86,13 +86,14 @@ impl BulkReader {
     async fn read(&mut self, on_owner_thread: bool) -> StopReason {
         loop {
             match self.reader.next().await {
-                Ok((Header::Data(kind), bytes)) => {
+                Ok((Header::Data(kind, shards), bytes)) => {
                     self.peer.received_bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
                     self.shared.record_activity(self.node, &self.peer);
                     self.flow.record_read(bytes.len());
                     // Waits until the owner has released enough frames. The semaphore is never closed.
                     let Some(permit) = self.peer.bulk.acquire(bytes.len()).await else { return StopReason::Closed };
-                    self.shared.emit(PeerEvent::Frame { from: self.node, kind, bytes, permit });
+                    let (from, to_shard) = (self.node.shard(shards.from), shards.to);
+                    self.shared.emit(PeerEvent::Frame { from, to_shard, kind, bytes, permit });
                 }
                 Ok((Header::Rejected, body)) => {
                     // Log the reason that the dialer gave for closing the connection.

@@ -37,6 +37,9 @@ pub struct Hello {
     /// The version of [`crate::FrameKind::Relay`] frames that the node reads; 0 if it does not know that kind.
     #[serde(default)]
     pub relay_version: u32,
+    /// Whether the node reads frames from and to shards other than 0.
+    #[serde(default)]
+    pub supports_shards: bool,
 }
 
 /// Limits and timeouts of an endpoint.

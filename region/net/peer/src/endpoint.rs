@@ -3,7 +3,7 @@
 use crate::config::{Hello, OpenError, PeerConfig};
 use crate::dial::{dial, handshake_request};
 use crate::event::{CallError, CallHandler, Chunks, FrameKind, PeerEvent, PeerStatus, SendOutcome};
-use crate::frame::Header;
+use crate::frame::{Header, Shards};
 use crate::handshake::{self, ConnectionKind};
 use crate::link::{ActiveConnection, Link, LinkState};
 use crate::listen;
@@ -139,14 +139,15 @@ impl PeerEndpoint {
 
     /// Queues a frame and flushes. Frames of one kind arrive in order, or are lost when the connection ends. Never blocks.
     pub fn send(&self, to: NodeId, kind: FrameKind, bytes: impl Into<Chunks>) -> SendOutcome {
-        let sent = self.queue(to, kind, bytes);
+        let sent = self.queue(0, to, kind, bytes);
         self.flush(to, false);
         sent
     }
 
-    /// Queues a frame that may stay unwritten until [`Self::flush`].
-    pub fn queue(&self, to: NodeId, kind: FrameKind, bytes: impl Into<Chunks>) -> SendOutcome {
-        self.active_connection(to).map_or(SendOutcome::Down, |current| current.queue(kind, bytes.into()))
+    /// Queues a frame that may stay unwritten until [`Self::flush`]. `to` may be any shard of another node.
+    pub fn queue(&self, from_shard: usize, to: NodeId, kind: FrameKind, bytes: impl Into<Chunks>) -> SendOutcome {
+        let shards = Shards { from: from_shard, to: to.shard_index() };
+        self.active_connection(to).map_or(SendOutcome::Down, |current| current.queue(kind, shards, bytes.into()))
     }
 
     /// Flushes the frames queued for a node. With `inline`, the caller writes them if they are small and the socket is writable;
@@ -222,7 +223,7 @@ impl PeerEndpoint {
 
     fn active_connection(&self, node: NodeId) -> Option<Arc<ActiveConnection>> {
         let nodes = self.nodes.read().unwrap_or_else(PoisonError::into_inner);
-        nodes.get(&node).and_then(|known| known.state.current())
+        nodes.get(&node.node()).and_then(|known| known.state.current())
     }
 }
 

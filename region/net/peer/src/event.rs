@@ -24,8 +24,8 @@ pub enum PeerEvent {
     },
     /// Data was received from the node; emitted at most every 50 ms.
     Activity { node: NodeId },
-    /// One frame, ordered per sender and kind. Hold `permit` as long as the bytes: it limits their memory.
-    Frame { from: NodeId, kind: FrameKind, bytes: Bytes, permit: FramePermit },
+    /// One frame of the shard `from`, ordered per sender and kind. Hold `permit` as long as the bytes: it limits their memory.
+    Frame { from: NodeId, to_shard: usize, kind: FrameKind, bytes: Bytes, permit: FramePermit },
 }
 
 /// The recipient of a frame on the remote node.
@@ -80,7 +80,7 @@ pub enum SendOutcome {
     Queued,
     /// Rejected: the queue is full.
     Full,
-    /// Rejected: there is no connection to that node.
+    /// Rejected: there is no connection to that node, or its version has no shards.
     Down,
     /// Rejected: the frame exceeds `frame_bytes_max`.
     TooLarge,

@@ -1,9 +1,11 @@
 //! Wire format of frames.
 //!
 //! Big-endian: u32 length of the rest, u8 kind, a u64 number for pings, calls and responses, then the payload. TLS provides
-//! integrity, so there is no checksum.
+//! integrity, so there is no checksum. A data frame that involves a shard other than 0 has a number too: the sender's index
+//! times 256, plus the receiver's.
 
 use crate::event::FrameKind;
+use base::SHARDS_MAX;
 use bytes::{Buf, Bytes};
 
 /// Frame kinds on the wire; numbers are never reused.
@@ -20,6 +22,8 @@ mod kind {
     pub(super) const BOOKIE_RESPONSE: u8 = 17;
     pub(super) const CLUSTER: u8 = 18;
     pub(super) const RELAY: u8 = 19;
+    /// Added to the kind of a data frame that names its shards.
+    pub(super) const SHARDED: u8 = 32;
 }
 
 /// The length field.
@@ -44,7 +48,32 @@ pub(crate) enum Header {
     Response(u64),
     /// The call failed; the payload is the error message.
     Failed(u64),
-    Data(FrameKind),
+    Data(FrameKind, Shards),
+}
+
+/// The shard indexes of a data frame's sender and receiver.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Shards {
+    pub(crate) from: usize,
+    pub(crate) to: usize,
+}
+
+impl Shards {
+    pub(crate) const FIRST: Self = Self { from: 0, to: 0 };
+
+    fn encode(self, kind: u8) -> (u8, Option<u64>) {
+        if self == Self::FIRST {
+            (kind, None)
+        } else {
+            (kind | kind::SHARDED, Some((self.from * 256 + self.to) as u64))
+        }
+    }
+
+    fn decode(number: u64) -> Result<Self, String> {
+        let (from, to) = ((number / 256) as usize, (number % 256) as usize);
+        let error = || format!("a frame names shard {}, but a node has at most {SHARDS_MAX}", from.max(to));
+        (from.max(to) < SHARDS_MAX).then_some(Self { from, to }).ok_or_else(error)
+    }
 }
 
 impl Header {
@@ -58,10 +87,10 @@ impl Header {
             Self::Call(number) => (kind::CALL, Some(number)),
             Self::Response(number) => (kind::RESPONSE, Some(number)),
             Self::Failed(number) => (kind::FAILED, Some(number)),
-            Self::Data(FrameKind::BookieRequest) => (kind::BOOKIE_REQUEST, None),
-            Self::Data(FrameKind::BookieResponse) => (kind::BOOKIE_RESPONSE, None),
-            Self::Data(FrameKind::Cluster) => (kind::CLUSTER, None),
-            Self::Data(FrameKind::Relay) => (kind::RELAY, None),
+            Self::Data(FrameKind::BookieRequest, shards) => shards.encode(kind::BOOKIE_REQUEST),
+            Self::Data(FrameKind::BookieResponse, shards) => shards.encode(kind::BOOKIE_RESPONSE),
+            Self::Data(FrameKind::Cluster, shards) => shards.encode(kind::CLUSTER),
+            Self::Data(FrameKind::Relay, shards) => shards.encode(kind::RELAY),
         }
     }
 
@@ -94,11 +123,20 @@ impl Header {
             kind::CALL => Self::Call(number()?),
             kind::RESPONSE => Self::Response(number()?),
             kind::FAILED => Self::Failed(number()?),
-            kind::BOOKIE_REQUEST => Self::Data(FrameKind::BookieRequest),
-            kind::BOOKIE_RESPONSE => Self::Data(FrameKind::BookieResponse),
-            kind::CLUSTER => Self::Data(FrameKind::Cluster),
-            kind::RELAY => Self::Data(FrameKind::Relay),
-            other => return Err(format!("frame kind {other} is unknown to this build: run one version on all nodes")),
+            _ => {
+                let data = match kind & !kind::SHARDED {
+                    kind::BOOKIE_REQUEST => FrameKind::BookieRequest,
+                    kind::BOOKIE_RESPONSE => FrameKind::BookieResponse,
+                    kind::CLUSTER => FrameKind::Cluster,
+                    kind::RELAY => FrameKind::Relay,
+                    _ => {
+                        return Err(format!(
+                            "frame kind {kind} is unknown to this build: run one version on all nodes"
+                        ));
+                    }
+                };
+                Self::Data(data, if kind & kind::SHARDED == 0 { Shards::FIRST } else { Shards::decode(number()?)? })
+            }
         };
         Ok((head, frame))
     }
@@ -106,14 +144,15 @@ impl Header {
 
 #[cfg(test)]
 mod tests {
-    use super::{Header, LENGTH_BYTES};
+    use super::{Header, LENGTH_BYTES, Shards};
     use crate::event::FrameKind;
     use bytes::{Bytes, BytesMut};
 
     #[test]
     fn every_header_round_trips() {
         let data = [FrameKind::BookieRequest, FrameKind::BookieResponse, FrameKind::Cluster, FrameKind::Relay]
-            .map(Header::Data);
+            .into_iter()
+            .flat_map(|kind| [Shards::FIRST, Shards { from: 63, to: 2 }].map(|shards| Header::Data(kind, shards)));
         let numbered =
             [Header::Ping(1), Header::Pong(2), Header::Call(u64::MAX), Header::Response(4), Header::Failed(5)];
         for head in [Header::Handshake, Header::Accepted, Header::Rejected].into_iter().chain(data).chain(numbered) {
@@ -128,9 +167,12 @@ mod tests {
 
     #[test]
     fn truncated_and_unknown_frames_are_rejected_with_a_reason() {
-        for (bytes, expected) in
-            [(&b""[..], "ends inside"), (b"\x06\x00", "ends inside"), (b"\xff", "kind 255 is unknown")]
-        {
+        for (bytes, expected) in [
+            (&b""[..], "ends inside"),
+            (b"\x06\x00", "ends inside"),
+            (b"\xff", "kind 255 is unknown"),
+            (b"\x30\0\0\0\0\0\0\x40\x01", "names shard 64"),
+        ] {
             let error = Header::decode(Bytes::copy_from_slice(bytes)).unwrap_err();
             assert!(error.contains(expected), "{error}");
         }

@@ -217,6 +217,7 @@ mod tests {
             cookie,
             address: "10.0.0.1:6650".to_owned(),
             relay_version: 0,
+            supports_shards: true,
         }
     }
 

@@ -222,7 +222,7 @@ impl InboundControl<'_> {
                     }
                 }
                 Header::Rejected => return self.log_peer_left(&body),
-                Header::Data(_)
+                Header::Data(..)
                 | Header::Handshake
                 | Header::Accepted
                 | Header::Pong(_)

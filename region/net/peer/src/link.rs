@@ -13,7 +13,7 @@ use crate::calls::PendingCalls;
 use crate::config::Hello;
 use crate::dial::{DialError, Dialled, dial, handshake_request};
 use crate::event::{CallError, Chunks, FrameKind, PeerEvent, PeerStatus, SendOutcome};
-use crate::frame::Header;
+use crate::frame::{Header, Shards};
 use crate::handshake::{ConnectionKind, rejection_reason};
 use crate::peer_state::PeerState;
 use crate::reader::{ActivityTracker, FrameReader, ReadError};
@@ -42,11 +42,14 @@ pub(crate) struct ActiveConnection {
 
 impl ActiveConnection {
     /// Queues a frame, which is written at the next [`Self::flush`] at the latest.
-    pub(crate) fn queue(&self, kind: FrameKind, body: Chunks) -> SendOutcome {
+    pub(crate) fn queue(&self, kind: FrameKind, shards: Shards, body: Chunks) -> SendOutcome {
+        if shards != Shards::FIRST && !self.hello.supports_shards {
+            return SendOutcome::Down;
+        }
         if body.len() > self.frame_bytes_max as usize {
             return SendOutcome::TooLarge;
         }
-        self.bulk.queue(Header::Data(kind), body)
+        self.bulk.queue(Header::Data(kind, shards), body)
     }
 
     /// See [`SendQueue::flush`].
@@ -329,7 +332,7 @@ async fn read_control(
                 current.calls.complete(id, Err(CallError::Failed(String::from_utf8_lossy(&body).into_owned())));
             }
             Header::Rejected => return Disconnect::other(rejection_reason(&body)),
-            Header::Handshake | Header::Accepted | Header::Ping(_) | Header::Call(_) | Header::Data(_) => {
+            Header::Handshake | Header::Accepted | Header::Ping(_) | Header::Call(_) | Header::Data(..) => {
                 return Disconnect::other("the other node sent an unexpected frame kind on the control connection");
             }
         }

@@ -234,7 +234,7 @@ mod tests {
     use std::sync::Arc;
     use transport::Gather;
 
-    const HEAD: Header = Header::Data(FrameKind::BookieRequest);
+    const HEAD: Header = Header::Data(FrameKind::BookieRequest, crate::frame::Shards::FIRST);
 
     fn body(bytes: usize) -> Chunks {
         Bytes::from(vec![7; bytes]).into()

@@ -195,3 +195,22 @@ async fn nodes_that_left_make_room_for_others() {
         a.until_down(number).await;
     }
 }
+
+#[tokio::test]
+async fn frames_of_shards_reach_only_nodes_that_support_them() {
+    let region = Region::new("eu");
+    let older = Hello { supports_shards: false, ..region.hello(3) };
+    let older = region.start_with(older, "127.0.0.1:0".parse().unwrap(), limits(), Arc::new(Echo));
+    let (mut a, mut b) = region.pair().await;
+    a.dial(&[(2, b.address()), (3, older.address())]);
+    a.until_up(3).await;
+    let queue = |from, to| a.endpoint.queue(from, to, FrameKind::Cluster, Bytes::new());
+    assert_eq!((queue(0, NodeId(3)), queue(1, NodeId(3))), (SendOutcome::Queued, SendOutcome::Down));
+    assert_eq!(queue(5, NodeId(2).shard(7)), SendOutcome::Queued);
+    a.endpoint.flush(NodeId(2), false);
+    let shards = b.until(|event| match event {
+        PeerEvent::Frame { from, to_shard, .. } => Some((from, to_shard)),
+        _ => None,
+    });
+    assert_eq!(shards.await, (NodeId(1).shard(5), 7));
+}

@@ -100,7 +100,7 @@ async fn frames_keep_their_order_while_a_connection_goes_to_the_owners_thread_an
         for (bytes, count, busy) in [(100, 200, false), (200_000, 40, false), (100, 300, false), (100, 200, true)] {
             owner.busy.store(busy, Ordering::Relaxed);
             for number in next..next + count {
-                assert_eq!(a.endpoint.queue(NodeId(2), KIND, frame(number, bytes)), SendOutcome::Queued);
+                assert_eq!(a.endpoint.queue(0, NodeId(2), KIND, frame(number, bytes)), SendOutcome::Queued);
                 a.endpoint.flush(NodeId(2), number % 3 > 0);
             }
             expect(&mut b, next..next + count, bytes).await;
@@ -124,7 +124,7 @@ async fn small_frames_are_written_inline_and_large_ones_are_not() {
     // writer, which is busy on a new connection, becomes idle.
     let written_here = async {
         loop {
-            assert_eq!(a.endpoint.queue(NodeId(2), KIND, frame(next, 100)), SendOutcome::Queued);
+            assert_eq!(a.endpoint.queue(0, NodeId(2), KIND, frame(next, 100)), SendOutcome::Queued);
             let before = queued(&a);
             a.endpoint.flush(NodeId(2), true);
             next += 1;
@@ -136,7 +136,7 @@ async fn small_frames_are_written_inline_and_large_ones_are_not() {
     };
     tokio::time::timeout(TIMEOUT, written_here).await.unwrap();
     expect(&mut b, 0..next, 100).await;
-    assert_eq!(a.endpoint.queue(NodeId(2), KIND, frame(next, 100_000)), SendOutcome::Queued);
+    assert_eq!(a.endpoint.queue(0, NodeId(2), KIND, frame(next, 100_000)), SendOutcome::Queued);
     a.endpoint.flush(NodeId(2), true);
     assert!(queued(&a) > 100_000, "that is the writer's");
     expect(&mut b, next..next + 1, 100_000).await;
@@ -155,7 +155,7 @@ async fn partially_written_frames_arrive_whole_and_in_order() {
         a.until_up(2).await;
         // The receiver keeps every permit, so it stops reading: the socket fills, then the queue.
         let (mut held, mut sent) = (Vec::new(), 0);
-        while a.endpoint.queue(NodeId(2), KIND, frame(sent, 8_000)) == SendOutcome::Queued {
+        while a.endpoint.queue(0, NodeId(2), KIND, frame(sent, 8_000)) == SendOutcome::Queued {
             a.endpoint.flush(NodeId(2), true);
             sent += 1;
             while let Ok(event) = b.events.try_recv() {

@@ -58,6 +58,7 @@ async fn another_region_under_the_same_authority_is_refused_by_name() {
             cookie: node,
             address: String::new(),
             relay_version: 0,
+            supports_shards: true,
         };
         let bind = "127.0.0.1:0".parse().unwrap();
         let (tx, events) = tokio::sync::mpsc::channel(1000);

@@ -37,7 +37,7 @@ fn acceptor_with_timeout(
     other_port: Option<u16>,
 ) -> Acceptor {
     let (log_limiter, clock) = (LogLimiter::default(), Clock::start());
-    let handshake_permits = Arc::new(Semaphore::new(CONCURRENT_KEY_EXCHANGES));
+    let handshake_permits = Arc::new(Semaphore::new(1));
     Acceptor {
         protocol,
         port: 1,

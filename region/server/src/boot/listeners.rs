@@ -1,6 +1,6 @@
 //! TCP listeners for clients: bound before anything else starts, served once startup is complete.
 
-use crate::acceptor::{Acceptor, CONCURRENT_KEY_EXCHANGES, HANDSHAKE_TIME_MAX};
+use crate::acceptor::{Acceptor, HANDSHAKE_TIME_MAX};
 use crate::boot_error::{BootError, io_error};
 use crate::clock::Clock;
 use crate::config::ServerConfig;
@@ -8,7 +8,7 @@ use crate::handshake_limiter::HandshakeLimiter;
 use crate::limits::FdBudget;
 use crate::listener::{Listener, Ports};
 use crate::log_limiter::LogLimiter;
-use crate::protocols::{HandlerContext, PROTOCOLS, Registration, enabled_ports};
+use crate::protocols::{HandlerContext, PROTOCOLS, Registration, SHARD_PORTS_SETTING, enabled_ports, shard_ports};
 use crate::task;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -22,9 +22,10 @@ const BACKLOG: i32 = 4096;
 
 /// Ports that are bound and not served yet.
 pub(super) struct Listeners {
-    /// By their keys in `ports`.
-    sockets: BTreeMap<&'static str, TcpListener>,
-    pub(super) ports: Ports,
+    /// By shard and key in `ports`.
+    sockets: BTreeMap<(usize, &'static str), TcpListener>,
+    /// By shard.
+    pub(super) ports: Vec<Ports>,
 }
 
 impl Listeners {
@@ -33,9 +34,17 @@ impl Listeners {
     /// # Errors
     /// Names the port that is in use, and its flag.
     pub(super) async fn open(config: &ServerConfig) -> Result<Self, BootError> {
-        let (mut sockets, mut ports) = (BTreeMap::new(), Vec::new());
-        for (port, number) in enabled_ports(config) {
-            let (address, purpose, flag) = (SocketAddr::new(config.bind, number), port.purpose, port.flag);
+        let (mut sockets, mut ports) = (BTreeMap::new(), vec![Ports(Vec::new()); config.resources().shards]);
+        let mut wanted: Vec<_> = enabled_ports(config).map(|(port, number)| (0, port, number, port.flag)).collect();
+        for shard in 1..ports.len() {
+            wanted.extend(
+                shard_ports(config, shard)?
+                    .into_iter()
+                    .map(|(port, number)| (shard, port, number, SHARD_PORTS_SETTING)),
+            );
+        }
+        for (shard, port, number, flag) in wanted {
+            let (address, purpose) = (SocketAddr::new(config.bind, number), port.purpose);
             let text =
                 format!("listen on {address} for {purpose} ({flag}); is another server running? choose another port");
             let bound = TcpListener::bind(address).await.and_then(|socket| {
@@ -43,22 +52,27 @@ impl Listeners {
                 Ok((socket.local_addr()?, socket))
             });
             let (address, socket) = bound.map_err(io_error(text))?;
-            sockets.insert(port.ready_key, socket);
-            ports.push((port.ready_key, address));
+            sockets.insert((shard, port.ready_key), socket);
+            ports[shard].0.push((port.ready_key, address));
         }
-        Ok(Self { sockets, ports: Ports(ports) })
+        Ok(Self { sockets, ports })
     }
 
     /// Serves every port for the life of the process, and returns their addresses. `tls` is set if any port needs it.
-    pub(super) fn serve(mut self, tls: Option<&ServerTls>, context: &HandlerContext) -> Ports {
-        let handshake_permits = Arc::new(Semaphore::new(CONCURRENT_KEY_EXCHANGES));
-        let number = |key| self.ports.get(key).map(|address| address.port());
+    pub(super) fn serve(mut self, tls: Option<&ServerTls>, context: &HandlerContext) -> Vec<Ports> {
+        // Half of the pool stays free for established connections.
+        let handshake_permits = Arc::new(Semaphore::new((context.pool.metrics().num_workers() / 2).max(1)));
         for Registration { protocol, handshake_limits, tls_config, handler } in PROTOCOLS {
             let (limiter, handler) = (HandshakeLimiter::new(protocol.plain.name, *handshake_limits), handler(context));
             let negotiable_tls = tls.map(tls_config);
             let encrypted = tls.map(|tls| (&protocol.tls, &protocol.plain, Some(tls_config(tls))));
-            for (own, other, tls) in [(&protocol.plain, &protocol.tls, None)].into_iter().chain(encrypted) {
-                let Some((socket, port)) = self.sockets.remove(own.ready_key).zip(number(own.ready_key)) else {
+            let ports = [(&protocol.plain, &protocol.tls, None)].into_iter().chain(encrypted);
+            for (shard, (own, other, tls)) in
+                ports.flat_map(|port| std::iter::repeat_n(port, self.ports.len()).enumerate())
+            {
+                let number = |key| self.ports[shard].get(key).map(|address| address.port());
+                let Some((socket, port)) = self.sockets.remove(&(shard, own.ready_key)).zip(number(own.ready_key))
+                else {
                     continue;
                 };
                 let acceptor = Arc::new(Acceptor {
@@ -74,7 +88,7 @@ impl Listeners {
                 });
                 let (limiter, handler) = (Arc::clone(&limiter), Arc::clone(&handler));
                 let pool = handler.pool().unwrap_or(&context.pool).clone();
-                let listener = Listener { socket, acceptor, budget: FdBudget::new(own.name), limiter, handler };
+                let listener = Listener { socket, shard, acceptor, budget: FdBudget::new(own.name), limiter, handler };
                 task::spawn(&pool, own.name, listener.run(pool.clone()));
             }
         }

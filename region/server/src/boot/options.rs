@@ -31,6 +31,7 @@ pub(super) fn broker_options(
         incarnation: me.incarnation,
         shared: me.shared,
         urls: urls.broker(),
+        shards: urls.shards(),
         http_url: urls.web_url(),
         https_url: urls.https_url(),
         kafka_address: urls.kafka_address(),

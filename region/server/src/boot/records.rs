@@ -130,7 +130,7 @@ fn number_from_name(region: &RegionName) -> RegionId {
     RegionId(u8::try_from(hash % 255).unwrap_or(0) + 1)
 }
 
-pub(super) async fn create_defaults(meta: &MetaHandle, region: &RegionName) -> Result<(), BootError> {
+pub(super) async fn create_defaults(meta: &MetaHandle, region: &RegionName, shards: usize) -> Result<(), BootError> {
     for tenant in ["public", "pulsar"] {
         let Ok(name) = base::TenantName::parse(tenant) else { continue };
         let info = TenantInfo { allowed_clusters: BTreeSet::from([region.clone()]), ..TenantInfo::default() };
@@ -138,7 +138,8 @@ pub(super) async fn create_defaults(meta: &MetaHandle, region: &RegionName) -> R
     }
     for (tenant, local) in [("public", "default"), ("pulsar", "system")] {
         let Ok(name) = base::NamespaceName::new(tenant, local) else { continue };
-        let policies = Policies::default().at_creation(region);
+        let bundles = tenancy::Bundles::even(membership::default_bundles(tenancy::BUNDLES_DEFAULT, shards));
+        let policies = Policies { bundles, ..Policies::default() }.at_creation(region);
         let record = PolicyRecord { policies, version: 1, writer: Some(region.clone()), ..PolicyRecord::default() };
         put_if_absent(meta, keys::namespace_key(&name), &record).await?;
     }

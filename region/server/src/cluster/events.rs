@@ -1,6 +1,7 @@
-//! Decoding and forwarding of peer events to the node thread.
+//! Decoding and forwarding of peer events to the shards.
 
 use crate::node_handle::{NodeHandle, ShardInput};
+use crate::shard_set::ShardSet;
 use base::NodeId;
 use bytes::{Buf, Bytes};
 use meta::{Connectivity, MetaHandle};
@@ -42,7 +43,7 @@ pub(crate) enum DecodedEvent {
     Input(Box<ShardInput>),
 }
 
-/// The channel from the endpoint to [`forward`].
+/// One shard's channel from the endpoint to [`forward`].
 pub(crate) fn channel() -> (mpsc::Sender<DecodedEvent>, mpsc::Receiver<DecodedEvent>) {
     mpsc::channel(EVENTS_MAX)
 }
@@ -50,49 +51,62 @@ pub(crate) fn channel() -> (mpsc::Sender<DecodedEvent>, mpsc::Receiver<DecodedEv
 /// Decodes an endpoint event on the thread that read it, and queues it without blocking.
 ///
 /// `relays`: whether remote sessions are used. An owner trusts the principal in their frames, so they need an encrypted connection.
-pub(crate) fn enqueue(events: &mpsc::Sender<DecodedEvent>, event: PeerEvent, relays: bool) {
-    let decoded = match event {
+pub(crate) fn enqueue(shards: &[mpsc::Sender<DecodedEvent>], event: PeerEvent, relays: bool) {
+    let send = |shard: usize, event| {
+        // A frame may name a shard of an earlier start. A closed channel means that the process is exiting.
+        if let Some(Err(mpsc::error::TrySendError::Full(_))) = shards.get(shard).map(|events| events.try_send(event)) {
+            tracing::warn!(shard, "dropped a peer event: the node thread is not keeping up");
+        }
+    };
+    match event {
         PeerEvent::Up { node, hello } => {
-            let relay_version = if relays { hello.relay_version } else { 0 };
-            DecodedEvent::Up { node, incarnation: hello.incarnation, relay_version }
+            let (incarnation, relay_version) = (hello.incarnation, if relays { hello.relay_version } else { 0 });
+            (0..shards.len()).for_each(|shard| send(shard, DecodedEvent::Up { node, incarnation, relay_version }));
         }
         PeerEvent::Frame { from, kind: FrameKind::Relay, .. } if !relays => {
-            return tracing::warn!("dropped a relayed session's frame of node {}: encrypt_entries is false", from.0);
+            tracing::warn!("dropped a relayed session's frame of node {}: encrypt_entries is false", from.node().0);
         }
-        PeerEvent::Down { node, reason, refused } => DecodedEvent::Down { node, reason, refused },
-        PeerEvent::Activity { node } => DecodedEvent::Input(Box::new(ShardInput::Node(Input::PeerActivity { node }))),
-        PeerEvent::Frame { from, kind, bytes, permit } => match decode_frame(from, kind, bytes, permit) {
-            Ok(input) => DecodedEvent::Input(Box::new(input)),
-            Err(error) => return tracing::warn!("a frame of node {} is dropped: {error}", from.0),
+        PeerEvent::Down { node, reason, refused } => {
+            (0..shards.len())
+                .for_each(|shard| send(shard, DecodedEvent::Down { node, reason: reason.clone(), refused }));
+        }
+        PeerEvent::Activity { node } => {
+            send(0, DecodedEvent::Input(Box::new(ShardInput::Node(Input::PeerActivity { node }))))
+        }
+        PeerEvent::Frame { from, to_shard, kind, bytes, permit } => match decode_frame(from, kind, bytes, permit) {
+            Ok(input) => send(to_shard, DecodedEvent::Input(Box::new(input))),
+            Err(error) => tracing::warn!("a frame of node {} is dropped: {error}", from.node().0),
         },
-    };
-    // A closed channel means that the process is exiting.
-    if matches!(events.try_send(decoded), Err(mpsc::error::TrySendError::Full(_))) {
-        tracing::warn!("dropped a peer event: the node thread is not keeping up");
     }
 }
 
 /// Forwards events while the endpoint exists. Runs on the node thread, so that frames read there wake no other thread.
-pub(crate) async fn forward(mut events: mpsc::Receiver<DecodedEvent>, node: NodeHandle, meta: MetaHandle) {
+///
+/// Only one shard gets `meta`, and reports changes of connectivity.
+pub(crate) async fn forward(mut events: mpsc::Receiver<DecodedEvent>, node: NodeHandle, meta: Option<MetaHandle>) {
     let mut reached = Connectivity::default();
     while let Some(event) = events.recv().await {
         let input = match event {
             DecodedEvent::Up { node: peer, incarnation, relay_version: version } => {
-                tracing::info!("node {} is connected", peer.0);
-                reached.connected.insert(peer);
-                reached.exited.remove(&peer);
-                meta.set_connectivity(reached.clone());
+                if let Some(meta) = &meta {
+                    tracing::info!("node {} is connected", peer.0);
+                    reached.connected.insert(peer);
+                    reached.exited.remove(&peer);
+                    meta.set_connectivity(reached.clone());
+                }
                 // If the node thread has exited, the next send fails too.
                 let _ = node.send(ShardInput::Node(Input::Relay(RelayInput::PeerUp { node: peer, version }))).await;
                 ShardInput::Node(Input::PeerUp { node: peer, incarnation })
             }
             DecodedEvent::Down { node, reason, refused } => {
-                tracing::info!("node {} is disconnected: {reason}", node.0);
-                reached.connected.remove(&node);
-                if refused {
-                    reached.exited.insert(node);
+                if let Some(meta) = &meta {
+                    tracing::info!("node {} is disconnected: {reason}", node.0);
+                    reached.connected.remove(&node);
+                    if refused {
+                        reached.exited.insert(node);
+                    }
+                    meta.set_connectivity(reached.clone());
                 }
-                meta.set_connectivity(reached.clone());
                 ShardInput::Node(Input::PeerDown { node, refused })
             }
             DecodedEvent::Input(input) => *input,
@@ -125,8 +139,8 @@ fn decode_frame(
     Ok(ShardInput::Peer(input, permit))
 }
 
-/// Notifies the node thread of metadata leader changes while the store runs.
-pub(crate) async fn forward_leadership(meta: MetaHandle, node: NodeHandle) {
+/// Notifies the shards of metadata leader changes while the store runs.
+pub(crate) async fn forward_leadership(meta: MetaHandle, shards: ShardSet) {
     let mut leadership = meta.leadership();
     loop {
         let meta::Leadership { leader, term, isolated } = *leadership.borrow_and_update();
@@ -135,8 +149,8 @@ pub(crate) async fn forward_leadership(meta: MetaHandle, node: NodeHandle) {
         } else if let Some(leader) = leader {
             tracing::info!("node {} leads the metadata in term {term}", leader.0);
         }
-        let input = Input::Leadership { leader, term, isolated };
-        if node.send(ShardInput::Node(input)).await.is_err() || leadership.changed().await.is_err() {
+        let input = |()| Input::Leadership { leader, term, isolated };
+        if shards.broadcast((), input).await.is_err() || leadership.changed().await.is_err() {
             return;
         }
     }
@@ -152,9 +166,17 @@ mod tests {
     fn a_node_without_encryption_treats_its_peers_as_unable_to_relay() {
         for (relays, expected) in [(true, 1), (false, 0)] {
             let (region, address) = (RegionName::parse("east").unwrap(), "a:1".parse().unwrap());
-            let hello = Hello { region, node: None, incarnation: 1, cookie: 1, address, relay_version: 1 };
+            let hello = Hello {
+                region,
+                node: None,
+                incarnation: 1,
+                cookie: 1,
+                address,
+                relay_version: 1,
+                supports_shards: true,
+            };
             let (sender, mut events) = channel();
-            enqueue(&sender, PeerEvent::Up { node: NodeId(2), hello }, relays);
+            enqueue(&[sender], PeerEvent::Up { node: NodeId(2), hello }, relays);
             assert!(
                 matches!(events.try_recv(), Ok(DecodedEvent::Up { relay_version, .. }) if relay_version == expected)
             );

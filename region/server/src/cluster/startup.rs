@@ -89,7 +89,8 @@ impl LocalNode {
 /// Cluster state of a process before its state machines start.
 pub(crate) struct ClusterStartup {
     pub(crate) endpoint: Arc<PeerEndpoint>,
-    pub(crate) events: mpsc::Receiver<events::DecodedEvent>,
+    /// By shard.
+    pub(crate) events: Vec<mpsc::Receiver<events::DecodedEvent>>,
     pub(crate) active: events::ActivePeers,
     pub(crate) address_book: AddressBook,
     pub(crate) membership: Membership,
@@ -109,7 +110,7 @@ impl ClusterStartup {
         folders: DataDirState,
     ) -> Result<Self, BootError> {
         let handler = Arc::new(ClusterHandler::new(config.region.clone()));
-        let (sender, events) = events::channel();
+        let (senders, events): (Vec<_>, _) = (0..config.resources().shards).map(|_| events::channel()).unzip();
         let relays = config.node.encrypt_entries;
         let hello = Hello {
             region: config.region.clone(),
@@ -118,13 +119,14 @@ impl ClusterStartup {
             cookie,
             address: config.peer_address(),
             relay_version: if relays { node::RELAY_VERSION } else { 0 },
+            supports_shards: true,
         };
         let peers = PeerConfig {
             bind: SocketAddr::new(config.bind, config.node.peer_port),
             region: config.region.clone(),
             identity: identity.clone(),
             encrypt_bulk: config.node.encrypt_entries,
-            limits: PeerLimits::standard(),
+            limits: peer_limits(config),
             hello: hello.clone(),
         };
         let call_handler: Arc<dyn peer::CallHandler> = handler.clone();
@@ -132,7 +134,7 @@ impl ClusterStartup {
         let recorder = active.clone();
         let endpoint = PeerEndpoint::open(peers, call_handler, move |event| {
             recorder.record(&event);
-            events::enqueue(&sender, event, relays);
+            events::enqueue(&senders, event, relays);
         });
         let endpoint = Arc::new(endpoint.map_err(|error| BootError::Storage(error.to_string()))?);
         let membership = joining::load_or_join(config, &endpoint, &handler, cookie, folders).await?;
@@ -212,6 +214,7 @@ impl ClusterStartup {
             record.set_broker_urls(urls.broker());
             (record.http_url, record.https_url) = (urls.web_url(), urls.https_url());
             (record.kafka_address, record.kafka_tls_address) = (urls.kafka_address(), urls.kafka_tls_address());
+            record.shards = urls.shards();
             record.quic_url = urls.quic_url();
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
@@ -256,4 +259,10 @@ impl ClusterStartup {
             }
         }
     }
+}
+
+/// All shards share the connection to a node, so its queue must hold what they admit together.
+fn peer_limits(config: &ServerConfig) -> PeerLimits {
+    let standard = PeerLimits::standard();
+    PeerLimits { queue_bytes_max: standard.queue_bytes_max.max(config.resources().publish_buffer_bytes), ..standard }
 }

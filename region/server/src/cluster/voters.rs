@@ -9,7 +9,7 @@
 //! **Out of scope**  Liveness (`cluster`), the membership change protocol (`meta`).
 
 use super::handler::{list_alive, list_nodes};
-use crate::node_handle::{NodeHandle, ShardInput};
+use crate::shard_set::ShardSet;
 use base::NodeId;
 use meta::{MemberError, MetaHandle, MetaStatus};
 use node::Input;
@@ -120,8 +120,8 @@ impl DownSince {
     }
 }
 
-/// Reconciles the membership while the store runs, and notifies the node thread of changes.
-pub(crate) async fn manage_voters(meta: MetaHandle, node: NodeHandle, grace: Duration) {
+/// Reconciles the membership while the store runs, and notifies the shards of changes.
+pub(crate) async fn manage_voters(meta: MetaHandle, shards: ShardSet, grace: Duration) {
     let mut ticks = tokio::time::interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let (mut downs, mut notified) = (DownSince::default(), None);
@@ -130,8 +130,8 @@ pub(crate) async fn manage_voters(meta: MetaHandle, node: NodeHandle, grace: Dur
         let MetaStatus { is_leader, voters, learners, .. } = meta.status();
         let now = Some((voters.clone(), learners.clone()));
         if notified != now {
-            let input = ShardInput::Node(Input::Members { voters: voters.clone(), learners: learners.clone() });
-            if node.send(input).await.is_err() {
+            let input = |()| Input::Members { voters: voters.clone(), learners: learners.clone() };
+            if shards.broadcast((), input).await.is_err() {
                 return;
             }
             notified = now;

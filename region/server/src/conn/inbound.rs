@@ -110,6 +110,12 @@ impl Inbound {
         self.reader.socket()
     }
 
+    /// Forwards bytes that were read before this reader existed.
+    pub(super) async fn start_with(&mut self, first: BytesMut) {
+        self.buffer = first;
+        self.failed = !matches!(self.forward_frames(self.buffer.len()).await, ForwardOutcome::Continue);
+    }
+
     /// Reads on the pool.
     ///
     /// # Errors

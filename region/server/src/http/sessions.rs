@@ -11,8 +11,8 @@ use super::dead_peers::{AddressPair, DeadPeerDetector};
 use super::shares::{Permit, Shares};
 use super::{BODY_TIME_MAX, ConnState, ORIGINAL_PRINCIPAL, error_response, ndjson, text_of, websocket};
 use crate::clock::Clock;
-use crate::conn::ConnContext;
-use crate::node_handle::{NodeGone, NodeHandle};
+use crate::node_handle::NodeGone;
+use crate::shard_set::ShardSet;
 use crate::task;
 use admin::Scheme;
 use api::client::ConnInfo;
@@ -53,7 +53,7 @@ const USER_TIMEOUT: Duration = Duration::from_secs(300);
 /// State shared by all HTTP and WebSocket sessions.
 #[derive(Clone, Debug)]
 pub(super) struct SessionRegistry {
-    node: NodeHandle,
+    shards: ShardSet,
     pool: Handle,
     clock: Clock,
     /// Connection id counter, shared with Pulsar connections.
@@ -87,13 +87,13 @@ pub(super) fn enable_keepalive(stream: &TcpStream) -> io::Result<()> {
 }
 
 impl SessionRegistry {
-    pub(super) fn new(context: &ConnContext, conns: Arc<AtomicU64>, pool: Handle) -> Self {
+    pub(super) fn new(shards: &ShardSet, message_bytes_max: u32, conns: Arc<AtomicU64>, pool: Handle) -> Self {
         Self {
-            node: context.node.clone(),
+            shards: shards.clone(),
             pool,
             clock: Clock::start(),
             conns,
-            message_bytes_max: context.message_bytes_max as usize,
+            message_bytes_max: message_bytes_max as usize,
             clients: Shares::new(TENANT_CLIENTS_MAX),
             bodies: Shares::new(TENANT_BODY_BYTES_MAX),
             dead_peers: Arc::default(),
@@ -169,7 +169,7 @@ impl SessionRegistry {
         let SessionRequest { conn, info, ends, request, params, body, upgrade, mut reply } = session_request;
         let (has_body, tenant) = (params.has_body(), params.tenant().clone());
         let mut client =
-            Client::open((conn, info), self.node.clone(), self.clock, self.limits(), &request, params).await?;
+            Client::open((conn, info), self.shards.pick().1, self.clock, self.limits(), &request, params).await?;
         let event = tokio::select! {
             event = client.next_event() => event?,
             () = reply.closed(), if !has_body => {

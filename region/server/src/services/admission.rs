@@ -44,6 +44,8 @@ pub(super) struct Admission<'a> {
     info: ConnInfo,
     web: WebCredentials,
     input: BytesMut,
+    /// Kept until the session has moved to another shard, which it does at most once.
+    login: Option<Login>,
     /// Held until the client has authenticated.
     pending: &'a mut Option<UnauthenticatedConn>,
 }
@@ -62,7 +64,17 @@ impl<'a> Admission<'a> {
             Kind::Amqp => amqp::handshake(),
         };
 
-        Self { kind, handshake, channel, session, info, web, input: BytesMut::new(), pending }
+        Self {
+            kind,
+            handshake,
+            channel,
+            session,
+            info,
+            web,
+            input: BytesMut::new(),
+            login: Some(Login::Implicit),
+            pending,
+        }
     }
 
     /// Returns the input after the handshake, or else the error to log, if there is one.
@@ -100,7 +112,9 @@ impl<'a> Admission<'a> {
                     }
                     self.read(if permit.is_some() { HANDSHAKE_BYTES_MAX } else { SMALL_HANDSHAKE_BYTES }).await?;
                 }
-                Step::Authenticate(login) => of_login = Some(self.authenticate(&login).await?),
+                Step::Authenticate(login) => {
+                    (of_login, self.login) = (Some(self.authenticate(&login).await?), Some(login))
+                }
                 Step::Attach { namespace, hello } => {
                     let of_login = match of_login {
                         Some(namespace) => namespace,
@@ -181,11 +195,22 @@ impl<'a> Admission<'a> {
                 }
             };
             match response {
-                ServiceEvent::HostedBy(node) if !is_forwarded => owner = Some(node),
+                ServiceEvent::HostedBy(node) if !is_forwarded => {
+                    // On the host's shard, the client's bytes reach the host without the relay.
+                    if let Some(shard) = hosts.local_shard(node)
+                        && let Some(login) = self.login.take()
+                    {
+                        self.session.close().await;
+                        *self.session = Session::new(self.session.conn, shard);
+                        self.authenticate(&login).await?;
+                    } else {
+                        owner = Some(node);
+                    }
+                }
                 ServiceEvent::Attached => return Ok(()),
                 ServiceEvent::Admitted { host, info } => {
                     let stopped = || Failure::Closed(Some(format!("{service} has stopped")));
-                    let host = hosts.get(host).ok_or_else(stopped)?;
+                    let host = hosts.get(self.session.shard, host).ok_or_else(stopped)?;
                     let local = LocalClient::new(Arc::clone(&self.session.inbox), self.channel.socket.clone());
                     host.send(FromClient::Join(self.session.conn, info, local)).await.map_err(|_| stopped())?;
                     self.session.local_host = Some(host);

@@ -37,7 +37,6 @@ const TOKEN_LIFETIME_MS: u64 = 600_000;
 /// What all hosts of a node use.
 #[derive(Debug)]
 pub(super) struct HostContext {
-    pub node: NodeHandle,
     pub clock: Clock,
     pub metrics: ServerMetrics,
     pub audit: AuditLog,
@@ -48,6 +47,8 @@ pub(super) struct HostContext {
 }
 
 pub(super) struct HostTask {
+    /// The shard that owns the service's state topic.
+    node: NodeHandle,
     conn: ConnId,
     service: ServiceId,
     host: Box<Host>,
@@ -66,7 +67,13 @@ fn replication(NamespaceRegions { primary, regions }: NamespaceRegions) -> Repli
 }
 
 impl HostTask {
-    pub(super) fn new(conn: ConnId, spec: HostSpec, inbox: Arc<Inbox>, context: Arc<HostContext>) -> Self {
+    pub(super) fn new(
+        node: NodeHandle,
+        conn: ConnId,
+        spec: HostSpec,
+        inbox: Arc<Inbox>,
+        context: Arc<HostContext>,
+    ) -> Self {
         let HostSpec { service, regions } = spec;
         let config = HostConfig {
             kind: service.kind,
@@ -83,7 +90,7 @@ impl HostTask {
         };
         let host = Box::new(Host::new(context.clock.now(), config, logic));
         let (clients, requests, calls) = Default::default();
-        Self { conn, service, host, context, inbox, clients, requests, calls, has_input: true }
+        Self { node, conn, service, host, context, inbox, clients, requests, calls, has_input: true }
     }
 
     pub(super) async fn run(mut self, mut clients: mpsc::Receiver<FromClient>, mut is_stopping: watch::Receiver<bool>) {
@@ -93,7 +100,7 @@ impl HostTask {
         tracing::info!("stopped {}: {reason}", self.service);
         let (prefix, namespace) = (format!("meridian_{}_", self.service.kind.name()), self.service.namespace);
         self.context.metrics.remove(&prefix, &[("namespace", &namespace.to_string())]);
-        let _ = self.context.node.send(ShardInput::ConnClosed { conn: self.conn }).await;
+        let _ = self.node.send(ShardInput::ConnClosed { conn: self.conn }).await;
     }
 
     /// Returns the reason why the host has stopped.
@@ -175,7 +182,7 @@ impl HostTask {
             ShardInput::Node(node::Input::Relay(RelayInput::Client { id: RemoteId { conn, index }, input }))
         };
         for effect in effects {
-            let node = &self.context.node;
+            let node = &self.node;
             match effect {
                 Effect::Write(client, bytes) => output.push((client, ServiceEvent::Write(bytes))),
                 Effect::Consumed(client, bytes) => output.push((client, ServiceEvent::Consumed(bytes))),
@@ -203,7 +210,7 @@ impl HostTask {
                 Effect::Http { id, method, path, query } => {
                     let call = self.begin_call(id, method, path, query);
                     self.flush_requests().await?;
-                    self.context.node.send(call).await?;
+                    self.node.send(call).await?;
                 }
                 Effect::Stopped(reason) => stopped = Some(reason),
             }
@@ -232,7 +239,7 @@ impl HostTask {
         while rest.len() > 0 {
             let (conn, requests) = (self.conn, rest.by_ref().take(REQUESTS_PER_STEP).collect());
             let input = node::Input::Client(ClientInput::Requests { conn, requests });
-            self.context.node.send(ShardInput::Node(input)).await?;
+            self.node.send(ShardInput::Node(input)).await?;
         }
         Ok(())
     }

@@ -8,10 +8,12 @@ use crate::config::ServerConfig;
 use crate::inbox::Inbox;
 use crate::metrics::ServerMetrics;
 use crate::node_handle::NodeHandle;
+use crate::shard_set::ShardSet;
 use crate::task;
 use api::hosted::HostSpec;
 use api::io::ConnId;
 use auth::InternalKey;
+use base::NodeId;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -24,12 +26,14 @@ const STOP_TIME_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(crate) struct Hosts {
+    node: NodeId,
+    pub(super) shards: ShardSet,
     pub(super) context: Arc<HostContext>,
     /// With an MQTT or AMQP port, it is not the I/O pool, where a storm of clients would delay the heartbeats between nodes.
     pub(crate) pool: Handle,
     threads: Mutex<Option<Runtime>>,
-    /// By the id of the host's session.
-    running: Mutex<BTreeMap<ConnId, mpsc::Sender<FromClient>>>,
+    /// By the shard and the id of the host's session.
+    running: Mutex<BTreeMap<(usize, ConnId), mpsc::Sender<FromClient>>>,
     /// Each task holds a receiver.
     is_stopping: watch::Sender<bool>,
 }
@@ -37,7 +41,7 @@ pub(crate) struct Hosts {
 impl Hosts {
     pub(crate) fn new(
         config: &ServerConfig,
-        (node, io_pool): (&NodeHandle, &Runtime),
+        (node, shards, io_pool): (NodeId, &ShardSet, &Runtime),
         clock: Clock,
         (metrics, audit): (&ServerMetrics, &AuditLog),
         key: Option<InternalKey>,
@@ -46,31 +50,46 @@ impl Hosts {
         let build = |_| Builder::new_multi_thread().worker_threads(2).thread_name("meridian-svc").enable_all().build();
         let threads = port.map(build).transpose()?;
         let (pool, threads) = (threads.as_ref().unwrap_or(io_pool).handle().clone(), Mutex::new(threads));
-        let (node, metrics, audit) = (node.clone(), metrics.clone(), audit.clone());
+        let (shards, metrics, audit) = (shards.clone(), metrics.clone(), audit.clone());
         let (region, message_bytes_max) = (config.region.to_string(), config.message_bytes_max);
-        let context = HostContext { node, clock, metrics, audit, key, region, message_bytes_max };
+        let context = HostContext { clock, metrics, audit, key, region, message_bytes_max };
         let is_stopping = watch::Sender::new(false);
-        Ok(Arc::new(Self { context: Arc::new(context), pool, threads, running: Mutex::default(), is_stopping }))
+        Ok(Arc::new(Self {
+            node,
+            shards,
+            context: Arc::new(context),
+            pool,
+            threads,
+            running: Mutex::default(),
+            is_stopping,
+        }))
     }
 
     /// Starts the host whose session the broker has opened, and returns the inbox of that session.
-    pub(crate) fn start(self: &Arc<Self>, conn: ConnId, spec: HostSpec) -> Arc<Inbox> {
+    pub(crate) fn start(self: &Arc<Self>, shard: usize, conn: ConnId, spec: HostSpec) -> Arc<Inbox> {
         let (inbox, is_stopping) = (Inbox::new(), self.is_stopping.subscribe());
         if *is_stopping.borrow() {
             return inbox;
         }
         let (hosts, (sender, clients)) = (Arc::clone(self), mpsc::channel(MESSAGES_MAX));
-        self.running().insert(conn, sender);
-        let host = HostTask::new(conn, spec, Arc::clone(&inbox), Arc::clone(&self.context));
+        self.running().insert((shard, conn), sender);
+        let host =
+            HostTask::new(self.shards.all()[shard].clone(), conn, spec, Arc::clone(&inbox), Arc::clone(&self.context));
         task::spawn(&self.pool, "service", async move {
             Box::pin(host.run(clients, is_stopping)).await;
-            hosts.running().remove(&conn);
+            hosts.running().remove(&(shard, conn));
         });
         inbox
     }
 
-    pub(super) fn get(&self, host: ConnId) -> Option<mpsc::Sender<FromClient>> {
-        self.running().get(&host).cloned()
+    /// The index and the handle of `owner`, if it is a shard of this node.
+    pub(super) fn local_shard(&self, owner: NodeId) -> Option<(usize, NodeHandle)> {
+        let handle = self.shards.all().get(owner.shard_index()).filter(|_| owner.node() == self.node)?;
+        Some((owner.shard_index(), handle.clone()))
+    }
+
+    pub(super) fn get(&self, shard: usize, host: ConnId) -> Option<mpsc::Sender<FromClient>> {
+        self.running().get(&(shard, host)).cloned()
     }
 
     /// Lets all hosts finish their writes, before the node closes its topics.
@@ -86,7 +105,7 @@ impl Hosts {
         }
     }
 
-    fn running(&self) -> MutexGuard<'_, BTreeMap<ConnId, mpsc::Sender<FromClient>>> {
+    fn running(&self) -> MutexGuard<'_, BTreeMap<(usize, ConnId), mpsc::Sender<FromClient>>> {
         self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -21,6 +21,7 @@ pub(super) struct Session {
     pub(super) inbox: Arc<Inbox>,
     /// Set once the client has joined a host on this node.
     pub(super) local_host: Option<mpsc::Sender<FromClient>>,
+    pub(super) shard: usize,
     node: NodeHandle,
     is_open: bool,
     /// The remote session in use, or [`LOCAL`].
@@ -31,9 +32,19 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new(conn: ConnId, node: NodeHandle) -> Self {
+    pub(super) fn new(conn: ConnId, (shard, node): (usize, NodeHandle)) -> Self {
         let inbox = Inbox::new();
-        Self { conn, inbox, local_host: None, node, is_open: false, index: LOCAL, last_index: LOCAL, unreported: 0 }
+        Self {
+            conn,
+            inbox,
+            local_host: None,
+            shard,
+            node,
+            is_open: false,
+            index: LOCAL,
+            last_index: LOCAL,
+            unreported: 0,
+        }
     }
 
     pub(super) async fn open(&mut self, info: ConnInfo) {

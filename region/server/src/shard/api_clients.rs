@@ -24,6 +24,10 @@ impl ApiClients {
         self.inboxes.remove(&conn);
     }
 
+    pub(super) fn len(&self) -> usize {
+        self.inboxes.len()
+    }
+
     /// Returns the input that opens the session.
     pub(super) fn open_remote(&mut self, id: RemoteId, owner: NodeId, guard: Option<mpsc::Sender<()>>) -> Input {
         self.guards.extend(guard.map(|guard| (id, guard)));

@@ -61,7 +61,11 @@ impl FairQueue {
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.round_robin.len() - self.extra_chunks >= QUEUED_MAX
+        self.len() >= QUEUED_MAX
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.round_robin.len() - self.extra_chunks
     }
 
     /// Queues an input, or returns it if it has no scheduling class.

@@ -8,7 +8,7 @@
 //! - I1  short steps read the CPU time at most once per [`SAMPLE_EVERY`], however many there are.
 //! - I2  at most [`LINES_MAX`] slow steps are logged per [`WINDOW`]; all are counted.
 
-use crate::metrics::ServerMetrics;
+use crate::metrics::ShardMetrics;
 use crate::node_handle::ShardInput;
 use api::io::{ClientInput, ConnId};
 use base::{Mono, TopicName};
@@ -17,6 +17,7 @@ use context::scheduling::SchedulingClass;
 use node::{Input, RelayInput};
 use std::fs::File;
 use std::os::unix::fs::FileExt;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// A step that uses more CPU time than this is counted and logged.
@@ -75,7 +76,9 @@ impl Step {
             ShardInput::Node(Input::Disk(_)) => ("storage", Source::Node),
             ShardInput::Node(Input::Meta { .. } | Input::MetaEvents(_)) => ("metadata", Source::Node),
             ShardInput::Region(..) | ShardInput::Node(Input::Region(_)) => ("replication", Source::Node),
-            ShardInput::Peer(..) => ("peer", Source::Node),
+            ShardInput::Peer(..) | ShardInput::Mailbox | ShardInput::Node(Input::Shard { .. }) => {
+                ("peer", Source::Node)
+            }
             ShardInput::Node(_) | ShardInput::Shutdown => ("other", Source::Node),
         };
         Self { kind, source }
@@ -123,7 +126,7 @@ pub(super) fn thread_cpu_time() -> Option<Duration> {
 
 /// Times consecutive steps and exports the results.
 pub(super) struct StepMonitor {
-    metrics: ServerMetrics,
+    metrics: Arc<ShardMetrics>,
     /// If it returns `None`, elapsed time is used.
     cpu_time: fn() -> Option<Duration>,
     /// The last reading of the CPU time, and when the next one is due.
@@ -137,7 +140,7 @@ pub(super) struct StepMonitor {
 }
 
 impl StepMonitor {
-    pub(super) fn new(metrics: ServerMetrics, cpu_time: fn() -> Option<Duration>) -> Self {
+    pub(super) fn new(metrics: Arc<ShardMetrics>, cpu_time: fn() -> Option<Duration>) -> Self {
         let (sample, window_end, longest) = ((None, Mono(0)), Mono(0), [Duration::ZERO; 2]);
         Self { metrics, cpu_time, sample, running: None, window_end, longest, lines: 0, slow_total: 0 }
     }
@@ -170,17 +173,15 @@ impl StepMonitor {
     }
 
     fn export(&self) {
-        let longest = self.longest[0].max(self.longest[1]).as_secs_f64();
-        let help = "CPU time of the longest step on the node thread in the last one to two minutes.";
-        self.metrics.gauge("meridian_longest_step_seconds", help, &[], longest);
-        let help = "Steps on the node thread that used more than 50 ms of CPU time.";
-        self.metrics.counter("meridian_slow_steps_total", help, &[], f64::from(self.slow_total));
+        self.metrics.longest_step_seconds.set(self.longest[0].max(self.longest[1]).as_secs_f64());
+        self.metrics.slow_steps.set(f64::from(self.slow_total));
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::metrics::ServerMetrics;
     use base::RegionName;
     use std::cell::Cell;
 
@@ -191,6 +192,7 @@ mod tests {
 
     struct Fixture {
         monitor: StepMonitor,
+        metrics: ServerMetrics,
         now: Mono,
     }
 
@@ -201,7 +203,8 @@ mod tests {
                 Some(CPU.get())
             };
             let metrics = ServerMetrics::new(&RegionName::parse("east").unwrap());
-            Self { monitor: StepMonitor::new(metrics, cpu_time), now: Mono(1) }
+            let [_, shard, _] = [(); 3].map(|()| metrics.add_shard());
+            Self { monitor: StepMonitor::new(shard, cpu_time), metrics, now: Mono(1) }
         }
 
         fn run(&mut self, elapsed_us: u64, cpu_us: u64) -> Option<SlowStep> {
@@ -213,8 +216,9 @@ mod tests {
 
         /// The longest step in seconds and the number of slow steps.
         fn exported(&self) -> Vec<String> {
-            let text = self.monitor.metrics.text();
-            text.lines().filter_map(|line| Some(line.split_once("} ")?.1.to_owned())).collect()
+            let text = self.metrics.text();
+            let steps = text.lines().filter(|line| line.contains("_step"));
+            steps.filter_map(|line| Some(line.split_once("} ")?.1.to_owned())).collect()
         }
     }
 

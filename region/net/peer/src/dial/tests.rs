@@ -28,6 +28,7 @@ fn config(identity: &Identity, node: u64, limits: PeerLimits) -> PeerConfig {
         cookie: node,
         address: String::new(),
         relay_version: 0,
+        supports_shards: true,
     };
     let bind = "127.0.0.1:0".parse().unwrap();
     PeerConfig { bind, region, identity: identity.clone(), encrypt_bulk: true, limits, hello }

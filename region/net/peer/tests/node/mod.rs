@@ -43,6 +43,7 @@ impl Region {
             cookie: 1000 + node,
             address: format!("node-{node}:1"),
             relay_version: 0,
+            supports_shards: true,
         }
     }
 
@@ -147,7 +148,7 @@ impl Node {
 
     pub(crate) async fn until_frame(&mut self) -> (NodeId, FrameKind, Bytes) {
         self.until(|event| match event {
-            PeerEvent::Frame { from, kind, bytes, permit: _ } => Some((from, kind, bytes)),
+            PeerEvent::Frame { from, kind, bytes, .. } => Some((from, kind, bytes)),
             _ => None,
         })
         .await

@@ -1,0 +1,71 @@
+//! Starts what executes the shards' effects: the audit log, the trace exporter, the object store, hosts and key fetching.
+
+use super::storage::Storage;
+use crate::audit::{AuditLog, AuditThread};
+use crate::boot_error::{BootError, io_error};
+use crate::clock::Clock;
+use crate::cluster::startup::{ClusterStartup, LocalNode};
+use crate::config::{ServerConfig, StoreConfig};
+use crate::geo::GeoHandle;
+use crate::http::Renderer;
+use crate::http::worker_calls::WorkerCalls;
+use crate::issuers::{IssuerClient, Issuers};
+use crate::metrics::ServerMetrics;
+use crate::services::Hosts;
+use crate::shard::Executors;
+use crate::shard_set::ShardSet;
+use crate::spans::{self, ExporterHandle, FunctionSpans};
+use crate::tiered::{self, StoreThreads};
+use crate::workers::hub::Hub;
+use node::Input;
+use std::sync::Arc;
+use tokio::runtime::Runtime;
+use tokio::sync::mpsc;
+
+/// What startup has prepared for the executors.
+pub(super) struct Parts {
+    pub clock: Clock,
+    pub me: LocalNode,
+    pub shards: ShardSet,
+    pub geo: GeoHandle,
+    pub meta_responses: mpsc::Sender<(usize, Input)>,
+    pub issuer_client: Option<IssuerClient>,
+    pub offload: Option<StoreConfig>,
+}
+
+/// What a shutdown must stop or wait for.
+#[derive(Debug)]
+pub(super) struct Background {
+    pub audit: AuditThread,
+    pub last_spans: ExporterHandle,
+    pub hosts: Arc<Hosts>,
+    _store: StoreThreads,
+}
+
+pub(super) fn start(
+    config: &ServerConfig,
+    runtime: &Runtime,
+    storage: &Storage,
+    cluster: Option<&ClusterStartup>,
+    parts: Parts,
+) -> Result<(Executors, Renderer, Background), BootError> {
+    let Parts { clock, me, shards, geo, meta_responses, issuer_client, offload } = parts;
+    let (meta, pool) = (storage.meta.handle(), runtime.handle().clone());
+    let metrics = ServerMetrics::new(&config.region).with_process(clock, config.network_gbps);
+    let started = AuditLog::start(config, clock, &metrics);
+    let (audit, thread) = started.map_err(io_error("start the audit log: set [audit] folder, or enabled = false"))?;
+    let (spans, last_spans) = spans::start(config, me.node, &metrics, &pool);
+    let (store, _store) = tiered::start(offload, &config.region, me.peer_id(), (&meta, &metrics, &pool))?;
+    let hub = Hub::new(config.worker.is_enabled(), clock.now().wall_ms);
+    let workers = Arc::new(WorkerCalls::new(hub, spans.as_ref().map(FunctionSpans::of)));
+    let hosts =
+        Hosts::new(config, (me.node, &shards, runtime), clock, (&metrics, &audit), storage.internal_key.clone());
+    let hosts = hosts.map_err(io_error("start threads"))?;
+    let issuers = Issuers::start(issuer_client, config, &pool, &shards);
+    let peers = cluster.map(|cluster| (Arc::clone(&cluster.endpoint), cluster.active.clone()));
+    let renderer = Renderer { metrics, store: store.clone(), workers };
+    let background = Background { audit: thread, last_spans, hosts: Arc::clone(&hosts), _store };
+    let executors =
+        Executors { clock, meta, meta_responses, geo, pool, shards, issuers, audit, spans, store, hosts, peers };
+    Ok((executors, renderer, background))
+}

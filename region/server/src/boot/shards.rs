@@ -1,0 +1,128 @@
+//! Builds the state machines of each shard, and starts the shards' threads.
+
+use super::options::{defaults, set_cluster_options};
+use crate::boot_error::{BootError, io_error};
+use crate::config::{ConfigError, ServerConfig};
+use crate::conn::ConnContext;
+use crate::metrics::ServerMetrics;
+use crate::node_handle::ShardInput;
+use crate::shard::{Executors, Shard, Siblings};
+use admin::{AdminApi, AdminOptions};
+use auth::{Authenticator, InternalKey};
+use base::{Now, Rng};
+use bookie::{Bookie, LedgerListing};
+use broker::Broker;
+use context::keyring::Keyring;
+use context::{BrokerContext, BrokerOptions};
+use disk::LogDevice;
+use node::{ADMIN_OWNER, Node, Output};
+use std::thread::JoinHandle;
+use tokio::runtime::Builder;
+use tokio::sync::mpsc;
+
+/// How often a shard's thread yields to its connections after the shard has stopped.
+const SHUTDOWN_YIELDS: u32 = 64;
+
+/// One for each shard. Keyrings must not share a seed, from which they derive keys and nonces.
+pub(super) type Secrets = Vec<(Authenticator, Keyring)>;
+
+pub(super) fn load_secrets(config: &ServerConfig) -> Result<Secrets, ConfigError> {
+    (0..config.resources().shards).map(|_| Ok((config.authenticator()?, crate::master_key::keyring(config)?))).collect()
+}
+
+pub(super) fn brokers(
+    config: &ServerConfig,
+    options: &BrokerOptions,
+    (secrets, internal_key): (Secrets, Option<&InternalKey>),
+    name_detected: bool,
+    seed: u64,
+) -> Vec<Broker> {
+    let build = |(index, (mut authenticator, keyring))| {
+        if let Authenticator::On(providers) = &mut authenticator {
+            providers.internal = internal_key.cloned();
+        }
+        let mut core =
+            BrokerContext::new(options.for_shard(index), defaults(config), authenticator, config.authorization());
+        core.proxies = config.auth.proxies.clone();
+        core.keyring = keyring;
+        core.keep_client_address = name_detected && !options.shared;
+        Broker::new(core, Rng::new(seed).fork(&format!("broker {index}")))
+    };
+    secrets.into_iter().enumerate().map(build).collect()
+}
+
+/// Returns each shard with its initial effects. Shard 0 gets the bookie.
+pub(super) fn nodes(
+    config: &ServerConfig,
+    now: Now,
+    brokers: Vec<Broker>,
+    bookie: Bookie,
+    ledgers: &LedgerListing,
+) -> Vec<(Node, Vec<Output>)> {
+    let (auth, mut bookie) = (&config.auth, Some(bookie));
+    if auth.authorization_enabled && !auth.authenticate_metrics {
+        tracing::warn!(
+            "/metrics needs no credentials and names all tenants' topics: set authenticate_metrics_endpoint"
+        );
+    }
+    let build = |broker: Broker| {
+        let metrics_roles = auth.authenticate_metrics.then(|| auth.metrics_roles.clone());
+        let (admin, mut first) = (AdminApi::new(AdminOptions { owner: ADMIN_OWNER, metrics_roles }), Vec::new());
+        let mut node = match bookie.take() {
+            Some(bookie) => Node::new(now, broker.core().options.node, broker, bookie, admin, ledgers, &mut first),
+            None => Node::new_shard(broker, admin),
+        };
+        set_cluster_options(&mut node, config);
+        (node, first)
+    };
+    brokers.into_iter().map(build).collect()
+}
+
+#[derive(Debug)]
+pub(super) struct ShardThreads(Vec<JoinHandle<()>>);
+
+impl ShardThreads {
+    /// Starts a thread for each shard, whose runtime can also serve connections.
+    pub(super) fn spawn(
+        nodes: Vec<(Node, Vec<Output>)>,
+        inputs: Vec<mpsc::Receiver<ShardInput>>,
+        executors: &Executors,
+        device: LogDevice,
+        metrics: &ServerMetrics,
+    ) -> Result<(Self, Vec<ConnContext>), BootError> {
+        let (mut threads, mut contexts, mut device) = (Vec::new(), Vec::new(), Some(device));
+        let parts = nodes.into_iter().zip(inputs).zip(Siblings::connect(&executors.shards));
+        for (index, (((node, first), inputs), siblings)) in parts.enumerate() {
+            let message_bytes_max = node.broker().core().options.message_bytes_max;
+            let shard = Shard::new(node, first, executors.clone(), device.take(), siblings, metrics.add_shard());
+            let runtime = Builder::new_current_thread().enable_all().build().map_err(io_error("start a shard"))?;
+            let (node, thread) = (executors.shards.all()[index].clone(), runtime.handle().clone());
+            contexts.push(ConnContext { node, thread, load: shard.load(), message_bytes_max });
+            // Linux shows 15 characters.
+            let name = if index == 0 { "meridian-node".to_owned() } else { format!("meridian-sh{index}") };
+            let thread = std::thread::Builder::new().name(name).spawn(move || {
+                if let Some(device) = runtime.block_on(run(Box::new(shard), inputs)) {
+                    drop(runtime);
+                    device.close();
+                }
+            });
+            threads.push(thread.map_err(io_error("start a shard"))?);
+        }
+        Ok((Self(threads), contexts))
+    }
+
+    /// Waits until the shards have stopped and the message log is closed.
+    pub(super) fn join(self) {
+        // A panic aborts the process.
+        self.0.into_iter().for_each(|thread| drop(thread.join()));
+    }
+}
+
+async fn run(shard: Box<Shard>, inputs: mpsc::Receiver<ShardInput>) -> Option<LogDevice> {
+    let device = Box::pin(shard.run(inputs)).await;
+    // Let the connections served here move back to the pool with their unsent data.
+    for _ in 0..SHUTDOWN_YIELDS {
+        tokio::task::yield_now().await;
+    }
+    device
+}
