@@ -107,7 +107,7 @@ identity = "{self.identity}"
 
     def by_url(self, url):
         host, port = url.split("//", 1)[1].rsplit(":", 1)
-        ports = lambda node: (node.ports["pulsar"], node.ports["http"])
+        ports = lambda node: (*node.shard_ports("pulsar"), node.ports["http"])
         return next(node for node in self.nodes if node.host == host and int(port) in ports(node))
 
     def leader(self):

@@ -22,10 +22,20 @@ QUIET = pulsar.ConsoleLogger(pulsar.LoggerLevel.Error)
 RESERVATIONS, RESERVATIONS_MAX = [], 200
 
 
+def use_shards(count):
+    """Servers that start from now on have this many shards, on free ports."""
+    os.environ.update(MERIDIAN_RESOURCES__SHARDS=str(count), MERIDIAN_SERVER__SHARD_PORT_BASE="0")
+
+
+if "MERIDIAN_TEST_SHARDS" in os.environ:
+    use_shards(os.environ["MERIDIAN_TEST_SHARDS"])
+
+
 class Region:
     """One server. It keeps its ports over restarts, so that clients find it again."""
 
     host = "127.0.0.1"
+    addresses = {}
 
     def __init__(self, folder, name="standalone", *flags, logs=None):
         self.name, self.folder, self.flags = name, os.path.join(folder, name), list(flags)
@@ -49,6 +59,11 @@ class Region:
 
     def told(self, words):
         """What else the server says when it is ready."""
+
+    def shard_ports(self, protocol):
+        """The port of each shard since the last start."""
+        further = [at for key, at in self.addresses.items() if key.startswith("shard") and key.partition("_")[2] == protocol]
+        return [self.ports[protocol], *(int(address.rsplit(":", 1)[1]) for address in further)]
 
     def spawn(self, command):
         self.log = open(os.path.join(self.logs, "server.log"), "ab")
