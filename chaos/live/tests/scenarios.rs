@@ -389,6 +389,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("amqp/queues.py", 10),
     // Every admin example runs and an export sets up an empty region.
     busy("admin_verbs.py", 66),
+    // The admin API shows several shards as one broker, and usage stays exact when their count changes.
+    waiting("shard_admin.py", 8),
     // Encrypted tenants leave no message on any disk and go with their keys.
     busy("encryption.py", 32),
     // Data directories of older versions open whole and go on.
