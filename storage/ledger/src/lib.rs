@@ -46,7 +46,7 @@ pub use placement::{Placement, Zones};
 pub use quorum::{FenceCoverage, ReadTally, Recoverability, SlotSet};
 pub use reader::{LedgerReader, ReadError, ReadId, ReaderEffects, ReaderEvent, ReaderOptions};
 pub use recovery::{LedgerRecovery, RecoveryEffects, RecoveryError, RecoveryEvent, RecoveryOptions};
-pub use repair::{LedgerRepair, RepairEffects, RepairError, RepairEvent, RepairOptions, RepairWork};
+pub use repair::{LedgerRepair, RepairEffects, RepairError, RepairEvent, RepairOptions, RepairThrottle, RepairWork};
 pub use replication::{ENSEMBLE_MAX, ReplicationConfig, ReplicationError};
 pub use seeded::{Seeded, SeededBug};
 pub use under_replication::{UnderReplicatedFragment, UnderReplication};

@@ -34,6 +34,7 @@ mod search;
 mod targets;
 #[cfg(test)]
 mod tests;
+mod throttle;
 mod work;
 
 use crate::cas::{CasStatus, MetadataCas};
@@ -45,7 +46,7 @@ use base::{Effects, EntryId, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use copying::{CopyStep, FragmentCopy};
 pub use error::RepairError;
 use std::collections::BTreeSet;
-use std::time::Duration;
+pub use throttle::RepairThrottle;
 use wire::bookie::{BookieRequest, BookieResponse, EntryRange};
 pub use work::{RepairEvent, RepairOptions, RepairWork};
 
@@ -95,8 +96,7 @@ pub struct LedgerRepair {
     existence_check: Option<RequestId>,
     /// Entries skipped in the finished fragments.
     unreadable: Vec<EntryRange>,
-    /// No read before this (I5).
-    throttled_until: Mono,
+    throttle: RepairThrottle,
     entries: u64,
     bytes: u64,
 }
@@ -120,7 +120,7 @@ impl LedgerRepair {
             RepairWork::Replace { lost, .. } => lost.clone(),
             RepairWork::Refill { bookie, .. } => BTreeSet::from([*bookie]),
         });
-        let (phase, done_below, throttled_until) = (Phase::Ended, EntryId(0), now.mono);
+        let (phase, done_below) = (Phase::Ended, EntryId(0));
         let mut repair = Self {
             ledger,
             metadata,
@@ -135,7 +135,7 @@ impl LedgerRepair {
             failed_reads: 0,
             existence_check: None,
             unreadable: Vec::new(),
-            throttled_until,
+            throttle: RepairThrottle::new(now.mono, options.bytes_per_s),
             entries: 0,
             bytes: 0,
         };
@@ -152,6 +152,9 @@ impl LedgerRepair {
                     Ok(Some(bytes)) => {
                         (self.entries, self.bytes) = (self.entries + 1, self.bytes + bytes as u64);
                         self.attempts = 0;
+                        if !copying.is_writing() {
+                            self.throttle.end_batch(now.mono);
+                        }
                     }
                     Err(bookie) => {
                         return self.fail(RepairError::BookieUnavailable { ledger: self.ledger, bookie }, fx);
@@ -261,7 +264,11 @@ impl LedgerRepair {
 
     /// When the rate limit allows the next read (I5).
     pub fn throttled_until(&self) -> Mono {
-        self.throttled_until
+        self.throttle.until
+    }
+
+    pub fn throttle(&mut self) -> &mut RepairThrottle {
+        &mut self.throttle
     }
 
     fn adopt(&mut self, current: VersionedMetadata) {
@@ -339,13 +346,13 @@ impl LedgerRepair {
     /// Takes the next possible step.
     fn advance(&mut self, now: Now, fx: &mut RepairEffects) {
         let Phase::Copying(copying) = &mut self.phase else { return };
-        match copying.next_step(now, self.throttled_until) {
+        match copying.next_step(now, self.throttle.until) {
             CopyStep::Wait => (),
             CopyStep::QueryMissing => drop(copying.query_missing(now, self.reader.ids(), fx)),
             CopyStep::Read { from, entries_max } => {
                 let mut inner = Effects::new();
-                let bytes = self.options.batch_bytes;
-                let read = self.reader.read(now, from, entries_max, bytes, &mut inner);
+                self.throttle.begin_batch(now.mono);
+                let read = self.reader.read(now, from, entries_max, self.options.batch_bytes, &mut inner);
                 assert!(read.is_ok(), "LedgerRepair I5: one read at a time, within the ledger: {read:?}");
                 self.forward_reader_effects(now, inner, fx);
             }
@@ -369,9 +376,7 @@ impl LedgerRepair {
             let Phase::Copying(copying) = &mut self.phase else { return };
             match result {
                 Ok(entries) => {
-                    let bytes: u64 = entries.iter().map(|(_, data)| data.len() as u64).sum();
-                    self.throttled_until =
-                        self.throttled_until.max(now.mono) + transfer_time(bytes, self.options.bytes_per_s);
+                    self.throttle.charge(now.mono, entries.iter().map(|(_, data)| data.len() as u64).sum());
                     copying.write(now, entries, self.reader.ids(), fx);
                     self.failed_reads =
                         if self.failed_reads > self.options.attempts_max { self.failed_reads } else { 0 };
@@ -490,9 +495,4 @@ fn sources(metadata: &LedgerMetadata, copying: &FragmentCopy) -> BTreeSet<NodeId
     let slots = copying.slots();
     let bookies = metadata.fragment_of(copying.first()).bookies.iter().copied();
     bookies.filter(|node| *node != VACANT && !slots.iter().any(|(_, target)| target == node)).collect()
-}
-
-/// How long copying `bytes` takes at this rate.
-fn transfer_time(bytes: u64, bytes_per_s: u64) -> Duration {
-    Duration::from_nanos(bytes.saturating_mul(1_000_000_000) / bytes_per_s.max(1))
 }

@@ -15,7 +15,7 @@ use super::targets::Targets;
 use super::{RepairEffects, RepairOptions};
 use crate::{LedgerEffect, ReplicationConfig, RequestIds, SeededBug};
 use base::{EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 use wire::bookie::{AddOutcome, BookieRequest, EntryRange};
 
@@ -59,7 +59,7 @@ enum Stage {
     Reading,
     Searching(Search),
     Writing {
-        missing: Vec<PendingWrite>,
+        missing: VecDeque<PendingWrite>,
         deadline: Mono,
     },
 }
@@ -133,7 +133,11 @@ impl FragmentCopy {
 
     pub(super) fn is_complete(&self) -> bool {
         let known = self.targets.known_until() >= self.end && self.targets.next_missing(self.next).is_none();
-        known && !matches!(self.stage, Stage::Writing { .. })
+        known && !self.is_writing()
+    }
+
+    pub(super) fn is_writing(&self) -> bool {
+        matches!(self.stage, Stage::Writing { .. })
     }
 
     /// Whether the fragment's end is unknown; only with a seeded bug.
@@ -200,7 +204,7 @@ impl FragmentCopy {
         ids: &mut RequestIds,
         fx: &mut RepairEffects,
     ) {
-        let mut missing = Vec::new();
+        let mut missing = VecDeque::new();
         for (entry, data) in entries {
             assert!(entry >= self.next && entry < self.end, "FragmentCopy I1: {entry} in {}..{}", self.next, self.end);
             self.next = entry.next();
@@ -282,9 +286,9 @@ impl FragmentCopy {
         };
         match outcome {
             AddOutcome::Stored => {
-                let write = missing.swap_remove(index);
+                let write = missing.remove(index); // Responses come in order, so this is nearly always the front.
                 self.finish_batch();
-                Ok(Some(write.data.len()))
+                Ok(write.map(|write| write.data.len()))
             }
             AddOutcome::ReadOnly => Err(from),
             // Unknown outcome, or deleted on that bookie (the metadata will show it): the timeout retries.
@@ -334,6 +338,6 @@ impl FragmentCopy {
             let request = BookieRequest::Add { id, ledger, entry, lac, recovery: true, data };
             fx.push(LedgerEffect::Bookie { to: *to, request });
         }
-        missing.first().map(|write| write.to)
+        missing.front().map(|write| write.to)
     }
 }

@@ -4,7 +4,7 @@ use base::{EntryId, ErrorClass, LedgerId, NodeId};
 use std::time::Duration;
 
 /// A failed repair. Entries already copied remain, and another repair may continue.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]
 pub enum RepairError {
     #[error(
         "{entries} of the entries {first} to {last} of ledger {ledger} cannot be read from any replica now; bring \

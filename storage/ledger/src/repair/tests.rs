@@ -5,6 +5,7 @@ use crate::{Fragment, Placement, ReplicationConfig};
 use base::{EntryData, OwnerId, Rng};
 use bytes::Bytes;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use wire::bookie::{AddOutcome, EntryRange, ReadOutcome, StoredEntry};
 
 const LEDGER: LedgerId = LedgerId(4);
