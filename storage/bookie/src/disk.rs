@@ -1,7 +1,8 @@
 //! The interface between a bookie and its log device: operations and completion events.
 //!
 //! Plain data. The real device (`disk`) and the simulated one (`sim`) both take [`DiskOp`]s in order and respond with
-//! [`DiskEvent`]s. Appends are ordered: when one completes, every append submitted before it is durable.
+//! [`DiskEvent`]s. When an append completes, every earlier append of its ledger is durable. Only entries overtake the
+//! records of other ledgers, and nothing overtakes the record of a loss (`schedule`).
 //!
 //! **Out of scope**  Grouping records on disk (`layout`), issuing the operations (`Bookie`).
 
@@ -15,7 +16,7 @@ pub struct ReadId(pub u64);
 /// A request to the device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskOp {
-    /// Make the record durable, after every append submitted before it.
+    /// Make the record durable, after every earlier append of its ledger.
     Append { id: AppendId, record: Record },
     /// Read `len` bytes of a file; the result is shorter at the end of the written data. With `only`, return just the selected
     /// records of that range ([`crate::layout::RecordLocator::select`]).
@@ -27,7 +28,7 @@ pub enum DiskOp {
 /// A completion or notification from the device.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskEvent {
-    /// These records are durable (fdatasync returned); listed in submission order.
+    /// These records are durable (fdatasync returned); listed in log order.
     Appended {
         done: Vec<(AppendId, Placement)>,
     },

@@ -10,6 +10,7 @@ pub mod disk;
 pub mod layout;
 mod machine;
 mod options;
+pub mod schedule;
 mod set;
 
 pub use layout::{DamageReport, RecoveredLog};

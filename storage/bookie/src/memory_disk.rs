@@ -4,6 +4,8 @@ use crate::disk::{DiskEvent, DiskOp, DiskReadError, FileId};
 use crate::layout::{
     GroupWriter, LayoutOptions, LogBytes, NextWrite, RecordLocator, RecoveredLog, Recovery, WritePlan, recover,
 };
+use crate::schedule::{AppendScheduler, SMALL_WRITE_BYTES};
+use base::Mono;
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -14,6 +16,8 @@ pub(crate) struct MemoryDisk {
     pub(crate) options: LayoutOptions,
     pub(crate) files: Files,
     pub(crate) writer: GroupWriter,
+    /// FIFO, unless a test replaces it.
+    pub(crate) scheduler: AppendScheduler,
     /// Contents of freed files, recycled without being cleared.
     pub(crate) pool: Vec<Vec<u8>>,
     /// Maximum number of files; reaching it simulates a full disk.
@@ -44,6 +48,7 @@ impl MemoryDisk {
             options,
             files,
             writer: recovery.writer,
+            scheduler: AppendScheduler::new(options, 0, SMALL_WRITE_BYTES),
             pool,
             files_max: usize::MAX,
             reads: VecDeque::new(),
@@ -55,9 +60,14 @@ impl MemoryDisk {
         (disk, recovery.log)
     }
 
+    /// Each write takes 50 ms.
+    fn now(&self) -> Mono {
+        Mono(self.writes * 50_000_000)
+    }
+
     pub(crate) fn submit(&mut self, op: DiskOp) {
         match op {
-            DiskOp::Append { id, record } => self.writer.push(id, record),
+            DiskOp::Append { id, record } => self.scheduler.push(self.now(), id, record),
             DiskOp::Free { file } => self.writer.free(file),
             DiskOp::Read { .. } => self.reads.push_back(op),
         }
@@ -75,7 +85,7 @@ impl MemoryDisk {
                 self.nonce += 1;
                 self.writer.add_file(file, self.nonce);
             }
-            match self.writer.next_write() {
+            match self.scheduler.next_write(self.now(), &mut self.writer) {
                 NextWrite::Idle => return None,
                 NextWrite::NeedFile if self.files.len() >= self.files_max => return None,
                 NextWrite::NeedFile => (),
@@ -85,14 +95,17 @@ impl MemoryDisk {
     }
 
     /// Writes the first `bytes` of a plan.
-    pub(crate) fn write_part(&mut self, plan: &WritePlan, bytes: usize) {
-        let flat: Vec<u8> = plan.buffers.concat();
-        let at = usize::try_from(plan.offset).unwrap();
-        let len = bytes.min(flat.len());
-        let content = self.files.get_mut(&plan.file).unwrap();
-        let size = content.len().max(at + len); // A truncated file grows again, as on a real disk.
-        content.resize(size, 0);
-        content[at..at + len].copy_from_slice(&flat[..len]);
+    pub(crate) fn write_part(&mut self, plan: &WritePlan, mut bytes: usize) {
+        for (offset, buffers) in plan.writes() {
+            let flat: Vec<u8> = buffers.concat();
+            let at = usize::try_from(offset).unwrap();
+            let len = bytes.min(flat.len());
+            let content = self.files.get_mut(&plan.file).unwrap();
+            let size = content.len().max(at + len); // A truncated file grows again, as on a real disk.
+            content.resize(size, 0);
+            content[at..at + len].copy_from_slice(&flat[..len]);
+            bytes -= len;
+        }
     }
 
     /// Executes one write and its fsync.

@@ -33,7 +33,7 @@ pub struct LogDevice {
 
 impl LogDevice {
     /// Opens (or creates) the log in `dir`. `events` is called on the device's threads. `fatal` is called once if a write, fsync
-    /// or preallocation fails; the process must then exit, because the state of the disk is unknown.
+    /// or preallocation fails; nothing more is acknowledged, because the state of the disk is unknown.
     ///
     /// # Errors
     /// When the directory or a file cannot be listed, opened or created, or a newer version wrote the log. Damage is not an
@@ -109,7 +109,7 @@ impl LogDevice {
         Ok(device)
     }
 
-    /// Submits one operation without blocking on the disk. Appends keep their order.
+    /// Submits one operation without blocking on the disk. The appends of a ledger keep their order.
     pub fn submit(&self, op: DiskOp) {
         match op {
             DiskOp::Append { .. } | DiskOp::Free { .. } => self.shared.writer.update(|inbox| inbox.ops.push_back(op)),

@@ -40,11 +40,17 @@ pub(crate) fn open(path: &Path) -> io::Result<Option<File>> {
     }
 }
 
-/// Reads `len` bytes at `offset` without copying, in requests of at most `step` bytes; fewer only at end of file.
+/// Reads `len` bytes at `offset` without copying; fewer only at end of file. `read_at` makes one request, and may shorten it.
 ///
 /// # Errors
 /// If opening or reading fails, including when direct I/O is unsupported.
-pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize, pool: &BufferPool) -> io::Result<Bytes> {
+pub(crate) fn read(
+    path: &Path,
+    offset: u64,
+    len: usize,
+    pool: &BufferPool,
+    read_at: impl Fn(&File, &mut [u8], u64) -> io::Result<usize>,
+) -> io::Result<Bytes> {
     let file = OpenOptions::new().read(true).custom_flags(FLAGS).open(path)?;
     let before = (offset % ALIGN as u64) as usize;
     let whole = (before + len).next_multiple_of(ALIGN);
@@ -52,8 +58,8 @@ pub(crate) fn read(path: &Path, offset: u64, len: usize, step: usize, pool: &Buf
     let start = memory.as_ptr().align_offset(ALIGN).min(ALIGN);
     let mut got = 0;
     while got < whole {
-        let room = &mut memory[start + got..][..step.min(whole - got)];
-        match file.read_at(room, offset - before as u64 + got as u64)? {
+        let room = &mut memory[start + got..][..whole - got];
+        match read_at(&file, room, offset - before as u64 + got as u64)? {
             0 => break,
             read => got += read,
         }
@@ -149,19 +155,20 @@ impl DirectWriter {
             self.unsupported = true;
             return Ok(false);
         };
-        assert!(plan.offset.is_multiple_of(GROUP_ALIGN), "DirectWriter I1: at {}", plan.offset);
-        let mut at = plan.offset;
-        self.buffer.len = 0;
-        for part in &plan.buffers {
-            let mut rest = &part[..];
-            while !rest.is_empty() {
-                rest = self.buffer.push(rest);
-                if self.buffer.len == BUFFER_BYTES {
-                    at += self.buffer.write_to(file, at)?;
+        for (mut at, buffers) in plan.writes() {
+            assert!(at.is_multiple_of(GROUP_ALIGN), "DirectWriter I1: at {at}");
+            self.buffer.len = 0;
+            for part in buffers {
+                let mut rest = &part[..];
+                while !rest.is_empty() {
+                    rest = self.buffer.push(rest);
+                    if self.buffer.len == BUFFER_BYTES {
+                        at += self.buffer.write_to(file, at)?;
+                    }
                 }
             }
+            self.buffer.write_to(file, at)?;
         }
-        self.buffer.write_to(file, at)?;
         Ok(true)
     }
 }
@@ -180,7 +187,9 @@ mod tests {
         for (offset, len) in [(0, 65_536), (1, 1), (4095, 20_000), (60_001, 20_000), (70_001, 10)] {
             for step in [ALIGN, usize::MAX] {
                 let expected = &all[offset.min(all.len())..(offset + len).min(all.len())];
-                let got = read(file.path(), offset as u64, len, step, &pool).ok();
+                let read_at =
+                    |file: &File, room: &mut [u8], at| file.read_at(room.chunks_mut(step).next().unwrap(), at);
+                let got = read(file.path(), offset as u64, len, &pool, read_at).ok();
                 assert!(got.as_deref() == is_possible.then_some(expected), "{len} bytes at {offset}");
             }
         }

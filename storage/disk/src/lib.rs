@@ -3,7 +3,7 @@
 //! [`LogDevice`] executes a bookie's [`bookie::disk::DiskOp`]s on a directory of log files. `bookie::layout` plans the layout;
 //! this crate has only the files and threads:
 //!
-//! - the *writer* takes everything queued as one group, writes it with direct I/O, calls fdatasync, and acknowledges;
+//! - the *writer* takes the next group from `bookie::schedule`, writes it with direct I/O, calls fdatasync, and acknowledges;
 //! - the *files* thread keeps one preallocated file ready, recycles freed ones and monitors free space;
 //! - *readers* read blocks through a bounded cache.
 //!

@@ -72,7 +72,7 @@ impl LogFiles {
                 listing.log.insert(file, path);
             } else if let Some(file) = id("free-") {
                 listing.free.insert(file, path);
-            } else if name.starts_with("new-") {
+            } else if id("new-").is_some() {
                 listing.unfinished.push(path);
             }
         }

@@ -2,9 +2,8 @@
 //!
 //! A read within one block fetches the whole block, for nearby reads. A longer (catch-up) read fetches exactly its range,
 //! contiguously and without copying; readers that follow each other request the same ranges. The first long read of a range
-//! bypasses all caches (`read_history`). While small groups are being written it is split into short requests, because clients
-//! wait for those groups and the disk may serialize requests. A selective read of an interleaved ledger goes through the page
-//! cache, which the interleaved ledgers share.
+//! bypasses all caches (`read_history`). Long reads are paced (`bookie::schedule`), because the disk may serialize requests. A
+//! selective read of an interleaved ledger goes through the page cache, which the interleaved ledgers share.
 //!
 //! **Invariants**
 //! - I1  the cache holds only ranges that will never be written again.
@@ -13,21 +12,18 @@ use crate::buffer_pool::BufferPool;
 use crate::direct;
 use crate::log_files::read_block;
 use crate::read_history::ReadHistory;
-use crate::shared::{LARGE_GROUP_BYTES, ReadJob, Shared};
+use crate::shared::{ReadJob, Shared};
 use bookie::disk::{DiskEvent, DiskReadError, FileId, Selection};
 use bookie::layout::RecordLocator;
 use bytes::Bytes;
 use foyer::{Cache, CacheBuilder, S3FifoConfig};
+use std::fs::File;
 use std::io;
+use std::os::unix::fs::FileExt;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 /// Bytes fetched for a short read.
 const BLOCK_BYTES: u64 = 256 << 10;
-/// Maximum size of one disk request while small groups are being written.
-const SHORT_REQUEST_BYTES: usize = 256 << 10;
-/// The number of long reads that still use short requests after the last small group.
-const THROTTLED_READS: u32 = 64;
 /// Approximate per-entry overhead of the cache, in bytes.
 const CACHE_ENTRY_OVERHEAD: usize = 256;
 
@@ -57,16 +53,12 @@ pub(crate) struct Reader {
     history: ReadHistory,
     locator: RecordLocator,
     buffers: BufferPool,
-    /// The fsync count at the last long read.
-    syncs: u64,
-    /// Remaining long reads that use short requests.
-    throttled_reads: u32,
 }
 
 impl Reader {
     pub(crate) fn new(shared: Arc<Shared>, cache: BlockCache) -> Self {
         let (history, locator, buffers) = Default::default();
-        Self { shared, cache, history, locator, buffers, syncs: 0, throttled_reads: 0 }
+        Self { shared, cache, history, locator, buffers }
     }
 
     pub(crate) fn run(mut self) {
@@ -108,7 +100,8 @@ impl Reader {
         let file = self.shared.open.get(job.file).map_err(|error| unreadable(job.file, job.offset, &error))?;
         let file = file.ok_or(DiskReadError::NoSuchFile)?;
         Ok(self.locator.select(job.file, selection, |range| {
-            let block = read_block(&file, range.start, usize::try_from(range.end - range.start).unwrap_or(0));
+            let len = usize::try_from(range.end - range.start).unwrap_or(0);
+            let block = read_buffered(&self.shared, &file, range.start, len, u64::from(job.len));
             block.map_err(|error| unreadable(job.file, range.start, &error)).unwrap_or_default()
         }))
     }
@@ -131,7 +124,7 @@ impl Reader {
         if let Some(bytes) = self.read_first_pass(range, len) {
             return Ok(bytes);
         }
-        let bytes = read_block(&file, range.start, len).map_err(unreadable)?;
+        let bytes = read_buffered(&self.shared, &file, range.start, len, range.len).map_err(unreadable)?;
         if cacheable {
             self.cache.insert(range, bytes.clone());
         }
@@ -143,14 +136,18 @@ impl Reader {
         if range.len <= BLOCK_BYTES || !self.history.record_read(range.file, range.start, range.len) {
             return None;
         }
-        let syncs = self.shared.syncs.load(Ordering::Relaxed);
-        let has_written = std::mem::replace(&mut self.syncs, syncs) != syncs;
-        let are_small = self.shared.group_bytes.load(Ordering::Relaxed) < LARGE_GROUP_BYTES;
-        self.throttled_reads =
-            if has_written && are_small { THROTTLED_READS } else { self.throttled_reads.saturating_sub(1) };
-        let step = if self.throttled_reads > 0 { SHORT_REQUEST_BYTES } else { usize::MAX };
-        direct::read(&self.shared.files.log_path(range.file), range.start, len, step, &self.buffers).ok()
+        let read_at = |file: &File, room: &mut [u8], offset| {
+            let len = room.len();
+            self.shared.paced(|bytes_max| file.read_at(&mut room[..len.min(bytes_max)], offset))
+        };
+        direct::read(&self.shared.files.log_path(range.file), range.start, len, &self.buffers, read_at).ok()
     }
+}
+
+/// Reads part of a range of `range_bytes` through the page cache, whose read-ahead chooses the size of the requests.
+fn read_buffered(shared: &Shared, file: &File, offset: u64, len: usize, range_bytes: u64) -> io::Result<Bytes> {
+    let read = || read_block(file, offset, len);
+    if range_bytes > BLOCK_BYTES { shared.paced(|_| read()) } else { read() }
 }
 
 fn unreadable(file: FileId, offset: u64, error: &io::Error) -> DiskReadError {

@@ -7,13 +7,15 @@
 use crate::log_files::LogFiles;
 use crate::open_files::OpenFiles;
 use crate::options::DiskOptions;
+use base::Mono;
 use bookie::disk::{DiskEvent, DiskOp, FileId, ReadId};
+use bookie::schedule::ReadPacer;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Mean group size above which disk bandwidth matters more than fsync latency.
 pub(crate) const LARGE_GROUP_BYTES: u64 = 128 << 10;
@@ -107,6 +109,8 @@ pub(crate) struct Shared {
     pub(crate) writer: Mailbox<WriterInbox>,
     pub(crate) preparer: Mailbox<FilesInbox>,
     pub(crate) reader: Mailbox<ReaderInbox>,
+    pub(crate) pacer: Mailbox<ReadPacer>,
+    opened_at: Instant,
     pub(crate) open: OpenFiles,
     /// The newest file and its fsynced length; earlier blocks never change.
     frontier: Mutex<(FileId, u64)>,
@@ -125,6 +129,7 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
+    #[allow(clippy::disallowed_methods, reason = "the device's clock")]
     pub(crate) fn new(
         options: DiskOptions,
         files: LogFiles,
@@ -133,6 +138,8 @@ impl Shared {
         fatal: Fatal,
     ) -> Self {
         Self {
+            pacer: Mailbox::new(ReadPacer::new(options.bulk_read_percent)),
+            opened_at: Instant::now(),
             options,
             files,
             writer: Mailbox::new(WriterInbox::default()),
@@ -149,6 +156,26 @@ impl Shared {
             fatal: Mutex::new(Some(fatal)),
             failed: AtomicBool::new(false),
         }
+    }
+
+    pub(crate) fn now(&self) -> Mono {
+        Mono(0) + self.opened_at.elapsed()
+    }
+
+    /// Runs one request of a long read when the pacer allows it. `read` gets the maximum size of the request.
+    pub(crate) fn paced<T>(&self, read: impl FnOnce(usize) -> T) -> T {
+        let mut pacer = self.pacer.lock();
+        let bytes_max = loop {
+            let now = self.now();
+            match pacer.begin_read(now) {
+                Ok(bytes_max) => break bytes_max,
+                Err(retry_at) => pacer = self.pacer.wait_timeout(pacer, retry_at.since(now)),
+            }
+        };
+        drop(pacer); // I1
+        let result = read(bytes_max);
+        self.pacer.lock().end_read();
+        result
     }
 
     pub(crate) fn emit(&self, event: DiskEvent) {

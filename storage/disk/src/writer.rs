@@ -1,4 +1,4 @@
-//! The writer thread (group commit): everything queued becomes one group, one write, one fdatasync and one event.
+//! The writer thread (group commit): the appends that the scheduler picks become one group, one fdatasync and one event.
 //!
 //! There is no timer or delay: the next group accumulates while the current fsync runs. It is planned only after the previous one
 //! is durable, because a later group proves the earlier one complete (`bookie::layout`).
@@ -11,6 +11,8 @@ use crate::direct::DirectWriter;
 use crate::shared::Shared;
 use bookie::disk::{DiskEvent, DiskOp, FileId};
 use bookie::layout::{GroupWriter, NextWrite, WritePlan};
+use bookie::schedule::{AppendScheduler, SMALL_WRITE_BYTES};
+use bytes::Bytes;
 use rustix::io::pwritev;
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
@@ -25,6 +27,7 @@ const BUFFERS_MAX: usize = 1024;
 pub(crate) struct Writer {
     shared: Arc<Shared>,
     groups: GroupWriter,
+    scheduler: AppendScheduler,
     direct: DirectWriter,
     /// Swapped with the inbox, so that neither has to reallocate.
     batch: VecDeque<DiskOp>,
@@ -32,6 +35,8 @@ pub(crate) struct Writer {
     files: BTreeMap<FileId, Arc<File>>,
     /// The file last requested from the files thread.
     requested: Option<FileId>,
+    /// The device is being dropped.
+    closing: bool,
     /// The final, empty group was requested.
     closed: bool,
 }
@@ -39,12 +44,18 @@ pub(crate) struct Writer {
 impl Writer {
     pub(crate) fn new(shared: Arc<Shared>, groups: GroupWriter, files: BTreeMap<FileId, Arc<File>>) -> Self {
         Self {
+            scheduler: AppendScheduler::new(
+                shared.options.layout(),
+                shared.options.bulk_write_percent,
+                SMALL_WRITE_BYTES,
+            ),
             shared,
             groups,
             direct: DirectWriter::new(),
             batch: VecDeque::new(),
             files,
             requested: None,
+            closing: false,
             closed: false,
         }
     }
@@ -53,17 +64,18 @@ impl Writer {
         self.publish_free_bytes();
         loop {
             self.request_file();
-            match self.groups.next_write() {
+            match self.scheduler.next_write(self.shared.now(), &mut self.groups) {
                 NextWrite::Write(plan) => {
-                    if let Err((what, error)) = self.execute(&plan) {
-                        return self.shared.fail(what, plan.file, error);
-                    }
-                    self.acknowledge(plan);
+                    self.commit(plan);
                     self.take_queued();
                 }
                 NextWrite::Idle if self.closed => return,
+                NextWrite::Idle if self.closing => {
+                    self.closed = true;
+                    self.groups.close();
+                }
                 NextWrite::Idle => self.wait_for_work(),
-                NextWrite::NeedFile if self.closed => return,
+                NextWrite::NeedFile if self.closing => return,
                 NextWrite::NeedFile => {
                     self.shared.writer_blocked.store(true, Ordering::Relaxed);
                     self.shared.preparer.update(|inbox| inbox.zeros_due = true);
@@ -102,9 +114,10 @@ impl Writer {
             std::mem::swap(&mut inbox.ops, &mut self.batch);
             (inbox.prepared.take(), inbox.closing)
         };
+        let now = self.shared.now();
         for op in self.batch.drain(..) {
             match op {
-                DiskOp::Append { id, record } => self.groups.push(id, record),
+                DiskOp::Append { id, record } => self.scheduler.push(now, id, record),
                 DiskOp::Free { file } => self.groups.free(file),
                 DiskOp::Read { .. } => unreachable!("LogDevice: reads go to the readers"),
             }
@@ -114,10 +127,23 @@ impl Writer {
             self.groups.add_file(file, nonce());
             self.publish_free_bytes();
         }
-        if closing && !self.closed {
-            self.closed = true;
-            self.groups.close();
+        self.closing = closing;
+    }
+
+    /// Makes a plan durable and reports its duration to the scheduler and the pacer, or fails the device.
+    fn commit(&mut self, plan: WritePlan) {
+        let (start, bytes) = (self.shared.now(), plan.len());
+        if self.scheduler.has_quiet_topic(start) {
+            self.shared.pacer.lock().begin_commit(start, bytes);
         }
+        let result = self.execute(&plan);
+        let end = self.shared.now();
+        match result {
+            Ok(()) => self.acknowledge(plan),
+            Err((what, error)) => self.shared.fail(what, plan.file, error),
+        }
+        self.scheduler.record_commit(bytes, end.since(start));
+        self.shared.pacer.update(|pacer| pacer.end_commit(end));
     }
 
     fn execute(&mut self, plan: &WritePlan) -> Result<(), (&'static str, io::Error)> {
@@ -127,7 +153,9 @@ impl Writer {
         };
         let path = self.shared.files.log_path(plan.file);
         if !self.direct.write(&path, plan).map_err(|error| ("write", error))? {
-            write_buffers(file, plan).map_err(|error| ("write", error))?;
+            plan.writes()
+                .try_for_each(|(at, buffers)| write_buffers(file, at, buffers))
+                .map_err(|error| ("write", error))?;
         }
         file.sync_data().map_err(|error| ("fdatasync", error))?;
         self.shared.syncs.fetch_add(1, Ordering::Relaxed);
@@ -138,7 +166,7 @@ impl Writer {
     fn acknowledge(&mut self, plan: WritePlan) {
         let mean = self.shared.group_bytes.load(Ordering::Relaxed);
         self.shared.group_bytes.store((mean * 7 + plan.len()) / 8, Ordering::Relaxed);
-        self.shared.advance_frontier(plan.file, plan.offset + plan.len());
+        self.shared.advance_frontier(plan.file, plan.end);
         self.publish_free_bytes();
         if !plan.freed.is_empty() {
             plan.freed.iter().for_each(|file| self.shared.open.remove(*file));
@@ -160,10 +188,10 @@ impl Writer {
     }
 }
 
-/// Writes all buffers of a plan with vectored I/O, without copying.
-pub(crate) fn write_buffers(file: &File, plan: &WritePlan) -> io::Result<()> {
-    let mut slices: Vec<IoSlice<'_>> = plan.buffers.iter().map(|buffer| IoSlice::new(buffer)).collect();
-    let (mut rest, mut at) = (&mut slices[..], plan.offset);
+/// Writes all buffers with vectored I/O, without copying.
+fn write_buffers(file: &File, mut at: u64, buffers: &[Bytes]) -> io::Result<()> {
+    let mut slices: Vec<IoSlice<'_>> = buffers.iter().map(|buffer| IoSlice::new(buffer)).collect();
+    let mut rest = &mut slices[..];
     while !rest.is_empty() {
         let count = rest.len().min(BUFFERS_MAX);
         match pwritev(file, &rest[..count], at) {

@@ -174,6 +174,28 @@ fn many_appends_share_few_syncs() {
 }
 
 #[test]
+fn a_small_entry_overtakes_large_ones_which_survive_reopening() {
+    let dir = tempfile::tempdir().unwrap();
+    let options = DiskOptions { file_bytes: 8 << 20, bulk_write_percent: 1, ..DiskOptions::standard() };
+    let mut opened = TestDevice::open(dir.path(), options.clone());
+    let entries = [(1, 0, 3_000_000), (1, 1, 3_000_000), (1, 2, 3_000_000), (1, 3, 10), (2, 4, 10)];
+    let append = |(ledger, entry, len)| {
+        let data = EntryData::new(Bytes::from_static(b"head"), body(entry, len));
+        let record = entry_record(LedgerId(ledger), EntryId(entry), EntryId::NONE, data);
+        DiskOp::Append { id: AppendId(entry as u64), record }
+    };
+    opened.device.submit_all(&mut entries.map(append).into());
+    opened.wait_for(5);
+    assert_eq!(opened.order, [4, 0, 1, 2, 3].map(AppendId));
+    opened.device.close();
+    let reopened = TestDevice::open(dir.path(), options);
+    assert_eq!((reopened.indexed(), &reopened.log.damage[..]), (vec![0, 1, 2, 3], &[][..]));
+    for (_, entry, len) in entries {
+        reopened.assert_reads(entry, len, opened.placements[&entry]);
+    }
+}
+
+#[test]
 fn writing_resumes_in_the_same_file_after_reopening() {
     let dir = tempfile::tempdir().unwrap();
     for round in 0..5 {

@@ -24,6 +24,7 @@ mod record;
 mod recover;
 mod scan;
 mod select;
+mod sliced;
 pub(crate) mod types;
 mod writer;
 

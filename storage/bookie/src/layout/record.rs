@@ -214,6 +214,12 @@ pub(crate) fn freed_record(file: FileId) -> Record {
     build(RecordKind::Freed, LedgerId(0), file_as_entry(file), EntryId::NONE, EntryData::default())
 }
 
+/// A record with `body_len` zeros that every version ignores: it frees file 0, which never exists.
+pub(crate) fn padding_record(body_len: usize) -> Record {
+    let zeros = EntryData::new(Bytes::new(), vec![0; body_len].into());
+    build(RecordKind::Freed, LedgerId(0), EntryId(0), EntryId::NONE, zeros)
+}
+
 pub(crate) fn files_record(body: Bytes) -> Record {
     build(RecordKind::Files, LedgerId(0), EntryId::NONE, EntryId::NONE, EntryData::new(Bytes::new(), body))
 }

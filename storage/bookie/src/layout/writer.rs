@@ -7,7 +7,7 @@
 //!
 //! **Invariants**
 //! - I1  each plan is durable before the next is written, so a later group proves that the earlier ones were complete.
-//! - I2  records keep the order in which they were pushed.
+//! - I2  records keep the order in which they were pushed, except that later ones may overtake a sliced one (`sliced`).
 //! - I3  an open file always has space for its footer.
 //! - I4  a file is sealed only when the next one is ready, and records its id, so a missing successor is detected.
 //! - I5  file ids only grow; each file begins with the list of all files in use, so a missing one is detected.
@@ -21,6 +21,7 @@
 use super::group::{GROUP_ALIGN, GROUP_HEADER_BYTES, GroupHeader, group_footprint};
 use super::index::{FOOTER_BYTES_PER_RECORD, FileIndex};
 use super::record::{self, RECORD_HEADER_BYTES, RecordView};
+use super::sliced::{SlicedRecord, byte_range};
 use super::types::{AppendId, FileId, Placement, Record};
 use super::{FooterRef, LayoutOptions};
 use bytes::{Bytes, BytesMut};
@@ -34,13 +35,17 @@ const CONTROL_BYTES: u64 = 2 * GROUP_ALIGN;
 /// The number of `Freed` records that fit in one block.
 const FREES_PER_GROUP_MAX: usize = 64;
 
-/// One write of consecutive bytes, followed by one fdatasync.
+/// The writes that one fdatasync covers: a group, a slice of a large record, or both.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WritePlan {
     pub file: FileId,
     pub offset: u64,
     /// Back to back; together a multiple of 4 KiB.
     pub buffers: Vec<Bytes>,
+    /// A slice of a large record, at a later offset of the file; aligned like a group.
+    pub slice: Option<(u64, Vec<Bytes>)>,
+    /// Where the next group begins. Nothing before it is written again.
+    pub end: u64,
     /// The appends that this plan makes durable, in push order.
     pub placements: Vec<(AppendId, Placement)>,
     /// Files that can be recycled once this plan is durable.
@@ -48,14 +53,20 @@ pub struct WritePlan {
 }
 
 impl WritePlan {
-    /// Bytes to write.
-    pub fn len(&self) -> u64 {
-        self.buffers.iter().map(|buffer| buffer.len() as u64).sum()
+    /// Everything to write, by file offset.
+    pub fn writes(&self) -> impl Iterator<Item = (u64, &[Bytes])> {
+        let slice = self.slice.iter().map(|(offset, buffers)| (*offset, &buffers[..]));
+        [(self.offset, &self.buffers[..])].into_iter().chain(slice).filter(|(_, buffers)| !buffers.is_empty())
     }
 
-    /// Always false: a plan has at least a group header.
+    /// Bytes to write.
+    pub fn len(&self) -> u64 {
+        self.writes().flat_map(|(_, buffers)| buffers).map(|buffer| buffer.len() as u64).sum()
+    }
+
+    /// Always false: a plan has at least a group header or a slice.
     pub fn is_empty(&self) -> bool {
-        self.buffers.is_empty()
+        self.len() == 0
     }
 }
 
@@ -86,6 +97,7 @@ pub(crate) struct OpenFile {
 pub struct GroupWriter {
     options: LayoutOptions,
     queue: VecDeque<(AppendId, Record)>,
+    sliced: Option<SlicedRecord>,
     /// Files to free; they overtake appends.
     frees: VecDeque<FileId>,
     /// Set by [`GroupWriter::close`]: write an empty group to prove that the last one was complete.
@@ -114,6 +126,7 @@ impl GroupWriter {
         Self {
             options,
             queue: VecDeque::new(),
+            sliced: None,
             frees: VecDeque::new(),
             closing: false,
             current: resume.current,
@@ -133,6 +146,21 @@ impl GroupWriter {
         let room = self.options.record_bytes_max();
         assert!(record.len() as u64 <= room, "GroupWriter I3: a record of {} bytes fits {room}", record.len());
         self.queue.push_back((id, record));
+    }
+
+    /// Queues a record that is written in slices of about `slice_bytes`, if the file has room for that.
+    pub(crate) fn push_sliced(&mut self, id: AppendId, record: Record, slice_bytes: u64) {
+        assert!(self.sliced.is_none(), "GroupWriter: one record is sliced at a time");
+        self.sliced = Some(SlicedRecord::new(id, record, slice_bytes));
+    }
+
+    pub(crate) fn is_slicing(&self) -> bool {
+        self.sliced.is_some()
+    }
+
+    /// Whether a pushed record has no place in the log yet.
+    pub(crate) fn has_backlog(&self) -> bool {
+        !self.queue.is_empty() || self.sliced.as_ref().is_some_and(|sliced| sliced.offset.is_none())
     }
 
     /// Queues freeing a file, which is later reported in [`WritePlan::freed`]. It overtakes queued appends, so that a full disk
@@ -169,7 +197,10 @@ impl GroupWriter {
 
     /// Takes what fits into one group. The plan must be durable before the next call (I1).
     pub fn next_write(&mut self) -> NextWrite {
-        if self.queue.is_empty() && self.frees.is_empty() && !(self.closing && self.current.is_some()) {
+        if let Some(plan) = self.place_sliced().or_else(|| self.next_slice()) {
+            return NextWrite::Write(plan);
+        }
+        if !self.has_backlog() && self.frees.is_empty() && !(self.closing && self.current.is_some()) {
             return NextWrite::Idle;
         }
         self.open_next_file();
@@ -188,6 +219,46 @@ impl GroupWriter {
         // Without a next file, only freeing one can provide it, so a free must never wait for space (I7).
         let control_only = !self.frees.is_empty() || self.queue.is_empty();
         if control_only && fits_reserve { NextWrite::Write(self.group(0)) } else { NextWrite::NeedFile }
+    }
+
+    /// Reserves the sliced record's place once the records before it are written. Returns the footer if the file is too full.
+    fn place_sliced(&mut self) -> Option<WritePlan> {
+        let sliced = self.sliced.as_mut().filter(|sliced| sliced.offset.is_none() && self.queue.is_empty())?;
+        // The file's first group sets its nonce, without which a slice could pass for a group.
+        let open = self.current.as_ref().filter(|open| open.offset > 0)?;
+        let gap = sliced.gap_bytes();
+        if open.fits(gap + sliced.record.len() as u64, gap as usize / RECORD_HEADER_BYTES, CONTROL_BYTES) {
+            sliced.offset = Some(open.offset + gap);
+        } else if let Some((next, _)) = self.next.filter(|_| open.offset > open.file_bytes / 2) {
+            return Some(self.seal(next));
+        } else {
+            let SlicedRecord { id, record, .. } = self.sliced.take()?;
+            self.push(id, record);
+        }
+        None
+    }
+
+    /// The next slice, with a group of the queued records. If they overflow the gap, all the rest is written at once.
+    fn next_slice(&mut self) -> Option<WritePlan> {
+        let (start, open) = (self.sliced.as_ref()?.offset?, self.current.as_ref()?);
+        let (file, offset, count) = (open.file, open.offset, self.appends_that_fit(open));
+        let queued: u64 = self.queue.iter().take(count).map(|(_, record)| record.len() as u64).sum();
+        let fits_gap = offset + group_footprint(self.control_len(open) + queued) < start;
+        if fits_gap && let slice @ Some(_) = self.sliced.as_mut()?.next_slice() {
+            if count > 0 {
+                return Some(WritePlan { slice, ..self.group(count) });
+            }
+            let (buffers, placements, freed) = Default::default();
+            return Some(WritePlan { file, offset, buffers, slice, end: offset, placements, freed });
+        }
+        let SlicedRecord { id, record, written, .. } = self.sliced.take()?;
+        let ((count, queued), gap) = (if fits_gap { (count, queued) } else { (0, 0) }, start - offset);
+        let padding = record::padding_record((gap - queued) as usize - GROUP_HEADER_BYTES - RECORD_HEADER_BYTES);
+        let records = self.queue.drain(..count).map(|(id, record)| (Some(id), record));
+        let records = records.chain([(None, padding), (Some(id), record)]).collect();
+        let whole = self.lay_out(records);
+        let rest = (start + written, byte_range(&whole.buffers, gap + written..u64::MAX));
+        Some(WritePlan { buffers: byte_range(&whole.buffers, 0..gap), slice: Some(rest), ..whole })
     }
 
     fn open_next_file(&mut self) {
@@ -284,11 +355,11 @@ impl GroupWriter {
         };
         let (encoded, crc) = header.encode();
         let buffers = gather(&encoded, records, header.footprint());
-        let plan = WritePlan { file: open.file, offset: open.offset, buffers, placements, freed: Vec::new() };
+        let offset = open.offset;
         self.prev_crc = crc;
         open.offset += header.footprint();
         assert!(open.offset <= open.file_bytes, "GroupWriter I3: a group ends within its file");
-        plan
+        WritePlan { file: open.file, offset, buffers, slice: None, end: open.offset, placements, freed: Vec::new() }
     }
 }
 

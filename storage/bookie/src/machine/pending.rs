@@ -3,7 +3,6 @@
 //! **Invariants**
 //! - I1  an entry, fence or deletion is in flight at most once; duplicate requests wait for the same append.
 //! - I2  at most [`WAITERS_MAX`] requests wait in total.
-//! - I3  appends complete in the order in which they were started.
 
 use super::files::FileNo;
 use crate::disk::AppendId;
@@ -102,8 +101,9 @@ impl FinishedAppend {
 
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
-    /// The appends up to `last_id`, oldest first, which is the device's completion order.
-    appends: VecDeque<InFlightAppend>,
+    /// The appends up to `last_id`, oldest first; `None` for one that completed before an older one.
+    appends: VecDeque<Option<InFlightAppend>>,
+    len: usize,
     /// Per ledger, sorted by entry id, which is nearly always the order of arrival and completion.
     entries: FixedMap<LedgerId, VecDeque<(EntryId, AppendId)>>,
     fences: FixedMap<LedgerId, AppendId>,
@@ -136,14 +136,15 @@ impl Pending {
         assert!(duplicate.is_none(), "Pending I1: {op:?} is in flight only once");
         self.bytes += bytes;
         self.waiter_count += usize::from(waiter.is_some());
-        self.appends.push_back(InFlightAppend { op, bytes, first: waiter, more: Vec::new() });
+        self.appends.push_back(Some(InFlightAppend { op, bytes, first: waiter, more: Vec::new() }));
+        self.len += 1;
         id
     }
 
     /// Adds a waiter to an in-flight append; false if there are too many waiters (I2).
     pub(crate) fn join(&mut self, id: AppendId, waiter: Waiter) -> bool {
         let index = self.index_of(id).filter(|_| self.waiter_count < WAITERS_MAX);
-        let Some(append) = index.and_then(|index| self.appends.get_mut(index)) else {
+        let Some(append) = index.and_then(|index| self.appends.get_mut(index)?.as_mut()) else {
             return false;
         };
         append.more.push(waiter);
@@ -153,8 +154,12 @@ impl Pending {
 
     /// Completes a durable append. `None` if the id is not in flight.
     pub(crate) fn finish(&mut self, id: AppendId) -> Option<FinishedAppend> {
-        assert!(self.index_of(id)? == 0, "Pending I3: {id:?} is the oldest append");
-        let InFlightAppend { op, bytes, first, more } = self.appends.pop_front()?;
+        let index = self.index_of(id)?;
+        let InFlightAppend { op, bytes, first, more } = self.appends[index].take()?;
+        self.len -= 1;
+        while self.appends.front().is_some_and(Option::is_none) {
+            self.appends.pop_front();
+        }
         match op {
             AppendOp::Entry { ledger, entry, .. } => {
                 if let Some(entries) = self.entries.get_mut(&ledger)
@@ -214,7 +219,7 @@ impl Pending {
 
     /// Every waiting request, with its append.
     pub(crate) fn into_waiters(self) -> impl Iterator<Item = (AppendOp, Waiter)> {
-        self.appends.into_iter().flat_map(|InFlightAppend { op, first, more, .. }| {
+        self.appends.into_iter().flatten().flat_map(|InFlightAppend { op, first, more, .. }| {
             first.into_iter().chain(more).map(move |waiter| (op, waiter))
         })
     }
@@ -224,7 +229,7 @@ impl Pending {
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.appends.len()
+        self.len
     }
 }
 

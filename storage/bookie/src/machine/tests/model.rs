@@ -207,7 +207,7 @@ impl Model {
         }
         self.sent.clear();
         self.seen = 0;
-        Self { world: self.world.crash(), ..self }
+        Self { world: scheduled(self.world.crash()), ..self }
     }
 
     /// In the end everything acknowledged is there, fences hold, and what was deleted leaves no trace.
@@ -252,12 +252,18 @@ impl Model {
     }
 }
 
+/// Makes the disk reorder and slice appends.
+fn scheduled(mut world: TestBookie) -> TestBookie {
+    world.disk.scheduler = crate::schedule::AppendScheduler::new(world.disk.options, 100, 400);
+    world
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 200, ..ProptestConfig::default() })]
 
     #[test]
     fn no_response_is_ever_contradicted(ops in proptest::collection::vec((op(), any::<usize>()), 50..400)) {
-        let world = TestBookie::new();
+        let world = scheduled(TestBookie::new());
         let mut model = Model { world, ledgers: BTreeMap::new(), sent: BTreeMap::new(), gone: BTreeSet::new(), seen: 0 };
         for (op, torn) in &ops {
             if matches!(op, Op::Crash) {
