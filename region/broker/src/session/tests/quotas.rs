@@ -63,6 +63,32 @@ fn a_tenants_rate_holds_for_two_nodes_together() {
 }
 
 #[test]
+fn a_namespaces_rate_is_shared_by_the_shards_of_a_node_but_not_by_nodes() {
+    for (other, rate) in [(NodeId(1).shard(1), 100), (NodeId(2), 200)] {
+        let mut shards = [(); 2].map(|()| {
+            let mut fixture = two_tenants();
+            fixture.broker.limits.pools.is_sharded = true;
+            let limit = serde_json::from_value(json!({ "publishThrottlingRateInMsg": 100 })).unwrap();
+            fixture.set_policies(|policies| policies.namespace_publish_rate = limit);
+            publish(&mut fixture, 1, 1_000);
+            fixture
+        });
+        let mut sums = Vec::new();
+        for _ in 0..6 {
+            let reports = shards.each_mut().map(|fixture| {
+                fixture.advance(SECOND);
+                fixture.broker.take_usage_report(fixture.now)
+            });
+            for (fixture, quotas) in shards.iter_mut().rev().zip(reports) {
+                fixture.broker.handle_usage_report(fixture.now, other, &quotas);
+            }
+            sums.push(shards.iter_mut().map(|fixture| fixture.lines(1).len()).sum::<usize>());
+        }
+        assert!(sums[2..].iter().all(|sum| sum.abs_diff(rate) <= 2), "{other}: {sums:?}");
+    }
+}
+
+#[test]
 fn a_burst_passes_at_once_and_is_saved_up_again() {
     let mut fixture = limited(&json!({ "publishRate": ten_a_second(), "publishBurstSeconds": 3 }));
     fixture.advance(5 * SECOND);
