@@ -11,6 +11,7 @@ from .failure import Failure
 HERE = Path(__file__).resolve().parent
 JAVA = HERE.parent / "clients" / "java"
 GO = HERE.parent / "clients" / "go" / "driver"
+OMB_MODULES = ("benchmark-framework", "driver-api", "driver-pulsar", "driver-kafka")
 # The collector for throughput, a heap that need not grow, and what Netty and the fast CRC32C reach by reflection.
 JVM = [
     *("-XX:+UseParallelGC", "-Xms512m", "-Xmx512m", "-XX:+AlwaysPreTouch", "-Dio.netty.tryReflectionSetAccessible=true"),
@@ -36,15 +37,29 @@ def command(client: str, folder: Path) -> list[str]:
         raise Failure(f"cannot make the client {client}; leave it out of --clients, or mend this: {failure}") from failure
 
 
+def omb_command(checkout: Path, folder: Path) -> list[str]:
+    """The command of the OpenMessaging Benchmark, after compiling its framework and two drivers in `folder`."""
+    pom, made = JAVA / "omb" / "pom.xml", folder.resolve() / "omb"
+    modules = [checkout.resolve() / name / "src" / "main" for name in OMB_MODULES]
+    if not all(module.is_dir() for module in modules):
+        raise Failure(f"{checkout} is not a checkout of openmessaging/benchmark")
+    _compile(pom, sorted(path for module in modules for path in module.rglob("*.java")), made, "-nowarn")
+    classes = f"{made}:{modules[0] / 'resources'}:{made}/*"
+    return ["java", *JVM, "-Xms2g", "-Xmx2g", "-cp", classes, "io.openmessaging.benchmark.Benchmark"]
+
+
 def _java(pom: Path, source: Path, made: Path) -> list[str]:
-    sources = [JAVA / "driver" / "Driver.java", source]
+    _compile(pom, [JAVA / "driver" / "Driver.java", source], made, "-proc:none", "-Xlint:all,-classfile", "-Werror")
+    return ["java", *JVM, "-cp", f"{made}:{made}/*", source.stem]
+
+
+def _compile(pom: Path, sources: list[Path], made: Path, *flags: str) -> None:
     stamp = made / hashlib.sha256(b"".join(path.read_bytes() for path in (pom, *sources))).hexdigest()
     if not stamp.exists():
         shutil.rmtree(made, ignore_errors=True)
         _run("mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies", f"-DoutputDirectory={made}")
-        _run("javac", "-proc:none", "-Xlint:all,-classfile", "-Werror", "-cp", made / "*", "-d", made, *sources)
+        _run("javac", *flags, "-cp", made / "*", "-d", made, *sources)
         stamp.touch()
-    return ["java", *JVM, "-cp", f"{made}:{made}/*", source.stem]
 
 
 def _run(tool: str, *arguments: str | Path) -> None:

@@ -1,0 +1,1 @@
+"""Runs the OpenMessaging Benchmark from a checkout; see docs/internals/comparing.md."""
