@@ -90,7 +90,7 @@ impl AppendScheduler {
         if kind == RecordKind::Loss {
             self.last_loss = self.bulk_pushed;
         }
-        self.bulk.push_back((id, record));
+        self.bulk.push_back((id, record)); // I2
     }
 
     /// Whether a quiet topic was written recently.
@@ -127,7 +127,7 @@ impl AppendScheduler {
         let may_probe = bound.is_some() && (1..=self.small_bytes).contains(&quiet_bytes);
         if may_probe && self.commits_since_probe >= PROBE_INTERVAL {
             self.commits_since_probe = 0;
-            return;
+            return; // I4
         }
         let mut taken = 0;
         while let Some((id, record)) = self.bulk.pop_front() {
