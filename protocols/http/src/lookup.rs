@@ -246,9 +246,10 @@ impl TopicLookup {
         let region = self.owners.values().find_map(|owner| owner.region.as_ref());
         let placement = self.placement(topics);
         let is_one = self.owners.values().all(|owner| !owner.is_local && owner.urls == other.urls);
+        let is_sibling_shard = other.http_url.is_none() && other.https_url.is_none() && other.relay_to.is_some();
         // Browsers follow no redirect of a WebSocket.
         match (placement, is_one) {
-            (Some(placement), true) if self.is_socket => Ok(LookupProgress::Resolved(placement)),
+            (Some(placement), true) if self.is_socket || is_sibling_shard => Ok(LookupProgress::Resolved(placement)),
             (_, true) => self.redirect(other),
             (Some(placement), false) => Ok(LookupProgress::Resolved(placement)),
             (None, false) => {

@@ -28,6 +28,10 @@ impl Node {
         // The broker knows the owner, and the relay knows its version.
         if let ClientEffect::Emit { event: ClientEvent::Lookup { outcome: Ok(owner), .. }, .. } = &mut effect {
             owner.relay_to.take_if(|target| self.relay.is_unsupported_by(target.node()));
+            if owner.relay_to.is_some_and(|target| target.node().node() == self.id.node()) {
+                // Shards share their node's HTTP ports, so a redirect would lead back here.
+                (owner.http_url, owner.https_url) = (None, None);
+            }
         }
         out.push(Output::Client(effect));
     }
