@@ -391,6 +391,10 @@ const SCENARIOS: &[Scenario] = &[
     busy("admin_verbs.py", 66),
     // The admin API shows several shards as one broker, and usage stays exact when their count changes.
     waiting("shard_admin.py", 8),
+    // A node with shards serves every protocol, and keeps its data when their count changes.
+    waiting("sharding/one_node.py", 8),
+    // Nodes with shards are killed under load and return with another count.
+    timed("sharding/kills.py", 13),
     // Encrypted tenants leave no message on any disk and go with their keys.
     busy("encryption.py", 32),
     // Data directories of older versions open whole and go on.
