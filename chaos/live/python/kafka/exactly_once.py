@@ -117,7 +117,8 @@ def kills(nodes, clients):
 def run_on_three_nodes(checks):
     nodes = KafkaCluster(sys.argv[1]).nodes
     clients = Clients(*(node.ports["kafka"] for node in nodes), settings={"log_level": 2})
-    until("every node is advertised", lambda: len(clients.admin.list_topics(timeout=TIMEOUT).brokers) == len(nodes))
+    shards = sum(len(node.shard_ports("kafka")) for node in nodes)
+    until("every node is advertised", lambda: len(clients.admin.list_topics(timeout=TIMEOUT).brokers) == shards)
     run_checks(checks, nodes, nodes, clients)
 
 

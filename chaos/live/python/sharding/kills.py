@@ -14,6 +14,8 @@ from workload import Reader, Writer, read_back
 NODES, KILLS = int(os.environ.get("NODES", "3")), int(os.environ.get("KILLS", "2"))
 NAMESPACE = "/admin/v2/namespaces/public/shop"
 TOPICS = [f"persistent://public/shop/orders-{number}" for number in range(4 * NODES)]
+# The same total rate with any number of nodes.
+REST_S = len(TOPICS) / 60
 COUNTS_AFTER_RESTART = (4, 1, 3, 2)
 
 
@@ -29,7 +31,7 @@ def check(cluster):
     cluster.http("PUT", NAMESPACE, policies)
     until("all nodes know the namespace", lambda: all(node.ask("GET", NAMESPACE)[0] == 200 for node in cluster.nodes))
     client = cluster.client()
-    readers, writers = [Reader(client, topic) for topic in TOPICS], [Writer(client, topic, 0.02 * NODES) for topic in TOPICS]
+    readers, writers = [Reader(client, topic) for topic in TOPICS], [Writer(client, topic, REST_S) for topic in TOPICS]
     for thread in readers + writers:
         thread.start()
     wait_for_receipts(writers)
