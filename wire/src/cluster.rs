@@ -1,7 +1,7 @@
 //! Frames between the brokers of one region: gateway traffic for other regions, load and quota reports, and forwarded admin
 //! requests.
 //!
-//! The *gateway* is the node that holds the connections to other regions. It notifies every node of connected regions, and
+//! A *gateway* is a node that holds connections to other regions. It notifies every node of connected regions, and
 //! forwards frames in both directions (ADR 0010). A frame is the envelope of `peer`, followed by the region frame, if any, in its
 //! own envelope, so that entry bodies are never copied. The content of an admin request or response has its own envelope too,
 //! because it may be large.
@@ -9,7 +9,7 @@
 //! **Out of scope**  Choosing the gateway (`node`), the meaning of region frames (`link`, `broker`) and admin requests (`admin`).
 
 use crate::peer::{self, FrameReader, FrameWriter, PeerFrameError};
-use crate::region::{self, RegionFrame};
+use crate::region::{self, BASE_LANE, Lane, RegionFrame};
 use base::{EntryData, NamespaceName, RegionName};
 use bytes::{Buf, Bytes, BytesMut};
 
@@ -26,6 +26,9 @@ mod kind {
     pub(super) const CONTENT: u8 = 8;
     pub(super) const QUOTA_USAGE: u8 = 9;
     pub(super) const TXN_MESSAGES: u8 = 10;
+    pub(super) const REPAIR: u8 = 11;
+    /// A prefix of another frame.
+    pub(super) const LANE: u8 = 12;
 }
 
 /// Largest head, in bytes: a region's name and a reason, or a list of bundles.
@@ -43,6 +46,8 @@ pub enum ClusterFrame {
     Outbound { to: RegionName, group: u64, frame: RegionFrame },
     /// From the gateway: this came from another region.
     Inbound { from: RegionName, frame: RegionFrame },
+    /// One of the four frames above, for a lane other than the base lane. Sent only while all live nodes know lanes.
+    Lane { lane: Lane, frame: Box<ClusterFrame> },
     /// The node's load, in traffic units; `read_only`: its bookie's disk is full.
     Load { units: u64, read_only: bool, is_filling: bool, bundles: Vec<BundleUnits> },
     /// The node's usage of rate limits that all nodes share; at most [`QUOTAS_MAX`].
@@ -53,6 +58,24 @@ pub enum ClusterFrame {
     AdminResponse { incarnation: u64, id: u64, content: Bytes },
     /// Messages between transaction coordinators and topics. Sent only to nodes that read data format 6.
     TxnMessages { content: Bytes },
+    /// Messages between the leader's auditor and a repair worker. Sent only to nodes that read data format 10.
+    Repair { content: Bytes },
+}
+
+impl ClusterFrame {
+    /// Wraps a gateway frame for its lane.
+    #[must_use]
+    pub fn on_lane(self, lane: Lane) -> Self {
+        if lane == BASE_LANE { self } else { Self::Lane { lane, frame: Box::new(self) } }
+    }
+
+    /// The inverse of [`Self::on_lane`].
+    pub fn split_lane(self) -> (Lane, Self) {
+        match self {
+            Self::Lane { lane, frame } => (lane, *frame),
+            frame => (BASE_LANE, frame),
+        }
+    }
 }
 
 /// How much traffic one bundle carries.
@@ -105,6 +128,7 @@ pub fn encode(frame: &ClusterFrame, out: &mut Vec<Bytes>) {
             writer.finish();
             region::encode(frame, out);
         }
+        ClusterFrame::Lane { lane, frame } => encode_lane(*lane, frame, out),
         ClusterFrame::Load { units, read_only, is_filling, bundles } => {
             let mut writer = FrameWriter::new(kind::LOAD, FIELDS_CAPACITY * bundles.len().max(1), out);
             writer.put_u64(*units);
@@ -137,7 +161,15 @@ pub fn encode(frame: &ClusterFrame, out: &mut Vec<Bytes>) {
             encode_admin(kind::ADMIN_RESPONSE, *incarnation, *id, content, out)
         }
         ClusterFrame::TxnMessages { content } => encode_admin(kind::TXN_MESSAGES, 0, 0, content, out),
+        ClusterFrame::Repair { content } => encode_admin(kind::REPAIR, 0, 0, content, out),
     }
+}
+
+fn encode_lane(lane: Lane, frame: &ClusterFrame, out: &mut Vec<Bytes>) {
+    let mut writer = FrameWriter::new(kind::LANE, FIELDS_CAPACITY, out);
+    writer.put_u8(lane);
+    writer.finish();
+    encode(frame, out);
 }
 
 fn encode_admin(kind: u8, incarnation: u64, id: u64, content: &Bytes, out: &mut Vec<Bytes>) {
@@ -155,21 +187,32 @@ fn encode_admin(kind: u8, incarnation: u64, id: u64, content: &Bytes, out: &mut 
 /// # Errors
 /// [`PeerFrameError`] for corrupt frames and kinds that this build does not know.
 pub fn decode(bytes: &Bytes) -> Result<ClusterFrame, PeerFrameError> {
-    let (head, mut rest) = split(bytes, HEAD_BYTES_MAX)?;
+    let (head, rest) = split(bytes, HEAD_BYTES_MAX)?;
     let (kind, mut opened) = peer::open(&head)?;
+    if kind != kind::LANE {
+        return decode_kind(kind, opened, rest);
+    }
+    let lane = peer::finish(opened.fields.try_get_u8()?, &opened)?;
+    let (head, rest) = split(&rest, HEAD_BYTES_MAX)?;
+    let (kind, opened) = peer::open(&head)?;
+    Ok(ClusterFrame::Lane { lane, frame: Box::new(decode_kind(kind, opened, rest)?) })
+}
+
+fn decode_kind(kind: u8, mut opened: FrameReader, mut rest: Bytes) -> Result<ClusterFrame, PeerFrameError> {
     if matches!(kind, kind::LOAD | kind::QUOTA_USAGE) {
         let frame =
             if kind == kind::LOAD { take_load(&mut opened.fields)? } else { take_quota_usage(&mut opened.fields)? };
         peer::expect_empty(&rest)?;
         return peer::finish(frame, &opened);
     }
-    if matches!(kind, kind::ADMIN_REQUEST | kind::ADMIN_RESPONSE | kind::TXN_MESSAGES) {
+    if matches!(kind, kind::ADMIN_REQUEST | kind::ADMIN_RESPONSE | kind::TXN_MESSAGES | kind::REPAIR) {
         let (incarnation, id) = (opened.fields.try_get_u64()?, opened.fields.try_get_u64()?);
         peer::finish((), &opened)?;
         let content = take_content(&rest)?;
         return Ok(match kind {
             kind::ADMIN_REQUEST => ClusterFrame::AdminRequest { incarnation, id, content },
             kind::TXN_MESSAGES => ClusterFrame::TxnMessages { content },
+            kind::REPAIR => ClusterFrame::Repair { content },
             _ => ClusterFrame::AdminResponse { incarnation, id, content },
         });
     }
@@ -274,12 +317,13 @@ mod tests {
         BundleUnits { namespace, lower, upper: lower + 1, units: 7 }
     }
 
-    fn all() -> [ClusterFrame; 10] {
+    fn all() -> [ClusterFrame; 12] {
         [
             ClusterFrame::RegionUp { region: west() },
             ClusterFrame::RegionDown { region: west(), reason: "the link is cut".to_owned() },
             ClusterFrame::Outbound { to: west(), group: 9, frame: entry() },
             ClusterFrame::Inbound { from: west(), frame: entry() },
+            ClusterFrame::Inbound { from: west(), frame: entry() }.on_lane(2),
             ClusterFrame::QuotaUsage {
                 quotas: vec![RateUsage { name: "group/publish/gold".to_owned(), used: [7, 900] }; 2],
             },
@@ -288,6 +332,7 @@ mod tests {
             ClusterFrame::AdminRequest { incarnation: 4, id: 8, content: Bytes::from_static(b"{\"topic\":1}") },
             ClusterFrame::AdminResponse { incarnation: 4, id: u64::MAX, content: Bytes::new() },
             ClusterFrame::TxnMessages { content: Bytes::from_static(b"[]") },
+            ClusterFrame::Repair { content: Bytes::from_static(b"{}") },
         ]
     }
 

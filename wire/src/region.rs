@@ -17,6 +17,13 @@ use bytes::Bytes;
 /// Version of this frame format, sent in [`RegionFrame::Hello`].
 pub const REGION_PROTOCOL_VERSION: u16 = 1;
 
+/// The number of one of the parallel connections between two regions (ADR 0037).
+pub type Lane = u8;
+/// The lane that every region and version has. Only this lane carries relayed frames.
+pub const BASE_LANE: Lane = 0;
+/// Maximum number of lanes, and so of a region's gateways.
+pub const LANES_MAX: Lane = 8;
+
 /// One frame of the region-to-region protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegionFrame {

@@ -10,7 +10,7 @@ use client::geo::topology::Primaries;
 use client::http::HttpClient;
 use client::runtime::block_on;
 use exit::Failure;
-use parity::{GeoStatus, Lag, NodeAddress, RemoteStatus, format_bytes, format_duration, pluralize};
+use parity::{GatewayStatus, GeoStatus, Lag, NodeAddress, RemoteStatus, format_bytes, format_duration, pluralize};
 use serde_json::json;
 use std::time::Duration;
 use tenancy::{PrimaryPhase, PrimaryRecord};
@@ -148,6 +148,7 @@ fn lines(survey: &GeoStatus, skipped: usize, is_complete: bool) -> Vec<String> {
     }
     for (name, remote) in &survey.regions {
         lines.extend(of_region(&survey.region, name, remote, survey.taken_at, skipped));
+        lines.extend(gateways(&remote.connection.gateways));
         lines.push(String::new());
     }
     let (region, only_here) = (&survey.region, survey.only_here.lag);
@@ -225,6 +226,13 @@ fn held(region: &str, topics: u64, first: &str) -> String {
     )
 }
 
+/// The line that lists the gateway of each lane.
+fn gateways(lanes: &[GatewayStatus]) -> Option<String> {
+    let nodes =
+        lanes.iter().map(|lane| format!("node {}{}", lane.node, if lane.is_up { "" } else { " (not connected)" }));
+    (!lanes.is_empty()).then(|| format!("  gateways: {}", nodes.collect::<Vec<_>>().join(", ")))
+}
+
 fn of_region(own: &str, name: &str, remote: &RemoteStatus, now_ms: u64, skipped: usize) -> Vec<String> {
     let colour = if remote.is_well { "32" } else { "31" };
     let mut lines = vec![format!("{own} -> {name}: {}", paint(colour, &remote.state))];
@@ -289,7 +297,7 @@ mod tests {
         let mut surveyor = StatusBuilder::new(100_000, 10);
         let address = Some("quic://west:6660".to_owned());
         let connection =
-            RegionConnection { is_up, since_ms: Some(88_000), reason: None, address, is_needed: true, by: Vec::new() };
+            RegionConnection { is_up, since_ms: Some(88_000), address, is_needed: true, ..RegionConnection::default() };
         surveyor.add_region(&west, connection);
         let lag = Lag { messages, bytes: messages * 1024, age_ms: messages * 1000 };
         let blocks_publishing = messages > 10;

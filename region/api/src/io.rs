@@ -123,6 +123,11 @@ pub enum RegionEvent {
         region: RegionName,
         reason: String,
     },
+    /// In a region with several gateways: the connected lanes or their gateways changed, so records may have been lost.
+    Lanes {
+        region: RegionName,
+        up: Vec<wire::region::Lane>,
+    },
     /// The relay regions on the route to a reachable region, nearest first; empty for a direct connection.
     Routed {
         region: RegionName,

@@ -169,7 +169,7 @@ impl Broker {
         let clients = earliest(self.sessions.next_deadline(), self.clients.next_deadline());
         let clients = earliest(clients, self.limits.shares.next_deadline());
         let clients = earliest(clients, self.schemas.next_deadline());
-        let clients = earliest(clients, self.policy_sync.transfers.next_deadline());
+        let clients = earliest(clients, self.policy_sync.next_deadline());
         let clients = earliest(clients, self.health.next_deadline());
         let rest = earliest(self.topics.next_deadline(), self.bundles.next_deadline());
         let rest = earliest(rest, self.maintenance.next_deadline(&self.topics));
@@ -196,7 +196,7 @@ impl Broker {
         }
         self.with_clients(now, Clients::run_due_checks);
         self.out.work.begin_step();
-        self.policy_sync.transfers.advance(now.mono, &self.core, &mut self.out);
+        self.policy_sync.on_deadline(now.mono, &self.core, &mut self.out);
         self.with_clients(now, Clients::continue_queries);
         self.run_background_jobs(now);
         self.out.work.begin_step();
@@ -306,7 +306,9 @@ impl Broker {
                 let registered = self.schemas.handle_meta(now, id, response, &mut self.core, &mut self.out);
                 self.with_clients(now, |clients, env| clients.resume_after_schema(registered, env));
             }
-            Some(Component::PolicySync) => self.policy_sync.handle_meta(id, &response, &self.core, &mut self.out),
+            Some(Component::PolicySync) => {
+                self.policy_sync.handle_meta(now.mono, id, &response, &self.core, &mut self.out)
+            }
             Some(Component::Bundles) => {
                 self.router(now).with_bundles(|bundles, env| bundles.handle_meta(id, response, env))
             }
@@ -404,9 +406,17 @@ impl Broker {
         self.settle(now);
     }
 
-    /// Sets the metadata leader, if any. The leader is the gateway: only it sends records to other regions.
+    /// Sets the metadata leader, if any.
     pub fn set_leader(&mut self, leader: Option<NodeId>) {
         self.core.leader = leader;
-        self.core.is_gateway = leader == Some(self.core.options.node);
+    }
+
+    /// Chooses the gateway of each lane from the view and the leader.
+    pub fn refresh_gateways(&mut self) -> &[NodeId] {
+        if let Some(view) = self.core.cluster.view() {
+            self.core.gateways = membership::choose_gateways(view, self.core.leader);
+            self.core.is_gateway = self.core.gateways.first() == Some(&self.core.options.node);
+        }
+        &self.core.gateways
     }
 }

@@ -164,7 +164,9 @@ pub struct BrokerContext {
     pub audit: membership::AuditStats,
     /// As of the last admin command.
     pub offloader: api::stats::OffloaderStats,
-    /// Whether this node is the region's gateway to other regions (ADR 0010).
+    /// The gateway of each lane to other regions (ADR 0037).
+    pub gateways: Vec<NodeId>,
+    /// Whether this node is the base lane's gateway, which sends the region's records.
     pub is_gateway: bool,
     /// Tenant usage, as far as this node knows.
     pub usage: crate::usage_view::UsageView,
@@ -242,6 +244,7 @@ impl BrokerContext {
             offloader: api::stats::OffloaderStats::default(),
             leader: (!options.shared).then_some(options.node.node()),
             members: Members::default(),
+            gateways: if options.shared { Vec::new() } else { vec![options.node] },
             is_gateway: !options.shared && options.node.shard_index() == 0,
             options,
             directory,

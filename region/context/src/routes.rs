@@ -2,7 +2,8 @@
 
 use crate::BrokerContext;
 use base::{Now, RegionId, RegionName};
-use parity::RegionConnection;
+use parity::{GatewayStatus, RegionConnection};
+use wire::region::Lane;
 
 /// The last known state of the route to a region.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -12,6 +13,8 @@ pub struct RegionRoute {
     reason: Option<String>,
     /// Relay regions, if there is no direct connection.
     via: Vec<RegionName>,
+    /// The connected lanes, if this region has several.
+    lanes: Vec<Lane>,
 }
 
 impl BrokerContext {
@@ -37,6 +40,10 @@ impl BrokerContext {
         self.routes.entry(region).or_default().via = by;
     }
 
+    pub fn record_region_lanes(&mut self, region: RegionName, up: Vec<Lane>) {
+        self.routes.entry(region).or_default().lanes = up;
+    }
+
     /// Records a failed connection attempt.
     pub fn record_region_unreachable(&mut self, region: RegionName, reason: String) {
         let is_up = self.is_region_up(&region);
@@ -52,7 +59,11 @@ impl BrokerContext {
         let address = self.directory.cluster(region).and_then(|data| data.replicator_url.clone());
         let is_up = self.is_region_up(region);
         let by = if is_up { route.via.iter().map(ToString::to_string).collect() } else { Vec::new() };
-        RegionConnection { is_up, since_ms: route.since_ms, reason: route.reason, address, is_needed: false, by }
+        let lanes = (0..).zip(&self.gateways).filter(|_| self.options.shared);
+        let is_lane_up = |lane| is_up && (self.gateways.len() == 1 || route.lanes.contains(&lane));
+        let gateways = lanes.map(|(lane, node)| GatewayStatus { node: node.0, is_up: is_lane_up(lane) }).collect();
+        let RegionRoute { since_ms, reason, .. } = route;
+        RegionConnection { is_up, since_ms, reason, address, is_needed: false, by, gateways }
     }
 }
 

@@ -9,6 +9,7 @@
 mod auditor;
 mod balance;
 mod controller;
+mod gateways;
 mod isolation;
 mod records;
 mod shards;
@@ -18,6 +19,7 @@ pub use auditor::{AuditStats, Auditor, AuditorEffect, AuditorOptions};
 pub use balance::{BalanceEffect, BalanceOptions, Balancer, HOT_MIN, NodeLoad, REPORTED_BUNDLES_MAX};
 pub use balance::{SHEDDING_EXCLUDED, parse_namespaces};
 pub use controller::{Controller, ControllerEffect, ControllerInput, FAILURE_TIMEOUT};
+pub use gateways::{choose_gateways, set_partitioned};
 pub use isolation::{CompiledPolicy, Isolation, IsolationRole};
 pub use records::{AliveRecord, NodeRecord, OwnerRecord, ShardAddresses, VERSION, address_of};
 pub use shards::default_bundles;

@@ -53,6 +53,12 @@ pub struct NodeRecord {
     /// The newest data format that the node's binary reads. Versions before format 6 drop the field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub newest_format: Option<u32>,
+    /// The node's `replication.gateways`. Versions whose gateway is the metadata leader drop the field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub gateways: Option<u8>,
+    /// The node cannot reach another live node, so it is the last choice for a gateway.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub partitioned: bool,
     /// All shards, starting with shard 0; empty if there is only one. Older versions drop the field.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub shards: Vec<ShardAddresses>,

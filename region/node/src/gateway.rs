@@ -1,4 +1,4 @@
-//! Routing between this node's broker and other regions through the region's gateway node (ADR 0010).
+//! Routing between this node's broker and other regions through the gateway of one lane (ADR 0010).
 //!
 //! The gateway reports the connected regions to every node, sends the nodes' frames, and forwards incoming frames to the right
 //! node. Other nodes exchange the same frames through it. A sole node is its own gateway.
@@ -12,7 +12,7 @@
 //! - I2  a link route ends with its node, its region's connection, or its link. If the node is lost, the other side is notified
 //!   so that it reopens the link.
 //!
-//! **Out of scope**  Choosing the gateway (`cluster`), frame semantics (`broker`, `link`), topic ownership (passed in).
+//! **Out of scope**  Choosing the gateway (`membership`), frame semantics (`broker`, `link`), topic ownership (passed in).
 
 use api::io::RegionEvent;
 use base::{NodeId, RegionName, TopicName};
@@ -85,6 +85,15 @@ impl Gateway {
         self.gateway == Some(self.me)
     }
 
+    /// Whether this node has a connection or route of its own to the region.
+    pub(crate) fn is_connected(&self, region: &RegionName) -> bool {
+        self.reported.get(&self.me).is_some_and(|regions| regions.contains(region))
+    }
+
+    pub(crate) fn reaches(&self, node: NodeId) -> bool {
+        self.nodes.contains(&node)
+    }
+
     /// Sets the gateway node, if any.
     pub(crate) fn set_gateway(&mut self, gateway: Option<NodeId>, out: &mut Vec<GatewayEffect>) {
         if self.gateway == gateway {
@@ -138,7 +147,7 @@ impl Gateway {
         match event {
             RegionEvent::Up { region } => self.handle_region_up(region, out),
             RegionEvent::Down { region, reason } => self.handle_region_down(&region, &reason, out),
-            event @ (RegionEvent::Unreachable { .. } | RegionEvent::Routed { .. }) => {
+            event @ (RegionEvent::Unreachable { .. } | RegionEvent::Routed { .. } | RegionEvent::Lanes { .. }) => {
                 out.push(GatewayEffect::Broker(event))
             }
             RegionEvent::Frame { from, frame } => self.handle_region_frame(from, frame, owner, out),
@@ -296,12 +305,7 @@ impl Gateway {
                 out.push(GatewayEffect::Broker(RegionEvent::Frame { from: region, frame }));
             }
             // Load reports and admin requests are handled elsewhere.
-            ClusterFrame::Inbound { .. }
-            | ClusterFrame::Load { .. }
-            | ClusterFrame::QuotaUsage { .. }
-            | ClusterFrame::AdminRequest { .. }
-            | ClusterFrame::TxnMessages { .. }
-            | ClusterFrame::AdminResponse { .. } => (),
+            _ => (),
         }
     }
 

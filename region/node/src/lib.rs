@@ -10,6 +10,7 @@
 
 mod fair_limiter;
 mod gateway;
+mod lanes;
 mod peer_requests;
 mod relay;
 mod route;

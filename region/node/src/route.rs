@@ -7,6 +7,7 @@
 mod admin_api;
 mod balance;
 mod bookies;
+mod gateways;
 mod io;
 mod limiters;
 mod offloading;
@@ -17,7 +18,7 @@ mod transit;
 
 pub use io::{Input, Output};
 
-use crate::gateway::{Gateway, GatewayEffect};
+use crate::lanes::{LaneEffect, Lanes};
 use crate::peer_requests::PeerRequests;
 use crate::relay::{Relay, RelayEffect};
 use admin::{AdminApi, AdminEffect};
@@ -46,7 +47,7 @@ enum Step {
     Admin(AdminEffect),
     Controller(ControllerEffect),
     Auditor(AuditorEffect),
-    Gateway(GatewayEffect),
+    Gateway(LaneEffect),
     Relay(RelayEffect),
     Uploader(UploaderEffect),
 }
@@ -62,7 +63,7 @@ pub struct Node {
     balancer: Balancer,
     uploader: Uploader,
     collector: Collector,
-    gateway: Gateway,
+    gateway: Lanes,
     relay: Relay,
     transit: RelayRouter,
     /// The auditor's view in a single-node region.
@@ -100,7 +101,7 @@ impl Node {
             balancer: Balancer::new(Component::Balancer.id(), BalanceOptions::standard()),
             uploader,
             collector: Collector::new(Component::Collector.id()),
-            gateway: Gateway::new(id),
+            gateway: Lanes::new(id),
             relay,
             transit: RelayRouter::new(region),
             sole_view: None,
@@ -111,7 +112,7 @@ impl Node {
             bookie_fx: Effects::new(),
         };
         if node.view().is_none() {
-            node.with_gateway(|gateway, effects| gateway.set_gateway(Some(id), effects));
+            node.with_gateway(|gateway, effects| gateway.set_gateways(&[id], effects));
             node.sole_view = Some(bookies::single_node_view(id));
             node.audit(|auditor, view, _| auditor.set_single_node(now, view));
             node.set_collecting(true);
@@ -194,11 +195,12 @@ impl Node {
             Input::MetaEvents(events) => {
                 self.send_to_broker(now, BrokerInput::MetaEvents(events));
                 shards::refresh(self, now, out);
+                gateways::refresh(self, now);
                 self.with_admin(|admin, core, fx| admin.poll(now, core, fx));
                 self.control(now, ControllerInput::ViewChanged);
                 self.audit(|auditor, view, _| auditor.handle_view(now, view));
             }
-            Input::Region(event) => self.handle_connection(now, event, out),
+            Input::Lane { lane, event } => self.handle_connection(now, lane, event, out),
             Input::RegionUnsent { to, frame } => self.handle_unsent(now, to, frame),
             Input::Http { id, request } => {
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
@@ -231,6 +233,7 @@ impl Node {
         let broker = earliest(self.broker.next_deadline(), self.broker.usage_report_due());
         let broker = earliest(broker, earliest(self.limiters.next_deadline(), self.relay.next_deadline()));
         let broker = earliest(broker, self.shards.commands.next_deadline());
+        let broker = earliest(broker, self.gateway.next_deadline());
         let offloading = earliest(self.uploader.next_deadline(), self.collector.next_deadline());
         let storage = earliest(self.bookie.next_deadline(), offloading);
         earliest(leader, earliest(broker, storage))
@@ -260,6 +263,7 @@ impl Node {
         self.control_deadline(now);
         self.report_load(now, out);
         self.report_usage(now);
+        gateways::on_deadline(self, now, out);
         self.on_limiters_deadline(now, out);
         if self.auditor.next_deadline().is_some_and(|at| at <= now.mono) {
             self.audit(|auditor, view, fx| auditor.on_deadline(now, view, fx));
@@ -299,7 +303,7 @@ impl Node {
         }
     }
 
-    fn with_gateway(&mut self, act: impl FnOnce(&mut Gateway, &mut Vec<GatewayEffect>)) {
+    fn with_gateway(&mut self, act: impl FnOnce(&mut Lanes, &mut Vec<LaneEffect>)) {
         let mut effects = Vec::new();
         act(&mut self.gateway, &mut effects);
         self.steps.extend(effects.into_iter().map(Step::Gateway));
@@ -328,7 +332,7 @@ impl Node {
                 Step::Auditor(AuditorEffect::Meta { id, request }) => out.push(Output::Meta { id, request }),
                 Step::Auditor(AuditorEffect::Alarm { text }) => out.push(Output::Alarm { text }),
                 Step::Auditor(AuditorEffect::Bookie { to, request }) => self.send_to_bookie(now, to, request, out),
-                Step::Gateway(pass) => self.route_gateway(now, pass, out),
+                Step::Gateway(pass) => gateways::route(self, now, pass, out),
                 Step::Relay(effect) => self.route_relay(now, effect, out),
                 Step::Admin(effect) => self.route_admin(now, effect, out),
                 Step::Uploader(effect) => self.route_uploader(now, effect, out),

@@ -246,7 +246,7 @@ fn open_quic(
     number: RegionId,
     identity: Identity,
     instance: u64,
-) -> Result<(GeoHandle, tokio::sync::mpsc::Receiver<quic::QuicEvent>), BootError> {
+) -> Result<(GeoHandle, geo::GeoEvents), BootError> {
     let quic = QuicConfig {
         bind: SocketAddr::new(config.bind, config.quic_port),
         region: config.region.clone(),

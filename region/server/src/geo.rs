@@ -3,48 +3,53 @@
 //! **Invariants**
 //! - I1  nothing is queued here: the endpoint orders frames, and a region's links send no more than it has room for.
 
+mod lane_metrics;
+
 use crate::metrics::ServerMetrics;
 use crate::node_handle::{NodeHandle, ShardInput};
 use api::io::RegionEvent;
 use base::RegionName;
+use lane_metrics::LaneMetrics;
 use node::Input;
 use quic::{Peer, PeerAddress, QuicConfig, QuicEndpoint, QuicEvent, SendErrorKind, Trust};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
 use tenancy::ClusterData;
 use tokio::sync::mpsc;
-use wire::region::RegionFrame;
+use wire::region::{Lane, RegionFrame};
 
 /// Capacity of the event channel; the endpoint's permits limit its bytes.
 const EVENTS_MAX: usize = 65_536;
+const METRICS_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The peer regions, and whether to connect to them: only a region's gateway does (ADR 0010).
-#[derive(Debug, Default)]
-struct Peers {
-    known: Vec<Peer>,
-    active: bool,
+/// The endpoint's events, for [`forward_events`].
+pub(crate) struct GeoEvents {
+    receiver: mpsc::Receiver<(Lane, QuicEvent)>,
+    endpoint: Weak<QuicEndpoint>,
 }
 
 /// Sends frames to other regions, from the node thread.
 #[derive(Clone, Debug)]
 pub(crate) struct GeoHandle {
     endpoint: Arc<QuicEndpoint>,
-    peers: Arc<Mutex<Peers>>,
 }
 
 impl GeoHandle {
-    /// Opens the endpoint; pass the returned receiver to [`forward_events`].
+    /// Opens the endpoint; pass the returned events to [`forward_events`].
     ///
     /// # Errors
     /// As [`QuicEndpoint::open`].
-    pub(crate) fn open(config: QuicConfig) -> Result<(Self, mpsc::Receiver<QuicEvent>), quic::OpenError> {
+    pub(crate) fn open(config: QuicConfig) -> Result<(Self, GeoEvents), quic::OpenError> {
         let (events, receiver) = mpsc::channel(EVENTS_MAX);
-        let endpoint = QuicEndpoint::open(config, move |event| {
+        let endpoint = QuicEndpoint::open(config, move |lane, event| {
             // Bounded by the endpoint's own permits; a full queue means that the node hangs, and then losing a frame is
             // harmless: links rewind.
-            let _ = events.try_send(event);
+            let _ = events.try_send((lane, event));
         })?;
-        Ok((Self { endpoint: Arc::new(endpoint), peers: Arc::default() }, receiver))
+        let endpoint = Arc::new(endpoint);
+        let events = GeoEvents { receiver, endpoint: Arc::downgrade(&endpoint) };
+        Ok((Self { endpoint }, events))
     }
 
     pub(crate) fn local_addr(&self) -> std::net::SocketAddr {
@@ -55,8 +60,14 @@ impl GeoHandle {
     ///
     /// # Errors
     /// Returns the frame if it was not sent and no link will resend it.
-    pub(crate) fn send(&self, to: &RegionName, group: u64, frame: RegionFrame) -> Result<(), Box<RegionFrame>> {
-        match self.endpoint.send(to, group, frame) {
+    pub(crate) fn send(
+        &self,
+        to: &RegionName,
+        lane: Lane,
+        group: u64,
+        frame: RegionFrame,
+    ) -> Result<(), Box<RegionFrame>> {
+        match self.endpoint.send(to, lane, group, frame) {
             Err(refused) if refused.frame.is_non_persistent() => return Err(refused.frame),
             Err(refused) if refused.kind == SendErrorKind::Overflow => {
                 // The other side notices the gap and asks for what is missing.
@@ -67,22 +78,16 @@ impl GeoHandle {
         Ok(())
     }
 
-    /// Whether this node holds the region's connections to others.
-    pub(crate) fn set_active(&self, active: bool) {
-        self.change_peers(|peers| peers.active = active);
+    /// Sets whether this node is a lane's gateway (ADR 0037).
+    pub(crate) fn set_lane(&self, lane: Lane, active: bool) {
+        self.endpoint.set_lane(lane, active);
     }
 
-    fn change_peers(&self, change: impl FnOnce(&mut Peers)) {
-        let mut peers = self.peers.lock().unwrap_or_else(PoisonError::into_inner);
-        change(&mut peers);
-        self.endpoint.set_peers(if peers.active { peers.known.clone() } else { Vec::new() });
-    }
-
-    /// Records the clusters that have a replicator URL; the gateway connects to them.
+    /// Records the clusters that have a replicator URL; the gateways connect to them.
     pub(crate) fn set_peers(&self, own: &RegionName, clusters: &BTreeMap<RegionName, ClusterData>) {
         let peers =
             clusters.iter().filter(|(name, _)| *name != own).filter_map(|(name, data)| peer(name, data)).collect();
-        self.change_peers(|held| held.known = peers);
+        self.endpoint.set_peers(peers);
     }
 }
 
@@ -105,24 +110,38 @@ fn peer(name: &RegionName, data: &ClusterData) -> Option<Peer> {
 }
 
 /// Passes the endpoint's events to the node.
-pub(crate) async fn forward_events(mut events: mpsc::Receiver<QuicEvent>, node: NodeHandle, metrics: ServerMetrics) {
+pub(crate) async fn forward_events(mut events: GeoEvents, node: NodeHandle, metrics: ServerMetrics) {
     let mut repairs = BTreeMap::new();
-    while let Some(event) = events.recv().await {
+    let mut lanes = LaneMetrics::new(metrics.clone());
+    let mut ticks = tokio::time::interval(METRICS_INTERVAL);
+    loop {
+        let received = tokio::select! {
+            received = events.receiver.recv() => received,
+            _ = ticks.tick() => {
+                lanes.export(events.endpoint.upgrade().map(|endpoint| endpoint.status()).unwrap_or_default());
+                continue;
+            }
+        };
+        let Some((lane, event)) = received else { return };
+        let on_lane = |event| Input::Lane { lane, event };
         let input = match event {
             QuicEvent::Up { region, .. } => {
-                tracing::info!("region {region} is connected");
-                ShardInput::Node(Input::Region(RegionEvent::Up { region }))
+                tracing::info!(lane, "region {region} is connected");
+                ShardInput::Node(on_lane(RegionEvent::Up { region }))
             }
             QuicEvent::Down { region, reason } => {
-                tracing::info!("region {region} is disconnected: {reason}");
-                ShardInput::Node(Input::Region(RegionEvent::Down { region, reason }))
+                tracing::info!(lane, "region {region} is disconnected: {reason}");
+                ShardInput::Node(on_lane(RegionEvent::Down { region, reason }))
             }
             QuicEvent::Frame { region, frame, permit } => {
-                ShardInput::Region(Input::Region(RegionEvent::Frame { from: region, frame }), permit)
+                if frame.opened_topic().is_some() {
+                    lanes.count_open(&region, lane);
+                }
+                ShardInput::Region(on_lane(RegionEvent::Frame { from: region, frame }), permit)
             }
             QuicEvent::Dequeued { region, link, bytes } => {
                 let frame = RegionFrame::Dequeued { link, bytes };
-                ShardInput::Node(Input::Region(RegionEvent::Frame { from: region, frame }))
+                ShardInput::Node(on_lane(RegionEvent::Frame { from: region, frame }))
             }
             QuicEvent::Writable { .. } => continue, // I1
             QuicEvent::HungReset { region } => {
@@ -135,7 +154,7 @@ pub(crate) async fn forward_events(mut events: mpsc::Receiver<QuicEvent>, node: 
             }
             QuicEvent::Unreachable { region, reason } => {
                 tracing::info!("region {region} cannot be reached: {reason}");
-                ShardInput::Node(Input::Region(RegionEvent::Unreachable { region, reason }))
+                ShardInput::Node(on_lane(RegionEvent::Unreachable { region, reason }))
             }
         };
         if node.send(input).await.is_err() {

@@ -342,8 +342,8 @@ impl Shard {
             Output::LeaderWrite { id, request } => {
                 self.spawn_meta_request(id, |meta| async move { meta.write_as_leader(request).await })
             }
-            Output::Region { to, group, frame } => {
-                if let Err(frame) = self.executors.geo.send(&to, group, frame) {
+            Output::Region { to, lane, group, frame } => {
+                if let Err(frame) = self.executors.geo.send(&to, lane, group, frame) {
                     self.unsent.push(Input::RegionUnsent { to, frame: *frame });
                 }
             }
@@ -353,7 +353,7 @@ impl Shard {
                     let _ = reply.send(response);
                 }
             }
-            Output::ConnectRegions { active } => self.executors.geo.set_active(active),
+            Output::ConnectRegions { lane, active } => self.executors.geo.set_lane(lane, active),
             Output::PeerRequest { to, request } => {
                 let mut chunks = Vec::new();
                 wire::bookie::encode_request(&request, &mut chunks);
@@ -372,7 +372,7 @@ impl Shard {
                 wire::cluster::encode(&frame, &mut chunks);
                 // On failure, links detect the gap and rewind, admin requests are answered locally, and admin responses are lost.
                 if !self.send_to_node(to, FrameKind::Cluster, chunks) {
-                    match frame {
+                    match frame.split_lane().1 {
                         ClusterFrame::AdminRequest { id, .. } => {
                             self.unsent.push(Input::PeerUnsent { to, id: RequestId::new(ADMIN_OWNER, id) });
                         }

@@ -45,6 +45,6 @@ pub use moves::{
 pub use moves::{MoveOutcome, MovePlan, MoveProgress, MoveQuery, MoveRegion};
 pub use policies::{ReplicationPolicies, ReplicationPolicy};
 pub use status::{
-    GeoStatus, NodeAddress, RegionConnection, RemoteStatus, StatusBuilder, TopicLink, TopicRow, Uncounted, UnknownLag,
-    UnreplicatedData,
+    GatewayStatus, GeoStatus, NodeAddress, RegionConnection, RemoteStatus, StatusBuilder, TopicLink, TopicRow,
+    Uncounted, UnknownLag, UnreplicatedData,
 };

@@ -78,6 +78,17 @@ pub struct RegionConnection {
     /// The relay regions on the route, nearest first; empty for a direct connection.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub by: Vec<String>,
+    /// This region's gateways, by lane; empty in a single-node region.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub gateways: Vec<GatewayStatus>,
+}
+
+/// A lane's gateway, and whether it is connected to the remote region.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct GatewayStatus {
+    pub node: u64,
+    pub is_up: bool,
 }
 
 /// A topic that is behind.
@@ -296,7 +307,7 @@ impl GeoStatus {
 
 impl RemoteStatus {
     fn add(&mut self, other: Self, topics_max: usize) {
-        // All nodes share the gateway's connection: prefer the report that shows a problem.
+        // All nodes share the gateways' connections: prefer the report that shows a problem.
         let names_more = other.connection.by.len() > self.connection.by.len();
         if self.connection.address.is_none() || (self.connection.is_up && !other.connection.is_up) || names_more {
             self.connection = other.connection;
@@ -319,7 +330,7 @@ impl RemoteStatus {
 
     /// Sets health (S2), state text and advice.
     fn evaluate_health(&mut self, name: &str, now_ms: u64) {
-        let RegionConnection { is_up, since_ms, reason, address, is_needed, by } = &self.connection;
+        let RegionConnection { is_up, since_ms, reason, address, is_needed, by, .. } = &self.connection;
         let up = if by.is_empty() { "connected".to_owned() } else { format!("reached via {}", by.join(", ")) };
         let (is_well, state, advice) = match (is_needed, is_up, address) {
             (false, _, _) if self.topics == 0 => (true, "nothing is replicated there".to_owned(), None),

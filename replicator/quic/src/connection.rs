@@ -54,7 +54,7 @@ impl ActiveConnection {
         // The owner can send as soon as it gets `Up`, and gets `Up` before the first frame.
         slot.set_current(Some(Current { connection: connection.clone(), outbound: Arc::clone(&outbound) }));
         let peer = slot.peer();
-        shared.emit(QuicEvent::Up { region: peer.region.clone(), number: peer.number });
+        shared.emit(slot.lane, QuicEvent::Up { region: peer.region.clone(), number: peer.number });
         let mut live = Self {
             key,
             connection: connection.clone(),
@@ -168,7 +168,7 @@ impl Reader {
                         return "the endpoint is closing".to_owned();
                     };
                     let region = self.slot.peer().region.clone();
-                    self.shared.emit(QuicEvent::Frame { region, frame, permit: FramePermit(permit) });
+                    self.shared.emit(self.slot.lane, QuicEvent::Frame { region, frame, permit: FramePermit(permit) });
                 }
                 Ok(None) => match self.stream.read_buf(&mut self.buffer).await {
                     Ok(0) => return "the peer ended a stream".to_owned(),

@@ -10,6 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
+use wire::region::Lane;
 
 /// Delay before the next address is tried in parallel: a region that has moved leaves a dead address behind.
 const STAGGER: Duration = Duration::from_secs(1);
@@ -23,6 +24,7 @@ const ADDRESSES_MAX: usize = 8;
 pub(crate) async fn dial(
     shared: Arc<Shared>,
     peer: Peer,
+    lane: Lane,
     pause: Duration,
     attempt: usize,
 ) -> Result<Candidate, String> {
@@ -34,7 +36,7 @@ pub(crate) async fn dial(
         let next = waiting.next();
         let is_last = next.is_none();
         if let Some((url, address)) = next {
-            tries.spawn(dial_address(Arc::clone(&shared), peer.clone(), url, address));
+            tries.spawn(dial_address(Arc::clone(&shared), peer.clone(), lane, url, address));
         }
         tokio::select! {
             done = tries.join_next() => match done {
@@ -66,19 +68,21 @@ async fn resolve(peer: &Peer, attempt: usize) -> (Vec<(PeerAddress, SocketAddr)>
 async fn dial_address(
     shared: Arc<Shared>,
     peer: Peer,
+    lane: Lane,
     url: PeerAddress,
     address: SocketAddr,
 ) -> Result<Candidate, String> {
-    match tokio::time::timeout(shared.config.limits.handshake_timeout, connect(&shared, &peer, address)).await {
+    match tokio::time::timeout(shared.config.limits.handshake_timeout, connect(&shared, &peer, lane, address)).await {
         Ok(result) => result.map_err(|text| format!("{url}: {text}")),
         Err(_) => Err(format!("{url}: region {} does not answer", peer.region)),
     }
 }
 
-async fn connect(shared: &Shared, peer: &Peer, address: SocketAddr) -> Result<Candidate, String> {
+async fn connect(shared: &Shared, peer: &Peer, lane: Lane, address: SocketAddr) -> Result<Candidate, String> {
     let config = &shared.config;
     let describe = |error: &quinn::ConnectionError| explain(error, &peer.region, &config.identity.fingerprint());
-    let mut client = ClientConfig::new(Arc::new(tls::client_config(&config.identity, &peer.region, &peer.trust)?));
+    let mut client =
+        ClientConfig::new(Arc::new(tls::client_config(&config.identity, &peer.region, &peer.trust, lane)?));
     client.transport_config(Arc::clone(&shared.transport));
     let connecting = shared
         .endpoint

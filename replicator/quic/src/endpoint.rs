@@ -10,7 +10,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
-use wire::region::RegionFrame;
+use wire::region::{Lane, RegionFrame};
 
 /// How long `close` waits for the peers to be notified.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -56,11 +56,12 @@ pub struct FrameSendError {
     pub frame: Box<RegionFrame>,
 }
 
-/// The status of one peer, for operators and metrics.
+/// The status of one lane to a peer, for operators and metrics.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerStatus {
     pub region: RegionName,
     pub number: RegionId,
+    pub lane: Lane,
     pub connected: bool,
     /// Why it is not connected.
     pub reason: Option<String>,
@@ -92,7 +93,10 @@ impl QuicEndpoint {
     ///
     /// # Errors
     /// [`OpenError`] when the address is taken, the identity unusable or a limit out of range.
-    pub fn open(config: QuicConfig, events: impl Fn(QuicEvent) + Send + Sync + 'static) -> Result<Self, OpenError> {
+    pub fn open(
+        config: QuicConfig,
+        events: impl Fn(Lane, QuicEvent) + Send + Sync + 'static,
+    ) -> Result<Self, OpenError> {
         let socket = transport::wrap_socket(transport::open_socket(&config)?);
         let bind = config.bind;
         Self::open_over(config, socket.map_err(|source| OpenError::Bind { bind, source })?, events)
@@ -105,7 +109,7 @@ impl QuicEndpoint {
     pub fn open_over(
         config: QuicConfig,
         socket: Arc<dyn quinn::AsyncUdpSocket>,
-        events: impl Fn(QuicEvent) + Send + Sync + 'static,
+        events: impl Fn(Lane, QuicEvent) + Send + Sync + 'static,
     ) -> Result<Self, OpenError> {
         config.limits.check()?;
         let (peers, peers_rx) = watch::channel(Arc::new(PeerTable::default()));
@@ -124,7 +128,12 @@ impl QuicEndpoint {
 
     /// Replaces the peers: new ones are dialled, missing ones are disconnected, changed ones are reconnected.
     pub fn set_peers(&self, peers: Vec<Peer>) {
-        self.peers.send_replace(Arc::new(PeerTable::new(peers)));
+        self.peers.send_modify(|table| Arc::make_mut(table).set_peers(peers));
+    }
+
+    /// Sets whether this endpoint holds a lane's connections to all peers. No lane is active at first.
+    pub fn set_lane(&self, lane: Lane, active: bool) {
+        self.peers.send_modify(|table| Arc::make_mut(table).set_lane(lane, active));
     }
 
     /// Queues a frame for a region; frames of one `group` arrive in order. `Opened`, `Refused`, `Ack`, `Rewind` and `Policy` are
@@ -132,9 +141,15 @@ impl QuicEndpoint {
     ///
     /// # Errors
     /// [`FrameSendError`] returns the frame.
-    pub fn send(&self, region: &RegionName, group: u64, frame: RegionFrame) -> Result<SendStatus, FrameSendError> {
+    pub fn send(
+        &self,
+        region: &RegionName,
+        lane: Lane,
+        group: u64,
+        frame: RegionFrame,
+    ) -> Result<SendStatus, FrameSendError> {
         let slots = self.slots.read().unwrap_or_else(PoisonError::into_inner);
-        match slots.get(region) {
+        match slots.get(&(region.clone(), lane)) {
             Some(slot) => slot.send(group, frame),
             None => Err(FrameSendError { kind: SendErrorKind::Down, frame: Box::new(frame) }),
         }
@@ -145,7 +160,7 @@ impl QuicEndpoint {
         self.local
     }
 
-    /// All peers, in order of their names.
+    /// All active lanes, ordered by peer and lane.
     pub fn status(&self) -> Vec<PeerStatus> {
         let slots = Arc::clone(&self.slots.read().unwrap_or_else(PoisonError::into_inner));
         slots.values().map(|slot| slot.status()).collect()

@@ -4,7 +4,7 @@ use base::{RegionId, RegionName};
 use tokio::sync::OwnedSemaphorePermit;
 use wire::region::RegionFrame;
 
-/// Something that happened on a connection. For one region the order is: `Up`, its frames, `Down`, `Up`, …
+/// Something that happened on a connection. For one region and lane the order is: `Up`, its frames, `Down`, `Up`, …
 #[derive(Debug)]
 pub enum QuicEvent {
     /// Connected and authenticated as this region.

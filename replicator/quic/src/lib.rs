@@ -1,6 +1,6 @@
 //! QUIC transport with mutual TLS between regions.
 //!
-//! [`QuicEndpoint`] keeps one connection to every peer region alive and carries [`wire::region::RegionFrame`]s over it: frames of
+//! [`QuicEndpoint`] keeps one connection per lane to every peer region and carries [`wire::region::RegionFrame`]s over it: frames of
 //! one group in order on one of K streams, responses and policies on a control stream that bulk data does not delay. [`Trust`]
 //! authenticates a peer before its first frame is read. All queues are bounded: sending returns [`SendStatus::Full`], a received
 //! frame holds a [`FramePermit`], and QUIC flow control stops a peer that is not read.

@@ -1,4 +1,4 @@
-//! Per-peer task that maintains one connection.
+//! The task that maintains the connection of one lane to one peer.
 //!
 //! **States**  disconnected: a dial is running or backing off; connected: the connection is read and written, and a second one
 //! goes through the tie-break (`tie_break`); connected but silent: also dialling.
@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use wire::region::BASE_LANE;
 
 /// How long the region with the larger number waits for the other to dial.
 const YIELD_PAUSE: Duration = Duration::from_millis(500);
@@ -109,7 +110,7 @@ impl PeerTask {
             let reason = format!("region {region} has not responded for {} s; reconnecting", waited.as_secs());
             tracing::warn!("{reason}");
             self.disconnect(CloseCode::Broken, &reason).await;
-            self.shared.emit(QuicEvent::HungReset { region });
+            self.shared.emit(self.slot.lane, QuicEvent::HungReset { region });
             self.start_dial();
         } else if active.is_silent() {
             self.start_dial();
@@ -129,7 +130,8 @@ impl PeerTask {
         self.slot.set_reason(None);
         self.up_since = Instant::now();
         let peer = self.slot.peer();
-        tracing::info!(region = %peer.region, address = %candidate.connection.remote_address(), "region connected");
+        let address = candidate.connection.remote_address();
+        tracing::info!(region = %peer.region, lane = self.slot.lane, %address, "region connected");
         self.active = Some(ActiveConnection::start(&self.shared, &self.slot, candidate));
     }
 
@@ -137,16 +139,20 @@ impl PeerTask {
         let Some(active) = self.active.take() else { return };
         active.stop(code, reason).await;
         let region = self.slot.peer().region.clone();
-        tracing::info!(%region, reason, "region disconnected");
+        tracing::info!(%region, lane = self.slot.lane, reason, "region disconnected");
         self.slot.set_reason(Some(reason.to_owned()));
-        self.shared.emit(QuicEvent::Down { region, reason: reason.to_owned() });
+        self.shared.emit(self.slot.lane, QuicEvent::Down { region, reason: reason.to_owned() });
     }
 
     fn report_unreachable(&mut self, reason: String) {
         if self.slot.set_reason(Some(reason.clone())) {
             let region = self.slot.peer().region.clone();
+            if self.slot.lane != BASE_LANE {
+                // Expected if the peer has fewer gateways.
+                return tracing::debug!(%region, lane = self.slot.lane, reason, "lane cannot be connected");
+            }
             tracing::warn!(%region, reason, "region cannot be reached");
-            self.shared.emit(QuicEvent::Unreachable { region, reason });
+            self.shared.emit(self.slot.lane, QuicEvent::Unreachable { region, reason });
         }
     }
 
@@ -160,7 +166,8 @@ impl PeerTask {
         let pause = yields + self.next_pause();
         let attempt = self.attempts;
         self.attempts = self.attempts.wrapping_add(1);
-        self.dial = Some(Box::pin(dial(Arc::clone(&self.shared), self.slot.peer().clone(), pause, attempt)));
+        self.dial =
+            Some(Box::pin(dial(Arc::clone(&self.shared), self.slot.peer().clone(), self.slot.lane, pause, attempt)));
     }
 
     /// None for the first attempt; then doubled each time up to the maximum, with ± 50 % jitter.

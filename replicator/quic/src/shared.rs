@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use tokio::sync::watch;
-use wire::region::RegionFrame;
+use wire::region::{Lane, RegionFrame};
 
 /// Where events go.
-pub(crate) type Events = Arc<dyn Fn(QuicEvent) + Send + Sync>;
+pub(crate) type Events = Arc<dyn Fn(Lane, QuicEvent) + Send + Sync>;
 
 pub(crate) struct Shared {
     pub(crate) config: QuicConfig,
@@ -22,8 +22,8 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    pub(crate) fn emit(&self, event: QuicEvent) {
-        (self.events)(event);
+    pub(crate) fn emit(&self, lane: Lane, event: QuicEvent) {
+        (self.events)(lane, event);
     }
 }
 
@@ -34,10 +34,11 @@ pub(crate) struct Current {
     pub(crate) outbound: Arc<Outbound>,
 }
 
-/// The shared state of one peer. The locks guard single assignments and are never held across an await.
+/// The shared state of one lane to a peer. The locks guard single assignments and are never held across an await.
 #[derive(Debug)]
 pub(crate) struct PeerSlot {
     peer: Peer,
+    pub(crate) lane: Lane,
     current: Mutex<Option<Current>>,
     /// Why there is no connection.
     reason: Mutex<Option<String>>,
@@ -46,9 +47,10 @@ pub(crate) struct PeerSlot {
 }
 
 impl PeerSlot {
-    pub(crate) fn new(peer: Peer) -> Self {
+    pub(crate) fn new(peer: Peer, lane: Lane) -> Self {
         Self {
             peer,
+            lane,
             current: Mutex::new(None),
             reason: Mutex::new(None),
             sent_bytes: AtomicU64::new(0),
@@ -94,6 +96,7 @@ impl PeerSlot {
         PeerStatus {
             region: self.peer.region.clone(),
             number: self.peer.number,
+            lane: self.lane,
             connected: current.is_some(),
             reason: lock(&self.reason).clone(),
             remote_address: current.as_ref().map(|c| c.connection.remote_address()),
@@ -112,4 +115,4 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// The slots of all peers, replaced as a whole when peers change.
-pub(crate) type Slots = Arc<RwLock<Arc<BTreeMap<RegionName, Arc<PeerSlot>>>>>;
+pub(crate) type Slots = Arc<RwLock<Arc<BTreeMap<(RegionName, Lane), Arc<PeerSlot>>>>>;

@@ -1,4 +1,4 @@
-//! Supervisor task: owns one task per peer and one per incoming handshake.
+//! Supervisor task: owns one task per peer and lane, and one per incoming handshake.
 //!
 //! Above `handshakes_before_retry` concurrent handshakes a client must first validate its address; above `handshakes_max` it is
 //! refused. Nothing that a client sends is parsed before its certificate was checked. An authenticated connection goes to its
@@ -7,26 +7,37 @@
 use crate::close::{CloseCode, close};
 use crate::handshake::{Candidate, HandshakeError};
 use crate::peer::PeerTask;
+use crate::peers::PeerTable;
 use crate::shared::{PeerSlot, Shared, Slots};
 use crate::tie_break::{ConnectionKey, DialledBy};
-use crate::{Peer, handshake};
+use crate::{handshake, tls};
 use base::RegionName;
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
+use wire::region::Lane;
 
 /// Authenticated connections that may wait for a peer's task.
 const CANDIDATES_MAX: usize = 4;
 
 struct PeerHandle {
     slot: Arc<PeerSlot>,
+    epoch: u64,
     /// Dropping it stops the peer's task.
     candidates: mpsc::Sender<Candidate>,
     task: JoinSet<()>,
 }
 
 impl PeerHandle {
+    fn start(shared: &Arc<Shared>, slot: PeerSlot, epoch: u64) -> Self {
+        let slot = Arc::new(slot);
+        let (candidates, queue) = mpsc::channel(CANDIDATES_MAX);
+        let mut task = JoinSet::new();
+        task.spawn(PeerTask::new(Arc::clone(shared), Arc::clone(&slot), queue).run());
+        Self { slot, epoch, candidates, task }
+    }
+
     async fn stop(mut self) {
         drop(self.candidates);
         self.task.join_next().await;
@@ -36,7 +47,7 @@ impl PeerHandle {
 pub(crate) struct Supervisor {
     shared: Arc<Shared>,
     slots: Slots,
-    handles: BTreeMap<RegionName, PeerHandle>,
+    handles: BTreeMap<(RegionName, Lane), PeerHandle>,
     handshakes: JoinSet<Option<(RegionName, Candidate)>>,
 }
 
@@ -54,7 +65,7 @@ impl Supervisor {
                 changed = peers.changed() => match changed {
                     Ok(()) => {
                         let table = Arc::clone(&peers.borrow_and_update());
-                        self.apply(table.iter()).await;
+                        self.apply(&table).await;
                     }
                     Err(_) => break, // The handle is gone.
                 },
@@ -69,37 +80,29 @@ impl Supervisor {
                 }
             }
         }
-        self.apply(std::iter::empty()).await;
+        self.apply(&PeerTable::default()).await;
         self.handshakes.shutdown().await;
         self.shared.endpoint.close((CloseCode::Stopping as u32).into(), b"this region is stopping");
         self.shared.endpoint.wait_idle().await;
     }
 
     /// Ends the tasks of peers that are gone or changed, then starts those that are missing.
-    async fn apply(&mut self, wanted: impl Iterator<Item = &Peer>) {
-        let wanted: BTreeMap<&RegionName, &Peer> =
-            wanted.filter(|p| p.region != self.shared.config.region).map(|p| (&p.region, p)).collect();
-        let stays = |entry: &PeerHandle| wanted.get(&entry.slot.peer().region).is_some_and(|p| *p == entry.slot.peer());
-        let leaving: Vec<PeerHandle> = self.handles.extract_if(.., |_, entry| !stays(entry)).map(|(_, e)| e).collect();
+    async fn apply(&mut self, table: &PeerTable) {
+        let leaves = |(region, lane): &(RegionName, Lane), entry: &mut PeerHandle| {
+            table.get(region) != Some(entry.slot.peer()) || table.lanes().get(lane) != Some(&entry.epoch)
+        };
+        let leaving: Vec<PeerHandle> = self.handles.extract_if(.., leaves).map(|(_, entry)| entry).collect();
         for entry in leaving {
             entry.stop().await;
         }
-        for (region, peer) in wanted {
-            if !self.handles.contains_key(region) {
-                let entry = self.start(peer.clone());
-                self.handles.insert(region.clone(), entry);
+        for peer in table.iter().filter(|peer| peer.region != self.shared.config.region) {
+            for (&lane, &epoch) in table.lanes() {
+                let start = || PeerHandle::start(&self.shared, PeerSlot::new(peer.clone(), lane), epoch);
+                self.handles.entry((peer.region.clone(), lane)).or_insert_with(start);
             }
         }
-        let slots = self.handles.iter().map(|(region, entry)| (region.clone(), Arc::clone(&entry.slot))).collect();
+        let slots = self.handles.iter().map(|(key, entry)| (key.clone(), Arc::clone(&entry.slot))).collect();
         *self.slots.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(slots);
-    }
-
-    fn start(&self, peer: Peer) -> PeerHandle {
-        let slot = Arc::new(PeerSlot::new(peer));
-        let (candidates, queue) = mpsc::channel(CANDIDATES_MAX);
-        let mut task = JoinSet::new();
-        task.spawn(PeerTask::new(Arc::clone(&self.shared), Arc::clone(&slot), queue).run());
-        PeerHandle { slot, candidates, task }
     }
 
     fn admit(&mut self, incoming: quinn::Incoming) {
@@ -129,9 +132,10 @@ impl Supervisor {
 
     fn hand_over(&mut self, region: &RegionName, candidate: Candidate) {
         let connection = candidate.connection.clone();
-        let handed = self.handles.get(region).is_some_and(|entry| entry.candidates.try_send(candidate).is_ok());
+        let handle = self.handles.get(&(region.clone(), tls::lane(&connection)));
+        let handed = handle.is_some_and(|entry| entry.candidates.try_send(candidate).is_ok());
         if !handed {
-            close(&connection, CloseCode::Removed, "the region is not a peer here");
+            close(&connection, CloseCode::Removed, "this node is not the gateway; list all nodes in replicatorUrl");
         }
     }
 }

@@ -12,6 +12,7 @@ use rustls::CertificateError;
 use rustls::crypto::CryptoProvider;
 use std::sync::Arc;
 use tokio::sync::watch;
+use wire::region::{BASE_LANE, LANES_MAX, Lane};
 
 /// ALPN protocols in order of preference. A peer that supports none is not a Meridian region.
 const PROTOCOLS: [&[u8]; 3] = [b"meridian-geo/3", b"meridian-geo/2", b"meridian-geo/1"];
@@ -27,19 +28,34 @@ pub(crate) enum Protocol {
     V3,
 }
 
+fn negotiated(connection: &quinn::Connection) -> Vec<u8> {
+    let data = connection.handshake_data().and_then(|any| any.downcast::<HandshakeData>().ok());
+    data.and_then(|data| data.protocol).unwrap_or_default()
+}
+
 /// The version negotiated on a connection.
 pub(crate) fn protocol(connection: &quinn::Connection) -> Protocol {
-    let data = connection.handshake_data().and_then(|any| any.downcast::<HandshakeData>().ok());
-    let chosen = data.and_then(|data| data.protocol).unwrap_or_default();
-    match PROTOCOLS.iter().position(|protocol| **protocol == chosen) {
+    let chosen = negotiated(connection);
+    match PROTOCOLS.iter().position(|protocol| chosen.starts_with(protocol)) {
         Some(0) => Protocol::V3,
         Some(1) => Protocol::V2,
         Some(_) | None => Protocol::V1,
     }
 }
 
-fn protocols() -> Vec<Vec<u8>> {
-    PROTOCOLS.iter().map(|protocol| protocol.to_vec()).collect()
+/// The lane that the dialler asked for.
+pub(crate) fn lane(connection: &quinn::Connection) -> Lane {
+    let chosen = negotiated(connection);
+    (0..LANES_MAX).find(|lane| protocols(*lane).contains(&chosen)).unwrap_or(BASE_LANE)
+}
+
+/// A further lane has a protocol name of its own. An older region therefore refuses it, instead of replacing its only connection.
+fn protocols(lane: Lane) -> Vec<Vec<u8>> {
+    if lane == BASE_LANE {
+        PROTOCOLS.iter().map(|protocol| protocol.to_vec()).collect()
+    } else {
+        vec![[PROTOCOLS[0], format!("/lane{lane}").as_bytes()].concat()]
+    }
 }
 
 /// The listener's TLS configuration: accepts any configured peer.
@@ -50,7 +66,7 @@ pub(crate) fn server_config(
     let verifier = Arc::new(Verifier::of(AnyPeer(peers)));
     let config = identity::server_config(identity, verifier, PROTOCOLS[0]);
     let mut config = config.map_err(|rule| OpenError::Identity { rule })?;
-    config.alpn_protocols = protocols();
+    config.alpn_protocols = (0..LANES_MAX).flat_map(protocols).collect();
     QuicServerConfig::try_from(config).map_err(|error| OpenError::Identity { rule: error.to_string() })
 }
 
@@ -59,10 +75,11 @@ pub(crate) fn client_config(
     identity: &Identity,
     region: &RegionName,
     trust: &Trust,
+    lane: Lane,
 ) -> Result<QuicClientConfig, String> {
     let verifier = RegionVerifier::new(region.clone(), trust.clone());
     let mut config = identity::client_config(identity, verifier, PROTOCOLS[0])?;
-    config.alpn_protocols = protocols();
+    config.alpn_protocols = protocols(lane);
     QuicClientConfig::try_from(config).map_err(|error| error.to_string())
 }
 

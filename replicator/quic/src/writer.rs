@@ -157,7 +157,7 @@ impl Writer {
         }
         if let Some((link, bytes)) = slice.dequeued {
             let region = self.slot.peer().region.clone();
-            self.shared.emit(QuicEvent::Dequeued { region, link, bytes });
+            self.shared.emit(self.slot.lane, QuicEvent::Dequeued { region, link, bytes });
         }
         self.record_written(TrafficClass::Links, slice.bytes, slice.freed);
         Ok(())
@@ -166,7 +166,7 @@ impl Writer {
     fn record_written(&self, class: TrafficClass, bytes: u64, cost: u64) {
         self.slot.count_sent(bytes);
         if self.outbound.release(class, cost) {
-            self.shared.emit(QuicEvent::Writable { region: self.slot.peer().region.clone() });
+            self.shared.emit(self.slot.lane, QuicEvent::Writable { region: self.slot.peer().region.clone() });
         }
     }
 }

@@ -18,8 +18,8 @@ async fn frames_of_each_group_arrive_in_order_in_both_directions() {
     for number in 0..EACH {
         for group in 0..GROUPS {
             let bytes = (group as usize * 37 + number as usize) % 3_000;
-            ra.endpoint.send(&b.name, group, entry(group, number, bytes)).unwrap();
-            rb.endpoint.send(&a.name, group, entry(group, number, bytes)).unwrap();
+            ra.endpoint.send(&b.name, 0, group, entry(group, number, bytes)).unwrap();
+            rb.endpoint.send(&a.name, 0, group, entry(group, number, bytes)).unwrap();
         }
     }
     for running in [&mut ra, &mut rb] {
@@ -42,10 +42,10 @@ async fn non_persistent_messages_arrive_once_and_in_order_beside_entries() {
     let (_a, ra, b, mut rb) = connected(limits()).await;
     let topic = TopicName::parse("non-persistent://a/b/c").unwrap();
     for number in 0..COUNT {
-        ra.endpoint.send(&b.name, 1, entry(1, i64::from(number), 500)).unwrap();
+        ra.endpoint.send(&b.name, 0, 1, entry(1, i64::from(number), 500)).unwrap();
         let body = Bytes::from(vec![0; 500]);
         ra.endpoint
-            .send(&b.name, 2, RegionFrame::NonPersistent { topic: topic.clone(), messages: number, body })
+            .send(&b.name, 0, 2, RegionFrame::NonPersistent { topic: topic.clone(), messages: number, body })
             .unwrap();
     }
     let (mut entries, mut non_persistent) = (0, 0);
@@ -100,7 +100,7 @@ async fn held_permits_stop_the_sender_and_control_frames_still_pass() {
     }
     assert!(sent < sent_max, "{sent} frames were taken");
     let ack = RegionFrame::Ack { link: 1, position: Position::EARLIEST, credit_bytes: 1 };
-    ra.endpoint.send(&b.name, 3, ack.clone()).unwrap();
+    ra.endpoint.send(&b.name, 0, 3, ack.clone()).unwrap();
     assert_eq!(rb.until_frame().await, ack, "a control frame waits for no bulk frame");
     // Once the permits are dropped, everything arrives and the sender is notified.
     let taken = held.len() as i64;
@@ -109,12 +109,12 @@ async fn held_permits_stop_the_sender_and_control_frames_still_pass() {
         assert_eq!(rb.until_frame().await, entry(1, number, 1_000));
     }
     ra.until(|event| matches!(event, QuicEvent::Writable { .. }).then_some(())).await;
-    assert_eq!(ra.endpoint.send(&b.name, 3, entry(1, sent, 1_000)), Ok(SendStatus::Writable));
+    assert_eq!(ra.endpoint.send(&b.name, 0, 3, entry(1, sent, 1_000)), Ok(SendStatus::Writable));
 }
 
 /// Sends the next entry; returns whether the queue is full.
 fn push(from: &region::Running, to: &base::RegionName, sent: &mut i64) -> bool {
-    let outcome = from.endpoint.send(to, 3, entry(1, *sent, 1_000)).unwrap();
+    let outcome = from.endpoint.send(to, 0, 3, entry(1, *sent, 1_000)).unwrap();
     *sent += 1;
     outcome == SendStatus::Full
 }
@@ -122,7 +122,7 @@ fn push(from: &region::Running, to: &base::RegionName, sent: &mut i64) -> bool {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_entry_larger_than_the_inbound_bound_passes_alone() {
     let (_a, ra, b, mut rb) = connected(small_bounds()).await;
-    ra.endpoint.send(&b.name, 3, entry(1, 0, 300_000)).unwrap();
+    ra.endpoint.send(&b.name, 0, 3, entry(1, 0, 300_000)).unwrap();
     assert_eq!(rb.until_frame().await, entry(1, 0, 300_000));
 }
 
@@ -139,7 +139,7 @@ async fn what_producers_did_not_compress_travels_compressed_and_arrives_as_it_wa
     for (compression, most) in [(true, 10_000), (false, 1_000_000)] {
         let (_a, ra, b, mut rb) = connected(QuicLimits { compression, ..limits() }).await;
         for number in 0..10 {
-            ra.endpoint.send(&b.name, 1, frame(number)).unwrap();
+            ra.endpoint.send(&b.name, 0, 1, frame(number)).unwrap();
         }
         for number in 0..10 {
             assert_eq!(rb.until_frame().await, frame(number));
@@ -152,7 +152,7 @@ async fn what_producers_did_not_compress_travels_compressed_and_arrives_as_it_wa
 #[tokio::test]
 async fn a_frame_above_the_limit_ends_the_connection_with_the_reason() {
     let (_a, mut ra, b, mut rb) = connected(QuicLimits { frame_bytes_max: 10_000, ..limits() }).await;
-    ra.endpoint.send(&b.name, 3, entry(1, 0, 20_000)).unwrap();
+    ra.endpoint.send(&b.name, 0, 3, entry(1, 0, 20_000)).unwrap();
     let reason = rb.until_down().await;
     assert!(reason.contains("more than the 10000 allowed"), "{reason}");
     assert!(ra.until_down().await.contains("more than the 10000 allowed"));

@@ -7,9 +7,9 @@ use wire::region::RegionFrame;
 #[tokio::test]
 async fn regions_that_trust_each_other_exchange_frames_both_ways() {
     let (a, mut ra, b, mut rb) = connected(limits()).await;
-    ra.endpoint.send(&b.name, 7, entry(1, 5, 100)).unwrap();
+    ra.endpoint.send(&b.name, 0, 7, entry(1, 5, 100)).unwrap();
     assert_eq!(rb.until_frame().await, entry(1, 5, 100));
-    rb.endpoint.send(&a.name, 7, entry(2, 6, 0)).unwrap();
+    rb.endpoint.send(&a.name, 0, 7, entry(2, 6, 0)).unwrap();
     assert_eq!(ra.until_frame().await, entry(2, 6, 0));
     let status = ra.endpoint.status();
     assert_eq!((status.len(), status[0].connected, &status[0].region), (1, true, &b.name));
@@ -80,7 +80,7 @@ async fn a_region_that_is_no_longer_a_peer_is_disconnected_and_both_are_told() {
     rb.endpoint.set_peers(Vec::new());
     assert!(rb.until_down().await.contains("leaving"));
     assert!(ra.until_down().await.contains("region us closed"));
-    let refused = rb.endpoint.send(&a.name, 1, entry(1, 1, 1)).unwrap_err();
+    let refused = rb.endpoint.send(&a.name, 0, 1, entry(1, 1, 1)).unwrap_err();
     assert_eq!((refused.kind, *refused.frame), (quic::SendErrorKind::Down, entry(1, 1, 1)));
     assert!(ra.until_unreachable().await.contains("refused this region's certificate"));
 }
@@ -94,6 +94,6 @@ async fn policies_and_links_of_one_connection_all_arrive() {
         writer: base::RegionId(1),
         value: Some(bytes::Bytes::from_static(b"{}")),
     };
-    ra.endpoint.send(&b.name, 0, policy.clone()).unwrap();
+    ra.endpoint.send(&b.name, 0, 0, policy.clone()).unwrap();
     assert_eq!(rb.until_frame().await, policy);
 }

@@ -15,7 +15,7 @@ async fn the_connection_comes_back_after_the_peer_restarts() {
     let mut rb = b.start_at(address, limits());
     rb.endpoint.set_peers(vec![a.as_peer(None)]);
     ra.until_up().await;
-    ra.endpoint.send(&b.name, 1, entry(1, 1, 10)).unwrap();
+    ra.endpoint.send(&b.name, 0, 1, entry(1, 1, 10)).unwrap();
     assert_eq!(rb.until_frame().await, entry(1, 1, 10));
 }
 
@@ -34,7 +34,7 @@ async fn a_path_that_goes_silent_is_noticed_and_the_connection_comes_back_when_i
     relay.set_open(true);
     ra.until_up().await;
     rb.until_up().await;
-    ra.endpoint.send(&b.name, 1, entry(1, 1, 10)).unwrap();
+    ra.endpoint.send(&b.name, 0, 1, entry(1, 1, 10)).unwrap();
     assert_eq!(rb.until_frame().await, entry(1, 1, 10));
 }
 
@@ -81,7 +81,7 @@ fn settle(event: QuicEvent, running: &region::Running, other: &Region, up: &mut 
     match event {
         QuicEvent::Up { .. } => {
             *up += 1;
-            running.endpoint.send(&other.name, 0, entry(1, 1, 1)).unwrap();
+            running.endpoint.send(&other.name, 0, 0, entry(1, 1, 1)).unwrap();
         }
         QuicEvent::Down { .. } => *up -= 1,
         QuicEvent::Frame { .. } => *got = true,
@@ -131,9 +131,9 @@ async fn a_connection_survives_nat_rebinding() {
     let before = rb.endpoint.status()[0].remote_address;
     relay.rebind();
     // `until_frame` fails when the connection ends.
-    ra.endpoint.send(&b.name, 1, entry(1, 1, 10)).unwrap();
+    ra.endpoint.send(&b.name, 0, 1, entry(1, 1, 10)).unwrap();
     assert_eq!(rb.until_frame().await, entry(1, 1, 10));
-    rb.endpoint.send(&a.name, 1, entry(1, 2, 10)).unwrap();
+    rb.endpoint.send(&a.name, 0, 1, entry(1, 2, 10)).unwrap();
     assert_eq!(ra.until_frame().await, entry(1, 2, 10));
     assert_ne!(rb.endpoint.status()[0].remote_address, before);
 }
@@ -157,7 +157,7 @@ async fn a_region_that_moved_is_found_under_its_new_address_within_seconds() {
     assert!(ra.until_down().await.contains("another connection replaces this one"));
     ra.until_up().await;
     assert!(moved.elapsed() < Duration::from_secs(15), "{:?}", moved.elapsed());
-    ra.endpoint.send(&b.name, 1, entry(1, 1, 10)).unwrap();
+    ra.endpoint.send(&b.name, 0, 1, entry(1, 1, 10)).unwrap();
     rb.until_up().await;
     assert_eq!(rb.until_frame().await, entry(1, 1, 10));
 }
@@ -165,7 +165,7 @@ async fn a_region_that_moved_is_found_under_its_new_address_within_seconds() {
 #[tokio::test]
 async fn a_peer_that_is_alive_but_sends_no_responses_is_reconnected() {
     let (_a, mut ra, b, mut rb) = connected(long_idle_timeout()).await;
-    ra.endpoint.send(&b.name, 1, entry(1, 1, 10)).unwrap();
+    ra.endpoint.send(&b.name, 0, 1, entry(1, 1, 10)).unwrap();
     assert_eq!(rb.until_frame().await, entry(1, 1, 10));
     let asked = Instant::now();
     let reason = ra.until_down().await;
@@ -173,4 +173,24 @@ async fn a_peer_that_is_alive_but_sends_no_responses_is_reconnected() {
     assert!(asked.elapsed() < Duration::from_secs(15), "{:?}", asked.elapsed());
     assert!(matches!(ra.next().await, QuicEvent::HungReset { .. }));
     ra.until_up().await;
+}
+
+#[tokio::test]
+async fn a_lane_connects_and_restarts_without_disturbing_the_others() {
+    let (_a, mut ra, b, mut rb) = connected(limits()).await;
+    rb.endpoint.set_lane(1, true);
+    ra.endpoint.set_lane(1, true);
+    ra.endpoint.set_lane(2, true);
+    assert!(matches!(ra.next().await, QuicEvent::Up { .. }));
+    ra.endpoint.set_lane(1, false);
+    ra.endpoint.set_lane(1, true);
+    assert!(matches!(ra.next().await, QuicEvent::Down { .. }));
+    assert!(matches!(ra.next().await, QuicEvent::Up { .. }));
+    rb.until_down().await;
+    let lanes: Vec<_> = ra.endpoint.status().iter().map(|status| (status.lane, status.connected)).collect();
+    assert_eq!(lanes, [(0, true), (1, true), (2, false)]);
+    for lane in [0, 1] {
+        ra.endpoint.send(&b.name, lane, 1, entry(1, 1, 10)).unwrap();
+        assert_eq!(rb.until_frame().await, entry(1, 1, 10));
+    }
 }

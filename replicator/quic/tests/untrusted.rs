@@ -86,7 +86,7 @@ async fn end_of(connection: Result<Connection, ConnectionError>) -> String {
 
 /// The peers are still connected and served.
 async fn check_unharmed(ra: &Running, b: &Region, rb: &mut Running) {
-    ra.endpoint.send(&b.name, 1, entry(9, 9, 9)).unwrap();
+    ra.endpoint.send(&b.name, 0, 1, entry(9, 9, 9)).unwrap();
     assert_eq!(rb.until_frame().await, entry(9, 9, 9));
 }
 

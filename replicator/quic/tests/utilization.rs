@@ -50,7 +50,7 @@ async fn run(congestion: Congestion, path: Path, seconds: u64, busy: bool) -> Me
     let wan = Wan::new(path);
     let limits = QuicLimits { congestion, queue_bytes_max: 1 << 20, ..QuicLimits::standard() };
     let (a, mut ra, b, mut rb) = connected(&wan, limits).await;
-    let send = |ra: &Running, link: u64, frame| ra.endpoint.send(&b.name, link, frame).unwrap() == SendStatus::Full;
+    let send = |ra: &Running, link: u64, frame| ra.endpoint.send(&b.name, 0, link, frame).unwrap() == SendStatus::Full;
     (0..8).for_each(|link| assert!(!send(&ra, link, open(link, "busy"))));
     send(&ra, QUIET, open(QUIET, "quiet"));
     let start = Instant::now() + Duration::from_secs(3);
@@ -67,7 +67,7 @@ async fn run(congestion: Congestion, path: Path, seconds: u64, busy: bool) -> Me
             _ = tick.tick() => {
                 send(&ra, QUIET, entry(QUIET, sent.len() as i64, 200));
                 sent.push(Instant::now());
-                rb.endpoint.send(&a.name, 1, ACK).unwrap();
+                rb.endpoint.send(&a.name, 0, 1, ACK).unwrap();
             }
             event = ra.next() => full &= !busy || !matches!(event, QuicEvent::Writable { .. }),
             event = rb.next() => match event {
@@ -117,15 +117,15 @@ async fn the_default_fills_a_lossy_link_and_keeps_a_quiet_tenants_latency() {
 async fn bursts_do_not_queue_on_a_fast_link() {
     let wan = Wan::new(Path::of(1_000, 0));
     let (a, ra, b, mut rb) = connected(&wan, QuicLimits::standard()).await;
-    ra.endpoint.send(&b.name, 1, open(1, "bursts")).unwrap();
+    ra.endpoint.send(&b.name, 0, 1, open(1, "bursts")).unwrap();
     let (mut sent, mut delays) = (Vec::new(), Vec::new());
     let mut tick = tokio::time::interval(Duration::from_millis(40));
     while delays.len() < 10_000 {
         tokio::select! {
             _ = tick.tick() => {
-                rb.endpoint.send(&a.name, 1, ACK).unwrap();
+                rb.endpoint.send(&a.name, 0, 1, ACK).unwrap();
                 for _ in 0..40 {
-                    ra.endpoint.send(&b.name, 1, entry(1, sent.len() as i64, 1_000)).unwrap();
+                    ra.endpoint.send(&b.name, 0, 1, entry(1, sent.len() as i64, 1_000)).unwrap();
                     sent.push(Instant::now());
                 }
             }

@@ -57,7 +57,7 @@ fn describe(core: &BrokerContext, node: NodeId, record: &NodeRecord, up: bool, b
         "incarnation": if core.options.shared { record.incarnation } else { 0 },
         "version": record.version,
         "metadata": metadata,
-        "gateway": is_leader,
+        "gateway": core.gateways.contains(&node),
         "bundles": bundles,
         "shards": shards(core, node, record),
         "peerAddress": record.peer_address,

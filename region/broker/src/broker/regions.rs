@@ -2,7 +2,7 @@
 
 use crate::broker::Broker;
 use crate::replication::accept::open_link;
-use crate::replication::policy_sync::schemas::{TransferScope, is_known_version};
+use crate::replication::policy_sync::schemas::is_known_version;
 use crate::replication::switchover::confirm_by_record;
 use crate::replication::{kafka, policy_sync};
 use crate::usage::reports::{USAGE_KEY, UsageReports};
@@ -21,9 +21,13 @@ impl Broker {
                 self.announcer.handle_region_up(now.mono, &self.core);
                 self.router(now)
                     .with_persistent_topics(|_| true, |topic, env| topic.handle_region(&region, RegionState::Up, env));
-                policy_sync::send_all_records(&region, &self.core, &mut self.out);
-                let scope = TransferScope::Region(region);
-                self.policy_sync.transfers.start(now.mono, scope, &self.core, &mut self.out);
+                self.policy_sync.send_all(now.mono, region, &self.core, &mut self.out);
+            }
+            RegionEvent::Lanes { region, up } => {
+                self.core.record_region_lanes(region.clone(), up);
+                if self.core.is_gateway && self.core.is_region_up(&region) {
+                    self.policy_sync.send_all(now.mono, region, &self.core, &mut self.out);
+                }
             }
             RegionEvent::Down { region, reason } => {
                 self.core.record_region_down(&region, reason, now);

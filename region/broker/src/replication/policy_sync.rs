@@ -22,7 +22,7 @@ mod tests;
 
 use crate::pending_meta::PendingMeta;
 use api::io::BrokerEffect;
-use base::{NamespaceName, RegionName, RequestId, TopicName};
+use base::{Mono, NamespaceName, RegionName, RequestId, TopicName, earliest};
 use bytes::Bytes;
 use context::BrokerContext;
 use context::outbox::Outbox;
@@ -31,6 +31,7 @@ use merge::{is_deleted, is_shared, merge};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 use tenancy::keys::Key;
 use tenancy::{Directory, FieldVersion, FieldVersions, keys};
 use wire::region::RegionFrame;
@@ -40,6 +41,7 @@ use wire::region::RegionFrame;
 const WAITING_MAX: usize = 1_000_000;
 /// Maximum number of concurrent record writes; further records are queued.
 const STORING_MAX: usize = 10_000;
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 
 /// A record from another region that is not stored yet.
 #[derive(Clone, Debug)]
@@ -60,6 +62,9 @@ pub(crate) struct PolicySync {
     storing: PendingMeta<IncomingRecord>,
     /// Records waiting for a write slot, in order.
     queued: VecDeque<IncomingRecord>,
+    /// Records whose write found the metadata unavailable. An election ends no connection, so they are not sent again.
+    failed: Vec<IncomingRecord>,
+    retry_at: Option<Mono>,
     pub(crate) transfers: schemas::SchemaTransfers,
 }
 
@@ -69,6 +74,8 @@ impl Default for PolicySync {
             waiting: BTreeMap::new(),
             storing: PendingMeta::new(Component::PolicySync.id(), STORING_MAX),
             queued: VecDeque::new(),
+            failed: Vec::new(),
+            retry_at: None,
             transfers: Default::default(),
         }
     }
@@ -94,6 +101,26 @@ impl PolicySync {
             if let Some(IncomingRecord { from, key, value, .. }) = self.waiting.remove(&key) {
                 self.receive_record(&from, key, Some(value), core, out);
             }
+        }
+    }
+
+    /// Sends all records and schemas that are replicated to the region.
+    pub(crate) fn send_all(&mut self, now: Mono, region: RegionName, core: &BrokerContext, out: &mut Outbox) {
+        for key in core.versioned_keys().filter_map(|key| Key::parse(key)) {
+            send_record(&key, Some(&region), core, out);
+        }
+        self.transfers.start(now, schemas::TransferScope::Region(region), core, out);
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        earliest(self.retry_at, self.transfers.next_deadline())
+    }
+
+    pub(crate) fn on_deadline(&mut self, now: Mono, core: &BrokerContext, out: &mut Outbox) {
+        self.transfers.advance(now, core, out);
+        if self.retry_at.take_if(|at| *at <= now).is_some() {
+            self.failed.drain(..).rev().for_each(|incoming| self.queued.push_front(incoming));
+            self.store_queued(core, out);
         }
     }
 
@@ -155,6 +182,7 @@ impl PolicySync {
 
     pub(crate) fn handle_meta(
         &mut self,
+        now: Mono,
         id: RequestId,
         response: &MetaResponse,
         core: &BrokerContext,
@@ -173,24 +201,25 @@ impl PolicySync {
                     self.receive_record(&incoming.from, incoming.key, Some(incoming.value), core, out);
                 }
             }
+            MetaResponse::Unavailable { .. } if self.failed.len() + self.queued.len() < WAITING_MAX => {
+                self.failed.push(incoming);
+                self.retry_at.get_or_insert(now + RETRY_DELAY);
+            }
             other => {
                 let text =
                     format!("record {} of region {} could not be stored: {other:?}", incoming.key, incoming.from);
                 out.effect(BrokerEffect::Alarm { text });
             }
         }
+        self.store_queued(core, out);
+    }
+
+    fn store_queued(&mut self, core: &BrokerContext, out: &mut Outbox) {
         while !self.storing.is_full()
             && let Some(IncomingRecord { from, key, value, .. }) = self.queued.pop_front()
         {
             self.receive_record(&from, key, Some(value), core, out);
         }
-    }
-}
-
-/// Sends all records that are replicated to the region.
-pub(crate) fn send_all_records(region: &RegionName, core: &BrokerContext, out: &mut Outbox) {
-    for key in core.versioned_keys().filter_map(|key| Key::parse(key)) {
-        send_record(&key, Some(region), core, out);
     }
 }
 

@@ -11,7 +11,7 @@ use meta_api::{MetaEvent, MetaRequest, MetaResponse};
 use offload::{StoreRequest, StoreResult};
 use wire::bookie::{BookieRequest, BookieResponse};
 use wire::cluster::ClusterFrame;
-use wire::region::RegionFrame;
+use wire::region::{Lane, RegionFrame};
 
 /// All inputs of a node.
 #[derive(Debug)]
@@ -34,7 +34,10 @@ pub enum Input {
     /// Sent at startup, and when memory pressure changes.
     Memory(broker::MemoryBudgets),
     /// An event on this node's own connection to another region.
-    Region(RegionEvent),
+    Lane {
+        lane: Lane,
+        event: RegionEvent,
+    },
     /// The transport could not accept a frame for another region or its relay.
     RegionUnsent {
         to: RegionName,
@@ -127,6 +130,7 @@ pub enum Output {
     },
     Region {
         to: RegionName,
+        lane: Lane,
         group: u64,
         frame: RegionFrame,
     },
@@ -147,8 +151,9 @@ pub enum Output {
         to: NodeId,
         frame: ClusterFrame,
     },
-    /// Whether this node is to hold connections to other regions.
+    /// Whether this node is to hold a lane's connections to other regions.
     ConnectRegions {
+        lane: Lane,
         active: bool,
     },
     /// Fetch this issuer's token signing keys; always gets a response, even on failure.

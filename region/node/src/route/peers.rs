@@ -1,28 +1,10 @@
-//! Routing of inputs from the region's other nodes, and from other regions through the gateway.
+//! Routing of inputs from the region's other nodes.
 
-use super::{Input, Node, Output, Step, shards};
-use crate::gateway::GatewayEffect;
-use api::io::{BrokerInput, RegionEvent};
-use base::{Now, TopicName};
-use membership::{ControllerInput, Owner};
+use super::{Input, Node, Output, gateways, shards};
+use base::Now;
+use membership::ControllerInput;
 
 impl Node {
-    /// Passes a region event to the broker on a sole node, otherwise to the gateway state machine.
-    pub(super) fn handle_region(&mut self, now: Now, event: RegionEvent) {
-        if self.view().is_none() {
-            self.send_to_broker(now, BrokerInput::Region(event));
-            return;
-        }
-        let (mut effects, me, core) = (Vec::new(), self.id, self.broker.core());
-        let owner = |topic: &TopicName| match core.owner_of(topic) {
-            Owner::Local { .. } => Some(me),
-            Owner::Remote(node) => Some(node),
-            Owner::Unowned => None,
-        };
-        self.gateway.handle_region(event, owner, &mut effects);
-        self.steps.extend(effects.into_iter().map(Step::Gateway));
-    }
-
     /// Handles an input concerning other nodes of this region.
     pub(super) fn handle_peer(&mut self, now: Now, input: Input, out: &mut Vec<Output>) {
         match input {
@@ -39,7 +21,7 @@ impl Node {
                 self.broker.set_leader(leader);
                 self.broker.set_isolated(now, isolated);
                 self.collect();
-                self.with_gateway(|gateway, effects| gateway.set_gateway(leader, effects));
+                gateways::refresh(self, now);
                 self.control(now, ControllerInput::Leadership { leader, term });
                 let leads = leader == Some(self.id);
                 self.balancer.set_leading(now, leads);
@@ -71,15 +53,6 @@ impl Node {
             Input::PeerActivity { node } => self.control(now, ControllerInput::PeerActivity { node }),
             Input::ClusterFrame { from, frame } => self.handle_cluster_frame(now, from, frame),
             _ => (),
-        }
-    }
-
-    pub(super) fn route_gateway(&mut self, now: Now, effect: GatewayEffect, out: &mut Vec<Output>) {
-        match effect {
-            GatewayEffect::Broker(event) => self.send_to_broker(now, BrokerInput::Region(event)),
-            GatewayEffect::Region { to, group, frame } => self.send_region(now, (to, group), frame, out),
-            GatewayEffect::Node { to, frame } => out.push(Output::ClusterFrame { to, frame }),
-            GatewayEffect::Connect { active } => out.push(Output::ConnectRegions { active }),
         }
     }
 }

@@ -1,34 +1,42 @@
 //! Routing on this node's own inter-region connections: regions without a direct connection are reached through relays
-//! (`link::Transit`).
+//! on the base lane (`link::RelayRouter`).
 
+use super::gateways::handle_region;
 use super::{Node, Output};
 use api::io::RegionEvent;
 use base::{Now, RegionName};
 use link::{RelayEffect, entry_cost};
-use wire::region::RegionFrame;
+use wire::region::{BASE_LANE, Lane, RegionFrame};
 
 impl Node {
     /// Handles an event on an inter-region connection.
-    pub(super) fn handle_connection(&mut self, now: Now, event: RegionEvent, out: &mut Vec<Output>) {
+    pub(super) fn handle_connection(&mut self, now: Now, lane: Lane, event: RegionEvent, out: &mut Vec<Output>) {
+        if lane != BASE_LANE {
+            return handle_region(self, now, lane, event);
+        }
         let mut fx = Vec::new();
         match event {
             RegionEvent::Up { region } => self.transit.handle_up(region, &mut fx),
             RegionEvent::Down { region, reason } => self.transit.handle_down(&region, &reason, &mut fx),
             RegionEvent::Frame { from, frame } => self.transit.handle_frame(from, frame, &mut fx),
-            event @ (RegionEvent::Unreachable { .. } | RegionEvent::Routed { .. }) => self.handle_region(now, event),
+            event @ (RegionEvent::Unreachable { .. } | RegionEvent::Routed { .. } | RegionEvent::Lanes { .. }) => {
+                handle_region(self, now, BASE_LANE, event)
+            }
         }
         for effect in fx {
             match effect {
                 RelayEffect::Up { region, route } => {
                     let via = route.into_iter().filter(|via| *via != region).collect();
-                    self.handle_region(now, RegionEvent::Up { region: region.clone() });
-                    self.handle_region(now, RegionEvent::Routed { region, via });
+                    handle_region(self, now, BASE_LANE, RegionEvent::Up { region: region.clone() });
+                    handle_region(self, now, BASE_LANE, RegionEvent::Routed { region, via });
                 }
                 RelayEffect::Down { region, reason } => {
-                    self.handle_region(now, RegionEvent::Down { region, reason });
+                    handle_region(self, now, BASE_LANE, RegionEvent::Down { region, reason });
                 }
-                RelayEffect::Frame { from, frame } => self.handle_region(now, RegionEvent::Frame { from, frame }),
-                RelayEffect::Send { to, group, frame } => out.push(Output::Region { to, group, frame }),
+                RelayEffect::Frame { from, frame } => {
+                    handle_region(self, now, BASE_LANE, RegionEvent::Frame { from, frame })
+                }
+                RelayEffect::Send { to, group, frame } => out.push(Output::Region { to, lane, group, frame }),
             }
         }
     }
@@ -43,7 +51,8 @@ impl Node {
             frame => (to, frame),
         };
         if let Some(frame) = missed(&frame) {
-            self.handle_region(now, RegionEvent::Frame { from: to, frame });
+            let lane = self.gateway.own_lane().unwrap_or(BASE_LANE);
+            handle_region(self, now, lane, RegionEvent::Frame { from: to, frame });
         }
     }
 
@@ -62,15 +71,20 @@ impl Node {
         let missed = missed(&frame);
         let Some((next, group, frame)) = self.transit.send(to.clone(), group, frame) else {
             if let Some(frame) = missed {
-                self.handle_region(now, RegionEvent::Frame { from: to, frame });
+                handle_region(self, now, BASE_LANE, RegionEvent::Frame { from: to, frame });
             }
             return;
         };
         if let (RegionFrame::Relay { .. }, Some((link, bytes))) = (&frame, entry) {
             // Tell the sender at once that the entry has left; the connection reports that only for its own links.
-            self.handle_region(now, RegionEvent::Frame { from: to, frame: RegionFrame::Dequeued { link, bytes } });
+            handle_region(
+                self,
+                now,
+                BASE_LANE,
+                RegionEvent::Frame { from: to, frame: RegionFrame::Dequeued { link, bytes } },
+            );
         }
-        out.push(Output::Region { to: next, group, frame });
+        out.push(Output::Region { to: next, lane: BASE_LANE, group, frame });
     }
 }
 

@@ -216,6 +216,7 @@ impl ClusterStartup {
             (record.kafka_address, record.kafka_tls_address) = (urls.kafka_address(), urls.kafka_tls_address());
             record.shards = urls.shards();
             record.quic_url = urls.quic_url();
+            record.gateways = u8::try_from(config.replication.gateways).ok();
             record.peer_address = config.peer_address();
             record.zone.clone_from(&config.node.zone);
             record.version = Some(membership::VERSION.to_owned());

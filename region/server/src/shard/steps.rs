@@ -75,7 +75,7 @@ impl Step {
             }
             ShardInput::Node(Input::Disk(_)) => ("storage", Source::Node),
             ShardInput::Node(Input::Meta { .. } | Input::MetaEvents(_)) => ("metadata", Source::Node),
-            ShardInput::Region(..) | ShardInput::Node(Input::Region(_)) => ("replication", Source::Node),
+            ShardInput::Region(..) | ShardInput::Node(Input::Lane { .. }) => ("replication", Source::Node),
             ShardInput::Peer(..) | ShardInput::Mailbox | ShardInput::Node(Input::Shard { .. }) => {
                 ("peer", Source::Node)
             }

@@ -78,9 +78,10 @@ fn open(name: &str, number: u8, dir: &std::path::Path, congestion: Congestion) -
     };
     // The permits bound how many frames can wait here.
     let (tx, events) = mpsc::channel(1 << 20);
-    let endpoint = QuicEndpoint::open(config, move |event| {
+    let endpoint = QuicEndpoint::open(config, move |_, event| {
         let _ = tx.try_send(event);
     })?;
+    endpoint.set_lane(0, true);
     Ok(End { endpoint, events, name, number, ca })
 }
 
@@ -98,7 +99,7 @@ async fn send_all(sender: &mut End, to: &RegionName, run: &Run) -> Result<(), Fa
         let position = Position::new(LedgerId(1), i64::try_from(number)?);
         let data = EntryData::new(Bytes::from_static(&[0; 32]), body.clone());
         let frame = RegionFrame::Entry { link: number % run.groups, previous, position, data };
-        match sender.endpoint.send(to, number % run.groups, frame) {
+        match sender.endpoint.send(to, 0, number % run.groups, frame) {
             Ok(SendStatus::Writable) => (),
             Ok(SendStatus::Full) => {
                 while !matches!(sender.events.recv().await, Some(QuicEvent::Writable { .. }) | None) {}
@@ -121,7 +122,7 @@ async fn receive_all(receiver: &mut End, from: &RegionName, run: &Run) -> u64 {
                 if frames % ACK_EVERY == 0 {
                     let ack = RegionFrame::Ack { link: 0, position: Position::EARLIEST, credit_bytes: 1 };
                     // A lost connection shows in the next event.
-                    let _ = receiver.endpoint.send(from, 0, ack);
+                    let _ = receiver.endpoint.send(from, 0, 0, ack);
                 }
                 bytes += data.len() as u64;
             }

@@ -56,7 +56,8 @@ impl Region {
     pub(crate) fn start_at(&mut self, bind: SocketAddr, limits: QuicLimits) -> Running {
         let config = self.config(bind, limits);
         let (tx, events) = mpsc::channel(200_000);
-        let endpoint = QuicEndpoint::open(config, move |event| drop(tx.try_send(event))).unwrap();
+        let endpoint = QuicEndpoint::open(config, move |_, event| drop(tx.try_send(event))).unwrap();
+        endpoint.set_lane(0, true);
         Running { endpoint, events }
     }
 
@@ -64,7 +65,8 @@ impl Region {
     pub(crate) fn start_on(&mut self, socket: Arc<dyn quinn::AsyncUdpSocket>, limits: QuicLimits) -> Running {
         let config = self.config(socket.local_addr().unwrap(), limits);
         let (tx, events) = mpsc::channel(200_000);
-        let endpoint = QuicEndpoint::open_over(config, socket, move |event| drop(tx.try_send(event))).unwrap();
+        let endpoint = QuicEndpoint::open_over(config, socket, move |_, event| drop(tx.try_send(event))).unwrap();
+        endpoint.set_lane(0, true);
         Running { endpoint, events }
     }
 

@@ -1,5 +1,6 @@
 //! Tests with two regions, each on its own in-memory metadata. The test carries the frames between them.
 
+mod retry;
 mod schemas;
 
 use crate::broker::Broker;
