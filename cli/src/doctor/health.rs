@@ -173,6 +173,11 @@ fn repair(facts: &Facts) -> Vec<Finding> {
             false => Note.of("repair", "not known: no leader reports replica counts"),
         });
     }
+    for (id, _, running) in samples(facts, "meridian_repairs_running").filter(|(.., running)| *running > 0) {
+        let copied = samples(facts, "replication_worker_NUM_BYTES_WRITTEN").find(|(node, ..)| *node == id);
+        let mib = copied.map_or(0, |(.., bytes)| bytes >> 20);
+        found.push(Note.of("repair", format!("node {id} is copying {running} ledgers ({mib} MiB since it started)")));
+    }
     found
 }
 
@@ -340,7 +345,7 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 21] = [
+        let rows: [Row; 22] = [
             (|_| (), &[], ""),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
             (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "not a majority"),
@@ -353,6 +358,7 @@ mod tests {
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 9e8\nmeridian_metadata_limit_bytes{} 1e9"), &[(Warning, "metadata")], "858 of 953 MiB"),
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 1e9\nmeridian_metadata_limit_bytes{} 1e9"), &[(Problem, "metadata")], "shorten retention"),
             (|f| add_metric(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries are under-replicated"),
+            (|f| add_metric(f, "meridian_repairs_running{a=\"b\"} 4"), &[(Note, "repair")], "is copying 4 ledgers"),
             (|f| add_metric(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),
             (|f| add_metric(f, "meridian_certificate_end_seconds{certificate=\"client-port\"} 1090000"), &[(Warning, "certificate")], "TLS listeners on node 1 expires"),
             (|f| f.unused_policies = Ok(vec![UnusedPolicy { warning: "x has no effect".into(), count: 3, examples: vec!["a/b".into()] }]), &[(Warning, "policies")], "x has no effect. It is set on a/b and 2 more"),

@@ -330,6 +330,9 @@ impl Node {
                 Step::Bookie(effect) => self.route_bookie(now, effect, out),
                 Step::Controller(ControllerEffect { id, request }) => out.push(Output::LeaderWrite { id, request }),
                 Step::Auditor(AuditorEffect::Meta { id, request }) => out.push(Output::Meta { id, request }),
+                Step::Auditor(AuditorEffect::Peer { to, content }) => {
+                    out.push(Output::ClusterFrame { to, frame: ClusterFrame::Repair { content } });
+                }
                 Step::Auditor(AuditorEffect::Alarm { text }) => out.push(Output::Alarm { text }),
                 Step::Auditor(AuditorEffect::Bookie { to, request }) => self.send_to_bookie(now, to, request, out),
                 Step::Gateway(pass) => gateways::route(self, now, pass, out),

@@ -39,6 +39,9 @@ const AUDIT: &[Column<membership::AuditStats>] = &[
     sum("replication_worker_NUM_FULL_OR_PARTIAL_LEDGERS_REPLICATED", "Ledgers repaired.", |own| number(own.repaired_ledgers_total)),
     sum("replication_worker_NUM_ENTRIES_WRITTEN", "Entries copied by repairs.", |own| number(own.repaired_entries_total)),
     sum("replication_worker_NUM_BYTES_WRITTEN", "Bytes copied by repairs.", |own| number(own.repaired_bytes_total)),
+    sum("meridian_repairs_running", "Ledgers that this node is copying.", |own| number(own.repairs_running)),
+    sum("meridian_repair_rate_limit_bytes", "Bytes per second that this node's repairs are allowed.",
+        |own| number(own.repair_bytes_per_s_max)),
     sum("meridian_failed_repairs_total", "Repairs that failed.", |own| number(own.failed_repairs_total)),
 ];
 

@@ -1,6 +1,6 @@
 //! Tracking of ledgers in limbo: those of which a live bookie may have lost entries.
 //!
-//! All live bookies are polled for such ledgers every [`POLL_INTERVAL`]. The ledgers are refilled one at a time from other
+//! All live bookies are polled for such ledgers every [`POLL_INTERVAL`]. The ledgers are refilled from other
 //! bookies. A failed repair is retried later; if no other bookie has the entries either, one alarm is raised.
 //!
 //! **States**  of a ledger on a bookie: reported → being repaired → complete; or → failed → retried later.
@@ -45,6 +45,7 @@ pub(super) struct Limbo {
     pending: BTreeMap<RequestId, (NodeId, Vec<LimboLedger>)>,
     reported: BTreeMap<NodeId, Vec<LimboLedger>>,
     attempts: BTreeMap<(NodeId, LedgerId), RepairAttempt>,
+    next_bookie: NodeId,
     /// When the first ledger may be repaired.
     due: Option<Mono>,
 }
@@ -125,13 +126,17 @@ impl Limbo {
         self.update_due();
     }
 
-    /// The ledger to repair now, on which bookie, and when that was first tried.
-    pub(super) fn next(&mut self, now: Now) -> Option<(NodeId, LimboLedger, Mono)> {
+    /// The ledger to repair now, on which bookie, and when that was first tried. Bookies take turns, so that their workers run in
+    /// parallel. `busy` ledgers are skipped.
+    pub(super) fn next(&mut self, now: Now, busy: &BTreeSet<LedgerId>) -> Option<(NodeId, LimboLedger, Mono)> {
         if self.due.is_none_or(|due| now.mono < due) {
             return None;
         }
-        let mut all = self.reported.iter().flat_map(|(node, ledgers)| ledgers.iter().map(|one| (*node, *one)));
-        let (node, one) = all.find(|(node, one)| retry_at(&self.attempts, *node, one.ledger) <= now.mono)?;
+        let bookies = self.reported.range(self.next_bookie..).chain(self.reported.range(..self.next_bookie));
+        let all = bookies.flat_map(|(node, ledgers)| ledgers.iter().map(|one| (*node, *one)));
+        let mut idle = all.filter(|(_, one)| !busy.contains(&one.ledger));
+        let (node, one) = idle.find(|(node, one)| retry_at(&self.attempts, *node, one.ledger) <= now.mono)?;
+        self.next_bookie = NodeId(node.0.wrapping_add(1));
         let new = RepairAttempt { since: now.mono, retry_at: now.mono, failures: 0, unrecoverable: false };
         Some((node, one, self.attempts.entry((node, one.ledger)).or_insert(new).since))
     }

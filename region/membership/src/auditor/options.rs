@@ -10,21 +10,22 @@ pub struct AuditorOptions {
     pub grace: Duration,
     /// Interval between full scans while idle.
     pub scan_interval: Duration,
-    /// Options for each ledger repair; the rate limit applies to all repairs together.
+    /// The rate limit of all repairs in the region together; `None`: each worker follows its spare capacity.
+    pub bytes_per_s: Option<u64>,
+    /// Options for each ledger repair, except for its rate.
     pub repair: RepairOptions,
 }
 
 impl AuditorOptions {
-    /// Server defaults: 30 s of grace, a scan every 10 min, and the rate of [`RepairOptions::standard`].
+    /// Server defaults: 30 s of grace, a scan every 10 min, and no fixed rate.
     pub fn standard() -> Self {
         let (grace, scan_interval) = (Duration::from_secs(30), Duration::from_secs(600));
-        Self { grace, scan_interval, repair: RepairOptions::standard() }
+        Self { grace, scan_interval, bytes_per_s: None, repair: RepairOptions::standard() }
     }
 
-    /// The defaults with another grace period and rate, in bytes per second.
+    /// The defaults with another grace period and rate, in bytes per second; 0 follows spare capacity.
     pub fn new(grace: Duration, bytes_per_s: u64) -> Self {
-        let repair = RepairOptions { bytes_per_s: bytes_per_s.max(1), ..RepairOptions::standard() };
-        Self { grace, repair, ..Self::standard() }
+        Self { grace, bytes_per_s: (bytes_per_s > 0).then_some(bytes_per_s), ..Self::standard() }
     }
 }
 
@@ -37,11 +38,14 @@ pub struct AuditStats {
     pub entries: u64,
     /// Entries with fewer replicas than the ack quorum.
     pub entries_below_ack_quorum: u64,
-    /// Repaired since this process started; entries and bytes count replicas that became durable.
+    /// Repaired since this process started. The leader counts ledgers; each worker counts the entries and bytes that it copied.
     pub repaired_ledgers_total: u64,
     pub repaired_entries_total: u64,
     pub repaired_bytes_total: u64,
     pub failed_repairs_total: u64,
+    /// Ledgers that this node's worker is copying, and the rate that they are allowed together.
+    pub repairs_running: u64,
+    pub repair_bytes_per_s_max: u64,
     /// Ledgers of which live bookies may be missing entries, counted once per bookie.
     pub ledgers_in_limbo: u64,
     /// Ledgers closed by a recovery whose bookies have not all been probed yet.

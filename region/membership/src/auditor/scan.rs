@@ -1,12 +1,22 @@
 //! Scan of one page of ledger metadata for under-replicated ledgers.
 
-use super::LostBookies;
 use base::{LedgerId, NodeId};
 use bytes::Bytes;
 use ledger::{LedgerMetadata, MetadataOutcome, UnderReplicatedFragment, UnderReplication, VACANT, VersionedMetadata};
 use meta_api::{MetaResponse, Versioned};
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::keys::Key;
+
+/// The lost bookies, stored as the complement: those that keep their ensemble slots.
+pub(super) struct LostBookies {
+    pub(super) kept: BTreeSet<NodeId>,
+}
+
+impl LostBookies {
+    pub(super) fn is_lost(&self, node: NodeId) -> bool {
+        node != VACANT && !self.kept.contains(&node)
+    }
+}
 
 /// An under-replicated ledger.
 #[derive(Debug)]
@@ -46,6 +56,8 @@ impl DegradedLedger {
 pub(super) struct ScanResult {
     /// The last key seen.
     pub(super) after: Option<String>,
+    /// Ledgers that had a job when the scan began; it may outdate what the scan reads.
+    pub(super) assigned: BTreeSet<LedgerId>,
     pub(super) degraded: Vec<DegradedLedger>,
     pub(super) ledgers: u64,
     pub(super) entries: u64,

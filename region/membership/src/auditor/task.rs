@@ -1,13 +1,13 @@
 //! The auditor's task on one ledger: recovery if it is abandoned, then repair.
 //!
-//! **Out of scope**  The protocols (`ledger`), ordering and pacing of ledgers (`auditor`).
+//! **Out of scope**  The protocols (`ledger`), ordering and pacing of ledgers (`leader`, `worker`).
 
 use super::AuditorEffect;
 use super::scan::encode;
 use base::{Effects, LedgerId, Mono, NodeId, Now, RequestId};
 use ledger::{
     LedgerEffect, LedgerRecovery, LedgerRepair, MetadataOutcome, Placement, RecoveryEvent, RecoveryOptions,
-    RepairError, RepairEvent, RepairOptions, RepairWork, RequestIds, Seeded, VersionedMetadata,
+    RepairError, RepairEvent, RepairOptions, RepairThrottle, RepairWork, RequestIds, Seeded, VersionedMetadata,
 };
 use meta_api::{Compare, MetaRequest, Write};
 use std::time::Duration;
@@ -19,7 +19,7 @@ enum Operation {
     Repairing(Box<LedgerRepair>),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(super) enum TaskOutcome {
     /// The ledger was recovered: its last fragment is settled.
     Closed,
@@ -149,6 +149,13 @@ impl LedgerTask {
         match &self.operation {
             Operation::Recovering(_) => self.started,
             Operation::Repairing(repair) => repair.throttled_until(),
+        }
+    }
+
+    pub(super) fn throttle(&mut self) -> Option<&mut RepairThrottle> {
+        match &mut self.operation {
+            Operation::Recovering(_) => None,
+            Operation::Repairing(repair) => Some(repair.throttle()),
         }
     }
 

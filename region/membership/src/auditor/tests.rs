@@ -4,13 +4,17 @@ mod limbo;
 mod racks;
 mod space;
 mod unchecked;
+mod workers;
 
+use super::scan::{ScanResult, read_page};
 use super::*;
 use crate::{AliveRecord, NodeLoad, NodeRecord};
-use base::{EntryData, EntryId};
+use base::{EntryData, EntryId, LedgerId};
 use bytes::Bytes;
-use ledger::{LedgerMetadata, LedgerState, RepairOptions, ReplicationConfig};
+use ledger::{LedgerMetadata, LedgerState, RepairOptions, ReplicationConfig, VACANT};
 use meta_api::{MetaState, Write};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use tenancy::keys;
 use wire::bookie::{AddOutcome, LacOutcome, ReadOutcome, StoredEntry};
 
 const OWNER: OwnerId = OwnerId(10);
@@ -22,7 +26,12 @@ struct World {
     now: Now,
     store: MetaState,
     view: View,
+    /// The auditor of node 1.
     auditor: Auditor,
+    /// The other nodes that have workers; the rest run an older version.
+    workers: BTreeMap<NodeId, (Auditor, View)>,
+    /// How many of the next messages between auditors are lost.
+    messages_to_lose: usize,
     bookies: BTreeMap<NodeId, BTreeMap<(LedgerId, EntryId), EntryData>>,
     down: BTreeSet<NodeId>,
     /// Remaining capacity in entries of the bookies that have a limit.
@@ -30,7 +39,7 @@ struct World {
     /// Limbo marks: the loss number per bookie and ledger.
     marks: BTreeMap<(NodeId, LedgerId), u32>,
     alarms: Vec<String>,
-    effects: VecDeque<AuditorEffect>,
+    effects: VecDeque<(NodeId, AuditorEffect)>,
 }
 
 fn new_auditor() -> Auditor {
@@ -45,6 +54,8 @@ impl World {
             store: MetaState::default(),
             view: View::new(NodeId(1), 1),
             auditor: new_auditor(),
+            workers: BTreeMap::new(),
+            messages_to_lose: 0,
             bookies: BTreeMap::new(),
             down: BTreeSet::new(),
             space: BTreeMap::new(),
@@ -112,24 +123,36 @@ impl World {
     /// Simulates `seconds` in which the bookies and the store respond instantly.
     fn run(&mut self, seconds: u64) {
         let end = self.now.mono + Duration::from_secs(seconds);
-        while let Some(at) = self.auditor.next_deadline().filter(|at| *at <= end) {
+        while let Some((at, node)) = self.next_deadline().filter(|(at, _)| *at <= end) {
             self.now.mono = self.now.mono.max(at);
-            let mut fx = Effects::new();
-            self.auditor.on_deadline(self.now, &self.view, &mut fx);
-            self.effects.extend(fx.take());
-            while let Some(effect) = self.effects.pop_front() {
-                self.execute(effect);
+            self.step(node, |auditor, now, view, fx| auditor.on_deadline(now, view, fx));
+            while let Some((node, effect)) = self.effects.pop_front() {
+                self.execute(node, effect);
             }
         }
         self.now.mono = self.now.mono.max(end);
     }
 
-    fn execute(&mut self, effect: AuditorEffect) {
+    fn next_deadline(&self) -> Option<(Mono, NodeId)> {
+        let all = self.workers.iter().map(|(node, (auditor, _))| (*node, auditor)).chain([(NodeId(1), &self.auditor)]);
+        all.filter_map(|(node, auditor)| Some((auditor.next_deadline()?, node))).min()
+    }
+
+    fn step(&mut self, node: NodeId, act: impl FnOnce(&mut Auditor, Now, &View, &mut Effects<AuditorEffect>)) {
         let mut fx = Effects::new();
+        match self.workers.get_mut(&node) {
+            Some((auditor, view)) => act(auditor, self.now, view, &mut fx),
+            None if node == NodeId(1) => act(&mut self.auditor, self.now, &self.view, &mut fx),
+            None => panic!("node {node} has no worker"),
+        }
+        self.effects.extend(fx.take().into_iter().map(|effect| (node, effect)));
+    }
+
+    fn execute(&mut self, node: NodeId, effect: AuditorEffect) {
         match effect {
             AuditorEffect::Meta { id, request } => {
                 let (response, _) = self.store.apply(&request);
-                self.auditor.handle_meta(self.now, id, response, &self.view, &mut fx);
+                self.step(node, |auditor, now, view, fx| auditor.handle_meta(now, id, response, view, fx));
             }
             AuditorEffect::Bookie { to, request } => {
                 let up = !self.down.contains(&to);
@@ -145,11 +168,14 @@ impl World {
                         }
                     }
                 };
-                self.auditor.handle_bookie(self.now, to, response, &self.view, &mut fx);
+                self.step(node, |auditor, now, view, fx| auditor.handle_bookie(now, to, response, view, fx));
             }
             AuditorEffect::Alarm { text } => self.alarms.push(text),
+            AuditorEffect::Peer { .. } if self.messages_to_lose > 0 => self.messages_to_lose -= 1,
+            AuditorEffect::Peer { to, content } => {
+                self.step(to, |auditor, now, view, fx| auditor.handle_peer(now, &content, view, fx))
+            }
         }
-        self.effects.extend(fx.take());
     }
 }
 
@@ -204,7 +230,7 @@ fn i2_a_lost_node_is_counted_at_once_and_replaced_after_the_grace() {
     world.stop(NodeId(3));
     world.run(20);
     assert_eq!((world.auditor.stats().ledgers, world.auditor.stats().entries), (1, 50));
-    assert_eq!(world.metadata(100).fragments[0].bookies, nodes([1, 2, 3]), "Auditor I2");
+    assert_eq!(world.metadata(100).fragments[0].bookies, nodes([1, 2, 3]), "Leader I2");
     world.run(20);
     assert_eq!(world.metadata(100).fragments[0].bookies, nodes([1, 2, 4]));
     assert_eq!(world.bookies[&NodeId(4)].len(), 50);
@@ -246,7 +272,7 @@ fn i5_an_abandoned_ledger_is_closed_and_repaired_after_the_timeout() {
     world.ledger_in(LedgerState::Open, 100, &nodes([1, 2, 3]), 20);
     world.stop(NodeId(3));
     world.run(40);
-    assert_eq!(world.metadata(100).state, LedgerState::Open, "Auditor I5");
+    assert_eq!(world.metadata(100).state, LedgerState::Open, "Leader I5");
     world.run(60);
     let after = world.metadata(100);
     assert_eq!(after.closed().map(|(last, _)| last), Some(EntryId(19)));
@@ -263,7 +289,7 @@ fn i1_a_new_leader_continues_and_the_former_one_sends_nothing() {
     assert!(world.auditor.stats().repaired_ledgers_total == 0, "the repair is under way");
     let mut former = std::mem::replace(&mut world.auditor, new_auditor());
     former.set_leading(world.now, false, &world.view);
-    assert_eq!(former.next_deadline(), None, "Auditor I1");
+    assert_eq!(former.next_deadline(), None, "Leader I1");
     world.lead();
     world.run(60);
     assert_eq!(world.metadata(100).fragments[0].bookies, nodes([1, 2, 4]));
@@ -282,7 +308,7 @@ fn i3_the_rate_limit_spans_ledgers_and_fewest_replicas_go_first() {
     let before = world.auditor.stats().repaired_bytes_total;
     world.run(5);
     let copied = world.auditor.stats().repaired_bytes_total - before;
-    assert!(copied <= 5 * RATE + 20_000, "Auditor I3: {copied} bytes in 5 s");
+    assert!(copied <= 5 * RATE + 20_000, "Leader I3: {copied} bytes in 5 s");
     assert!(copied >= 3 * RATE, "{copied} bytes in 5 s");
     let last = &world.metadata(500).fragments[0].bookies;
     assert!(!last.contains(&NodeId(3)), "the ledger with one replica left goes first: {last:?}");
@@ -298,5 +324,5 @@ fn i4_of_very_many_ledgers_all_are_counted_and_a_bounded_number_is_kept() {
     let item = |id| (LedgerId(id).key(), meta_api::Versioned { value: value.clone(), version: 1 });
     let items: Vec<_> = (1..=20).map(item).collect();
     read_page(&items, &BTreeSet::new(), 5, &mut found);
-    assert_eq!((found.ledgers, found.degraded.len()), (20, 5), "Auditor I4");
+    assert_eq!((found.ledgers, found.degraded.len()), (20, 5), "Leader I4");
 }

@@ -82,10 +82,15 @@ impl Unchecked {
         self.due
     }
 
-    /// The next bookie and ledger to probe, and whether it is the ledger's last pending bookie.
-    pub(super) fn next(&mut self, now: Now, writable: &BTreeSet<NodeId>) -> Option<(NodeId, LedgerId, IsLastBookie)> {
+    /// The next bookie and ledger to probe, and whether it is the ledger's last pending bookie. `busy` ledgers are skipped.
+    pub(super) fn next(
+        &mut self,
+        now: Now,
+        writable: &BTreeSet<NodeId>,
+        busy: &BTreeSet<LedgerId>,
+    ) -> Option<(NodeId, LedgerId, IsLastBookie)> {
         let probe = |(ledger, check): (&LedgerId, &Check)| {
-            let mut probes = check.bookies.iter();
+            let mut probes = check.bookies.iter().filter(|_| !busy.contains(ledger));
             let (node, _) = probes.find(|(node, probe)| probe.at <= now.mono && writable.contains(node))?;
             Some((*node, *ledger, if check.bookies.len() == 1 { IsLastBookie::Yes } else { IsLastBookie::No }))
         };

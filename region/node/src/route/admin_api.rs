@@ -69,6 +69,9 @@ impl Node {
                     self.with_admin(|admin, core, fx| admin.handle_peer_response(now, from, id, &content, core, fx));
                 }
             }
+            ClusterFrame::Repair { content } => {
+                self.audit(|auditor, view, fx| auditor.handle_peer(now, &content, view, fx));
+            }
             ClusterFrame::TxnMessages { content } => {
                 self.send_to_broker(now, api::io::BrokerInput::TxnMessages(content))
             }

@@ -114,7 +114,7 @@ fn i5_an_open_ledger_in_limbo_is_closed_after_the_timeout_and_refilled() {
     world.ledger_in(LedgerState::Open, 100, &nodes([1, 2, 3]), 20);
     world.lose(3, 100, 0..3);
     world.run(15);
-    assert_eq!(world.metadata(100).state, LedgerState::Open, "Auditor I5");
+    assert_eq!(world.metadata(100).state, LedgerState::Open, "Leader I5");
     world.run(90);
     assert!(world.metadata(100).closed().is_some());
     assert_eq!((world.bookies[&NodeId(3)].len(), world.marks.len()), (20, 0));

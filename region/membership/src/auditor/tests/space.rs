@@ -38,7 +38,7 @@ fn i6_nothing_is_read_for_a_node_that_says_it_is_full_and_all_is_copied_as_soon_
     world.report_load(2, true);
     world.run(600);
     let stats = world.auditor.stats();
-    assert_eq!((stats.entries, stats.failed_repairs_total, stats.repaired_bytes_total), (20, 0, 0), "Auditor I6");
+    assert_eq!((stats.entries, stats.failed_repairs_total, stats.repaired_bytes_total), (20, 0, 0), "Leader I6");
     world.space.clear();
     world.report_load(2, false);
     world.run(2);
@@ -81,7 +81,7 @@ fn i7_an_unrepairable_ledger_backs_off_and_alarms_once_while_others_are_repaired
     let stats = world.auditor.stats();
     assert_eq!((stats.ledgers, stats.entries, stats.ledgers_without_copies), (1, 2, 1), "all but the two");
     assert_eq!(stats.repaired_bytes_total, 58 * ENTRY_BYTES as u64);
-    assert!((5..20).contains(&stats.failed_repairs_total), "Auditor I7: {stats:?}");
+    assert!((5..20).contains(&stats.failed_repairs_total), "Leader I7: {stats:?}");
     assert_eq!(world.alarms.len(), 1, "{:?}", world.alarms);
     assert!(world.alarms[0].contains("2 of the entries 4 to 9 of ledger 100"), "{:?}", world.alarms);
     // One replica is restored.

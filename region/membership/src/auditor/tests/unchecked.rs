@@ -109,5 +109,5 @@ fn i8_however_many_cannot_be_checked_a_lost_node_is_replaced() {
     world.run(60);
     world.stop(NodeId(4));
     world.run(120);
-    assert_ne!(world.metadata(200).fragments[0].bookies[2], NodeId(4), "Auditor I8");
+    assert_ne!(world.metadata(200).fragments[0].bookies[2], NodeId(4), "Leader I8");
 }
