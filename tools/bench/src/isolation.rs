@@ -14,8 +14,8 @@ use crate::args::Aggressor;
 use super::args::IsolationArgs;
 use super::harness::Harness;
 use super::local_region::LocalRegion;
-use super::process::wait_until_idle;
-use super::report::{emit_report, machine, median, to_f64};
+use super::process::{measure_usage, wait_until_idle};
+use super::report::{emit_report, machine, mb_per_s, median, to_f64};
 use super::row::{Measure, Metric, Row};
 use super::sides::{Servers, Side, Target};
 use super::table::Measured;
@@ -35,13 +35,15 @@ const CONTROL_MIN: f64 = 3.0;
 /// The aggressor's clients simulate other machines, so their threads yield to the victim's and the server's.
 const NICENESS: i32 = 19;
 
-const fn metrics(ratio_max: f64) -> [Metric; 7] {
+const fn metrics(ratio_max: f64) -> [Metric; 9] {
     [
         Metric::new("receipt p99 alone, µs", "/alone/receipt/p99"),
         Metric::new("alone again ÷ alone", "/noise_receipt"),
         Metric::new("receipt p99 ÷ alone", "/ratio_receipt").at_most(ratio_max),
         Metric::new("delivery p99 ÷ alone", "/ratio_delivery").at_most(ratio_max),
         Metric::new("throughput kept", "/throughput_kept").at_least(0.98),
+        Metric::new("disk writes, aggressor alone, MB/s", "/written_mb_per_s/aggressor_alone"),
+        Metric::new("disk writes, both, MB/s", "/written_mb_per_s/both"),
         Metric::new("control: receipt p99 ÷ alone", "/control_ratio_receipt").at_least(CONTROL_MIN),
         Metric::new("control: delivery p99 ÷ alone", "/control_ratio_delivery"),
     ]
@@ -145,9 +147,9 @@ impl RunSpec {
         let alone = self.measure_victim(fixture, &run_name("alone"), None)?;
         let again = self.measure_victim(fixture, &run_name("again"), None)?;
         harness.block_on(fixture.limit(self.aggressor))?;
-        let beside = self.measure_under_load(fixture, &run_name("limited"))?;
+        let (beside, written) = self.measure_under_load(fixture, &run_name("limited"))?;
         harness.block_on(fixture.lift_limits())?;
-        let control = self.measure_under_load(fixture, &run_name("control"))?;
+        let (control, _) = self.measure_under_load(fixture, &run_name("control"))?;
         Ok(json!({
             "alone": alone.json(), "again": again.json(), "beside": beside.json(), "control": control.json(),
             "noise_receipt": again.receipt.ratio_to(&alone.receipt, 0.99),
@@ -156,6 +158,7 @@ impl RunSpec {
             "throughput_kept": to_f64(beside.in_time) / to_f64(alone.in_time.max(1)),
             "control_ratio_receipt": control.receipt.ratio_to(&alone.receipt, 0.99),
             "control_ratio_delivery": control.delivery.ratio_to(&alone.delivery, 0.99),
+            "written_mb_per_s": written,
             "backlog_left": harness.block_on(fixture.backlog_left())?,
         }))
     }
@@ -165,22 +168,38 @@ impl RunSpec {
         runtime::block_on(victim::measure(fixture, run, self.duration, companion))
     }
 
-    fn measure_under_load(self, fixture: &Fixture, run: &str) -> Result<VictimStats, Failure> {
+    /// Also returns the server's write rates without and with the victim.
+    fn measure_under_load(self, fixture: &Fixture, run: &str) -> Result<(VictimStats, Value), Failure> {
         let mut threads = tokio::runtime::Builder::new_multi_thread();
         // On Linux, niceness is per thread. If this fails, the victim only sees more interference.
         threads.worker_threads(2).enable_all().on_thread_start(|| _ = rustix::process::nice(NICENESS));
         let threads = threads.build().map_err(|error| Failure::io("cannot start threads", error))?;
         let mut attackers = threads.block_on(async { self.aggressor.attack(&fixture.target, run, self.backlog_mib) });
-        clock::sleep(WARMUP.min(self.duration));
+        let half = WARMUP.min(self.duration) / 2;
+        clock::sleep(half);
+        let ((), aggressor_alone) = with_write_rate(fixture, || {
+            clock::sleep(half);
+            Ok(())
+        })?;
         let companion = (self.aggressor == Aggressor::OneConnection).then(|| aggressor::topic(run));
-        let stats = self.measure_victim(fixture, run, companion.as_deref())?;
+        let (stats, both) = with_write_rate(fixture, || self.measure_victim(fixture, run, companion.as_deref()))?;
         if let Some(ended) = attackers.try_join_next() {
             ended.map_err(|error| Failure::io("an aggressor failed", error))??;
             return Err(Failure::refused(format!("the aggressor {} ended before the victim", self.aggressor.name())));
         }
         threads.block_on(attackers.shutdown());
-        Ok(stats)
+        Ok((stats, json!({ "aggressor_alone": aggressor_alone, "both": both })))
     }
+}
+
+/// Calls `run`, and returns the MB/s that the server wrote meanwhile, if its processes are known.
+fn with_write_rate<T>(
+    fixture: &Fixture,
+    run: impl FnOnce() -> Result<T, Failure>,
+) -> Result<(T, Option<f64>), Failure> {
+    let start = clock::now();
+    let (result, used) = measure_usage(&fixture.target.pids, run)?;
+    Ok((result, used.map(|used| mb_per_s(used.written_bytes, start.elapsed()))))
 }
 
 /// A name that no earlier round used.

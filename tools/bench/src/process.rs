@@ -29,7 +29,7 @@ pub(super) struct Usage {
 pub(super) struct UsageDelta {
     pub(super) cpu_s: f64,
     read_bytes: u64,
-    written_bytes: u64,
+    pub(super) written_bytes: u64,
     pub(super) rss_bytes: u64,
 }
 
