@@ -46,14 +46,7 @@ impl Broker {
                 let bundle = (namespace, bundle);
                 self.router(now).with_bundles(|bundles, env| bundles.split(Some(id), &bundle, strategy, unload, env));
             }
-            // Shard 0 probes the storage; the others only show that they respond.
-            AdminCommand::CheckHealth if self.core.options.node.shard_index() > 0 => {
-                self.reply_to_admin(id, AdminReply::Done)
-            }
-            AdminCommand::CheckHealth => {
-                let is_stopping = self.bundles.is_stopping();
-                self.router(now).with_health(|health, env| health.check(id, is_stopping, env));
-            }
+            AdminCommand::CheckHealth => check_health(id, &mut self.router(now)),
             AdminCommand::CheckBacklogs { after } => check_backlogs(id, after, &mut self.router(now)),
             AdminCommand::Stop { bundles_per_s } => {
                 self.router(now).with_bundles(|bundles, env| bundles.stop(bundles_per_s, env));
@@ -193,6 +186,15 @@ fn route_to_topic(id: AdminId, topic: &TopicName, op: TopicOp, router: &mut Topi
         op => op,
     };
     router.call(topic, create, TopicCall::Admin { id, op });
+}
+
+/// Shard 0 probes the storage; the others only show that they respond.
+fn check_health(id: AdminId, router: &mut TopicRouter<'_>) {
+    if router.core.options.node.shard_index() > 0 {
+        return reply::reply(router.out, id, AdminReply::Done);
+    }
+    let is_stopping = router.bundles.is_stopping();
+    router.with_health(|health, env| health.check(id, is_stopping, env));
 }
 
 fn check_backlogs(id: AdminId, after: Option<OwnerId>, router: &mut TopicRouter<'_>) {
