@@ -239,6 +239,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("watched_regions.py", 9),
     // Topics that differ between regions are reported and block planned moves.
     waiting("geo/diverged_topics.py", 6),
+    // An election resets no link, and a killed gateway loses and repeats nothing.
+    busy("geo/gateways.py", 25),
     // A producer continues after a failover from a primary region that stops responding.
     timed("geo/silent_primary.py", 10),
     // Receipts wait for another region as long as the policy wants.
