@@ -113,7 +113,7 @@ export interface Remote {
   isWell: boolean;
   state: string;
   advice: string | null;
-  connection: { isUp: boolean; isNeeded: boolean };
+  connection: { isUp: boolean; isNeeded: boolean; gateways?: { node: number; isUp: boolean }[] };
   lag: Lag;
   laggingTopics: (Lag & { name: string; trouble: string | null })[];
 }

@@ -22,13 +22,20 @@ import { RegionMap, lagLabel, toneOf } from "../parts/map.js";
 import { Table } from "../parts/table.js";
 import { Switchover } from "./switchover.js";
 
+/** @param {Link} link */
+function gatewaysOf({ connection }) {
+  const nodes = connection.gateways?.map(({ node, isUp }) => `node ${node}${isUp ? "" : " (not connected)"}`);
+  return nodes && html`<p class="dim">Gateways: ${nodes.join(", ")}</p>`;
+}
+
 /** @type {Column<Link>[]} */
 const LINKS = [
   { title: "To region", kind: "strong", cell: (row) => row.name },
   {
     title: "State",
     kind: "wide",
-    cell: (row) => html`${state(toneOf(row), row.state)}${row.advice && html`<p class="dim">${row.advice}</p>`}`,
+    cell: (row) =>
+      html`${state(toneOf(row), row.state)}${row.advice && html`<p class="dim">${row.advice}</p>`}${gatewaysOf(row)}`,
   },
   { title: "Replication backlog", kind: "number extra", cell: lagLabel },
   { title: "Bytes", kind: "number extra", cell: (row) => size(row.lag.bytes) },
