@@ -4,6 +4,8 @@
 //! here too: `ledger`'s in the ledger simulation ([`crate::ledgers`]), `managed`'s and `link`'s in whole regions. Those of
 //! [`Bug::CLUSTER`] need a second node, and are first searched for in takeover runs.
 
+use crate::options::Variant;
+
 /// One seeded bug. The variant names are the values of `--bug`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
@@ -91,6 +93,12 @@ pub enum Bug {
     CommitAfterTrim,
     /// Offload: metadata requests wait while the object store is down.
     StoreBlocksMetadata,
+    /// Shards: a node restarts with fewer shards than its record lists.
+    ShardListStale,
+    /// Disks: a start without a disk, or with an empty or outdated one, counts as clean.
+    LostDiskUnnoticed,
+    /// Gateways: the metadata leader is the only gateway.
+    GatewayFollowsLeader,
     /// A bug inside of a topic's log.
     Managed(managed::SeededBug),
     /// A bug inside of both ends of every link.
@@ -171,6 +179,13 @@ impl Bug {
         Self::StoreBlocksMetadata,
     ];
 
+    /// Bugs that are searched for in the runs of one variant.
+    pub const SCALE: [(Self, Variant); 3] = [
+        (Self::ShardListStale, Variant::Shards),
+        (Self::LostDiskUnnoticed, Variant::Disks),
+        (Self::GatewayFollowsLeader, Variant::Elections),
+    ];
+
     /// Every bug for whole-region runs.
     pub fn all() -> Vec<Self> {
         let managed = managed::SeededBug::ALL.map(Self::Managed);
@@ -183,6 +198,7 @@ impl Bug {
             .chain(PRIMARY)
             .chain(Self::RECOVERY)
             .chain(Self::OFFLOAD)
+            .chain(Self::SCALE.map(|(bug, _)| bug))
             .collect()
     }
 

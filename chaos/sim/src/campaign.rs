@@ -2,10 +2,12 @@
 
 use crate::bugs::Bug;
 use crate::check::{Violation, ViolationKind, check};
+use crate::history::scale::Path;
 use crate::options::Options;
 use crate::queue::Time;
 use crate::trace::TraceMode;
 use crate::world::World;
+use std::collections::BTreeSet;
 
 /// The result of one run.
 #[derive(Clone, Debug)]
@@ -18,6 +20,7 @@ pub struct RunResult {
     pub time: Time,
     /// Messages with a receipt.
     pub acked: u64,
+    pub reached: BTreeSet<Path>,
     /// Trace lines, if they were kept.
     pub lines: Vec<String>,
 }
@@ -62,7 +65,16 @@ pub fn simulate(options: Options, bug: Option<Bug>, keep: TraceMode) -> RunResul
     }
     let hash = outcome.trace.hash();
     let lines = outcome.trace.into_lines();
-    RunResult { options, violations, hash, events: outcome.events, time: outcome.time, acked, lines }
+    RunResult {
+        options,
+        violations,
+        hash,
+        events: outcome.events,
+        time: outcome.time,
+        acked,
+        reached: outcome.history.scale.reached,
+        lines,
+    }
 }
 
 /// Runs a seed twice and returns the trace hash.
@@ -156,7 +168,8 @@ pub fn detect_in_region(seed: u64, bug: Bug) -> Option<String> {
     detect(Options::of_seed(seed), bug)
 }
 
-fn detect(options: Options, bug: Bug) -> Option<String> {
+/// The first violation that a bug causes with these options, if any.
+pub fn detect(options: Options, bug: Bug) -> Option<String> {
     let run = || simulate(options, Some(bug), TraceMode::Nothing).violations.first().map(ToString::to_string);
     match std::panic::catch_unwind(std::panic::AssertUnwindSafe(run)) {
         Ok(found) => found,

@@ -4,17 +4,17 @@
 //! `sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J]`,
 //! `sim cluster --seed N [--trace]`, `sim cluster --seeds N [--start S] [--jobs J]`, the same with `takeover` (`--bug B` and
 //! `--true-clocks` there too), `reset`, `tenants`, `resubscribe`, `home`, `recovery`, `transactions`, `compaction`, `delays`,
-//! `offload` and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
+//! `offload`, each [`Variant`] and `geo`, which also takes `--regions R` and `--shape mesh|ring|chain|star`,
 //! `sim ledger --seeds N [--start S]`,
 //! `sim meta --seeds N`, `sim bugs [--seeds N] [--bug PART_OF_NAME]`
 
 use crate::bugs::Bug;
 use crate::campaign::{
-    RunResult, check_determinism, detect_in_cluster, detect_in_geo, detect_in_offload, detect_in_primary,
+    RunResult, check_determinism, detect, detect_in_cluster, detect_in_geo, detect_in_offload, detect_in_primary,
     detect_in_recovery, detect_in_region, detect_in_takeovers, in_order, median, run, run_cluster, run_geo,
     run_primary, run_takeovers, seeds_to_catch, simulate,
 };
-use crate::options::{Options, Topology, Workload};
+use crate::options::{Options, Topology, Variant, Workload};
 use crate::trace::TraceMode;
 use ledger::SeededBug;
 use std::cell::RefCell;
@@ -36,6 +36,15 @@ const PRIMARY_SHARE: u64 = 2;
 const RESUBSCRIBE_SHARE: u64 = 20;
 /// A campaign has one run with a deleted topic per this many plain runs.
 const RECREATE_SHARE: u64 = 20;
+/// A campaign has one run of each variant per this many cluster runs.
+const VARIANT_SHARES: [(Variant, u64); 6] = [
+    (Variant::Shards, 12),
+    (Variant::Disks, 12),
+    (Variant::Gateways, 18),
+    (Variant::Elections, 72),
+    (Variant::Repair, 36),
+    (Variant::Large, 360),
+];
 /// Cluster seeds between two checks of the time budget.
 const STEP_SEEDS: u64 = 500;
 
@@ -43,7 +52,7 @@ const USAGE: &str = "usage: sim run --seed N [--trace] [--bug B] [--true-clocks]
     sim campaign --seeds N [--geo-seeds G] [--cluster-seeds C] [--cluster-minutes M] [--start S] [--jobs J] | \
     sim cluster|takeover|reset|geo|home|recovery|recreate --seed N [--trace] [--bug B] [--true-clocks] | \
     sim cluster|takeover|reset|geo|home|recovery|recreate --seeds N [--start S] [--jobs J] | \
-    sim transactions|compaction|delays|offload … (as cluster) | \
+    sim transactions|compaction|delays|offload|shards|disks|gateways|elections|repair|large … (as cluster) | \
     sim geo … [--regions R] [--shape mesh|ring|chain|star] | \
     sim ledger --seeds N [--start S] | sim meta --seeds N | sim bugs [--seeds N] [--bug PART_OF_NAME]";
 
@@ -68,6 +77,7 @@ fn report(result: &RunResult) -> bool {
     }
     if !result.violations.is_empty() {
         let kind = match result.options.cluster.takeovers {
+            _ if let Some(scale) = result.options.scale => scale.variant.name(),
             _ if result.options.offload.is_some() => "offload",
             _ if let Some(workload) = result.options.workload => workload.name(),
             _ if result.options.geo.recovery.is_some() => "recovery",
@@ -115,6 +125,9 @@ fn print_run(result: &RunResult) -> bool {
         result.hash,
         result.violations.len()
     ));
+    if !result.reached.is_empty() {
+        print_line(&format!("  reached: {:?}", result.reached));
+    }
     report(result)
 }
 
@@ -141,7 +154,7 @@ fn series(kind: &str, seeds: Range<u64>, jobs: usize, one: impl Fn(u64) -> RunRe
     bad == 0
 }
 
-/// Runs single-node regions, then three regions (some with a primary), then clusters while time is left, then ledgers.
+/// Runs single-node regions, then three regions (some with a primary), then clusters while time is left, then variants and ledgers.
 fn campaign(args: &[String], has_time: &mut dyn FnMut() -> bool) -> bool {
     let start = number(args, "--start").unwrap_or(0);
     let seeds = number(args, "--seeds").unwrap_or(100);
@@ -163,7 +176,17 @@ fn campaign(args: &[String], has_time: &mut dyn FnMut() -> bool) -> bool {
     let resets =
         series("reset ", resets, jobs(args), |seed| simulate(Options::of_reset_seed(seed), None, TraceMode::Nothing));
     let taken = series("takeover ", taken, jobs(args), |seed| run_takeovers(seed, None, TraceMode::Nothing));
-    ledgers(start..start + seeds, jobs(args)) && single && geo && several && taken && resets
+    let variants = VARIANT_SHARES.map(|(variant, share)| {
+        let one = |seed| simulate(Options::of_scale_seed(variant, seed), None, TraceMode::Nothing);
+        series(&format!("{} ", variant.name()), start..start + (end - start) / share, jobs(args), one)
+    });
+    ledgers(start..start + seeds, jobs(args))
+        && !variants.contains(&false)
+        && single
+        && geo
+        && several
+        && taken
+        && resets
 }
 
 /// Returns whether all seeds that ran passed, and the first seed that did not run.
@@ -260,6 +283,12 @@ fn bugs(seeds_max: u64, only: Option<&String>) -> bool {
             all &= search_bug(&name, "offloading", seeds_max, &|seed| detect_in_offload(seed, bug));
             continue;
         }
+        if let Some((_, variant)) = Bug::SCALE.into_iter().find(|(listed, _)| *listed == bug) {
+            all &= search_bug(&name, variant.name(), seeds_max, &|seed| {
+                detect(Options::of_scale_seed(variant, seed), bug)
+            });
+            continue;
+        }
         let of_cluster = Bug::CLUSTER.contains(&bug);
         let caught = !of_cluster && search_bug(&name, "regions", seeds_max, &|seed| detect_in_region(seed, bug));
         let takeovers = TAKEOVERS_PER_SEED * seeds_max;
@@ -316,6 +345,9 @@ pub fn main(args: &[String], has_time: &mut dyn FnMut() -> bool) -> ExitCode {
         Some("recovery") => cluster(args, "recovery ", Options::of_recovery_seed),
         Some(name) if let Some(workload) = Workload::ALL.into_iter().find(|workload| workload.name() == name) => {
             cluster(args, &format!("{name} "), |seed| Options::of_workload_seed(workload, seed))
+        }
+        Some(name) if let Some(variant) = Variant::ALL.into_iter().find(|variant| variant.name() == name) => {
+            cluster(args, &format!("{name} "), |seed| Options::of_scale_seed(variant, seed))
         }
         Some("campaign") => campaign(args, has_time),
         Some("ledger") => {

@@ -8,12 +8,13 @@
 //! - I2  after a crash the files hold every finished plan, and of an unfinished one any subset of its sectors.
 
 use crate::bugs::Bug;
-use base::Rng;
+use base::{Mono, Rng};
 use bookie::RecoveredLog;
 use bookie::disk::{DiskEvent, DiskOp, DiskReadError, FileId};
 use bookie::layout::{
     GroupWriter, LayoutOptions, LogBytes, NextWrite, RecordLocator, RecoverError, WritePlan, recover,
 };
+use bookie::schedule::AppendScheduler;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
@@ -22,21 +23,23 @@ pub type Files = BTreeMap<FileId, Vec<u8>>;
 
 /// The unit of atomic writes.
 const SECTOR: usize = 512;
+/// Small enough for simulated entries to count as bulk, and for the largest to be sliced.
+const SMALL_WRITE_BYTES: u64 = 200;
 
-/// The part of a node's storage that survives its process.
+/// The part of a device that survives its process.
 #[derive(Clone, Debug, Default)]
 pub struct DiskImage {
     pub files: Files,
     nonce: u64,
-    /// The node incarnation that last used it, as in the node's identity file.
-    pub(crate) incarnation: u64,
 }
 
-/// One node's log device while its process runs.
+/// One log device while its process runs.
 pub struct SimDisk {
     image: DiskImage,
     options: LayoutOptions,
     writer: GroupWriter,
+    /// `None`: appends are written in FIFO order.
+    scheduler: Option<AppendScheduler>,
     pool: Vec<Vec<u8>>,
     writing: Option<WritePlan>,
     bug: Option<Bug>,
@@ -62,32 +65,44 @@ impl SimDisk {
             recovery.writer.add_file(spare, image.nonce);
         }
         let pool = recovery.unused.iter().filter_map(|file| image.files.remove(file)).collect();
-        let disk = Self { image, options, writer: recovery.writer, pool, writing: None, bug };
+        let disk = Self { image, options, writer: recovery.writer, scheduler: None, pool, writing: None, bug };
         Ok((disk, recovery.log))
     }
 
+    /// Lets small appends overtake large ones.
+    pub(crate) fn enable_scheduling(&mut self) {
+        self.scheduler = Some(AppendScheduler::new(self.options, 100, SMALL_WRITE_BYTES));
+    }
+
+    pub(crate) fn is_writing_slice(&self) -> bool {
+        self.writing.as_ref().is_some_and(|plan| plan.slice.is_some())
+    }
+
     /// Takes a write or a free; reads are answered by [`SimDisk::read`].
-    pub fn submit(&mut self, op: DiskOp) {
+    pub fn submit(&mut self, now: Mono, op: DiskOp) {
         match op {
-            DiskOp::Append { id, record } => self.writer.push(id, record),
+            DiskOp::Append { id, record } => match &mut self.scheduler {
+                Some(scheduler) => scheduler.push(now, id, record),
+                None => self.writer.push(id, record),
+            },
             DiskOp::Free { file } => self.writer.free(file),
             DiskOp::Read { .. } => (),
         }
     }
 
     /// Starts the next write if none is in progress. Returns `Some` if one started, with any event to report early.
-    pub fn begin_write(&mut self) -> Option<Option<DiskEvent>> {
+    pub fn begin_write(&mut self, now: Mono) -> Option<Option<DiskEvent>> {
         if self.writing.is_some() {
             return None;
         }
-        let plan = self.next_plan()?;
+        let plan = self.next_plan(now)?;
         let early =
             (self.bug == Some(Bug::AckBeforeSync)).then(|| DiskEvent::Appended { done: plan.placements.clone() });
         self.writing = Some(plan);
         Some(early)
     }
 
-    fn next_plan(&mut self) -> Option<WritePlan> {
+    fn next_plan(&mut self, now: Mono) -> Option<WritePlan> {
         loop {
             if let Some(file) = self.writer.wants_file() {
                 let size = usize::try_from(self.options.file_bytes).unwrap_or(0);
@@ -96,7 +111,11 @@ impl SimDisk {
                 self.image.nonce += 1;
                 self.writer.add_file(file, self.image.nonce);
             }
-            match self.writer.next_write() {
+            let next = match &mut self.scheduler {
+                Some(scheduler) => scheduler.next_write(now, &mut self.writer),
+                None => self.writer.next_write(),
+            };
+            match next {
                 NextWrite::Idle => return None,
                 NextWrite::NeedFile => (),
                 NextWrite::Write(plan) => return Some(plan),
@@ -116,14 +135,16 @@ impl SimDisk {
 
     fn put(&mut self, plan: &WritePlan, mut keep: impl FnMut(usize) -> bool) {
         let Some(content) = self.image.files.get_mut(&plan.file) else { return };
-        let flat: Vec<u8> = plan.buffers.concat();
-        let start = usize::try_from(plan.offset).unwrap_or(usize::MAX);
-        for (index, sector) in flat.chunks(SECTOR).enumerate() {
-            let at = start + index * SECTOR;
-            if keep(index)
-                && let Some(target) = content.get_mut(at..at + sector.len())
-            {
-                target.copy_from_slice(sector);
+        let mut index = 0;
+        for (offset, buffers) in plan.writes() {
+            let starts = (usize::try_from(offset).unwrap_or(usize::MAX)..).step_by(SECTOR);
+            for (sector, at) in buffers.concat().chunks(SECTOR).zip(starts) {
+                if keep(index)
+                    && let Some(target) = content.get_mut(at..at + sector.len())
+                {
+                    target.copy_from_slice(sector);
+                }
+                index += 1;
             }
         }
     }

@@ -3,6 +3,7 @@
 //! Plain records. `step` is the global event counter: of two records, the one with the smaller step left its server earlier.
 
 pub mod apps;
+pub mod scale;
 
 use crate::clocks::Drift;
 use crate::queue::Time;
@@ -205,7 +206,7 @@ pub struct Opened {
     pub step: u64,
 }
 
-/// One start of a node of a region.
+/// One start of a node's shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NodeIncarnation {
     pub node: NodeId,
@@ -321,6 +322,7 @@ pub struct History {
     pub trimmed: Option<BTreeMap<(usize, String), Position>>,
     pub apps: apps::AppHistory,
     pub offload: OffloadHistory,
+    pub scale: scale::ScaleHistory,
     /// Why the run did not finish in time, if it did not.
     pub unfinished: Option<String>,
 }

@@ -2,21 +2,25 @@
 
 use crate::bugs::Bug;
 use crate::clocks::Clocks;
-use crate::disk::{DiskImage, SimDisk};
-use crate::options::{Offload, Options};
+use crate::disk::SimDisk;
+use crate::options::{Offload, Options, Variant};
 use crate::queue::{MS, Time};
-use crate::region::{Region, url_of};
+use crate::region::{NodeSetup, Region, url_of};
+use crate::storage::{Devices, Storage};
 use admin::{AdminApi, AdminOptions};
 use api::io::ConnId;
 use base::{Mono, NodeId, Now, Rng};
+use bookie::disk::DiskEvent;
 use bookie::layout::LayoutOptions;
-use bookie::{Bookie, BookieOptions};
+use bookie::{BookieOptions, DiskId, DiskInput};
 use broker::Broker;
 use context::keyring::{EncryptionScope, Keyring};
 use context::{BrokerContext, BrokerOptions, OffloadOptions, SimOverrides};
 use crypt::{MasterKey, Secret};
+use membership::{AuditorOptions, BalanceOptions, ShardAddresses};
 use node::{ADMIN_OWNER, Input, Node, Output};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fmt;
 use std::time::Duration;
 use tenancy::BrokerDefaults;
 use wire::commands::BrokerUrls;
@@ -27,16 +31,44 @@ pub(crate) const WALL_START_MS: u64 = 1_800_000_000_000;
 const LOAD_REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long an orphaned ledger stays on disk in a multi-node region, as in the server.
 const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
+/// How long a node may be down before its ledgers are repaired, where nodes are lost; short, so that repairs meet other faults.
+const REPAIR_GRACE: Duration = Duration::from_secs(2);
+/// The last data format without shards, lanes and repair workers.
+const OLDER_FORMAT: u32 = 9;
+pub(crate) const DISK_BYTES: u64 = 100 << 30;
+
+/// One shard of one process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ShardRef {
+    pub(crate) host: usize,
+    /// See [`Host::boot`].
+    pub(crate) boot: u64,
+    pub(crate) shard: usize,
+}
+
+impl ShardRef {
+    /// The number that identifies it in the history.
+    pub(crate) fn id(self) -> u64 {
+        (self.shard as u64) << 48 | (self.host as u64) << 32 | self.boot
+    }
+}
+
+impl fmt::Display for ShardRef {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.shard == 0 { write!(f, "{}", self.host) } else { write!(f, "{}.{}", self.host, self.shard) }
+    }
+}
 
 /// A node, running or not.
 pub(crate) struct Host {
+    index: usize,
     pub(crate) region: usize,
     pub(crate) node: NodeId,
-    image: DiskImage,
+    pub(crate) storage: Storage,
     /// A snapshot of the disk.
-    snapshot: Option<DiskImage>,
+    snapshot: Option<Storage>,
     /// The current disk, while the snapshot is installed instead.
-    current_image: Option<DiskImage>,
+    current_storage: Option<Storage>,
     /// When it last reached the metadata store: about the age of its local view.
     pub(crate) last_synced_at: Time,
     /// How fast its clocks run.
@@ -49,6 +81,10 @@ pub(crate) struct Host {
     pub(crate) boot: u64,
     /// The process is there, but has no metadata yet.
     pub(crate) booting: bool,
+    /// It never starts again.
+    pub(crate) is_lost: bool,
+    /// The shards of its latest process.
+    pub(crate) shard_count: usize,
     pub(crate) process: Option<Process>,
 }
 
@@ -62,40 +98,75 @@ pub(crate) enum StartError {
 
 /// A running server.
 pub(crate) struct Process {
-    pub(crate) node: Node,
-    pub(crate) disk: SimDisk,
+    pub(crate) shards: Vec<Shard>,
+    /// Sending and receiving shard → when their last message arrives.
+    pub(crate) channels: BTreeMap<(usize, usize), Time>,
+    pub(crate) devices: Devices,
     pub(crate) started: Time,
     pub(crate) incarnation: u64,
     pub(crate) frozen: bool,
-    /// What came while the process was frozen.
-    pub(crate) inbox: VecDeque<Input>,
-    /// The earliest timer that is planned.
-    pub(crate) timer: Option<Time>,
     /// The number of metadata changes that it has received.
     pub(crate) watched: usize,
-    /// It is the gateway to other regions.
-    pub(crate) active: bool,
+    /// The lanes to other regions whose gateway it is.
+    pub(crate) lanes: BTreeSet<u8>,
+    pub(crate) knows_lanes: bool,
     /// Its view of the metadata leader and term.
     pub(crate) leadership: (Option<NodeId>, u64),
     pub(crate) conns: BTreeSet<ConnId>,
 }
 
+/// One thread of a server.
+pub(crate) struct Shard {
+    pub(crate) node: Node,
+    pub(crate) is_stalled: bool,
+    /// What came while it was stalled, or the process frozen.
+    pub(crate) inbox: VecDeque<Input>,
+    /// The earliest timer that is planned.
+    pub(crate) timer: Option<Time>,
+}
+
 impl Host {
-    pub(crate) fn new(region: usize, node: NodeId, clocks: Clocks) -> Self {
+    pub(crate) fn new(index: usize, region: usize, node: NodeId, options: &Options) -> Self {
         Self {
+            index,
             region,
             node,
-            image: DiskImage::default(),
+            storage: Storage::new(options.scale.map_or(1, |scale| scale.disks)),
             snapshot: None,
-            current_image: None,
+            current_storage: None,
             last_synced_at: 0,
-            clocks,
+            clocks: options.clocks[index],
             wall_offset_ms: 0,
             slow_until: 0,
             boot: 0,
             booting: false,
+            is_lost: false,
+            shard_count: 0,
             process: None,
         }
+    }
+
+    /// A shard of its latest process.
+    pub(crate) fn shard(&self, shard: usize) -> ShardRef {
+        ShardRef { host: self.index, boot: self.boot, shard }
+    }
+
+    /// All shards of its latest process, shard 0 last.
+    pub(crate) fn shards(&self) -> impl Iterator<Item = ShardRef> + use<> {
+        let first = self.shard(0);
+        (0..self.shard_count).rev().map(move |shard| ShardRef { shard, ..first })
+    }
+
+    /// The process, if it is the one with this shard.
+    pub(crate) fn process_of(&mut self, shard: ShardRef) -> Option<&mut Process> {
+        self.process.as_mut().filter(|_| self.boot == shard.boot && shard.shard < self.shard_count)
+    }
+
+    /// A shard and the start of its process, unless it is gone, frozen or stalled.
+    pub(crate) fn running(&mut self, shard: ShardRef) -> Option<(&mut Shard, Time)> {
+        let process = self.process_of(shard).filter(|process| !process.frozen)?;
+        let shard = &mut process.shards[shard.shard];
+        (!shard.is_stalled).then_some((shard, process.started))
     }
 
     /// Whether its process is running and not frozen.
@@ -125,24 +196,24 @@ impl Host {
 
     /// Takes a snapshot of the disk of a running process.
     pub(crate) fn snapshot_disk(&mut self) {
-        self.snapshot = self.process.as_ref().map(|process| process.disk.snapshot());
+        self.snapshot = self.process.as_ref().map(|process| self.storage.snapshot(&process.devices));
     }
 
     /// Replaces the disk of a stopped node with the snapshot, if there is one.
     pub(crate) fn install_snapshot(&mut self) {
         if let Some(copy) = self.snapshot.take().filter(|_| self.process.is_none()) {
-            self.current_image = Some(std::mem::replace(&mut self.image, copy));
+            self.current_storage = Some(std::mem::replace(&mut self.storage, copy));
         }
     }
 
     /// Undoes `install_snapshot`.
     fn restore_current_disk(&mut self) {
-        if let Some(disk) = self.current_image.take() {
-            self.image = disk;
+        if let Some(disk) = self.current_storage.take() {
+            self.storage = disk;
         }
     }
 
-    /// Starts the process as `server::boot` does.
+    /// Starts the process as `server::boot` does, and returns the first outputs of each shard.
     ///
     /// # Errors
     /// [`StartError`].
@@ -153,67 +224,94 @@ impl Host {
         options: &Options,
         bug: Option<Bug>,
         rng: &Rng,
-    ) -> Result<Vec<Output>, StartError> {
-        let shared = options.nodes > 1;
+    ) -> Result<Vec<Vec<Output>>, StartError> {
+        let (shared, setup) = (options.nodes > 1, self.draw_setup(region, options, bug, rng));
         let mut incarnation = 0;
         if shared {
-            let Some(taken) = region.take_incarnation(self.node, self.image.incarnation, bug) else {
+            let Some(taken) = region.take_incarnation(self.node, self.storage.incarnation, &setup, bug) else {
                 self.restore_current_disk();
                 return Err(StartError::StaleDisk);
             };
             incarnation = taken;
         }
-        (self.current_image, self.image.incarnation) = (None, incarnation);
+        (self.current_storage, self.storage.incarnation) = (None, incarnation);
         self.boot += 1;
         let layout = LayoutOptions { file_bytes: options.file_bytes, group_bytes_max: 1 << 20 };
-        let (disk, log) = SimDisk::open(std::mem::take(&mut self.image), layout, bug)
+        let (mut devices, disks) = self
+            .storage
+            .open(self.node, bookie_options(options), layout, bug)
             .map_err(|error| StartError::Log(error.to_string()))?;
-        let stale = (bug == Some(Bug::StaleReads)).then_some(self.last_synced_at);
-        let mut listing = region.list_ledgers(stale);
+        if options.scale.is_some() {
+            devices.iter_mut().flatten().for_each(SimDisk::enable_scheduling);
+        }
+        let mut listing = region.list_ledgers((bug == Some(Bug::StaleReads)).then_some(self.last_synced_at));
+        if bug == Some(Bug::OrphansByMistake) {
+            listing.known.clear();
+        }
+        let common = BrokerOptions { shards: setup.shards, ..self.broker_options(region, incarnation, options, bug) };
+        self.shard_count = common.shard_count();
+        let broker = |shard| self.broker(common.for_shard(shard), options, rng);
+        let admin = || AdminApi::new(AdminOptions { owner: ADMIN_OWNER, metrics_roles: None });
+        let now = self.clocks(at, at);
+        let mut outputs: Vec<Vec<Output>> = (0..self.shard_count).map(|_| Vec::new()).collect();
+        let mut nodes = vec![Node::new(now, self.node, broker(0), disks, admin(), &listing, &mut outputs[0])];
+        nodes.extend((1..self.shard_count).map(|shard| Node::new_shard(broker(shard), admin())));
+        nodes.iter_mut().for_each(|node| configure(node, options));
+        for disk in (0..devices.len()).map(DiskId) {
+            nodes[0].handle(now, disk_space(disk, DISK_BYTES), &mut outputs[0]);
+        }
+        for (node, out) in nodes.iter_mut().zip(&mut outputs) {
+            node.handle(now, Input::MetaEvents(region.snapshot()), out);
+        }
+        let shard = |node| Shard { node, is_stalled: false, inbox: VecDeque::new(), timer: None };
+        self.process = Some(Process {
+            shards: nodes.into_iter().map(shard).collect(),
+            channels: BTreeMap::new(),
+            devices,
+            started: at,
+            incarnation,
+            frozen: false,
+            watched: region.changes(),
+            lanes: BTreeSet::new(),
+            knows_lanes: setup.gateways.is_some(),
+            leadership: (None, 0),
+            conns: BTreeSet::new(),
+        });
+        Ok(outputs)
+    }
+
+    fn draw_setup(&self, region: &Region, options: &Options, bug: Option<Bug>, seed: &Rng) -> NodeSetup {
+        let plain = NodeSetup { shards: Vec::new(), gateways: None, newest_format: entry::DATA_FORMAT_NEWEST };
+        let Some(scale) = options.scale else { return plain };
+        let mut rng = seed.fork(&format!("setup {} {}", self.index, self.boot));
+        if scale.has_rollbacks && self.node == NodeId(1) && rng.percent(50) {
+            return NodeSetup { newest_format: OLDER_FORMAT, ..plain };
+        }
+        let count = usize::try_from(rng.range(1, scale.shards_max)).unwrap_or(1);
+        let addresses = |shard| ShardAddresses {
+            pulsar_url: Some(url_of(&region.name, self.node.shard(shard))),
+            ..ShardAddresses::default()
+        };
+        let shards = if count > 1 { (0..count).map(addresses).collect() } else { Vec::new() };
+        let gateways = options.gateways_in(self.region).filter(|_| bug != Some(Bug::GatewayFollowsLeader));
+        NodeSetup { shards, gateways, ..plain }
+    }
+
+    fn broker(&self, own: BrokerOptions, options: &Options, rng: &Rng) -> Broker {
+        let name = match options.has_owners() {
+            true => format!("broker {} {} {}", own.region_name, own.node.0, self.boot),
+            false => format!("broker {} {}", own.region_name, self.boot),
+        };
         let mut core = BrokerContext::new(
-            self.broker_options(region, incarnation, options, bug),
+            own,
             BrokerDefaults::standalone(),
             auth::Authenticator::Off,
             tenancy::Authorization::Off,
         );
-        let name = match shared {
-            true => format!("broker {} {} {}", region.name, self.node.0, self.boot),
-            false => format!("broker {} {}", region.name, self.boot),
-        };
         if options.offload.is_some_and(|offload| offload.is_encrypted) {
             core.keyring = keyring(rng.fork(&format!("keys of {name}")));
         }
-        let broker = Broker::new(core, rng.fork(&name));
-        let standard = BookieOptions { scrub_pass: None, ..BookieOptions::standard() };
-        let orphan_grace = options.cluster.takeovers.map_or(ORPHAN_GRACE, |t| Duration::from_nanos(t.orphan_grace));
-        let bookie_options = if shared { BookieOptions { orphan_grace, ..standard } } else { standard };
-        let bookie = Bookie::new(self.node, bookie_options, log);
-        let admin = AdminApi::new(AdminOptions { owner: ADMIN_OWNER, metrics_roles: None });
-        let started = at;
-        let now = self.clocks(started, at);
-        if bug == Some(Bug::OrphansByMistake) {
-            listing.known.clear();
-        }
-        let mut out = Vec::new();
-        let mut node = Node::new(now, self.node, broker, bookie, admin, &listing, &mut out);
-        node.set_balance_options(membership::BalanceOptions::interval(LOAD_REPORT_INTERVAL));
-        let space = bookie::disk::DiskEvent::Space { free_bytes: 100 << 30, total_bytes: 100 << 30 };
-        node.handle(now, Input::Disk(space), &mut out);
-        node.handle(now, Input::MetaEvents(region.snapshot()), &mut out);
-        self.process = Some(Process {
-            node,
-            disk,
-            started,
-            incarnation,
-            frozen: false,
-            inbox: VecDeque::new(),
-            timer: None,
-            watched: region.changes(),
-            active: false,
-            leadership: (None, 0),
-            conns: BTreeSet::new(),
-        });
-        Ok(out)
+        Broker::new(core, rng.fork(&name))
     }
 
     fn broker_options(&self, region: &Region, incarnation: u64, options: &Options, bug: Option<Bug>) -> BrokerOptions {
@@ -245,8 +343,29 @@ impl Host {
     pub(crate) fn crash(&mut self, rng: &mut Rng) -> BTreeSet<ConnId> {
         self.booting = false;
         let Some(process) = self.process.take() else { return BTreeSet::new() };
-        self.image = process.disk.crash(rng);
+        self.storage.crash(process.devices, rng);
         process.conns
+    }
+}
+
+/// A device's report of its free space.
+pub(crate) fn disk_space(disk: DiskId, free_bytes: u64) -> Input {
+    Input::Disk(DiskInput::Event { disk, event: DiskEvent::Space { free_bytes, total_bytes: DISK_BYTES } })
+}
+
+fn bookie_options(options: &Options) -> BookieOptions {
+    let standard = BookieOptions { scrub_pass: None, ..BookieOptions::standard() };
+    let orphan_grace = options.cluster.takeovers.map_or(ORPHAN_GRACE, |t| Duration::from_nanos(t.orphan_grace));
+    if options.nodes > 1 { BookieOptions { orphan_grace, ..standard } } else { standard }
+}
+
+fn configure(node: &mut Node, options: &Options) {
+    // Load reports grow with the square of the number of nodes.
+    if !options.is(Variant::Large) {
+        node.set_balance_options(BalanceOptions::interval(LOAD_REPORT_INTERVAL));
+    }
+    if options.is(Variant::Repair) || options.is(Variant::Large) {
+        node.set_auditor_options(AuditorOptions { grace: REPAIR_GRACE, ..AuditorOptions::standard() });
     }
 }
 

@@ -127,7 +127,7 @@ impl Host {
 
     fn begin_write(&mut self, node: NodeId, turn: &mut Turn<'_>) {
         let Some((_, disk)) = self.running.as_mut() else { return };
-        if disk.begin_write().is_some() {
+        if disk.begin_write(turn.clock().mono).is_some() {
             let at = turn.disk_done_at();
             turn.schedule(at, node, Event::Written(self.boot));
         }
@@ -178,7 +178,9 @@ impl Hosts {
                 BookieEffect::CheckLedger { ledger } => {
                     return Err(format!("bookie {node} doubts {ledger}, which is listed"));
                 }
-                BookieEffect::Disk(op) => host.running.iter_mut().for_each(|(_, disk)| disk.submit(op.clone())),
+                BookieEffect::Disk(op) => {
+                    host.running.iter_mut().for_each(|(_, disk)| disk.submit(turn.clock().mono, op.clone()))
+                }
             }
         }
         host.begin_write(node, turn);

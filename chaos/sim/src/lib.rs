@@ -1,6 +1,6 @@
 //! Deterministic simulator of whole regions, with checkers and seeded bugs.
 //!
-//! Two or more regions of one or three nodes, each a [`node::Node`] built as the server builds it, run on a simulated clock, a
+//! Two or more regions of up to fifty nodes, whose shards are [`node::Node`]s as in the server, run on a simulated clock, a
 //! metadata store (ideal for one node; with elections, unknown outcomes and lagging watches for three), disks with torn writes,
 //! and networks with delays and partitions. Simulated Pulsar clients send real frames, and [`check`] verifies their history. The
 //! same seed gives the same trace.
@@ -23,5 +23,6 @@ mod net;
 pub mod options;
 pub mod queue;
 mod region;
+pub mod storage;
 pub mod trace;
 pub mod world;

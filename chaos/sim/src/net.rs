@@ -1,4 +1,4 @@
-//! The simulated connection between two regions.
+//! The simulated connection of one lane between two regions.
 //!
 //! One connection at a time. While it is up, frames of one group keep their order and may be late. A cut drops frames silently;
 //! each side notices independently, later. A new connection is made only after both sides noticed. While one direction stalls its
@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 pub(crate) struct RegionLink {
     /// Side → its region.
     pub(crate) between: [usize; 2],
+    pub(crate) lane: u8,
     /// Number of the newest connection.
     pub(crate) conn: u64,
     /// Frames get through.
@@ -36,8 +37,8 @@ pub(crate) struct RegionLink {
 }
 
 impl RegionLink {
-    pub(crate) fn between(a: usize, b: usize) -> Self {
-        Self { between: [a, b], ..Self::default() }
+    pub(crate) fn between(a: usize, b: usize, lane: u8) -> Self {
+        Self { between: [a, b], lane, ..Self::default() }
     }
 
     /// The side on which a region is.

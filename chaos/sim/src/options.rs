@@ -4,12 +4,14 @@ mod geo;
 mod offload;
 mod primary;
 mod recovery;
+mod scale;
 mod workload;
 
 pub use geo::{GeoOptions, REGIONS_MAX, Topology};
 pub use offload::Offload;
 pub use primary::PrimaryOptions;
 pub use recovery::Recovery;
+pub use scale::{Scale, Variant};
 pub use workload::Workload;
 
 use crate::clocks::{Clocks, Drifting};
@@ -22,7 +24,7 @@ use std::fmt;
 pub struct Options {
     pub seed: u64,
     pub regions: usize,
-    /// Nodes of each region.
+    /// Nodes of each region; `scale` may give the first one more.
     pub nodes: u64,
     pub topics: u64,
     pub producers_per_topic: u64,
@@ -90,6 +92,7 @@ pub struct Options {
     pub index_records: Option<usize>,
     /// Tiered storage is configured.
     pub offload: Option<Offload>,
+    pub scale: Option<Scale>,
     /// Node → its clocks; those of the first region come first.
     pub clocks: Vec<Clocks>,
     /// Faults between the nodes of a region; none for single-node regions.
@@ -177,6 +180,7 @@ impl Options {
             workload: None,
             index_records: None,
             offload: None,
+            scale: None,
             clocks: Clocks::of_seed(seed, 2),
             cluster: ClusterOptions::default(),
             geo: GeoOptions::default(),
@@ -387,6 +391,9 @@ impl Options {
         }
         if let Some(offload) = self.offload {
             write!(f, " {offload:?}")?;
+        }
+        if let Some(scale) = self.scale {
+            write!(f, " {scale:?}")?;
         }
         if self.plain_format {
             write!(f, " plain-format")?;

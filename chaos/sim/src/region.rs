@@ -9,12 +9,12 @@ use bookie::LedgerListing;
 use broker::Broker;
 use bytes::Bytes;
 use ledger::LedgerMetadata;
-use membership::{AliveRecord, NodeRecord, OwnerRecord};
+use membership::{AliveRecord, NodeRecord, OwnerRecord, ShardAddresses};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse, MetaState, Write};
 use std::collections::{BTreeSet, VecDeque};
 use tenancy::keys::Key;
 use tenancy::{
-    ClusterData, Persistence, Policies, PolicyRecord, PrimaryRecord, PublishRate, Retention, TenantInfo, keys,
+    Bundles, ClusterData, Persistence, Policies, PolicyRecord, PrimaryRecord, PublishRate, Retention, TenantInfo, keys,
 };
 
 const SCHEME: &str = "pulsar://";
@@ -40,6 +40,14 @@ pub(crate) struct Region {
     changes: Vec<MetaEvent>,
 }
 
+/// The version and settings with which a node starts.
+pub(crate) struct NodeSetup {
+    /// Empty with one shard.
+    pub(crate) shards: Vec<ShardAddresses>,
+    pub(crate) gateways: Option<u8>,
+    pub(crate) newest_format: u32,
+}
+
 /// What a region is called.
 pub(crate) fn name_of(index: usize) -> &'static str {
     const NAMES: [&str; REGIONS_MAX] = ["east", "west", "north", "south", "middle"];
@@ -50,9 +58,9 @@ fn parse_region(index: usize) -> RegionName {
     RegionName::parse(name_of(index)).unwrap_or_else(|error| panic!("Region: its name is valid: {error}"))
 }
 
-/// Where clients reach a node.
+/// Where clients reach a node or shard.
 pub(crate) fn url_of(region: &RegionName, node: NodeId) -> String {
-    format!("{SCHEME}{region}-{}:6650", node.0)
+    format!("{SCHEME}{region}-{}:{}", node.node().0, 6650 + node.shard_index())
 }
 
 impl Region {
@@ -69,7 +77,7 @@ impl Region {
         };
         region.create_records(options, bug);
         if options.nodes > 1 {
-            for node in (1..=options.nodes).map(NodeId) {
+            for node in (1..=options.nodes_in(index)).map(NodeId) {
                 let record = NodeRecord {
                     cookie: node.0,
                     data_format: options.data_format(),
@@ -88,7 +96,7 @@ impl Region {
         let all: BTreeSet<RegionName> = (0..options.regions).map(parse_region).collect();
         for (number, index) in (1..).zip(0..options.regions) {
             let name = parse_region(index);
-            let urls: Vec<String> = (1..=options.nodes).map(|node| url_of(&name, NodeId(node))).collect();
+            let urls: Vec<String> = (1..=options.nodes_in(index)).map(|node| url_of(&name, NodeId(node))).collect();
             let hosts: Vec<&str> = urls.iter().filter_map(|url| url.strip_prefix(SCHEME)).collect();
             let way = options.geo.primary.has_primary().then(|| format!("{SCHEME}{}", hosts.join(",")));
             let data =
@@ -112,6 +120,7 @@ impl Region {
                 ..Persistence::default()
             }),
             replication_clusters: all,
+            bundles: if options.scale.is_some() { Bundles::even(16) } else { Bundles::default() },
             retention: options.keeps_all().then_some(KEEP_ALL),
             deduplication_enabled: Some(bug != Some(Bug::DeduplicationOff)),
             namespace_publish_rate: rate
@@ -167,6 +176,10 @@ impl Region {
         })
     }
 
+    pub(crate) fn ledger(&self, ledger: LedgerId) -> Option<LedgerMetadata> {
+        serde_json::from_slice(&self.meta.get(&ledger.key())?.value).ok()
+    }
+
     /// The ledgers whose id is in no record or page of a managed ledger.
     pub(crate) fn unlisted_ledgers(&self) -> Vec<LedgerId> {
         let records = self.meta.iter_prefix(keys::MANAGED_LEDGERS).chain(self.meta.iter_prefix(managed::PAGES_PREFIX));
@@ -200,17 +213,20 @@ impl Region {
 
     /// The incarnation of a node that counts as alive.
     pub(crate) fn alive(&self, node: NodeId) -> Option<u64> {
-        let found = self.meta.get(&keys::alive_key(node))?;
+        let found = self.meta.get(&keys::alive_key(node.node()))?;
         AliveRecord::decode(&found.value).map(|record| record.incarnation)
     }
 
     /// The recorded owner of a topic's bundle.
     pub(crate) fn owner_of(&self, topic: &TopicName) -> Option<NodeIncarnation> {
-        let holds = |key: &str| {
-            matches!(Key::parse(key), Some(Key::Owner(namespace, range))
-                if namespace == *topic.namespace() && range.contains(tenancy::topic_hash(topic)))
+        let width = |key: &str| match Key::parse(key) {
+            Some(Key::Owner(namespace, range)) if namespace == *topic.namespace() => {
+                range.contains(tenancy::topic_hash(topic)).then(|| range.upper - range.lower)
+            }
+            _ => None,
         };
-        let key = self.meta.iter_prefix(keys::OWNERS).map(|(key, _)| key).find(|key| holds(key))?;
+        // A standalone node with one shard leaves the record of a bundle that it splits.
+        let (_, key) = self.meta.iter_prefix(keys::OWNERS).filter_map(|(key, _)| Some((width(key)?, key))).min()?;
         self.bundle_owner(key).map(|owned| owned.holder)
     }
 
@@ -263,7 +279,13 @@ impl Region {
 
     /// Takes the next incarnation of a node, as `server::cluster` does; `on_disk` is the one that last used its disk. `None`: the
     /// region has seen a later one, so the disk is stale.
-    pub(crate) fn take_incarnation(&mut self, node: NodeId, on_disk: u64, bug: Option<Bug>) -> Option<u64> {
+    pub(crate) fn take_incarnation(
+        &mut self,
+        node: NodeId,
+        on_disk: u64,
+        setup: &NodeSetup,
+        bug: Option<Bug>,
+    ) -> Option<u64> {
         let key = keys::node_key(node);
         let record = self.meta.get(&key).and_then(|found| NodeRecord::decode(&found.value))?;
         if record.incarnation != on_disk {
@@ -272,7 +294,16 @@ impl Region {
         if bug == Some(Bug::IncarnationReused) && record.incarnation > 0 {
             return Some(record.incarnation);
         }
-        let record = NodeRecord { incarnation: record.incarnation + 1, draining: false, ..record };
+        let is_stale = bug == Some(Bug::ShardListStale) && record.shards.len() > setup.shards.len();
+        let record = NodeRecord {
+            incarnation: record.incarnation + 1,
+            draining: false,
+            partitioned: false,
+            shards: if is_stale { record.shards } else { setup.shards.clone() },
+            gateways: setup.gateways,
+            newest_format: Some(setup.newest_format),
+            ..record
+        };
         let writes = vec![Write::Put { key, value: record.encode() }];
         self.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
         Some(record.incarnation)

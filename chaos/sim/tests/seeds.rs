@@ -5,7 +5,9 @@ use sim::campaign::{
     catches, check_determinism, detect_in_geo, detect_in_offload, detect_in_primary, detect_in_recovery,
     detect_in_takeovers, run, run_cluster, run_geo, run_takeovers, seeds_to_catch, simulate,
 };
-use sim::options::{Options, Workload};
+use sim::history::scale::Path;
+use sim::options::{Options, Variant, Workload};
+use sim::storage::DiskChange;
 use sim::trace::TraceMode;
 
 /// The options of each listed seed, both with clock drift and without it (as when the seed was found).
@@ -257,6 +259,72 @@ fn each_offload_bug_is_caught_by_its_own_rule() {
         let is_caught = |text: String| text.contains(rule);
         let caught = seeds_to_catch(0, 20, |seed| detect_in_offload(seed, bug).is_some_and(is_caught));
         assert!(caught.is_some(), "{bug:?} was not caught in 20 seeds");
+    }
+}
+
+/// Runs seeds of a variant until they have reached all these paths.
+fn assert_reaches(variant: Variant, paths: &[Path]) {
+    let mut missing = paths.to_vec();
+    for seed in 0..20 {
+        let result = simulate(Options::of_scale_seed(variant, seed), None, TraceMode::Nothing);
+        assert_eq!(result.violations, [], "cargo run -p sim -- {} --seed {seed} --trace", variant.name());
+        missing.retain(|path| !result.reached.contains(path));
+        if missing.is_empty() {
+            return;
+        }
+    }
+    panic!("no seed of `{}` reached {missing:?}", variant.name());
+}
+
+#[test]
+fn shards_serve_topics_while_their_number_changes() {
+    assert_reaches(Variant::Shards, &[Path::ShardDelivered, Path::ShardsAdded, Path::ShardsRemoved]);
+}
+
+#[test]
+fn disks_fail_change_and_are_refilled() {
+    let changes = DiskChange::ALL.map(Path::DiskChanged);
+    assert_reaches(
+        Variant::Disks,
+        &[&changes[..], &[Path::SlicedWrite, Path::DiskFailed, Path::EntryInLimbo, Path::EntryRestored]].concat(),
+    );
+}
+
+#[test]
+fn an_election_resets_no_link_of_several_gateways() {
+    assert_reaches(Variant::Elections, &[Path::WatchedElection, Path::FurtherLane]);
+}
+
+#[test]
+fn several_nodes_repair_the_ledgers_of_a_lost_one() {
+    assert_reaches(Variant::Repair, &[Path::ParallelRepair]);
+}
+
+#[test]
+fn the_same_seed_of_a_variant_leaves_the_same_trace() {
+    for variant in [Variant::Shards, Variant::Disks] {
+        if let Err(difference) =
+            check_determinism(1, |seed, keep| simulate(Options::of_scale_seed(variant, seed), None, keep))
+        {
+            panic!("{variant:?}: {difference}");
+        }
+    }
+}
+
+#[test]
+fn each_bug_of_a_variant_is_caught_by_its_own_rules() {
+    for (bug, variant) in Bug::SCALE {
+        let rules: &[&str] = match bug {
+            Bug::ShardListStale => &["O3:"],
+            Bug::LostDiskUnnoticed => &["B1:", "B2:"],
+            Bug::GatewayFollowsLeader => &["G1:"],
+            other => panic!("{other:?} has no rule"),
+        };
+        let caught = seeds_to_catch(0, 20, |seed| {
+            let found = simulate(Options::of_scale_seed(variant, seed), Some(bug), TraceMode::Nothing).violations;
+            rules.iter().all(|rule| found.iter().any(|violation| violation.text.contains(rule)))
+        });
+        assert!(caught.is_some(), "{bug:?} did not break {rules:?} in 20 seeds");
     }
 }
 

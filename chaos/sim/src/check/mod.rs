@@ -73,6 +73,10 @@ pub enum ViolationKind {
     DeliveryTime,
     /// An offloaded ledger is unreadable, or an object or record outlives its ledger.
     Offload,
+    /// A bookie denied an entry that it had stored, or forgot a fence.
+    Bookie,
+    /// An election reset a link.
+    Gateway,
     /// The simulation did not become quiescent in time.
     Liveness,
     /// The server itself failed: a panic-worthy state, a log that does not open.
@@ -103,9 +107,13 @@ const PER_CHECK_MAX: usize = 5;
 
 /// All findings.
 pub fn check(history: &History) -> Vec<Violation> {
-    // It ends the run, so the history may be incomplete.
-    if let Some(text) = &history.offload.violation {
-        return vec![Violation::new(ViolationKind::Offload, text)];
+    // These end the run, so the history may be incomplete.
+    let offload = history.offload.violation.iter().map(|text| Violation::new(ViolationKind::Offload, text));
+    let bookie = history.scale.bookie_violations.iter().map(|text| Violation::new(ViolationKind::Bookie, text));
+    let gateway = history.scale.gateway_violation.iter().map(|text| Violation::new(ViolationKind::Gateway, text));
+    let fatal: Vec<Violation> = offload.chain(bookie).chain(gateway).collect();
+    if !fatal.is_empty() {
+        return fatal;
     }
     let mut found = if history.is_recovery { check_recovery(history) } else { Vec::new() };
     let checks: [fn(&History, &mut Vec<Violation>); _] = [

@@ -4,9 +4,9 @@
 //! They check the writes themselves, not their conditions.
 //!
 //! **Invariants** checked
-//! - O1  a log is changed only by the node incarnation that its bundle's record names at that moment (ADR 0009 §6).
+//! - O1  a log is changed only by the shard and incarnation that its bundle's record names at that moment (ADR 0009 §6).
 //! - O2  an owner that replaces another one has the next epoch (`membership::View` I3).
-//! - O3  a bundle is assigned to an incarnation that is alive (`membership::View` I3).
+//! - O3  a bundle is assigned to an existing shard of an incarnation that is alive (`membership::View` I3).
 //! - O4  an owner's record is deleted only by that owner.
 
 use super::{Violation, ViolationKind};

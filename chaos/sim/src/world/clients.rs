@@ -1,9 +1,11 @@
 //! Clients and their connections.
 
-use super::{Event, Phase, World, incarnation_id};
+use super::{Event, Phase, World};
 use crate::bugs::Bug;
 use crate::client::{Client, ClientIo, SendStamp, Stream};
 use crate::history::Ended;
+use crate::history::scale::Path;
+use crate::host::ShardRef;
 use crate::queue::{MS, Time};
 use crate::region::url_of;
 use api::client::ConnInfo;
@@ -18,8 +20,7 @@ use wire::pulsar::{CommandConnected, CommandLookupTopic};
 /// One connection, both ends.
 pub(super) struct Conn {
     client: usize,
-    host: usize,
-    boot: u64,
+    server: ShardRef,
     /// The lookup confirmed that this node owns the client's topic.
     is_owner: bool,
     /// The server still knows it.
@@ -43,7 +44,7 @@ impl Conn {
 
     /// Whether it is with this node, which serves the client's topic.
     pub(super) fn serves(&self, host: usize) -> bool {
-        self.host == host && self.is_owner && self.server_open
+        self.server.host == host && self.is_owner && self.server_open
     }
 }
 
@@ -118,8 +119,9 @@ impl World {
         if self.conn_of.contains_key(&client) || self.is_gone(client) {
             return;
         }
-        let host = self.host_for(client);
-        let Some(process) = self.hosts[host].process.as_mut() else {
+        let (host, shard) = self.host_for(client);
+        let server = self.hosts[host].shard(shard);
+        let Some(process) = self.hosts[host].process_of(server) else {
             // Refused: try again in a while.
             let wait = 100 * MS + self.rng.clients.below(400 * MS);
             self.queue.schedule(self.now + wait, Event::Dial { client });
@@ -128,12 +130,11 @@ impl World {
         self.last_conn += 1;
         let id = ConnId(self.last_conn);
         process.conns.insert(id);
-        let boot = self.hosts[host].boot;
         let conn = Conn {
             client,
-            host,
-            boot,
-            is_owner: self.options.nodes == 1 && !self.history.has_primary || self.clients[client].topic().is_empty(),
+            server,
+            is_owner: !self.options.has_owners() && !self.history.has_primary
+                || self.clients[client].topic().is_empty(),
             server_open: true,
             client_open: true,
             splitter: FrameSplitter::new(FrameLimits::HANDSHAKE),
@@ -147,7 +148,7 @@ impl World {
         self.conns.insert(id, conn);
         self.conn_of.insert(client, id);
         let info = ConnInfo { peer: format!("client:{client}"), tls_common_name: None, tls: false };
-        self.feed(host, boot, Input::Client(ClientInput::Opened { conn: id, info }));
+        self.feed(server, Input::Client(ClientInput::Opened { conn: id, info }));
         self.with_client(client, SendStamp::default(), |client, io| client.on_open(io));
     }
 
@@ -156,10 +157,9 @@ impl World {
         let delay = self.rng.net.below(50 * MS);
         let Some(conn) = self.conns.get_mut(&id) else { return };
         if std::mem::take(&mut conn.server_open) {
-            let (host, boot) = (conn.host, conn.boot);
+            let server = conn.server;
             self.history.ended.push(Ended { client: conn.client as u64, closed: None, step: self.step });
-            let input = Box::new(Input::Client(ClientInput::Closed { conn: id }));
-            self.queue.schedule(self.now + delay, Event::Input { host, boot, input });
+            self.feed_at(self.now + delay, server, Input::Client(ClientInput::Closed { conn: id }));
         }
         self.on_client_closed(id);
     }
@@ -202,7 +202,7 @@ impl World {
 
     fn pass_frames(&mut self, id: ConnId) {
         let Some(conn) = self.conns.get_mut(&id).filter(|conn| conn.server_open && !conn.paused) else { return };
-        let (host, boot, mut frames) = (conn.host, conn.boot, Vec::from(std::mem::take(&mut conn.held)));
+        let (server, mut frames) = (conn.server, Vec::from(std::mem::take(&mut conn.held)));
         frames.retain(|frame| {
             let command = decode_command(&frame.command).ok().and_then(|command| command.command);
             let (early, reaches) = command.map_or((None, true), |command| self.injector.early_response(&command));
@@ -212,7 +212,7 @@ impl World {
             reaches
         });
         if !frames.is_empty() {
-            self.feed(host, boot, Input::Client(ClientInput::Frames { conn: id, frames }));
+            self.feed(server, Input::Client(ClientInput::Frames { conn: id, frames }));
         }
     }
 
@@ -237,11 +237,14 @@ impl World {
         let Some(conn) = self.conns.get_mut(&id) else { return };
         conn.to_client_at = conn.to_client_at.max(self.now + delay);
         let at = conn.to_client_at;
-        let (host, boot) = (conn.host, conn.boot);
+        let (server, host) = (conn.server, conn.server.host);
         let (region, wall_ms) = (self.hosts[host].region, self.hosts[host].clocks(0, self.now).wall_ms);
-        let stamp = SendStamp { region, step: self.step, at: self.now, boot: incarnation_id(host, boot), wall_ms };
+        let stamp = SendStamp { region, step: self.step, at: self.now, boot: server.id(), wall_ms };
         let len = bytes.len() as u64;
         let is_message = matches!(bytes, Outgoing::Two(..));
+        if is_message && server.shard > 0 {
+            self.history.scale.reached.insert(Path::ShardDelivered);
+        }
         let bytes = match bytes {
             Outgoing::One(bytes) => bytes,
             Outgoing::Two(first, second) => [first, second].concat().into(),
@@ -250,8 +253,7 @@ impl World {
             return;
         }
         self.queue.schedule(at, Event::ToClient { conn: id, bytes, stamp });
-        let input = Box::new(Input::Client(ClientInput::Written { conn: id, bytes: len }));
-        self.queue.schedule(at, Event::Input { host, boot, input });
+        self.feed_at(at, server, Input::Client(ClientInput::Written { conn: id, bytes: len }));
     }
 
     /// The server closes: what was sent before still arrives.
@@ -259,10 +261,9 @@ impl World {
         let Some(conn) = self.conns.get_mut(&id) else { return };
         if std::mem::take(&mut conn.server_open) {
             self.history.ended.push(Ended { client: conn.client as u64, closed: None, step: self.step });
-            let (host, boot, at) = (conn.host, conn.boot, conn.to_client_at.max(self.now));
+            let (server, at) = (conn.server, conn.to_client_at.max(self.now));
             self.queue.schedule(at, Event::ClientClosed { conn: id });
-            let input = Box::new(Input::Client(ClientInput::Closed { conn: id }));
-            self.queue.schedule(at, Event::Input { host, boot, input });
+            self.feed_at(at, server, Input::Client(ClientInput::Closed { conn: id }));
         }
     }
 
@@ -301,14 +302,14 @@ impl World {
     }
     // ---- which node serves a topic
 
-    /// Where a client connects: to where it was sent, or to any node of its region.
-    fn host_for(&mut self, client: usize) -> usize {
+    /// The host and shard that a client dials: where it was sent, or any node of its region.
+    fn host_for(&mut self, client: usize) -> (usize, usize) {
         let own = self.clients[client].region();
         let stamp = (0..self.regions.len()).find(|region| !self.lost.contains(region));
         let region = if self.lost.contains(&own) { stamp.unwrap_or(own) } else { own };
         let hosts = self.hosts_of(region);
         let any = if hosts.len() < 2 { None } else { self.rng.clients.pick(&hosts).copied() };
-        self.targets.remove(&client).or(any).unwrap_or(hosts[0])
+        self.targets.remove(&client).unwrap_or((any.unwrap_or(hosts[0]), 0))
     }
 
     /// Performs the topic lookup of a client library, and reconnects to the owner.
@@ -323,7 +324,7 @@ impl World {
             Command::LookupTopicResponse(response) => {
                 let found = response.broker_service_url.as_deref().and_then(|url| self.host_at(url));
                 let Some(conn) = self.conns.get_mut(&id) else { return };
-                if found == Some(conn.host) {
+                if found == Some((conn.server.host, conn.server.shard)) {
                     conn.is_owner = true;
                     let connected = Command::Connected(CommandConnected::default());
                     self.with_client(client, SendStamp::default(), |client, io| client.on_command(connected, None, io));
@@ -338,7 +339,11 @@ impl World {
         }
     }
 
-    pub(super) fn host_at(&self, url: &str) -> Option<usize> {
-        self.hosts.iter().position(|host| url_of(&self.regions[host.region].name, host.node) == url)
+    /// The host and shard with this URL.
+    pub(super) fn host_at(&self, url: &str) -> Option<(usize, usize)> {
+        self.hosts.iter().enumerate().find_map(|(index, host)| {
+            let has_url = |shard: &usize| url_of(&self.regions[host.region].name, host.node.shard(*shard)) == url;
+            Some((index, (0..host.shard_count.max(1)).find(has_url)?))
+        })
     }
 }

@@ -1,10 +1,12 @@
 //! Links between regions: their gateways, and frame delivery.
 //!
 //! The run's [`Topology`](crate::options::Topology) decides which regions are linked. In each region one node, the gateway, holds
-//! all connections, as in `server`; briefly two nodes may both act as gateway.
+//! all connections of a lane, as in `server`; briefly two nodes may both act as gateway.
 
 use super::nemesis::IDLE_TIMEOUT;
 use super::{Event, Phase, World};
+use crate::net::RegionLink;
+use crate::options::Options;
 use crate::queue::{MS, SECOND};
 use api::io::RegionEvent;
 use base::RegionName;
@@ -16,6 +18,13 @@ use wire::region::RegionFrame;
 pub(super) struct LinkEnd {
     link: usize,
     side: usize,
+}
+
+/// A link for each lane that two connected regions both have.
+pub(super) fn all_lanes(options: &Options) -> Vec<RegionLink> {
+    let lanes =
+        |(a, b)| (0..options.lanes_in(a).min(options.lanes_in(b))).map(move |lane| RegionLink::between(a, b, lane));
+    options.geo.shape.links(options.regions).into_iter().flat_map(lanes).collect()
 }
 
 impl World {
@@ -32,12 +41,17 @@ impl World {
         self.regions[self.links[link].between[1 - side]].name.clone()
     }
 
-    pub(super) fn set_active(&mut self, index: usize, active: bool) {
-        if let Some(process) = self.hosts[index].process.as_mut() {
-            process.active = active;
+    pub(super) fn set_active(&mut self, index: usize, lane: u8, active: bool) {
+        let Some(process) = self.hosts[index].process.as_mut() else { return };
+        if active {
+            process.lanes.insert(lane);
+            return;
         }
-        if !active {
-            self.break_ends(index);
+        process.lanes.remove(&lane);
+        for end in self.ends_of(index) {
+            if self.links[end.link].lane == lane {
+                self.break_link(end.link);
+            }
         }
     }
 
@@ -69,7 +83,7 @@ impl World {
 
     /// Tries to connect two regions.
     pub(super) fn on_connect(&mut self, link: usize) {
-        let ends = self.links[link].between.map(|region| self.gateway_of(region));
+        let ends = self.links[link].between.map(|region| self.gateway_of(region, self.links[link].lane));
         if let ([Some(a), Some(b)], true, true) =
             (ends, self.links[link].can_connect(self.now), self.phase != Phase::Over)
         {
@@ -84,17 +98,18 @@ impl World {
         self.queue.schedule(self.now + pause, Event::Connect { link });
     }
 
-    /// A node that acts as the region's gateway; there may be two.
-    fn gateway_of(&mut self, region: usize) -> Option<usize> {
+    /// A node that acts as the lane's gateway; there may be two.
+    fn gateway_of(&mut self, region: usize, lane: u8) -> Option<usize> {
         let active = |index: &usize| {
-            self.hosts[*index].process.as_ref().is_some_and(|process| process.active && !process.frozen)
+            self.hosts[*index].process.as_ref().is_some_and(|process| process.lanes.contains(&lane) && !process.frozen)
         };
         let able: Vec<usize> = self.hosts_of(region).into_iter().filter(active).collect();
         if able.len() < 2 { able.first().copied() } else { self.rng.link.pick(&able).copied() }
     }
 
-    pub(super) fn send_frame(&mut self, index: usize, to: &RegionName, group: u64, frame: RegionFrame) {
-        let leads_there = |end: &LinkEnd| self.remote_region(end.link, end.side) == *to;
+    pub(super) fn send_frame(&mut self, index: usize, lane: u8, to: &RegionName, group: u64, frame: RegionFrame) {
+        let leads_there =
+            |end: &LinkEnd| self.links[end.link].lane == lane && self.remote_region(end.link, end.side) == *to;
         let Some(end) = self.ends_of(index).into_iter().find(leads_there) else { return };
         let there = self.links[end.link].between[1 - end.side];
         for frame in self.injector.outgoing(there, frame) {
@@ -128,9 +143,10 @@ impl World {
         }
         let (end, from) = (self.links[link].ends[to], self.remote_region(link, to));
         if let Some(ack) = self.injector.early_ack(&frame) {
-            self.send_frame(end, &from, 0, ack);
+            self.send_frame(end, self.links[link].lane, &from, 0, ack);
         }
-        self.feed(end, self.hosts[end].boot, Input::Region(RegionEvent::Frame { from, frame }));
+        let event = RegionEvent::Frame { from, frame };
+        self.feed(self.hosts[end].shard(0), Input::Lane { lane: self.links[link].lane, event });
     }
 
     pub(super) fn on_side_up(&mut self, link: usize, side: usize, conn: u64) {
@@ -141,7 +157,8 @@ impl World {
         }
         net.up[side] = true;
         let region = self.remote_region(link, side);
-        self.feed(end, self.hosts[end].boot, Input::Region(RegionEvent::Up { region }));
+        let event = RegionEvent::Up { region };
+        self.feed(self.hosts[end].shard(0), Input::Lane { lane: self.links[link].lane, event });
     }
 
     pub(super) fn on_side_down(&mut self, link: usize, side: usize, conn: u64) {
@@ -150,6 +167,7 @@ impl World {
             return;
         }
         let (end, region) = (net.ends[side], self.remote_region(link, side));
-        self.feed(end, self.hosts[end].boot, Input::Region(RegionEvent::Down { region, reason: "silence".to_owned() }));
+        let event = RegionEvent::Down { region, reason: "silence".to_owned() };
+        self.feed(self.hosts[end].shard(0), Input::Lane { lane: self.links[link].lane, event });
     }
 }

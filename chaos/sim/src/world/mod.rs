@@ -14,6 +14,8 @@
 
 mod apps;
 mod clients;
+mod disks;
+mod gateways;
 mod geo_faults;
 mod links;
 mod nemesis;
@@ -22,12 +24,15 @@ mod owners;
 mod peers;
 mod phases;
 mod primary;
+mod probes;
 mod progress;
 mod recovery;
 mod recreation;
+mod repair;
 mod replicas;
 mod resets;
 mod server;
+mod shards;
 mod store;
 mod takeover;
 mod usage;
@@ -36,7 +41,7 @@ mod workload;
 use crate::bugs::Bug;
 use crate::client::Client;
 use crate::history::{History, NodeIncarnation};
-use crate::host::Host;
+use crate::host::{Host, ShardRef};
 use crate::injector::BugInjector;
 use crate::net::RegionLink;
 use crate::options::Options;
@@ -46,12 +51,13 @@ use crate::trace::{Trace, TraceMode};
 use admin::HttpId;
 use api::io::ConnId;
 use base::{NodeId, Rng};
+use bookie::DiskId;
 use bookie::disk::DiskOp;
 use bytes::Bytes;
 use clients::Conn;
 use meta_api::MetaRequest;
 use node::Input;
-use peers::{PeerFrame, Peers};
+use peers::{Envelope, Peers};
 use std::collections::{BTreeMap, BTreeSet};
 use store::{Leadership, PendingMeta};
 use wire::region::RegionFrame;
@@ -63,32 +69,29 @@ const EVENTS_MAX: u64 = 3_000_000;
 
 /// A simulation event. `boot` identifies the process incarnation that it is for.
 enum Event {
-    /// A completion or a change for the node.
+    /// A completion or a change for a shard.
     Input {
-        host: usize,
-        boot: u64,
+        to: ShardRef,
         input: Box<Input>,
     },
-    Timer {
-        host: usize,
-        boot: u64,
-    },
+    Timer(ShardRef),
+    EndStall(ShardRef),
     DiskWritten {
-        host: usize,
-        boot: u64,
+        by: ShardRef,
+        disk: DiskId,
     },
     DiskRead {
-        host: usize,
-        boot: u64,
+        by: ShardRef,
+        disk: DiskId,
         op: DiskOp,
     },
+    ProbeTick,
     /// A process starts, if it reaches the metadata.
     Start {
         host: usize,
     },
     Meta {
-        host: usize,
-        boot: u64,
+        by: ShardRef,
         pending: PendingMeta,
     },
     /// A write with an unknown outcome is applied late.
@@ -108,7 +111,7 @@ enum Event {
         to: usize,
         conn: u64,
         number: u64,
-        frame: Box<PeerFrame>,
+        frame: Box<Envelope>,
     },
     PeerTick,
     /// Bytes of a client reach its server.
@@ -220,12 +223,15 @@ pub struct World {
     queue: Queue<Event>,
     regions: Vec<Region>,
     hosts: Vec<Host>,
-    /// In multi-node regions, every start of every node, by [`incarnation_id`].
-    incarnations: BTreeMap<u64, NodeIncarnation>,
+    /// Every start of every shard that needs owner records.
+    incarnations: BTreeMap<ShardRef, NodeIncarnation>,
     leaders: Vec<Leadership>,
     /// Host → when its last leadership update arrives.
     leader_news_at: Vec<Time>,
     peers: Peers,
+    probes: probes::Probes,
+    /// Region → the latest read of a repair.
+    repair_reads: BTreeMap<usize, repair::RepairRead>,
     objects: objects::ObjectStores,
     /// Between which regions there are connections.
     links: Vec<RegionLink>,
@@ -240,8 +246,8 @@ pub struct World {
     /// Client → its connection.
     conn_of: BTreeMap<usize, ConnId>,
     conns: BTreeMap<ConnId, Conn>,
-    /// Client → the node that it was sent to.
-    targets: BTreeMap<usize, usize>,
+    /// Client → the host and shard that it was sent to.
+    targets: BTreeMap<usize, (usize, usize)>,
     /// Client → its only timer: a newer one replaces it.
     wakes: BTreeMap<usize, Time>,
     last_conn: u64,
@@ -285,22 +291,16 @@ impl Rngs {
     }
 }
 
-/// A unique number for one incarnation of one server.
-fn incarnation_id(host: usize, boot: u64) -> u64 {
-    (host as u64) << 32 | boot
-}
-
 impl World {
     pub fn new(options: Options, bug: Option<Bug>, keep: TraceMode) -> Self {
         let seed = Rng::new(options.seed);
         let rng = Rngs::of(&seed);
         let regions: Vec<Region> = (0..options.regions).map(|index| Region::new(index, &options, bug)).collect();
-        let links =
-            options.geo.shape.links(options.regions).into_iter().map(|(a, b)| RegionLink::between(a, b)).collect();
-        let nodes = || (1..=options.nodes).map(NodeId);
-        let places = (0..options.regions).flat_map(|region| nodes().map(move |node| (region, node)));
+        let links = links::all_lanes(&options);
+        let nodes = |region| (1..=options.nodes_in(region)).map(move |node| (region, NodeId(node)));
+        let places = (0..options.regions).flat_map(nodes).enumerate();
         let mut hosts: Vec<Host> =
-            places.zip(&options.clocks).map(|((region, node), clocks)| Host::new(region, node, *clocks)).collect();
+            places.map(|(index, (region, node))| Host::new(index, region, node, &options)).collect();
         for host in &mut hosts {
             host.wall_jump(options.geo.skew_ms.get(host.region).copied().unwrap_or(0));
         }
@@ -324,6 +324,8 @@ impl World {
             leaders: vec![Leadership::default(); regions.len()],
             leader_news_at: vec![0; hosts.len()],
             peers: Peers::default(),
+            probes: probes::Probes::default(),
+            repair_reads: BTreeMap::new(),
             objects: objects::ObjectStores::new(&options, &seed),
             regions,
             hosts,
@@ -372,6 +374,7 @@ impl World {
             self.queue.schedule(MS, Event::Connect { link });
         }
         self.queue.schedule(100 * MS, Event::CheckPhase);
+        probes::start(&mut self);
         let mut events = 0;
         while self.phase != Phase::Over && self.broken.is_none() {
             let Some((at, event)) = self.queue.pop() else { break };
@@ -392,12 +395,14 @@ impl World {
     fn dispatch(&mut self, event: Event) {
         match event {
             Event::Wake { .. } | Event::Dial { .. } if matches!(self.phase, Phase::Collecting { .. }) => (),
-            Event::Input { host, boot, input } => self.feed(host, boot, *input),
-            Event::Timer { host, boot } => self.on_timer(host, boot),
-            Event::DiskWritten { host, boot } => self.on_disk_written(host, boot),
-            Event::DiskRead { host, boot, op } => self.on_disk_read(host, boot, &op),
+            Event::Input { to, input } => self.feed(to, *input),
+            Event::Timer(shard) => self.on_timer(shard),
+            Event::EndStall(shard) => shards::end_stall(self, shard),
+            Event::DiskWritten { by, disk } => disks::on_written(self, by, disk),
+            Event::DiskRead { by, disk, op } => disks::on_read(self, by, disk, &op),
+            Event::ProbeTick => probes::on_tick(self),
             Event::Start { host } => self.start_host(host),
-            Event::Meta { host, boot, pending } => self.on_meta(host, boot, pending),
+            Event::Meta { by, pending } => self.on_meta(by, pending),
             Event::LateWrite { region, by, request } => drop(self.apply(region, by, &request)),
             Event::Watch { host, boot, up_to } => self.on_watch(host, boot, up_to),
             Event::StoreTick => self.on_store_tick(),

@@ -3,14 +3,16 @@
 //! **Invariants**
 //! - I1  every fault schedules its own end: eventually every region runs and all links are healed.
 
+use super::disks::{self, DiskFault};
 use super::geo_faults::GeoFault;
 use super::recovery::RecoveryStep;
 use super::takeover::Scenario;
-use super::{Event, World};
-use crate::options::NAMESPACE;
+use super::{Event, World, gateways, probes, repair, shards};
+use crate::options::{NAMESPACE, Variant};
 use crate::queue::{MS, SECOND, Time};
 use admin::{HttpId, HttpRequest, Method, Scheme};
 use base::Rng;
+use bookie::DiskId;
 use bytes::Bytes;
 use node::Input;
 
@@ -89,6 +91,24 @@ pub enum Fault {
     },
     /// Another node leads the metadata.
     Election {
+        region: usize,
+    },
+    /// The metadata has no leader until an election ends.
+    Depose {
+        region: usize,
+    },
+    /// One shard stops while the others run.
+    StallShard {
+        host: usize,
+        for_time: Time,
+    },
+    Disk {
+        host: usize,
+        disk: DiskId,
+        fault: DiskFault,
+    },
+    /// A node is lost for good, with its disks.
+    LoseNode {
         region: usize,
     },
     /// An owner is to lose its bundles.
@@ -174,12 +194,17 @@ impl World {
         self.plan_geo_faults(from, until);
         self.plan_moves(from, until);
         self.plan_deletions(from, until);
+        shards::plan_stalls(self, until);
+        disks::plan_faults(self, until);
+        gateways::plan_elections(self, until);
+        repair::plan_loss(self, until);
     }
 
-    /// Schedules bundle splits in multi-node regions. Uses its own RNG fork, so that pinned seeds stay reproducible.
+    /// Schedules bundle splits where bundles have owners. Uses its own RNG fork, so that pinned seeds stay reproducible.
     fn plan_splits(&mut self, from: Time, until: Time) {
         let mut rng = self.rng.nemesis.fork("splits");
-        for _ in 0..if self.options.nodes > 1 { rng.below(SPLITS_MAX + 1) } else { 0 } {
+        let splits = self.options.has_owners() && !self.options.is(Variant::Elections);
+        for _ in 0..if splits { rng.below(SPLITS_MAX + 1) } else { 0 } {
             let split = Fault::Split { region: one_of(self.regions.len(), &mut rng), unload: rng.percent(50) };
             self.queue.schedule(from + rng.below(until - from), Event::Fault(split));
         }
@@ -215,6 +240,13 @@ impl World {
             Fault::HealPeers { pairs } => self.peers.heal(&pairs),
             Fault::Reset { host, seen_by } => self.reset(host, seen_by),
             Fault::Election { region } => self.elect_other(region),
+            Fault::Depose { region } => gateways::depose(self, region),
+            Fault::StallShard { host, for_time } => shards::stall(self, host, for_time),
+            Fault::Disk { host, disk, fault } => {
+                disks::on_fault(self, host, disk, fault);
+                probes::probe(self, host);
+            }
+            Fault::LoseNode { region } => repair::lose_node(self, region),
             Fault::Takeover { region, scenario } => self.run_scenario(region, scenario),
             Fault::OldDisk { host, down_for } => self.put_old_disk(host, down_for),
             Fault::Cut { link, for_time } => {
@@ -310,6 +342,6 @@ impl World {
             tls_common_name: None,
             body,
         };
-        self.feed(host, self.hosts[host].boot, Input::Http { id, request });
+        self.feed(self.hosts[host].shard(0), Input::Http { id, request });
     }
 }

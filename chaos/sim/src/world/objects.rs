@@ -13,6 +13,7 @@ use super::{Event, Phase, World};
 use crate::bugs::Bug;
 use crate::check::offload::{forgotten_object, leftover, logs, unreadable_ledger};
 use crate::client::Client;
+use crate::host::ShardRef;
 use crate::options::{NAMESPACE, Offload, Options};
 use crate::queue::{SECOND, Time};
 use admin::Method;
@@ -33,10 +34,10 @@ const COLLECTED_WITHIN: Time = 200 * SECOND;
 const ABANDONED_WITHIN: Time = 2200 * SECOND;
 
 pub(super) enum ObjectEvent {
-    /// A request reaches the store. `reply`: the host, its boot and the request's id, unless it has had its response.
+    /// A request reaches the store. `reply`: the shard and the request's id, unless it has had its response.
     Request {
         region: usize,
-        reply: Option<(usize, u64, RequestId)>,
+        reply: Option<(ShardRef, RequestId)>,
         request: StoreRequest,
     },
     Damage {
@@ -102,9 +103,9 @@ pub(super) fn plan_outages(world: &mut World, until: Time) {
     }
 }
 
-pub(super) fn send(world: &mut World, host: usize, id: RequestId, request: StoreRequest) {
+pub(super) fn send(world: &mut World, by: ShardRef, id: RequestId, request: StoreRequest) {
     let Some(offload) = world.options.offload else { unreachable!("no store is configured, but got {request:?}") };
-    let (region, reply) = (world.hosts[host].region, Some((host, world.hosts[host].boot, id)));
+    let (region, reply) = (world.hosts[by.host].region, Some((by, id)));
     schedule(world, offload.delay, ObjectEvent::Request { region, reply, request });
 }
 
@@ -115,10 +116,10 @@ pub(super) fn handle(world: &mut World, event: ObjectEvent) {
             world.trace.record(world.now, format_args!("store {region}: late {}", describe_request(&request)));
             drop(execute(world, offload, region, &request));
         }
-        ObjectEvent::Request { region, reply: Some((host, boot, id)), request } => {
+        ObjectEvent::Request { region, reply: Some((to, id)), request } => {
             let result = serve(world, offload, region, request);
             let at = world.now + 1 + world.objects.rng.below(offload.delay);
-            world.queue.schedule(at, Event::Input { host, boot, input: Box::new(Input::Store { id, result }) });
+            world.feed_at(at, to, Input::Store { id, result });
         }
         ObjectEvent::Damage { region, upload, key } if !world.objects.buckets[region].verified.contains(&upload) => {
             world.trace.record(world.now, format_args!("store {region}: {} is damaged", key.1));

@@ -2,8 +2,9 @@
 //!
 //! **Out of scope**  Checking (`check::owners`).
 
-use super::{World, incarnation_id};
+use super::World;
 use crate::history::{BundleOwner, LogChanged, NodeIncarnation, OwnerChanged};
+use crate::host::ShardRef;
 use meta_api::{MetaRequest, Write};
 use tenancy::keys::{self, Key};
 
@@ -15,9 +16,9 @@ pub(super) struct OwnersBefore {
 }
 
 impl World {
-    /// The node and incarnation of a process.
-    pub(super) fn incarnation_of(&self, host: usize, boot: u64) -> Option<NodeIncarnation> {
-        self.incarnations.get(&incarnation_id(host, boot)).copied()
+    /// The id and incarnation of a shard.
+    pub(super) fn incarnation_of(&self, shard: ShardRef) -> Option<NodeIncarnation> {
+        self.incarnations.get(&shard).copied()
     }
 
     /// The current owners of what a request is about to change.
@@ -40,7 +41,14 @@ impl World {
         let (region, step) = (&self.regions[index], self.step);
         for (bundle, before) in before.owners {
             let after = region.bundle_owner(&bundle);
-            let alive = after.and_then(|after| region.alive(after.holder.node));
+            let exists = |owner: &BundleOwner| {
+                let mut starts = self.incarnations.iter();
+                starts.any(|(shard, start)| self.hosts[shard.host].region == index && *start == owner.holder)
+            };
+            let alive = after.filter(exists).and_then(|after| match self.options.nodes {
+                1 => Some(by.incarnation),
+                _ => region.alive(after.holder.node),
+            });
             let change = OwnerChanged { region: index, bundle, by, before, after, alive, step };
             self.history.owner_changes.push(change);
             self.owners_changed_at = self.now;

@@ -10,7 +10,9 @@
 //! - I2  a frame arrives only at the process that the connection was made to.
 
 use super::nemesis::one_of;
+use super::store::VOTERS_MAX;
 use super::{Event, World};
+use crate::host::ShardRef;
 use crate::queue::{MS, SECOND, Time};
 use base::NodeId;
 use node::Input;
@@ -49,6 +51,14 @@ impl PeerFrame {
     }
 }
 
+/// A frame, and the indexes of the shards that exchange it.
+#[derive(Debug)]
+pub(super) struct Envelope {
+    from: usize,
+    to: usize,
+    frame: PeerFrame,
+}
+
 /// One node's connection to another.
 #[derive(Debug, Default)]
 struct Link {
@@ -68,7 +78,7 @@ struct Link {
     /// Kind → when its last frame arrives.
     free_at: [Time; 3],
     /// Frames that wait for the end of a cut, in the order of sending.
-    held: BTreeMap<u64, PeerFrame>,
+    held: BTreeMap<u64, Envelope>,
     sent: u64,
 }
 
@@ -111,9 +121,10 @@ impl World {
     }
 
     /// Whether the frame is on its way.
-    pub(super) fn send_to_peer(&mut self, from: usize, to: NodeId, frame: PeerFrame) -> bool {
+    pub(super) fn send_to_peer(&mut self, by: ShardRef, to: NodeId, frame: PeerFrame) -> bool {
+        let (from, frame) = (by.host, Envelope { from: by.shard, to: to.shard_index(), frame });
         let region = self.hosts[from].region;
-        let Some(to) = self.hosts_of(region).into_iter().find(|index| self.hosts[*index].node == to) else {
+        let Some(to) = self.hosts.iter().position(|host| host.region == region && host.node == to.node()) else {
             return false;
         };
         let (at, waits) = (self.now + self.peer_delay(), self.peers.is_cut(from, to));
@@ -125,22 +136,22 @@ impl World {
             link.held.insert(link.sent, frame);
             return true;
         }
-        let free = &mut link.free_at[frame.kind()];
+        let free = &mut link.free_at[frame.frame.kind()];
         *free = at.max(*free); // I1
         let event = Event::PeerFrame { from, to, conn: link.conn, number: link.sent, frame: Box::new(frame) };
         self.queue.schedule(*free, event);
         true
     }
 
-    pub(super) fn on_peer_frame(&mut self, from: usize, to: usize, conn: u64, number: u64, frame: PeerFrame) {
+    pub(super) fn on_peer_frame(&mut self, from: usize, to: usize, conn: u64, number: u64, frame: Envelope) {
         let cut = self.peers.is_cut(from, to);
         let Some(link) = self.peers.links.get_mut(&(from, to)).filter(|link| link.conn == conn) else { return };
         let boot = link.boots.1;
         if link.alive && (cut || !link.held.is_empty()) {
             link.held.insert(number, frame);
         } else if link.alive || (!cut && self.now <= link.lingers_until) {
-            let number = self.hosts[from].node;
-            self.feed(to, boot, frame.into_input(number)); // I2
+            let sender = self.hosts[from].node.shard(frame.from);
+            self.feed(ShardRef { host: to, boot, shard: frame.to }, frame.frame.into_input(sender)); // I2
         }
     }
 
@@ -185,8 +196,10 @@ impl World {
         }
         link.silent_since = None;
         self.release_held(from, to);
-        let node = self.hosts[to].node;
-        self.feed(from, boot, Input::PeerActivity { node });
+        // Only a leader acts on pings, and delivering all of them would dominate a run of fifty nodes.
+        if self.hosts[from].node.0 <= VOTERS_MAX {
+            self.feed(self.hosts[from].shard(0), Input::PeerActivity { node: self.hosts[to].node });
+        }
     }
 
     /// The partition has healed.
@@ -194,7 +207,7 @@ impl World {
         let at = self.now + self.peer_delay();
         let Some(link) = self.peers.links.get_mut(&(from, to)) else { return };
         for (number, frame) in std::mem::take(&mut link.held) {
-            let free = &mut link.free_at[frame.kind()];
+            let free = &mut link.free_at[frame.frame.kind()];
             *free = at.max(*free);
             let event = Event::PeerFrame { from, to, conn: link.conn, number, frame: Box::new(frame) };
             self.queue.schedule(*free, event);
@@ -204,14 +217,14 @@ impl World {
     /// The dialler notices that the connection is gone.
     fn end_link(&mut self, from: usize, to: usize) {
         let (lingers, pause) = (self.rng.peers.below(50 * MS), self.rng.peers.range(100 * MS, SECOND));
-        let (boot, node) = (self.hosts[from].boot, self.hosts[to].node);
+        let node = self.hosts[to].node;
         let Some(link) = self.peers.links.get_mut(&(from, to)) else { return };
         link.alive = false;
         link.held.clear();
         link.lingers_until = self.now + lingers;
         link.try_at = self.now + pause;
         if std::mem::take(&mut link.up) {
-            self.feed(from, boot, Input::PeerDown { node, refused: false });
+            self.feed_all(from, || Input::PeerDown { node, refused: false });
         }
     }
 
@@ -224,7 +237,7 @@ impl World {
         (link.alive, link.up, link.refused) = (false, false, true);
         (link.lingers_until, link.try_at) = (self.now + self.rng.peers.below(50 * MS), self.now);
         link.held.clear();
-        self.feed(from, boot, Input::PeerDown { node, refused: true });
+        self.feed_all(from, || Input::PeerDown { node, refused: true });
         true
     }
 
@@ -242,14 +255,14 @@ impl World {
         }
         if is_down {
             if !std::mem::replace(&mut link.refused, true) {
-                self.feed(from, boot, Input::PeerDown { node, refused: true });
+                self.feed_all(from, || Input::PeerDown { node, refused: true });
             }
         } else if wakes {
             link.conn += 1;
             (link.alive, link.up, link.refused, link.silent_since) = (true, true, false, None);
             link.boots = (boot, to_boot);
             link.free_at = [self.now; 3];
-            self.feed(from, boot, Input::PeerUp { node, incarnation });
+            self.feed_all(from, || Input::PeerUp { node, incarnation });
         }
     }
 

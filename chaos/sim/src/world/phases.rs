@@ -1,6 +1,6 @@
 //! Moves a run from phase to phase.
 
-use super::{Event, Phase, World, objects};
+use super::{Event, Phase, World, gateways, objects};
 use crate::queue::{MS, SECOND, Time};
 
 /// A world that is not quiescent this long after the faults is stuck.
@@ -24,13 +24,14 @@ impl World {
                     && self.under_replicated().is_none()
                     && self.has_read_recreated_topic()
                     && objects::backlog(self).is_none()
+                    && gateways::wrong_gateways(self).is_none()
             }
             Phase::Moving { since } => self.has_moved(since),
             Phase::ReadBack { .. } => self.has_read_back(),
             _ => false,
         };
         match self.phase {
-            Phase::Connecting if self.subscribed() && self.apps.is_ready() => {
+            Phase::Connecting if self.subscribed() && self.apps.is_ready() && gateways::are_ready(self) => {
                 let until = self.now + self.options.faults_for;
                 self.phase = Phase::Faults { until };
                 self.trace.record(self.now, format_args!("phase faults"));

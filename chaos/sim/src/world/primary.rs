@@ -180,21 +180,23 @@ impl World {
         if !self.options.geo.primary.has_primary() {
             return;
         }
-        let (region, boot) = (self.hosts[host].region, super::incarnation_id(host, self.hosts[host].boot));
+        let (region, step) = (self.hosts[host].region, self.step);
         for event in events.iter().filter(|event| matches!(Key::parse(&event.key), Some(Key::Primary(_)))) {
             let record: PrimaryRecord =
                 event.value.as_ref().and_then(|value| serde_json::from_slice(value).ok()).unwrap_or_default();
             let serves = record.consumers(&self.regions[region].name) == tenancy::ServedBy::Local;
-            self.history.primary_updates.push(PrimaryUpdate { region, boot, step: self.step, serves });
+            let updates =
+                self.hosts[host].shards().map(|shard| PrimaryUpdate { region, boot: shard.id(), step, serves });
+            self.history.primary_updates.extend(updates);
         }
     }
 
     // ---- clients that follow
 
-    /// The first surviving host in a service URL.
-    pub(super) fn host_of_service_url(&self, urls: &str) -> Option<usize> {
+    /// The first surviving host and shard in a service URL.
+    pub(super) fn host_of_service_url(&self, urls: &str) -> Option<(usize, usize)> {
         let (scheme, hosts) = urls.split_once("://")?;
-        let alive = |host: &usize| !self.lost.contains(&self.hosts[*host].region);
+        let alive = |(host, _): &(usize, usize)| !self.lost.contains(&self.hosts[*host].region);
         hosts.split(',').filter_map(|host| self.host_at(&format!("{scheme}://{host}"))).find(alive)
     }
 }

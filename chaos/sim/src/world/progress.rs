@@ -1,6 +1,6 @@
 //! Progress of a run: which clients are subscribed, and which messages are still missing.
 
-use super::{Event, Fault, Phase, World};
+use super::{Event, Fault, Phase, World, gateways, objects};
 use crate::check::{ViolationKind, check_recovery, owed_messages};
 use crate::client::Client;
 use crate::history::{AUDIT, MOVER, Message, Moved, ProducerPlan, SubKey};
@@ -153,7 +153,9 @@ impl World {
                 _ => (),
             }
         }
-        for lacking in self.under_replicated().into_iter().chain(super::objects::backlog(self)) {
+        for lacking in
+            [self.under_replicated(), objects::backlog(self), gateways::wrong_gateways(self)].into_iter().flatten()
+        {
             text.push_str(&format!("; {lacking}"));
         }
         text.push_str(&self.apps.status());

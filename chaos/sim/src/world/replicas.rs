@@ -26,7 +26,7 @@ fn missing_replica(ledger: LedgerId, metadata: &LedgerMetadata, hosts: &[&Host])
                 return Some(format!("ledger {ledger} has a vacant ensemble slot from entry {first} on"));
             }
             let host = hosts.iter().find(|host| host.node == *node);
-            let bookie = host.and_then(|host| host.process.as_ref()).map(|process| process.node.bookie());
+            let bookie = host.and_then(|host| host.process.as_ref()).map(|process| process.shards[0].node.bookie());
             let (ranges, until) =
                 bookie.map_or_else(|| (Vec::new(), first), |bookie| bookie.missing(ledger, EntryRange { first, end }));
             let own = |entry: &EntryId| metadata.replication.write_set(*entry).contains(slot);

@@ -2,15 +2,15 @@
 
 use super::peers::PeerFrame;
 use super::store::PendingMeta;
-use super::{Event, Fault, Phase, World, incarnation_id, objects};
-use crate::disk::SimDisk;
+use super::{Event, Fault, World, disks, gateways, objects, probes, repair, shards};
 use crate::history::{NodeIncarnation, Opened};
-use crate::host::StartError;
+use crate::host::{ShardRef, StartError};
 use crate::queue::{MS, SECOND, Time};
 use crate::trace::digest;
 use api::io::{ClientEffect, ClientInput, Outgoing, RegionEvent};
 use base::{OwnerId, RequestId};
-use bookie::disk::DiskOp;
+use bookie::disk::{DiskEvent, DiskOp};
+use bookie::{DiskInput, DiskOutput};
 use bytes::Bytes;
 use meta_api::{MetaRequest, Write};
 use node::{ADMIN_OWNER, Input, Output};
@@ -18,8 +18,6 @@ use wire::bookie::{BookieRequest, BookieResponse};
 use wire::cluster::ClusterFrame;
 use wire::region::RegionFrame;
 
-/// Longest time that a slow disk takes for one thing.
-const SLOW_DISK: Time = 2 * SECOND;
 /// Longest time that the pool takes for a job.
 const JOB_TIME: Time = 20 * MS;
 /// How long it takes an operator to put the right disk back.
@@ -31,7 +29,7 @@ impl World {
     /// Starts a process, or begins to: without the metadata it waits.
     pub(super) fn start_host(&mut self, index: usize) {
         let host = &mut self.hosts[index];
-        if host.process.is_some() || self.lost.contains(&host.region) {
+        if host.process.is_some() || host.is_lost || self.lost.contains(&host.region) {
             return;
         }
         host.booting = true;
@@ -42,13 +40,16 @@ impl World {
         self.trace.record(self.now, format_args!("start {index}"));
         let (host, now) = (&mut self.hosts[index], self.now);
         host.booting = false;
-        let region = &mut self.regions[host.region];
+        let (region, shards_before) = (&mut self.regions[host.region], host.shard_count);
         match host.start(region, now, &self.options, self.injector.bug, &self.seed) {
             Ok(outputs) => {
                 self.record_incarnation(index);
                 self.record_primary_updates(index, &self.regions[self.hosts[index].region].snapshot());
-                self.execute(index, outputs);
-                self.arm(index);
+                shards::record_start(self, index, shards_before);
+                for (shard, outputs) in outputs.into_iter().enumerate() {
+                    self.execute(self.hosts[index].shard(shard), outputs);
+                }
+                probes::probe(self, index);
                 self.announce_changes(self.hosts[index].region);
             }
             Err(StartError::StaleDisk) => {
@@ -61,154 +62,160 @@ impl World {
 
     fn record_incarnation(&mut self, index: usize) {
         let host = &self.hosts[index];
-        if let Some(process) = host.process.as_ref().filter(|_| self.options.nodes > 1) {
-            let started = NodeIncarnation { node: host.node, incarnation: process.incarnation };
-            self.incarnations.insert(incarnation_id(index, host.boot), started);
+        let Some(process) = host.process.as_ref() else { return };
+        for shard in host.shards().filter(|_| self.options.nodes > 1 || host.shard_count > 1) {
+            // The owner records of a standalone node carry its number of shards.
+            let incarnation = if self.options.nodes > 1 { process.incarnation } else { host.shard_count as u64 };
+            self.incarnations.insert(shard, NodeIncarnation { node: host.node.shard(shard.shard), incarnation });
         }
     }
 
-    /// Delivers an input to a process, unless it has restarted since.
-    pub(super) fn feed(&mut self, index: usize, boot: u64, input: Input) {
-        let host = &mut self.hosts[index];
-        let Some(process) = host.process.as_mut().filter(|_| host.boot == boot) else { return };
-        if process.frozen {
-            process.inbox.push_back(input);
+    /// Delivers an input to a shard, unless its process has restarted since.
+    pub(super) fn feed(&mut self, to: ShardRef, input: Input) {
+        let host = &mut self.hosts[to.host];
+        let Some(process) = host.process_of(to) else { return };
+        let shard = &mut process.shards[to.shard];
+        if process.frozen || shard.is_stalled {
+            shard.inbox.push_back(input);
             return;
         }
         if self.trace.is_kept() {
-            self.trace.record(self.now, format_args!("{index} < {}", describe_input(&input)));
+            self.trace.record(self.now, format_args!("{to} < {}", describe_input(&input)));
         }
-        if let Input::Client(ClientInput::Closed { conn }) = &input {
-            process.conns.remove(conn);
+        match &input {
+            Input::Client(ClientInput::Closed { conn }) => drop(process.conns.remove(conn)),
+            Input::PeerRequest { from, request } => self.probes.record_request(to.host, *from, request),
+            _ => (),
         }
-        let mut outputs = Vec::new();
-        let started = process.started;
+        let (started, mut outputs) = (process.started, Vec::new());
         let now = host.clocks(started, self.now);
-        if let Some(process) = host.process.as_mut() {
-            process.node.handle(now, input, &mut outputs);
+        if let Some((shard, _)) = host.running(to) {
+            shard.node.handle(now, input, &mut outputs);
         }
-        self.execute(index, outputs);
-        self.arm(index);
+        self.execute(to, outputs);
+    }
+
+    pub(super) fn feed_at(&mut self, at: Time, to: ShardRef, input: Input) {
+        self.queue.schedule(at, Event::Input { to, input: Box::new(input) });
+    }
+
+    /// Delivers an input to every shard of a host.
+    pub(super) fn feed_all(&mut self, host: usize, input: impl Fn() -> Input) {
+        self.hosts[host].shards().for_each(|shard| self.feed(shard, input()));
     }
 
     pub(super) fn thaw(&mut self, index: usize) {
-        let boot = self.hosts[index].boot;
         let Some(process) = self.hosts[index].process.as_mut() else { return };
         process.frozen = false;
-        for input in std::mem::take(&mut process.inbox) {
-            self.feed(index, boot, input);
-        }
-        self.arm(index);
+        self.hosts[index].shards().for_each(|shard| self.resume(shard));
     }
 
-    /// Plans the node's next deadline.
-    fn arm(&mut self, index: usize) {
-        let (now, host) = (self.now, &self.hosts[index]);
-        let Some(process) = host.process.as_ref().filter(|process| !process.frozen) else { return };
-        let Some(deadline) = process.node.next_deadline() else { return };
+    /// Delivers the inputs that have waited for a shard, if it runs again.
+    pub(super) fn resume(&mut self, to: ShardRef) {
+        let Some((shard, _)) = self.hosts[to.host].running(to) else { return };
+        for input in std::mem::take(&mut shard.inbox) {
+            self.feed(to, input);
+        }
+        self.arm(to);
+    }
+
+    /// Plans the shard's next deadline.
+    fn arm(&mut self, to: ShardRef) {
+        let host = &mut self.hosts[to.host];
+        let Some((shard, started)) = host.running(to) else { return };
+        let Some(deadline) = shard.node.next_deadline() else { return };
         // A deadline that is due already still takes a moment.
-        let (at, boot) = (host.due(process.started, deadline).max(now + 1000), host.boot);
-        let Some(process) = self.hosts[index].process.as_mut() else { return };
-        if process.timer.is_none_or(|timer| at < timer) {
-            process.timer = Some(at);
-            self.queue.schedule(at, Event::Timer { host: index, boot });
+        let at = host.due(started, deadline).max(self.now + 1000);
+        if let Some((shard, _)) = host.running(to)
+            && shard.timer.is_none_or(|timer| at < timer)
+        {
+            shard.timer = Some(at);
+            self.queue.schedule(at, Event::Timer(to));
         }
     }
 
-    pub(super) fn on_timer(&mut self, index: usize, boot: u64) {
-        let host = &mut self.hosts[index];
-        let Some(process) = host.process.as_mut().filter(|_| host.boot == boot) else { return };
-        if process.timer.is_some_and(|timer| timer <= self.now) {
-            process.timer = None;
-        }
-        if process.frozen {
-            return;
-        }
-        let started = process.started;
+    pub(super) fn on_timer(&mut self, to: ShardRef) {
+        let host = &mut self.hosts[to.host];
+        let Some(process) = host.process_of(to) else { return };
+        process.shards[to.shard].timer.take_if(|timer| *timer <= self.now);
+        let (started, mut outputs) = (process.started, Vec::new());
         let now = host.clocks(started, self.now);
-        let Some(process) = host.process.as_mut() else { return };
-        if process.node.next_deadline().is_some_and(|at| at <= now.mono) {
-            self.trace.record(self.now, format_args!("{index} timer"));
-            let mut outputs = Vec::new();
-            process.node.on_deadline(now, &mut outputs);
-            self.execute(index, outputs);
+        let Some((shard, _)) = host.running(to) else { return };
+        if shard.node.next_deadline().is_some_and(|at| at <= now.mono) {
+            self.trace.record(self.now, format_args!("{to} timer"));
+            shard.node.on_deadline(now, &mut outputs);
         }
-        self.arm(index);
+        self.execute(to, outputs);
     }
 
-    fn execute(&mut self, index: usize, outputs: Vec<Output>) {
+    /// Executes the outputs of one step, and plans the shard's next deadline.
+    fn execute(&mut self, by: ShardRef, outputs: Vec<Output>) {
         for output in outputs {
             if self.trace.is_kept() {
-                self.trace.record(self.now, format_args!("{index} > {}", describe_output(&output)));
+                self.trace.record(self.now, format_args!("{by} > {}", describe_output(&output)));
             }
-            self.execute_one(index, output);
+            gateways::record_output(self, by, &output);
+            self.execute_one(by, output);
         }
+        self.arm(by);
     }
 
-    fn execute_one(&mut self, index: usize, output: Output) {
-        let boot = self.hosts[index].boot;
+    fn execute_one(&mut self, by: ShardRef, output: Output) {
         match output {
             Output::Client(effect) => self.serve_client(effect),
-            Output::Disk(op @ DiskOp::Read { .. }) => {
-                let at = self.disk_done_at(index);
-                self.queue.schedule(at, Event::DiskRead { host: index, boot, op });
-            }
-            Output::Disk(op) => {
-                if let Some(process) = self.hosts[index].process.as_mut() {
-                    process.disk.submit(op);
-                }
-                self.begin_write(index);
-            }
+            Output::Shard { to, message } => shards::send(self, by, to, message),
+            Output::Disk(output) => disks::execute(self, by, output),
             Output::Meta { id, request } => {
-                self.plan_meta(index, PendingMeta { id, request, since: self.now, leader_only: false })
+                self.plan_meta(by, PendingMeta { id, request, since: self.now, leader_only: false })
             }
             Output::LeaderWrite { id, request } => {
-                self.plan_meta(index, PendingMeta { id, request, since: self.now, leader_only: true })
+                self.plan_meta(by, PendingMeta { id, request, since: self.now, leader_only: true })
             }
-            Output::Region { to, group, frame, .. } => self.send_frame(index, &to, group, frame),
+            Output::Region { to, group, frame, lane } => self.send_frame(by.host, lane, &to, group, frame),
             Output::Http { id, response } => {
                 self.trace.record(self.now, format_args!("http {} {}", id.0, response.status));
                 self.on_http_response(id, &response);
                 self.on_status(id, &response);
                 self.apps.on_http_response(id, &response, self.step);
             }
-            Output::ConnectRegions { active, .. } => self.set_active(index, active),
+            Output::ConnectRegions { active, lane } => self.set_active(by.host, lane, active),
             Output::PeerRequest { to, request } => {
+                repair::record_request(self, by.host, &request);
                 let (id, fake) = (request.id(), self.injector.fake_response(&request));
                 let request = self.injector.to_bookie(request);
-                if !self.send_to_peer(index, to, PeerFrame::Request(request)) {
+                if !self.send_to_peer(by, to, PeerFrame::Request(request)) {
                     let unsent = Input::PeerUnsent { to, id };
                     let input = fake.map_or(unsent, |response| Input::PeerResponse { from: to, response });
-                    self.queue.schedule(self.now, Event::Input { host: index, boot, input: Box::new(input) });
+                    self.feed_at(self.now, by, input);
                 }
             }
             // If it is lost, the requester retries; links detect the gap and rewind.
             Output::PeerResponse { to, response } => {
-                self.send_to_peer(index, to, PeerFrame::Response(response));
+                probes::record_response(self, by, to, &response);
+                self.send_to_peer(by, to, PeerFrame::Response(response));
             }
             Output::ClusterFrame { to, frame } => {
                 let request_id = if let ClusterFrame::AdminRequest { id, .. } = &frame { Some(*id) } else { None };
-                if !self.send_to_peer(index, to, PeerFrame::Cluster(frame))
+                if !self.send_to_peer(by, to, PeerFrame::Cluster(frame))
                     && let Some(id) = request_id
                 {
                     let input = Input::PeerUnsent { to, id: RequestId::new(ADMIN_OWNER, id) };
-                    self.queue.schedule(self.now, Event::Input { host: index, boot, input: Box::new(input) });
+                    self.feed_at(self.now, by, input);
                 }
             }
             Output::Job(job) => {
-                let input = Box::new(Input::JobDone(job.run()));
                 let at = self.now + self.rng.disk.below(JOB_TIME);
-                self.queue.schedule(at, Event::Input { host: index, boot, input });
+                self.feed_at(at, by, Input::JobDone(job.run()));
             }
-            Output::Store { id, request } => objects::send(self, index, id, request),
+            Output::Store { id, request } => objects::send(self, by, id, request),
             // No issuer is configured here.
             Output::FetchKeys { issuer } => {
                 let fetched = Err(auth::IssuerError::Unreachable("no issuer in the simulation".to_owned()));
                 let input = Input::Keys { issuer, fetched };
-                self.queue.schedule(self.now, Event::Input { host: index, boot, input: Box::new(input) });
+                self.feed_at(self.now, by, input);
             }
-            Output::Alarm { text } => self.alarms.push(format!("node {index}: {text}")),
-            Output::Stop => self.alarms.push(format!("node {index} stops without a request")),
+            Output::Alarm { text } => self.alarms.push(format!("node {by}: {text}")),
+            Output::Stop => self.alarms.push(format!("node {by} stops without a request")),
             Output::Log(record) => unreachable!("debug logging is off in simulated nodes: {record:?}"),
             Output::Relay(output) => unreachable!("every simulated client speaks Pulsar: {output:?}"),
             Output::Spans(spans) => unreachable!("no simulated node has a collector: {spans:?}"),
@@ -232,10 +239,9 @@ impl World {
     }
 
     /// An owner's first write of a topic's log record opens the log.
-    pub(super) fn record_opening(&mut self, index: usize, owner: OwnerId, request: &MetaRequest) {
+    pub(super) fn record_opening(&mut self, by: ShardRef, owner: OwnerId, request: &MetaRequest) {
         let MetaRequest::Txn { writes, .. } = request else { return };
-        let host = &self.hosts[index];
-        let (region, boot) = (host.region, incarnation_id(index, host.boot));
+        let (region, boot) = (self.hosts[by.host].region, by.id());
         for write in writes {
             let Write::Put { key, .. } = write else { continue };
             let log = key.strip_prefix("/ml/").filter(|_| !key.ends_with(tenancy::keys::USAGE_MARK));
@@ -243,45 +249,6 @@ impl World {
             if !self.history.opened.iter().any(|known| (known.boot, known.owner) == (boot, owner)) {
                 self.history.opened.push(Opened { region, topic, boot, owner, step: self.step });
             }
-        }
-    }
-
-    // ---- disk
-
-    /// When a disk operation that starts now completes.
-    fn disk_done_at(&mut self, index: usize) -> Time {
-        let slow = self.now < self.hosts[index].slow_until;
-        let longest = if slow { SLOW_DISK } else { self.options.disk_delay };
-        self.now + 1 + self.rng.disk.below(longest)
-    }
-
-    fn begin_write(&mut self, index: usize) {
-        let boot = self.hosts[index].boot;
-        let Some(process) = self.hosts[index].process.as_mut() else { return };
-        let Some(early) = process.disk.begin_write() else { return };
-        let at = self.disk_done_at(index);
-        self.queue.schedule(at, Event::DiskWritten { host: index, boot });
-        if let Some(event) = early {
-            self.queue.schedule(self.now + 1, Event::Input { host: index, boot, input: Box::new(Input::Disk(event)) });
-        }
-    }
-
-    pub(super) fn on_disk_written(&mut self, index: usize, boot: u64) {
-        let host = &mut self.hosts[index];
-        let Some(process) = host.process.as_mut().filter(|_| host.boot == boot) else { return };
-        if let Some(event) = process.disk.finish_write() {
-            self.feed(index, boot, Input::Disk(event));
-        }
-        self.begin_write(index);
-    }
-
-    pub(super) fn on_disk_read(&mut self, index: usize, boot: u64, op: &DiskOp) {
-        let host = &self.hosts[index];
-        let Some(process) = host.process.as_ref().filter(|_| host.boot == boot) else { return };
-        let failing = matches!(self.phase, Phase::Faults { .. }) && self.rng.disk.percent(self.options.read_errors);
-        let event = if failing { SimDisk::fail_read(op) } else { process.disk.read(op) };
-        if let Some(event) = event {
-            self.feed(index, boot, Input::Disk(event));
         }
     }
 }
@@ -293,15 +260,16 @@ fn describe_input(input: &Input) -> String {
                 frames.iter().map(|frame| (digest(&frame.command), frame.payload.as_deref().map_or(0, digest)));
             format!("frames {} {:x?}", conn.0, digests.collect::<Vec<_>>())
         }
-        Input::Region(RegionEvent::Frame { frame, .. }) => describe_frame(frame),
+        Input::Lane { event: RegionEvent::Frame { frame, .. }, .. } => describe_frame(frame),
         Input::PeerRequest { from, request } => format!("from node {}: {}", from.0, describe_request(request)),
         Input::PeerResponse { from, response } => format!("from node {}: {}", from.0, describe_response(response)),
         Input::ClusterFrame { from, frame } => format!("from node {}: {}", from.0, describe_cluster(frame)),
         Input::Store { id, result: Ok(offload::StoreResponse::Entries(entries)) } => {
             format!("store {id:?}: {} entries", entries.len())
         }
+        Input::Shard { from, .. } => format!("from shard {}", from.shard_index()),
         Input::PeerActivity { node } => format!("heard {}", node.0),
-        Input::Disk(bookie::disk::DiskEvent::Read { id, outcome }) => {
+        Input::Disk(DiskInput::Event { event: DiskEvent::Read { id, outcome }, .. }) => {
             format!("read {} {:?}", id.0, outcome.as_ref().map(|bytes| bytes.len()))
         }
         other => format!("{other:?}"),
@@ -318,7 +286,7 @@ fn describe_output(output: &Output) -> String {
             }
             Outgoing::Two(first, second) => format!("send {} message {:x} {}", conn.0, digest(first), second.len()),
         },
-        Output::Disk(DiskOp::Append { id, record }) => {
+        Output::Disk(DiskOutput::Op { op: DiskOp::Append { id, record }, .. }) => {
             format!("append {} {:x} {}", id.0, digest(&record.header[..]), record.len())
         }
         Output::Store { id, request } => format!("store {id:?}: {}", objects::describe_request(request)),
@@ -362,6 +330,7 @@ fn describe_response(response: &BookieResponse) -> String {
 
 fn describe_cluster(frame: &ClusterFrame) -> String {
     match frame {
+        ClusterFrame::Lane { lane, frame } => format!("lane {lane}: {}", describe_cluster(frame)),
         ClusterFrame::Outbound { to, frame, .. } => format!("out to {to}: {}", describe_frame(frame)),
         ClusterFrame::Inbound { from, frame } => format!("in from {from}: {}", describe_frame(frame)),
         other => format!("{other:?}"),

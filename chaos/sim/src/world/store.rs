@@ -15,6 +15,7 @@
 use super::{Event, Phase, World};
 use crate::bugs::Bug;
 use crate::history::NodeIncarnation;
+use crate::host::ShardRef;
 use crate::queue::{MS, SECOND, Time};
 use base::{NodeId, RequestId};
 use meta_api::{MetaRequest, MetaResponse};
@@ -31,11 +32,13 @@ const LATE_LONG: Time = 15 * SECOND;
 const TICK: Time = 100 * MS;
 /// Longest time until a lost leader is replaced.
 const ELECTION_MAX: Time = 600 * MS;
+/// Nodes with higher numbers are learners.
+pub(super) const VOTERS_MAX: u64 = 5;
 
 /// The metadata leader of a region.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Leadership {
-    leader: Option<usize>,
+    pub(super) leader: Option<usize>,
     term: u64,
     /// When the next election is due.
     due: Option<Time>,
@@ -71,7 +74,12 @@ impl World {
     }
 
     fn can_lead(&self, index: usize) -> bool {
-        let hosts = self.hosts_of(self.hosts[index].region);
+        self.hosts[index].node.0 <= VOTERS_MAX && self.reaches_majority(index)
+    }
+
+    fn reaches_majority(&self, index: usize) -> bool {
+        let mut hosts = self.hosts_of(self.hosts[index].region);
+        hosts.retain(|host| self.hosts[*host].node.0 <= VOTERS_MAX);
         let reached = hosts.iter().filter(|other| self.votes(**other) && self.are_connected(index, **other)).count();
         self.votes(index) && 2 * reached > hosts.len()
     }
@@ -83,29 +91,30 @@ impl World {
             || leadership.leader.is_some_and(|leader| self.can_lead(leader) && self.are_connected(index, leader))
     }
 
-    pub(super) fn plan_meta(&mut self, index: usize, pending: PendingMeta) {
-        self.record_opening(index, pending.id.owner, &pending.request);
+    pub(super) fn plan_meta(&mut self, by: ShardRef, pending: PendingMeta) {
+        self.record_opening(by, pending.id.owner, &pending.request);
         let at = self.now + 1 + self.rng.meta.below(self.options.meta_delay);
         let pending = PendingMeta { request: self.injector.to_metadata(pending.request), ..pending };
-        self.queue.schedule(at, Event::Meta { host: index, boot: self.hosts[index].boot, pending });
+        self.queue.schedule(at, Event::Meta { by, pending });
     }
 
-    pub(super) fn on_meta(&mut self, index: usize, boot: u64, pending: PendingMeta) {
+    pub(super) fn on_meta(&mut self, by: ShardRef, pending: PendingMeta) {
+        let index = by.host;
         let PendingMeta { id, request, since, leader_only } = pending;
-        if self.hosts[index].boot != boot || self.hosts[index].process.is_none() {
+        if self.hosts[index].process_of(by).is_none() {
             // The process is gone, but its request may still be in flight.
             if self.options.nodes > 1 && request.is_write() && self.rng.meta.percent(50) {
-                self.apply(self.hosts[index].region, self.incarnation_of(index, boot), &request);
+                self.apply(self.hosts[index].region, self.incarnation_of(by), &request);
             }
             return;
         }
         if self.injector.is(Bug::StaleReads) && !request.is_write() {
             let response = self.read_local(index, &request);
-            return self.respond_meta(index, boot, id, response);
+            return self.respond_meta(by, id, response);
         }
         if leader_only && !self.leads(index) {
             let reason = "this node does not lead the metadata".to_owned();
-            return self.respond_meta(index, boot, id, MetaResponse::Unavailable { reason });
+            return self.respond_meta(by, id, MetaResponse::Unavailable { reason });
         }
         let is_blocked =
             self.injector.is(Bug::StoreBlocksMetadata) && self.objects.is_down(self.hosts[index].region, self.now);
@@ -113,23 +122,23 @@ impl World {
             if self.hosts[index].waited(since, self.now) < LEADER_WAIT {
                 let at = self.now + self.rng.meta.range(10 * MS, 200 * MS);
                 let pending = PendingMeta { id, request, since, leader_only };
-                self.queue.schedule(at, Event::Meta { host: index, boot, pending });
+                self.queue.schedule(at, Event::Meta { by, pending });
                 return;
             }
             let reason = "no leader is reached".to_owned();
-            return self.respond_meta(index, boot, id, MetaResponse::Unavailable { reason });
+            return self.respond_meta(by, id, MetaResponse::Unavailable { reason });
         }
         let unknown = self.options.cluster.meta_unknown;
         if request.is_write() && matches!(self.phase, Phase::Faults { .. }) && self.rng.meta.percent(unknown) {
-            return self.lose_outcome(index, boot, id, request);
+            return self.lose_outcome(by, id, request);
         }
-        let response = self.apply(self.hosts[index].region, self.incarnation_of(index, boot), &request);
-        self.respond_meta(index, boot, id, response);
+        let response = self.apply(self.hosts[index].region, self.incarnation_of(by), &request);
+        self.respond_meta(by, id, response);
     }
 
-    fn respond_meta(&mut self, host: usize, boot: u64, id: RequestId, response: MetaResponse) {
+    fn respond_meta(&mut self, to: ShardRef, id: RequestId, response: MetaResponse) {
         let at = self.now + 1 + self.rng.meta.below(self.options.meta_delay);
-        self.queue.schedule(at, Event::Input { host, boot, input: Box::new(Input::Meta { id, response }) });
+        self.feed_at(at, to, Input::Meta { id, response });
     }
 
     /// [`Bug::StaleReads`]: reads the node's lagging local state.
@@ -141,8 +150,8 @@ impl World {
     }
 
     /// Gives a write an unknown outcome: it happens now, later, or never (I1).
-    fn lose_outcome(&mut self, host: usize, boot: u64, id: RequestId, request: MetaRequest) {
-        let (region, by) = (self.hosts[host].region, self.incarnation_of(host, boot));
+    fn lose_outcome(&mut self, to: ShardRef, id: RequestId, request: MetaRequest) {
+        let (region, by) = (self.hosts[to.host].region, self.incarnation_of(to));
         match self.rng.meta.below(4) {
             0 => (),
             1 => {
@@ -154,7 +163,7 @@ impl World {
         }
         let response = MetaResponse::Unavailable { reason: "the leader changed meanwhile".to_owned() };
         let at = self.now + 1 + self.rng.meta.below(6 * SECOND);
-        self.queue.schedule(at, Event::Input { host, boot, input: Box::new(Input::Meta { id, response }) });
+        self.feed_at(at, to, Input::Meta { id, response });
     }
 
     /// Applies a request; `by` is the requester in a multi-node region.
@@ -210,7 +219,7 @@ impl World {
         if self.injector.is(Bug::HomeFenceIgnored) {
             events.retain(|event| !event.key.starts_with(keys::PRIMARIES));
         }
-        self.feed(index, boot, Input::MetaEvents(events));
+        self.feed_all(index, || Input::MetaEvents(events.clone()));
     }
 
     // ---- leading
@@ -276,8 +285,7 @@ impl World {
         for host in self.hosts_of(region) {
             let reaches = self.reaches_metadata(host);
             // A node that knew no leader is not notified of its loss.
-            let apart = !reaches && !self.can_lead(host);
-            let boot = self.hosts[host].boot;
+            let apart = !reaches && !self.reaches_majority(host);
             let Some(process) = self.hosts[host].process.as_mut().filter(|process| !process.frozen) else { continue };
             let news: (Option<NodeId>, u64) = match (reaches, process.leadership) {
                 (true, _) => (number, term),
@@ -289,10 +297,11 @@ impl World {
             }
             process.leadership = news;
             let delay = self.rng.meta.below(50 * MS);
-            let input =
-                Box::new(Input::Leadership { leader: news.0, term: news.1, isolated: apart && news.0.is_none() });
             self.leader_news_at[host] = self.leader_news_at[host].max(self.now + delay);
-            self.queue.schedule(self.leader_news_at[host], Event::Input { host, boot, input });
+            for shard in self.hosts[host].shards() {
+                let input = Input::Leadership { leader: news.0, term: news.1, isolated: apart && news.0.is_none() };
+                self.feed_at(self.leader_news_at[host], shard, input);
+            }
         }
     }
 }

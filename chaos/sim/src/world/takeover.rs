@@ -39,7 +39,7 @@ impl World {
         }
     }
 
-    /// A node that serves a producer, and the others of its region in any order.
+    /// A node that serves a producer, and two others of its region.
     fn pick_nodes(&mut self, region: usize) -> Option<(usize, [usize; 2])> {
         let mut hosts = self.hosts_of(region);
         let serves = |host: &usize| {
@@ -54,7 +54,7 @@ impl World {
         if rng.percent(50) {
             hosts.reverse();
         }
-        Some((owner, hosts.try_into().ok()?))
+        Some((owner, *hosts.first_chunk()?))
     }
 
     fn schedule_fault(&mut self, after: Time, fault: Fault) {

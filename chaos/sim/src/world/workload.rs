@@ -69,8 +69,14 @@ impl World {
             for region in 0..regions {
                 self.add_producers(region, &topic, late);
             }
-            // Subscription types are covered by the two-region runs.
-            let kinds = if regions > 2 || self.history.is_recovery { &KINDS[..1] } else { &KINDS };
+            // Subscription types are covered by the plain two-region runs.
+            let kinds = if regions > 2 || self.history.is_recovery {
+                &KINDS[..1]
+            } else if self.options.scale.is_some() {
+                &KINDS[..2]
+            } else {
+                &KINDS
+            };
             for region in 0..regions {
                 for kind in kinds {
                     self.add_consumers(region, &topic, kind, late, &mut rng);

@@ -1,0 +1,38 @@
+//! What a run with several shards, disks or gateways reached, and the rules that it broke on the way.
+
+use crate::storage::DiskChange;
+use std::collections::BTreeSet;
+
+/// A path that the seeds of a variant are meant to reach.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Path {
+    /// A shard other than 0 sent a message to a consumer.
+    ShardDelivered,
+    /// A node restarted with more shards, or with fewer.
+    ShardsAdded,
+    ShardsRemoved,
+    /// The write scheduler sliced a large record.
+    SlicedWrite,
+    /// A disk failed while its node ran.
+    DiskFailed,
+    DiskChanged(DiskChange),
+    /// A bookie responded `Unknown` for an entry that it had stored.
+    EntryInLimbo,
+    /// It served that entry again later.
+    EntryRestored,
+    /// An entry left on a lane other than 0.
+    FurtherLane,
+    /// A leader was deposed while all links were watched.
+    WatchedElection,
+    /// Within a second, two nodes of a region repaired different ledgers.
+    ParallelRepair,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct ScaleHistory {
+    pub reached: BTreeSet<Path>,
+    /// Violations of the rules in `world::probes`.
+    pub bookie_violations: Vec<String>,
+    /// The first violation of a rule in `world::gateways`.
+    pub gateway_violation: Option<String>,
+}

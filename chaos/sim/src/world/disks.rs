@@ -1,0 +1,139 @@
+//! Executes disk operations, and injects the faults of single disks.
+
+use super::nemesis::one_of;
+use super::{Event, Fault, Phase, World};
+use crate::disk::SimDisk;
+use crate::history::scale::Path;
+use crate::host::{DISK_BYTES, ShardRef, disk_space};
+use crate::queue::{MS, SECOND, Time};
+use crate::storage::DiskChange;
+use base::Mono;
+use bookie::disk::{DiskEvent, DiskOp};
+use bookie::{DiskId, DiskInput, DiskOutput};
+use node::Input;
+
+/// Longest time that a slow disk takes for one operation.
+const SLOW_DISK: Time = 2 * SECOND;
+
+/// What happens to one of a node's disks.
+#[derive(Clone, Copy, Debug)]
+pub enum DiskFault {
+    BackUp,
+    /// It tears its write and stops; the node keeps running.
+    Fail,
+    /// The node crashes, and restarts with the change.
+    Change(DiskChange),
+    Space {
+        free_bytes: u64,
+    },
+}
+
+pub(super) fn execute(world: &mut World, by: ShardRef, output: DiskOutput) {
+    match output {
+        DiskOutput::Op { disk, op: op @ DiskOp::Read { .. } } => {
+            let at = done_at(world, by.host);
+            world.queue.schedule(at, Event::DiskRead { by, disk, op });
+        }
+        DiskOutput::Op { disk, op } => {
+            let now = Mono(world.now);
+            if let Some(device) = device(world, by, disk) {
+                device.submit(now, op);
+            }
+            begin_write(world, by, disk);
+        }
+        DiskOutput::LossesRecorded { failed } => world.hosts[by.host].storage.record_losses(&failed),
+        DiskOutput::Stop { disk } => world.broken = Some(format!("node {by} stops for {disk:?}, but has another")),
+    }
+}
+
+fn device(world: &mut World, by: ShardRef, disk: DiskId) -> Option<&mut SimDisk> {
+    world.hosts[by.host].process_of(by)?.devices[disk.0].as_mut()
+}
+
+fn input(disk: DiskId, event: DiskEvent) -> Input {
+    Input::Disk(DiskInput::Event { disk, event })
+}
+
+/// When an operation that starts now completes.
+fn done_at(world: &mut World, host: usize) -> Time {
+    let longest = if world.now < world.hosts[host].slow_until { SLOW_DISK } else { world.options.disk_delay };
+    world.now + 1 + world.rng.disk.below(longest)
+}
+
+fn begin_write(world: &mut World, by: ShardRef, disk: DiskId) {
+    let now = Mono(world.now);
+    let Some(device) = device(world, by, disk) else { return };
+    let Some(early) = device.begin_write(now) else { return };
+    if device.is_writing_slice() {
+        world.history.scale.reached.insert(Path::SlicedWrite);
+    }
+    let at = done_at(world, by.host);
+    world.queue.schedule(at, Event::DiskWritten { by, disk });
+    if let Some(event) = early {
+        world.feed_at(world.now + 1, by, input(disk, event));
+    }
+}
+
+pub(super) fn on_written(world: &mut World, by: ShardRef, disk: DiskId) {
+    if let Some(event) = device(world, by, disk).and_then(SimDisk::finish_write) {
+        world.feed(by, input(disk, event));
+    }
+    begin_write(world, by, disk);
+}
+
+pub(super) fn on_read(world: &mut World, by: ShardRef, disk: DiskId, op: &DiskOp) {
+    let Some(read) = device(world, by, disk).map(|device| device.read(op)) else { return };
+    let fails = matches!(world.phase, Phase::Faults { .. }) && world.rng.disk.percent(world.options.read_errors);
+    if let Some(event) = if fails { SimDisk::fail_read(op) } else { read } {
+        world.feed(by, input(disk, event));
+    }
+}
+
+pub(super) fn plan_faults(world: &mut World, until: Time) {
+    let Some(scale) = world.options.scale else { return };
+    let (mut rng, from) = (world.seed.fork("disk faults"), world.now);
+    for host in world.probes.hosts() {
+        for _ in 0..scale.disk_faults {
+            let disk = DiskId(one_of(usize::try_from(scale.disks).unwrap_or(1), &mut rng));
+            let at = rng.range(from, until);
+            // Some crashes come before the other disks have recorded the failure.
+            let longest = if rng.percent(30) { world.options.disk_delay } else { 6 * SECOND };
+            let (later, change) =
+                (until.min(at + rng.below(longest)), DiskChange::ALL[one_of(DiskChange::ALL.len(), &mut rng)]);
+            let mut faults = match rng.below(8) {
+                0 => {
+                    vec![(at, DiskFault::Space { free_bytes: 0 }), (later, DiskFault::Space { free_bytes: DISK_BYTES })]
+                }
+                1 | 2 => vec![(at, DiskFault::Change(change))],
+                3 => vec![(at, DiskFault::Fail)],
+                _ => vec![(at, DiskFault::Fail), (later, DiskFault::Change(change))],
+            };
+            faults.push((rng.range(from, at), DiskFault::BackUp));
+            for (at, fault) in faults {
+                world.queue.schedule(at, Event::Fault(Fault::Disk { host, disk, fault }));
+            }
+        }
+    }
+}
+
+pub(super) fn on_fault(world: &mut World, index: usize, disk: DiskId, fault: DiskFault) {
+    let host = &mut world.hosts[index];
+    let (shard, device) = (host.shard(0), host.process.as_mut().map(|process| &mut process.devices[disk.0]));
+    match fault {
+        DiskFault::BackUp => device.into_iter().flatten().for_each(|device| host.storage.back_up(disk, device)),
+        DiskFault::Fail => {
+            let Some(device) = device.filter(|_| host.storage.may_fail(disk)).and_then(Option::take) else { return };
+            host.storage.fail(disk, device.crash(&mut world.rng.disk));
+            world.history.scale.reached.insert(Path::DiskFailed);
+            world.feed(shard, Input::Disk(DiskInput::Failed { disk }));
+        }
+        DiskFault::Change(change) => {
+            let down_for = world.rng.nemesis.range(10 * MS, SECOND);
+            world.on_fault(Fault::Crash { host: index, down_for });
+            if world.hosts[index].storage.change(disk, change) {
+                world.history.scale.reached.insert(Path::DiskChanged(change));
+            }
+        }
+        DiskFault::Space { free_bytes } => world.feed(shard, disk_space(disk, free_bytes)),
+    }
+}
