@@ -7,7 +7,7 @@ use client::admin::value::{self, Kind};
 use exit::Failure;
 use server::config::{ConfigError, Settings};
 use server::signals::Signals;
-use server::{Ports, Server, ServerConfig, init, limits, notify, stop};
+use server::{Ports, Server, ServerConfig, huge_pages, init, limits, notify, stop};
 use std::net::{Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -153,6 +153,7 @@ pub(crate) struct ServerArgs {
 /// Runs a server until it is asked to stop (`server::signals`).
 pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     init::supervise_if_pid1().map_err(|error| Failure::io("cannot start the server as a child of process 1", error))?;
+    huge_pages::defer();
     logging::start()?;
     stop::set_exit_hook(logging::flush);
     let signals = Signals::install().map_err(|error| Failure::io("cannot catch signals", error))?;
@@ -167,6 +168,9 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
             "ignored {} of --broker-conf",
             term::pluralize(ignored.len(), "unsupported key")
         );
+    }
+    if config.worker.is_enabled() {
+        huge_pages::restore(); // The worker would inherit the setting.
     }
     let guarded = server::watchdog::start(&config);
     guarded

@@ -44,7 +44,7 @@ def check_before_a_start(folder):
     data = os.path.join(folder, "new", "data")
     before = os.listdir(folder)
     report = told("doctor", "--data", data, *ANY_PORTS)
-    assert {"config", "data-folder", "disk", "file-system", "sync", "limits", "clock", "ports"} == {
+    assert {"config", "data-folder", "disk", "file-system", "sync", "resources", "limits", "clock", "ports"} == {
         one["code"] for one in report["findings"]
     }
     assert os.listdir(folder) == before, "the doctor leaves nothing behind"

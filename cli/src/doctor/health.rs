@@ -30,6 +30,7 @@ pub(crate) fn evaluate(facts: &Facts) -> Vec<Finding> {
     found.extend(storage(facts));
     found.extend(volumes(facts));
     found.extend(metadata(facts));
+    found.extend(memory(facts));
     found.extend(repair(facts));
     found.extend(lag(facts));
     found.extend(clocks(facts));
@@ -125,22 +126,38 @@ fn storage(facts: &Facts) -> Vec<Finding> {
     found.extend(full.map(|member| {
         Problem.of("disk", format!("the disk of node {} is full: it takes no entries", member.id)).remedy(remedy)
     }));
+    found.extend(samples(facts, "meridian_disk_failed").filter(|(.., failed)| *failed > 0).map(|(id, labels, _)| {
+        Warning
+            .of("disk", format!("a disk has failed{}", location(id, labels)))
+            .remedy("replace it, and restart the node with --lost-disk and the ID from `meridian admin cluster disks`")
+    }));
     if found.is_empty() && reports(facts).next().is_some() {
         found.push(Level::Ok.of("storage", "each node that responds has stored a message and read it back"));
     }
     found
 }
 
+/// The node of a sample, and its directory if it names one.
+fn location(node: u64, labels: &str) -> String {
+    match labels.split_once("path=\"").and_then(|(_, rest)| rest.split_once('"')) {
+        Some((path, _)) => format!(" on node {node} at {path}"),
+        None => format!(" on node {node}"),
+    }
+}
+
 /// The volumes that are low on space, or else the one with the least free space.
 fn volumes(facts: &Facts) -> Vec<Finding> {
-    let by_node = |name| samples(facts, name).map(|(id, _, bytes)| (id, bytes)).collect::<BTreeMap<u64, u64>>();
-    let (used, sizes) = (by_node("meridian_volume_used_bytes"), by_node("meridian_volume_size_bytes"));
-    // Older nodes report only the size.
-    let used = |id, free| used.get(&id).copied().or_else(|| Some(sizes.get(&id)?.saturating_sub(free)));
-    let mut free: Vec<(u64, u64)> =
-        samples(facts, "meridian_volume_free_bytes").map(|(id, _, bytes)| (bytes, id)).collect();
-    free.sort_unstable();
-    let all = free.into_iter().filter_map(|(free, id)| Some(space(&format!(" on node {id}"), free, used(id, free)?)));
+    let by_volume = |name| -> BTreeMap<(u64, &str), u64> {
+        samples(facts, name).map(|(id, labels, bytes)| ((id, labels), bytes)).collect()
+    };
+    let (used, sizes) = (by_volume("meridian_volume_used_bytes"), by_volume("meridian_volume_size_bytes"));
+    let mut free: Vec<_> = by_volume("meridian_volume_free_bytes").into_iter().collect();
+    free.sort_by_key(|(_, bytes)| *bytes);
+    let all = free.into_iter().filter_map(|(volume, free)| {
+        // Older nodes report only the size.
+        let used = used.get(&volume).copied().or_else(|| Some(sizes.get(&volume)?.saturating_sub(free)))?;
+        Some(space(&location(volume.0, volume.1), free, used))
+    });
     all.enumerate().filter(|(index, found)| *index == 0 || found.level > Level::Ok).map(|(_, found)| found).collect()
 }
 
@@ -157,6 +174,27 @@ fn metadata(facts: &Facts) -> Option<Finding> {
         85.. => Warning.of("metadata", used).remedy(remedy),
         _ => Level::Ok.of("metadata", used),
     })
+}
+
+/// The nodes under memory pressure, or else the one nearest to its limit. Older nodes report none.
+fn memory(facts: &Facts) -> Vec<Finding> {
+    let by_node = |name| samples(facts, name).map(|(id, _, bytes)| (id, bytes >> 20)).collect::<BTreeMap<u64, u64>>();
+    let (resident, limits) = (by_node("meridian_memory_resident_bytes"), by_node("meridian_memory_limit_bytes"));
+    let remedy = "raise --memory-limit, add nodes, or set quotas for topics and connections";
+    let nodes = samples(facts, "meridian_memory_pressure").filter_map(|(id, _, pressure)| {
+        let (used, limit) = (*resident.get(&id)?, *limits.get(&id)?);
+        let cause = format!("node {id} uses {used} of {limit} MiB");
+        let finding = match pressure {
+            0 => Level::Ok.of("memory", cause),
+            1 => Warning.of("memory", format!("{cause}: its caches and buffers are reduced")).remedy(remedy),
+            _ => Problem.of("memory", format!("{cause}: it refuses new connections")).remedy(remedy),
+        };
+        Some((limit.saturating_sub(used), finding))
+    });
+    let mut nodes: Vec<(u64, Finding)> = nodes.collect();
+    nodes.sort_by_key(|(free, _)| *free);
+    let all = nodes.into_iter().map(|(_, found)| found).enumerate();
+    all.filter(|(index, found)| *index == 0 || found.level > Level::Ok).map(|(_, found)| found).collect()
 }
 
 /// Only the leader reports replica counts.
@@ -345,7 +383,7 @@ mod tests {
     #[rustfmt::skip]
     fn each_fault_of_a_region_has_its_findings_and_no_others() {
         type Row = (fn(&mut Facts), &'static [(Level, &'static str)], &'static str);
-        let rows: [Row; 22] = [
+        let rows: [Row; 23] = [
             (|_| (), &[], ""),
             (|f| drop(f.reports.remove(&3)), &[(Problem, "nodes"), (Warning, "quorum")], "remove-node 3"),
             (|f| f.reports.extend([2, 3].map(|id| (id, Err("refused".into())))), &[(Problem, "nodes"), (Problem, "nodes"), (Problem, "quorum")], "not a majority"),
@@ -357,6 +395,7 @@ mod tests {
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 8e8\nmeridian_metadata_limit_bytes{} 1e9"), &[], ""),
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 9e8\nmeridian_metadata_limit_bytes{} 1e9"), &[(Warning, "metadata")], "858 of 953 MiB"),
             (|f| add_metric(f, "meridian_metadata_size_bytes{} 1e9\nmeridian_metadata_limit_bytes{} 1e9"), &[(Problem, "metadata")], "shorten retention"),
+            (|f| add_metric(f, "meridian_memory_pressure{} 1\nmeridian_memory_resident_bytes{} 9e8\nmeridian_memory_limit_bytes{} 1e9"), &[(Warning, "memory")], "node 1 uses 858 of 953 MiB"),
             (|f| add_metric(f, "meridian_under_replicated_entries{a=\"b\"} 12"), &[(Warning, "repair")], "12 entries are under-replicated"),
             (|f| add_metric(f, "meridian_repairs_running{a=\"b\"} 4"), &[(Note, "repair")], "is copying 4 ledgers"),
             (|f| add_metric(f, "meridian_entries_below_ack_quorum{a=\"b\"} 1e3"), &[(Problem, "repair")], "1000 entries"),

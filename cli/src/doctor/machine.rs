@@ -22,10 +22,14 @@ pub(super) struct Machine {
     pub(super) warnings: Vec<String>,
     /// Ignored keys of Pulsar's `broker.conf`.
     pub(super) ignored: Vec<String>,
+    /// The effective thread counts and memory budgets.
+    pub(super) resources: String,
     pub(super) keys: Result<(), String>,
     pub(super) directories: Result<(), String>,
     pub(super) is_running: bool,
     pub(super) volume: io::Result<Volume>,
+    /// The directories in `[storage]`; an error if one cannot be written.
+    pub(super) disks: Vec<(PathBuf, io::Result<Volume>)>,
     /// Median fsync latency.
     pub(super) fsync: io::Result<Duration>,
     /// `None`: no limit.
@@ -60,21 +64,28 @@ pub(super) fn inspect(config: &ServerConfig, ignored: Vec<String>, now_ms: u64) 
         store: preflight::check_store(config, &mut warnings),
         warnings,
         ignored,
+        resources: config.resources().to_string(),
         keys: preflight::check_keys(config),
         directories: preflight::check_data_dir(config),
         is_running,
         volume: volume(nearest),
+        disks: config.storage.log_dirs.iter().chain(&config.storage.metadata_dir).map(|dir| disk(dir)).collect(),
         fsync: time_fsyncs(nearest),
         // The server raises its limit to this.
         open_files_max: getrlimit(Resource::Nofile).maximum,
         file_bytes_max: getrlimit(Resource::Fsize).current,
         now_ms,
-        written_ms: written_ms(&data.join("meta")).filter(|_| !is_running),
+        written_ms: written_ms(&config.metadata_dir()).filter(|_| !is_running),
         clock_source: source.ok().map(|source| source.trim().to_owned()),
         ports: if is_running { Vec::new() } else { preflight::ports(config) },
         certificates: preflight::certificates(config),
         data,
     }
+}
+
+fn disk(dir: &Path) -> (PathBuf, io::Result<Volume>) {
+    let nearest = dir.ancestors().find(|dir| dir.exists()).unwrap_or_else(|| Path::new("."));
+    (dir.to_owned(), time_fsyncs(nearest).and_then(|_| volume(nearest)))
 }
 
 fn volume(dir: &Path) -> io::Result<Volume> {

@@ -51,8 +51,16 @@ pub(super) fn evaluate(machine: &Machine) -> Vec<Finding> {
         Err(error) => found
             .push(Problem.of("disk", format!("its volume cannot be inspected: {error}")).remedy("name another --data")),
     }
+    found.extend(machine.disks.iter().map(|(dir, volume)| {
+        match volume {
+            Ok(volume) => space(&format!(" at {}", dir.display()), volume.free_bytes, volume.used_bytes),
+            Err(error) => Problem
+                .of("disk", format!("{} cannot be written: {error}", dir.display()))
+                .remedy("use a directory with free space, owned by the user who runs the server"),
+        }
+    }));
     found.extend(machine.fsync.as_ref().ok().map(|time| sync(*time)));
-    found.extend([limits(machine), clock(machine)]);
+    found.extend([Level::Ok.of("resources", &machine.resources), limits(machine), clock(machine)]);
     found.extend(ports(&machine.ports));
     for one in &machine.certificates {
         found.push(match &one.expires_s {
@@ -207,11 +215,13 @@ mod tests {
             data: "/d".into(),
             warnings: Vec::new(),
             ignored: Vec::new(),
+            resources: String::new(),
             store: Ok(None),
             keys: Ok(()),
             directories: Ok(()),
             is_running: false,
             volume: Ok(Volume { free_bytes: 50 << 30, used_bytes: 96 << 30, kind: 0xef53 }),
+            disks: Vec::new(),
             fsync: Ok(Duration::from_millis(1)),
             open_files_max: Some(65_536),
             file_bytes_max: None,

@@ -5,6 +5,7 @@
 //! **Out of scope**  Counting (topics, producers, subscriptions), HTTP (`admin`).
 
 mod balance;
+mod disks;
 pub mod drops;
 mod internal;
 mod metrics;
@@ -15,6 +16,7 @@ mod tests;
 mod window;
 
 pub use balance::{BalanceCounts, Outcomes};
+pub use disks::{DiskState, DiskStats};
 pub use internal::{CursorInternals, InternalStats, LedgerInternals};
 pub use metrics::{
     CompactionMetrics, Counters, DelayMetrics, FeatureMetrics, MetricsOptions, OffloadMetrics, OffloaderStats,

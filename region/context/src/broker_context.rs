@@ -164,6 +164,8 @@ pub struct BrokerContext {
     pub audit: membership::AuditStats,
     /// As of the last admin command.
     pub offloader: api::stats::OffloaderStats,
+    /// This node's log directories, as of the last admin request.
+    pub disks: Vec<api::stats::DiskStats>,
     /// The gateway of each lane to other regions (ADR 0037).
     pub gateways: Vec<NodeId>,
     /// Whether this node is the base lane's gateway, which sends the region's records.
@@ -242,6 +244,7 @@ impl BrokerContext {
             cluster,
             audit: membership::AuditStats::default(),
             offloader: api::stats::OffloaderStats::default(),
+            disks: Vec::new(),
             leader: (!options.shared).then_some(options.node.node()),
             members: Members::default(),
             gateways: if options.shared { Vec::new() } else { vec![options.node] },

@@ -7,6 +7,7 @@
 mod admin_api;
 mod balance;
 mod bookies;
+mod disks;
 mod gateways;
 mod io;
 mod limiters;
@@ -24,8 +25,7 @@ use crate::relay::{Relay, RelayEffect};
 use admin::{AdminApi, AdminEffect};
 use api::io::{BrokerEffect, BrokerInput};
 use base::{Effects, Mono, NodeId, Now, OwnerId, earliest};
-use bookie::disk::DiskEvent;
-use bookie::{Bookie, BookieEffect, BookieOptions, LedgerListing};
+use bookie::{Bookie, BookieOptions, DiskSet, DiskSetEffect, LedgerListing};
 use broker::Broker;
 use context::owners::Component;
 use link::RelayRouter;
@@ -43,7 +43,7 @@ pub const ADMIN_OWNER: OwnerId = Component::Admin.id();
 /// An effect that waits to be routed.
 enum Step {
     Broker(BrokerEffect),
-    Bookie(BookieEffect),
+    Bookie(DiskSetEffect),
     Admin(AdminEffect),
     Controller(ControllerEffect),
     Auditor(AuditorEffect),
@@ -56,7 +56,7 @@ enum Step {
 pub struct Node {
     id: NodeId,
     broker: Broker,
-    bookie: Bookie,
+    bookie: DiskSet,
     admin: AdminApi,
     controller: Controller,
     auditor: Auditor,
@@ -74,7 +74,7 @@ pub struct Node {
     shards: shards::Shards,
     steps: VecDeque<Step>,
     /// Empty between calls; kept to reuse its allocation.
-    bookie_fx: Effects<BookieEffect>,
+    bookie_fx: Effects<DiskSetEffect>,
 }
 
 impl Node {
@@ -83,7 +83,7 @@ impl Node {
         now: Now,
         id: NodeId,
         broker: Broker,
-        bookie: Bookie,
+        bookie: impl Into<DiskSet>,
         admin: AdminApi,
         listing: &LedgerListing,
         out: &mut Vec<Output>,
@@ -94,7 +94,7 @@ impl Node {
         let mut node = Self {
             id,
             broker: broker.with_protocol(&pulsar_protocol::Pulsar),
-            bookie,
+            bookie: bookie.into(),
             admin,
             controller: Controller::new(id, Component::Controller.id()),
             auditor: Auditor::new(Component::Auditor.id(), AuditorOptions::standard()),
@@ -152,7 +152,7 @@ impl Node {
         self.auditor.set_options(options);
     }
 
-    pub fn bookie(&self) -> &Bookie {
+    pub fn bookie(&self) -> &DiskSet {
         &self.bookie
     }
 
@@ -171,8 +171,7 @@ impl Node {
             Input::Relay(input) => self.with_relay(|relay, broker, fx| {
                 relay.handle(now.mono, input, |conn| broker.authenticated_client(conn), fx);
             }),
-            Input::Disk(DiskEvent::Appended { done }) => self.handle_appended(now, &done, out),
-            Input::Disk(event) => self.handle_disk(now, event),
+            Input::Disk(input) => disks::handle(self, now, input, out),
             Input::Meta { id, response } => match Component::of(id.owner) {
                 Some(Component::Admin) => {
                     self.with_admin(|admin, core, fx| admin.handle_meta(now, id, response, core, fx));
@@ -203,6 +202,7 @@ impl Node {
             Input::Lane { lane, event } => self.handle_connection(now, lane, event, out),
             Input::RegionUnsent { to, frame } => self.handle_unsent(now, to, frame),
             Input::Http { id, request } => {
+                self.broker.set_disks(disks::stats(&self.bookie));
                 self.with_admin(|admin, core, fx| admin.handle_http(now, id, request, core, fx));
             }
             Input::Memory(budgets) => budgets.apply(&mut self.broker),
@@ -294,7 +294,7 @@ impl Node {
         self.steps.extend(self.broker.drain_effects().map(Step::Broker));
     }
 
-    fn with_bookie(&mut self, act: impl FnOnce(&mut Bookie, &mut Effects<BookieEffect>)) {
+    fn with_bookie(&mut self, act: impl FnOnce(&mut DiskSet, &mut Effects<DiskSetEffect>)) {
         act(&mut self.bookie, &mut self.bookie_fx);
         self.steps.extend(self.bookie_fx.drain().map(Step::Bookie));
         if self.broker.set_log_full(self.bookie.is_read_only()) {

@@ -26,9 +26,8 @@ use crate::protocols::HandlerContext;
 use crate::shard_set::ShardSet;
 use crate::urls::Urls;
 use crate::watch::{ResponseQueue, feed_snapshot, watch};
-use crate::{cluster, geo, task, tiered};
+use crate::{cluster, geo, memory, task, tiered};
 use base::{RegionId, RegionName};
-use bookie::Bookie;
 use executors::{Background, Parts};
 use listeners::Listeners;
 use meta::{MetaHandle, MetaStore};
@@ -41,7 +40,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use storage::{STANDALONE_NODE, bookie_options, lock_data_dir, open_log, open_metadata};
+use storage::{STANDALONE_NODE, disk_set, lock_data_dir, open_log, open_metadata};
 use supervisor::Supervisor;
 use tokio::runtime::{Handle, Runtime};
 
@@ -108,7 +107,7 @@ impl Server {
 
         let options = broker_options(&config, &urls, storage.number, me, offload.as_ref());
         let brokers = shards::brokers(&config, &options, (secrets, storage.internal_key.as_ref()), name_detected, seed);
-        let bookie = Bookie::new(me.node, bookie_options(me), log);
+        let bookie = disk_set(&config, me, log);
         let mut nodes = shards::nodes(&config, clock.now(), brokers, bookie, &storage.ledgers);
         let clusters = feed_snapshot(&mut nodes, clock, &storage.watch);
         geo.set_peers(&config.region, &clusters);
@@ -131,7 +130,7 @@ impl Server {
         let context = HandlerContext::new(served, pool.handle(), pages, renderer, &background.hosts, &config)?;
         let mut shard_ports = listeners.serve(certificates.ports().as_ref(), &context);
         let ports = shard_ports.remove(0);
-        spawn_size_monitors(&config, &meta, &metrics, pool.handle());
+        spawn_size_monitors(&config, &shards, &meta, &metrics, pool.handle());
         task::spawn(pool.handle(), "certificates", certificates.watch(clock, metrics));
         let worker = worker.map(|binary| supervisor::command(binary, &config, &urls, me.node));
         let worker = worker.map(|command| Supervisor::start(command, storage.internal_key, clock, pool.handle()));
@@ -180,10 +179,17 @@ fn complete_config(config: &mut ServerConfig, pool: &Runtime) -> Result<bool, Co
     config.check().map(|()| name_detected) // The seed node list must contain the resolved name.
 }
 
-/// Spawns the tasks that export the size of the metadata and of the data volume.
-fn spawn_size_monitors(config: &ServerConfig, meta: &MetaHandle, metrics: &ServerMetrics, pool: &Handle) {
+/// Spawns the tasks that watch the size of the process, of the metadata and of the data volume.
+fn spawn_size_monitors(
+    config: &ServerConfig,
+    shards: &ShardSet,
+    meta: &MetaHandle,
+    metrics: &ServerMetrics,
+    pool: &Handle,
+) {
+    task::spawn(pool, "memory", memory::watch(config.resources(), shards.clone(), metrics.clone()));
     task::spawn(pool, "metadata-size", metadata::watch(meta.clone(), metrics.clone()));
-    task::spawn(pool, "volume", volume::watch(config.data.clone(), metrics.clone()));
+    volume::spawn(config, metrics, pool);
 }
 
 /// Spawns the background tasks of a multi-node region.

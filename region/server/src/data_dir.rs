@@ -9,15 +9,14 @@
 //! - I2  a standalone node starts only when its metadata and its log agree on whether there are ledgers.
 //! - I3  a rejected start leaves nothing behind that the next one would mistake for the missing directory.
 //!
-//! **Out of scope**  Corruption inside files (`meta`, `disk`), a stale copy of the whole disk (`node_identity`).
+//! **Out of scope**  Corruption inside files (`meta`, `disk`), a stale copy of the whole disk (`node_identity`), reading the
+//! directories and their labels (`disks`).
 
 use crate::boot_error::{BootError, io_error};
 use crate::config::{ConfigError, ServerConfig};
 use crate::node_identity::NodeIdentity;
 use base::NodeId;
 use bookie::RecoveredLog;
-use std::io;
-use std::path::Path;
 
 /// The contents of the data directory before this start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,22 +65,6 @@ enum Inconsistency {
 }
 
 impl DataDirState {
-    /// Inspects the data directory.
-    ///
-    /// # Errors
-    /// When a directory cannot be read.
-    pub(crate) fn inspect(data: &Path) -> Result<Self, BootError> {
-        let any = |name: &str, counts: fn(&str) -> bool| {
-            let dir = data.join(name);
-            contains_file(&dir, counts).map_err(io_error(format!("read the directory {}", dir.display())))
-        };
-        // I3: ignore temporary files and empty directories, which a rejected start may leave.
-        Ok(Self {
-            meta: any("meta", |name| !name.ends_with(".new"))?,
-            log: any("log", |name| name.starts_with("log-"))?,
-        })
-    }
-
     /// Runs the checks that are possible before anything is opened (I1).
     ///
     /// # Errors
@@ -163,20 +146,6 @@ fn config_error(config: &ServerConfig, name: &str, problem: &Inconsistency) -> B
     ConfigError::new(&config.data.join(name).display().to_string(), problem.to_string()).into()
 }
 
-fn contains_file(dir: &Path, counts: fn(&str) -> bool) -> io::Result<bool> {
-    let items = match std::fs::read_dir(dir) {
-        Ok(items) => items,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-        Err(error) => return Err(error),
-    };
-    for item in items {
-        if counts(&item?.file_name().to_string_lossy()) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -238,20 +207,5 @@ mod tests {
         assert_eq!(error_for(DataDirState { meta: true, log: false }, 0, 0), None, "nothing was ever published");
         assert!(error_for(DataDirState { meta: true, log: false }, 3, 0).unwrap().contains("log: it is empty"));
         assert!(error_for(DataDirState { meta: false, log: true }, 0, 3).unwrap().contains("meta: it is empty"));
-    }
-
-    #[test]
-    fn only_files_of_the_log_and_whole_files_of_the_metadata_count() {
-        let dir = tempfile::tempdir().unwrap();
-        assert_eq!(DataDirState::inspect(dir.path()).unwrap(), NEITHER);
-        for name in ["meta", "log"] {
-            std::fs::create_dir(dir.path().join(name)).unwrap();
-        }
-        std::fs::write(dir.path().join("meta/log.new"), b"").unwrap();
-        std::fs::write(dir.path().join("log/free-0000000001"), b"").unwrap();
-        assert_eq!(DataDirState::inspect(dir.path()).unwrap(), NEITHER);
-        std::fs::write(dir.path().join("meta/log"), b"").unwrap();
-        std::fs::write(dir.path().join("log/log-0000000001"), b"").unwrap();
-        assert_eq!(DataDirState::inspect(dir.path()).unwrap(), BOTH);
     }
 }

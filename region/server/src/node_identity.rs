@@ -8,26 +8,17 @@
 //! - I1  the file records a pending incarnation or stamp before it is written to the metadata, so that a crash
 //!   between the two can be distinguished from a copied disk.
 //! - I2  the file is replaced atomically and durably.
-//! - I3  a node that has started once needs no free space to restart: a spare file of the same size is overwritten,
-//!   fsynced and atomically exchanged with the file. This needs a file system that writes in place and supports
-//!   `RENAME_EXCHANGE`; elsewhere the spare is recreated each time.
-//! - I4  the spare is overwritten only once its name as the spare is durable.
+//! - I3  a node that has started once needs no free space to restart.
 
+use crate::state_file;
 use base::{NodeId, RegionName};
-use rustix::fs::{CWD, RenameFlags, renameat_with};
-use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io;
 use std::path::Path;
 
 const FILE: &str = "node.json";
-/// The previous version of the file, or a partial next one after a crash; never read.
-const SPARE: &str = "node.json.spare";
-/// Both files are padded to a multiple of this size, so that growing numbers need no new space.
-const BLOCK: usize = 4096;
 
 /// The content of `node.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,15 +97,7 @@ impl NodeIdentity {
     /// # Errors
     /// When it cannot be read or parsed.
     pub(crate) fn load(data: &Path) -> io::Result<Option<Self>> {
-        let path = data.join(FILE);
-        match fs::read(&path) {
-            Ok(bytes) => serde_json::from_slice(&bytes).map(Some).map_err(|error| {
-                let text = format!("{} is damaged: {error}; restore it, or join again as a new node", path.display());
-                io::Error::new(io::ErrorKind::InvalidData, text)
-            }),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error),
-        }
+        state_file::load(&data.join(FILE), "restore it, or join again as a new node")
     }
 
     /// Writes the file (I2, I3).
@@ -122,20 +105,7 @@ impl NodeIdentity {
     /// # Errors
     /// I/O errors; the previous version then remains.
     pub(crate) fn store(&self, data: &Path) -> io::Result<()> {
-        let (dir, spare) = (File::open(data)?, data.join(SPARE));
-        // If a process exited before it fsynced the exchange, the current spare may still be `node.json` on disk.
-        dir.sync_all()?; // I4
-        let mut file = File::options().write(true).create(true).truncate(false).open(&spare)?;
-        let mut text = serde_json::to_vec_pretty(self)?;
-        // Never shrink the file: freed blocks may not be available again.
-        let len = usize::try_from(file.metadata()?.len()).unwrap_or(0).max(text.len() + 1).next_multiple_of(BLOCK);
-        text.resize(len - 1, b' ');
-        text.push(b'\n');
-        file.write_all(&text)?;
-        file.sync_all()?;
-        swap(&spare, &data.join(FILE))?;
-        // Never report this as a full disk: it is now unknown which file has which name.
-        dir.sync_all().map_err(io::Error::other)
+        state_file::store(data, FILE, self)
     }
 
     /// A node that has not joined yet.
@@ -187,21 +157,14 @@ impl NodeIdentity {
     }
 }
 
-/// Exchanges the two files atomically; if that is not possible, renames `new` over `old`.
-fn swap(new: &Path, old: &Path) -> io::Result<()> {
-    match renameat_with(CWD, new, CWD, old, RenameFlags::EXCHANGE) {
-        Ok(()) => Ok(()),
-        // `old` does not exist yet, or the exchange is not supported.
-        Err(Errno::NOENT | Errno::INVAL | Errno::NOSYS | Errno::OPNOTSUPP) => fs::rename(new, old),
-        Err(error) => Err(error.into()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::state_file::BLOCK;
+    use std::fs;
     use std::os::unix::fs::MetadataExt;
 
+    const SPARE: &str = "node.json.spare";
     const NODE: NodeId = NodeId(2);
 
     fn identity(incarnation: u64, taking: Option<u64>) -> NodeIdentity {

@@ -4,7 +4,7 @@
 
 use crate::boot::{format, identity_dir, load_identity};
 use crate::config::ServerConfig;
-use crate::data_dir::DataDirState;
+use crate::disks::Layout;
 use crate::issuers::IssuerClient;
 use crate::lock::DataLock;
 use crate::protocols::{SHARD_PORTS_SETTING, enabled_ports, shard_ports};
@@ -73,8 +73,8 @@ pub fn is_running(config: &ServerConfig) -> bool {
 /// # Errors
 /// The error that startup would report.
 pub fn check_data_dir(config: &ServerConfig) -> Result<(), String> {
-    let state = format::check(&config.data).and_then(|()| DataDirState::inspect(&config.data));
-    state.and_then(|state| state.check(config)).map_err(|error| error.to_string())
+    let layout = format::check(&config.data).and_then(|()| Layout::check(config));
+    layout.and_then(|layout| layout.state().check(config)).map_err(|error| error.to_string())
 }
 
 /// Binds all ports at once, which also detects two settings with the same port, and closes them.

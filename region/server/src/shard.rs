@@ -15,6 +15,7 @@ pub(crate) use siblings::Siblings;
 use crate::audit::AuditLog;
 use crate::clock::{Clock, DeadlineTimer};
 use crate::cluster::events::ActivePeers;
+use crate::disks::Disks;
 use crate::geo::GeoHandle;
 use crate::inbox::InboxItem;
 use crate::issuers::Issuers;
@@ -29,9 +30,8 @@ use admin::{HttpId, HttpResponse};
 use api::io::{ClientEffect, ClientInput, ConnId, Outgoing};
 use api_clients::ApiClients;
 use base::{FixedMap, NodeId, Now, RequestId};
-use bookie::disk::DiskOp;
+use bookie::DiskOutput;
 use bytes::Bytes;
-use disk::LogDevice;
 use fair_queue::FairQueue;
 use http_protocol::LOCAL_NODE;
 use meta::MetaHandle;
@@ -77,7 +77,7 @@ pub(crate) struct Shard {
     node: Node,
     executors: Executors,
     /// Only shard 0 has the bookie.
-    device: Option<LogDevice>,
+    device: Option<Disks>,
     siblings: Siblings,
     metrics: Arc<ShardMetrics>,
     write_buffers: FixedMap<ConnId, Arc<WriteBuffer>>,
@@ -91,7 +91,7 @@ pub(crate) struct Shard {
     /// Bytes written inline, reported to the node after the batch.
     written: Vec<(ConnId, u64)>,
     /// The current batch's operations for the log device.
-    disk_ops: Vec<DiskOp>,
+    disk_ops: Vec<DiskOutput>,
     /// Consecutive responses from remote bookies, handled together.
     bookie_responses: Vec<(NodeId, BookieResponse)>,
     meter: LoadMeter,
@@ -109,7 +109,7 @@ impl Shard {
         node: Node,
         first: Vec<Output>,
         executors: Executors,
-        device: Option<LogDevice>,
+        device: Option<Disks>,
         siblings: Siblings,
         metrics: Arc<ShardMetrics>,
     ) -> Self {
@@ -145,7 +145,7 @@ impl Shard {
     }
 
     /// Runs until a shutdown is complete.
-    pub(crate) async fn run(mut self, mut inputs: mpsc::Receiver<ShardInput>) -> Option<LogDevice> {
+    pub(crate) async fn run(mut self, mut inputs: mpsc::Receiver<ShardInput>) -> Option<Disks> {
         let mut batch = Vec::with_capacity(BATCH_MAX);
         let threads = Handle::current().metrics();
         let mut timer = DeadlineTimer::new(self.executors.clock);
@@ -315,7 +315,7 @@ impl Shard {
             self.node.handle(now, unsent, &mut outputs);
         }
         self.outputs = outputs;
-        if let Some(device) = &self.device {
+        if let Some(device) = &mut self.device {
             device.submit_all(&mut self.disk_ops);
         }
         self.siblings.flush();

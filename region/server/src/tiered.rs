@@ -95,7 +95,7 @@ pub(crate) fn configure(config: &ServerConfig) -> Result<Option<StoreConfig>, Co
     let mut warnings = Vec::new();
     let store = config.offload.store(&mut warnings);
     warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-    store
+    Ok(store?.map(|store| StoreConfig { threads: config.resources().offload_threads, ..store }))
 }
 
 pub(crate) fn start(
@@ -108,7 +108,7 @@ pub(crate) fn start(
         task::spawn(pool, "offload-startup", warn_at_startup(None, meta.clone()));
         return Ok((StoreHandle { runtime: pool.clone(), store: None, meta: meta.clone() }, StoreThreads(None)));
     };
-    let threads = runtime().map_err(io_error("start the threads of tiered storage"))?;
+    let threads = runtime(config.threads).map_err(io_error("start the threads of tiered storage"))?;
     let (runtime, threads) = (threads.handle().clone(), StoreThreads(Some(threads)));
     let markers = (config.driver == Driver::Directory).then(|| Markers::new(meta.clone(), shared_node));
     let store = Arc::new(runtime.block_on(NodeStore::open(config, region, markers))?);
@@ -129,17 +129,17 @@ pub(crate) fn check_before_start(config: StoreConfig, region: &RegionName) -> st
     let (directory, bucket) = (probe_directory(&config, region), config.options.bucket);
     let existing = Path::new(&bucket).ancestors().find(|path| config.driver == Driver::Directory && path.exists());
     let probed = existing.and_then(Path::to_str).unwrap_or(&bucket);
-    let threads = runtime()?;
+    let threads = runtime(config.threads)?;
     let checks = threads.block_on(offload_io::check(&Store::new(config.service), probed, &directory));
     threads.shutdown_background();
     Ok(StoreReport::new(bucket, checks))
 }
 
-fn runtime() -> std::io::Result<Runtime> {
+fn runtime(threads: usize) -> std::io::Result<Runtime> {
     // Elsewhere the priority is that of the whole process.
     let lower_priority = || _ = cfg!(target_os = "linux").then(|| rustix::process::setpriority_process(None, 5));
     let mut builder = Builder::new_multi_thread();
-    builder.worker_threads(2).max_blocking_threads(BLOCKING_THREADS_MAX).on_thread_start(lower_priority);
+    builder.worker_threads(threads).max_blocking_threads(BLOCKING_THREADS_MAX).on_thread_start(lower_priority);
     builder.thread_name("meridian-store").enable_all().build()
 }
 

@@ -87,6 +87,11 @@ fn shards(core: &BrokerContext, node: NodeId, record: &NodeRecord) -> Vec<Value>
     shards.collect()
 }
 
+/// The log directories of the node that responds.
+pub(crate) fn disks(context: &Context<'_>, _call: Call) -> Next {
+    Ok(Step::Reply(json(&object!({ "node": context.core.options.node.0, "items": context.core.disks }))))
+}
+
 /// Removes a node permanently.
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
     let node = NodeId(call.number("node")?);

@@ -60,7 +60,8 @@ pub(crate) fn nodes(context: &Context<'_>, call: Call) -> Next {
 
 /// This node's resource usage and its view of under-replicated ledgers.
 pub(crate) fn health(_context: &Context<'_>, _call: Call) -> Next {
-    commands::broker_stats(|_, stats| {
+    commands::broker_stats(|context, stats| {
+        let disks = context.core.disks.clone();
         Step::report(move |measure| {
             let (usage, audit) = (measure(), stats.audit);
             to_vec(&object!({
@@ -69,6 +70,7 @@ pub(crate) fn health(_context: &Context<'_>, _call: Call) -> Next {
                 "topics": stats.topics,
                 "cpu": usage.cpu,
                 "memory": usage.memory,
+                "disks": disks,
                 "ledgers": {
                     "underReplicated": audit.ledgers,
                     "entriesUnderReplicated": audit.entries,

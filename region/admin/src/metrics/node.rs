@@ -6,7 +6,7 @@ use super::snapshot::{Members, MetricsSnapshot, ShardLoad};
 use super::text::{Families, Labels};
 use super::{latency, number};
 use api::admin_command::BrokerStats;
-use api::stats::{BalanceCounts, OffloadMetrics, OffloaderStats, TopicMetrics};
+use api::stats::{BalanceCounts, DiskState, DiskStats, OffloadMetrics, OffloaderStats, TopicMetrics};
 use api::txn::CoordinatorStats;
 
 #[rustfmt::skip]
@@ -58,6 +58,16 @@ const OFFLOADER: &[Column<OffloaderStats>] = &[
     sum("meridian_offload_abandoned_uploads_total", "Interrupted uploads that were found.", |own| number(own.collector.abandoned_uploads_total)),
     sum("meridian_offload_deletion_errors_total", "Failed requests to delete objects.", |own| number(own.collector.errors_total)),
     sum("meridian_offload_waiting_deletions", "Uploads whose deletion waits for the store.", |own| number(own.collector.waiting_uploads)),
+];
+
+#[rustfmt::skip]
+const DISK: &[Column<DiskStats>] = &[
+    sum("meridian_disk_failed", "1 if the log directory is out of service.", |own| f64::from(own.state == DiskState::Failed)),
+    sum("meridian_disk_full", "1 if the log directory takes no entries.", |own| f64::from(own.state == DiskState::Full)),
+    sum("meridian_disk_ledgers", "Ledgers in the log directory.", |own| number(own.ledgers)),
+    sum("meridian_disk_pending_bytes", "Bytes that wait for their fsync.", |own| number(own.pending_bytes)),
+    sum("meridian_disk_written_bytes_total", "Bytes of entries written.", |own| number(own.written_bytes)),
+    sum("meridian_disk_read_bytes_total", "Bytes of entries read.", |own| number(own.read_bytes)),
 ];
 
 #[rustfmt::skip]
@@ -119,6 +129,9 @@ pub(super) fn add(families: &mut Families, cluster: &Labels, snapshot: &MetricsS
         families.add_row(SHARD, &cluster.and("shard", &index.to_string()), shard);
     }
     families.add_row(AUDIT, cluster, &broker.audit);
+    for disk in &snapshot.disks {
+        families.add_row(DISK, &cluster.and("path", &disk.path), disk);
+    }
     if snapshot.options.offload.is_some() {
         families.add_row(OFFLOADER, cluster, &broker.offloader);
     }

@@ -14,6 +14,7 @@ pub(crate) struct MetricsSnapshot {
     pub broker: BrokerStats,
     pub tenants: TenantsUsage,
     pub members: Members,
+    pub disks: Vec<api::stats::DiskStats>,
     /// Kept in batches, because a single list would be copied whenever it grows.
     pub batches: Vec<Vec<TopicMetrics>>,
 }

@@ -46,6 +46,7 @@ fn chunks(topics: Vec<TopicMetrics>, metrics: MetricsOptions) -> Vec<String> {
         broker,
         tenants: Default::default(),
         members: Default::default(),
+        disks: vec![Default::default()],
         batches: vec![topics],
     });
     MetricsPage { census: snapshot, ..MetricsPage::default() }.into_chunks().collect()

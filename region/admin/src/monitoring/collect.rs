@@ -14,7 +14,8 @@ pub(crate) fn of_node(then: impl FnOnce(&Context<'_>, MetricsSnapshot) -> Next +
     commands::broker_stats(move |context, broker| {
         let core = context.core;
         let (tenants, members) = (TenantsUsage::of(core), Members::of(core.cluster.view()));
-        then(context, MetricsSnapshot { options: core.options.clone(), broker, tenants, members, batches: Vec::new() })
+        let (options, disks) = (core.options.clone(), core.disks.clone());
+        then(context, MetricsSnapshot { options, disks, broker, tenants, members, batches: Vec::new() })
     })
 }
 

@@ -29,6 +29,10 @@ impl Broker {
         has_changed
     }
 
+    pub fn set_disks(&mut self, disks: Vec<api::stats::DiskStats>) {
+        self.core.disks = disks;
+    }
+
     pub(super) fn update_offload_conditions(&mut self, now: Now) {
         let Some(alarm) = self.maintenance.offload.update(&mut self.core) else { return };
         alarm.into_iter().for_each(|text| self.out.effect(BrokerEffect::Alarm { text: text.to_owned() }));

@@ -7,8 +7,7 @@
 use super::{Node, Output};
 use api::io::BrokerInput;
 use base::{Effects, LedgerId, NodeId, Now, OwnerId, RequestId};
-use bookie::disk::{AppendId, DiskEvent, Placement};
-use bookie::{BookieEffect, LedgerExistence};
+use bookie::{DiskSetEffect, LedgerExistence};
 use context::owners::Component;
 use membership::{AliveRecord, Auditor, AuditorEffect, NodeRecord, View};
 use meta_api::{MetaRequest, MetaResponse};
@@ -26,9 +25,6 @@ pub(super) fn single_node_view(me: NodeId) -> View {
 
 /// The owner id bits that carry the incarnation in requests to other nodes (I1); owners leave them free.
 const INCARNATION_MASK: u64 = 0x7fff_ffff << 32;
-
-/// Append responses passed to the broker at once; few enough that their work stays in the CPU cache.
-const BATCH_APPENDS_MAX: usize = 128;
 
 impl Node {
     fn incarnation_tag(&self) -> u64 {
@@ -53,36 +49,7 @@ impl Node {
         self.route_bookie_responses(now, responses);
     }
 
-    pub(super) fn handle_disk(&mut self, now: Now, event: DiskEvent) {
-        if let DiskEvent::Space { free_bytes, total_bytes } = event
-            && total_bytes > 0
-        {
-            let capacity = total_bytes.saturating_sub(self.bookie.reserve_bytes());
-            if self.broker.set_disk_usage(now, total_bytes.saturating_sub(free_bytes), capacity) {
-                self.balancer.report_now();
-            }
-            self.collect();
-        }
-        self.with_bookie(|bookie, fx| bookie.handle_disk(now, event, fx));
-    }
-
-    /// Handles a group of appends that is durable on this node's disk.
-    pub(super) fn handle_appended(&mut self, now: Now, done: &[(AppendId, Placement)], out: &mut Vec<Output>) {
-        for batch in done.chunks(BATCH_APPENDS_MAX) {
-            self.bookie.handle_disk(now, DiskEvent::Appended { done: batch.to_vec() }, &mut self.bookie_fx);
-            let mut own = Vec::with_capacity(batch.len());
-            for effect in self.bookie_fx.drain() {
-                match effect {
-                    BookieEffect::Respond { to, response } if to == self.id => own.push((to, response)),
-                    other => self.steps.push_back(super::Step::Bookie(other)),
-                }
-            }
-            self.route_bookie_responses(now, own);
-            self.route(now, out);
-        }
-    }
-
-    fn route_bookie_responses(&mut self, now: Now, mut responses: Vec<(NodeId, BookieResponse)>) {
+    pub(super) fn route_bookie_responses(&mut self, now: Now, mut responses: Vec<(NodeId, BookieResponse)>) {
         let others = [Component::Auditor.id(), Component::Uploader.id()];
         for (from, response) in responses.extract_if(.., |(_, response)| others.contains(&response.id().owner)) {
             self.route_bookie_response(now, from, response);
@@ -124,7 +91,10 @@ impl Node {
         if to == from {
             return self.with_bookie(|bookie, fx| bookie.handle_request(now, from, request, fx));
         }
-        self.requests.record_sent(to, &request);
+        // A sibling shard is never lost.
+        if to != from.node() {
+            self.requests.record_sent(to, &request);
+        }
         let id = request.id();
         assert!(
             id.owner.0 & INCARNATION_MASK == 0,
@@ -135,17 +105,15 @@ impl Node {
         out.push(Output::PeerRequest { to, request });
     }
 
-    pub(super) fn route_bookie(&mut self, now: Now, effect: BookieEffect, out: &mut Vec<Output>) {
+    pub(super) fn route_bookie(&mut self, now: Now, effect: DiskSetEffect, out: &mut Vec<Output>) {
         match effect {
-            BookieEffect::Disk(op) => out.push(Output::Disk(op)),
-            BookieEffect::Damaged(damage) => {
-                out.push(Output::Alarm {
-                    text: format!("{damage}; it will be written again from another replica, if there is one"),
-                });
+            DiskSetEffect::Disk(op) => out.push(Output::Disk(op)),
+            DiskSetEffect::Damaged { disk, damage } => {
+                out.push(super::disks::damage_alarm(&self.bookie, disk, &damage))
             }
-            BookieEffect::Respond { to, response } if to == self.id => self.route_bookie_response(now, to, response),
-            BookieEffect::Respond { to, response } => out.push(Output::PeerResponse { to, response }),
-            BookieEffect::CheckLedger { ledger } => {
+            DiskSetEffect::Respond { to, response } if to == self.id => self.route_bookie_response(now, to, response),
+            DiskSetEffect::Respond { to, response } => out.push(Output::PeerResponse { to, response }),
+            DiskSetEffect::CheckLedger { ledger } => {
                 let request = MetaRequest::Get { key: ledger.key() };
                 out.push(Output::Meta { id: RequestId::new(Component::Bookie.id(), ledger.0), request });
             }

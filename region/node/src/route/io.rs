@@ -6,7 +6,7 @@ use admin::{HttpId, HttpRequest, HttpResponse};
 use api::io::{ClientEffect, ClientInput, RegionEvent};
 use auth::{AuditEvent, FetchedKeys};
 use base::{NodeId, RegionName, RequestId};
-use bookie::disk::{DiskEvent, DiskOp};
+use bookie::{DiskInput, DiskOutput};
 use meta_api::{MetaEvent, MetaRequest, MetaResponse};
 use offload::{StoreRequest, StoreResult};
 use wire::bookie::{BookieRequest, BookieResponse};
@@ -25,7 +25,7 @@ pub enum Input {
         from: NodeId,
         message: ShardMessage,
     },
-    Disk(DiskEvent),
+    Disk(DiskInput),
     Meta {
         id: RequestId,
         response: MetaResponse,
@@ -118,7 +118,7 @@ pub enum Output {
         to: NodeId,
         message: ShardMessage,
     },
-    Disk(DiskOp),
+    Disk(DiskOutput),
     Meta {
         id: RequestId,
         request: MetaRequest,

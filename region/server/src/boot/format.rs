@@ -18,7 +18,9 @@ use std::{fs, io};
 
 const FILE: &str = "format.json";
 /// The newest format that this binary reads; docs/guides/upgrade.md lists them.
-const FORMAT: u32 = entry::DATA_FORMAT_MAX;
+const FORMAT: u32 = entry::DATA_FORMAT_NEWEST;
+/// The format of a node with other directories than `log/` and `meta/`.
+pub(super) const LABELLED_DISKS: u32 = 10;
 /// The format that a version must know to open the directory, until the operator raises `data_format`. Format 4 does not count: its
 /// records are rare, older versions refuse each of them, and a higher number would prevent every rollback.
 const FORMAT_REQUIRED: u32 = 3;

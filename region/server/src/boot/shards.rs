@@ -4,17 +4,17 @@ use super::options::{defaults, set_cluster_options};
 use crate::boot_error::{BootError, io_error};
 use crate::config::{ConfigError, ServerConfig};
 use crate::conn::ConnContext;
+use crate::disks::Disks;
 use crate::metrics::ServerMetrics;
 use crate::node_handle::ShardInput;
 use crate::shard::{Executors, Shard, Siblings};
 use admin::{AdminApi, AdminOptions};
 use auth::{Authenticator, InternalKey};
 use base::{Now, Rng};
-use bookie::{Bookie, LedgerListing};
+use bookie::{DiskSet, LedgerListing};
 use broker::Broker;
 use context::keyring::Keyring;
 use context::{BrokerContext, BrokerOptions};
-use disk::LogDevice;
 use node::{ADMIN_OWNER, Node, Output};
 use std::thread::JoinHandle;
 use tokio::runtime::Builder;
@@ -56,7 +56,7 @@ pub(super) fn nodes(
     config: &ServerConfig,
     now: Now,
     brokers: Vec<Broker>,
-    bookie: Bookie,
+    bookie: DiskSet,
     ledgers: &LedgerListing,
 ) -> Vec<(Node, Vec<Output>)> {
     let (auth, mut bookie) = (&config.auth, Some(bookie));
@@ -87,7 +87,7 @@ impl ShardThreads {
         nodes: Vec<(Node, Vec<Output>)>,
         inputs: Vec<mpsc::Receiver<ShardInput>>,
         executors: &Executors,
-        device: LogDevice,
+        device: Disks,
         metrics: &ServerMetrics,
     ) -> Result<(Self, Vec<ConnContext>), BootError> {
         let (mut threads, mut contexts, mut device) = (Vec::new(), Vec::new(), Some(device));
@@ -118,7 +118,7 @@ impl ShardThreads {
     }
 }
 
-async fn run(shard: Box<Shard>, inputs: mpsc::Receiver<ShardInput>) -> Option<LogDevice> {
+async fn run(shard: Box<Shard>, inputs: mpsc::Receiver<ShardInput>) -> Option<Disks> {
     let device = Box::pin(shard.run(inputs)).await;
     // Let the connections served here move back to the pool with their unsent data.
     for _ in 0..SHUTDOWN_YIELDS {

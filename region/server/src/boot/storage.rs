@@ -5,14 +5,14 @@ use crate::boot_error::{BootError, io_error};
 use crate::cluster::startup::{ClusterStartup, LocalNode};
 use crate::config::ServerConfig;
 use crate::data_dir::{self, DataDirState};
+use crate::disks::{Disks, Layout, Logs};
 use crate::lock::DataLock;
 use crate::node_handle::{NodeHandle, ShardInput};
 use crate::stop;
 use auth::InternalKey;
 use base::{NodeId, RegionId};
-use bookie::{BookieOptions, LedgerListing};
+use bookie::{Bookie, BookieOptions, DiskSet, LedgerListing};
 use broker::Broker;
-use disk::{DiskOptions, LogDevice};
 use meta::{MetaOptions, MetaStore, Watch};
 use node::Input;
 use quic::Identity;
@@ -38,7 +38,7 @@ pub(super) fn lock_data_dir(config: &ServerConfig) -> Result<(DataLock, DataDirS
     let lock = DataLock::try_acquire(&config.data).map_err(io_error(format!("lock the data directory {data}")))?;
     let lock = lock.ok_or_else(|| BootError::Busy(config.data.clone()))?;
     format::check(&config.data)?;
-    let dir_state = DataDirState::inspect(&config.data)?;
+    let dir_state = Layout::check(config)?.state();
     dir_state.check(config)?;
     format::update(&config.data, config.data_format)?;
     Ok((lock, dir_state))
@@ -48,24 +48,33 @@ pub(super) fn open_log(
     config: &ServerConfig,
     dir_state: DataDirState,
     node: NodeHandle,
-) -> Result<(LogDevice, bookie::RecoveredLog), BootError> {
-    let opened = LogDevice::open(
-        &config.data.join("log"),
-        DiskOptions::standard(),
-        move |event| node.send_blocking(ShardInput::Node(Input::Disk(event))),
-        |error| stop::storage_failed("the message log", &error),
-    );
-    let (device, log) = opened.map_err(|error| BootError::Storage(error.to_string()))?;
-    if !config.node.is_multi_node() {
-        dir_state.check_meta_present(config, data_dir::count_ledgers(&log))?; // DataDirState I3
+) -> Result<(Disks, Logs), BootError> {
+    let layout = Layout::check(config)?;
+    if layout.is_labelled() {
+        format::update(&config.data, format::LABELLED_DISKS)?;
     }
-    Ok((device, log))
+    let notify = move |input| node.send_blocking(ShardInput::Node(Input::Disk(input)));
+    let (disks, logs) = Disks::open(config, layout, notify)?;
+    if !config.node.is_multi_node() {
+        let ledgers = match &logs {
+            Logs::Default(log) => data_dir::count_ledgers(log),
+            Logs::Labelled(all, _) => all.iter().flat_map(|disk| &disk.log).map(data_dir::count_ledgers).sum(),
+        };
+        dir_state.check_meta_present(config, ledgers)?; // DataDirState I3
+    }
+    Ok((disks, logs))
 }
 
-/// In a multi-node region, orphans are kept longer: a slow node may still be using an unlisted ledger.
-pub(super) fn bookie_options(me: LocalNode) -> BookieOptions {
-    let standard = BookieOptions::standard();
-    if me.shared { BookieOptions { orphan_grace: ORPHAN_GRACE, ..standard } } else { standard }
+pub(super) fn disk_set(config: &ServerConfig, me: LocalNode, logs: Logs) -> DiskSet {
+    // In a multi-node region, a slow node may still be using an unlisted ledger.
+    let orphan_grace = if me.shared { ORPHAN_GRACE } else { Duration::ZERO };
+    let options = BookieOptions { orphan_grace, ..config.resources().bookie_options() };
+    match logs {
+        Logs::Default(log) => {
+            DiskSet::single(Bookie::new(me.node, options, log), config.data.join("log").display().to_string())
+        }
+        Logs::Labelled(disks, start) => DiskSet::new(me.node, BookieOptions { start, ..options }, disks),
+    }
 }
 
 pub(super) async fn open_metadata(
@@ -77,7 +86,7 @@ pub(super) async fn open_metadata(
     let mut options =
         startup.as_ref().map_or_else(|| MetaOptions::single(STANDALONE_NODE), |startup| startup.meta_options());
     options.admission.growth_prefixes = &tenancy::keys::GROWTH_PREFIXES;
-    let meta = MetaStore::open(&config.data.join("meta"), options, fatal)
+    let meta = MetaStore::open(&config.metadata_dir(), options, fatal)
         .await
         .map_err(|error| BootError::Storage(error.to_string()))?;
     let handle = meta.handle();

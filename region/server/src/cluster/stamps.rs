@@ -8,12 +8,12 @@
 
 use super::startup::AddressBook;
 use crate::node_identity::NodeIdentity;
+use crate::state_file::is_transient;
 use crate::stop;
 use base::NodeId;
 use bytes::Bytes;
 use meta::MetaHandle;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
-use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 use tenancy::keys;
@@ -29,11 +29,6 @@ pub(super) async fn fetch(meta: &MetaHandle, node: NodeId) -> MetaResponse {
 /// Parses a stamp record.
 pub(super) fn parse(held: &Versioned) -> u64 {
     std::str::from_utf8(&held.value).ok().and_then(|text| text.parse().ok()).unwrap_or_default()
-}
-
-/// A full disk or exhausted file descriptors prevent stamping, but the node keeps serving.
-fn is_transient(error: &io::Error) -> bool {
-    files::is_full(error) || files::is_out_of_files(error)
 }
 
 /// Writes stamps until the process exits.

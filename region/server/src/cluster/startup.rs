@@ -264,6 +264,6 @@ impl ClusterStartup {
 
 /// All shards share the connection to a node, so its queue must hold what they admit together.
 fn peer_limits(config: &ServerConfig) -> PeerLimits {
-    let standard = PeerLimits::standard();
+    let standard = config.resources().peer_limits();
     PeerLimits { queue_bytes_max: standard.queue_bytes_max.max(config.resources().publish_buffer_bytes), ..standard }
 }

@@ -33,6 +33,7 @@ pub use audit::{AuditConfig, AuditTarget};
 pub use encryption::EncryptionConfig;
 pub use machine::Machine;
 pub use node::NodeConfig;
+pub(crate) use resources::CACHE_BYTES_MIN;
 pub use resources::{Resources, ResourcesConfig};
 pub use settings::{Setting, Settings, read_key};
 pub use storage::StorageConfig;

@@ -68,6 +68,7 @@ pub(crate) struct StoreConfig {
     pub(crate) service: Service,
     pub(crate) options: OffloadOptions,
     pub(crate) cache: CacheOptions,
+    pub(crate) threads: usize,
 }
 
 impl Default for OffloadConfig {
@@ -151,7 +152,7 @@ impl OffloadConfig {
             early_percent: u8::try_from(self.early_percent).unwrap_or(100),
         };
         let service = service.map_err(|error| ConfigError::new("[offload]", error.to_string()))?;
-        Ok(StoreConfig { driver, service, options, cache: self.cache.clone() })
+        Ok(StoreConfig { driver, service, options, cache: self.cache.clone(), threads: 1 })
     }
 
     fn bucket(&self, driver: Driver) -> Result<String, ConfigError> {

@@ -5,6 +5,7 @@
 //! - I2  a node whose `[resources]` are all defaults starts on any machine.
 
 use super::{ConfigError, ServerConfig};
+use base::SHARDS_MAX;
 use bookie::BookieOptions;
 use context::BrokerOptions;
 use context::ingress::PENDING_BYTES_CONN_MAX;
@@ -13,7 +14,6 @@ use peer::PeerLimits;
 use std::fmt;
 
 const MIB: u64 = 1 << 20;
-pub(super) const SHARDS_MAX: usize = 64;
 pub(super) const THREADS_MAX: usize = 256;
 const MEMORY_LIMIT_MIN: u64 = 128 * MIB;
 /// Assumed where the machine's memory is unknown.
@@ -178,7 +178,7 @@ impl ServerConfig {
             cores,
             shards,
             disks,
-            io_threads: given.io_threads.unwrap_or_else(|| (cores / 2).max(shards).clamp(2, 64)),
+            io_threads: given.io_threads.unwrap_or_else(|| (cores / 2).max(shards.min(cores)).clamp(2, 64)),
             service_threads: given.service_threads.unwrap_or_else(|| (cores / 4).clamp(2, 16)),
             offload_threads: given.offload_threads.unwrap_or_else(|| (cores / 8).clamp(2, 8)),
             disk_read_threads: given.disk_read_threads.unwrap_or_else(|| (cores / 4).clamp(1, 4)),

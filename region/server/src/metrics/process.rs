@@ -1,6 +1,7 @@
 //! Resource usage of the process, from `/proc` and `/sys`. An unreadable resource has no limit and is not reported.
 
 use crate::clock::Clock;
+use crate::config::machine;
 use admin::{ProcessUsage, ResourceUsage};
 use base::Mono;
 use std::fs::read_to_string;
@@ -101,17 +102,8 @@ fn cpu_s(root: &Path) -> Option<f64> {
 }
 
 fn memory(root: &Path) -> Option<ResourceUsage> {
-    let bytes = |file: &str, key: &str| {
-        let text = read_to_string(root.join(file)).ok()?;
-        Some(text.split_once(key)?.1.split_whitespace().next()?.parse::<f64>().ok()? * 1024.0)
-    };
-    let (cgroups, mine) =
-        (root.join("sys/fs/cgroup"), read_to_string(root.join("proc/self/cgroup")).unwrap_or_default());
-    let own = mine.lines().find_map(|line| line.strip_prefix("0::/")).unwrap_or_default();
-    let files = Path::new(own).ancestors().map(|group| group.join("memory.max"));
-    let limits = files.chain(["memory/memory.limit_in_bytes".into()]).filter_map(|file| number_in(&cgroups.join(file)));
-    let limit = limits.fold(bytes("proc/meminfo", "MemTotal:")?, f64::min);
-    Some(ResourceUsage { usage: bytes("proc/self/status", "VmRSS:")?, limit })
+    let resident = machine::proc_bytes(&root.join("proc/self/status"), "VmRSS:")?;
+    Some(ResourceUsage { usage: resident as f64, limit: machine::memory_bytes(root)? as f64 })
 }
 
 fn number_in(file: &Path) -> Option<f64> {

@@ -47,7 +47,9 @@ impl Hosts {
         key: Option<InternalKey>,
     ) -> std::io::Result<Arc<Self>> {
         let port = config.mqtt_port.or(config.amqp_port).or(config.tls.mqtt_port).or(config.tls.amqp_port);
-        let build = |_| Builder::new_multi_thread().worker_threads(2).thread_name("meridian-svc").enable_all().build();
+        let count = config.resources().service_threads;
+        let build =
+            |_| Builder::new_multi_thread().worker_threads(count).thread_name("meridian-svc").enable_all().build();
         let threads = port.map(build).transpose()?;
         let (pool, threads) = (threads.as_ref().unwrap_or(io_pool).handle().clone(), Mutex::new(threads));
         let (shards, metrics, audit) = (shards.clone(), metrics.clone(), audit.clone());

@@ -2,7 +2,8 @@
 
 use super::value::{count, size};
 use super::{Setting, settings};
-use crate::config::resources::{SHARDS_MAX, THREADS_MAX};
+use crate::config::resources::THREADS_MAX;
+use base::SHARDS_MAX;
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Setting] = settings! {
@@ -13,7 +14,7 @@ pub(super) const ROWS: &[Setting] = settings! {
         |s, v| auto_or_count(v, SHARDS_MAX).map(|shards| s.config.resources.shards = shards),
         |s| s.config.resources.shards.map_or_else(|| "auto".to_owned(), |shards| shards.to_string())
     }
-    /// Threads for sockets, TLS, HTTP and QUIC. [default: half the cores, at least one per shard; 2 to 64]
+    /// Threads for sockets, TLS, HTTP and QUIC. [default: half the cores, or one per shard up to all cores; 2 to 64]
     "resources" "io_threads" "" (threads config.resources.io_threads)
     /// Threads for MQTT and AMQP, if they have a port. [default: a quarter of the cores; 2 to 16]
     "resources" "service_threads" "" (threads config.resources.service_threads)

@@ -1,0 +1,115 @@
+//! Applies the memory limit: samples the resident size, and lowers the shards' budgets when it nears the limit.
+//!
+//! **Invariants**
+//! - I1  each level of pressure ends below the size at which it starts, so that it does not flap.
+//! - I2  connected clients make progress at every level: memory that backpressure cannot free must not stop a node.
+
+use crate::config::machine::proc_bytes;
+use crate::config::{CACHE_BYTES_MIN, Resources};
+use crate::metrics::ServerMetrics;
+use crate::shard_set::ShardSet;
+use broker::MemoryBudgets;
+use context::ingress::PENDING_BYTES_CONN_MAX;
+use node::Input;
+use std::path::Path;
+use std::time::Duration;
+
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(200);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Pressure {
+    Normal = 0,
+    High = 1,
+    Exhausted = 2,
+}
+
+impl Pressure {
+    /// The level when the process uses `percent` of the limit (I1).
+    fn next(self, percent: u64) -> Self {
+        match (self, percent) {
+            (_, 100..) | (Self::Exhausted, 95..) => Self::Exhausted,
+            (_, 85..) | (Self::High | Self::Exhausted, 75..) => Self::High,
+            _ => Self::Normal,
+        }
+    }
+
+    /// The budgets of one shard.
+    fn budgets(self, resources: &Resources) -> MemoryBudgets {
+        let divisor = match self {
+            Self::Normal => 1,
+            Self::High => 4,
+            Self::Exhausted => 32,
+        };
+        let share = |bytes: u64| bytes / resources.shards as u64 / divisor;
+        MemoryBudgets {
+            cache_bytes: share(resources.entry_cache_bytes).max(CACHE_BYTES_MIN), // I2
+            pending_publish_bytes: PENDING_BYTES_CONN_MAX / divisor,
+            throttle_queue_bytes: share(resources.throttle_queue_bytes),
+            dispatch_buffer_bytes: share(resources.dispatch_buffer_bytes),
+            key_index_bytes: share(resources.key_index_bytes),
+            is_exhausted: self == Self::Exhausted,
+        }
+    }
+
+    fn log(self, resident_mib: u64, limit_mib: u64) {
+        let state = match self {
+            Self::Normal => return tracing::info!(resident_mib, limit_mib, "memory use is back to normal"),
+            Self::High => "near the limit: caches and buffers are reduced",
+            Self::Exhausted => "at the limit: new connections are refused",
+        };
+        tracing::warn!(resident_mib, limit_mib, "memory use is {state}; raise --memory-limit, or add nodes");
+    }
+}
+
+/// Reports the effective settings. The returned task keeps the budgets of `shards` current until they exit.
+pub(crate) fn watch(resources: Resources, shards: ShardSet, metrics: ServerMetrics) -> impl Future<Output = ()> {
+    report(&resources, &metrics);
+    async move {
+        let (limit, mut pressure, mut applied) = (resources.memory_limit_bytes, Pressure::Normal, None);
+        loop {
+            // The read fails while file descriptors are exhausted; the last level then stays.
+            if let Some(resident) = proc_bytes(Path::new("/proc/self/status"), "VmRSS:") {
+                let next = pressure.next(resident * 100 / limit.max(1));
+                if std::mem::replace(&mut pressure, next) != next {
+                    next.log(resident >> 20, limit >> 20);
+                }
+                metrics.gauge("meridian_memory_resident_bytes", "Resident size of the process.", &[], resident as f64);
+            }
+            if applied.replace(pressure) != Some(pressure) {
+                let Ok(()) = shards.broadcast(pressure.budgets(&resources), Input::Memory).await else { return };
+                let help = "0: normal; 1: near the memory limit; 2: at the limit.";
+                metrics.gauge("meridian_memory_pressure", help, &[], f64::from(pressure as u8));
+            }
+            crate::huge_pages::restore_if_grown();
+            tokio::time::sleep(SAMPLE_INTERVAL).await;
+        }
+    }
+}
+
+fn report(resources: &Resources, metrics: &ServerMetrics) {
+    tracing::info!("{resources}");
+    metrics.gauge("meridian_cpu_cores", "Cores available to the process.", &[], resources.cores as f64);
+    metrics.gauge("meridian_memory_limit_bytes", "The node's memory limit.", &[], resources.memory_limit_bytes as f64);
+    for (pool, count) in resources.threads() {
+        metrics.gauge("meridian_threads", "Configured size of a thread pool.", &[("pool", pool)], count as f64);
+    }
+    for (budget, bytes) in resources.budgets() {
+        let help = "Size of a memory budget while there is no memory pressure.";
+        metrics.gauge("meridian_memory_budget_bytes", help, &[("budget", budget)], bytes as f64);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Pressure::{Exhausted, High, Normal};
+
+    #[test]
+    fn pressure_ends_below_the_size_at_which_it_starts() {
+        let mut pressure = Normal;
+        let levels = [84, 85, 75, 99, 100, 95, 94, 74, 300, 10].map(|percent| {
+            pressure = pressure.next(percent);
+            pressure
+        });
+        assert_eq!(levels, [Normal, High, High, High, Exhausted, Exhausted, High, Normal, Exhausted, Normal]);
+    }
+}
