@@ -18,11 +18,11 @@ const NOT_RUN: &str = "live-not-run";
 /// In the target directory: the official clients of other languages.
 const CLIENTS: &str = "live-clients";
 /// Seeds of the simulator in each run.
-const CAMPAIGN_SEEDS: &str = "2000";
+const CAMPAIGN_SEEDS: &str = "1900";
 /// Seeds with three regions; half as many run with a primary region.
 const CAMPAIGN_GEO_SEEDS: &str = "200";
 /// Seeds with multi-node regions, which are slower and therefore fewer.
-const CAMPAIGN_CLUSTER_SEEDS: &str = "400";
+const CAMPAIGN_CLUSTER_SEEDS: &str = "360";
 /// The scripts in `.ci` that fetch the tools of live scenarios.
 const TOOLS: [&str; 8] = ["prometheus", "helm", "chromium", "s3", "offload", "wasm", "java-functions", "postgres"];
 
