@@ -16,7 +16,8 @@ pub fn entry_cost(data: &EntryData) -> u64 {
 pub struct LinkOptions {
     /// Maximum unacknowledged bytes in flight, by [`entry_cost`]; the receiver's credit may lower it.
     pub window_bytes_max: u64,
-    /// Of those, the maximum bytes waiting in the connection's send queue, plus one entry.
+    /// Of those, the maximum bytes waiting in the connection's send queue, plus one entry. On a fast connection the limit grows
+    /// up to `read_bytes_max`.
     pub queued_bytes_max: u64,
     /// Maximum entries per read.
     pub read_entries_max: u32,

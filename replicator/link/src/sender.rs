@@ -208,7 +208,7 @@ impl LinkSender {
                 self.handle_ack(now, incarnation, *position, fx);
             }
             (RegionFrame::Dequeued { link, bytes }, Phase::Streaming { .. }) if *link == current => {
-                self.window.record_dequeued(*bytes);
+                self.window.record_dequeued(now.mono, *bytes);
             }
             (RegionFrame::Rewind { link, watermark }, Phase::Streaming { .. }) if *link == current => {
                 self.handle_rewind(now, watermark.unwrap_or(Position::EARLIEST), fx);

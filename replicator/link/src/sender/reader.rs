@@ -5,6 +5,7 @@
 //! - I2  after an empty response nothing is read until the log has grown.
 
 use base::{Mono, Position};
+use std::num::NonZeroU64;
 
 #[derive(Clone, Copy, Debug)]
 struct Outstanding {
@@ -27,7 +28,7 @@ pub(crate) struct Reader {
     /// The publish time (Unix ms) of the next entry, while it waits for the link to open or for its format to be announced.
     blocked_ms: Option<u64>,
     /// While streaming: the next entry needs this much room in the window; no use reading it yet.
-    room_needed: Option<u64>,
+    room_needed: Option<NonZeroU64>,
 }
 
 impl Reader {
@@ -104,7 +105,7 @@ impl Reader {
     }
 
     pub(crate) fn wait_for_room(&mut self, cost: u64) {
-        self.room_needed = Some(cost);
+        self.room_needed = NonZeroU64::new(cost);
     }
 
     pub(crate) fn on_deadline(&mut self, now: Mono) {
@@ -118,7 +119,7 @@ impl Reader {
     }
 
     pub(crate) fn room_needed(&self) -> Option<u64> {
-        self.room_needed
+        self.room_needed.map(NonZeroU64::get)
     }
 
     pub(crate) fn retry_at(&self) -> Option<Mono> {

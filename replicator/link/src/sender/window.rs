@@ -5,8 +5,12 @@
 //! - I2  no two skipped items are adjacent, so items ≤ 2 × sent entries + 1.
 
 use crate::LinkOptions;
-use base::Position;
+use base::{Mono, Position};
 use std::collections::VecDeque;
+use std::time::Duration;
+
+/// A fast link may queue what the connection takes from it in this time, so that its reads are large and overlap with sending.
+const QUEUE_TIME: Duration = Duration::from_millis(20);
 
 /// A sent entry, or the last of several consecutive skipped entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +34,26 @@ pub(crate) struct Popped {
     pub(crate) sent: u64,
 }
 
+/// How fast the connection takes a link's entries.
+#[derive(Debug, Default)]
+struct DrainRate {
+    /// Bytes per [`QUEUE_TIME`] in the last sample.
+    rate: u64,
+    sample_start: Mono,
+    sample_bytes: u64,
+}
+
+impl DrainRate {
+    fn record(&mut self, now: Mono, bytes: u64) {
+        self.sample_bytes = self.sample_bytes.saturating_add(bytes);
+        let elapsed = now.since(self.sample_start);
+        if elapsed >= QUEUE_TIME {
+            let rate = u128::from(self.sample_bytes) * QUEUE_TIME.as_nanos() / elapsed.as_nanos();
+            *self = Self { rate: u64::try_from(rate).unwrap_or(u64::MAX), sample_start: now, sample_bytes: 0 };
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Window {
     items: VecDeque<WindowItem>,
@@ -38,6 +62,8 @@ pub(crate) struct Window {
     credit: u64,
     /// The part of `bytes` that may still be in the connection's send queue.
     queued: u64,
+    /// Boxed, because most links are idle.
+    drain: Option<Box<DrainRate>>,
 }
 
 impl Window {
@@ -100,22 +126,29 @@ impl Window {
     }
 
     /// Records bytes that have left the connection's send queue.
-    pub(crate) fn record_dequeued(&mut self, bytes: u64) {
+    pub(crate) fn record_dequeued(&mut self, now: Mono, bytes: u64) {
         self.queued = self.queued.saturating_sub(bytes);
+        self.drain.get_or_insert_default().record(now, bytes);
+    }
+
+    fn queue_limit(&self, options: &LinkOptions) -> u64 {
+        let drained = self.drain.as_ref().map_or(0, |drain| drain.rate);
+        drained.min(options.read_bytes_max).max(options.queued_bytes_max)
     }
 
     /// Whether an entry of this cost may be sent: within the bounds, or alone when it is larger than they are.
     pub(crate) fn has_room_for(&self, cost: u64, options: &LinkOptions) -> bool {
         let bound = options.window_bytes_max.min(self.credit);
-        let fits = self.bytes + cost <= bound && self.queued < options.queued_bytes_max;
+        let fits = self.bytes + cost <= bound && self.queued < self.queue_limit(options);
         bound > 0 && (self.sent == 0 || fits)
     }
 
     /// Bytes worth reading now: the free window, or 0 while the send queue is nearly full.
     pub(crate) fn room(&self, options: &LinkOptions) -> u64 {
         let room = options.window_bytes_max.min(self.credit).saturating_sub(self.bytes);
-        let ahead = options.queued_bytes_max.saturating_sub(self.queued);
-        if ahead < options.queued_bytes_max / 4 && self.sent > 0 { 0 } else { room.min(ahead.max(1)) }
+        let limit = self.queue_limit(options);
+        let ahead = limit.saturating_sub(self.queued);
+        if ahead < limit / 4 && self.sent > 0 { 0 } else { room.min(ahead.max(1)) }
     }
 
     pub(crate) fn bytes(&self) -> u64 {
@@ -133,5 +166,22 @@ impl Window {
     /// When the oldest unacknowledged entry was published, Unix milliseconds.
     pub(crate) fn oldest_ms(&self) -> Option<u64> {
         self.items.iter().find(|item| item.cost.is_some()).map(|item| item.published_ms)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_grow_on_a_fast_connection_and_shrink_when_it_slows_down() {
+        let (mut window, options) = (Window::default(), LinkOptions::standard());
+        window.set_credit(u64::MAX);
+        for (periods, bytes, room) in
+            [(1, 1 << 20, 1 << 20), (2, 9 << 20, options.read_bytes_max), (50, 1 << 20, options.queued_bytes_max)]
+        {
+            window.record_dequeued(Mono(0) + QUEUE_TIME * periods, bytes);
+            assert_eq!(window.room(&options), room);
+        }
     }
 }
