@@ -203,6 +203,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("many_owners.py", 18),
     // Lost replicas are restored at the set rate and then another node may be lost.
     timed("repair.py", 38),
+    // A node copies what it missed by itself, through its own kill and that of the leader.
+    timed("repair_workers.py", 15),
     // Two regions of three nodes lose a leader and wake a frozen node and stay exact.
     busy("playground_of_six.py", 24),
     // A subscription moves to the other region and back and goes on exactly.
