@@ -231,6 +231,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("explained.py", 17),
     // Doctor trace top and bundle tell of a machine three nodes and two regions.
     busy("diagnosing.py", 18),
+    // At its memory limit a node refuses new clients, serves the connected ones, and recovers.
+    busy("memory_limit.py", 12),
     // Commands share output flags, duration units and connection settings.
     waiting("cli/conventions.py", 10),
     // Spans follow a message over two regions and a stalled collector holds nobody up.
