@@ -167,7 +167,17 @@ export interface Health {
   cpu: Use;
   memory: Use;
   disk?: Use;
+  disks?: Disk[];
   ledgers: Record<string, number>;
+}
+
+export interface Disk {
+  id: string | null;
+  path: string;
+  state: "online" | "full" | "failed";
+  freeBytes: number;
+  sizeBytes: number;
+  ledgers: number;
 }
 
 export interface Member {

@@ -1,5 +1,5 @@
 // The nodes of the region, their disks, and ledger replication.
-/** @import { Use } from "../lib/types.js" */
+/** @import { Disk, Use } from "../lib/types.js" */
 /** @import { NodeRow } from "../lib/region.js" */
 /** @import { Column } from "../parts/table.js" */
 import { count, counted, rate, size } from "../lib/format.js";
@@ -38,6 +38,20 @@ const NODES = [
   { title: "Version", kind: "extra", cell: (row) => row.health?.version },
 ];
 
+/** @type {Column<Disk & { node: number }>[]} */
+const DISKS = [
+  { title: "Node", cell: (disk) => html`<strong>${disk.node}</strong>` },
+  { title: "Directory", kind: "wide", cell: (disk) => disk.path },
+  { title: "ID", kind: "extra", cell: (disk) => disk.id },
+  {
+    title: "State",
+    cell: (disk) =>
+      ({ online: state("good", "Online"), full: state("warn", "Full"), failed: state("bad", "Failed") })[disk.state],
+  },
+  { title: "Space", cell: (disk) => used({ usage: disk.sizeBytes - disk.freeBytes, limit: disk.sizeBytes }, size) },
+  { title: "Ledgers", kind: "number extra", cell: (disk) => count(disk.ledgers) },
+];
+
 /** Counter, its tone when above zero, and its label. @type {[string, import("../parts/bits.js").Tone, string][]} */
 const LEDGERS = [
   ["underReplicated", "warn", "Under-replicated ledgers"],
@@ -51,6 +65,7 @@ const LEDGERS = [
 export function Nodes() {
   const nodes = useLoad(region.nodes, [], SLOW_POLL_MS);
   const { rows, ledgers } = nodes.data ?? {};
+  const disks = (rows ?? []).flatMap((row) => (row.health?.disks ?? []).map((disk) => ({ ...disk, node: row.id })));
   /** @type {Column<(typeof LEDGERS)[number]>[]} */
   const columns = [
     { title: "Metric", kind: "wide", cell: ([, , label]) => label },
@@ -67,6 +82,7 @@ export function Nodes() {
       rows &&
       html`
       <${Panel} title="Nodes and disks"><${Table} columns=${NODES} rows=${rows} /><//>
+      ${disks.some((disk) => disk.id) && html`<${Panel} title="Log directories"><${Table} columns=${DISKS} rows=${disks} /><//>`}
       <${Panel} title="Ledgers">
         <${Table} columns=${columns} rows=${LEDGERS} />
         <footer><span class="dim">A topic's Ledgers tab lists its ledgers and the nodes that store them.</span></footer>

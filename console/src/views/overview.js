@@ -56,6 +56,11 @@ function findings({ total, throttled }, lags, nodes) {
     if (!up) found.push(["bad", `Node ${id} is down.`, "nodes"]);
     if (full >= DISK_SHARE_WARN)
       found.push(["warn", `The disk of node ${id} is ${count(full * 100)} % full.`, "nodes"]);
+    for (const disk of health?.disks ?? []) {
+      if (disk.state === "failed") found.push(["bad", `The disk at ${disk.path} of node ${id} has failed.`, "nodes"]);
+      if (disk.state === "full" && disk.id)
+        found.push(["warn", `The disk at ${disk.path} of node ${id} is full.`, "nodes"]);
+    }
   }
   const [lost, few] = [nodes?.ledgers("withoutCopies"), nodes?.ledgers("underReplicated")];
   if (lost) found.push(["bad", `${counted(lost, "ledger")} with entries that have no replica.`, "nodes"]);
