@@ -29,14 +29,21 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: 'the data volume of {{ $labels.instance }} has less than 15 % free'
+          summary: '{{ or $labels.path "the data volume" }} of {{ $labels.instance }} has less than 15 % free'
       - alert: MeridianVolumeFull
         expr: meridian_volume_free_bytes < 512 * 1024 * 1024
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: 'the data volume of {{ $labels.instance }} has less than 512 MiB free'
+          summary: '{{ or $labels.path "the data volume" }} of {{ $labels.instance }} has less than 512 MiB free'
+      - alert: MeridianDiskFailed
+        expr: meridian_disk_failed > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'the disk at {{ $labels.path }} of {{ $labels.instance }} has failed'
       - alert: MeridianMetadataFilling
         expr: max by (cluster) (meridian_metadata_size_bytes / meridian_metadata_limit_bytes) > 0.85
         for: 10m

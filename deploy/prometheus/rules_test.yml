@@ -70,6 +70,19 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations: {summary: the data volume of a has less than 512 MiB free}
 
+  - name: a disk that fails
+    interval: 1m
+    input_series:
+      - {series: 'meridian_disk_failed{instance="a", path="/disk1"}', values: 0x10}
+      - {series: 'meridian_disk_failed{instance="a", path="/disk2"}', values: 0x4 1x5}
+    alert_rule_test:
+      - {alertname: MeridianDiskFailed, eval_time: 4m}
+      - alertname: MeridianDiskFailed
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, path: /disk2}
+            exp_annotations: {summary: the disk at /disk2 of a has failed}
+
   - name: a metadata store that fills
     interval: 1m
     input_series:
