@@ -167,10 +167,10 @@ def settings_in(folder):
     return encryption_in(folder) + (store if os.path.exists(os.path.join(folder, "objects")) else "")
 
 
-def alone_in(folder):
+def alone_in(folder, extra=""):
     config = os.path.join(folder, "alone.toml")
     with open(config, "w") as file:
-        file.write(settings_in(folder))
+        file.write(settings_in(folder) + extra)
     return Region(folder, "standalone", "--config", config)
 
 

@@ -11,6 +11,7 @@ from compaction.compacted_topic import CompactedTopic
 from confluent_kafka import Consumer
 from kept import ABROAD, COPIED, KAFKA_PORT_VARIABLE, PLANS, Loopback, alone_in, settings_in
 from region import until
+from storage.disk_layout import ClusterWithDisks, storage_section
 
 KEPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "data-folders")
 # A namespace that has not set this policy shows the region's, as in Pulsar; the manifests of format 1 have null.
@@ -83,7 +84,8 @@ def open_alone(folder, archive):
     with tarfile.open(archive) as kept:
         kept.extractall(folder, filter="data")
     os.rename(os.path.join(folder, "data"), os.path.join(folder, "standalone"))
-    return alone_in(folder)
+    data = os.path.join(folder, "standalone")
+    return alone_in(folder, storage_section(data) if os.path.exists(os.path.join(data, "disks.json")) else "")
 
 
 def open_three(folder, archive):
@@ -93,7 +95,8 @@ def open_three(folder, archive):
     for index in range(3):
         os.makedirs(os.path.join(folder, f"east-{index}"))
         os.rename(os.path.join(folder, f"data-{index}"), os.path.join(folder, f"east-{index}", "data"))
-    return Cluster(folder, extra=settings_in(folder), net=Loopback(), plans=PLANS)
+    kind = ClusterWithDisks if os.path.exists(os.path.join(folder, "east-0", "data", "disks.json")) else Cluster
+    return kind(folder, extra=settings_in(folder), net=Loopback(), plans=PLANS)
 
 
 def main():

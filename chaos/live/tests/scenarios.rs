@@ -305,6 +305,10 @@ const SCENARIOS: &[Scenario] = &[
     busy("bitrot.py", 90),
     // A node that lost parts of its log gets them back from the others.
     waiting("limbo.py", 17),
+    // A node outlives one of its disks, and gets that disk's replicas back.
+    waiting("storage/failed_disk.py", 50),
+    // A single node gains disks, continues beside a full one, and waits for a missing one.
+    waiting("storage/single_node_disks.py", 18),
     // The admin API keeps tenants namespaces and policies as pulsar does.
     waiting("admin_rest.py", 2),
     // The admin API works on topics while clients use them.
