@@ -1,4 +1,4 @@
-"""A disk of one node in three fails. The node keeps running and is repaired; the disk then stays away, returns, and is replaced."""
+"""A disk of one node in three fails and is repaired online. It then stays away, and returns when another is lost."""
 
 import glob
 import os
