@@ -15,6 +15,8 @@ NAMESPACE = "/admin/v2/namespaces/acme/orders"
 TOPICS = [f"persistent://acme/orders/t{index}" for index in range(6)]
 TTLS = itertools.count(3600)
 RESTARTS_MAX = 40
+# A bundle that moves reopens its links.
+SETTINGS = "load_balancer_enabled = false\n[replication]\ngateways = {}"
 
 
 class Load:
@@ -126,9 +128,9 @@ def check_contents(reader, topic):
         assert own == [f"{load.name}-{index}" for index in range(load.count)], (reader.name, topic, own)
 
 
-east = Cluster(sys.argv[1], "east", number=1, extra="[replication]\ngateways = 2")
+east = Cluster(sys.argv[1], "east", number=1, extra=SETTINGS.format(2))
 leader_without_lane()  # Faster before the load starts.
-west = Cluster(sys.argv[1], "west", number=2, extra="[replication]\ngateways = 3")
+west = Cluster(sys.argv[1], "west", number=2, extra=SETTINGS.format(3))
 for region, peer in ((east, west), (west, east)):
     region.http("PUT", f"/admin/v2/clusters/{peer.name}", peer.http("GET", f"/admin/v2/clusters/{peer.name}"))
     region.http("PUT", "/admin/v2/tenants/acme", {"adminRoles": [], "allowedClusters": ["east", "west"]})
