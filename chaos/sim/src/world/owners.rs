@@ -41,9 +41,14 @@ impl World {
         let (region, step) = (&self.regions[index], self.step);
         for (bundle, before) in before.owners {
             let after = region.bundle_owner(&bundle);
+            // Until the leader notices a restart, views combine the new shards with the old incarnation.
             let exists = |owner: &BundleOwner| {
                 let mut starts = self.incarnations.iter();
-                starts.any(|(shard, start)| self.hosts[shard.host].region == index && *start == owner.holder)
+                starts.any(|(shard, start)| {
+                    self.hosts[shard.host].region == index
+                        && start.node == owner.holder.node
+                        && start.incarnation >= owner.holder.incarnation
+                })
             };
             let alive = after.filter(exists).and_then(|after| match self.options.nodes {
                 1 => Some(by.incarnation),
