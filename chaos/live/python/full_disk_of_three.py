@@ -69,7 +69,7 @@ def main(folder):
     for ballast, size in zip(ballasts, BALLASTS):
         with open(ballast, "wb") as file:
             os.posix_fallocate(file.fileno(), 0, size)
-    cluster = Cluster(folder)
+    cluster = Cluster(folder, extra=f"re_replication_bytes_per_second = {16 << 20}")
     node = cluster.nodes[full]
     with measured(cluster, folder) as told:
         writer, bulk = Writer(cluster, pause_s=0.002), Bulk(cluster)
