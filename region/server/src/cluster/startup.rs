@@ -13,7 +13,7 @@ use crate::urls::Urls;
 use base::NodeId;
 use meta::{MetaHandle, MetaOptions, MetaRole, Start};
 use meta_api::{MetaRequest, MetaResponse};
-use peer::{Hello, PeerConfig, PeerEndpoint, PeerLimits};
+use peer::{Hello, PeerConfig, PeerEndpoint};
 use quic::Identity;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -126,7 +126,7 @@ impl ClusterStartup {
             region: config.region.clone(),
             identity: identity.clone(),
             encrypt_bulk: config.node.encrypt_entries,
-            limits: peer_limits(config),
+            limits: config.resources().peer_limits(),
             hello: hello.clone(),
         };
         let call_handler: Arc<dyn peer::CallHandler> = handler.clone();
@@ -260,10 +260,4 @@ impl ClusterStartup {
             }
         }
     }
-}
-
-/// All shards share the connection to a node, so its queue must hold what they admit together.
-fn peer_limits(config: &ServerConfig) -> PeerLimits {
-    let standard = config.resources().peer_limits();
-    PeerLimits { queue_bytes_max: standard.queue_bytes_max.max(config.resources().publish_buffer_bytes), ..standard }
 }

@@ -73,7 +73,8 @@ mod tests {
 
     /// A session whose host has sent these events.
     fn attached(events: Vec<ServiceEvent>) -> (Session, mpsc::Receiver<FromClient>) {
-        let (mut session, (sender, host)) = (Session::new(ConnId(1), NodeHandle::channel().0), mpsc::channel(100));
+        let (shard, (sender, host)) = ((0, NodeHandle::channel().0), mpsc::channel(100));
+        let mut session = Session::new(ConnId(1), shard);
         session.local_host = Some(sender);
         events.into_iter().for_each(|event| session.inbox.push(InboxItem::Event(0, ClientEvent::Service(event))));
         (session, host)
