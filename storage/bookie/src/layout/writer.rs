@@ -158,8 +158,13 @@ impl GroupWriter {
         self.sliced.is_some()
     }
 
+    /// Whether more records may be pushed without keeping earlier ones waiting. A new file's first group is written anyway.
+    pub(crate) fn accepts_records(&self) -> bool {
+        !self.has_backlog() || (self.queue.is_empty() && self.current.is_none())
+    }
+
     /// Whether a pushed record has no place in the log yet.
-    pub(crate) fn has_backlog(&self) -> bool {
+    fn has_backlog(&self) -> bool {
         !self.queue.is_empty() || self.sliced.as_ref().is_some_and(|sliced| sliced.offset.is_none())
     }
 

@@ -100,7 +100,7 @@ impl AppendScheduler {
 
     /// Gives the writer the records of the next group, and returns [`GroupWriter::next_write`].
     pub fn next_write(&mut self, now: Mono, writer: &mut GroupWriter) -> NextWrite {
-        if !writer.has_backlog() {
+        if writer.accepts_records() {
             let quiet_bytes = self.quiet.iter().map(|(_, record)| record.len() as u64).sum();
             self.quiet.drain(..).for_each(|(id, record)| writer.push(id, record));
             if !writer.is_slicing() && !self.bulk.is_empty() {
