@@ -90,6 +90,15 @@ impl Options {
         self.scale.is_some_and(|scale| scale.variant == variant)
     }
 
+    /// With disk faults, large messages get a quiet first topic beside them, so that their writes are sliced.
+    pub(crate) fn payload_max_of(&self, producer: usize) -> u64 {
+        match self.is(Variant::Disks) && self.payload_max >= 2000 {
+            true if producer < self.regions => 16,
+            true => 8000,
+            false => self.payload_max,
+        }
+    }
+
     pub(crate) fn nodes_in(&self, region: usize) -> u64 {
         self.scale.filter(|_| region == 0).map_or(self.nodes, |scale| scale.first_region_nodes)
     }

@@ -100,7 +100,7 @@ impl World {
             let pace = ProducerPace {
                 window: options.window,
                 batch_max: options.batch_max,
-                payload_max: options.payload_max,
+                payload_max: options.payload_max_of(self.history.producers.len()),
                 pause_max: options.pause_max,
             };
             let index = self.history.producers.len();
