@@ -436,7 +436,7 @@ impl Directory {
     pub fn effective(&self, topic: &TopicName) -> Option<EffectivePolicies> {
         let own = self.topic_policies(topic).map(TopicPolicyRecord::effective).unwrap_or_default();
         let policies = self.with_kafka_defaults(topic, &own, self.resolve(topic.namespace(), &own)?);
-        let policies = services::with_rules(self, topic, self.with_function_rules(topic, policies));
+        let policies = services::with_rules(self, topic, functions::with_rules(self, topic, policies));
         Some(if topic.is_group_coordinator() { groups::without_message_policies(policies) } else { policies })
     }
 

@@ -26,11 +26,6 @@ impl Subscription {
         if self.reset.is_running() { None } else { self.merger.take_new_acks(self.cursor(), &self.acks.ops, ledger) }
     }
 
-    /// Whether [`Self::take_new_acks`] has something to return, or may have once the cursor's writes are durable.
-    pub fn has_unreported_acks(&self) -> bool {
-        self.merger.has_new_acks() || !self.acks.ops.is_idle()
-    }
-
     /// Whether [`Self::merge`] can run now.
     pub fn can_merge(&self, now: Mono) -> bool {
         !self.reset.is_running() && self.merger.can_merge(now)

@@ -110,6 +110,11 @@ impl AckMerger {
         self.merging.as_ref().is_some_and(|merging| !merging.new_acks.is_empty() || merging.up_to.0 < merging.up_to.1)
     }
 
+    /// Whether there are new acknowledgements, or may be once the cursor's writes are durable.
+    pub fn has_unreported_acks(&self, acks: &Acknowledger) -> bool {
+        self.has_new_acks() || !acks.ops.is_idle()
+    }
+
     /// The local positions acknowledged here since the last call.
     pub(super) fn take_new_acks(
         &mut self,

@@ -59,20 +59,19 @@ impl Directory {
             .map(|(name, _)| name)
             .filter(|name| !is_restoring(self, name))
     }
+}
 
-    /// A function topic holds a table, so no policy may drop its entries or turn its clients away. Replication, durability and
-    /// the rates of the namespace and the tenant still apply.
-    pub(super) fn with_function_rules(&self, topic: &TopicName, policies: EffectivePolicies) -> EffectivePolicies {
-        if FunctionTopic::of(topic).is_none() {
-            return EffectivePolicies { may_have_table: self.has_worker_catalog(topic.namespace()), ..policies };
-        }
-        let mut policies = without_restrictions(self, policies);
-        let is_held = is_restoring(self, topic.namespace());
-        policies.storage.retention =
-            if is_held { Retention { minutes: -1, megabytes: -1 } } else { Retention::default() };
-        policies.storage.compaction_threshold_bytes = (!is_held).then_some(COMPACTION_THRESHOLD_BYTES);
-        policies
+/// A function topic holds a table, so no policy may drop its entries or turn its clients away. Replication, durability and
+/// the rates of the namespace and the tenant still apply.
+pub(super) fn with_rules(directory: &Directory, topic: &TopicName, policies: EffectivePolicies) -> EffectivePolicies {
+    if FunctionTopic::of(topic).is_none() {
+        return EffectivePolicies { may_have_table: directory.has_worker_catalog(topic.namespace()), ..policies };
     }
+    let mut policies = without_restrictions(directory, policies);
+    let is_held = is_restoring(directory, topic.namespace());
+    policies.storage.retention = if is_held { Retention { minutes: -1, megabytes: -1 } } else { Retention::default() };
+    policies.storage.compaction_threshold_bytes = (!is_held).then_some(COMPACTION_THRESHOLD_BYTES);
+    policies
 }
 
 /// Removes the policies that refuse a client or expire an entry.

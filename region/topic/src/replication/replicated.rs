@@ -321,7 +321,7 @@ impl ReplicatedSubs {
 
     /// Number of replicated subscriptions with acks that `region` lacks.
     pub(crate) fn unsynced_to(&self, region: &RegionName, subs: &Subscriptions) -> u64 {
-        let has_new_acks = |id| subs.by_id.get(id).is_some_and(Subscription::has_unreported_acks);
+        let has_new_acks = |id| subs.by_id.get(id).is_some_and(|sub| sub.merger.has_unreported_acks(&sub.acks));
         let all = self.state.by_sub.iter();
         all.filter(|(id, shared)| has_new_acks(id) || !shared.is_confirmed_by(region)).count() as u64
     }
