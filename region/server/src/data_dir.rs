@@ -7,7 +7,6 @@
 //! - I1  a node that has taken an incarnation starts only with data in `meta/` and `log/`: it cannot have voted or
 //!   stored an entry before it took one.
 //! - I2  a standalone node starts only when its metadata and its log agree on whether there are ledgers.
-//! - I3  a rejected start leaves nothing behind that the next one would mistake for the missing directory.
 //!
 //! **Out of scope**  Corruption inside files (`meta`, `disk`), a stale copy of the whole disk (`node_identity`), reading the
 //! directories and their labels (`disks`).
