@@ -309,7 +309,7 @@ impl World {
         let region = if self.lost.contains(&own) { stamp.unwrap_or(own) } else { own };
         let hosts = self.hosts_of(region);
         let any = if hosts.len() < 2 { None } else { self.rng.clients.pick(&hosts).copied() };
-        self.targets.remove(&client).unwrap_or((any.unwrap_or(hosts[0]), 0))
+        self.targets.remove(&client).unwrap_or_else(|| (any.unwrap_or(hosts[0]), 0))
     }
 
     /// Performs the topic lookup of a client library, and reconnects to the owner.
