@@ -14,7 +14,7 @@ use datafusion::datasource::source::DataSourceExec;
 use datafusion::error::Result;
 use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableType};
 use datafusion::physical_plan::ExecutionPlan;
-use execution::{Part, Scan, SharedScan};
+use execution::{Part, Scan, SharedScan, query_type};
 use futures_util::future::try_join_all;
 use std::sync::Arc;
 use tables::{Bounds, KEY, PARTITION, Snapshot};
@@ -29,8 +29,7 @@ pub(crate) struct TopicProvider(pub Arc<Topic>);
 impl TableProvider for TopicProvider {
     /// Without field IDs, which DataFusion would compare between the inputs of a union.
     fn schema(&self) -> SchemaRef {
-        let fields =
-            self.0.schema.fields().iter().map(|field| Field::new(field.name(), field.data_type().clone(), true));
+        let fields = self.0.schema.fields().iter().map(|field| Field::new(field.name(), query_type(field), true));
         Arc::new(Schema::new(fields.collect::<Fields>()))
     }
 

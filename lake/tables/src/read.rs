@@ -62,7 +62,22 @@ impl ParquetFile {
         self.read((0..self.metadata.metadata().num_row_groups()).collect(), schema)
     }
 
-    /// `schema` is any selection of the table's columns.
+    /// Makes the reader decode the columns that are string views in `schema` as such.
+    fn metadata_for(&self, schema: &Schema) -> Result<ArrowReaderMetadata> {
+        let views = schema.fields().iter().filter(|field| *field.data_type() == DataType::Utf8View);
+        let views: BTreeSet<_> = views.map(|field| id_of(field)).collect();
+        if views.is_empty() {
+            return Ok(self.metadata.clone());
+        }
+        let fields = self.metadata.schema().fields().iter().map(|field| match field.data_type() {
+            DataType::Utf8 if views.contains(&id_of(field)) => Field::clone(field).with_data_type(DataType::Utf8View),
+            _ => Field::clone(field),
+        });
+        let options = ArrowReaderOptions::new().with_schema(Schema::new(fields.collect::<Vec<_>>()).into());
+        ArrowReaderMetadata::try_new(Arc::clone(self.metadata.metadata()), options).map_err(text)
+    }
+
+    /// `schema` is any selection of the table's columns, in which strings may be views.
     pub fn read(&self, row_groups: Vec<usize>, schema: SchemaRef) -> Result<BoxStream<'static, Result<RecordBatch>>> {
         let wanted: BTreeSet<_> = schema.fields().iter().map(|field| id_of(field)).collect();
         let fields = self.metadata.schema().fields();
@@ -74,11 +89,12 @@ impl ParquetFile {
             ranges.push(start..end);
         }
         let mut numbers = row_groups.clone().into_iter().filter_map(move |group| ranges.get(group).cloned()).flatten();
-        let stream = ParquetRecordBatchStreamBuilder::new_with_metadata(self.source.clone(), self.metadata.clone())
-            .with_projection(ProjectionMask::roots(self.metadata.parquet_schema(), roots))
-            .with_row_groups(row_groups)
-            .with_batch_size(BATCH_ROWS)
-            .build();
+        let stream =
+            ParquetRecordBatchStreamBuilder::new_with_metadata(self.source.clone(), self.metadata_for(&schema)?)
+                .with_projection(ProjectionMask::roots(self.metadata.parquet_schema(), roots))
+                .with_row_groups(row_groups)
+                .with_batch_size(BATCH_ROWS)
+                .build();
         let (deleted, path) = (Arc::clone(&self.deleted), self.source.path.clone());
         let batches = stream.map_err(text)?.map(move |batch| {
             let mut batch = batch.map_err(|error| format!("cannot read {path}: {error}"))?;

@@ -4,7 +4,8 @@ use crate::latest::Changes;
 use crate::log::{LogRange, LogReader};
 use crate::topic::Topic;
 use datafusion::arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
-use datafusion::arrow::datatypes::SchemaRef;
+use datafusion::arrow::compute::cast;
+use datafusion::arrow::datatypes::{DataType, Field, Fields, Schema, SchemaRef};
 use datafusion::common::stats::{Precision, Statistics};
 use datafusion::config::ConfigOptions;
 use datafusion::datasource::source::{DataSource, OpenArgs};
@@ -20,9 +21,17 @@ use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use tables::ParquetFile;
+use tables::{KEY, ParquetFile};
 
 const BATCH_ROWS: usize = 8192;
+
+/// String views are not copied out of a file's dictionary, and short ones hash as numbers. `Changes` needs plain keys.
+pub(super) fn query_type(field: &Field) -> DataType {
+    match field.data_type() {
+        DataType::Utf8 if field.name() != KEY => DataType::Utf8View,
+        other => other.clone(),
+    }
+}
 
 #[derive(Clone)]
 pub(super) enum Part {
@@ -53,8 +62,10 @@ impl Scan {
             Part::Count(rows) => stream::iter([self.batch(&[], rows)]).boxed(),
             Part::Rows(batch) => stream::iter([self.conform(&batch)]).boxed(),
             Part::RowGroup(file, index) => {
-                let batches =
-                    file.read(vec![index], Arc::clone(&self.input)).map_err(|error| self.topic.unreadable(error))?;
+                let fields =
+                    self.input.fields().iter().map(|field| Field::clone(field).with_data_type(query_type(field)));
+                let schema = Arc::new(Schema::new(fields.collect::<Fields>()));
+                let batches = file.read(vec![index], schema).map_err(|error| self.topic.unreadable(error))?;
                 Box::pin(batches.map(move |batch| {
                     self.conform(&self.changes.remove_replaced(batch.map_err(|error| self.topic.unreadable(error))?)?)
                 }))
@@ -78,7 +89,9 @@ impl Scan {
     }
 
     fn conform(&self, batch: &RecordBatch) -> Result<RecordBatch> {
-        self.batch(&batch.columns()[..self.output.fields().len()], batch.num_rows())
+        let columns = batch.columns().iter().zip(self.output.fields());
+        let columns = columns.map(|(column, field)| Ok(cast(column, field.data_type())?));
+        self.batch(&columns.collect::<Result<Vec<_>>>()?, batch.num_rows())
     }
 
     fn batch(&self, columns: &[ArrayRef], rows: usize) -> Result<RecordBatch> {
