@@ -81,6 +81,12 @@ pub fn scan(file: FileId, bytes: &dyn LogBytes) -> ScanOutcome {
             files: None,
         },
     };
+    // I1. Tenant data is never at the start of a file, so only the first header can be trusted without a nonce.
+    match scanner.window.get(0, GROUP_HEADER_BYTES).and_then(|raw| GroupHeader::decode(&raw)) {
+        Some((first, _)) if first.offset == 0 && first.file < file => return scanner.out, // Recycled, not yet written.
+        Some((first, _)) if first.file == file => scanner.out.nonce = first.nonce,
+        _ => (),
+    }
     while scanner.step() {}
     scanner.out
 }

@@ -318,6 +318,19 @@ fn a_group_forged_inside_an_entry_is_ignored() {
 }
 
 #[test]
+fn a_group_forged_in_the_stale_content_of_a_spare_file_is_ignored() {
+    let mut written = write(&[vec![(1, 10)]], OPTIONS);
+    let mut spare = written.disk.files[&FileId(1)].clone();
+    let (real, _) = group::GroupHeader::decode(&spare).unwrap();
+    let empty = group::GroupHeader { records_len: 0, record_count: 0, records_crc: 0, ..real };
+    let forged = group::GroupHeader { file: FileId(2), offset: 8192, nonce: 12345, ..empty };
+    spare[8192..][..GROUP_HEADER_BYTES].copy_from_slice(&forged.encode().0);
+    written.disk.files.insert(FileId(2), spare);
+    let recovery = recover_files(&written.disk.files, OPTIONS);
+    assert_eq!((recovery.tail, recovery.spare, recovery.log.damage), (Some(FileId(1)), Some(FileId(2)), vec![]));
+}
+
+#[test]
 fn a_break_in_the_group_chain_is_a_loss() {
     let mut written = write(&[vec![(1, 10)], vec![(1, 10)], vec![(1, 10)]], OPTIONS);
     let file = written.disk.files.get_mut(&FileId(1)).unwrap();
