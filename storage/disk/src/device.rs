@@ -75,8 +75,7 @@ impl LogDevice {
         let mut pool: Vec<FileId> = listing.free.keys().copied().collect();
         for file in recovery.unused {
             open.remove(file);
-            files.mark_free(file).map_err(OpenError::io("rename", &files.log_path(file)))?;
-            pool.push(file);
+            pool.extend(files.mark_free(file).map_err(OpenError::io("rename", &files.log_path(file)))?);
         }
         let mut groups = recovery.writer;
         if let Some(spare) = recovery.spare {

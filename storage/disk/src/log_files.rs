@@ -104,8 +104,12 @@ impl LogFiles {
     }
 
     /// Renames a log file to `free-<id>`. A crash may undo this; the log's own file list is authoritative.
-    pub(crate) fn mark_free(&self, file: FileId) -> io::Result<()> {
-        std::fs::rename(self.log_path(file), self.free_path(file))
+    /// Even a rename can need space: on a full disk, deletes the file and returns `None`.
+    pub(crate) fn mark_free(&self, file: FileId) -> io::Result<Option<FileId>> {
+        match std::fs::rename(self.log_path(file), self.free_path(file)) {
+            Err(error) if files::is_full(&error) => self.delete(file).map(|()| None),
+            renamed => renamed.map(|()| Some(file)),
+        }
     }
 
     /// Deletes a log file.

@@ -126,12 +126,9 @@ impl Preparer {
     }
 
     fn recycle(&mut self, file: FileId) -> io::Result<()> {
-        match self.shared.files.mark_free(file) {
-            // Even a rename can need space.
-            Err(error) if files::is_full(&error) => return self.shared.files.delete(file),
-            done => done?,
+        if let Some(freed) = self.shared.files.mark_free(file)? {
+            self.pool.push(freed);
         }
-        self.pool.push(file);
         Ok(())
     }
 

@@ -64,6 +64,10 @@ impl Manifest {
     }
 
     pub(super) fn store(&self, data: &Path) -> io::Result<()> {
+        // A node must be able to start on a full disk.
+        if Self::load(data).is_ok_and(|stored| stored.as_ref() == Some(self)) {
+            return std::fs::File::open(data)?.sync_all();
+        }
         state_file::store(data, MANIFEST_FILE, self)
     }
 

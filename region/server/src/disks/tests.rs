@@ -117,6 +117,15 @@ fn disks_are_added_reordered_and_moved_without_a_loss() {
 }
 
 #[test]
+fn a_start_with_unchanged_disks_needs_no_space_for_the_manifest() {
+    use std::os::unix::fs::MetadataExt;
+    let host = Host::with_two_disks();
+    let manifest = fs::File::open(host.path("data/disks.json")).unwrap();
+    Layout::check(&host.config).unwrap().apply(&host.config.data).unwrap();
+    assert_eq!(manifest.metadata().unwrap().nlink(), 1, "the file is not replaced");
+}
+
+#[test]
 fn a_directory_is_not_used_twice() {
     let mut host = Host::with_two_disks();
     std::os::unix::fs::symlink(host.path("b"), host.path("link")).unwrap();
