@@ -414,7 +414,7 @@ impl Broker {
     /// Chooses the gateway of each lane from the view and the leader.
     pub fn refresh_gateways(&mut self) -> &[NodeId] {
         if let Some(view) = self.core.cluster.view() {
-            self.core.gateways = membership::choose_gateways(view, self.core.leader);
+            self.core.gateways = membership::choose_gateways(view, self.core.leader, &self.core.members.learners);
             self.core.is_gateway = self.core.gateways.first() == Some(&self.core.options.node);
         }
         &self.core.gateways

@@ -9,14 +9,15 @@
 use crate::{NodeRecord, View};
 use base::NodeId;
 use meta_api::{Compare, MetaRequest, Write};
+use std::collections::BTreeSet;
 use tenancy::keys;
 use wire::region::LANES_MAX;
 
 /// The gateway of each lane, by lane number; empty while this node is isolated.
 ///
 /// The registered nodes are dealt to the lanes in turn. A lane prefers a healthy node, then one of its own, then the one that has
-/// been alive longest.
-pub fn choose_gateways(view: &View, leader: Option<NodeId>) -> Vec<NodeId> {
+/// been alive longest. A single lane prefers a Raft voter: regions set up before lanes may have opened only those to other regions.
+pub fn choose_gateways(view: &View, leader: Option<NodeId>, learners: &BTreeSet<NodeId>) -> Vec<NodeId> {
     if view.is_isolated() {
         return Vec::new();
     }
@@ -34,7 +35,8 @@ pub fn choose_gateways(view: &View, leader: Option<NodeId>) -> Vec<NodeId> {
     let lanes = usize::from(wanted.clamp(1, LANES_MAX)).min(view.nodes().count());
     let gateway = |lane| {
         let ranks = live().map(|(index, node, record, since)| {
-            (record.draining, record.partitioned || view.is_full(node), index % lanes != lane, since, node)
+            let is_preferred = if lanes == 1 { !learners.contains(&node) } else { index % lanes == lane };
+            (record.draining, record.partitioned || view.is_full(node), !is_preferred, since, node)
         });
         ranks.min().map(|(.., node)| node)
     };
@@ -76,13 +78,13 @@ mod tests {
     }
 
     fn chosen(view: &View) -> Vec<u64> {
-        choose_gateways(view, Some(NodeId(3))).iter().map(|node| node.0).collect()
+        choose_gateways(view, Some(NodeId(3)), &BTreeSet::new()).iter().map(|node| node.0).collect()
     }
 
     #[test]
     fn i1_the_leader_is_the_gateway_only_while_an_older_node_is_alive() {
         let mut view = region(3, 2);
-        assert_eq!(choose_gateways(&view, None), [NodeId(1), NodeId(2)]);
+        assert_eq!(choose_gateways(&view, None, &BTreeSet::new()), [NodeId(1), NodeId(2)]);
         register(&mut view, 4, None, false);
         assert_eq!(chosen(&view), [1, 2]);
         set_alive(&mut view, 4, true);
@@ -111,6 +113,13 @@ mod tests {
             set_alive(&mut view, 1, true);
             assert_eq!(chosen(&view), expected);
         }
+    }
+
+    #[test]
+    fn a_single_lane_prefers_a_voter() {
+        let learners = BTreeSet::from([NodeId(1)]);
+        assert_eq!(choose_gateways(&region(4, 1), None, &learners), [NodeId(2)]);
+        assert_eq!(choose_gateways(&region(4, 2), None, &learners), [NodeId(1), NodeId(2)]);
     }
 
     #[test]

@@ -14,8 +14,8 @@ use wire::region::Lane;
 
 /// Delay before the next address is tried in parallel: a region that has moved leaves a dead address behind.
 const STAGGER: Duration = Duration::from_secs(1);
-/// Addresses that are tried at once.
-const ADDRESSES_MAX: usize = 8;
+/// Addresses that one attempt tries. Only the gateway accepts, so this covers every node of a large region.
+const ADDRESSES_MAX: usize = 128;
 
 /// Waits, then tries the peer's addresses, beginning with URL number `attempt` modulo their count. Resolves names each time.
 ///

@@ -9,7 +9,7 @@ use context::owners::NO_REPLY;
 use membership::Owner;
 use wire::region::{BASE_LANE, Lane};
 
-/// Chooses the gateways again; call after the view or the leader changed.
+/// Chooses the gateways again; call after the view, the leader or the Raft membership changed.
 pub(super) fn refresh(node: &mut Node, now: Now) {
     let Some(view) = node.view() else { return };
     if view.node(node.id.node()).is_some_and(|record| record.gateways.is_some()) {

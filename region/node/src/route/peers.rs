@@ -28,7 +28,10 @@ impl Node {
                 self.set_collecting(leads);
                 self.audit(|auditor, view, _| auditor.set_leading(now, leads, view));
             }
-            Input::Members { voters, learners } => self.broker.set_members(voters, learners),
+            Input::Members { voters, learners } => {
+                self.broker.set_members(voters, learners);
+                gateways::refresh(self, now);
+            }
             Input::PeerUp { node, incarnation } => {
                 self.with_gateway(|gateway, effects| gateway.handle_node_up(node, effects));
                 self.shards.connected.insert(node);
