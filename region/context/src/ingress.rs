@@ -76,6 +76,7 @@ impl Ingress {
             self.by_class.set(&mut flow.memory, 0);
             self.total = self.total.saturating_sub(flow.pending_bytes);
             self.stalled.remove(&conn);
+            self.resume_stalled(out);
             self.receipts.release(&flow.receipts_class, flow.receipts);
             self.receipt_blocked.remove(&(flow.receipts_class, conn));
             self.resume_receipt_blocked(flow.receipts_class, out);
@@ -151,12 +152,20 @@ impl Ingress {
         flow.pending_bytes -= released;
         self.total -= released; // I2
         self.by_class.set(&mut flow.memory, flow.pending_bytes);
+        // The rest may be stuck on topics that cannot write, which must not stop a connection whose topics can.
+        if flow.pending_bytes == 0 && self.total / 2 < self.total_max {
+            self.stalled.remove(&conn);
+        }
+        self.resume_stalled(out);
+        self.update(conn, out);
+    }
+
+    fn resume_stalled(&mut self, out: &mut Outbox) {
         if self.total < self.total_max / 2 && !self.stalled.is_empty() {
             for stalled in std::mem::take(&mut self.stalled) {
                 self.update(stalled, out);
             }
         }
-        self.update(conn, out);
     }
 
     /// Sets whether the connection's throttle queue is full.
@@ -230,9 +239,19 @@ mod tests {
         ingress.charge(ConnId(2), 10, &mut out);
         assert_eq!(effects(&mut out), ["pause"]);
         ingress.close(ConnId(1), &mut out);
-        ingress.release(ConnId(2), 1, &mut out);
         assert_eq!(effects(&mut out), ["resume"]);
-        assert_eq!(ingress.pending_bytes(), 9);
+        assert_eq!(ingress.pending_bytes(), 10);
+    }
+
+    #[test]
+    fn a_connection_whose_publishes_complete_is_not_held_by_one_that_is_stuck() {
+        let (mut ingress, mut out) = (Ingress::new(PENDING_BYTES_CONN_MAX), Outbox::new());
+        for (conn, bytes) in [(1, PENDING_BYTES_CONN_MAX - 1), (2, 10)] {
+            ingress.open(ConnId(conn));
+            ingress.charge(ConnId(conn), bytes, &mut out);
+        }
+        ingress.release(ConnId(2), 10, &mut out);
+        assert_eq!(effects(&mut out), ["pause", "resume"]);
     }
 
     #[test]

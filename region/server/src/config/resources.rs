@@ -171,7 +171,7 @@ impl ServerConfig {
         let entry_cache = budget(64 * cores.max(shards).max(2), 8).max(CACHE_BYTES_MIN * shards as u64);
         let entry_cache_bytes = given.entry_cache_bytes.unwrap_or(entry_cache);
         let shard_cache = entry_cache_bytes / shards as u64;
-        let topic_cache = (shard_cache / 8).max(16 * MIB).min(shard_cache / 2);
+        let topic_cache = (shard_cache / 8).clamp(16 * MIB, 64 * MIB).min(shard_cache / 2);
         let block_cache = budget(32 * cores.max(disks).max(2), 16).max(CACHE_BYTES_MIN * disks as u64);
         let publish_buffer = budget(64 * shards, 16).max(PENDING_BYTES_CONN_MAX * shards as u64);
         Resources {

@@ -159,7 +159,8 @@ impl ThrottleQueues {
             *sum += parked.queue.bytes;
         }
         let total_max = self.total_max.unwrap_or(TOTAL_BYTES_MAX);
-        let is_over = sums.bytes >= CONN_BYTES_MAX || *of_tenant >= TENANT_BYTES_MAX || self.total >= total_max;
+        let tenant_max = TENANT_BYTES_MAX.min(total_max / 2);
+        let is_over = sums.bytes >= CONN_BYTES_MAX || *of_tenant >= tenant_max || self.total >= total_max;
         parked.pauses = parked.lacks_capacity || is_over; // I3
         sums.pausing += usize::from(parked.pauses);
         self.due.extend(parked.due.map(|at| (at, key)));
