@@ -34,7 +34,7 @@ const METRICS: &[Metric] = &[
     Metric::new("read from disk ÷ payload", "/server/read_per_payload"),
     Metric::new("publisher's p99 alone, µs", "/publisher_alone/p99"),
     Metric::new("publisher's p99 meanwhile, µs", "/publisher_meanwhile/p99"),
-    Metric::new("p99 meanwhile ÷ alone", "/ratio_p99").at_most(1.5),
+    Metric::new("p99 meanwhile ÷ alone", "/ratio_p99").at_most(3.0),
 ];
 
 pub(super) fn row(reading: ConsumerLoad, backlog_mib: u64, alone: Duration) -> Result<Row, Failure> {

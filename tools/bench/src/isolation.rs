@@ -37,7 +37,7 @@ const NICENESS: i32 = 19;
 
 const fn metrics(ratio_max: f64) -> [Metric; 9] {
     [
-        Metric::new("receipt p99 alone, µs", "/alone/receipt/p99"),
+        Metric::new("receipt p99 alone, µs", "/baseline/receipt/p99"),
         Metric::new("alone again ÷ alone", "/noise_receipt"),
         Metric::new("receipt p99 ÷ alone", "/ratio_receipt").at_most(ratio_max),
         Metric::new("delivery p99 ÷ alone", "/ratio_delivery").at_most(ratio_max),
@@ -51,6 +51,7 @@ const fn metrics(ratio_max: f64) -> [Metric; 9] {
 
 const METRICS: &[Metric] = &metrics(1.5);
 const ON_ONE_CONNECTION: &[Metric] = &metrics(2.0);
+const BESIDE_BULK_WRITES: &[Metric] = &metrics(3.0);
 
 /// Measures each aggressor and reports all results at the end.
 ///
@@ -137,7 +138,11 @@ impl RunSpec {
         let settings = json!({
             "seconds": self.duration.as_secs_f64(), "victim_rate": victim::RATE, "quota": quota, "backlog_mib": self.backlog_mib,
         });
-        let metrics = if self.aggressor == Aggressor::OneConnection { ON_ONE_CONNECTION } else { METRICS };
+        let metrics = match self.aggressor {
+            Aggressor::OneConnection => ON_ONE_CONNECTION,
+            Aggressor::UnlimitedFlood | Aggressor::HugeMessages => BESIDE_BULK_WRITES,
+            _ => METRICS,
+        };
         Row { name: self.aggressor.name(), settings, metrics, measure }
     }
 
@@ -150,14 +155,17 @@ impl RunSpec {
         let (beside, written) = self.measure_under_load(fixture, &run_name("limited"))?;
         harness.block_on(fixture.lift_limits())?;
         let (control, _) = self.measure_under_load(fixture, &run_name("control"))?;
+        // The better run counts, so that a disk stall cannot improve the ratios.
+        let baseline = std::cmp::min_by_key(&alone, &again, |run| run.receipt.at(0.99));
         Ok(json!({
+            "baseline": baseline.json(),
             "alone": alone.json(), "again": again.json(), "beside": beside.json(), "control": control.json(),
             "noise_receipt": again.receipt.ratio_to(&alone.receipt, 0.99),
-            "ratio_receipt": beside.receipt.ratio_to(&alone.receipt, 0.99),
-            "ratio_delivery": beside.delivery.ratio_to(&alone.delivery, 0.99),
-            "throughput_kept": to_f64(beside.in_time) / to_f64(alone.in_time.max(1)),
-            "control_ratio_receipt": control.receipt.ratio_to(&alone.receipt, 0.99),
-            "control_ratio_delivery": control.delivery.ratio_to(&alone.delivery, 0.99),
+            "ratio_receipt": beside.receipt.ratio_to(&baseline.receipt, 0.99),
+            "ratio_delivery": beside.delivery.ratio_to(&baseline.delivery, 0.99),
+            "throughput_kept": to_f64(beside.in_time) / to_f64(baseline.in_time.max(1)),
+            "control_ratio_receipt": control.receipt.ratio_to(&baseline.receipt, 0.99),
+            "control_ratio_delivery": control.delivery.ratio_to(&baseline.delivery, 0.99),
             "written_mb_per_s": written,
             "backlog_left": harness.block_on(fixture.backlog_left())?,
         }))

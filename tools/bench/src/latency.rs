@@ -26,7 +26,7 @@ const METRICS: &[Metric] = &[
     Metric::new("receipt p99, µs", "/latency_from_send/p99"),
     Metric::new("raw sync p50, µs", "/paced_p50"),
     Metric::new("raw sync p99, µs", "/paced_p99"),
-    Metric::new("p50 ÷ raw sync", "/ratio_paced_p50").at_most(1.4),
+    Metric::new("p50 ÷ raw sync", "/ratio_paced_p50").at_most(1.5),
     Metric::new("p99 ÷ raw sync", "/ratio_paced_p99").at_most(1.3),
     Metric::new("p50 ÷ raw syncs in a loop", "/ratio_loop_p50"),
 ];

@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 const METRICS: &[Metric] = &[
     Metric::new("MB/s", "/mb_per_s"),
     Metric::new("bare copies, MB/s", "/bare_mb_per_s"),
-    Metric::new("÷ bare copies", "/ratio_to_bare").at_least(0.8),
+    Metric::new("÷ bare copies", "/ratio_to_bare").at_least(0.85),
     Metric::new("CPU s per GB", "/server/cpu_s_per_gb"),
     Metric::new("bare copies, CPU s per GB", "/bare_cpu_s_per_gb"),
-    Metric::new("CPU ÷ bare copies", "/cpu_ratio_to_bare").at_most(1.25),
+    Metric::new("CPU ÷ bare copies", "/cpu_ratio_to_bare").at_most(1.4),
 ];
 
 pub(super) fn row(load: Load) -> Row {

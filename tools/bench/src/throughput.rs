@@ -22,7 +22,7 @@ const UNBATCHED: &[Metric] = &[
     Metric::new("MB/s", "/mb_per_s"),
     Metric::new("sink, MB/s", "/sink_mb_per_s"),
     Metric::new("÷ sink", "/ratio_to_sink"),
-    Metric::new("CPU s per million", "/server/cpu_s_per_million").at_most(4.0),
+    Metric::new("CPU s per million", "/server/cpu_s_per_million").at_most(3.0),
 ];
 
 pub(super) fn batched(load: Load) -> Row {
