@@ -9,6 +9,8 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 const SMALL_HEAP_BYTES: u64 = 16 << 20;
+/// The kernel keeps merging partly used ranges into huge pages, which would drive an idle node into a smaller limit.
+const MEMORY_LIMIT_MIN: u64 = 1 << 30;
 
 /// False if huge pages were off already, which is then the operator's choice.
 static IS_DEFERRED: AtomicBool = AtomicBool::new(false);
@@ -29,7 +31,10 @@ pub fn restore() {
     }
 }
 
-pub(crate) fn restore_if_grown() {
+pub(crate) fn restore_if_grown(memory_limit: u64) {
+    if memory_limit < MEMORY_LIMIT_MIN {
+        return;
+    }
     let heap = || proc_bytes(Path::new("/proc/self/status"), "RssAnon:");
     if IS_DEFERRED.load(Ordering::Relaxed) && heap().is_none_or(|bytes| bytes > SMALL_HEAP_BYTES) {
         restore();
