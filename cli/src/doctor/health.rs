@@ -129,7 +129,7 @@ fn storage(facts: &Facts) -> Vec<Finding> {
     found.extend(samples(facts, "meridian_disk_failed").filter(|(.., failed)| *failed > 0).map(|(id, labels, _)| {
         Warning
             .of("disk", format!("a disk has failed{}", location(id, labels)))
-            .remedy("replace it, and restart the node with --lost-disk and the ID from `meridian admin cluster disks`")
+            .remedy("replace it, and restart the node with --lost-disk ID; `meridian admin cluster disks`, with that node's --admin-url, shows the ID")
     }));
     if found.is_empty() && reports(facts).next().is_some() {
         found.push(Level::Ok.of("storage", "each node that responds has stored a message and read it back"));

@@ -17,6 +17,11 @@ pub(super) enum Refusal {
     )]
     LogMissing(String),
     #[error(
+        "disk {0} or its disk.json cannot be read ({1}): repair it, or replace it and start with --lost-disk {0}: entries \
+         without a replica on another node are then lost"
+    )]
+    LogUnreadable(String, String),
+    #[error(
         "the metadata log was here, and is not in the metadata directory now: mount its disk, and name its directory \
          in [storage] metadata_dir. If it is gone for good, empty all directories to join as a new node"
     )]
@@ -86,7 +91,7 @@ pub(super) fn plan(
     let mut moves = old.disks.is_empty() && check_first_start(found)?;
     for disk in kept.iter().filter(|disk| disk.state == DiskState::Active && is_absent(disk)) {
         match disk.role {
-            Role::Log => return Err((disk.path.clone(), Refusal::LogMissing(disk.id.clone()))), // I1
+            Role::Log => return Err((disk.path.clone(), missing_log(disk, found))), // I1
             Role::Metadata if !source.has_id(&disk.id) => return Err((disk.path.clone(), Refusal::MetadataMissing)),
             Role::Metadata => {
                 recognize(disk, source).map_err(|refusal| (source.path.clone(), refusal))?;
@@ -112,6 +117,13 @@ pub(super) fn plan(
     let has_loss = old.has_loss || given_up.iter().any(|disk| disk.state == DiskState::Active);
     let manifest = Manifest { owner: old.owner.clone(), disks, has_loss };
     Ok(Plan { manifest, move_from: moves.then(|| source.path.clone()) })
+}
+
+fn missing_log(disk: &Disk, found: &Survey) -> Refusal {
+    match found.configured.iter().find(|dir| dir.path == disk.path).and_then(|dir| dir.error.clone()) {
+        Some(error) => Refusal::LogUnreadable(disk.id.clone(), error),
+        None => Refusal::LogMissing(disk.id.clone()),
+    }
 }
 
 pub(super) fn check_labels(manifest: &Manifest, found: &Survey) -> Result<(), Refused> {

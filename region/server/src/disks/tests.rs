@@ -126,6 +126,13 @@ fn a_start_with_unchanged_disks_needs_no_space_for_the_manifest() {
 }
 
 #[test]
+fn a_damaged_label_is_named() {
+    let mut host = Host::with_two_disks();
+    fs::write(host.path("b/disk.json"), "").unwrap();
+    host.refuses(&["data/log", "b"], "or its disk.json cannot be read");
+}
+
+#[test]
 fn a_directory_is_not_used_twice() {
     let mut host = Host::with_two_disks();
     std::os::unix::fs::symlink(host.path("b"), host.path("link")).unwrap();
