@@ -56,7 +56,7 @@ def check_pressure(region: Region) -> None:
     for upload in uploads:
         upload.raw(struct.pack(">II", 4 * MIB, 8) + bytes(3 * MIB))
     until("the node is at its limit", lambda: metric(region, "memory_pressure") == 2)
-    assert huge_pages(str(region.process.pid)) == huge_pages("self"), "a large heap may use huge pages"
+    assert huge_pages(str(region.process.pid)) == ["THP_enabled:\t0"], "a small limit keeps huge pages off"
     with region.raw() as refused:
         assert "memory limit" in refused.wait_for("error")["message"]
     report = json.loads(run("doctor", "--admin-url", f"http://127.0.0.1:{region.ports['http']}", "--json")[1])
@@ -70,6 +70,13 @@ def check_pressure(region: Region) -> None:
     client.close()
 
 
+def check_huge_pages(region: Region) -> None:
+    uploads = [Raw(region.ports["pulsar"], seconds=30).log_in() for _ in range(10)]
+    for upload in uploads:
+        upload.raw(struct.pack(">II", 4 * MIB, 8) + bytes(3 * MIB))
+    until("a large heap may use huge pages", lambda: huge_pages(str(region.process.pid)) == huge_pages("self"))
+
+
 def main(directory: Path) -> None:
     check_refusals(directory)
     config = directory / "node.toml"
@@ -78,6 +85,9 @@ def main(directory: Path) -> None:
     try:
         check_settings(region)
         check_pressure(region)
+        region.kill()
+        region = Region(str(directory), "standalone", "--memory-limit", "1G")
+        check_huge_pages(region)
     finally:
         region.kill()
 

@@ -120,9 +120,10 @@ fn disks_are_added_reordered_and_moved_without_a_loss() {
 fn a_start_with_unchanged_disks_needs_no_space_for_the_manifest() {
     use std::os::unix::fs::MetadataExt;
     let host = Host::with_two_disks();
-    let manifest = fs::File::open(host.path("data/disks.json")).unwrap();
+    let inode = || host.path("data/disks.json").metadata().unwrap().ino();
+    let before = inode();
     Layout::check(&host.config).unwrap().apply(&host.config.data).unwrap();
-    assert_eq!(manifest.metadata().unwrap().nlink(), 1, "the file is not replaced");
+    assert_eq!(inode(), before, "the file is not replaced");
 }
 
 #[test]
