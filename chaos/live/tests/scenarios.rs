@@ -307,6 +307,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("limbo.py", 17),
     // A node outlives one of its disks, and gets that disk's replicas back.
     waiting("storage/failed_disk.py", 50),
+    // Topics whose open ledgers have lost too many replicas return only with unclean recovery.
+    waiting("storage/unclean_recovery.py", 15),
     // A single node gains disks, continues beside a full one, and waits for a missing one.
     waiting("storage/single_node_disks.py", 18),
     // The admin API keeps tenants namespaces and policies as pulsar does.

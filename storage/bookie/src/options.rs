@@ -59,6 +59,8 @@ pub struct BookieOptions {
     /// How long an orphan is kept after a listing omits it. Zero if only this node creates and deletes ledgers; otherwise an hour
     /// or more.
     pub orphan_grace: Duration,
+    /// Tells a recovery that entries which may be lost do not exist, so that it can close their ledger without them.
+    pub unclean_recovery: bool,
 }
 
 impl BookieOptions {
@@ -75,6 +77,7 @@ impl BookieOptions {
             scrub_pass: Some(Duration::from_secs(14 * 24 * 3600)),
             start: BookieStart::Clean,
             orphan_grace: Duration::ZERO,
+            unclean_recovery: false,
         }
     }
 }

@@ -68,7 +68,8 @@ pub(super) fn open_log(
 pub(super) fn disk_set(config: &ServerConfig, me: LocalNode, logs: Logs) -> DiskSet {
     // In a multi-node region, a slow node may still be using an unlisted ledger.
     let orphan_grace = if me.shared { ORPHAN_GRACE } else { Duration::ZERO };
-    let options = BookieOptions { orphan_grace, ..config.resources().bookie_options() };
+    let unclean_recovery = config.storage.unclean_recovery;
+    let options = BookieOptions { orphan_grace, unclean_recovery, ..config.resources().bookie_options() };
     match logs {
         Logs::Default(log) => {
             DiskSet::single(Bookie::new(me.node, options, log), config.data.join("log").display().to_string())

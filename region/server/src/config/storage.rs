@@ -10,6 +10,7 @@ pub struct StorageConfig {
     pub log_dirs: Vec<PathBuf>,
     pub metadata_dir: Option<PathBuf>,
     pub lost_disks: Vec<String>,
+    pub unclean_recovery: bool,
     pub bulk_write_percent: u32,
     pub bulk_read_percent: u32,
 }
@@ -17,7 +18,21 @@ pub struct StorageConfig {
 impl Default for StorageConfig {
     fn default() -> Self {
         let DiskOptions { bulk_write_percent, bulk_read_percent, .. } = DiskOptions::standard();
-        Self { log_dirs: Vec::new(), metadata_dir: None, lost_disks: Vec::new(), bulk_write_percent, bulk_read_percent }
+        Self {
+            log_dirs: Vec::new(),
+            metadata_dir: None,
+            lost_disks: Vec::new(),
+            unclean_recovery: false,
+            bulk_write_percent,
+            bulk_read_percent,
+        }
+    }
+}
+
+impl StorageConfig {
+    pub(super) fn warning(&self) -> Option<String> {
+        let text = "[storage] unclean_recovery can drop acknowledged messages: remove it once the topics open again";
+        self.unclean_recovery.then(|| text.to_owned())
     }
 }
 

@@ -97,6 +97,7 @@ impl ServerConfig {
     pub fn warnings(&self) -> Vec<String> {
         let mut doubts = Vec::from_iter(self.traces_warning.clone());
         doubts.extend(self.resource_warnings());
+        doubts.extend(self.storage.warning());
         let tls = &self.tls;
         if !tls.ignored.is_empty() {
             doubts.push(format!("unsupported TLS versions or ciphers are ignored: {}", tls.ignored.join(", ")));

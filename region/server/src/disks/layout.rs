@@ -84,6 +84,11 @@ impl Layout {
                 locks.push(if disk.state == DiskState::Active { locked? } else { locked.unwrap_or_default() });
                 continue;
             }
+            if let Some(label) = dir.label.as_ref().filter(|label| self.old.disks.iter().any(|old| old.id == label.id))
+            {
+                let (id, path) = (&label.id, dir.path.display());
+                tracing::warn!(id, %path, "a disk named by --lost-disk is present: its ledgers are in limbo until they are repaired");
+            }
             files::create_dir_durable(&dir.path).map_err(failed("create"))?;
             locks.push(Some(lock(&dir.path)?));
             manifest.label(disk).store(&dir.path).map_err(failed("label"))?;

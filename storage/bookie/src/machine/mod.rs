@@ -11,7 +11,7 @@
 //! - I2  once a fence is in flight, adds without the recovery flag get `Fenced`; the fencing read sees every entry that was
 //!   accepted before.
 //! - I3  a negative response is given only if the entry is not indexed, in flight or possibly lost; damage, overload
-//!   and limbo yield `Unknown`.
+//!   and limbo yield `Unknown`. Only the option `unclean_recovery` waives this for limbo.
 //! - I5  in-flight adds ≤ `pending_bytes_max`; reads ≤ `pending_read_bytes_max` (or one read); waiters are bounded.
 //! - I6  a file is freed only when it contains nothing indexed and no in-flight append can land in it.
 //! - I7  a deleted ledger accepts no more entries, even after all its records are gone: deletions since the process
@@ -129,7 +129,7 @@ impl Bookie {
                 self.add(from, Add { id, ledger, entry, lac, recovery, data }, fx);
             }
             BookieRequest::Read { id, ledger, from: entry, entries_max, bytes_max, fence } => {
-                let params = ReadParams { id, ledger, from: entry, entries_max, bytes_max };
+                let params = ReadParams { fence, id, ledger, from: entry, entries_max, bytes_max };
                 if fence {
                     self.fence(ledger, Waiter::Read { to: from, params }, fx);
                 } else {

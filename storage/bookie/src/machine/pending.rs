@@ -26,6 +26,8 @@ pub(crate) enum Waiter {
 /// A read request without its fence flag.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReadParams {
+    /// Only a recovery fences.
+    pub(crate) fence: bool,
     pub(crate) id: RequestId,
     pub(crate) ledger: LedgerId,
     pub(crate) from: EntryId,

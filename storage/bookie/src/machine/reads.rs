@@ -92,8 +92,9 @@ impl Bookie {
             }
             return;
         }
+        let accepts_loss = params.fence && self.options.unclean_recovery;
         let outcome = match known {
-            _ if self.may_have_lost(ledger) && !self.index.is_deleted(ledger) => ReadOutcome::Unknown,
+            _ if self.may_have_lost(ledger) && !accepts_loss && !self.index.is_deleted(ledger) => ReadOutcome::Unknown,
             Some(_) => ReadOutcome::NoSuchEntry,
             None if self.pending.has_ledger(ledger) => ReadOutcome::NoSuchEntry,
             None => ReadOutcome::NoSuchLedger,

@@ -1,6 +1,6 @@
 //! `[storage]`: the node's disks.
 
-use super::value::{list, plain_path};
+use super::value::{flag, list, plain_path};
 use super::{Setting, settings};
 
 #[rustfmt::skip]
@@ -12,6 +12,8 @@ pub(super) const ROWS: &[Setting] = settings! {
     "storage" "metadata_dir" "" (plain_path config.storage.metadata_dir)
     /// IDs of disks that are gone for good. The node starts without them, and their ledgers are repaired from other nodes.
     "storage" "lost_disks" "" (list config.storage.lost_disks)
+    /// Lets open ledgers be closed without the entries that this node has lost. Can drop acknowledged messages.
+    "storage" "unclean_recovery" "" (flag config.storage.unclean_recovery)
     /// While small writes wait, bulk writes may lengthen an fsync by this percentage; 0 disables write scheduling.
     "storage" "bulk_write_percent" "" (percent config.storage.bulk_write_percent)
     /// Long reads are paced while they lengthen small writes by more than this percentage; 0 disables pacing.

@@ -36,6 +36,18 @@ fn b8_a_bookie_that_may_have_lost_data_serves_what_it_has_and_denies_nothing() {
 }
 
 #[test]
+fn unclean_recovery_denies_a_lost_entry_only_to_a_recovery() {
+    let mut world = restarted_in_limbo();
+    world.retain(&[1, 2]);
+    for (is_unclean, fence) in [(false, true), (true, false), (true, true)] {
+        world.bookie.options.unclean_recovery = is_unclean;
+        let id = world.send_read(1, 2, 1, fence);
+        world.settle();
+        assert_eq!(denies(&world.read_outcome(id).unwrap()), is_unclean && fence);
+    }
+}
+
+#[test]
 fn b8_limbo_survives_kills_at_every_point_until_a_repair_lifts_it() {
     let mut world = restarted_in_limbo().crash();
     assert!(!world.bookie.stats().limbo, "nothing was written yet, so MayHaveLost must be passed again");

@@ -32,6 +32,7 @@ fn options() -> BookieOptions {
         scrub_pass: None,
         start: BookieStart::Clean,
         orphan_grace: Duration::ZERO,
+        unclean_recovery: false,
     }
 }
 
