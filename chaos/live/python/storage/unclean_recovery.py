@@ -43,7 +43,7 @@ def check_two_of_three(directory):
     wait_for_replicas(intact, receipts)
     lost = {node: disks(node) for node in damaged}
     # All stop together, so that none recovers another's ledgers.
-    for step in (Node.freeze, Node.kill):
+    for step in (lambda node: node.process.kill(), Node.kill):
         for node in cluster.nodes:
             step(node)
     for node in damaged:
