@@ -68,6 +68,11 @@ def move(cluster, topic, node):
     if owner is node:
         return
     until("the target counts as up where it is asked", lambda: target in up(owner))
-    status, answer = owner.ask("PUT", f"/admin/v2/namespaces/{namespace}/{bundle}/unload?destinationBroker={target}")
-    assert status == 204, (status, answer)
+
+    def accepted():
+        status, answer = owner.ask("PUT", f"/admin/v2/namespaces/{namespace}/{bundle}/unload?destinationBroker={target}")
+        assert status == 204 or (status == 409 and "try again" in answer["reason"]), (status, answer)
+        return status == 204
+
+    until("the owner knows its new bundle, and accepts the move", accepted)
     until("the bundle has moved", lambda: cluster.owner(topic) is node)

@@ -27,9 +27,11 @@ def check_old_version(node):
 def check_full_disk(node, receipts, volume):
     receipts.publish()
     assert all(disk["ledgers"] > 0 for disk in disks(node)), disks(node)
+    node.freeze()  # It may be allocating its next file.
     with open(volume / "ballast", "wb") as ballast:
         space = os.statvfs(volume)
         os.posix_fallocate(ballast.fileno(), 0, space.f_bavail * space.f_frsize - (1 << 20))
+    node.thaw()
     until("the disk is full", lambda: states(node) == ["online", "full"])
     receipts.verify()
 

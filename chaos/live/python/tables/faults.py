@@ -72,9 +72,11 @@ def missing_bucket(s: Setup) -> None:
     s.send()
     s.tables.reports("t", "NoSuchBucket")
     s.send()
+    batches = s.tables.status("t")["backlog"]
+    assert batches >= 2, batches
     s.cluster.http("POST", "/admin/v2/namespaces/public/default/clearBacklog")
     s.tables.admin("POST", "t/all_subscription/expireMessages/0")
-    s.tables.wait_for("t", backlog=200)
+    s.tables.wait_for("t", backlog=batches)
     s.store.proxy.fault = None
     s.check()
 
