@@ -300,7 +300,7 @@ impl Broker {
     fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse) {
         match Component::of(id.owner) {
             Some(Component::Partitions) => {
-                self.with_clients(now, |clients, env| clients.handle_partitions_stored(id, &response, env))
+                self.with_clients(now, |clients, env| clients.handle_partitions_response(id, &response, env))
             }
             Some(Component::Schemas) => {
                 let registered = self.schemas.handle_meta(now, id, response, &mut self.core, &mut self.out);

@@ -280,9 +280,16 @@ impl TopicLog {
         self.record.write_at_creation(env.core.clear_topic_tombstone(&self.name));
         let mut log = self.ledger.create_txn();
         log.compare.extend(is_partition.then(|| partition_guard(&self.name, env.core)));
+        log.compare.extend(non_partitioned_guard(&self.name, env.core));
         let (id, request) = self.record.create(record, namespace, log);
         env.out.effect(api::io::BrokerEffect::Meta { id, request });
     }
+}
+
+/// The condition for creating a non-partitioned topic. A partitioned one of that name may not be in this node's view yet, and would hide it.
+pub(crate) fn non_partitioned_guard(name: &TopicName, core: &context::BrokerContext) -> Option<meta_api::Compare> {
+    let is_unknown = name.partition().is_none() && core.directory.partitions(name).is_none();
+    is_unknown.then(|| meta_api::Compare::Absent { key: tenancy::keys::partitioned_key(name) })
 }
 
 /// The condition for creating a partition. Kafka's producers recreate a deleted topic at once, and with fewer partitions, so for

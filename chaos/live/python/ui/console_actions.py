@@ -228,7 +228,6 @@ def check_tail_of_changing_topic(page, setup):
     """Two schema versions fit the same bytes, and then the topic is deleted and created again."""
     path = admin_path("prices")
     setup.node.http("PUT", f"{path}/partitions", 2)
-    until("the client's node knows the partitions", lambda: len(setup.client.get_topic_partitions(full("prices"))) == 2)
     status = page.locator("header [role=status]")
     producers = []
     for names in (("price", "qty"), ("qty", "price")):

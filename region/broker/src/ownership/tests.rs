@@ -2,6 +2,7 @@
 
 mod late;
 mod lookups;
+mod new_topics;
 mod non_persistent;
 mod settings;
 

@@ -264,13 +264,13 @@ impl Clients {
         self.services.finish_renewals(env);
     }
 
-    pub(crate) fn handle_partitions_stored(
+    pub(crate) fn handle_partitions_response(
         &mut self,
         id: RequestId,
         response: &MetaResponse,
         env: &mut SessionEnv<'_>,
     ) {
-        if let Some(created) = self.lookups.handle_partitions_stored(id, response, env) {
+        if let Some(created) = self.lookups.handle_meta(id, response, env) {
             self.layouts.on_layout_topic_created(created, &mut self.lookups, env);
         }
     }

@@ -12,12 +12,48 @@ use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use base::{RequestId, TopicName};
 use context::owners::Component;
-use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::collections::BTreeMap;
 use tenancy::{Operation, PartitionedRecord, keys};
 
-/// Maximum number of partitioned topics being created at once.
-const CREATIONS_MAX: usize = 10_000;
+/// Maximum number of partitioned topics being read or created at once.
+const PENDING_MAX: usize = 10_000;
+/// Indexes of conditions in the transaction that creates a partitioned topic.
+const PARTITIONED_ABSENT: u32 = 1;
+const NON_PARTITIONED_ABSENT: u32 = 2;
+
+/// A client that waits for the metadata store.
+#[derive(Debug)]
+enum Pending {
+    Read(PartitionsQuery),
+    Creation(Creation),
+}
+
+/// An authorized request for a topic's partition count.
+#[derive(Clone, Debug)]
+struct PartitionsQuery {
+    conn: ConnId,
+    request_id: u64,
+    topic: TopicName,
+    create: bool,
+}
+
+impl PartitionsQuery {
+    /// Whether another node may just have created the topic. Pulsar's clients do not ask again, and no client does after a count of 0.
+    fn needs_read(&self, env: &SessionEnv<'_>) -> bool {
+        let (core, topic) = (&env.router.core, &self.topic);
+        (self.create || env.router.out.wire_protocol(self.conn).is_some())
+            && core.cluster.view().is_some_and(|view| !view.is_isolated())
+            && topic.partition().is_none()
+            && !topic.is_coordinator()
+            && core.directory.partitions(topic).is_none()
+            && !core.directory.has_topic(topic)
+    }
+}
+
+fn stored_partitions(record: &Versioned) -> Option<u32> {
+    serde_json::from_slice::<PartitionedRecord>(&record.value).ok().map(|record| record.partitions)
+}
 
 /// A client that waits for the automatic creation of a partitioned topic.
 #[derive(Debug)]
@@ -52,8 +88,7 @@ pub(crate) struct CreatedForLayout {
 
 /// Answers lookups and partition metadata requests, and holds those that must wait.
 pub(crate) struct Lookups {
-    /// Partitioned topics that are being created.
-    creations: PendingMeta<Creation>,
+    pending: PendingMeta<Pending>,
     pub(crate) parked: ParkedLookups,
     /// Lookups redirected to another region.
     pub(crate) redirected: u64,
@@ -62,7 +97,7 @@ pub(crate) struct Lookups {
 impl Lookups {
     pub(crate) fn new() -> Self {
         Self {
-            creations: PendingMeta::new(Component::Partitions.id(), CREATIONS_MAX),
+            pending: PendingMeta::new(Component::Partitions.id(), PENDING_MAX),
             parked: ParkedLookups::default(),
             redirected: 0,
         }
@@ -95,7 +130,28 @@ impl Lookups {
         if let Err(error) = env.take_lookup(conn, &name) {
             return env.reject_paced(conn, ClientEvent::Partitions { request_id, outcome: Err(error) });
         }
-        let outcome = match name.and_then(|name| Self::partitions_of(&name, create, env)) {
+        let query = match name {
+            Ok(topic) => PartitionsQuery { conn, request_id, topic, create },
+            Err(error) => {
+                return env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome: Err(error) });
+            }
+        };
+        if query.needs_read(env) {
+            let (tenant, key) = (query.topic.tenant().clone(), keys::partitioned_key(&query.topic));
+            let read = Pending::Read(query.clone());
+            if self.pending.send_for(Some(tenant), MetaRequest::Get { key }, read, env.router.out).is_ok() {
+                return;
+            }
+        }
+        self.respond(query, None, env);
+    }
+
+    /// Responds with the `stored` count, or else from this node's view.
+    fn respond(&mut self, query: PartitionsQuery, stored: Option<u32>, env: &mut SessionEnv<'_>) {
+        let PartitionsQuery { conn, request_id, topic, create } = query;
+        let found =
+            stored.map_or_else(|| Self::partitions_of(&topic, create, env), |count| Ok(Partitions::Known(count)));
+        let outcome = match found {
             Ok(Partitions::Known(partitions)) => Ok(partitions),
             Ok(Partitions::ToCreate(topic, partitions)) => {
                 let requester = Requester::PartitionMetadata { request_id };
@@ -180,43 +236,57 @@ impl Lookups {
         partitions: u32,
         env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
-        let creation = Creation { conn, requester, topic: name.clone(), partitions };
+        let creation = Pending::Creation(Creation { conn, requester, topic: name.clone(), partitions });
         env.router.deleting_namespaces.require_open(env.now.mono, name.namespace())?;
         let mut record =
             PartitionedRecord { partitions, created_ms: Some(env.now.wall_ms), properties: BTreeMap::new() };
         let key = keys::partitioned_key(name);
         let namespace = keys::namespace_key(name.namespace());
-        let mut compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }];
+        let compare = vec![
+            Compare::Exists { key: namespace },
+            Compare::Absent { key: key.clone() },
+            Compare::Absent { key: keys::topic_key(name) },
+        ];
         if matches!(requester, Requester::Kafka { .. }) {
             record.properties.insert(tenancy::KAFKA_TOPIC.to_owned(), "true".to_owned());
-            // A Pulsar client may be creating a non-partitioned topic of this name.
-            compare.push(Compare::Absent { key: keys::topic_key(name) });
         }
         let value = serde_json::to_vec(&record).unwrap_or_default().into();
         let mut writes = vec![Write::Put { key, value }];
         writes.extend(env.router.core.clear_topic_tombstone(name));
         let request = MetaRequest::Txn { compare, writes };
         env.router.topics.creating.begin(name);
-        let sent = self.creations.send_for(Some(name.tenant().clone()), request, creation, env.router.out);
+        let sent = self.pending.send_for(Some(name.tenant().clone()), request, creation, env.router.out);
         if sent.is_err() {
             return Err(Self::fail_creation(name, "too many topics are being created; try again", env));
         }
         Ok(())
     }
 
-    /// Answers the client that waited for a creation, or returns the outcome if a layout session did.
-    pub(crate) fn handle_partitions_stored(
+    /// Answers the client that waited for the store, or returns the outcome if a layout session did.
+    pub(crate) fn handle_meta(
         &mut self,
         id: RequestId,
         response: &MetaResponse,
         env: &mut SessionEnv<'_>,
     ) -> Option<CreatedForLayout> {
-        let Creation { conn, requester, topic, partitions } = self.creations.take(id)?;
+        let Creation { conn, requester, topic, partitions } = match self.pending.take(id)? {
+            Pending::Creation(creation) => creation,
+            Pending::Read(query) => {
+                let stored =
+                    if let MetaResponse::Value(Some(found)) = response { stored_partitions(found) } else { None };
+                self.respond(query, stored, env);
+                return None;
+            }
+        };
         let outcome = match response {
             MetaResponse::Committed { .. } => Ok(partitions),
-            MetaResponse::Conflict { .. } => {
+            MetaResponse::Conflict { index, actual } => {
                 env.router.topics.creating.end(&topic);
-                Ok(env.router.core.directory.partitions(&topic).unwrap_or(partitions))
+                Ok(match *index {
+                    PARTITIONED_ABSENT => actual.as_ref().and_then(stored_partitions).unwrap_or(partitions),
+                    NON_PARTITIONED_ABSENT => 0,
+                    _ => partitions,
+                })
             }
             other => Err(Self::fail_creation(&topic, &format!("{other:?}"), env)),
         };

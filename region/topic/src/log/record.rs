@@ -226,7 +226,7 @@ impl RecordStore {
             }
             (Awaiting::Create, MetaResponse::Conflict { index: 2, .. }) => RecordEvent::LogExists,
             (Awaiting::Create, MetaResponse::Conflict { .. }) => RecordEvent::Retry {
-                reason: "another node owns it now, or its partitioned topic was deleted; look it up again".to_owned(),
+                reason: "another node owns it now, or its partitions have changed; look it up again".to_owned(),
             },
             (Awaiting::Create | Awaiting::CreateAlone, MetaResponse::Refused { reason }) => {
                 RecordEvent::Rejected { reason }

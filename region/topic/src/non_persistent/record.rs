@@ -35,6 +35,7 @@ impl NonPersistentTopic {
                 let namespace = keys::namespace_key(self.name.namespace());
                 let mut compare = vec![Compare::Exists { key: namespace }, Compare::Absent { key: key.clone() }];
                 compare.extend(env.core.guard_of(&self.name)); // I5
+                compare.extend(crate::log::non_partitioned_guard(&self.name, env.core));
                 let mut writes = vec![Write::Put { key, value: record.encode() }];
                 writes.extend(env.core.clear_topic_tombstone(&self.name));
                 MetaRequest::Txn { compare, writes }
@@ -112,7 +113,7 @@ impl NonPersistentTopic {
 fn describe_failure(response: &MetaResponse) -> String {
     match response {
         MetaResponse::Unavailable { reason } => format!("the metadata is unavailable: {reason}"),
-        MetaResponse::Conflict { .. } => "another node serves it now".to_owned(),
+        MetaResponse::Conflict { .. } => "another node serves it now, or it has become partitioned".to_owned(),
         other => format!("unexpected metadata response {other:?}"),
     }
 }
