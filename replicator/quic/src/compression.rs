@@ -4,7 +4,7 @@
 //! shrink are tried less and less often.
 //!
 //! **Invariants**
-//! - I1  compression takes at most a quarter of the writer's time, plus [`CREDIT`]: on a faster link the remaining
+//! - I1  compression takes at most half of the writer's time, plus [`CREDIT`]: on a faster link the remaining
 //!   entries are sent uncompressed.
 
 use base::FixedMap;
@@ -19,7 +19,9 @@ const BODY_BYTES_MIN: usize = 512;
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Maximum compression time that can accumulate.
 const CREDIT: Duration = Duration::from_millis(10);
-const SHARE: u32 = 4;
+const SHARE: u32 = 2;
+/// An entry that took longer was preempted, which does not count.
+const NANOS_PER_BYTE_MAX: u64 = 20;
 /// The number of entries skipped after a failure doubles each time, up to 2^this.
 const SKIP_DOUBLINGS_MAX: u32 = 8;
 /// Maximum links with a recorded backoff.
@@ -35,13 +37,13 @@ struct LinkBackoff {
 pub(crate) struct Compressor {
     enabled: bool,
     backoffs: FixedMap<u64, LinkBackoff>,
-    credit: Duration,
-    credit_at: Instant,
+    /// When the time spent so far will be within the share.
+    repaid_at: Instant,
 }
 
 impl Compressor {
     pub(crate) fn new(enabled: bool) -> Self {
-        Self { enabled, backoffs: FixedMap::default(), credit: CREDIT, credit_at: Instant::now() }
+        Self { enabled, backoffs: FixedMap::default(), repaid_at: Instant::now() }
     }
 
     /// Encodes a frame, compressing an entry if that is worthwhile.
@@ -54,14 +56,14 @@ impl Compressor {
     fn try_compress(&mut self, frame: &RegionFrame, out: &mut Vec<Bytes>) -> bool {
         let RegionFrame::Entry { link, data, .. } = frame else { return false };
         let begin = Instant::now();
-        self.credit = (self.credit + begin.duration_since(self.credit_at) / SHARE).min(CREDIT);
-        self.credit_at = begin;
+        let has_credit = self.repaid_at <= begin + CREDIT * SHARE;
         let fits = (BODY_BYTES_MIN..=BODY_BYTES_MAX).contains(&data.body.len());
-        if !fits || self.credit.is_zero() || !self.should_try(*link) || !is_plain(data) {
+        if !fits || !has_credit || !self.should_try(*link) || !is_plain(data) {
             return false;
         }
         let is_smaller = wire::region::encode_compressed(frame, out);
-        self.credit = self.credit.saturating_sub(begin.elapsed()); // I1
+        let took = begin.elapsed().min(Duration::from_nanos(data.body.len() as u64 * NANOS_PER_BYTE_MAX));
+        self.repaid_at = self.repaid_at.max(begin) + took * SHARE; // I1
         self.record_result(*link, is_smaller);
         is_smaller
     }
@@ -89,4 +91,21 @@ impl Compressor {
 /// Whether the payload is neither compressed nor encrypted.
 fn is_plain(data: &base::EntryData) -> bool {
     EntryView::of(data).is_ok_and(|hints| !hints.is_compressed && !hints.has_encryption_keys)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::{EntryData, Position};
+
+    #[test]
+    fn i1_entries_that_arrive_without_a_pause_are_not_all_compressed() {
+        let metadata = wire::pulsar::MessageMetadata { producer_name: "p".into(), ..Default::default() };
+        let data = EntryData::new(Bytes::new(), wire::payload::build_body(&metadata, &b"order 17;".repeat(100_000)));
+        let frame = RegionFrame::Entry { link: 1, previous: Position::EARLIEST, position: Position::EARLIEST, data };
+        let mut compressor = Compressor::new(true);
+        let mut is_compressed = || compressor.try_compress(&frame, &mut Vec::new());
+        assert!(is_compressed());
+        assert!((0..5_000).any(|_| !is_compressed()));
+    }
 }

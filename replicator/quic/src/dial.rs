@@ -113,3 +113,17 @@ async fn connect(shared: &Shared, peer: &Peer, lane: Lane, address: SocketAddr) 
     let key = ConnectionKey { dialled_by: DialledBy::Us, peer_instance: hello.instance };
     Ok(Candidate { connection, key, control_send: Some(control_send), control_recv, leftover })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base::{RegionId, RegionName};
+
+    #[tokio::test]
+    async fn one_attempt_covers_every_node_of_a_large_region() {
+        let urls = (1..=50).map(|port| SocketAddr::from(([127, 0, 0, 1], port)).into()).collect();
+        let (region, trust) = (RegionName::parse("west").unwrap(), identity::Trust::Sha256([0; 32]));
+        let (addresses, _) = resolve(&Peer { region, number: RegionId(2), urls, trust }, 7).await;
+        assert!(addresses.iter().map(|(_, address)| address.port()).eq((8..=50).chain(1..8)));
+    }
+}
