@@ -29,7 +29,7 @@ impl DiskOptions {
         Self {
             file_bytes: 64 << 20,
             group_bytes_max: 8 << 20,
-            bulk_write_percent: 400,
+            bulk_write_percent: 200,
             bulk_read_percent: 100,
             cache_bytes: 64 << 20,
             reader_threads: 1,

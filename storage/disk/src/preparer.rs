@@ -12,6 +12,7 @@
 use crate::preallocation::Preallocation;
 use crate::recycling::RecyclePool;
 use crate::shared::{LARGE_GROUP_BYTES, Shared};
+use base::Mono;
 use bookie::disk::{DiskEvent, FileId};
 use std::fs::File;
 use std::io;
@@ -23,8 +24,6 @@ use std::time::Duration;
 const FILL_LEAD: u64 = 2;
 /// Additional head start of the zero-filling, in bytes.
 const FILL_SLACK_BYTES: u64 = 1 << 20;
-/// Interval between truncation steps of surplus files.
-const TRUNCATE_INTERVAL: Duration = Duration::from_millis(5);
 /// Interval between free space checks and retries of a failed preallocation.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// With free space for fewer files than this, surplus files are deleted immediately.
@@ -67,7 +66,7 @@ impl Preparer {
             let mut inbox = self.shared.preparer.lock();
             let pause = match self.fill_action() {
                 Some(FillAction::Write | FillAction::Stop) => Duration::ZERO,
-                Some(FillAction::Wait) | None if self.pool.has_surplus() => TRUNCATE_INTERVAL,
+                Some(FillAction::Wait) | None if self.pool.has_surplus() => self.truncation_delay(),
                 Some(FillAction::Wait) | None => SPACE_CHECK_INTERVAL,
             };
             let has_work = inbox.requested.is_some() || !inbox.freed.is_empty() || inbox.zeros_due || inbox.closing;
@@ -94,7 +93,10 @@ impl Preparer {
         if self.pool.has_surplus() {
             let free_bytes = self.shared.files.volume_space().map_or(0, |(free, _)| free).min(self.capacity_left());
             let low_space = self.blocked || free_bytes < AMPLE_FILES * self.shared.options.file_bytes;
-            self.pool.release_surplus(&self.shared.files, low_space)?;
+            if low_space || self.truncation_delay().is_zero() {
+                self.pool.release_surplus(&self.shared.files, low_space)?;
+                self.pool.last_step = self.shared.now();
+            }
         }
         let Some(file) = *wanted else {
             return Ok(());
@@ -123,6 +125,10 @@ impl Preparer {
             }
             Err(error) => Err((file, error)),
         }
+    }
+
+    fn truncation_delay(&self) -> Duration {
+        self.pool.step_delay(self.shared.now(), Mono(self.shared.quiet_write_at.load(Ordering::Relaxed)))
     }
 
     fn recycle(&mut self, file: FileId) -> io::Result<()> {

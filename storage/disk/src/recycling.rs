@@ -1,17 +1,23 @@
 //! The pool of freed log files, which are recycled or deleted gradually.
 //!
 //! On a file system with online discard, deleting a whole file stalls all writes and hence all receipts. Files beyond the pool's
-//! size are therefore truncated in steps. A file can still be recycled until its truncation starts.
+//! size are therefore truncated in steps. A file can still be recycled until its truncation starts. Even a step
+//! delays small writes, so steps are rare while a quiet topic is being written, unless the surplus nears its limit.
 //!
 //! **Invariants**
 //! - I1  at most [`SURPLUS_FILES_MAX`] files wait for deletion, and none while space is low.
 
 use crate::log_files::LogFiles;
+use base::Mono;
 use bookie::disk::FileId;
 use std::io;
+use std::time::Duration;
 
 /// Bytes truncated per step.
 const STEP_BYTES: u64 = 512 << 10;
+const STEP_INTERVAL: Duration = Duration::from_millis(5);
+/// The interval beside a quiet topic.
+const SLOW_STEP_INTERVAL: Duration = Duration::from_millis(250);
 const SURPLUS_FILES_MAX: usize = 64;
 
 /// Freed files that wait to be recycled or deleted.
@@ -20,11 +26,13 @@ pub(crate) struct RecyclePool {
     intact: Vec<FileId>,
     kept_max: usize,
     shrinking: Option<FileId>,
+    /// When the last step ended.
+    pub(crate) last_step: Mono,
 }
 
 impl RecyclePool {
     pub(crate) fn new(intact: Vec<FileId>, kept_max: usize) -> Self {
-        Self { intact, kept_max, shrinking: None }
+        Self { intact, kept_max, shrinking: None, last_step: Mono(0) }
     }
 
     pub(crate) fn push(&mut self, file: FileId) {
@@ -43,6 +51,12 @@ impl RecyclePool {
 
     pub(crate) fn has_surplus(&self) -> bool {
         self.shrinking.is_some() || self.intact.len() > self.kept_max
+    }
+
+    /// The time until the next step, given the time of a quiet topic's last write.
+    pub(crate) fn step_delay(&self, now: Mono, quiet_write: Mono) -> Duration {
+        let is_slow = quiet_write > self.last_step && self.intact.len() <= self.kept_max + SURPLUS_FILES_MAX / 2;
+        (self.last_step + if is_slow { SLOW_STEP_INTERVAL } else { STEP_INTERVAL }).since(now)
     }
 
     /// Truncates the surplus by one step, or deletes all of it if `low_space`.
@@ -64,6 +78,17 @@ impl RecyclePool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn steps_are_rare_beside_a_quiet_topic_unless_the_surplus_is_large() {
+        let (before, now) = (Mono(0), Mono(0) + STEP_INTERVAL);
+        let mut freed = RecyclePool::new((0..SURPLUS_FILES_MAX as u64 / 2).map(FileId).collect(), 0);
+        assert_eq!(freed.step_delay(now, before), Duration::ZERO);
+        assert_eq!(freed.step_delay(now, now) + STEP_INTERVAL, SLOW_STEP_INTERVAL);
+        assert_eq!(freed.step_delay(now + SLOW_STEP_INTERVAL, now), Duration::ZERO);
+        freed.push(FileId(100));
+        assert_eq!(freed.step_delay(now, now), Duration::ZERO);
+    }
 
     #[test]
     fn a_surplus_is_truncated_gradually_unless_it_is_too_large_or_space_is_low() {

@@ -135,6 +135,7 @@ impl Writer {
         let (start, bytes) = (self.shared.now(), plan.len());
         if self.scheduler.has_quiet_topic(start) {
             self.shared.pacer.lock().begin_commit(start, bytes);
+            self.shared.quiet_write_at.store(start.0, Ordering::Relaxed);
         }
         let result = self.execute(&plan);
         let end = self.shared.now();
