@@ -95,6 +95,17 @@ fn at_the_memory_limit_producers_are_slowed_and_new_connections_are_refused() {
 }
 
 #[test]
+fn one_tenant_fills_at_most_half_of_a_small_queue() {
+    let mut fixture = setup();
+    fixture.broker.clients.handles.producers.throttled.total_max = Some(4 << 20);
+    let held = exhaust(&mut fixture);
+    for mebibytes in 1..=2 {
+        fixture.send(1, held + mebibytes, MessageMetadata::default(), &vec![0; 1 << 20]);
+        assert_eq!(fixture.paused.contains(&1), mebibytes == 2);
+    }
+}
+
+#[test]
 fn sockets_are_not_read_while_their_connection_or_their_tenant_has_too_much_held_back() {
     let mut fixture = setup();
     fixture.connect(3);

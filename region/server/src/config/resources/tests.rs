@@ -53,6 +53,11 @@ fn budgets_are_divided_among_shards_and_disks() {
 }
 
 #[test]
+fn a_large_machine_does_not_give_one_topic_a_large_cache() {
+    assert_eq!(config(64, 65_536, "").unwrap().resources().topic_cache_bytes, 64 * MIB);
+}
+
+#[test]
 fn doubtful_settings_start_with_a_warning() {
     for (mebibytes, given, expected) in [
         (32, "", "more than two thirds"),
