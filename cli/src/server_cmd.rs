@@ -153,7 +153,6 @@ pub(crate) struct ServerArgs {
 /// Runs a server until it is asked to stop (`server::signals`).
 pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
     init::supervise_if_pid1().map_err(|error| Failure::io("cannot start the server as a child of process 1", error))?;
-    huge_pages::defer();
     logging::start()?;
     stop::set_exit_hook(logging::flush);
     let signals = Signals::install().map_err(|error| Failure::io("cannot catch signals", error))?;
@@ -169,9 +168,7 @@ pub(crate) fn run(args: &ServerArgs) -> Result<(), Failure> {
             term::pluralize(ignored.len(), "unsupported key")
         );
     }
-    if config.worker.is_enabled() {
-        huge_pages::restore(); // The worker would inherit the setting.
-    }
+    huge_pages::configure(&config);
     let guarded = server::watchdog::start(&config);
     guarded
         .map_err(|error| Failure::io("cannot start the watchdog: set [node] watchdog_ms = 0 to do without", error))?;

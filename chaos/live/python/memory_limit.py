@@ -70,13 +70,6 @@ def check_pressure(region: Region) -> None:
     client.close()
 
 
-def check_huge_pages(region: Region) -> None:
-    uploads = [Raw(region.ports["pulsar"], seconds=30).log_in() for _ in range(10)]
-    for upload in uploads:
-        upload.raw(struct.pack(">II", 4 * MIB, 8) + bytes(3 * MIB))
-    until("a large heap may use huge pages", lambda: huge_pages(str(region.process.pid)) == huge_pages("self"))
-
-
 def main(directory: Path) -> None:
     check_refusals(directory)
     config = directory / "node.toml"
@@ -87,7 +80,7 @@ def main(directory: Path) -> None:
         check_pressure(region)
         region.kill()
         region = Region(str(directory), "standalone", "--memory-limit", "1G")
-        check_huge_pages(region)
+        assert huge_pages(str(region.process.pid)) == huge_pages("self"), "a larger limit allows huge pages from the start"
     finally:
         region.kill()
 

@@ -80,7 +80,6 @@ pub(crate) fn watch(resources: Resources, shards: ShardSet, metrics: ServerMetri
                 let help = "0: normal; 1: near the memory limit; 2: at the limit.";
                 metrics.gauge("meridian_memory_pressure", help, &[], f64::from(pressure as u8));
             }
-            crate::huge_pages::restore_if_grown(limit);
             tokio::time::sleep(SAMPLE_INTERVAL).await;
         }
     }
