@@ -1,5 +1,5 @@
-"""Compares catch-up between two one-node regions with local publishing. `meridian bench publish` writes a backlog while the second
-region is suspended, and the catch-up is timed from its resumption. Writes `geo_catch_up.json` into DIRECTORY."""
+"""Compares catch-up between two one-node regions with local publishing. `meridian bench publish` writes a backlog while the
+second region is suspended, and the catch-up is timed from its resumption. Writes `geo_catch_up.json` into DIRECTORY."""
 
 import argparse
 import json
