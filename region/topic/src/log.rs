@@ -288,8 +288,8 @@ impl TopicLog {
 
 /// The condition for creating a non-partitioned topic. A partitioned one of that name may not be in this node's view yet, and would hide it.
 pub(crate) fn non_partitioned_guard(name: &TopicName, core: &context::BrokerContext) -> Option<meta_api::Compare> {
-    let is_unknown = name.partition().is_none() && core.directory.partitions(name).is_none();
-    is_unknown.then(|| meta_api::Compare::Absent { key: tenancy::keys::partitioned_key(name) })
+    let can_be_hidden = name.partition().is_none() && core.directory.partitions(name) != Some(0);
+    can_be_hidden.then(|| meta_api::Compare::Absent { key: tenancy::keys::partitioned_key(name) })
 }
 
 /// The condition for creating a partition. Kafka's producers recreate a deleted topic at once, and with fewer partitions, so for

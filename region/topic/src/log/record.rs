@@ -151,9 +151,10 @@ impl RecordStore {
         self.request(Awaiting::Create, MetaRequest::Txn { compare, writes })
     }
 
-    /// Creates the record alone.
-    pub(crate) fn create_alone(&mut self, namespace_key: String) -> (RequestId, MetaRequest) {
-        let (compare, writes) = self.creation(namespace_key);
+    /// Creates the record alone, provided that `guard` holds.
+    pub(crate) fn create_alone(&mut self, namespace_key: String, guard: Option<Compare>) -> (RequestId, MetaRequest) {
+        let (mut compare, writes) = self.creation(namespace_key);
+        compare.extend(guard);
         self.request(Awaiting::CreateAlone, MetaRequest::Txn { compare, writes })
     }
 
@@ -225,7 +226,7 @@ impl RecordStore {
                 self.loaded(actual)
             }
             (Awaiting::Create, MetaResponse::Conflict { index: 2, .. }) => RecordEvent::LogExists,
-            (Awaiting::Create, MetaResponse::Conflict { .. }) => RecordEvent::Retry {
+            (Awaiting::Create | Awaiting::CreateAlone, MetaResponse::Conflict { .. }) => RecordEvent::Retry {
                 reason: "another node owns it now, or its partitions have changed; look it up again".to_owned(),
             },
             (Awaiting::Create | Awaiting::CreateAlone, MetaResponse::Refused { reason }) => {
@@ -312,10 +313,21 @@ mod tests {
     }
 
     #[test]
+    fn a_topic_is_not_created_alone_against_its_guard() {
+        let (mut store, id, _) = creating();
+        store.handle_response(id, MetaResponse::Conflict { index: 2, actual: None });
+        let guard = Compare::Absent { key: "/partitioned".into() };
+        let (id, request) = store.create_alone(NAMESPACE.to_owned(), Some(guard.clone()));
+        assert!(matches!(request, MetaRequest::Txn { compare, .. } if compare[2] == guard));
+        let event = store.handle_response(id, MetaResponse::Conflict { index: 2, actual: None });
+        assert!(matches!(event, Some((RecordEvent::Retry { .. }, None))), "{event:?}");
+    }
+
+    #[test]
     fn a_topic_whose_log_is_there_already_is_created_alone() {
         let (mut store, id, _) = creating();
         store.handle_response(id, MetaResponse::Conflict { index: 2, actual: None });
-        let (id, request) = store.create_alone(NAMESPACE.to_owned());
+        let (id, request) = store.create_alone(NAMESPACE.to_owned(), None);
         let MetaRequest::Txn { compare, writes } = request else { panic!("{request:?}") };
         assert_eq!((compare.len(), writes.len()), (2, 1));
         let event = store.handle_response(id, MetaResponse::Committed { revision: 9 });

@@ -81,8 +81,9 @@ impl Topic {
                 self.log.ledger.open_created(env.now, log_version, &mut self.log.ledger_fx);
             }
             RecordEvent::LogExists => {
-                let (id, request) =
-                    self.log.record.create_alone(tenancy::keys::namespace_key(self.log.name.namespace()));
+                let namespace = tenancy::keys::namespace_key(self.log.name.namespace());
+                let guard = crate::log::non_partitioned_guard(&self.log.name, env.core);
+                let (id, request) = self.log.record.create_alone(namespace, guard);
                 env.out.effect(api::io::BrokerEffect::Meta { id, request });
             }
             RecordEvent::Stored { change } => {
