@@ -127,6 +127,9 @@ impl Broker {
             DirectoryChange::Partitioned(topic) => {
                 router.topics.creating.end(topic);
                 self.clients.listings.watchers.record_partitioned(now, topic);
+                if gone {
+                    self.clients.listings.watchers.record_deletion(now, topic, &router.core.directory);
+                }
                 self.clients.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
             }
             DirectoryChange::Topic(topic) => {
@@ -137,6 +140,7 @@ impl Broker {
                 if !gone {
                     return router.topics.creating.end(topic);
                 }
+                self.clients.listings.watchers.record_deletion(now, topic, &router.core.directory);
                 router.deleting_namespaces.record_progress(now.mono, topic.namespace());
                 inactive::handle_topic_gone(topic, router);
                 // If this node creates the topic again, its positions must follow those that other regions have from the old owner.

@@ -2,6 +2,7 @@
 //!
 //! **Invariants**
 //! - I1  a list is immutable: a client that has one is sent the difference to a later one.
+//! - I2  lists share a name's allocation for as long as its topic exists. An equal name in another allocation is a recreated topic.
 
 use base::TopicName;
 use std::cmp::Ordering;
@@ -52,7 +53,7 @@ impl TopicList {
         loop {
             let order = match (old.peek(), new.peek()) {
                 (Some(a), Some(b)) if Arc::ptr_eq(a, b) => Ordering::Equal,
-                (Some(a), Some(b)) => a.cmp(b),
+                (Some(a), Some(b)) => a.cmp(b).then(Ordering::Less), // I2
                 (Some(_), None) => Ordering::Less,
                 (None, Some(_)) => Ordering::Greater,
                 (None, None) => return difference,
@@ -112,8 +113,10 @@ mod tests {
 
     #[test]
     fn applying_the_difference_yields_the_later_list() {
+        let all: Vec<Arc<str>> = ('a'..='z').map(|name| name.to_string().into()).collect();
         for (old, later) in [("", ""), ("abc", "abc"), ("", "ab"), ("ab", ""), ("abd", "bce"), ("xyz", "abc")] {
-            let [old, later] = [old, later].map(|names| names.chars().map(|c| Arc::from(c.to_string())).collect());
+            let [old, later] =
+                [old, later].map(|names| all.iter().filter(|name| names.contains(name.as_ref())).cloned().collect());
             let (old, later) = (TopicList::new(old), TopicList::new(later));
             let difference = old.difference(&later);
             assert_eq!(difference.is_empty(), old == later);

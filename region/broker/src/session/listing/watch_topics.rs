@@ -122,13 +122,12 @@ impl Listings {
 
     fn notify_watcher(&mut self, conn: ConnId, watcher_id: u64, env: &mut SessionEnv<'_>) {
         let Some((diff, hash)) = self.watchers.catch_up((conn, watcher_id)) else { return };
-        let deleted = diff.deleted.iter().map(|name| (false, name));
-        let all: Vec<(bool, &Arc<str>)> = deleted.chain(diff.new.iter().map(|name| (true, name))).collect();
-        let mut parts = all.chunks(UPDATE_NAMES_MAX).peekable();
-        while let Some(part) = parts.next() {
-            let names =
-                |new: bool| part.iter().filter(move |(is_new, _)| *is_new == new).map(|(_, name)| name.to_string());
-            let (new, deleted) = (names(true).collect(), names(false).collect());
+        // Deletions come first and in their own updates, because a recreated topic is in both lists.
+        let texts = |names: &[Arc<str>]| names.iter().map(ToString::to_string).collect();
+        let deleted = diff.deleted.chunks(UPDATE_NAMES_MAX).map(|names| (Vec::new(), texts(names)));
+        let new = diff.new.chunks(UPDATE_NAMES_MAX).map(|names| (texts(names), Vec::new()));
+        let mut parts = deleted.chain(new).peekable();
+        while let Some((new, deleted)) = parts.next() {
             // Clients compare the hash with what they know after each update, unless it is empty.
             let hash = if parts.peek().is_none() { hash.as_str() } else { "" };
             env.router.out.emit(conn, ClientEvent::WatchUpdate { watcher_id, new, deleted, hash: hash.to_owned() });

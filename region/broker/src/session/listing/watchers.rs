@@ -6,7 +6,10 @@
 //!
 //! **Invariants**
 //! - I1  nothing is kept for namespaces and patterns without a watcher.
-//! - I2  lists change, and watchers are notified, at most once per [`ROUND_INTERVAL`].
+//! - I2  lists change, and watchers are notified, at most once per [`ROUND_INTERVAL`], except after a deletion. Clients reconnect
+//!   100 ms after their topic is deleted, and the Java client's new consumer fails if the update arrives during that attempt.
+//! - I3  a recreated topic is reported as deleted and as new, however briefly it was gone. A client that found it missing has closed its
+//!   consumer, and opens another only for a new name.
 //!
 //! **Out of scope**  Authorization and responses (`watch_topics`).
 
@@ -32,6 +35,8 @@ const NAMES_MAX: usize = 500_000;
 const NAMES_PER_UNIT: usize = 8;
 /// Interval between update rounds: a change after a quiet period is sent at once, later ones are batched.
 const ROUND_INTERVAL: Duration = Duration::from_millis(100);
+/// Interval between a namespace's rounds for deletions, for each of its names, since a round's cost grows with them.
+const DELETION_INTERVAL_PER_NAME: Duration = Duration::from_micros(5);
 
 /// A watcher: its connection and its client-chosen id.
 pub(crate) type WatcherKey = (ConnId, u64);
@@ -45,6 +50,8 @@ pub(crate) struct Watchers {
     targets: BTreeMap<WatcherKey, (NamespaceName, Box<str>)>,
     due: Option<Mono>,
     quiet_until: Mono,
+    /// The earliest [`WatchedNamespace::deletions_due`].
+    deletions_due: Option<Mono>,
 }
 
 impl Default for Watchers {
@@ -55,6 +62,7 @@ impl Default for Watchers {
             namespaces: BTreeMap::new(),
             targets: BTreeMap::new(),
             due: None,
+            deletions_due: None,
             quiet_until: Mono::default(),
         }
     }
@@ -69,6 +77,11 @@ struct WatchedNamespace {
     /// Topics, and partitioned topics, whose records changed since the last update.
     changed: BTreeSet<TopicName>,
     repartitioned: BTreeSet<TopicName>,
+    /// Changed topics that were missing from the listing at some time since the last update (I3).
+    unlisted: BTreeSet<TopicName>,
+    /// Whether a deletion has yet to reach every list.
+    has_deletions: bool,
+    last_round: Mono,
     selections: BTreeMap<Box<str>, Selection>,
     /// Which watchers the next round visits.
     visit: Visit,
@@ -228,6 +241,16 @@ impl Watchers {
         }
     }
 
+    /// After [`Self::record_topic`] or [`Self::record_partitioned`], if the record was deleted (I3).
+    pub(crate) fn record_deletion(&mut self, now: Now, topic: &TopicName, directory: &Directory) {
+        let Some(watched) = self.namespaces.get_mut(topic.namespace()) else { return };
+        let mut affected = watched.known_partitions(topic);
+        affected.push(topic.clone());
+        watched.unlisted.extend(affected.into_iter().filter(|topic| !is_listed(directory, topic)));
+        watched.has_deletions |= !watched.unlisted.is_empty();
+        self.deletions_due = self.deletions_due.into_iter().chain(watched.deletions_due(now)).min();
+    }
+
     /// Records that the permission to list this tenant's topics may have changed.
     pub(crate) fn record_permission_change(&mut self, now: Now, tenant: &TenantName) {
         let own = self.namespaces.iter_mut().filter(|(namespace, _)| namespace.tenant() == tenant);
@@ -259,7 +282,7 @@ impl Watchers {
     // ---- update rounds ----
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.due
+        self.due.into_iter().chain(self.deletions_due).min()
     }
 
     /// Updates the lists when due (I2) and returns the watchers to visit. Work beyond the budget is due again at once.
@@ -269,12 +292,19 @@ impl Watchers {
         directory: &Directory,
         work: &mut WorkMeter,
     ) -> Vec<(WatcherKey, NamespaceName)> {
-        if self.due.is_none_or(|due| due > now.mono) {
+        let is_due = |due: Option<Mono>| due.is_some_and(|due| due <= now.mono);
+        let is_regular = is_due(self.due);
+        if is_regular {
+            (self.due, self.quiet_until) = (None, now.mono + ROUND_INTERVAL);
+        } else if !is_due(self.deletions_due) {
             return Vec::new();
         }
-        (self.due, self.quiet_until) = (None, now.mono + ROUND_INTERVAL);
         let mut visited = Vec::new();
         for (namespace, watched) in self.namespaces.iter_mut().filter(|(_, watched)| watched.loading.is_none()) {
+            if !is_regular && !is_due(watched.deletions_due(now)) {
+                continue;
+            }
+            watched.last_round = now.mono;
             if !watched.update(directory, work) {
                 self.due = Some(now.mono);
             } else if !watched.changed.is_empty() || !watched.repartitioned.is_empty() {
@@ -287,6 +317,7 @@ impl Watchers {
                 visited.extend(all.chain(behind).map(|key| (key, namespace.clone())));
             }
         }
+        self.deletions_due = self.namespaces.values().filter_map(|watched| watched.deletions_due(now)).min();
         visited
     }
 
@@ -323,6 +354,11 @@ impl Watchers {
 }
 
 impl WatchedNamespace {
+    fn deletions_due(&self, now: Now) -> Option<Mono> {
+        let interval = DELETION_INTERVAL_PER_NAME * u32::try_from(self.names.len()).ok()?;
+        (self.has_deletions && self.loading.is_none()).then(|| (self.last_round + interval).max(now.mono))
+    }
+
     /// Updates one list, and more while the budget lasts; true when none is left. New changes wait until all lists have the earlier ones.
     fn update(&mut self, directory: &Directory, work: &mut WorkMeter) -> bool {
         if self.selections.values().all(|selection| selection.unapplied.is_empty()) {
@@ -340,31 +376,40 @@ impl WatchedNamespace {
                 work.add((selection.list.names().len() / NAMES_PER_UNIT) as u64);
             }
         }
+        self.has_deletions = !self.unlisted.is_empty();
         true
+    }
+
+    fn known_partitions(&self, topic: &TopicName) -> Vec<TopicName> {
+        if topic.partition().is_some() {
+            return Vec::new();
+        }
+        let start = topic.with_partition(0).to_string();
+        let start = start.trim_end_matches('0');
+        let known = self.names.range(Arc::<str>::from(start)..).take_while(|name| name.starts_with(start));
+        known.filter_map(|name| TopicName::parse(name).ok()).collect()
     }
 
     /// Applies the directory's state of every changed topic.
     fn apply_directory(&mut self, directory: &Directory) {
         let mut changed = std::mem::take(&mut self.changed);
         for topic in std::mem::take(&mut self.repartitioned) {
-            let start = topic.with_partition(0).to_string();
-            let start = start.trim_end_matches('0');
-            let known = self.names.range(Arc::<str>::from(start)..).take_while(|name| name.starts_with(start));
-            changed.extend(known.filter_map(|name| TopicName::parse(name).ok()));
+            changed.extend(self.known_partitions(&topic));
             let partitions = directory.partitions(&topic).unwrap_or(0);
             changed.extend((0..partitions).map(|index| topic.with_partition(index)));
         }
         let (mut new, mut deleted) = (Vec::new(), BTreeSet::new());
         for topic in changed {
             let name: Arc<str> = topic.to_string().into();
-            match is_listed(directory, &topic) {
-                true if self.names.insert(Arc::clone(&name)) => new.push(name),
-                false if self.names.remove(&name) => {
-                    deleted.insert(name);
-                }
-                _ => (),
+            let exists = is_listed(directory, &topic);
+            if (!exists || self.unlisted.contains(&topic)) && self.names.remove(&name) {
+                deleted.insert(Arc::clone(&name));
+            }
+            if exists && self.names.insert(Arc::clone(&name)) {
+                new.push(name);
             }
         }
+        self.unlisted.clear();
         if !new.is_empty() || !deleted.is_empty() {
             let changes = Arc::new(Changes { new, deleted });
             self.selections.values_mut().for_each(|selection| selection.unapplied.push(Arc::clone(&changes)));
@@ -410,82 +455,4 @@ impl Selection {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use base::RegionName;
-    use tenancy::{BrokerDefaults, keys};
-
-    const CONN: ConnId = ConnId(1);
-
-    fn directory(locals: &[&str]) -> Directory {
-        let mut directory = Directory::new(RegionName::parse("east").unwrap(), BrokerDefaults::standalone());
-        for local in locals {
-            directory.apply(&keys::topic_key(&topic(local)), Some(b"{}"));
-        }
-        directory
-    }
-
-    fn topic(local: &str) -> TopicName {
-        TopicName::parse(&format!("acme/orders/{local}")).unwrap()
-    }
-
-    fn watch(watchers: &mut Watchers, key: WatcherKey, text: &str, directory: &Directory) -> Result<usize, String> {
-        let pattern = TopicPattern::parse(&format!("acme/orders/{text}")).unwrap();
-        assert!(watchers.prepare(key, (topic("a").namespace(), text), directory, &mut WorkMeter::default())?);
-        let list = watchers.watch(key, topic("a").namespace(), (text, pattern), directory)?;
-        Ok(list.names().len())
-    }
-
-    #[test]
-    fn nothing_is_left_of_watchers_that_are_gone() {
-        let (mut watchers, directory) = (Watchers::default(), directory(&["a", "b"]));
-        for (key, text) in [((CONN, 1), "a"), ((CONN, 2), ".*"), ((ConnId(2), 1), ".*"), ((CONN, 1), "b")] {
-            watch(&mut watchers, key, text, &directory).unwrap();
-        }
-        assert_eq!(
-            watchers.patterns.held_by(topic("a").namespace().tenant()),
-            2,
-            "Watchers I1: a watcher that changed its pattern keeps no other"
-        );
-        watchers.close_all_of(CONN);
-        assert_eq!(watchers.patterns.held_by(topic("a").namespace().tenant()), 1, "Watchers I1");
-        watchers.close((ConnId(2), 1));
-        assert!(watchers.namespaces.is_empty() && watchers.targets.is_empty(), "Watchers I1");
-    }
-
-    #[test]
-    fn limits_apply_per_connection_and_tenant_but_not_to_repeated_watches() {
-        let (mut watchers, directory) = (Watchers::default(), directory(&["a"]));
-        for id in 0..1_000 {
-            assert_eq!(watch(&mut watchers, (CONN, id), &format!("a|x{id}"), &directory), Ok(1));
-        }
-        assert!(watch(&mut watchers, (CONN, 1_000), "a", &directory).unwrap_err().contains("this connection"));
-        assert!(watch(&mut watchers, (ConnId(2), 1), "a", &directory).unwrap_err().contains("this broker"));
-        assert_eq!(watch(&mut watchers, (ConnId(2), 1), "a|x7", &directory), Ok(1), "others watch by it already");
-        assert_eq!(watch(&mut watchers, (CONN, 999), "a|x999", &directory), Ok(1));
-        let (other, pattern) = (NamespaceName::parse("globex/events").unwrap(), "globex/events/.*");
-        watchers.prepare((ConnId(3), 1), (&other, pattern), &directory, &mut WorkMeter::default()).unwrap();
-        let pattern = (pattern, TopicPattern::parse(pattern).unwrap());
-        assert!(
-            watchers.watch((ConnId(3), 1), &other, pattern, &directory).is_ok(),
-            "another tenant has its own share"
-        );
-    }
-
-    #[test]
-    fn rounds_are_spaced_and_an_unwatched_namespace_schedules_none() {
-        let (mut watchers, mut directory) = (Watchers::default(), directory(&[]));
-        let at = |ms: u64| Now { mono: Mono(ms * 1_000_000), wall_ms: ms };
-        watchers.record_topic(at(500), &topic("a"));
-        assert_eq!(watchers.next_deadline(), None);
-        watch(&mut watchers, (CONN, 1), ".*", &directory).unwrap();
-        for (ms, due, local) in [(500, 500, "a"), (501, 600, "b"), (800, 800, "c")] {
-            directory.apply(&keys::topic_key(&topic(local)), Some(b"{}"));
-            watchers.record_topic(at(ms), &topic(local));
-            assert_eq!(watchers.next_deadline(), Some(at(due).mono), "Watchers I2");
-            assert!(due == ms || watchers.begin_round(at(ms), &directory, &mut WorkMeter::default()).is_empty());
-            assert_eq!(watchers.begin_round(at(due), &directory, &mut WorkMeter::default()).len(), 1);
-            assert_eq!(watchers.catch_up((CONN, 1)).unwrap().0.new.len(), 1);
-        }
-    }
-}
+mod tests;

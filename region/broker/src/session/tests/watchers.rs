@@ -101,6 +101,35 @@ fn partitions_come_one_by_one_with_their_topic_and_match_by_its_name() {
 }
 
 #[test]
+fn a_topic_that_is_recreated_between_two_updates_is_reported_as_deleted_and_new() {
+    let mut fixture = setup();
+    fixture.send_command(1, watch(7, ".*"));
+    set_partitions(&mut fixture, "p", 1);
+    fixture.take_commands(1);
+    delete(&mut fixture, "a");
+    make(&mut fixture, &["a", "b"]);
+    fixture.write(Write::Delete { key: keys::partitioned_key(&name("p")) });
+    set_partitions(&mut fixture, "p", 1);
+    fixture.advance(ROUND_INTERVAL);
+    assert_eq!(fixture.lines(1), ["topics 7 -a -p-partition-0", "topics 7 +a +p-partition-0"]);
+    make(&mut fixture, &["a", "p-partition-0"]);
+    delete(&mut fixture, "p-partition-0");
+    fixture.advance(ROUND_INTERVAL);
+    assert!(fixture.lines(1).is_empty(), "a partition exists for as long as its partitioned topic does");
+}
+
+#[test]
+fn a_deletion_is_reported_before_the_client_reconnects() {
+    let mut fixture = setup();
+    fixture.send_command(1, watch(7, ".*"));
+    make(&mut fixture, &["c"]);
+    fixture.take_commands(1);
+    delete(&mut fixture, "a");
+    fixture.advance(ROUND_INTERVAL / 10);
+    assert_eq!(fixture.lines(1), ["topics 7 -a"]);
+}
+
+#[test]
 fn the_hash_is_that_of_a_listing_and_a_list_that_the_client_has_is_not_sent_again() {
     let mut fixture = setup();
     let listed = |fixture: &mut TestBroker| {
@@ -189,7 +218,7 @@ fn a_blocked_client_gets_the_difference_when_it_reads_again() {
     fixture.stuck.remove(&1);
     fixture.handle(api::io::BrokerInput::Client(api::io::ClientInput::Written { conn, bytes }));
     fixture.advance(ROUND_INTERVAL);
-    assert_eq!(fixture.lines(1), ["topics 7 +c -a"]);
+    assert_eq!(fixture.lines(1), ["topics 7 -a", "topics 7 +c"]);
 }
 
 #[test]
