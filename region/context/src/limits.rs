@@ -47,6 +47,9 @@ pub struct Limits {
 pub(crate) const DIGEST_BYTES_PER_SECOND: u64 = 32 << 20;
 /// How far digest reads may run ahead of their rate.
 const DIGEST_AHEAD: Duration = Duration::from_millis(100);
+/// How far a subscription that is sending may run ahead of its rates. Otherwise each throttled message costs a wake-up and a socket write,
+/// and its acknowledgement an fsync.
+const DISPATCH_AHEAD: Duration = Duration::from_millis(2);
 
 fn digest_time(bytes: u64) -> Duration {
     Duration::from_micros(bytes.saturating_mul(1_000_000) / DIGEST_BYTES_PER_SECOND)
@@ -282,17 +285,24 @@ impl DispatchLimit for TopicDispatch<'_> {
     }
 }
 
-/// A subscription's dispatch limits: its topic's, and its own rate if it has one.
+/// A subscription's dispatch limits: its topic's, and its own rate if it has one. A value serves one call to the subscription.
 pub struct SubscriptionDispatch<'a> {
-    pub topic: TopicDispatch<'a>,
-    pub own: Option<&'a mut RateLimiter>,
+    topic: TopicDispatch<'a>,
+    own: Option<&'a mut RateLimiter>,
+    has_sent: bool,
     pub was_throttled: bool,
+}
+
+impl<'a> SubscriptionDispatch<'a> {
+    pub fn new(topic: TopicDispatch<'a>, own: Option<&'a mut RateLimiter>) -> Self {
+        Self { topic, own, has_sent: false, was_throttled: false }
+    }
 }
 
 impl DispatchLimit for SubscriptionDispatch<'_> {
     fn blocked_until(&self, now: Mono) -> Option<Mono> {
         let own = self.own.as_ref().map(|own| own.wait_until(now)).filter(|until| *until > now);
-        self.topic.blocked_until(now).max(own)
+        self.topic.blocked_until(now).max(own).filter(|until| !self.has_sent || *until >= now + DISPATCH_AHEAD)
     }
 
     fn record_throttled(&mut self) {
@@ -300,6 +310,7 @@ impl DispatchLimit for SubscriptionDispatch<'_> {
     }
 
     fn charge(&mut self, now: Mono, messages: u32, bytes: u64) {
+        self.has_sent = true;
         self.topic.charge(now, messages, bytes);
         if let Some(own) = &mut self.own {
             own.charge(now, messages, bytes);
@@ -326,4 +337,32 @@ impl DispatchLimit for Unlimited {
     }
 
     fn charge(&mut self, _: Mono, _: u32, _: u64) {}
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Wake-ups and messages in one second of dispatch at this rate.
+    fn dispatch_for_a_second(rate: u64) -> (u64, u64) {
+        let (mut now, mut wakeups, mut sent) = (Mono(0), 0, 0);
+        let mut own = RateLimiter::new(now, tenancy::Rate::messages_per_s(rate));
+        while now < Mono(0) + Duration::from_secs(1) {
+            let topic = TopicDispatch { limit: &mut HierarchicalLimit::default(), id: None, pools: None };
+            let mut limit = SubscriptionDispatch::new(topic, Some(&mut own));
+            while limit.blocked_until(now).is_none() {
+                limit.charge(now, 1, 64);
+                sent += 1;
+            }
+            now = limit.blocked_until(now).unwrap();
+            wakeups += 1;
+        }
+        (wakeups, sent)
+    }
+
+    #[test]
+    fn a_high_dispatch_rate_is_kept_with_few_wakeups() {
+        assert_eq!(dispatch_for_a_second(100), (100, 100));
+        assert_eq!(dispatch_for_a_second(10_000), (500, 10_000));
+    }
 }

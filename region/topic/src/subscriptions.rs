@@ -131,11 +131,7 @@ impl Subscriptions {
             log.settings.apply_relative_rate(log.slot, published, env.limits);
         }
         let mut own = sub.limiter.take(env.now.mono, rate.rate_above(published));
-        let mut limit = SubscriptionDispatch {
-            topic: env.limits.dispatch(log.slot),
-            own: own.as_deref_mut(),
-            was_throttled: false,
-        };
+        let mut limit = SubscriptionDispatch::new(env.limits.dispatch(log.slot), own.as_deref_mut());
         let mut sub_env = Env {
             now: env.now,
             ledger: &mut log.ledger,
