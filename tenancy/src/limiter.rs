@@ -76,14 +76,14 @@ struct Meter {
 
 impl Meter {
     /// A meter that owes `debt` at `now`, of which its burst pays the first part.
-    fn new(now: Mono, amount: u64, period_s: u32, burst: Duration, vote_floor: Duration) -> Self {
+    fn new(now: Mono, amount: u64, period_s: u32, burst: Duration, debt: Duration) -> Self {
         let clock = ChargeClock { instant: Cell::new(now.0) };
         let quota = Quota::with_period(CELL).expect("RateLimiter: a cell is longer than nothing");
         let quota = quota.allow_burst(NonZeroU32::MAX);
         let counter = governor::RateLimiter::direct_with_clock(quota, clock).with_middleware();
         let mut meter = Self { counter, amount, period_s, carry: 0, paid_at: now, burst };
         // Governor starts idle, as if CREDIT had passed unused; I2 wants none of it.
-        let owed = u32::try_from(vote_floor.as_nanos() / CELL.as_nanos()).unwrap_or(u32::MAX);
+        let owed = u32::try_from(debt.as_nanos() / CELL.as_nanos()).unwrap_or(u32::MAX);
         meter.take_cells(now, CREDIT_CELLS.saturating_add(owed));
         meter
     }
@@ -111,10 +111,10 @@ impl Meter {
 
     /// The debt at `now`, converted to the rate of `amount` per `period_s` (I3).
     fn debt_at(&self, now: Mono, amount: u64, period_s: u32) -> Duration {
-        let vote_floor = self.paid_at.since(now);
-        let owed = vote_floor.as_nanos() * u128::from(self.amount) / u128::from(self.period_s);
+        let debt = self.paid_at.since(now);
+        let owed = debt.as_nanos() * u128::from(self.amount) / u128::from(self.period_s);
         let at_new_rate = owed.saturating_mul(u128::from(period_s)) / u128::from(amount);
-        vote_floor.min(Duration::from_nanos(u64::try_from(at_new_rate).unwrap_or(u64::MAX)))
+        debt.min(Duration::from_nanos(u64::try_from(at_new_rate).unwrap_or(u64::MAX)))
     }
 
     /// How much of a burst of this length is used up at `now`.
@@ -227,8 +227,8 @@ fn renew(meter: &mut Option<Box<Meter>>, now: Mono, amount: Option<u64>, period_
     match meter {
         Some(own) if own.amount == amount && own.period_s == period_s && own.burst == burst => (),
         Some(own) => {
-            let vote_floor = own.debt_at(now, amount, period_s) + own.spent_of(now, burst);
-            **own = Meter::new(now, amount, period_s, burst, vote_floor);
+            let debt = own.debt_at(now, amount, period_s) + own.spent_of(now, burst);
+            **own = Meter::new(now, amount, period_s, burst, debt);
         }
         None => *meter = Some(Box::new(Meter::new(now, amount, period_s, burst, Duration::ZERO))),
     }
