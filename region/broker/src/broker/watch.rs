@@ -94,6 +94,9 @@ impl Broker {
     /// Notifies the components that a change of the directory concerns; `gone` is true for a deletion.
     fn handle_directory_change(&mut self, now: Now, change: &DirectoryChange, gone: bool) {
         let router = &mut router!(self, now);
+        if gone && let DirectoryChange::Topic(topic) | DirectoryChange::Partitioned(topic) = change {
+            self.clients.listings.watchers.record_deletion(now, topic, &router.core.directory);
+        }
         match change {
             DirectoryChange::Cluster(_) => {
                 router.core.refresh_regions();
@@ -127,9 +130,6 @@ impl Broker {
             DirectoryChange::Partitioned(topic) => {
                 router.topics.creating.end(topic);
                 self.clients.listings.watchers.record_partitioned(now, topic);
-                if gone {
-                    self.clients.listings.watchers.record_deletion(now, topic, &router.core.directory);
-                }
                 self.clients.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
             }
             DirectoryChange::Topic(topic) => {
@@ -140,7 +140,6 @@ impl Broker {
                 if !gone {
                     return router.topics.creating.end(topic);
                 }
-                self.clients.listings.watchers.record_deletion(now, topic, &router.core.directory);
                 router.deleting_namespaces.record_progress(now.mono, topic.namespace());
                 inactive::handle_topic_gone(topic, router);
                 // If this node creates the topic again, its positions must follow those that other regions have from the old owner.

@@ -241,7 +241,7 @@ impl Watchers {
         }
     }
 
-    /// After [`Self::record_topic`] or [`Self::record_partitioned`], if the record was deleted (I3).
+    /// In addition to [`Self::record_topic`] or [`Self::record_partitioned`], if the record was deleted (I3).
     pub(crate) fn record_deletion(&mut self, now: Now, topic: &TopicName, directory: &Directory) {
         let Some(watched) = self.namespaces.get_mut(topic.namespace()) else { return };
         let mut affected = watched.known_partitions(topic);
