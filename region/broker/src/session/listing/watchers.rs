@@ -9,7 +9,7 @@
 //! - I2  lists change, and watchers are notified, at most once per [`ROUND_INTERVAL`], except after a deletion. Clients reconnect
 //!   100 ms after their topic is deleted, and the Java client's new consumer fails if the update arrives during that attempt.
 //! - I3  a recreated topic is reported as deleted and as new, however briefly it was gone. A client that found it missing has closed its
-//!   consumer, and opens another only for a new name.
+//!   consumer, and opens another only for a new name. This does not hold across a repeated watch request, which carries only a hash of names.
 //!
 //! **Out of scope**  Authorization and responses (`watch_topics`).
 
