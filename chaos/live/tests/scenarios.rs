@@ -68,6 +68,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("connectors/postgres_kills.py", 25),
     // The copy of a changing table equals its source after a switchover and a failover.
     timed("connectors/postgres_failover.py", 15),
+    // It does so too if no position of the source was replicated.
+    waiting("connectors/postgres_early_failover.py", 10),
     // Files and objects are read and written once, through rotation, kills and failed uploads.
     waiting("connectors/files.py", 20),
     // Records of all formats become the rows that PyIceberg reads, through changes of schemas, topics and files.
@@ -117,6 +119,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("migrate/from_pulsar.py", 20),
     // The Kafka source and sink are exactly-once through kills, and reach only granted brokers.
     waiting("kafka/source_and_sink.py", 20),
+    // A source that starts at the latest records skips no later one in a failover.
+    waiting("kafka/source_failover.py", 10),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
     waiting("kafka/authentication.py", 15),
     // librdkafka and Java clients log in with SCRAM; librdkafka also with a client certificate.

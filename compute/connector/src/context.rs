@@ -13,6 +13,8 @@ pub trait Context: Send + Sync {
     /// 16 hexadecimal digits, the same in all regions, and new each time a connector of this name is created.
     fn id(&self) -> &str;
     fn region(&self) -> &str;
+    /// Region failovers since the connector was created. After each, more may have been published than the positions say.
+    fn failovers(&self) -> u64;
     /// The number of this instance, and the number of instances.
     fn instance(&self) -> (u32, u32);
 

@@ -69,6 +69,8 @@ pub struct Batch {
     pub rejected: Vec<(Output, String)>,
     /// `None` removes a position.
     pub positions: Vec<(String, Option<String>)>,
+    /// The positions are where the source begins. No message precedes them, so a failover can return to them at once.
+    pub is_start: bool,
 }
 
 #[async_trait]

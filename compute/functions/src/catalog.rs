@@ -46,6 +46,9 @@ pub struct FunctionRecord {
     pub created_ms: u64,
     /// Where it runs while its namespace has no primary region.
     pub region: String,
+    /// The term of its namespace when it was created.
+    #[serde(default)]
+    pub term: u64,
     pub scope: Scope,
     /// Pulsar's FunctionConfig, SourceConfig or SinkConfig, normalized.
     pub config: Value,

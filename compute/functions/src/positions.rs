@@ -28,6 +28,12 @@ impl Writer {
         (WRITER.to_owned(), serde_json::to_vec(self).ok().map(Into::into))
     }
 
+    /// The failovers since a source was created in `region` at `term`. The removal of that region counts as one.
+    pub fn failovers_since(&self, region: &str, term: u64) -> u64 {
+        self.term.saturating_sub(term)
+            + u64::from(self.region != region && !self.regions.iter().any(|own| own == region))
+    }
+
     /// The changes with which this writer succeeds the previous one.
     pub fn take_over(&self, rows: &Rows) -> Vec<Change> {
         let previous = rows.get(WRITER).and_then(|row| serde_json::from_slice::<Self>(row).ok());
@@ -93,6 +99,14 @@ mod tests {
         let changes = next.take_over(&rows);
         apply(&mut rows, changes);
         read(&rows, COMMITTED).into_iter().map(|(key, value)| key + &value).collect()
+    }
+
+    #[test]
+    fn failovers_count_from_the_creation_of_a_source() {
+        assert_eq!(writer("west", "east west", 3).failovers_since("east", 3), 0, "switchover");
+        assert_eq!(writer("east", "east west", 5).failovers_since("east", 3), 2);
+        assert_eq!(writer("west", "west", 0).failovers_since("east", 0), 1, "removed region");
+        assert_eq!(writer("east", "", 0).failovers_since("east", 0), 0, "no replication");
     }
 
     #[test]

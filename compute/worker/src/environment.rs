@@ -25,6 +25,7 @@ pub(crate) struct Environment {
     name: String,
     id: String,
     region: String,
+    failovers: u64,
     instance: (u32, u32),
     builtin: String,
     settings: Settings,
@@ -52,10 +53,12 @@ impl Environment {
         }
         secrets.retain(|secret| secret.len() >= HIDDEN_BYTES_MIN);
         secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+        let writer = worker.region.position_writer(&function.name.namespace);
         Ok(Arc::new(Self {
             name: function.name.to_string(),
             id: function.record.id.clone(),
-            region: worker.region.view().region.clone(),
+            failovers: writer.failovers_since(&function.record.region, function.record.term),
+            region: writer.region,
             instance: (index, function.spec.parallelism),
             builtin: function.spec.builtin.clone(),
             settings,
@@ -110,6 +113,10 @@ impl Context for Environment {
 
     fn id(&self) -> &str {
         &self.id
+    }
+
+    fn failovers(&self) -> u64 {
+        self.failovers
     }
 
     fn region(&self) -> &str {

@@ -2,14 +2,9 @@
 
 from endpoint import Endpoint
 from fixture import FOLDER, Connectors, eventually, grants, texts
-from region import Region, joined, run
+from region import Region, joined
 
 NAMESPACE = "acme/orders"
-
-
-def geo(at: Connectors, *words: str) -> None:
-    result = run("geo", *words, "--namespace", NAMESPACE, "--admin-url", f"http://127.0.0.1:{at.node.ports['http']}")
-    assert result[0] == 0, (words, result)
 
 
 def main() -> None:
@@ -20,7 +15,7 @@ def main() -> None:
         return int(remote.admin("GET", "log/stats")["subscriptions"]["own"]["msgBacklog"])
 
     east.retain()
-    geo(east, "set-primary", "--to", "east")
+    east.geo("set-primary", "--to", "east")
     remote.admin("PUT", "log")
     url = f"pulsar://127.0.0.1:{remote.node.ports['pulsar']}"
     east.create("copy", "pulsar", configs={"serviceUrl": url, "topics": "log", "subscriptionName": "own"})
@@ -33,21 +28,20 @@ def main() -> None:
     remote.send("log", "ab")
     eventually(endpoint.accepted, list("zab"))
     eventually(lambda: east.admin("GET", "copy-out/stats")["subscriptions"][f"{NAMESPACE}/call"]["msgBacklog"], 0)
-    geo(east, "switchover", "--to", "west", "--pause", "9s")
+    east.geo("switchover", "--to", "west", "--pause", "9s")
     remote.send("log", "cd")
     eventually(endpoint.accepted, list("zabcd"))
     eventually(kept, 0)
 
     # Replication of the messages nearly stops, while that of the positions goes on.
-    rate = {"dispatchThrottlingRateInMsg": 1, "dispatchThrottlingRateInByte": -1, "ratePeriodInSecond": 3600}
-    west.admin("POST", "copy-out/replicatorDispatchRate", rate)
+    west.throttle_replication("copy-out")
     for text in "efgh":
         remote.send("log", text)
         eventually(lambda: endpoint.accepted()[-1], text)
     eventually(lambda: east.call("GET", "copy/positions"), west.call("GET", "copy/positions"))
     assert kept() >= west.admin("GET", "copy-out/stats")["replication"]["east"]["replicationBacklog"] > 0
     west.node.kill()
-    geo(east, "failover", "--to", "east")
+    east.geo("failover", "--to", "east")
     remote.send("log", "i")
     output, got = east.subscribe("copy-out"), []
     while "i" not in got:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from functions.fixture import FOLDER, Functions, Worker, eventually, receive, run_checks, texts
+from region import run
 
 __all__ = ["FOLDER", "Connectors", "Worker", "eventually", "grants", "kill_worker", "receive", "run_checks", "texts"]
 
@@ -71,3 +72,23 @@ class Connectors(Functions):
         """Makes the namespace keep all messages."""
         forever = {"retentionTimeInMinutes": -1, "retentionSizeInMB": -1}
         self.node.http("POST", f"/admin/v2/namespaces/{self.namespace}/retention", forever)
+
+    def geo(self, *words: str) -> None:
+        """Runs `meridian geo` for the namespace in this region."""
+        result = run("geo", *words, "--namespace", self.namespace, "--admin-url", f"http://127.0.0.1:{self.node.ports['http']}")
+        assert result[0] == 0, (words, result)
+
+    def throttle_replication(self, topic: str) -> None:
+        rate = {"dispatchThrottlingRateInMsg": 1, "dispatchThrottlingRateInByte": -1, "ratePeriodInSecond": 3600}
+        self.admin("POST", f"{topic}/replicatorDispatchRate", rate)
+
+    def stall_replication(self, topic: str) -> None:
+        """Creates a topic whose replication rate is used up by empty messages."""
+        self.admin("PUT", topic)
+        self.throttle_replication(topic)
+
+        def backlog() -> int:
+            self.send(topic, [""])
+            return sum(link["replicationBacklog"] for link in self.admin("GET", f"{topic}/stats")["replication"].values())
+
+        eventually(backlog, lambda count: count > 3)

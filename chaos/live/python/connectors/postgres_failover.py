@@ -4,7 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 from database import Postgres
-from failover import NAMESPACE, geo
+from failover import NAMESPACE
 from fixture import FOLDER, Connectors, eventually, grants
 from region import joined
 
@@ -38,8 +38,7 @@ def kill_with_unreplicated_changes(pg: Postgres, west: Connectors) -> None:
         stats = west.admin("GET", "items-out/stats")
         return stats["replication"]["east"]["replicationBacklog"], stats["subscriptions"][f"{NAMESPACE}/copy"]["msgBacklog"]
 
-    rate = {"dispatchThrottlingRateInMsg": 1, "dispatchThrottlingRateInByte": -1, "ratePeriodInSecond": 3600}
-    west.admin("POST", "items-out/replicatorDispatchRate", rate)
+    west.throttle_replication("items-out")
     eventually(lambda: backlogs()[0] > 5)
     await_progress(pg)
     pg.sql("revoke insert, update, delete on copy from app")
@@ -57,7 +56,7 @@ def main(stack: ExitStack) -> None:
     for api in (east, west, sinks):
         stack.callback(api.node.kill)
         stack.callback(api.client.close)
-    geo(east, "set-primary", "--to", "east")
+    east.geo("set-primary", "--to", "east")
     pg.sql(TABLES)
     eventually(lambda: sinks.ask("GET", "")[0], 200)
     sinks.create("copy", "postgres", inputs=[east.topic("items-out")], configs=pg.settings | {"tableName": "copy"})
@@ -66,10 +65,10 @@ def main(stack: ExitStack) -> None:
         try:
             east.create("items", "postgres", configs=pg.settings | {"tables": "items"})
             await_progress(pg)
-            geo(east, "switchover", "--to", "west", "--pause", "9s")
+            east.geo("switchover", "--to", "west", "--pause", "9s")
             await_progress(pg)
             kill_with_unreplicated_changes(pg, west)
-            geo(east, "failover", "--to", "east")
+            east.geo("failover", "--to", "east")
             await_progress(pg)
         finally:
             pg.sql("insert into finished default values")

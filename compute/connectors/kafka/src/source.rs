@@ -99,6 +99,8 @@ impl<'a> Session<'a> {
         let started = format!("started-{instance}");
         let skips_history =
             self.source.auto_offset_reset == "latest" && self.stored.insert(started.clone(), String::new()).is_none();
+        // An instance that is added later takes over partitions that have been read.
+        let mut is_start = skips_history;
         let mut positions = Vec::from_iter(skips_history.then(|| (started, Some("latest".to_owned()))));
         let mut by_leader: BTreeMap<&Address, BTreeMap<_, _>> = BTreeMap::new();
         for partition in metadata.partitions.keys() {
@@ -112,13 +114,14 @@ impl<'a> Session<'a> {
                 positions.push(self.check_topic_id(partition, id)?);
             }
             if !self.next.contains_key(partition) {
+                is_start &= !self.stored.contains_key(&key_of(partition));
                 let offset = self.first_offset(leader, partition, skips_history).await?;
                 positions.push((key_of(partition), Some(offset.to_string())));
                 self.next.insert(partition.clone(), offset);
             }
             by_leader.entry(leader).or_default().insert(partition.clone(), self.next[partition]);
         }
-        self.writer.write(Batch { positions, ..Batch::default() }).await?;
+        self.writer.write(Batch { positions, is_start, ..Batch::default() }).await?;
         Ok(by_leader.into_iter().map(|(leader, offsets)| Fetcher::new(self.cluster, leader.clone(), offsets)).collect())
     }
 

@@ -83,7 +83,8 @@ impl Source for PostgresSource {
         writer: &dyn SourceWriter,
     ) -> Result<Infallible, Error> {
         let session = Session::open(&self.server, &self.settings, &*context).await?;
-        let (mut progress, publisher) = (Progress::load(&positions, context.region())?, Publisher::new(writer));
+        let mut progress = Progress::load(&positions, context.region(), context.failovers())?;
+        let publisher = Publisher::new(writer);
         slot::check_server(&session).await?;
         let origin = slot::identify(&session, &progress).await?;
         loop {

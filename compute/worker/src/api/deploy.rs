@@ -47,7 +47,7 @@ pub(super) async fn deploy(worker: &Worker, request: &Request, name: &FunctionNa
             return Err(ApiError::invalid("the code is missing: send it as the file `data`, or give its `url`"));
         }
     };
-    let record = new_record(worker, request, config, code, old);
+    let record = new_record(worker, request, name, config, code, old);
     Box::pin(store(worker, Function { name: name.clone(), record, spec }, content, old)).await?;
     Ok(Response { warnings, ..Response::done() })
 }
@@ -160,6 +160,7 @@ async fn check_code(
 pub(super) fn new_record(
     worker: &Worker,
     request: &Request,
+    name: &FunctionName,
     config: Value,
     code: Code,
     old: Option<&Function>,
@@ -174,6 +175,7 @@ pub(super) fn new_record(
                 version: now_ms,
                 created_ms: now_ms,
                 region,
+                term: worker.region.namespace(&name.namespace).map_or(0, |view| view.term),
                 scope,
                 config,
                 code,

@@ -16,7 +16,7 @@ use client::clock::{now, wall_ms};
 use connector::{Batch, Context, Source, SourceWriter};
 use functions::message::Output;
 use functions::placement::stable_hash;
-use functions::positions::{self, COMMITTED, PARTITIONS};
+use functions::positions::{self, COMMITTED, PARTITIONS, REPLICATED};
 use functions::state::Change;
 use messaging::{Client, Coordinator, Error, Receipt, lock};
 use std::collections::BTreeMap;
@@ -122,6 +122,8 @@ struct Group<'a> {
     messages: u64,
     bytes: usize,
     positions: BTreeMap<String, Option<String>>,
+    /// The rows of start positions, which need not wait for replication.
+    starts: Vec<Change>,
     permits: Vec<SemaphorePermit<'a>>,
 }
 
@@ -166,6 +168,10 @@ impl<'q> GroupCommit<'_, 'q> {
         }
         self.group.last_number = number;
         self.group.bytes += permit.num_permits();
+        if batch.is_start {
+            let rows = batch.positions.iter().map(|(key, value)| positions::row(REPLICATED, key, value.as_deref()));
+            self.group.starts.extend(rows);
+        }
         self.group.positions.extend(batch.positions);
         self.group.permits.push(permit);
         Ok(())
@@ -177,6 +183,7 @@ impl<'q> GroupCommit<'_, 'q> {
             let mut changes: Vec<_> =
                 partitions.iter().map(|name| positions::row(PARTITIONS, name, Some(""))).collect();
             changes.retain(|(key, _)| self.store.follower.rows.lock().get(key).is_none());
+            changes.extend(group.starts);
             changes.extend(group.positions.iter().map(|(key, value)| positions::row(COMMITTED, key, value.as_deref())));
             changes.push(self.fence.clone()); // I1
             let started = now();

@@ -64,6 +64,8 @@ pub(super) struct Progress {
     pub(super) position: Position,
     entries: BTreeMap<String, Entry>,
     changed: BTreeSet<String>,
+    /// The count of failovers, if the tables have not been reconciled since the last one.
+    new_failovers: Option<u64>,
     batch: Batch,
     bytes: usize,
 }
@@ -78,16 +80,18 @@ fn decode<T: DeserializeOwned>(json: &str) -> Result<T, Error> {
 }
 
 impl Progress {
-    pub(super) fn load(positions: &Positions, region: &str) -> Result<Self, Error> {
+    pub(super) fn load(positions: &Positions, region: &str, failovers: u64) -> Result<Self, Error> {
         let mut progress = Self::default();
         for (key, json) in positions {
             if key == "stream" {
                 (progress.origin, progress.position) = decode(json)?;
-            } else if key != "region" {
+            } else if key != "region" && key != "failovers" {
                 progress.entries.insert(key.clone(), decode(json)?);
             }
         }
-        if positions.get("region").is_none_or(|last| last != region) {
+        let known = positions.get("failovers").map_or(Ok(0), |json| decode::<u64>(json))?;
+        progress.new_failovers = (known != failovers).then_some(failovers);
+        if known != failovers || positions.get("region").is_none_or(|last| last != region) {
             progress.batch.positions.push(("region".to_owned(), Some(region.to_owned())));
             // After a failover, the topics can have more of a snapshot than the positions say.
             for (key, entry) in progress.entries.iter_mut().filter(|(_, entry)| entry.coverage != Coverage::Complete) {
@@ -135,6 +139,15 @@ impl Progress {
         });
         if self.entries.len() > 2 * TABLES_MAX {
             self.changed.extend(self.entries.extract_if(.., |key, _| !current.contains_key(key)).map(|(key, _)| key));
+        }
+        if let Some(failovers) = self.new_failovers.take() {
+            self.batch.positions.push(("failovers".to_owned(), Some(failovers.to_string())));
+            // The lost region may have published tables that the positions do not name.
+            for table in tables {
+                if self.coverage(table) == Coverage::Empty {
+                    self.cover(table, Coverage::Stale);
+                }
+            }
         }
         for table in tables {
             self.cover(table, if settings.snapshot { self.coverage(table) } else { Coverage::Complete });

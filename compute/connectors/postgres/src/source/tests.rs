@@ -58,21 +58,38 @@ fn a_transaction_resumes_after_any_change_even_if_changes_share_an_lsn() {
 }
 
 /// Resumes a snapshot in the region `east`.
-fn interrupted_in(region: &str) -> Progress {
-    let mut progress = Progress::load(&[].into(), region).unwrap();
+fn interrupted_in(region: &str, failovers: u64) -> Progress {
+    let mut progress = Progress::load(&[].into(), region, 0).unwrap();
     progress.cover(&table(), Coverage::UpTo(vec![KeyPart::Integer(20)]));
+    resumed(progress, failovers)
+}
+
+fn resumed(mut progress: Progress, failovers: u64) -> Progress {
     let saved = progress.take_batch().positions.into_iter().map(|(key, json)| (key, json.unwrap()));
-    Progress::load(&saved.collect(), "east").unwrap()
+    Progress::load(&saved.collect(), "east", failovers).unwrap()
 }
 
 #[test]
 fn a_snapshot_of_another_region_starts_again() {
-    assert_eq!(interrupted_in("west").coverage(&table()), Coverage::Stale);
+    assert_eq!(interrupted_in("west", 0).coverage(&table()), Coverage::Stale);
+    assert_eq!(interrupted_in("east", 1).coverage(&table()), Coverage::Stale, "another region may have continued it");
+}
+
+#[test]
+fn a_table_without_a_position_is_stale_only_if_it_is_found_right_after_a_failover() {
+    for (failovers, expected) in [(0, Coverage::Empty), (1, Coverage::Stale)] {
+        let mut progress = resumed(Progress::load(&[].into(), "east", failovers).unwrap(), failovers);
+        progress.reconcile(&[table()], &settings());
+        assert_eq!(progress.coverage(&table()), expected);
+        let (mut progress, added) = (resumed(progress, failovers), Table { oid: 2, name: "u".into(), ..table() });
+        progress.reconcile(&[table(), added.clone()], &settings());
+        assert_eq!(progress.coverage(&added), Coverage::Empty);
+    }
 }
 
 #[test]
 fn changes_beyond_an_interrupted_snapshot_are_left_to_the_next_one() {
-    let mut progress = interrupted_in("east");
+    let mut progress = interrupted_in("east", 0);
     let changes = [(1, None, "9"), (2, None, "100"), (3, Some("20"), "21"), (4, Some("30"), "-1")];
     assert_eq!(capture(&mut progress, &changes), ["c9", "d20", "c-1"]);
 }

@@ -42,7 +42,7 @@ pub(super) async fn deploy(worker: &Worker, request: &Request, runtime: Runtime,
     if !request.flag("dryRun") {
         check_primary(&worker.region, &name.namespace)?;
     }
-    let record = new_record(worker, request, config, crate::code::identify(&[]), old);
+    let record = new_record(worker, request, name, config, crate::code::identify(&[]), old);
     let mut new = Function { name: name.clone(), record, spec };
     warnings.extend(check(worker, &mut new, request.flag("skipConnectionTest")).await.map_err(invalid)?);
     if request.flag("dryRun") {
