@@ -28,6 +28,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("transactions/offloaded.py", 10),
     // The Go client's transactions work on three nodes.
     waiting("transactions/go_client.py", 10),
+    // A node whose metadata lags serves what another node has just acknowledged.
+    timed("read_your_writes.py", 4),
     // The routes, tokens and system topics that workers rely on.
     waiting("worker_contract.py", 16),
     // Functions follow Pulsar's model: inputs, guarantees, retries, state, windows, updates and deletion.

@@ -135,6 +135,11 @@ impl MetaHandle {
         self.parts.applied.write().watch(prefixes)
     }
 
+    /// Waits until every write that any node has acknowledged is queued for the watchers. Returns whether that is confirmed.
+    pub async fn catch_up(&self) -> bool {
+        self.ensure_current().await.is_ok()
+    }
+
     /// Handles a request from another node. The transport must deliver each request at most once.
     ///
     /// # Errors

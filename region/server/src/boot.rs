@@ -25,6 +25,7 @@ use crate::node_handle::ShardInput;
 use crate::protocols::HandlerContext;
 use crate::shard_set::ShardSet;
 use crate::urls::Urls;
+use crate::view_sync::ViewSync;
 use crate::watch::{ResponseQueue, feed_snapshot, watch};
 use crate::{cluster, geo, memory, task, tiered};
 use base::{RegionId, RegionName};
@@ -126,7 +127,8 @@ impl Server {
             spawn_cluster_tasks(startup, &config, &meta, &shards, &connections, pool.handle());
             pool.block_on(cluster::voters::wait_for_voters(&meta, config.node.seed_nodes.len()));
         }
-        let served = (&shards, connections, &listeners.ports[..]);
+        let view = me.shared.then(|| ViewSync::start(meta.clone(), executors.meta_responses.clone(), pool.handle()));
+        let served = (&shards, connections, &listeners.ports[..], view.unwrap_or_default());
         let context = HandlerContext::new(served, pool.handle(), pages, renderer, &background.hosts, &config)?;
         let mut shard_ports = listeners.serve(certificates.ports().as_ref(), &context);
         let ports = shard_ports.remove(0);

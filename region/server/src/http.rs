@@ -25,6 +25,7 @@ use crate::node_handle::{NodeHandle, ShardInput};
 use crate::services::ServiceHandler;
 use crate::shard_set::ShardSet;
 use crate::tiered::StoreHandle;
+use crate::view_sync::ViewSync;
 use admin::{HttpBody, HttpRequest, HttpResponse, Method, Scheme, WorkerCall};
 use axum::Router;
 use axum::body::{Body, to_bytes};
@@ -65,6 +66,7 @@ pub(crate) const CONNECTIONS_MAX: usize = 8192;
 /// Serves the connections of the HTTP and HTTPS listeners.
 #[derive(Clone)]
 pub(crate) struct HttpHandler {
+    view: ViewSync,
     node: NodeHandle,
     renderer: Renderer,
     free_connections: Arc<Semaphore>,
@@ -77,7 +79,7 @@ pub(crate) struct HttpHandler {
 impl HttpHandler {
     /// `conns` is the connection id counter of all ports; `pages` handles the paths under `/ui`.
     pub(crate) fn new(
-        shards: &ShardSet,
+        (shards, view): (&ShardSet, ViewSync),
         message_bytes_max: u32,
         conns: Arc<AtomicU64>,
         renderer: Renderer,
@@ -86,7 +88,8 @@ impl HttpHandler {
         mqtt: Option<Arc<ServiceHandler>>,
     ) -> Self {
         let (node, sessions) = (shards.first().clone(), SessionRegistry::new(shards, message_bytes_max, conns, pool));
-        Self { node, renderer, free_connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)), sessions, pages, mqtt }
+        let free_connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+        Self { view, node, renderer, free_connections, sessions, pages, mqtt }
     }
 }
 
@@ -99,6 +102,10 @@ impl ConnectionHandler for HttpHandler {
                 () = evicted.notified() => tracing::debug!("HTTP connection closed: the oldest of too many without a request"),
             }
         })
+    }
+
+    fn syncs_view(&self) -> bool {
+        true
     }
 
     fn connection_slots(&self) -> Option<Arc<Semaphore>> {
@@ -117,6 +124,7 @@ pub(crate) struct Renderer {
 /// State shared by the requests of one connection.
 #[derive(Clone)]
 struct ConnState {
+    view: ViewSync,
     node: NodeHandle,
     renderer: Renderer,
     local: SocketAddr,
@@ -145,6 +153,7 @@ async fn serve_connection(
     let scheme = if tls { Scheme::Https } else { Scheme::Http };
     let (node, renderer, pending) = (web.node, web.renderer, Arc::new(Mutex::new(Some(pending))));
     let state = ConnState {
+        view: web.view,
         node,
         renderer,
         local,
@@ -168,7 +177,21 @@ async fn serve_connection(
     }
 }
 
+/// Probes and metrics report on this node alone. Messages wait once per connection, as on the other ports.
+fn needs_current_view(state: &ConnState, path: &str) -> bool {
+    if path.starts_with("/topics/") {
+        return state.pending.lock().unwrap_or_else(PoisonError::into_inner).is_some();
+    }
+    !matches!(
+        path.trim_end_matches('/'),
+        "/livez" | "/readyz" | "/status.html" | "/metrics" | "/admin/v2/brokers/ready"
+    )
+}
+
 async fn handle(State(state): State<ConnState>, request: Request) -> Response {
+    if needs_current_view(&state, request.uri().path()) {
+        state.view.wait().await;
+    }
     if iceberg::is_catalog_path(request.uri().path()) {
         return Box::pin(iceberg::adapt(request, |request| respond(state, request))).await;
     }

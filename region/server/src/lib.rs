@@ -50,6 +50,7 @@ pub mod stop;
 mod task;
 mod tiered;
 mod urls;
+mod view_sync;
 mod watch;
 pub mod watchdog;
 mod workers;

@@ -6,6 +6,7 @@ use crate::acceptor::Acceptor;
 use crate::handshake_limiter::{HandshakeLimiter, UnauthenticatedConn};
 use crate::limits::FdBudget;
 use crate::task;
+use crate::view_sync::ViewSync;
 use std::fmt;
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -52,6 +53,11 @@ pub(crate) trait ConnectionHandler: Send + Sync {
     /// Serves a connection until it closes.
     fn serve(&self, incoming: Incoming) -> ConnectionFuture;
 
+    /// Whether the handler waits for a current metadata view itself. Otherwise the listener does, once per connection.
+    fn syncs_view(&self) -> bool {
+        false
+    }
+
     /// If set, these threads serve the connections instead of the I/O pool.
     fn pool(&self) -> Option<&Handle> {
         None
@@ -72,6 +78,7 @@ pub(crate) struct Listener {
     /// Shared by both ports of the protocol, like the handler.
     pub limiter: Arc<HandshakeLimiter>,
     pub handler: Arc<dyn ConnectionHandler>,
+    pub view: ViewSync,
 }
 
 impl Listener {
@@ -86,7 +93,9 @@ impl Listener {
             let (stream, from) = self.accept().await;
             let (acceptor, pending) = (Arc::clone(&self.acceptor), self.limiter.admit(from.ip()));
             let served = self.handler.serve(Incoming { stream, from, shard: self.shard, acceptor, pending });
+            let view = if self.handler.syncs_view() { ViewSync::default() } else { self.view.clone() };
             task::spawn(&pool, "connection", async move {
+                view.wait().await;
                 served.await;
                 drop(slot);
             });

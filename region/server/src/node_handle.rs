@@ -7,7 +7,8 @@ use api::client::ConnInfo;
 use api::io::ConnId;
 use api::remote::RemoteId;
 use api::request::ClientRequest;
-use base::NodeId;
+use base::{NodeId, RequestId};
+use meta_api::MetaResponse;
 use node::Input;
 use peer::FramePermit as PeerPermit;
 use quic::FramePermit;
@@ -66,6 +67,12 @@ pub(crate) enum ShardInput {
     /// Another shard of this node has left a batch of messages (`shard::siblings`).
     Mailbox,
     Shutdown,
+}
+
+/// Sent through the metadata watch, so that it does not overtake the changes that the store has already applied.
+pub(crate) enum AfterChanges {
+    Response { shard: usize, id: RequestId, response: MetaResponse },
+    Notify(oneshot::Sender<()>),
 }
 
 /// The sending side of the node thread's input channel.

@@ -14,6 +14,7 @@ use crate::listener::{ConnectionHandler, Ports};
 use crate::postgres::PostgresHandler;
 use crate::services::{self, Hosts, ServiceHandler};
 use crate::shard_set::ShardSet;
+use crate::view_sync::ViewSync;
 use bytes::Bytes;
 use service::Kind;
 use std::collections::BTreeMap;
@@ -47,6 +48,7 @@ pub(crate) struct HandlerContext {
     /// The connection id counter of all protocols.
     last_conn_id: Arc<AtomicU64>,
     pub pool: Handle,
+    pub view: ViewSync,
     pages: Option<Arc<dyn Pages>>,
     renderer: Renderer,
     scram_users: Arc<auth::ScramUsers>,
@@ -57,7 +59,7 @@ pub(crate) struct HandlerContext {
 
 impl HandlerContext {
     pub(crate) fn new(
-        (shards, connections, ports): (&ShardSet, Vec<ConnContext>, &[Ports]),
+        (shards, connections, ports, view): (&ShardSet, Vec<ConnContext>, &[Ports], ViewSync),
         pool: &Handle,
         pages: Option<Arc<dyn Pages>>,
         renderer: Renderer,
@@ -72,6 +74,7 @@ impl HandlerContext {
             shard_by_port: ports.collect(),
             last_conn_id: Arc::default(),
             pool: pool.clone(),
+            view,
             pages,
             renderer,
             scram_users: config.scram_users()?,
@@ -157,7 +160,7 @@ pub(crate) static HTTP: Registration = Registration {
         let HandlerContext { shards, connections, last_conn_id, pool, pages, renderer, .. } = context;
         let mqtt = context.has_mqtt_port.then(|| context.service_handler(Kind::Mqtt));
         Arc::new(HttpHandler::new(
-            shards,
+            (shards, context.view.clone()),
             connections[0].message_bytes_max,
             Arc::clone(last_conn_id),
             renderer.clone(),

@@ -21,7 +21,7 @@ use crate::inbox::InboxItem;
 use crate::issuers::Issuers;
 use crate::load::{Load, LoadMeter};
 use crate::metrics::ShardMetrics;
-use crate::node_handle::{NodeHandle, ShardInput};
+use crate::node_handle::{AfterChanges, NodeHandle, ShardInput};
 use crate::shard_set::ShardSet;
 use crate::task;
 use crate::tiered::StoreHandle;
@@ -58,7 +58,7 @@ pub(crate) struct Executors {
     pub clock: Clock,
     pub meta: MetaHandle,
     /// Responses reach the node through the watch, which keeps them behind earlier changes.
-    pub meta_responses: mpsc::Sender<(usize, Input)>,
+    pub meta_responses: mpsc::Sender<AfterChanges>,
     pub geo: GeoHandle,
     pub pool: Handle,
     pub shards: ShardSet,
@@ -435,7 +435,7 @@ impl Shard {
         let shard = self.id.shard_index();
         task::spawn(&self.executors.pool, "meta-request", async move {
             let response = pending.await;
-            let _ = responses.send((shard, Input::Meta { id, response })).await;
+            let _ = responses.send(AfterChanges::Response { shard, id, response }).await;
         });
     }
 

@@ -7,7 +7,7 @@
 use crate::clock::Clock;
 use crate::cluster::startup::{AddressBook, LocalNode};
 use crate::geo::GeoHandle;
-use crate::node_handle::ShardInput;
+use crate::node_handle::{AfterChanges, ShardInput};
 use crate::shard_set::ShardSet;
 use crate::stop;
 use base::RegionName;
@@ -130,7 +130,7 @@ pub(crate) fn feed_snapshot(
 
 pub(crate) async fn watch(
     mut watch: Watch,
-    mut responses: ResponseQueue<(usize, Input)>,
+    mut responses: ResponseQueue<AfterChanges>,
     shards: ShardSet,
     geo: GeoHandle,
     own: RegionName,
@@ -145,7 +145,13 @@ pub(crate) async fn watch(
     watch.items = Vec::new(); // Free the snapshot, which has a record for every topic.
     loop {
         let sent = match responses.next(&mut watch).await {
-            Next::Response((shard, response)) => shards.all()[shard].send(ShardInput::Node(response)).await,
+            Next::Response(AfterChanges::Response { shard, id, response }) => {
+                shards.all()[shard].send(ShardInput::Node(Input::Meta { id, response })).await
+            }
+            Next::Response(AfterChanges::Notify(waiter)) => {
+                let _ = waiter.send(());
+                continue;
+            }
             Next::Change(Ok(events)) => {
                 let changed = events.iter().fold(false, |changed, event| {
                     apply_cluster_change(&mut clusters, &event.key, event.value.as_deref()) | changed

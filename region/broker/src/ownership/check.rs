@@ -1,7 +1,7 @@
 //! Ownership checks: re-reading the metadata before rejecting a client that may have a newer view than this node.
 //!
 //! A lookup returns a new owner as soon as its record is committed, so the client may arrive before the change does. The same
-//! holds for new partitions. A rejection would cost the client a backoff and another lookup (`pulsar_protocol::encoder`), or be final. So
+//! holds for new partitions and namespaces. A rejection would cost the client a backoff and another lookup, or be final. So
 //! the request is held while the records are read from the metadata store, and is then decided once.
 //!
 //! A compacted reader is held on the owner too: a node that was replaced without noticing would present a stale table as complete.
@@ -88,6 +88,10 @@ fn keys_to_check(core: &BrokerContext, topic: &TopicName, reads_compacted: bool)
             Owner::Remote(_) | Owner::Unowned => to_check.extend([keys::alive_key(view.me().node()), owner_key()]),
             Owner::Local { .. } => to_check.extend(reads_compacted.then(owner_key)),
         }
+    }
+    if let (None, Some(view)) = (core.directory.namespace(topic.namespace()), core.cluster.view()) {
+        // Any read will do: its response follows all earlier changes.
+        to_check.push(keys::alive_key(view.me().node()));
     }
     if core.is_surplus_partition(topic) || core.is_deleted_partition(topic) {
         to_check.push(keys::partitioned_key(&topic.partitioned()));

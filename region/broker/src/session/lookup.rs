@@ -16,7 +16,7 @@ use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use std::collections::BTreeMap;
 use tenancy::{Operation, PartitionedRecord, keys};
 
-/// Maximum number of partitioned topics being read or created at once.
+/// Maximum number of metadata requests in flight.
 const PENDING_MAX: usize = 10_000;
 /// Indexes of conditions in the transaction that creates a partitioned topic.
 const PARTITIONED_ABSENT: u32 = 1;
@@ -25,6 +25,12 @@ const NON_PARTITIONED_ABSENT: u32 = 2;
 /// A client that waits for the metadata store.
 #[derive(Debug)]
 enum Pending {
+    /// In a namespace that another node may just have created.
+    Lookup {
+        conn: ConnId,
+        request_id: u64,
+        topic: TopicName,
+    },
     Read(PartitionsQuery),
     Creation(Creation),
 }
@@ -111,6 +117,27 @@ impl Lookups {
         if !is_free && let Err(error) = env.take_lookup(conn, &name) {
             return env.reject_paced(conn, ClientEvent::Lookup { request_id, outcome: Err(error) });
         }
+        if let Ok(topic) = &name
+            && env.require_namespace(topic).is_err()
+            && env.router.core.cluster.view().is_some_and(|view| !view.is_isolated())
+        {
+            // The response follows all earlier changes, so the view is current then.
+            let read = MetaRequest::Get { key: keys::namespace_key(topic.namespace()) };
+            let lookup = Pending::Lookup { conn, request_id, topic: topic.clone() };
+            if self.pending.send_for(Some(topic.tenant().clone()), read, lookup, env.router.out).is_ok() {
+                return;
+            }
+        }
+        self.look_up(conn, request_id, name, env);
+    }
+
+    fn look_up(
+        &mut self,
+        conn: ConnId,
+        request_id: u64,
+        name: Result<TopicName, BrokerError>,
+        env: &mut SessionEnv<'_>,
+    ) {
         match name.and_then(|name| env.require_namespace(&name).map(|()| name)) {
             Ok(name) if self.redirect_lookup(conn, request_id, &name, env) => (),
             Ok(name) => env.router.with_bundles(|bundles, env| bundles.look_up(conn, request_id, &name, env)),
@@ -271,6 +298,12 @@ impl Lookups {
     ) -> Option<CreatedForLayout> {
         let Creation { conn, requester, topic, partitions } = match self.pending.take(id)? {
             Pending::Creation(creation) => creation,
+            Pending::Lookup { conn, request_id, topic } => {
+                if env.sessions.has(&conn) {
+                    self.look_up(conn, request_id, Ok(topic), env);
+                }
+                return None;
+            }
             Pending::Read(query) => {
                 let stored =
                     if let MetaResponse::Value(Some(found)) = response { stored_partitions(found) } else { None };

@@ -11,13 +11,13 @@ use crate::http::Renderer;
 use crate::http::worker_calls::WorkerCalls;
 use crate::issuers::{IssuerClient, Issuers};
 use crate::metrics::ServerMetrics;
+use crate::node_handle::AfterChanges;
 use crate::services::Hosts;
 use crate::shard::Executors;
 use crate::shard_set::ShardSet;
 use crate::spans::{self, ExporterHandle, FunctionSpans};
 use crate::tiered::{self, StoreThreads};
 use crate::workers::hub::Hub;
-use node::Input;
 use std::sync::Arc;
 use tokio::runtime::Runtime;
 use tokio::sync::mpsc;
@@ -28,7 +28,7 @@ pub(super) struct Parts {
     pub me: LocalNode,
     pub shards: ShardSet,
     pub geo: GeoHandle,
-    pub meta_responses: mpsc::Sender<(usize, Input)>,
+    pub meta_responses: mpsc::Sender<AfterChanges>,
     pub issuer_client: Option<IssuerClient>,
     pub offload: Option<StoreConfig>,
 }

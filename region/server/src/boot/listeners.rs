@@ -88,7 +88,8 @@ impl Listeners {
                 });
                 let (limiter, handler) = (Arc::clone(&limiter), Arc::clone(&handler));
                 let pool = handler.pool().unwrap_or(&context.pool).clone();
-                let listener = Listener { socket, shard, acceptor, budget: FdBudget::new(own.name), limiter, handler };
+                let (budget, view) = (FdBudget::new(own.name), context.view.clone());
+                let listener = Listener { socket, shard, acceptor, budget, limiter, handler, view };
                 task::spawn(&pool, own.name, listener.run(pool.clone()));
             }
         }
