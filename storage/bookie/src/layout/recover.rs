@@ -8,7 +8,7 @@
 
 use super::read_ahead::LogBytes;
 use super::record::Loss;
-use super::scan::{DamageReport, ScanOutcome, TornTail, read_footer, scan};
+use super::scan::{DamageReport, ScanOutcome, TornTail, read_footer, scan, scan_among};
 use super::types::FileId;
 use super::writer::{GroupWriter, OpenFile, Resume};
 use super::{FileIndex, FooterRef, LayoutOptions};
@@ -94,7 +94,7 @@ fn check_formats(files: &BTreeMap<FileId, &dyn LogBytes>) -> Result<(), RecoverE
 fn find_tail(files: &BTreeMap<FileId, &dyn LogBytes>) -> (Option<(FileId, ScanOutcome)>, BTreeSet<FileId>) {
     let mut blank = BTreeSet::new();
     for (&file, &bytes) in files.iter().rev() {
-        let outcome = scan(file, bytes);
+        let outcome = scan_among(file, bytes, |older| files.contains_key(&older));
         if outcome.last.is_some() || !outcome.damage.is_empty() {
             return (Some((file, outcome)), blank);
         }

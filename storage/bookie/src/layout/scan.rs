@@ -64,6 +64,11 @@ pub struct ScanOutcome {
 
 /// Reads the whole file.
 pub fn scan(file: FileId, bytes: &dyn LogBytes) -> ScanOutcome {
+    scan_among(file, bytes, |_| false)
+}
+
+/// Like [`scan`]. Recycling renames a file, so the first header of an older file that still `exists` is a misdirected write.
+pub(super) fn scan_among(file: FileId, bytes: &dyn LogBytes, exists: impl Fn(FileId) -> bool) -> ScanOutcome {
     let mut scanner = Scanner {
         file,
         window: ReadAhead::new(bytes),
@@ -83,7 +88,8 @@ pub fn scan(file: FileId, bytes: &dyn LogBytes) -> ScanOutcome {
     };
     // I1. Tenant data is never at the start of a file, so only the first header can be trusted without a nonce.
     match scanner.window.get(0, GROUP_HEADER_BYTES).and_then(|raw| GroupHeader::decode(&raw)) {
-        Some((first, _)) if first.offset == 0 && first.file < file => return scanner.out, // Recycled, not yet written.
+        // Recycled, not yet written.
+        Some((first, _)) if first.offset == 0 && first.file < file && !exists(first.file) => return scanner.out,
         Some((first, _)) if first.file == file => scanner.out.nonce = first.nonce,
         _ => (),
     }

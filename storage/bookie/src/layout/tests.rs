@@ -189,6 +189,16 @@ proptest! {
     }
 }
 
+#[test]
+fn a_tail_that_begins_with_a_block_of_an_existing_file_is_not_taken_for_recycled() {
+    let mut written = write(&vec![vec![(1, 20_000)]; 8], OPTIONS);
+    assert_eq!(written.groups.last().unwrap().0, FileId(2));
+    let block = written.disk.files[&FileId(1)][..512].to_vec();
+    written.disk.files.get_mut(&FileId(2)).unwrap()[..512].copy_from_slice(&block);
+    assert!(!recover_files(&written.disk.files, OPTIONS).log.lost.is_empty());
+    check_damaged(&written).unwrap();
+}
+
 /// After damage, every acknowledged entry is readable, known to be damaged, or covered by a reported loss. Only the very last
 /// group may look like a torn write.
 fn check_damaged(written: &Written) -> Result<(), TestCaseError> {
@@ -324,6 +334,8 @@ fn a_group_forged_in_the_stale_content_of_a_spare_file_is_ignored() {
     let (real, _) = group::GroupHeader::decode(&spare).unwrap();
     let empty = group::GroupHeader { records_len: 0, record_count: 0, records_crc: 0, ..real };
     let forged = group::GroupHeader { file: FileId(2), offset: 8192, nonce: 12345, ..empty };
+    // A spare file has the content of a file that no longer exists.
+    spare[..GROUP_HEADER_BYTES].copy_from_slice(&group::GroupHeader { file: FileId(0), ..real }.encode().0);
     spare[8192..][..GROUP_HEADER_BYTES].copy_from_slice(&forged.encode().0);
     written.disk.files.insert(FileId(2), spare);
     let recovery = recover_files(&written.disk.files, OPTIONS);
