@@ -15,6 +15,8 @@ pub trait Context: Send + Sync {
     fn region(&self) -> &str;
     /// Region failovers since the connector was created. After each, more may have been published than the positions say.
     fn failovers(&self) -> u64;
+    /// The term of its namespace, which each failover raises; `None` if the namespace has one region.
+    fn term(&self) -> Option<u64>;
     /// The number of this instance, and the number of instances.
     fn instance(&self) -> (u32, u32);
 

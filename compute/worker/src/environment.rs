@@ -26,6 +26,7 @@ pub(crate) struct Environment {
     id: String,
     region: String,
     failovers: u64,
+    term: Option<u64>,
     instance: (u32, u32),
     builtin: String,
     settings: Settings,
@@ -58,6 +59,7 @@ impl Environment {
             name: function.name.to_string(),
             id: function.record.id.clone(),
             failovers: writer.failovers_since(&function.record.region, function.record.term),
+            term: (writer.regions.len() > 1).then_some(writer.term),
             region: writer.region,
             instance: (index, function.spec.parallelism),
             builtin: function.spec.builtin.clone(),
@@ -117,6 +119,10 @@ impl Context for Environment {
 
     fn failovers(&self) -> u64 {
         self.failovers
+    }
+
+    fn term(&self) -> Option<u64> {
+        self.term
     }
 
     fn region(&self) -> &str {

@@ -1,12 +1,19 @@
-"""A copy keeps no deleted row when the region of a new source fails before a position is replicated."""
+"""A copy stays exact when the region of a new source fails before a position is replicated, and when it returns."""
 
 from contextlib import ExitStack
 
 from database import Postgres
 from failover import NAMESPACE
-from fixture import FOLDER, Connectors, eventually, grants
+from fixture import FOLDER, Connectors, eventually, grants, texts
 from postgres_failover import DIFFERENCES, TABLES
 from region import joined
+
+
+def await_first_update(region: Connectors) -> None:
+    output = region.subscribe("items-out")
+    while '"id":8,"version":1' not in texts(output, 1)[0]:
+        pass
+    output.close()
 
 
 def main(stack: ExitStack) -> None:
@@ -25,10 +32,20 @@ def main(stack: ExitStack) -> None:
     east.create("items", "postgres", configs=pg.settings | {"tables": "items"})
     eventually(lambda: pg.sql(DIFFERENCES), "")
     eventually(lambda: west.ask("GET", "items")[0], 200)
+    pg.sql("revoke insert, update, delete on copy from app; update items set version = 1 where id in (7, 8)")
+    await_first_update(east)
     east.node.kill()
-    pg.sql("delete from items where id = 7")
+    pg.sql("grant all on copy to app; delete from items where id = 7; update items set version = 2 where id = 8")
     west.geo("failover", "--to", "west")
     eventually(lambda: pg.sql(DIFFERENCES), "")
+
+    # The two updates, which the sink has not acknowledged, arrive after newer changes of their rows.
+    east.node.start()
+    east.admin("DELETE", "items-out/replicatorDispatchRate")
+    await_first_update(west)
+    pg.sql("insert into items values (100, 0)")
+    eventually(lambda: pg.sql("select max(id) from copy"), "100")
+    assert pg.sql(DIFFERENCES) == "", pg.sql(DIFFERENCES)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 //! **Tests**  `chaos/live/python/connectors/postgres.py`, against a real server.
 
 mod database;
+mod fence;
 mod limits;
 mod name;
 mod server;

@@ -84,6 +84,7 @@ impl Source for PostgresSource {
     ) -> Result<Infallible, Error> {
         let session = Session::open(&self.server, &self.settings, &*context).await?;
         let mut progress = Progress::load(&positions, context.region(), context.failovers())?;
+        progress.property = crate::fence::property(&*context);
         let publisher = Publisher::new(writer);
         slot::check_server(&session).await?;
         let origin = slot::identify(&session, &progress).await?;

@@ -1,6 +1,7 @@
 //! The table that has the last written message of each sink, region and partition.
 
 use crate::database::{Database, list};
+use crate::fence::{self, Fence};
 use connector::{Context, Error, Watermark};
 use functions::message::Message;
 use postgres_protocol::escape::escape_literal;
@@ -10,13 +11,17 @@ pub(super) struct PositionTable {
     name: String,
     /// The values of `sink` and `region`, as SQL.
     owner: String,
+    /// Likewise for the rows that all regions share, whose `region` is empty.
+    shared: String,
+    region: String,
 }
 
 impl PositionTable {
     pub(super) fn new(schema: &str, context: &dyn Context) -> Self {
         let sink = format!("{}/{}", context.name(), context.id());
         let owner = list([escape_literal(&sink), escape_literal(context.region())]);
-        Self { name: format!("{schema}.meridian_sink_positions"), owner }
+        let shared = list([escape_literal(&sink), escape_literal("")]);
+        Self { name: format!("{schema}.meridian_sink_positions"), owner, shared, region: context.region().to_owned() }
     }
 
     pub(super) async fn create(&self, database: &Database, end: &str) -> Result<(), Error> {
@@ -42,26 +47,49 @@ impl PositionTable {
         let runs = messages.chunk_by(|a, b| a.topic == b.topic);
         let mut marks: BTreeMap<_, _> = runs.map(|run| (run[0].topic.to_string(), Watermark::default())).collect();
         // This waits for the outcome of an earlier instance's transaction.
-        let lock = format!("{} RETURNING json_build_array(topic, watermark)", self.upsert(&marks, "stored"));
+        let lock =
+            format!("{} RETURNING json_build_array(topic, watermark)", self.upsert(&self.owner, &marks, "stored"));
         marks.extend(database.query::<(String, Watermark)>(&lock).await?);
         let is_new = |message: &&Message| marks.get_mut(&*message.topic).is_none_or(|mark| mark.advance(message));
         let unwritten = messages.iter().filter(is_new).collect();
-        database.execute(&self.upsert(&marks, "excluded")).await?;
-        Ok(unwritten)
+        database.execute(&self.upsert(&self.owner, &marks, "excluded")).await?;
+        self.without_superseded(database, unwritten).await
+    }
+
+    async fn without_superseded<'m>(
+        &self,
+        database: &Database,
+        mut messages: Vec<&'m Message>,
+    ) -> Result<Vec<&'m Message>, Error> {
+        let runs = messages.chunk_by(|a, b| a.topic == b.topic);
+        let runs = runs.filter(|run| run.iter().any(|message| fence::term_of(message).is_some()));
+        let mut fences: BTreeMap<_, _> = runs.map(|run| (run[0].topic.to_string(), Fence::default())).collect();
+        if !fences.is_empty() {
+            let lock = format!(
+                "{} RETURNING json_build_array(topic, watermark)",
+                self.upsert(&self.shared, &fences, "stored")
+            );
+            fences.extend(database.query::<(String, Fence)>(&lock).await?);
+            messages.retain(|message| {
+                fences.get_mut(&*message.topic).is_none_or(|fence| fence.admit(message, &self.region))
+            });
+            database.execute(&self.upsert(&self.shared, &fences, "excluded")).await?;
+        }
+        Ok(messages)
     }
 
     /// The table whose change events the sink applies. Its row has an empty topic.
     pub(super) async fn source_table(&self, database: &Database) -> Result<Option<[String; 2]>, Error> {
-        let Self { name, owner } = self;
+        let Self { name, owner, .. } = self;
         database.value(&format!("(SELECT watermark FROM {name} WHERE (sink, region, topic) = ({owner}, ''))")).await
     }
 
     pub(super) async fn set_source_table(&self, database: &Database, table: &[String; 2]) -> Result<(), Error> {
-        database.execute(&self.upsert(&BTreeMap::from([("", table)]), "stored")).await
+        database.execute(&self.upsert(&self.owner, &BTreeMap::from([("", table)]), "stored")).await
     }
 
-    fn upsert(&self, by_topic: &impl serde::Serialize, winner: &str) -> String {
-        let Self { name, owner } = self;
+    fn upsert(&self, owner: &str, by_topic: &impl serde::Serialize, winner: &str) -> String {
+        let name = &self.name;
         format!(
             "INSERT INTO {name} AS stored SELECT {owner}, key, value FROM jsonb_each({})
              ON CONFLICT (sink, region, topic) DO UPDATE SET watermark = {winner}.watermark",

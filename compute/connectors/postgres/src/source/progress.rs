@@ -62,6 +62,8 @@ pub(super) struct Entry {
 pub(super) struct Progress {
     pub(super) origin: Option<Origin>,
     pub(super) position: Position,
+    /// Added to each message.
+    pub(super) property: Option<(String, String)>,
     entries: BTreeMap<String, Entry>,
     changed: BTreeSet<String>,
     /// The count of failovers, if the tables have not been reconciled since the last one.
@@ -174,7 +176,8 @@ impl Progress {
         covered.map(|entry| (entry.table.oid, entry.clone())).collect()
     }
 
-    pub(super) fn push(&mut self, message: Output) {
+    pub(super) fn push(&mut self, mut message: Output) {
+        message.properties.extend(self.property.clone());
         self.bytes += message.bytes();
         self.batch.messages.push(message);
     }
