@@ -25,6 +25,7 @@ use crate::storage::directory::open_directory;
 use crate::storage::log_recovery::Peers;
 use crate::storage::vote_floor::VoteFloor;
 use crate::storage::wal::FileOptions;
+use openraft::storage::RaftLogStorage;
 use openraft::{RaftMetrics, ServerState, SnapshotPolicy};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -186,7 +187,8 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
     let Files { dir, options: file_options, fatal } = files;
     let MetaOptions { node, start, transport, admission } = options;
     let peers = if transport.is_some() { Peers::Reachable } else { Peers::None };
-    let (log, machine) = open_directory(&dir, node.0, file_options, peers, &fatal)?;
+    let (mut log, machine) = open_directory(&dir, node.0, file_options, peers, &fatal)?;
+    let last = log.get_log_state().await.map_err(raft_error)?.last_log_id;
     let (wal, space, vote_floor) = (log.counters(), log.room(), log.vote_floor());
     let (applied, snapshots) = (machine.applied(), machine.snapshots());
     let config = Arc::new(raft_config(transport.is_some()));
@@ -211,7 +213,7 @@ async fn start(files: Files, options: MetaOptions) -> Result<(MetaHandle, Tasks)
         admission: AdmissionControl::new(admission, applied.clone(), leader_tracker.clone()),
         fatal,
     });
-    let (read_sender, reads) = ReadQueue::new(raft.clone(), leader_tracker.clone(), Arc::clone(&transfer));
+    let (read_sender, reads) = ReadQueue::new(raft.clone(), leader_tracker.clone(), Arc::clone(&transfer), last);
     let (member_sender, members) = MemberWorker::new(raft.clone(), leader_tracker.clone(), applied.clone());
     let (connectivity, connectivity_rx) = watch::channel(None);
     let pre_vote = PreVote {

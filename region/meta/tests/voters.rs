@@ -147,3 +147,23 @@ async fn a_watch_at_a_follower_sees_what_another_node_writes() {
     must_put(&cluster.node(writer), "/w/1", "v").await;
     assert_eq!(watch.events.next().await.unwrap()[0].key, "/w/1");
 }
+
+#[tokio::test]
+async fn a_leader_that_resumes_its_term_after_a_restart_never_denies_its_last_write() {
+    let mut cluster = Cluster::of_three().await;
+    let (leader, [one, two]) = (cluster.leader(1, None).await, cluster.followers().await);
+    let large = "v".repeat(2_000);
+    cluster.stop(NodeId(two)).await;
+    must_put(&cluster.node(leader.0), "/key", &large).await;
+    cluster.stop(NodeId(one)).await;
+    cluster.kill(leader).await;
+    // Heartbeats confirm the leadership, but the write cannot be committed again.
+    *cluster.network.request_bytes_max.lock().unwrap() = Some(large.len());
+    for node in [two, leader.0] {
+        cluster.start(node, Start::Join).await;
+    }
+    let response = cluster.node(leader.0).request(MetaRequest::Get { key: "/key".to_owned() }).await;
+    assert_ne!(response, MetaResponse::Value(None));
+    *cluster.network.request_bytes_max.lock().unwrap() = None;
+    assert_eq!(value(&cluster.node(leader.0), "/key").await, Some(large));
+}

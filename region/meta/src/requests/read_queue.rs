@@ -8,6 +8,8 @@
 //! - I1  the ReadIndex that serves a read started after the read was submitted.
 //! - I2  a peer's read never waits for a response from another node: during a leader change, two nodes that query each other
 //!   would deadlock.
+//! - I3  a read index is not below the last entry at startup. A restarted leader resumes its term, and its stored commit index
+//!   can lack writes that it has acknowledged.
 //!
 //! **Out of scope**  A sole voter, which needs no ReadIndex (`applied`).
 //!
@@ -67,6 +69,7 @@ struct ReadIndexer {
     raft: Raft,
     leader_tracker: LeaderTracker,
     transfer: Arc<LeadershipTransfer>,
+    last_at_start: Option<LogId>,
 }
 
 impl ReadSender {
@@ -109,9 +112,10 @@ impl ReadQueue {
         raft: Raft,
         leader_tracker: LeaderTracker,
         transfer: Arc<LeadershipTransfer>,
+        last_at_start: Option<LogId>,
     ) -> (ReadSender, Self) {
         let ((own_sender, own), (peers_sender, peers)) = (mpsc::channel(PENDING_MAX), mpsc::channel(PENDING_MAX));
-        let indexer = Arc::new(ReadIndexer { raft, leader_tracker, transfer });
+        let indexer = Arc::new(ReadIndexer { raft, leader_tracker, transfer, last_at_start });
         let sender = ReadSender { own: own_sender, peers: peers_sender, indexer: Arc::clone(&indexer) };
         (sender, Self { own, peers, indexer })
     }
@@ -166,7 +170,7 @@ impl ReadIndexer {
     /// Confirms leadership with a quorum and returns the read index.
     async fn confirm_leadership(&self) -> ReadIndexResult {
         match self.raft.get_read_log_id().await {
-            Ok((read_index, _applied)) => Ok(read_index),
+            Ok((read_index, _applied)) => Ok(read_index.max(self.last_at_start)), // I3
             Err(RaftError::APIError(error)) => Err(ReadIndexError::Unavailable(error.to_string())),
             Err(RaftError::Fatal(error)) => Err(ReadIndexError::Unavailable(error.to_string())),
         }

@@ -25,6 +25,8 @@ pub(crate) struct TestNetwork {
     pub(crate) sent_by_unreachable: watch::Sender<u64>,
     /// A node of a version that cannot decode [`PeerRequest::SupportsAdmitted`].
     pub(crate) older: Mutex<Option<NodeId>>,
+    /// Larger requests are not sent.
+    pub(crate) request_bytes_max: Mutex<Option<usize>>,
     /// Every n-th forwarded write loses its response; 0 for none.
     lose_every: Mutex<u64>,
     writes_sent: Mutex<u64>,
@@ -113,6 +115,9 @@ impl PeerTransport for TestTransport {
                 return Err(PeerError::unanswered(to, "an unknown request"));
             }
             let request = request.encode().unwrap();
+            if self.network.request_bytes_max.lock().unwrap().is_some_and(|max| request.len() > max) {
+                return Err(PeerError::not_sent(to, "too large"));
+            }
             let arrival = self.network.arrival(to, request.len());
             if arrival > Instant::now() + SILENCE_MAX {
                 tokio::time::sleep(SILENCE_MAX).await;
@@ -174,6 +179,16 @@ impl Cluster {
     pub(crate) async fn stop(&mut self, node: NodeId) {
         self.network.nodes.lock().unwrap().remove(&node);
         self.stores.remove(&node).unwrap().close().await;
+    }
+
+    /// Stops an idle node, and undoes what it writes on a clean shutdown.
+    pub(crate) async fn kill(&mut self, node: NodeId) {
+        let paths = std::fs::read_dir(self.dir(node.0)).unwrap().map(|entry| entry.unwrap().path());
+        let files: Vec<_> = paths.map(|path| (std::fs::read(&path).unwrap(), path)).collect();
+        self.stop(node).await;
+        for (content, path) in files {
+            std::fs::write(path, content).unwrap();
+        }
     }
 
     pub(crate) fn node(&self, node: u64) -> MetaHandle {
