@@ -54,6 +54,10 @@ impl Env for HostEnv {
     fn random(&mut self) -> u64 {
         self.rng.next_u64()
     }
+
+    fn warn(&mut self, text: String) {
+        self.cx.effects.push(Effect::Warn(text));
+    }
 }
 
 impl Clients for HostEnv {

@@ -88,6 +88,8 @@ pub enum Effect {
         object: String,
         reason: String,
     },
+    /// For the server's log.
+    Warn(String),
     ChargeDeliveries {
         messages: u64,
         bytes: u64,

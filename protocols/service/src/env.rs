@@ -118,6 +118,8 @@ pub trait Env: Clients + Topics + State {
     fn message_bytes_max(&self) -> usize;
     /// Differs between runs, but is no secret.
     fn random(&mut self) -> u64;
+    /// Writes to the server's log. The service limits the rate.
+    fn warn(&mut self, text: String);
 }
 
 /// Calls for a client that is gone have no effect.

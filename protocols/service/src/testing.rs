@@ -22,6 +22,7 @@ pub struct MemoryEnv {
     pub topics: MemoryTopics,
     /// The objects of [`crate::Clients::audit_denied`].
     pub denied: Vec<String>,
+    pub warnings: Vec<String>,
     pub charged_messages: u64,
     pub events: VecDeque<Event>,
     namespace: NamespaceName,
@@ -48,6 +49,7 @@ impl TestHost {
             clients: BTreeMap::new(),
             topics: MemoryTopics::default(),
             denied: Vec::new(),
+            warnings: Vec::new(),
             charged_messages: 0,
             events: [Event::Started].into(),
             namespace: NamespaceName::parse("public/default").expect("a valid name"),
@@ -193,6 +195,10 @@ impl Env for MemoryEnv {
 
     fn random(&mut self) -> u64 {
         self.rng.next_u64()
+    }
+
+    fn warn(&mut self, text: String) {
+        self.warnings.push(text);
     }
 }
 

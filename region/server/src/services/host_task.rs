@@ -194,6 +194,7 @@ impl HostTask {
                 Effect::AuditDenied { client, action, object, reason } => {
                     self.context.audit.write(Box::new(self.clients.denial(client, action, &object, &reason)));
                 }
+                Effect::Warn(text) => tracing::warn!("{}: {text}", self.service),
                 Effect::ChargeDeliveries { messages, bytes } => {
                     self.request(HostRequest::ChargeDeliveries { messages, bytes });
                 }
