@@ -4,6 +4,7 @@
 //! - I1  every attempt is signed anew with current credentials, which is why `retry` replaces `object_store`'s retries.
 //! - I2  a listing is complete or an error: callers delete what they believe to be unreferenced.
 //! - I3  no error contains a URL or a signature.
+//! - I4  an object is missing only if the store's own error code says so.
 
 use crate::azure::Container;
 use crate::transport::{Page, Transport};

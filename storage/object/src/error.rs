@@ -15,6 +15,9 @@ const TRANSIENT_CODES: [&str; 8] = [
     "IDPCommunicationError",
 ];
 
+/// S3 and the XML API of Google Cloud Storage send the first, Azure the second. Azure also sends it in a header, as for HEAD.
+const ABSENT_CODES: [&str; 2] = ["NoSuchKey", "BlobNotFound"];
+
 const ARCHIVED_CODES: [&str; 3] = ["InvalidObjectState", "BlobArchived", "BlobBeingRehydrated"];
 
 #[derive(Clone, Debug, thiserror::Error)]
@@ -48,6 +51,13 @@ pub struct Rejection {
     pub region: Option<String>,
 }
 
+impl Rejection {
+    /// A 404 without an error code comes from a proxy that has no route to the store, or from another server.
+    pub(crate) fn is_misrouted(&self) -> bool {
+        self.status == 404 && self.code.is_empty()
+    }
+}
+
 impl Error {
     /// The object exists, but has to be restored from an archive storage class before it can be read.
     pub fn is_archived(&self) -> bool {
@@ -63,8 +73,9 @@ impl Error {
         matches!(self, Self::Rejected(rejection) if rejection.status == status)
     }
 
+    /// The store itself says that the object does not exist. The status alone does not show that.
     pub(crate) fn is_absent(&self) -> bool {
-        self.has_status(404) && !self.is_bucket_missing()
+        matches!(self, Self::Rejected(Rejection { status: 404, code, .. }) if ABSENT_CODES.contains(&code.as_str()))
     }
 
     pub(crate) fn is_transient(&self) -> bool {
@@ -72,6 +83,7 @@ impl Error {
             Self::Unreachable { cause, .. } => {
                 matches!(cause.kind(), ErrorKind::Connect | ErrorKind::Timeout | ErrorKind::Interrupted)
             }
+            Self::Rejected(rejection) if rejection.is_misrouted() => true,
             Self::Rejected(rejection) | Self::CredentialsRejected(rejection) => {
                 matches!(rejection.status, 408 | 429 | 500 | 502..=504)
                     || TRANSIENT_CODES.contains(&rejection.code.as_str())

@@ -293,3 +293,48 @@ async fn azure_tokens_are_renewed_and_a_refusal_is_not_a_missing_object() {
         run_with(open, &[denied, token("old", 0), ok.clone(), token("new", 3600), ok.clone(), ok], work).await;
     assert!(heads[2].contains("bearer old") && heads[5].contains("bearer new"), "{heads:?}");
 }
+
+#[tokio::test]
+async fn i4_only_the_error_code_of_the_store_means_that_an_object_is_missing() {
+    let key_file = tempfile::NamedTempFile::new().unwrap();
+    let key = r#"{"disable_oauth":true,"client_email":"","private_key":"","private_key_id":""}"#;
+    std::fs::write(key_file.path(), key).unwrap();
+    let open = |driver, url: &str| {
+        let Config { retry, tls, proxies, credentials, .. } = config(None);
+        let options = ServiceOptions {
+            endpoint: Some(url.to_owned()),
+            credentials: Some(credentials),
+            gcs_key_file: Some(key_file.path().display().to_string()),
+            ..ServiceOptions::new(driver, RetryPolicy { duration: Duration::ZERO, ..retry }, tls, proxies)
+        };
+        let account = "AccountName=acct;SharedAccessSignature=sv=1&sig=a";
+        let variable = |name: &str| (name == "AZURE_STORAGE_CONNECTION_STRING").then(|| account.to_owned());
+        Service::new(options, variable).unwrap().bucket("safe").unwrap()
+    };
+    let in_header = |code: &str| azure(404, &format!("x-ms-error-code: {code}"), "");
+    let foreign =
+        ["", "404 page not found\n", "<html><body>Not Found</body></html>", r#"{"message":"no Route matched"}"#];
+    for (driver, no_object, no_bucket) in [
+        (Driver::S3, error(404, "NoSuchKey"), error(404, "NoSuchBucket")),
+        (Driver::Gcs, error(404, "NoSuchKey"), error(404, "NoSuchBucket")),
+        (Driver::Azure, in_header("BlobNotFound"), in_header("ContainerNotFound")),
+    ] {
+        let known = [no_object.clone(), no_bucket, error(404, "NoSuchAccessPoint"), error(403, "NoSuchKey")];
+        for reply in known.into_iter().chain(foreign.map(|body| response(404, body))) {
+            let work = async |bucket: &Bucket| {
+                assert!(bucket.list("a").await.is_err(), "{driver:?}: {reply}");
+                let reads = [bucket.get("a").await, bucket.get_range("a", 0..1).await, bucket.get_suffix("a", 1).await];
+                (reads.map(|read| matches!(read, Ok(None))), bucket.delete("a").await.is_ok())
+            };
+            let (seen, _) = run_with(|url| open(driver, url), &vec![reply.clone(); 5], work).await;
+            assert_eq!(seen, ([reply == no_object; 3], reply == no_object), "{driver:?}: {reply}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_404_of_a_proxy_is_retried() {
+    let responses = [response(404, "404 page not found\n"), response(200, "a")];
+    let (read, _) = run(|_| (), &responses, async |bucket| bucket.get("a").await).await;
+    assert_eq!(read.unwrap().unwrap(), "a");
+}

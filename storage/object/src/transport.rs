@@ -21,6 +21,7 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_secs(300);
 /// Below the time after which S3 and proxies close an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 const RESPONSE_BYTES_MAX: usize = 1 << 30;
+const MISROUTED: &str = "the response has no error code of the store; check the endpoint and any proxy in front of it";
 
 /// Clones share connections and observations.
 #[derive(Clone, Debug)]
@@ -115,10 +116,16 @@ impl Transport {
             ErrorKind::Config => Error::Config(cause.to_string()),
             _ => Error::Unreachable { host, cause },
         })?;
-        self.has_connected.fetch_or(is_for_store, Ordering::Relaxed);
-        if !response.status().is_success() {
-            let rejection = rejection(&response);
-            return Err(if is_for_store { Error::Rejected(rejection) } else { Error::CredentialsRejected(rejection) });
+        let rejection = (!response.status().is_success()).then(|| rejection(&response));
+        let is_misrouted = rejection.as_ref().is_some_and(Rejection::is_misrouted);
+        self.has_connected.fetch_or(is_for_store && !is_misrouted, Ordering::Relaxed);
+        match rejection {
+            None => (),
+            Some(rejection) if !is_for_store => return Err(Error::CredentialsRejected(rejection)),
+            Some(rejection) if is_misrouted => {
+                return Err(Error::Rejected(Rejection { message: MISROUTED.to_owned(), ..rejection }));
+            }
+            Some(rejection) => return Err(Error::Rejected(rejection)),
         }
         let has_version = response.headers().get("x-amz-version-id").is_some_and(|version| version != "null");
         self.has_seen_versions.fetch_or(has_version, Ordering::Relaxed);

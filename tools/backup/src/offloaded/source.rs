@@ -68,10 +68,19 @@ impl Source {
         objects.retain(|object| wanted.is_empty() || wanted.iter().any(|prefix| object.key.starts_with(prefix)));
         meter.start(objects.len() as u64);
         let read = async |object: Object| self.read(&object).await.map(|content| (object.key, content));
-        let mut contents = stream::iter(objects).map(read).buffered(READS_MAX);
+        let (mut contents, mut deleted) = (stream::iter(objects).map(read).buffered(READS_MAX), Vec::new());
         while let Some((key, content)) = contents.try_next().await? {
-            content.into_iter().for_each(|content| planner.add(&self.name, &key, content));
+            match content {
+                Some(content) => planner.add(&self.name, &key, content),
+                None => deleted.push(key),
+            }
             meter.advance(1);
+        }
+        if let Some(first) = deleted.first() {
+            planner.note(format!(
+                "skipping objects that were deleted since the listing ({}), such as {first}",
+                deleted.len()
+            ));
         }
         if let Some(first) = foreign.first() {
             planner.note(format!("skipping objects of other programs ({}), such as {}", foreign.len(), first.key));
