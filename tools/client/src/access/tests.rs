@@ -137,3 +137,10 @@ fn contexts_are_kept_for_their_owner_only() {
     std::fs::write(&file, "{").unwrap();
     assert!(Contexts::read(Some(file)).unwrap_err().reason().contains("contexts.json is damaged"));
 }
+
+#[test]
+fn each_server_of_a_list_may_repeat_the_scheme() {
+    assert_eq!(WebUrl::parse("https://a:1/, https://b").unwrap(), WebUrl::parse("https://a:1,b:443").unwrap());
+    assert_eq!(ServiceUrl::parse("pulsar://a:1,pulsar://b").unwrap().authority(), "a:1,b:6650");
+    assert!(WebUrl::parse("https://a:1,http://b:2").is_err());
+}

@@ -33,7 +33,7 @@ impl ServiceUrl {
                 return Err(ClientError::Unsupported(reason));
             }
         };
-        Ok(Self { security, servers: servers(rest, port) })
+        Ok(Self { security, servers: servers(&without_scheme(text, rest), port) })
     }
 
     /// One URL per server.
@@ -78,16 +78,23 @@ impl WebUrl {
             None => (Security::Plaintext, 80, text),
             Some(_) => (Security::Plaintext, 80, ""),
         };
-        let rest = rest.trim_end_matches('/');
+        let rest = without_scheme(text, rest);
         if rest.is_empty() || rest.contains('/') {
             return Err(Failure::usage(format!("'{text}' is not http://host:port or https://host:port")));
         }
-        Ok(Self { security, servers: servers(rest, port) })
+        Ok(Self { security, servers: servers(&rest, port) })
     }
 
     pub fn scheme(&self) -> &'static str {
         if self.security == Security::Tls { "https" } else { "http" }
     }
+}
+
+/// `rest` is `url` after its scheme, which each further server may repeat.
+fn without_scheme(url: &str, rest: &str) -> String {
+    let scheme = url.strip_suffix(rest).unwrap_or_default();
+    let servers = rest.split(',').map(str::trim).map(|server| server.strip_prefix(scheme).unwrap_or(server));
+    servers.map(|server| server.trim_end_matches('/')).collect::<Vec<_>>().join(",")
 }
 
 fn servers(text: &str, port: u16) -> Vec<String> {
@@ -96,5 +103,5 @@ fn servers(text: &str, port: u16) -> Vec<String> {
         let suffix = server.rsplit_once(']').map_or(server, |(_, suffix)| suffix);
         if suffix.contains(':') { server.to_owned() } else { format!("{server}:{port}") }
     };
-    text.trim_end_matches('/').split(',').map(|server| with_port(server.trim())).collect()
+    text.split(',').map(with_port).collect()
 }
