@@ -125,10 +125,10 @@ enum Command {
 }
 
 fn main() -> ExitCode {
+    client::notice::set_handler(term::print_notice);
     // On a usage error, clap exits here with code 2 and a hint.
     let words = || std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
     let cli = Cli::try_parse().unwrap_or_else(|error| suggest_admin(error, words()).exit());
-    client::notice::set_handler(term::print_notice);
     let done = match cli.command {
         Command::Server(args) => server_cmd::run(&args),
         Command::Playground(args) => playground_cmd::run(args),

@@ -20,13 +20,15 @@ pub fn parse_time(text: &str) -> Result<u64, String> {
 }
 
 fn parse_time_at(text: &str, now_ms: u64) -> Result<u64, String> {
+    let given = text;
     let text = text.trim().to_ascii_uppercase().replace(" UTC", "Z").replace(" +", "+").replace(" -", "-");
     let found = match (text.parse::<u64>(), text.len()) {
         (Ok(ms), 13) => Some(ms),
         (Ok(seconds), 10) => Some(seconds * 1000),
         (Ok(_), _) => None,
         (Err(_), _) => date(&text).or_else(|| {
-            let ago = client::units::duration(&text.to_ascii_lowercase()).ok()?;
+            let (ago, warning) = client::units::lenient_duration(given, "s").ok()?;
+            warning.iter().for_each(|warning| client::notice::Notice::InputWarning(warning).emit());
             Some(now_ms.saturating_sub(u64::try_from(ago.as_millis()).ok()?))
         }),
     };

@@ -9,6 +9,8 @@ pub enum Notice<'a> {
     TlsWarning(&'a str),
     /// A `Warning` header of the admin API.
     ServerWarning(&'a str),
+    /// A flag or a file is read in a way that the user may not expect.
+    InputWarning(&'a str),
     /// A remark about a running operation.
     Note(&'a str),
 }

@@ -81,6 +81,7 @@ pub fn print_notice(notice: Notice<'_>) {
     error_line(&match notice {
         Notice::TlsWarning(text) => format!("meridian: warning: {text}"),
         Notice::ServerWarning(text) => escape_controls(&format!("warning: {text}")),
+        Notice::InputWarning(text) => escape_controls(&format!("meridian: warning: {text}")),
         Notice::Note(text) => escape_controls(&format!("meridian: note: {text}")),
     });
 }

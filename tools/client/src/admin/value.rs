@@ -1,6 +1,8 @@
 //! Conversion of user-written values, from flags or manifests, to the JSON that the admin API takes.
 
 use crate::message_id::MessageId;
+use crate::notice::Notice;
+use crate::units::{duration_in, lenient_duration, size_in};
 use serde_json::{Value, json};
 
 /// The type of a flag's value.
@@ -66,12 +68,42 @@ pub fn choose(words: &'static str, text: &str) -> Result<Value, String> {
     found.ok_or_else(|| format!("use one of {}", Kind::Choice(words).choices().join(", ")))
 }
 
-fn duration(text: &str) -> Result<std::time::Duration, String> {
-    crate::units::duration(&text.to_ascii_lowercase())
+/// Where a value is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// As in `pulsar-admin`, `M` is minutes, and a bare number of milliseconds counts seconds.
+    Flag,
+    /// `M` is refused, and a bare number has the API's unit.
+    File,
 }
 
-fn millis(text: &str) -> Result<u64, String> {
-    duration(text).map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
+/// A duration or size in the API's unit, with warnings if it may not be what the text means.
+///
+/// A fraction of that unit is rounded up: rounding down would delete messages early, and 0 often disables a policy.
+pub(super) fn quantity(kind: Kind, text: &str, origin: Origin) -> Result<(u64, Vec<String>), String> {
+    let time = |bare_unit| match origin {
+        Origin::Flag => lenient_duration(text, bare_unit).map(|(time, warning)| (time.as_nanos(), warning)),
+        Origin::File => duration_in(text, bare_unit).map(|time| (time.as_nanos(), None)),
+    };
+    let size = |bare_unit| size_in(text, bare_unit).map(|bytes| (u128::from(bytes), None));
+    let ((amount, ambiguity), step, unit) = match kind {
+        Kind::Bytes => (size("B")?, 1, "B"),
+        Kind::Mebibytes => (size("MiB")?, 1 << 20, "MiB"),
+        Kind::Minutes => (time("min")?, 60_000_000_000, "min"),
+        Kind::Seconds => (time("s")?, 1_000_000_000, "s"),
+        _ => (time(if origin == Origin::File { "ms" } else { "s" })?, 1_000_000, "ms"),
+    };
+    let count = u64::try_from(amount.div_ceil(step)).unwrap_or(u64::MAX);
+    let rounding = (amount % step != 0)
+        .then(|| format!("'{text}' is rounded up to {count} {unit}: this setting has no fractions"));
+    Ok((count, ambiguity.into_iter().chain(rounding).collect()))
+}
+
+/// [`quantity`] for a flag. Emits the warnings.
+fn flag_quantity(kind: Kind, text: &str) -> Result<u64, String> {
+    let (count, warnings) = quantity(kind, text, Origin::Flag)?;
+    warnings.iter().for_each(|warning| Notice::InputWarning(warning).emit());
+    Ok(count)
 }
 
 fn pair(text: &str) -> Result<(&str, &str), String> {
@@ -109,18 +141,11 @@ pub fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String> {
         Kind::Is(value) => Ok(json!((choose("true false", text)? == "true") == value)),
         Kind::Means(word) if text.is_empty() => Ok(json!(word)),
         Kind::Means(_) => Err("it takes no value".to_owned()),
-        Kind::Millis => millis(text).map(Value::from),
-        Kind::Seconds => duration(text).map(|time| json!(time.as_secs())),
-        Kind::Minutes => match integer(text) {
-            Ok(minutes) => Ok(json!(minutes)),
-            Err(_) => duration(text).map(|time| json!(time.as_secs().div_ceil(60))),
-        },
-        Kind::Bytes => size(text).map(|bytes| json!(bytes)),
-        Kind::Mebibytes => match integer(text) {
-            Ok(mebibytes) => Ok(json!(mebibytes)),
-            Err(_) => size(text).map(|bytes| json!(bytes.div_ceil(1 << 20))),
-        },
-        Kind::Ago | Kind::Ahead => match (chrono::DateTime::parse_from_rfc3339(text), millis(text)) {
+        Kind::Minutes | Kind::Mebibytes if integer(text).is_ok() => integer(text).map(Value::from),
+        Kind::Millis | Kind::Seconds | Kind::Minutes | Kind::Bytes | Kind::Mebibytes => {
+            flag_quantity(kind, text).map(Value::from)
+        }
+        Kind::Ago | Kind::Ahead => match (chrono::DateTime::parse_from_rfc3339(text), flag_quantity(kind, text)) {
             (Ok(date), _) => Ok(json!(date.timestamp_millis())),
             (_, Ok(ahead)) if kind == Kind::Ahead => Ok(json!(now_ms.saturating_add(ahead))),
             (_, Ok(ago)) => Ok(json!(now_ms.saturating_sub(ago))),
@@ -132,20 +157,6 @@ pub fn read(kind: Kind, text: &str, now_ms: u64) -> Result<Value, String> {
             None => json!(id.position.to_string()),
         }),
     }
-}
-
-fn size(text: &str) -> Result<u64, String> {
-    let bad = || "write a size like 10K, 5M, 2G or 1T".to_owned();
-    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
-    let shift = match unit.to_ascii_uppercase().trim_end_matches('B') {
-        "" => 0,
-        "K" => 10,
-        "M" => 20,
-        "G" => 30,
-        "T" => 40,
-        _ => return Err(bad()),
-    };
-    number.parse::<u64>().ok().and_then(|number| number.checked_mul(1 << shift)).ok_or_else(bad)
 }
 
 fn message_id(text: &str) -> Result<Value, String> {
@@ -212,6 +223,22 @@ mod tests {
         assert_eq!(value(Kind::EntryId, "(3,4,2,-1)"), Ok(json!("3:4:2")));
         assert_eq!(value(Kind::EntryId, "3:4:-1"), Ok(json!("3:4")));
         assert_eq!(value(Kind::MessageId, "3:4"), Ok(json!({ "ledgerId": 3, "entryId": 4, "partitionIndex": -1 })));
+    }
+
+    #[test]
+    fn a_flag_that_is_rounded_or_ambiguous_gets_a_warning() {
+        for (kind, text, count, warning) in [
+            (Kind::Seconds, "1h30m", 5400, ""),
+            (Kind::Seconds, "500ms", 1, "'500ms' is rounded up to 1 s"),
+            (Kind::Minutes, "1.5", 2, "'1.5' is rounded up to 2 min"),
+            (Kind::Minutes, "6M", 6, "M in '6M' is read as minutes"),
+            (Kind::Millis, "1.5", 1500, ""),
+            (Kind::Mebibytes, "500K", 1, "'500K' is rounded up to 1 MiB"),
+        ] {
+            let (found, warnings) = quantity(kind, text, Origin::Flag).unwrap();
+            assert_eq!((found, warnings.len()), (count, usize::from(!warning.is_empty())), "{text}");
+            assert!(warnings.concat().starts_with(warning), "{warnings:?}");
+        }
     }
 
     #[test]

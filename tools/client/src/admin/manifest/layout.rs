@@ -132,7 +132,11 @@ const OF_BOTH: &[Key] = keys! {
     "entryFilters" record! { "entryFilterNames" Text => Fault; };
     "replicateSubscriptionState" Flag;
     "resourceGroup" NAME;
-    "offloadPolicies" FREE_FORM;
+    "offloadPolicies" Open(&[keys! {
+        "managedLedgerOffloadThresholdInBytes" BYTES;
+        "managedLedgerOffloadThresholdInSeconds" Number(Kind::Seconds, i64::MIN, i64::MAX);
+        "managedLedgerOffloadDeletionLagInMillis" MILLIS;
+    }]);
     "dispatcherPauseOnAckStatePersistent" Flag;
 };
 const OF_NAMESPACE: &[Key] = keys! {

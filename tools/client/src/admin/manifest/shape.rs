@@ -3,8 +3,9 @@
 
 use crate::admin::api::entries;
 use crate::admin::value;
-use crate::admin::value::{Kind, suggestion};
+use crate::admin::value::{Kind, Origin, suggestion};
 use crate::admin::yaml;
+use crate::notice::Notice;
 use serde::Deserialize;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value, json};
@@ -113,14 +114,22 @@ impl Shape {
         }
     }
 
-    fn scalar(&self, text: &str) -> Result<Value, String> {
+    fn scalar(&self, text: &str, warn: impl Fn(&str)) -> Result<Value, String> {
         match *self {
             Self::Flag => {
                 value::choose("true false yes=true no=false on=true off=false", text).map(|word| json!(word == "true"))
             }
             Self::Word(words) => value::choose(words, text),
             Self::Number(kind, min, max) => {
-                let number = text.parse::<i64>().map(Value::from).or_else(|_| value::read(kind, text, 0))?;
+                let number = match text.parse::<i64>() {
+                    Ok(number) => json!(number),
+                    Err(_) if kind == Kind::Number => return Err("it is not a whole number".to_owned()),
+                    Err(_) => {
+                        let (count, warnings) = value::quantity(kind, text, Origin::File)?;
+                        warnings.iter().for_each(|warning| warn(warning));
+                        json!(count)
+                    }
+                };
                 let is_within = number.as_i64().is_some_and(|number| (min..=max).contains(&number));
                 if is_within { Ok(number) } else { Err(format!("it must be from {min} to {max}")) }
             }
@@ -133,10 +142,14 @@ impl Shape {
     }
 }
 
-/// Parses a file, or returns all its errors.
+/// Parses a file, or returns all its errors. Emits warnings.
 pub(super) fn read(shape: &'static Shape, text: &str) -> Result<Value, Vec<String>> {
+    read_with(shape, text, &|warning| Notice::InputWarning(warning).emit())
+}
+
+pub(super) fn read_with(shape: &'static Shape, text: &str, warn: &dyn Fn(&str)) -> Result<Value, Vec<String>> {
     let errors = RefCell::default();
-    let value = yaml::read(text, Reader { shape, key: "the file", line: 1, errors: &errors });
+    let value = yaml::read(text, Reader { shape, key: "the file", line: 1, errors: &errors, warn });
     let mut errors = errors.into_inner();
     match value {
         Ok(Value::Null) => errors.push("it is empty: `meridian admin export` writes one to begin with".to_owned()),
@@ -154,6 +167,7 @@ struct Reader<'a> {
     key: &'a str,
     line: u64,
     errors: &'a RefCell<Vec<String>>,
+    warn: &'a dyn Fn(&str),
 }
 
 impl Reader<'_> {
@@ -216,7 +230,8 @@ impl<'de> Visitor<'de> for Reader<'_> {
     }
 
     fn visit_str<E>(self, text: &str) -> Result<Value, E> {
-        Ok(self.shape.scalar(text).unwrap_or_else(|rule| {
+        let warn = |warning: &str| (self.warn)(&format!("line {}: {:.80}: {warning:.200}", self.line, self.key));
+        Ok(self.shape.scalar(text, warn).unwrap_or_else(|rule| {
             self.report(format_args!("'{text:.80}': {rule}"));
             json!(text)
         }))
@@ -236,7 +251,7 @@ impl<'de> Visitor<'de> for Reader<'_> {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Value, A::Error> {
         let mut keys = json!({});
         while let Some(key) = map.next_key::<Spanned<String>>()? {
-            let inner = Reader { key: &key.value, line: key.defined.line(), shape: self.shape, errors: self.errors };
+            let inner = Reader { key: &key.value, line: key.defined.line(), ..self };
             match inner.shape_in(self.shape) {
                 Ok(shape) => keys[&key.value] = map.next_value_seed(Reader { shape, ..inner })?,
                 Err(rule) => {

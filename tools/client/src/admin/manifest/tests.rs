@@ -2,8 +2,9 @@
 
 use super::layout::FILE;
 use super::plan::{Plan, plan};
-use super::shape::read;
+use super::shape::{Shape, read, read_with};
 use super::steps::{Outcome, Step, execute};
+use crate::admin::value::Kind;
 use serde_json::{Value, json};
 use std::cell::Cell;
 
@@ -139,4 +140,35 @@ fn mqtt_permissions_change_by_role_and_filter() {
         requests.map(|one| (one.method, one.path.split_once("/mqtt/a/b/permissions/").unwrap().1)).collect();
     assert_eq!(sent, [("DELETE", "app/b"), ("POST", "app/e%2F%23"), ("DELETE", "old/d")]);
     assert!(read(&FILE, &file("mqttPermissions: {app: {'#/a': [consume]}}")).unwrap_err()[0].contains("wildcard"));
+}
+
+/// Every number with a unit in a shape.
+fn quantities(shape: &'static Shape) -> Vec<(&'static Shape, Kind)> {
+    match shape {
+        Shape::Number(kind, ..) if *kind != Kind::Number => vec![(shape, *kind)],
+        Shape::List(inner) | Shape::Set(inner) | Shape::Named(_, inner) | Shape::Checked(_, inner) => quantities(inner),
+        _ => shape.keys().flat_map(|key| quantities(key.shape)).collect(),
+    }
+}
+
+#[test]
+fn every_duration_and_size_is_exact_or_refused_or_rounded_up_with_a_warning() {
+    let all = quantities(&FILE);
+    assert!(all.len() > 50, "{}", all.len());
+    for (shape, kind) in all {
+        let cases: &[(&str, Option<u64>, bool)] = match kind {
+            Kind::Millis => &[("7 days", Some(604_800_000), false), ("1.5", Some(2), true), ("6M", None, false)],
+            Kind::Seconds => &[("1h30m", Some(5400), false), ("500ms", Some(1), true), ("3M", None, false)],
+            Kind::Minutes => &[("1h30m", Some(90), false), ("90.5", Some(91), true), ("6M", None, false)],
+            Kind::Bytes => &[("1GiB", Some(1 << 30), false), ("6M", Some(6 << 20), false), ("1.000", None, false)],
+            _ => &[("10GiB", Some(10 << 10), false), ("500K", Some(1), true), ("1 day", None, false)],
+        };
+        for (text, expected, warns) in cases {
+            let has_warned = Cell::new(false);
+            let found = read_with(shape, text, &|_| has_warned.set(true)).ok();
+            assert_eq!((found, has_warned.get()), (expected.map(Value::from), *warns), "{text} as {shape:?}");
+        }
+    }
+    let offload = |value| format!("policies: {{offloadPolicies: {{managedLedgerOffloadThresholdInBytes: {value}}}}}");
+    assert_eq!(diff(&offload("1024"), &offload("1K")), [""; 0]);
 }
