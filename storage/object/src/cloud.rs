@@ -128,7 +128,7 @@ impl Cloud {
 
 fn if_exists<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
     match result {
-        Err(error) if error.is_absent() => Ok(None),
+        Err(error) if error.is_absent() => Ok(None), // I4
         result => result.map(Some),
     }
 }
