@@ -4,8 +4,9 @@
 
 use crate::backlog::BacklogQuota;
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
+use crate::retention::Retention;
 use crate::values::{
-    AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, Retention, SchemaCompatibility, SubscriptionKind,
+    AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, SchemaCompatibility, SubscriptionKind,
 };
 use base::NamespaceName;
 use std::collections::BTreeSet;

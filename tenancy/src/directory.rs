@@ -15,7 +15,9 @@
 pub(crate) mod functions;
 mod groups;
 pub(crate) mod kafka;
+pub(crate) mod kafka_log;
 pub(crate) mod queues;
+mod records;
 mod region;
 pub(crate) mod services;
 pub(crate) mod topic_ids;
@@ -32,33 +34,13 @@ use crate::tenant::TenantInfo;
 use crate::tombstones::Tombstones;
 use crate::topic_policies::{TopicPolicies, TopicPolicyRecord};
 use base::{Domain, NamespaceName, RegionName, TenantName, TopicName};
+pub use records::{PartitionedRecord, TopicRecord};
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;
 
 /// How many deleted partitioned topics are remembered.
 const DELETED_PARTITIONED_MAX: usize = 1000;
-
-/// The metadata record of a partitioned topic.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct PartitionedRecord {
-    pub partitions: u32,
-    /// Absent in records that older versions wrote.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub created_ms: Option<u64>,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub properties: BTreeMap<String, String>,
-}
-
-/// The metadata record of a topic or of one partition.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct TopicRecord {
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub properties: BTreeMap<String, String>,
-}
 
 /// The object that an applied change affected.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,6 +73,7 @@ struct NamespaceTopics {
     by_name_hash: std::sync::OnceLock<BTreeSet<(u64, Box<str>)>>,
     /// The topics and partitioned topics whose own record has [`kafka::KAFKA_TOPIC`].
     kafka: BTreeMap<(Box<str>, kafka::Record), kafka::KafkaCleanup>,
+    kafka_logs: kafka_log::KafkaLogs,
     partitioned: BTreeMap<(Domain, Box<str>), PartitionedRecord>,
     policies: BTreeMap<(Domain, Box<str>), Box<TopicPolicyRecord>>,
 }
@@ -116,6 +99,7 @@ impl NamespaceTopics {
             && self.partitioned.is_empty()
             && self.policies.is_empty()
             && self.kafka.is_empty()
+            && self.kafka_logs.is_empty()
     }
 }
 
@@ -232,6 +216,7 @@ impl Directory {
             self.deleted_partitioned.push_back((topic.clone(), count));
         }
         self.apply_kafka_property(&topic, kafka::Record::Partitioned, value);
+        kafka_log::apply(self, &topic, kafka::Record::Partitioned, value);
         let result = self.in_namespace(&topic, |topics, key| set(&mut topics.partitioned, key, value));
         result.map(|()| DirectoryChange::Partitioned(topic))
     }
@@ -246,6 +231,7 @@ impl Directory {
 
     fn apply_topic(&mut self, topic: TopicName, value: Option<&[u8]>) -> DirectoryChange {
         self.apply_kafka_property(&topic, kafka::Record::Topic, value);
+        kafka_log::apply(self, &topic, kafka::Record::Topic, value);
         self.in_namespace(&topic, |topics, (domain, local)| match value {
             Some(record) => topics.of_mut(domain).insert(local, groups::incarnation_of(record)),
             None => topics.of_mut(domain).remove(&local),

@@ -14,10 +14,11 @@ use crate::geo_durability::GeoDurability;
 use crate::offload::EffectiveOffload;
 use crate::policies::Policies;
 use crate::rates::{DispatchRate, PublishRate, Rate};
+use crate::retention::Retention;
 use crate::tenant::TenantInfo;
 use crate::topic_policies::TopicPolicies;
 use crate::values::{
-    AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, Retention, SchemaCompatibility, SubscriptionKind,
+    AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, SchemaCompatibility, SubscriptionKind,
 };
 use base::RegionName;
 use std::collections::{BTreeMap, BTreeSet};

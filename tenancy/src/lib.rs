@@ -31,6 +31,7 @@ mod primary;
 mod rates;
 mod request_rates;
 mod resource_group;
+mod retention;
 mod revocation;
 mod round_robin;
 mod service_permissions;
@@ -52,6 +53,9 @@ pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
 pub use directory::functions::{FunctionTopic, RESTORING_FUNCTIONS, is_table_subscription};
 pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC, KafkaCleanup};
+pub use directory::kafka_log::{
+    KAFKA_CONFIG_PREFIX, KAFKA_POLICY_CONFIGS, KAFKA_REPLICAS_MAX, KAFKA_REPLICATION_FACTOR, KafkaLog, kafka_log,
+};
 pub use directory::queues::{is_retired_topic, is_temporary_topic};
 pub use directory::services::{RESTORING_SERVICES, ServiceTopic};
 pub use directory::topic_ids::{TopicId, TopicInfo};
@@ -74,6 +78,7 @@ pub use primary::{PrimaryAuthor, PrimaryError, PrimaryPhase, PrimaryRecord, Prim
 pub use rates::{DispatchRate, PublishRate, PublishRates, Rate, SubscribeRate};
 pub use request_rates::RequestRates;
 pub use resource_group::ResourceGroup;
+pub use retention::Retention;
 pub use revocation::{Revocation, RevocationTarget, Revocations, RevokedToken};
 pub use round_robin::DeficitRoundRobin;
 pub use service_permissions::service_permissions;
@@ -85,6 +90,6 @@ pub use topic_policies::{TopicPolicies, TopicPolicyRecord};
 pub use usage::{LimitReached, Resource, TenantLimits, TenantUsage};
 pub use values::{
     AutoSubscriptionCreation, AutoTopicCreation, BookieAffinity, DelayedDelivery, EntryFilters,
-    InactiveTopicDeleteMode, InactiveTopics, Persistence, PolicyError, Retention, SchemaCompatibility,
-    SubscriptionAuthMode, SubscriptionKind,
+    InactiveTopicDeleteMode, InactiveTopics, Persistence, PolicyError, SchemaCompatibility, SubscriptionAuthMode,
+    SubscriptionKind,
 };

@@ -13,9 +13,10 @@ use crate::geo_durability::GeoDurability;
 use crate::lenient;
 use crate::offload_credentials::{self, OffloadPolicies};
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
+use crate::retention::Retention;
 use crate::values::{
     AutoSubscriptionCreation, AutoTopicCreation, BookieAffinity, DelayedDelivery, EntryFilters, InactiveTopics,
-    Persistence, Retention, SchemaCompatibility, SubscriptionAuthMode, SubscriptionKind,
+    Persistence, SchemaCompatibility, SubscriptionAuthMode, SubscriptionKind,
 };
 use auth::Grants;
 use base::RegionName;

@@ -13,9 +13,10 @@ use crate::field_merge::{FieldVersion, FieldVersions, MergeMode, merge};
 use crate::geo_durability::GeoDurability;
 use crate::offload_credentials::{self, OffloadPolicies};
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
+use crate::retention::Retention;
 use crate::values::{
-    AutoSubscriptionCreation, DelayedDelivery, EntryFilters, InactiveTopics, Persistence, Retention,
-    SchemaCompatibility, SubscriptionKind,
+    AutoSubscriptionCreation, DelayedDelivery, EntryFilters, InactiveTopics, Persistence, SchemaCompatibility,
+    SubscriptionKind,
 };
 use base::RegionName;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,6 @@
 //!
 //! Plain data with lenient parsing, and `check` functions for the values that Pulsar rejects.
 
-use crate::backlog::BacklogQuotas;
 use crate::lenient;
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +10,7 @@ use serde::{Deserialize, Serialize};
 #[error("{0}")]
 pub struct PolicyError(pub String);
 
-fn refuse<T>(reason: impl Into<String>) -> Result<T, PolicyError> {
+pub(crate) fn refuse<T>(reason: impl Into<String>) -> Result<T, PolicyError> {
     Err(PolicyError(reason.into()))
 }
 
@@ -42,58 +41,6 @@ impl Persistence {
             return refuse(format!(
                 "Bookkeeper Ensemble ({ensemble}) >= WriteQuorum ({write}) >= AckQuorum ({ack}) >= 1 must hold"
             ));
-        }
-        Ok(())
-    }
-}
-
-/// How long and how much is kept after every subscription has acknowledged it. −1 is without limit, 0 keeps nothing.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Retention {
-    #[serde(rename = "retentionTimeInMinutes", deserialize_with = "lenient::number")]
-    pub minutes: i32,
-    #[serde(rename = "retentionSizeInMB", deserialize_with = "lenient::number")]
-    pub megabytes: i64,
-}
-
-impl Retention {
-    /// # Errors
-    /// [`PolicyError`] for numbers below −1, and when only one of the two is 0: that would keep nothing.
-    pub fn check(&self) -> Result<(), PolicyError> {
-        if self.megabytes < -1 {
-            return refuse("Invalid retention policy: size limit must be >= -1");
-        }
-        if self.minutes < -1 {
-            return refuse("Invalid retention policy: time limit must be >= -1");
-        }
-        if (self.minutes == 0) != (self.megabytes == 0) {
-            return refuse(
-                "Invalid retention policy: Setting a single time or size limit to 0 is invalid: give both \
-                 retentionTimeInMinutes and retentionSizeInMB, -1 for no limit, or 0 for both",
-            );
-        }
-        Ok(())
-    }
-
-    /// Whether what is retained leaves room for the backlog that `quotas` allow: a bounded retention must be larger.
-    ///
-    /// # Errors
-    /// [`PolicyError`] naming the quota that exceeds the retention.
-    pub fn check_against(&self, quotas: &BacklogQuotas) -> Result<(), PolicyError> {
-        let (minutes, megabytes) =
-            (u64::try_from(self.minutes).unwrap_or(0), u64::try_from(self.megabytes).unwrap_or(0));
-        for quota in quotas.values() {
-            if megabytes > 0 && quota.limit_bytes.is_some_and(|limit| limit >= megabytes.saturating_mul(1024 * 1024)) {
-                return refuse(format!(
-                    "the backlog quota by size exceeds the retention of {megabytes} MB: raise retention first"
-                ));
-            }
-            if minutes > 0 && quota.limit_s.is_some_and(|limit_s| limit_s >= minutes * 60) {
-                return refuse(format!(
-                    "the backlog quota by time exceeds the retention of {minutes} min: raise retention first"
-                ));
-            }
         }
         Ok(())
     }

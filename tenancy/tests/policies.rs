@@ -226,7 +226,7 @@ fn quorums_and_retention_are_checked() {
         assert!(bad.check().is_err(), "{bad:?}");
     }
     for (minutes, megabytes, good) in [(0, 0, true), (-1, -1, true), (5, -1, true), (0, 5, false), (-2, 5, false)] {
-        assert_eq!(Retention { minutes, megabytes }.check().is_ok(), good, "{minutes} {megabytes}");
+        assert_eq!(Retention::new(minutes, megabytes).check().is_ok(), good, "{minutes} {megabytes}");
     }
 }
 
@@ -236,11 +236,11 @@ fn a_backlog_quota_stays_below_a_bounded_retention() {
         [(BacklogQuotaType::DestinationStorage, BacklogQuota { limit_bytes, limit_s, ..BacklogQuota::default() })]
             .into()
     };
-    let bounded = Retention { minutes: 10, megabytes: 1 };
+    let bounded = Retention::new(10, 1);
     assert_eq!(bounded.check_against(&quotas(Some((1 << 20) - 1), Some(599))), Ok(()));
     assert!(bounded.check_against(&quotas(Some(1 << 20), None)).is_err());
     assert!(bounded.check_against(&quotas(None, Some(600))).is_err());
-    for unbounded in [Retention { minutes: -1, megabytes: -1 }, Retention::default()] {
+    for unbounded in [Retention::new(-1, -1), Retention::default()] {
         assert_eq!(unbounded.check_against(&quotas(Some(u64::MAX), Some(u64::MAX))), Ok(()));
     }
 }

@@ -19,7 +19,7 @@ use tenancy::{
 
 const SCHEME: &str = "pulsar://";
 /// Unlimited retention.
-const KEEP_ALL: Retention = Retention { minutes: -1, megabytes: -1 };
+const KEEP_ALL: Retention = Retention::new(-1, -1);
 /// Metadata states kept for the bug that loses them.
 const META_HISTORY: usize = 5;
 /// How far into the past stale reads go.

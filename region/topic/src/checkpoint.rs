@@ -221,11 +221,14 @@ impl Checkpointing {
 fn checkpoint_delay(log: &TopicLog) -> Option<Duration> {
     let policies = &log.settings.policies;
     let wanted = policies.deduplication_snapshot_interval_s.map(|seconds| Duration::from_secs(u64::from(seconds)));
-    match (policies.deduplication_enabled, log.settings.remote_regions.is_empty()) {
+    let delay = match (policies.deduplication_enabled, log.settings.remote_regions.is_empty()) {
         (true, true) => wanted,
         (true, false) => Some(wanted.unwrap_or(IDLE).min(IDLE)),
         (false, _) => Some(IDLE),
-    }
+    };
+    // Retention deletes nothing after the last checkpoint.
+    let segment_age = log.settings.segments().map(|limits| limits.age.clamp(Duration::from_secs(1), IDLE));
+    delay.into_iter().chain(segment_age).min()
 }
 
 #[cfg(test)]

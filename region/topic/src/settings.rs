@@ -4,15 +4,18 @@ use api::event::{BrokerError, ErrorCode};
 use base::{NamespaceName, RegionName, TopicName};
 use context::{BrokerContext, offload_rules};
 use ledger::ReplicationConfig;
-use managed::{CheckpointRule, ManagedOptions, OffloadRule, Retention};
+use managed::{CheckpointRule, ManagedOptions, OffloadRule, Retention, SegmentLimits};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use subscription::{Subscription, SubscriptionOptions};
-use tenancy::{EffectivePolicies, Rollover};
+use tenancy::{EffectivePolicies, KafkaLog, Persistence, Rollover};
 
 /// Maximum distinct log options kept for sharing.
 const OPTIONS_MAX: usize = 32;
+/// A ledger of a Kafka topic covers this fraction (1/n) of the retention time; or up to [`SHORT_RETENTION`] of it, if that is more.
+const RETENTION_PARTS: u32 = 12;
+const SHORT_RETENTION: Duration = Duration::from_secs(10);
 
 /// The policies of one topic and the values derived from them.
 #[derive(Clone, Debug, PartialEq)]
@@ -20,6 +23,8 @@ pub struct TopicSettings {
     pub policies: EffectivePolicies,
     /// Regions that this topic is forwarded to.
     pub remote_regions: BTreeSet<RegionName>,
+    /// Set if a Kafka client has created or configured the topic.
+    pub kafka: Option<KafkaLog>,
 }
 
 /// Shares one settings instance among the topics of a namespace that have no topic-level policies.
@@ -77,7 +82,11 @@ impl TopicSettings {
         // A region that was removed from the replication clusters keeps its data and exchanges nothing.
         let others = all.iter().filter(|region| all.contains(own) && *region != own);
         let remote_regions = others.cloned().collect();
-        Self { policies, remote_regions }
+        let kafka = tenancy::kafka_log(&core.directory, name).filter(|_| !name.is_system());
+        if let Some(kafka) = kafka {
+            raise_quorums(&mut policies.storage.persistence, kafka);
+        }
+        Self { policies, remote_regions, kafka }
     }
 
     /// Whether the topic derives state from its log that a restart must rebuild.
@@ -134,13 +143,19 @@ impl TopicSettings {
 
     pub fn retention(&self) -> Retention {
         let retention = self.policies.storage.retention;
-        let time = u64::try_from(retention.minutes).ok().map(|minutes| Duration::from_secs(minutes * 60));
-        let bytes = u64::try_from(retention.megabytes).ok().map(|megabytes| megabytes << 20);
-        // Pulsar: either of the two at 0 while the other is unlimited still means "keep by the other".
-        match (bytes, time) {
-            (Some(0), None) => Retention { bytes: None, time: None },
-            (bytes, time) => Retention { bytes, time },
-        }
+        let time = retention.ms().filter(|_| retention.minutes >= 0).map(Duration::from_millis);
+        Retention { bytes: retention.bytes(), time }
+    }
+
+    /// Retention deletes whole ledgers, so they must be short for Kafka's configs to hold.
+    pub(crate) fn segments(&self) -> Option<SegmentLimits> {
+        let kafka = self.kafka.filter(|_| !self.policies.storage.retention.keeps_nothing())?;
+        let kept = self.retention().time.unwrap_or(Duration::MAX);
+        let age = (kept / RETENTION_PARTS).max(kept.min(SHORT_RETENTION));
+        Some(SegmentLimits {
+            age: age.min(kafka.segment_ms.map_or(Duration::MAX, Duration::from_millis)),
+            bytes: kafka.segment_bytes.unwrap_or(u64::MAX),
+        })
     }
 
     /// The options of the topic's managed ledger.
@@ -149,6 +164,7 @@ impl TopicSettings {
         options.debug_log = core.options.debug_log;
         options.guard = core.guard_of(name);
         options.retention = log_retention(self, false);
+        options.set_segments(self.segments());
         options.local_bookie = Some(core.options.node.node());
         options.cache_bytes_max = core.options.topic_cache_bytes;
         set_rollover(&mut options, core.directory.defaults().rollover);
@@ -172,6 +188,18 @@ impl TopicSettings {
     }
 }
 
+/// Kafka's replication factor and `min.insync.replicas` raise the persistence policy, and never lower it.
+fn raise_quorums(policy: &mut Persistence, kafka: KafkaLog) {
+    let replicas = u32::from(kafka.replicas);
+    if replicas > policy.bookkeeper_write_quorum {
+        policy.bookkeeper_write_quorum = replicas;
+        policy.bookkeeper_ensemble = policy.bookkeeper_ensemble.max(replicas);
+        // Recovery needs all but an ack quorum of the replicas.
+        policy.bookkeeper_ack_quorum = policy.bookkeeper_ack_quorum.max(replicas.div_ceil(2));
+    }
+    policy.bookkeeper_ack_quorum = policy.bookkeeper_ack_quorum.max(kafka.min_insync.into());
+}
+
 fn set_rollover(options: &mut ManagedOptions, rollover: Rollover) {
     let or_unlimited = |limit: u64| if limit == 0 { u64::MAX } else { limit };
     let minutes = |count: u32| Duration::from_secs(u64::from(count) * 60);
@@ -184,7 +212,7 @@ fn set_rollover(options: &mut ManagedOptions, rollover: Rollover) {
 }
 
 /// The quorum sizes of `persistence`, capped by the number of nodes in the region.
-pub fn replication_of(persistence: &tenancy::Persistence, core: &BrokerContext) -> ReplicationConfig {
+pub fn replication_of(persistence: &Persistence, core: &BrokerContext) -> ReplicationConfig {
     let nodes = u32::try_from(core.nodes.max(core.bookies.len())).unwrap_or(u32::MAX).max(1);
     let write_quorum = persistence.bookkeeper_write_quorum.clamp(1, nodes);
     let ensemble = persistence.bookkeeper_ensemble.clamp(write_quorum, nodes);

@@ -387,6 +387,9 @@ impl CurrentLedger {
         if options.rolls_early && EARLY_ROLLOVERS.iter().any(|(bytes, after)| self.bytes >= *bytes && age >= *after) {
             return true;
         }
+        if self.entries > 0 && age >= options.segment_age(self.bytes, store.record().ledger_count()) {
+            return true;
+        }
         if self.entries >= options.ledger_entries_max || self.bytes >= options.ledger_bytes_max {
             return age >= options.ledger_age_min;
         }

@@ -199,7 +199,7 @@ impl Chain {
     }
 
     /// The chain, oldest first.
-    pub fn ledgers(&self) -> impl DoubleEndedIterator<Item = LedgerInfo> + '_ {
+    pub fn ledgers(&self) -> impl DoubleEndedIterator<Item = LedgerInfo> + ExactSizeIterator + '_ {
         self.links.iter().map(|link| link.info)
     }
 

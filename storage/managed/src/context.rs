@@ -78,6 +78,11 @@ impl Context {
         self.set_options(|options| options.replication = replication);
     }
 
+    /// Sets the limits from the next [`crate::ManagedLedger::set_retention`] on.
+    pub fn set_segments(&mut self, limits: Option<crate::SegmentLimits>) {
+        self.set_options(|options| options.set_segments(limits));
+    }
+
     /// Sets the bookies' zones, which apply to placement from the next [`crate::ManagedLedger::set_bookies`] on.
     pub fn set_zones(&mut self, zones: Zones) {
         self.zones = zones;

@@ -76,7 +76,7 @@ pub use machine::maintenance::end_retention;
 pub use machine::offload::{OffloadInput, offload_progress, read_at_time};
 pub use offloading::{OffloadProgress, OffloadRule};
 pub use offsets::{IndexSearch, IndexStep, entries_around_time, first_index};
-pub use options::{CheckpointRule, FreeRule, ManagedOptions, OpenMode, Retention};
+pub use options::{CheckpointRule, FreeRule, ManagedOptions, OpenMode, Retention, SegmentLimits};
 pub use owner_records::RecordChange;
 pub use read_path::ReadPath;
 pub use record::attached::{AttachedLedger, AttachedSet, SetName};

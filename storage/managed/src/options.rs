@@ -10,6 +10,12 @@ use std::time::Duration;
 const RETENTION_PARTS: u32 = 12;
 /// Upper limit of the scaled ledger age.
 const SCALED_AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
+/// [`SegmentLimits`] double with every so many ledgers of a log, so that small limits cannot fill the metadata store.
+const LEDGERS_PER_DOUBLING: u64 = 100;
+const SEGMENT_AGE_MIN: Duration = Duration::from_secs(1);
+const SEGMENT_BYTES_MIN: u64 = 1 << 20;
+/// The default of [`ManagedOptions::unsubscribed`].
+const UNSUBSCRIBED: Retention = Retention { bytes: Some(4 << 30), time: Some(Duration::from_secs(600)) };
 
 /// How much of the log is kept after every durable cursor has passed it. A closed ledger is trimmed when it exceeds either limit;
 /// `None` means no limit of that kind. Both `None`: kept forever. Both zero: trimmed as soon as it is consumed.
@@ -26,6 +32,13 @@ impl Retention {
     pub const NONE: Self = Self { bytes: Some(0), time: Some(Duration::ZERO) };
     /// Everything is kept for ever.
     pub const FOREVER: Self = Self { bytes: None, time: None };
+}
+
+/// Limits below the general ones at which a ledger rolls over, so that retention deletes entries soon after they expire.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SegmentLimits {
+    pub age: Duration,
+    pub bytes: u64,
 }
 
 /// Whether trimming waits for the owner's checkpoint.
@@ -77,6 +90,8 @@ pub struct ManagedOptions {
     pub rolls_early: bool,
     /// Raises `ledger_age_max` for a log that keeps its entries for long, so that a slow log needs few ledgers.
     pub scales_ledger_age: bool,
+    /// See [`Self::set_segments`].
+    pub segments: Option<SegmentLimits>,
     /// The ledger list is paged once it has grown by this many ledgers under this owner.
     pub inline_growth_max: usize,
     /// Ledgers of one page; at least 1.
@@ -140,13 +155,14 @@ impl ManagedOptions {
             ledger_age_min: Duration::ZERO,
             rolls_early: false,
             scales_ledger_age: true,
+            segments: None,
             inline_growth_max: 2048,
             page_ledgers: 256,
             is_tenant_data: true,
             consumed_bytes_min: 32 << 20,
             consumed_age_min: Duration::from_secs(600),
             retention: Retention::NONE,
-            unsubscribed: Retention { bytes: Some(4 << 30), time: Some(Duration::from_secs(600)) },
+            unsubscribed: UNSUBSCRIBED,
             checkpoint: CheckpointRule::Unused,
             cache_bytes_max: 4 << 20,
             read_block_bytes: 1 << 20,
@@ -165,6 +181,23 @@ impl ManagedOptions {
             debug_log: false,
             seeded: Seeded::NONE,
         }
+    }
+
+    /// With limits, the retention is meant exactly, so a log without cursors gets no additional one.
+    pub fn set_segments(&mut self, limits: Option<SegmentLimits>) {
+        if limits != self.segments {
+            self.segments = limits;
+            self.unsubscribed = if limits.is_some() { Retention::NONE } else { UNSUBSCRIBED };
+        }
+    }
+
+    /// The age at which [`Self::segments`] ends a ledger of `bytes`, in a log of so many ledgers.
+    pub(crate) fn segment_age(&self, bytes: u64, ledgers: u64) -> Duration {
+        let Some(limits) = self.segments else { return Duration::MAX };
+        let factor = 1_u32 << (ledgers / LEDGERS_PER_DOUBLING).min(31);
+        let is_full = bytes >= limits.bytes.max(SEGMENT_BYTES_MIN).saturating_mul(factor.into());
+        let age = if is_full { Duration::ZERO } else { limits.age.max(SEGMENT_AGE_MIN).saturating_mul(factor) };
+        age.max(self.ledger_age_min)
     }
 
     /// The age at which a ledger of `bytes` rolls over, given that the log's oldest ledger was closed at `oldest_ms`.

@@ -413,6 +413,10 @@ impl ManagedRecord {
         self.pages.iter().flat_map(|pages| pages.iter()).chain(&self.ledgers)
     }
 
+    pub(crate) fn ledger_count(&self) -> u64 {
+        self.pages.as_ref().map_or(0, |pages| pages.ledgers) + self.ledgers.len() as u64
+    }
+
     /// [`LedgerRecord::plain_bytes`] of the whole chain; the pages need not be loaded.
     pub fn plain_bytes(&self) -> u64 {
         let paged = self.pages.as_ref().map_or(0, |pages| pages.plain_bytes());

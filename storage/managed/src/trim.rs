@@ -89,7 +89,8 @@ pub(crate) fn plan(
         let left_bytes = chain.bytes() - newest.bytes;
         let free = floor.covers(chain.last_confirmed()) && retained(retentions, left_bytes, now.wall_ms, now).is_none();
         let oldest_ms = chain.ledgers().next().and_then(|oldest| oldest.closed_ms);
-        let mut age = options.rollover_age(newest.bytes, oldest_ms, now);
+        let segment_age = options.segment_age(newest.bytes, chain.ledgers().len() as u64);
+        let mut age = options.rollover_age(newest.bytes, oldest_ms, now).min(segment_age);
         if free && !keeps_older {
             let large = newest.bytes >= options.consumed_bytes_min;
             age = age.min(if large { Duration::ZERO } else { options.consumed_age_min });

@@ -113,7 +113,7 @@ impl Trimmer {
 
     /// Schedules the first check of a new ledger's age.
     pub(crate) fn handle_ledger_started(&mut self, now: Now, options: &ManagedOptions) {
-        let age = options.consumed_age_min.min(options.ledger_age_max);
+        let age = options.consumed_age_min.min(options.ledger_age_max).min(options.segment_age(0, 0));
         self.due = earliest(self.due, Some(now.mono + age.max(Duration::from_millis(1))));
     }
 

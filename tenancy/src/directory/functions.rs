@@ -3,7 +3,7 @@
 use super::Directory;
 use crate::effective::{EffectiveLimits, EffectivePolicies};
 use crate::rates::Rate;
-use crate::values::Retention;
+use crate::retention::Retention;
 use base::{NamespaceName, TopicName};
 
 pub(super) const CATALOG: &str = "__transaction_functions";
@@ -69,7 +69,7 @@ pub(super) fn with_rules(directory: &Directory, topic: &TopicName, policies: Eff
     }
     let mut policies = without_restrictions(directory, policies);
     let is_held = is_restoring(directory, topic.namespace());
-    policies.storage.retention = if is_held { Retention { minutes: -1, megabytes: -1 } } else { Retention::default() };
+    policies.storage.retention = if is_held { Retention::new(-1, -1) } else { Retention::default() };
     policies.storage.compaction_threshold_bytes = (!is_held).then_some(COMPACTION_THRESHOLD_BYTES);
     policies
 }

@@ -45,7 +45,7 @@ pub(super) fn without_message_policies(mut policies: EffectivePolicies) -> Effec
     policies.inactive_topics.delete_while_inactive = false;
     (policies.backlog_by_age, policies.backlog_by_bytes) = Default::default();
     let storage = &mut policies.storage;
-    storage.retention = crate::values::Retention::default();
+    storage.retention = crate::retention::Retention::default();
     storage.compaction_threshold_bytes = None;
     (storage.message_ttl_s, storage.subscription_expiration_minutes) = (None, None);
     policies

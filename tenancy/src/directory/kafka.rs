@@ -4,8 +4,8 @@
 
 use super::{Directory, TopicRecord};
 use crate::effective::EffectivePolicies;
+use crate::retention::Retention;
 use crate::topic_policies::TopicPolicies;
-use crate::values::Retention;
 use base::{NamespaceName, TopicName};
 
 /// Property of a topic, or of its partitioned topic, that was created through Kafka's protocol. Such a topic is never deleted
@@ -95,7 +95,7 @@ impl Directory {
 
     /// The retention of a topic if neither it nor its namespace sets one.
     pub fn default_retention(&self, topic: &TopicName) -> Retention {
-        let kafka = Retention { minutes: KAFKA_RETENTION_MINUTES, megabytes: -1 };
+        let kafka = Retention::new(KAFKA_RETENTION_MINUTES, -1);
         if self.is_kafka_topic(topic) { kafka } else { self.defaults.retention }
     }
 

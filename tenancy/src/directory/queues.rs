@@ -6,7 +6,8 @@
 use super::Directory;
 use crate::effective::EffectivePolicies;
 use crate::geo_durability::GeoDurability;
-use crate::values::{InactiveTopicDeleteMode, InactiveTopics, Retention};
+use crate::retention::Retention;
+use crate::values::{InactiveTopicDeleteMode, InactiveTopics};
 use base::TopicName;
 use service::Kind;
 use service::queue_names::TEMPORARY_QUEUE_PREFIX;

@@ -3,7 +3,7 @@
 use super::{Directory, functions, queues};
 use crate::effective::EffectivePolicies;
 use crate::geo_durability::GeoDurability;
-use crate::values::Retention;
+use crate::retention::Retention;
 use base::{Domain, NamespaceName, TopicName};
 use service::Kind;
 
@@ -73,7 +73,7 @@ pub(super) fn with_rules(directory: &Directory, topic: &TopicName, policies: Eff
         policies.geo_durability = GeoDurability::Async;
     }
     let (storage, is_held) = (&mut policies.storage, directory.is_restoring_services(topic.namespace()));
-    storage.retention = if is_held { Retention { minutes: -1, megabytes: -1 } } else { Retention::default() };
+    storage.retention = if is_held { Retention::new(-1, -1) } else { Retention::default() };
     (storage.compaction_threshold_bytes, storage.subscription_expiration_minutes) = (None, None);
     policies
 }

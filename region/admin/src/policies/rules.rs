@@ -21,7 +21,7 @@ pub(crate) fn checked(context: &Context<'_>, call: &Call, path: &str, value: Val
         "offloadPolicies" => return free_form(path, without_malformed_numbers(call, without_nulls(value))),
         "scalableTopicAutoScalePolicy" => return free_form(path, without_nulls(value)),
         "persistence" => check_persistence(&read(value.clone(), path)?)?,
-        "retention" => read::<Retention>(value.clone(), path)?.check().map_err(malformed)?,
+        "retention" => return retention(call, read(value.clone(), path)?, value),
         "resourcegroup" | "resourceGroup" => {
             crate::policies::resource_groups::require(context, value.as_str().unwrap_or_default())?
         }
@@ -29,6 +29,14 @@ pub(crate) fn checked(context: &Context<'_>, call: &Call, path: &str, value: Val
         _ => warn_of_negatives(call, path, &value),
     }
     Ok(value)
+}
+
+/// A client that knows only Pulsar's fields may send an exact limit back with a changed policy.
+fn retention(call: &Call, policy: Retention, sent: Value) -> Result<Value, ApiError> {
+    policy.check().map_err(malformed)?;
+    let Err(error) = policy.check_exact() else { return Ok(sent) };
+    call.warnings.add("stale retention", format!("the exact limit is ignored: {error}"));
+    Ok(serde_json::json!(policy.without_stale()))
 }
 
 /// Pulsar accepts any negative number where it documents -1. A lower one may be a mistake, such as an overflow.

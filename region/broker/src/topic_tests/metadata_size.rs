@@ -46,7 +46,7 @@ fn peak_bytes_of_a_slow_topic(restart_every_days: u64) -> u64 {
         ..Persistence::default()
     };
     let defaults = BrokerDefaults { persistence, ..BrokerDefaults::standalone() };
-    let retention = Some(Retention { minutes: 365 * 24 * 60, megabytes: -1 });
+    let retention = Some(Retention::new(365 * 24 * 60, -1));
     let mut broker = TestBroker::with_defaults(options(), defaults, |policies| policies.retention = retention);
     let three_bookies = |broker: &mut TestBroker| broker.broker.core.bookies = [1, 2, 3].map(NodeId).to_vec();
     three_bookies(&mut broker);

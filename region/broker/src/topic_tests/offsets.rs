@@ -196,7 +196,7 @@ fn one_permit_delivers_a_whole_batch_and_the_rest_is_owed() {
 
 #[test]
 fn a_compacted_topic_keeps_its_offsets() {
-    let mut broker = fixture(|policies| policies.retention = Some(Retention { minutes: 0, megabytes: 0 }));
+    let mut broker = fixture(|policies| policies.retention = Some(Retention::new(0, 0)));
     put(&mut broker, "a");
     let time_ms = broker.now.wall_ms;
     put(&mut broker, "abc");
@@ -216,8 +216,7 @@ fn a_compacted_topic_keeps_its_offsets() {
 
 #[test]
 fn the_end_stays_before_an_open_transaction() {
-    let mut broker =
-        txn_fixture::fixture(|policies| policies.retention = Some(Retention { minutes: -1, megabytes: -1 }));
+    let mut broker = txn_fixture::fixture(|policies| policies.retention = Some(Retention::new(-1, -1)));
     let txn = Txn::begin(&mut broker);
     broker.publish(1, 0, "a");
     txn.publish(&mut broker, 1, 1, "x");
@@ -297,8 +296,8 @@ fn partitions_inherit_the_default_retention_and_a_policy_overrides_it() {
     };
     let properties = BTreeMap::from([(KAFKA_TOPIC.to_owned(), "true".to_owned())]);
     broker.put(keys::partitioned_key(&name), &PartitionedRecord { partitions: 2, created_ms: None, properties });
-    assert_eq!(retention(&broker), Retention { minutes: 10_080, megabytes: -1 });
-    let own = Retention { minutes: 5, megabytes: 1 };
+    assert_eq!(retention(&broker), Retention::new(10_080, -1));
+    let own = Retention::new(5, 1);
     broker.set_policies(|policies| policies.retention = Some(own));
     assert_eq!(retention(&broker), own);
 }

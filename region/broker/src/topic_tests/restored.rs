@@ -19,7 +19,7 @@ fn regions(has_clock: bool, retains: bool) -> Regions {
         broker.now.wall_ms += if has_clock { 100_000_000_000 } else { 0 };
         broker.set_policies(|policies| {
             policies.replication_clusters = [EAST, WEST].map(super::replicated::region).into();
-            policies.retention = retains.then_some(Retention { minutes: -1, megabytes: -1 });
+            policies.retention = retains.then_some(Retention::new(-1, -1));
         });
     }
     regions

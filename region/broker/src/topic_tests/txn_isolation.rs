@@ -79,7 +79,7 @@ fn a_timeout_releases_the_messages_behind_a_transaction_and_later_sends_fail() {
 
 #[test]
 fn aborted_messages_leave_no_backlog_without_consumers_or_after_a_reset() {
-    let mut broker = fixture(|policies| policies.retention = Some(tenancy::Retention { minutes: -1, megabytes: -1 }));
+    let mut broker = fixture(|policies| policies.retention = Some(tenancy::Retention::new(-1, -1)));
     let (one, two) = interleave(&mut broker);
     one.abort(&mut broker);
     create_subscription(&mut broker);

@@ -1,7 +1,7 @@
 //! Applies changed policies to the topic's components.
 
 use crate::data_path::data_path;
-use crate::log::Phase;
+use crate::log::{Phase, TopicLog};
 use crate::{Topic, TopicEnv};
 
 impl Topic {
@@ -21,7 +21,8 @@ impl Topic {
         self.checkpointing.apply_dedup_policy(deduplicated, &mut self.log, &self.subs, &self.replication, env);
         self.publishing.queue.apply_durability(&self.log, env);
         if matches!(self.log.phase, Phase::Opening(_) | Phase::Ready) {
-            self.log.ledger.context_mut().set_replication(self.log.settings.replication(env.core));
+            apply_replication(&mut self.log, env);
+            self.log.ledger.context_mut().set_segments(self.log.settings.segments());
             self.log.apply_retention(env);
         }
         if !self.log.is_ready() {
@@ -34,5 +35,15 @@ impl Topic {
         self.backlog.arm_backlog(&self.log, &self.subs, env);
         data_path!(self).apply_primary(env);
         self.wake_all(env);
+    }
+}
+
+/// A ledger keeps its quorums. Kafka's `min.insync.replicas` applies to the next batch, so that needs a new ledger.
+fn apply_replication(log: &mut TopicLog, env: &TopicEnv<'_>) {
+    let (before, after) = (log.ledger.options().replication, log.settings.replication(env.core));
+    log.ledger.context_mut().set_replication(after);
+    let is_raised = after.ack_quorum() > before.ack_quorum() || after.write_quorum() > before.write_quorum();
+    if is_raised && log.settings.kafka.is_some() {
+        log.ledger.roll_over(env.now, &mut log.ledger_fx);
     }
 }

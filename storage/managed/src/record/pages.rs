@@ -30,7 +30,7 @@ type Page = Arc<[LedgerRecord]>;
 /// The pages of one log. Only the totals are stored in its record.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Pages {
-    ledgers: u64,
+    pub(super) ledgers: u64,
     /// Sum of [`LedgerRecord::plain_bytes`].
     bytes: u64,
     #[serde(skip)]

@@ -112,13 +112,8 @@ impl Restore {
         };
         let retention = policies.storage.retention;
         let age_ms = (context.now.wall_ms + RETENTION_MARGIN_MS).saturating_sub(oldest.description.closed_ms);
-        let is_too_large = |megabytes: u64| self.total_bytes >> 20 >= megabytes;
-        let megabytes = u64::try_from(retention.megabytes).ok();
-        match u64::try_from(retention.minutes) {
-            Ok(minutes) => age_ms / 60_000 >= minutes || megabytes.is_some_and(is_too_large),
-            // As in Pulsar, a size of 0 is no limit if the time is unlimited.
-            Err(_) => megabytes.filter(|megabytes| *megabytes > 0).is_some_and(is_too_large),
-        }
+        retention.ms().is_some_and(|ms| age_ms >= ms)
+            || retention.bytes().is_some_and(|bytes| self.total_bytes >= bytes)
     }
 
     pub(super) fn check_log(&self, log: &ManagedRecord) -> Result<(), ApiError> {

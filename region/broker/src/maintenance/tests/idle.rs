@@ -117,7 +117,7 @@ fn retention_and_compaction_keep_a_topic_that_holds_messages() {
     ] {
         let mut broker = fixture(|policies| {
             caught_up(policies);
-            policies.retention = Some(Retention { minutes, megabytes: -1 });
+            policies.retention = Some(Retention::new(minutes, -1));
             policies.compaction_threshold_bytes = Some(threshold);
         });
         publish(&mut broker, messages);

@@ -1,0 +1,24 @@
+//! The metadata records of topics.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The metadata record of a partitioned topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PartitionedRecord {
+    pub partitions: u32,
+    /// Absent in records that older versions wrote.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub created_ms: Option<u64>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub properties: BTreeMap<String, String>,
+}
+
+/// The metadata record of a topic or of one partition.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TopicRecord {
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub properties: BTreeMap<String, String>,
+}
