@@ -15,6 +15,7 @@
 pub(crate) mod functions;
 mod groups;
 pub(crate) mod kafka;
+pub(crate) mod kafka_cleanup;
 pub(crate) mod kafka_log;
 pub(crate) mod queues;
 mod records;
@@ -72,7 +73,7 @@ struct NamespaceTopics {
     /// Built by the first search for a topic id, so that it takes no memory without Kafka clients.
     by_name_hash: std::sync::OnceLock<BTreeSet<(u64, Box<str>)>>,
     /// The topics and partitioned topics whose own record has [`kafka::KAFKA_TOPIC`].
-    kafka: BTreeMap<(Box<str>, kafka::Record), kafka::KafkaCleanup>,
+    kafka: BTreeSet<(Box<str>, kafka::Record)>,
     kafka_logs: kafka_log::KafkaLogs,
     partitioned: BTreeMap<(Domain, Box<str>), PartitionedRecord>,
     policies: BTreeMap<(Domain, Box<str>), Box<TopicPolicyRecord>>,

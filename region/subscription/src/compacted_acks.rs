@@ -120,8 +120,8 @@ pub(crate) enum CursorWrite {
 struct Sweep {
     /// The next entries of the compacted log, with their live messages.
     ahead: VecDeque<(Position, Option<AckSet>)>,
-    /// The horizon of the log that `ahead` is from.
-    horizon: Option<Position>,
+    /// The horizon and message count of the log that `ahead` is from. A run may remove messages and keep the horizon.
+    log: Option<(Position, u64)>,
     /// The ticket of the pending read.
     reading: Option<u64>,
     retry_at: Option<Mono>,
@@ -299,7 +299,8 @@ impl CompactedAcks {
         self.sweep.retry_at.take_if(|at| *at <= env.now.mono);
         let horizon = env.compacted.horizon();
         let Some(end) = self.view.min(horizon) else { return };
-        if std::mem::replace(&mut self.sweep.horizon, horizon) != horizon {
+        let log = env.compacted.summary().map(|summary| (summary.horizon, summary.messages));
+        if std::mem::replace(&mut self.sweep.log, log) != log {
             (self.sweep.ahead, self.sweep.reading) = (VecDeque::new(), None);
         }
         let start = self.mark(mark_delete(env, id)).max(self.sweep.passed.unwrap_or(Position::EARLIEST));

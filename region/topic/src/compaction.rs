@@ -11,6 +11,8 @@
 //!   key.
 //! - I4  the old cursor is deleted only after the compacted log is committed, so readers always have one of the two.
 
+mod arrivals;
+mod cleanup;
 mod host;
 mod lookup;
 mod readers;
@@ -18,11 +20,13 @@ mod trigger;
 
 use crate::TopicEnv;
 use crate::call::reply::{fail, reply};
+use crate::compaction::cleanup::Cause;
 use crate::compaction::host::TopicHost;
 use crate::compaction::readers::LaggingReaders;
-use crate::compaction::trigger::Trigger;
+use crate::compaction::trigger::{Due, Trigger};
 use crate::log::completion::Completion;
 use crate::log::{COMPACTION_CURSOR, TopicLog};
+use crate::settings::TopicSettings;
 use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, CompactionStatus, FailureKind};
 use api::io::AdminId;
@@ -33,6 +37,7 @@ use managed::{SetName, TrimHolder};
 use std::time::Duration;
 use subscription::MoveReply;
 use subscription::env::SubId;
+use tenancy::CleanupPolicy;
 
 const FORMAT_CHECK: Duration = Duration::from_secs(5);
 
@@ -114,9 +119,21 @@ impl Compaction {
         }
     }
 
+    /// Delays the next run if the change affects what it keeps.
+    pub(crate) fn handle_settings_changed(&mut self, before: &TopicSettings, log: &TopicLog, now: Mono) {
+        let rules = |settings: &TopicSettings| {
+            let retention = settings.kafka_cleanup().map(|_| settings.retention());
+            (settings.policies.storage.compaction_threshold_bytes, settings.kafka_cleanup(), retention)
+        };
+        if log.is_ready() && rules(before) != rules(&log.settings) && (self.state.is_some() || trigger::is_needed(log))
+        {
+            self.state(now).trigger.record_change(now);
+        }
+    }
+
     /// Called when the log has grown or the policies have changed.
     pub(crate) fn consider_compaction(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if self.state.is_some() || trigger::growth(log).is_some() {
+        if self.state.is_some() || trigger::is_needed(log) {
             self.state(env.now.mono).advance(log, env);
         }
     }
@@ -142,7 +159,7 @@ impl Compaction {
         } else {
             create_cursor(id, log, env); // I2
         }
-        state.request_run(log, env);
+        state.request_run(Cause::Request, log, env);
         state.advance(log, env);
     }
 
@@ -152,7 +169,8 @@ impl Compaction {
             let reason = format!("topic {} has no key index until every node of the region is upgraded", log.name);
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
-        lookup::start(id, &key, state.engine(log, env), log, env);
+        let engine = state.engine.get_or_insert_with(|| new_engine(log, env));
+        lookup::start(id, &key, engine, TopicHost { log, env, trigger: &state.trigger });
         state.advance(log, env);
     }
 
@@ -186,9 +204,11 @@ impl Compaction {
     /// Deletes the index, empties the compacted log and moves its horizon to `end`. True once that is durable.
     pub(crate) fn truncate(&mut self, end: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> bool {
         let (state, end) = (self.state(env.now.mono), end.min(log.stable_position()));
-        let horizon = log.compacted.horizon().map(|horizon| horizon.max(end));
+        // A compacted log that remains from an earlier `cleanup.policy` is removed, so that retention applies again.
+        let is_remainder = log.cleanup_policy() == Some(CleanupPolicy::Delete);
+        let horizon = log.compacted.horizon().filter(|_| !is_remainder).map(|horizon| horizon.max(end));
         let is_done = match log.compacted.summary() {
-            Some(summary) => summary.entries == 0 && summary.horizon >= end,
+            Some(summary) => !is_remainder && summary.entries == 0 && summary.horizon >= end,
             None => log.ledger.store().attached(SetName::Keys).is_none(),
         };
         if !is_done {
@@ -237,13 +257,7 @@ impl State {
     }
 
     fn engine(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) -> &mut Engine {
-        self.engine.get_or_insert_with(|| {
-            let mut engine = Box::new(Engine::new(&log.ledger, [log.rng.next_u64(), log.rng.next_u64()]));
-            if let Some(rows) = env.core.options.sim_overrides.and_then(|overrides| overrides.index_records) {
-                engine.limit_rows(rows);
-            }
-            engine
-        })
+        self.engine.get_or_insert_with(|| new_engine(log, env))
     }
 
     fn is_resetting(&self) -> bool {
@@ -267,8 +281,8 @@ impl State {
         }
     }
 
-    fn request_run(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) {
-        (self.requested_ms, self.failure) = (Some(env.now.wall_ms), None);
+    fn request_run(&mut self, cause: Cause, log: &mut TopicLog, env: &TopicEnv<'_>) {
+        (self.requested_ms, self.trigger.cause, self.failure) = (Some(env.now.wall_ms), cause, None);
         self.protect(log, env);
     }
 
@@ -277,9 +291,10 @@ impl State {
         if !log.is_ready() {
             return;
         }
+        self.trigger.observe(log, env.now);
         self.consider_run(log, env);
         let Some(engine) = &mut self.engine else { return };
-        let events = engine.poll(&mut TopicHost { log, env });
+        let events = engine.poll(&mut TopicHost { log, env, trigger: &self.trigger });
         if engine.is_idle(env.now.mono) {
             self.engine = None;
             env.limits.key_indexes.remove(log.slot);
@@ -302,19 +317,24 @@ impl State {
             return;
         }
         if self.requested_ms.is_none() {
-            let Some(due) = self.trigger.due(log) else { return };
-            if due > env.now.mono {
-                self.check_at = Some(due);
-                return;
-            }
+            let cause = match self.trigger.due(log, env.now) {
+                Due::Run(cause) => cause,
+                Due::RemoveCompactedLog => return self.engine(log, env).reset(None),
+                Due::Later(at) => {
+                    self.check_at = at;
+                    return;
+                }
+            };
             // A pending run would block truncation for the whole upgrade.
             if !env.core.is_format_6_enabled() {
                 self.check_at = Some(env.now.mono + FORMAT_CHECK);
                 return;
             }
-            self.request_run(log, env);
+            self.request_run(cause, log, env);
         }
-        if log.compacted.horizon().is_some_and(|horizon| horizon >= log.stable_position()) {
+        // With Kafka's configs, a run also removes what has expired.
+        let has_no_growth = log.compacted.horizon().is_some_and(|horizon| horizon >= log.stable_position());
+        if has_no_growth && log.settings.kafka_cleanup().is_none() {
             self.finish_run(Ok(0), log, env);
         } else if env.core.is_format_6_enabled() {
             self.engine(log, env).compact();
@@ -346,8 +366,11 @@ impl State {
         self.protect(log, env);
     }
 
-    /// The engine's reset has ended, for a deletion or a truncation.
+    /// The engine's reset has ended, for a deletion, a truncation or a change of `cleanup.policy`.
     fn finish_deletion(&mut self, result: Result<(), keys::Error>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if result.is_err() {
+            self.trigger.record_run(env.now.mono, false);
+        }
         if let Some(id) = self.deletion.take() {
             (self.requested_ms, self.failure, self.stats) = (None, None, CompactionStats::default());
             env.limits.key_indexes.end_run(log.slot);
@@ -363,6 +386,14 @@ impl State {
         (self.check_at, self.readers) = (Some(env.now.mono), LaggingReaders::at(log.compacted.horizon()));
         self.protect(log, env);
     }
+}
+
+fn new_engine(log: &mut TopicLog, env: &TopicEnv<'_>) -> Box<Engine> {
+    let mut engine = Box::new(Engine::new(&log.ledger, [log.rng.next_u64(), log.rng.next_u64()]));
+    if let Some(rows) = env.core.options.sim_overrides.and_then(|overrides| overrides.index_records) {
+        engine.limit_rows(rows);
+    }
+    engine
 }
 
 /// Creates the cursor before the first entry, and replies once it is durable.

@@ -111,8 +111,10 @@ impl OffsetQueries {
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let expires = || env.core.directory.kafka_cleanup(&log.name).is_some_and(|cleanup| cleanup.expires_values);
-        if matches!(call.query, OffsetQuery::DeleteBefore(_)) && log.keeps_latest_values() && !expires() {
+        if matches!(call.query, OffsetQuery::DeleteBefore(_))
+            && log.keeps_latest_values()
+            && !log.expires_latest_values()
+        {
             let text = format!("topic {} is compacted; delete its records with tombstones", log.name);
             return call.respond(Err((ErrorCode::NotAllowed, text)), env.out);
         }
@@ -375,8 +377,12 @@ fn start_offset(log: &TopicLog) -> u64 {
     first_offset(log).max(LogStart::of(log).map_or(0, |start| start.offset))
 }
 
-/// A lower bound of the readable offsets; `u64::MAX` if there is none. The compacted log does not record its first offset.
+/// A lower bound of the readable offsets; `u64::MAX` if there is none. Only Kafka's `cleanup.policy` records the
+/// first offset of a compacted log.
 fn first_offset(log: &TopicLog) -> u64 {
+    if let Some(kafka) = log.compacted_kafka_state() {
+        return kafka.start_offset;
+    }
     let chain = log.ledger.chain();
     // A replica may begin with a gap, and a consumer in that gap has missed nothing.
     let is_whole_replica = log.state.offsets.is_some() && chain.dropped_up_to() == Position::EARLIEST;

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use subscription::{Subscription, SubscriptionOptions};
-use tenancy::{EffectivePolicies, KafkaLog, Persistence, Rollover};
+use tenancy::{CleanupPolicy, EffectivePolicies, KafkaCleanup, KafkaLog, Persistence, Rollover};
 
 /// Maximum distinct log options kept for sharing.
 const OPTIONS_MAX: usize = 32;
@@ -87,6 +87,10 @@ impl TopicSettings {
             raise_quorums(&mut policies.storage.persistence, kafka);
         }
         Self { policies, remote_regions, kafka }
+    }
+
+    pub(crate) fn kafka_cleanup(&self) -> Option<KafkaCleanup> {
+        self.kafka.map(|kafka| kafka.cleanup)
     }
 
     /// Whether the topic derives state from its log that a restart must rebuild.
@@ -220,8 +224,13 @@ pub fn replication_of(persistence: &Persistence, core: &BrokerContext) -> Replic
     ReplicationConfig::new(ensemble, write_quorum, ack_quorum).unwrap_or(ReplicationConfig::SINGLE)
 }
 
-/// The retention of a topic's log. With a threshold, everything is kept for the first run (`compaction` I3).
+/// The retention of a topic's log. With a threshold, everything is kept for the first run (`compaction` I3). After that, a topic
+/// with Kafka's `cleanup.policy=compact` retains nothing that is compacted.
 pub(crate) fn log_retention(settings: &TopicSettings, is_compacted: bool) -> Retention {
-    let awaits_first_run = settings.policies.storage.compaction_threshold_bytes.is_some() && !is_compacted;
-    if awaits_first_run { Retention::FOREVER } else { settings.retention() }
+    let is_kafka_compacted = settings.kafka_cleanup().is_some_and(|cleanup| cleanup.policy != CleanupPolicy::Delete);
+    match settings.policies.storage.compaction_threshold_bytes {
+        Some(_) if !is_compacted => Retention::FOREVER,
+        Some(_) if is_kafka_compacted => Retention::NONE,
+        Some(_) | None => settings.retention(),
+    }
 }

@@ -20,7 +20,7 @@ mod writer;
 pub use block::{Block, Damaged, LiveEntry, pack};
 pub use log::{CompactedLog, CompactedRead, ReadError};
 use managed::{AttachmentError, AttachmentRequest, AttachmentResponse};
-pub use summary::Summary;
+pub use summary::{KafkaState, Summary};
 pub use writer::{Writer, removal};
 
 /// Sends a request to the managed ledger and returns its context.

@@ -4,7 +4,7 @@
 
 use crate::block::Block;
 use crate::index::{PAGE_ROWS, Row, encode_page};
-use crate::summary::Summary;
+use crate::summary::{KafkaState, Summary};
 use crate::{Response, Submit};
 use base::{EntryData, LedgerId, Position};
 use managed::{AttachmentError, AttachmentRequest, AttachmentResponse, SetCommit, SetName};
@@ -96,6 +96,11 @@ impl Writer {
         self.is_finished = true;
         self.queue.extend(std::mem::take(&mut self.rows).chunks(PAGE_ROWS).map(encode_page));
         self.pump(submit);
+    }
+
+    /// Sets [`Summary::kafka`] for the commit.
+    pub fn set_kafka_state(&mut self, state: Option<KafkaState>) {
+        self.summary.kafka = state;
     }
 
     /// Whether this writer waits for the request with this context.

@@ -1,6 +1,7 @@
 //! One compaction run.
 //!
 //! **States**  Queued → RollingOver → Selecting (scan, full merge, commit of the index) → Copying (commit of the compacted log).
+//! A run that only applies retention goes from Queued to Copying.
 //!
 //! **Invariants**
 //! - I1  the two commits are independent. A winner at or before the old horizon was also a winner at that horizon, so an index that
@@ -11,6 +12,7 @@
 use crate::copy::Copying;
 use crate::host::{Error, Io};
 use crate::index::Index;
+use crate::plan::{RunPlan, Scope};
 use crate::sort::Sorter;
 use base::{Mono, Position};
 use std::time::Duration;
@@ -24,8 +26,8 @@ const ROLLOVER_WAIT: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub(crate) enum Run {
     Queued,
-    RollingOver { last: Position, until: Mono },
-    Selecting,
+    RollingOver { last: Position, until: Mono, plan: RunPlan },
+    Selecting(RunPlan),
     Copying { copying: Box<Copying>, messages: u64 },
 }
 
@@ -33,8 +35,15 @@ impl Run {
     /// Advances what precedes the index's work.
     pub(crate) fn prepare(&mut self, index: &mut Index, sort_rows: usize, io: &mut Io<'_>) {
         if matches!(self, Self::Queued) {
-            if let Err(retry_at) = io.host.admit_run() {
-                return io.wake_at(retry_at);
+            let plan = match io.host.admit_run() {
+                Ok(plan) => plan,
+                Err(retry_at) => return io.wake_at(retry_at),
+            };
+            if plan.scope == Scope::Nothing {
+                let summary = io.host.compacted();
+                let copying = Box::new(Copying::of_compacted_log(summary, plan));
+                *self = Self::Copying { copying, messages: summary.map_or(0, |summary| summary.messages) };
+                return;
             }
             let (chain, mut until) = (io.host.log().chain(), io.now());
             let last = chain.last_confirmed();
@@ -42,23 +51,26 @@ impl Run {
                 io.host.roll_over();
                 until = until + ROLLOVER_WAIT;
             }
-            *self = Self::RollingOver { last, until };
+            *self = Self::RollingOver { last, until, plan };
         }
-        if let Self::RollingOver { last, until } = *self {
+        if let Self::RollingOver { last, until, plan } = *self {
             if io.now() < until && io.host.log().chain().end_of_closed(last.ledger).is_none() {
                 return io.wake_at(io.now() + ROLLOVER_POLL);
             }
-            let target = io.host.stable().max(io.horizon().unwrap_or(Position::EARLIEST));
-            index.select_winners(target, Sorter::new(sort_rows));
-            *self = Self::Selecting;
+            let horizon = io.horizon().unwrap_or(Position::EARLIEST);
+            let limit = if let Scope::UpTo(limit) = plan.scope { limit.max(horizon) } else { Position::LATEST };
+            index.select_winners(io.host.stable().clamp(horizon, limit), limit, Sorter::new(sort_rows));
+            *self = Self::Selecting(plan);
         }
     }
 
     /// At the end, returns the number of messages that the run has removed.
     pub(crate) fn poll(&mut self, index: &mut Index, io: &mut Io<'_>) -> Result<Option<u64>, Error> {
-        if let Some(winners) = index.take_winners().transpose()? {
+        if let Self::Selecting(plan) = *self
+            && let Some(winners) = index.take_winners().transpose()?
+        {
             let messages = winners.messages + io.host.compacted().map_or(0, |summary| summary.messages);
-            *self = Self::Copying { copying: Box::new(Copying::new(winners)), messages }; // I1
+            *self = Self::Copying { copying: Box::new(Copying::of_winners(winners, plan)), messages }; // I1
         }
         let Self::Copying { copying, messages } = self else { return Ok(None) };
         if !copying.poll(io)? {

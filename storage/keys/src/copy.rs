@@ -9,9 +9,10 @@ use crate::host::{Error, Io, Task, Ticket};
 use crate::index::Winners;
 use crate::ledgers::Feeder;
 use crate::message::retain;
+use crate::plan::RunPlan;
 use base::{LedgerId, Position};
 use bytes::Bytes;
-use compacted::{Block, LiveEntry, Writer, pack};
+use compacted::{Block, LiveEntry, Summary, Writer, pack};
 use managed::AttachmentRequest;
 use runs::{Merge, Next};
 use std::collections::VecDeque;
@@ -34,7 +35,10 @@ enum Need {
 /// The state that moves to the pool and back.
 #[derive(Debug)]
 struct Work {
-    locations: Merge<3>,
+    /// `None` copies every entry up to the horizon.
+    locations: Option<Merge<3>>,
+    horizon: Position,
+    plan: RunPlan,
     /// The next entry to copy, and its live batch indexes so far.
     next: Option<(Position, Vec<u32>)>,
     entries: VecDeque<LiveEntry>,
@@ -60,7 +64,8 @@ impl Work {
     fn copy(&mut self) -> Need {
         let mut cost = 0;
         while cost + self.decompressed_bytes < JOB_COST_MAX {
-            match self.locations.peek() {
+            let Some(locations) = &mut self.locations else { return self.copy_all() };
+            match locations.peek() {
                 Next::Starved { .. } => break,
                 Next::End if self.next.is_none() => return Need::Nothing,
                 Next::Row((_, [ledger, entry, index])) => {
@@ -68,7 +73,7 @@ impl Work {
                     let (next, indexes) = self.next.get_or_insert((position, Vec::new()));
                     if *next == position {
                         indexes.extend((index as u32).checked_sub(1));
-                        self.locations.pop();
+                        locations.pop();
                         cost += LOCATION_COST;
                         continue;
                     }
@@ -87,6 +92,13 @@ impl Work {
         Need::Locations
     }
 
+    fn copy_all(&mut self) -> Need {
+        while let Some(entry) = self.entries.pop_front() {
+            self.push(entry);
+        }
+        if self.read_up_to < self.horizon { Need::Entries(self.read_up_to.next()) } else { Need::Nothing }
+    }
+
     /// An entry is missing if it was trimmed before the topic's first compaction.
     fn copy_entry(&mut self, position: Position, mut indexes: Vec<u32>) {
         while self.entries.pop_front_if(|entry| entry.position < position).is_some() {}
@@ -98,7 +110,14 @@ impl Work {
                 return;
             }
         }
-        let mut entry = retain(entry, &indexes, &mut self.decompressed_bytes);
+        let entry = retain(entry, &indexes, &mut self.decompressed_bytes);
+        self.push(entry);
+    }
+
+    fn push(&mut self, mut entry: LiveEntry) {
+        if !self.plan.retains(&entry) {
+            return;
+        }
         // The entry may wait for many more reads, and must not keep the buffer of this one alive.
         entry.data.head = Bytes::copy_from_slice(&entry.data.head);
         entry.data.body = Bytes::copy_from_slice(&entry.data.body);
@@ -124,9 +143,27 @@ pub(crate) struct Copying {
 }
 
 impl Copying {
-    pub(crate) fn new(Winners { horizon, locations, feeder, .. }: Winners) -> Self {
+    pub(crate) fn of_winners(
+        Winners { horizon, locations, feeder, tombstone_ms, .. }: Winners,
+        mut plan: RunPlan,
+    ) -> Self {
+        plan.kafka.iter_mut().for_each(|state| state.tombstone_ms = tombstone_ms);
+        Self::new(horizon, Some(locations), feeder, plan)
+    }
+
+    /// Copies what retention keeps of the compacted log.
+    pub(crate) fn of_compacted_log(summary: Option<Summary>, mut plan: RunPlan) -> Self {
+        if let Some((new, old)) = plan.kafka.as_mut().zip(summary.and_then(|summary| summary.kafka)) {
+            new.tombstone_ms = old.tombstone_ms;
+        }
+        Self::new(summary.map_or(Position::EARLIEST, |summary| summary.horizon), None, Feeder::new(Vec::new()), plan)
+    }
+
+    fn new(horizon: Position, locations: Option<Merge<3>>, feeder: Feeder, plan: RunPlan) -> Self {
         let work = Work {
             locations,
+            horizon,
+            plan,
             next: None,
             entries: VecDeque::new(),
             read_up_to: Position::EARLIEST,
@@ -153,6 +190,7 @@ impl Copying {
             io.charge(std::mem::take(&mut work.decompressed_bytes));
             self.writer.push(std::mem::take(&mut work.blocks), &mut submitter(&mut self.writes, io));
             if work.need == Need::Nothing {
+                self.writer.set_kafka_state(work.plan.kafka);
                 self.writer.finish(self.horizon, &mut submitter(&mut self.writes, io));
             } else {
                 self.work = Some(work);
@@ -187,7 +225,7 @@ impl Copying {
             work.read_up_to = entries.last().map_or(end, |entry| entry.position);
             (work.entries, work.need, self.read) = (entries.into(), Need::Locations, None);
         }
-        self.feeder.poll(&mut work.locations, TASK, io)
+        work.locations.as_mut().map_or(Ok(true), |locations| self.feeder.poll(locations, TASK, io))
     }
 }
 

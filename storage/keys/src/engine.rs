@@ -76,7 +76,7 @@ impl Engine {
     /// `seed` is used if the log has no index yet.
     pub fn new(log: &ManagedLedger, seed: Seed) -> Self {
         Self {
-            index: Index::open(log.store().attached(SetName::Keys), seed),
+            index: Index::open(log.store().attached(SetName::Keys), seed, false),
             cache: Cache::default(),
             requests: Requests::default(),
             waiters: VecDeque::new(),
@@ -155,7 +155,11 @@ impl Engine {
         let allowance = io.host.memory_allowance(self.memory_bytes()).min(self.allowance_max);
         self.poll_reset(io, &mut events);
         if !matches!(self.reset, Some(Reset::Committing(_))) {
+            self.apply_key_rule(io);
             self.poll_index(allowance / 2, io, &mut events);
+            if self.has_other_key_rule(io) && !io.requests.is_committing() && matches!(self.run, Some(Run::Queued)) {
+                io.wake_at(io.now()); // The commit that delayed the change has just ended.
+            }
             self.poll_lookups(io, &mut events);
             self.poll_reset(io, &mut events);
         }
@@ -174,10 +178,29 @@ impl Engine {
         self.index.memtable_bytes() + self.cache.bytes()
     }
 
+    fn has_other_key_rule(&self, io: &Io<'_>) -> bool {
+        self.index.coverage.has_byte_keys != io.host.key_rules().has_byte_keys
+    }
+
+    /// Reopens the index if the topic identifies keys by another rule, as soon as no run or commit is in progress.
+    fn apply_key_rule(&mut self, io: &mut Io<'_>) {
+        if self.has_other_key_rule(io) && matches!(self.run, None | Some(Run::Queued)) && !io.requests.is_committing() {
+            [Task::Scan, Task::Merge].into_iter().for_each(|task| io.end(task));
+            self.waiters.iter_mut().for_each(|waiter| waiter.lookup.restart(io));
+            self.reopen_index(io);
+        }
+    }
+
+    fn reopen_index(&mut self, io: &Io<'_>) {
+        let set = io.host.log().store().attached(SetName::Keys);
+        self.index = Index::open(set, self.index.seed, io.host.key_rules().has_byte_keys);
+    }
+
     fn poll_index(&mut self, memtable_bytes: usize, io: &mut Io<'_>, events: &mut Vec<Event>) {
         let position = self.waiters.back().map_or(Position::EARLIEST, |waiter| waiter.target);
         let follows_tail = !io.is_due(self.serves_until);
-        if let Some(run) = &mut self.run {
+        let is_outdated = self.has_other_key_rule(io);
+        if let Some(run) = self.run.as_mut().filter(|run| !(is_outdated && matches!(run, Run::Queued))) {
             run.prepare(&mut self.index, self.sort_rows, io);
         }
         self.index.poll(Demand { position, follows_tail, memtable_bytes }, io);
@@ -236,7 +259,7 @@ impl Engine {
             Some(Reset::Committing(ctx)) => {
                 let Some(response) = io.take_response(ctx) else { return };
                 io.host.adopt_compacted();
-                self.index = Index::open(io.host.log().store().attached(SetName::Keys), self.index.seed);
+                self.reopen_index(io);
                 (self.cache, self.reset) = (Cache::default(), None);
                 events.push(Event::Reset(response.map(drop).map_err(Error::from)));
             }

@@ -7,6 +7,8 @@ use crate::message::{Decoded, Unreadable};
 use crate::row::{Domain, EntryInfo, KeyHash, KeyRow, Kind, Row, Seed, hash};
 use crate::stored::Coverage;
 use base::{Position, RegionId};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use compacted::LiveEntry;
 use wire::stored::StoredHead;
 
@@ -77,7 +79,10 @@ impl Hashing {
                 if let Some(key) = single.partition_key.as_deref().filter(|_| is_live) {
                     let hash = self.hash_key(key, single.partition_key_b64_encoded());
                     let kind = kind(decoded.deletes_key(&message));
-                    rows.push(KeyRow::message(hash, kind, Some(index), published).0);
+                    let row = KeyRow::message(hash, kind, Some(index), published);
+                    let row =
+                        if decoded.is_kafka && kind == Kind::Tombstone { row.into_kafka_tombstone() } else { row };
+                    rows.push(row.0);
                 }
             }
             return Ok(());
@@ -97,6 +102,7 @@ impl Hashing {
 
     fn hash_key(&mut self, key: &str, is_binary: bool) -> KeyHash {
         self.coverage.has_binary_keys |= is_binary;
-        hash(self.seed, Domain::Key, key.as_bytes())
+        let decoded = if is_binary && self.coverage.has_byte_keys { STANDARD.decode(key).ok() } else { None };
+        hash(self.seed, Domain::Key, decoded.as_deref().unwrap_or(key.as_bytes()))
     }
 }

@@ -7,7 +7,8 @@
 //!
 //! **Tests**  `tests/model.rs`.
 
-use crate::resolve::Lifetimes;
+use crate::plan::RunPlan;
+use crate::resolve::KeyRules;
 use base::{LedgerId, Mono, Now, Position, RegionId, earliest};
 use bytes::Bytes;
 use compacted::{CompactedRead, LiveEntry, Response, Summary};
@@ -29,7 +30,7 @@ pub trait Host {
     fn region(&self) -> RegionId;
     /// Whether other regions may publish to the topic.
     fn is_replicated(&self) -> bool;
-    fn lifetimes(&self) -> Lifetimes;
+    fn key_rules(&self) -> KeyRules;
     fn log(&self) -> &ManagedLedger;
     /// The last durable position that no open transaction holds back.
     fn stable(&self) -> Position;
@@ -50,8 +51,8 @@ pub trait Host {
     fn charge(&mut self, bytes: u64) -> Mono;
     /// Reports the bytes of the memtable and cache, and returns how many they may take.
     fn memory_allowance(&mut self, used: usize) -> usize;
-    /// Requests one of the node's slots for compaction runs. An error says when to try again.
-    fn admit_run(&mut self) -> Result<(), Mono>;
+    /// Requests one of the node's slots for compaction runs, and returns what the run does. An error says when to try again.
+    fn admit_run(&mut self) -> Result<RunPlan, Mono>;
 }
 
 /// Identifies a request.
@@ -169,9 +170,15 @@ impl Io<'_> {
         self.horizon().is_some_and(|horizon| position <= horizon)
     }
 
-    /// False if the entry was certainly trimmed.
+    /// Retention has removed the entries before this position from the compacted log.
+    pub(crate) fn compacted_start(&self) -> Position {
+        self.host.compacted().and_then(|summary| summary.kafka).map_or(Position::EARLIEST, |kafka| kafka.start)
+    }
+
+    /// False if the entry was certainly trimmed, or has expired.
     pub(crate) fn may_be_stored(&self, position: Position) -> bool {
-        self.is_compacted(position) || self.host.log().chain().contains(position)
+        position >= self.compacted_start()
+            && (self.is_compacted(position) || self.host.log().chain().contains(position))
     }
 
     pub(crate) fn end(&mut self, task: Task) {

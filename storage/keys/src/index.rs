@@ -45,6 +45,8 @@ pub(crate) struct Winners {
     pub messages: u64,
     pub locations: Merge<3>,
     pub feeder: Feeder,
+    /// See [`compacted::KafkaState::tombstone_ms`].
+    pub tombstone_ms: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -57,8 +59,16 @@ enum Scan {
 /// A compaction's request for a full merge.
 #[derive(Debug)]
 enum Selection {
-    Requested { target: Position, sorter: Sorter },
-    Merging { horizon: Position, messages: u64 },
+    /// The new horizon will be between `target` and `limit`.
+    Requested {
+        target: Position,
+        limit: Position,
+        sorter: Sorter,
+    },
+    Merging {
+        horizon: Position,
+        messages: u64,
+    },
     Done(Result<Winners, Error>),
 }
 
@@ -83,10 +93,10 @@ pub(crate) struct Index {
 }
 
 impl Index {
-    pub(crate) fn empty(seed: Seed) -> Self {
+    fn empty(seed: Seed, has_byte_keys: bool) -> Self {
         Self {
             seed,
-            coverage: Coverage::EMPTY,
+            coverage: Coverage { has_byte_keys, ..Coverage::EMPTY },
             runs: Arc::new([]),
             error: None,
             loader: None,
@@ -101,13 +111,17 @@ impl Index {
         }
     }
 
-    /// The committed index, or an empty one with this seed.
-    pub(crate) fn open(set: Option<&AttachedSet>, seed: Seed) -> Self {
+    /// The committed index, or an empty one with this seed. One that has hashed binary keys by the other rule is rebuilt.
+    pub(crate) fn open(set: Option<&AttachedSet>, seed: Seed, has_byte_keys: bool) -> Self {
         let Some((set, manifest)) = set.and_then(|set| Some((set, Manifest::of(set)?))) else {
-            return Self::empty(seed);
+            return Self::empty(seed, has_byte_keys);
         };
-        let (seed, coverage) = (manifest.seed, manifest.coverage); // I2
-        Self { coverage, loader: Some(Loader::new(set, manifest)), ..Self::empty(seed) }
+        let (empty, stored) = (Self::empty(manifest.seed, has_byte_keys), manifest.coverage);
+        if stored.has_binary_keys && stored.has_byte_keys != has_byte_keys {
+            return empty;
+        }
+        let coverage = Coverage { has_byte_keys, ..stored }; // I2
+        Self { coverage, loader: Some(Loader::new(set, manifest)), ..empty }
     }
 
     pub(crate) fn covers(&self, position: Position) -> bool {
@@ -122,9 +136,10 @@ impl Index {
         self.active.find(hash).chain(self.frozen.find(hash))
     }
 
-    /// Starts to find the winners up to at least `target`.
-    pub(crate) fn select_winners(&mut self, target: Position, sorter: Sorter) {
-        self.selection = Some(Selection::Requested { target, sorter });
+    /// Starts to find the winners up to at least `target` and at most `limit`. If lookups have moved the index beyond the limit,
+    /// the messages after it supersede earlier ones too.
+    pub(crate) fn select_winners(&mut self, target: Position, limit: Position, sorter: Sorter) {
+        self.selection = Some(Selection::Requested { target, limit, sorter });
         self.scan_retry_at = Mono(0);
     }
 
@@ -154,7 +169,9 @@ impl Index {
             match loader.poll(io) {
                 Ok(None) => return Ok(()),
                 Ok(Some(runs)) => self.runs = runs.into(),
-                Err(Error::Corrupt(_)) => self.coverage = Coverage::EMPTY,
+                Err(Error::Corrupt(_)) => {
+                    self.coverage = Coverage { has_byte_keys: self.coverage.has_byte_keys, ..Coverage::EMPTY };
+                }
                 Err(error) => return Err(error),
             }
             self.loader = None;
@@ -181,6 +198,10 @@ impl Index {
         if matches!(self.scan, Scan::Idle) && self.should_scan(demand, io) {
             let from = self.coverage.last.next();
             let limit = io.horizon().filter(|horizon| from <= *horizon).unwrap_or_else(|| io.host.stable()); // I1
+            let limit = match self.selection {
+                Some(Selection::Requested { limit: selected, .. }) if from <= selected => limit.min(selected),
+                _ => limit,
+            };
             if let Some(ticket) = io.scan(Task::Scan, from) {
                 self.scan = Scan::Reading { ticket, limit };
             }
@@ -208,28 +229,31 @@ impl Index {
     fn consider_merge(&mut self, demand: Demand, io: &mut Io<'_>) {
         let last = self.coverage.last;
         let is_ready = |selection: &mut _| matches!(selection, Selection::Requested { target, .. } if last >= *target);
-        let (task, kept, sorter) = if let Some(Selection::Requested { sorter, .. }) = self.selection.take_if(is_ready) {
-            let messages = std::mem::take(&mut self.coverage.messages);
-            self.selection = Some(Selection::Merging { horizon: last, messages });
-            (Task::Compaction, 0, Some(sorter))
-        } else if (self.memtable_bytes() >= demand.memtable_bytes || self.unflushed_bytes >= UNFLUSHED_BYTES_MAX)
-            && io.is_due(self.merge_retry_at)
-        {
-            (Task::Merge, runs_to_keep(&self.runs), None)
-        } else {
-            return;
-        };
-        let first = if io.horizon().is_some() { Position::EARLIEST } else { io.host.log().chain().first() };
+        let old_horizon = io.horizon().unwrap_or(Position::EARLIEST);
+        let mut new_horizon = old_horizon;
+        let (task, kept, sorter) =
+            if let Some(Selection::Requested { limit, sorter, .. }) = self.selection.take_if(is_ready) {
+                new_horizon = last.min(limit);
+                let messages = std::mem::take(&mut self.coverage.messages);
+                self.selection = Some(Selection::Merging { horizon: new_horizon, messages });
+                (Task::Compaction, 0, Some(sorter))
+            } else if (self.memtable_bytes() >= demand.memtable_bytes || self.unflushed_bytes >= UNFLUSHED_BYTES_MAX)
+                && io.is_due(self.merge_retry_at)
+            {
+                (Task::Merge, runs_to_keep(&self.runs), None)
+            } else {
+                return;
+            };
+        let first = if io.horizon().is_some() { io.compacted_start() } else { io.host.log().chain().first() };
         self.coverage.opaque.take_if(|(_, last)| *last < first);
         self.coverage.last_sealed.take_if(|last| *last < first);
-        // Readers get a value until a compaction removes it, and its lifetime may be raised before that.
-        let mut lifetimes = io.host.lifetimes();
-        lifetimes.value_ms.take_if(|_| task != Task::Compaction);
         let pruning = Pruning {
             first,
             first_opaque: self.coverage.opaque.map(|(first, _)| first),
             is_replicated: io.host.is_replicated() || self.coverage.has_several_origins(),
-            lifetimes,
+            old_horizon,
+            new_horizon,
+            rules: io.host.key_rules(),
             now_ms: io.host.now().wall_ms,
         };
         self.frozen.append(&mut self.active);
@@ -244,12 +268,12 @@ impl Index {
             io.end(Task::Merge);
         }
         match result {
-            Ok(Merged { runs, winners }) => {
+            Ok(Merged { runs, winners, tombstone_ms }) => {
                 (self.runs, self.frozen, self.error) = (runs.into(), Memtable::default(), None);
                 if let (Some((locations, feeder)), Some(Selection::Merging { horizon, messages })) =
                     (winners, &self.selection)
                 {
-                    let winners = Winners { horizon: *horizon, messages: *messages, locations, feeder };
+                    let winners = Winners { horizon: *horizon, messages: *messages, locations, feeder, tombstone_ms };
                     self.selection = Some(Selection::Done(Ok(winners)));
                 }
             }

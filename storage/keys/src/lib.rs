@@ -5,7 +5,7 @@
 //! position, and copies them into a new compacted log. Memory is bounded, and all work per message runs in the pool.
 //!
 //! **Reading order**  `row` → `resolve` (which message is the latest) → `hashing`, `memtable`, `stored`, `merge` → `index` →
-//! `lookup`; `sort`, `copy` → `compaction`; then `engine`, which polls them all through `host`.
+//! `lookup`; `plan`, `sort`, `copy` → `compaction`; then `engine`, which polls them all through `host`.
 //!
 //! **Out of scope**  When to compact, and what holds back trimming (`topic`); storing and reading the result (`compacted`).
 //!
@@ -24,6 +24,7 @@ mod lookup;
 mod memtable;
 mod merge;
 mod message;
+mod plan;
 mod resolve;
 mod row;
 mod sort;
@@ -35,5 +36,6 @@ pub use engine::{Engine, Event, LOOKUP_TIMEOUT, LOOKUPS_MAX};
 pub use host::{Completion, Error, Host, Output, Ticket, Work, whole_entries};
 pub use lookup::{Found, LookupError};
 pub use message::{Unreadable, Value};
-pub use resolve::{GRACE_MS, Lifetimes};
+pub use plan::{Expiry, RunPlan, Scope};
+pub use resolve::{GRACE_MS, KeyRules};
 pub use row::Seed;

@@ -80,11 +80,14 @@ enum Stage {
 #[derive(Debug)]
 pub(crate) struct Lookup {
     pub task: Task,
+    /// The hash of the key's bytes.
     hash: KeyHash,
-    /// The hash of the key's Base64 text, which is tried second.
-    binary_hash: Option<KeyHash>,
+    /// The hash of the key's Base64 text, which is tried second if that identifies binary keys.
+    binary_hash: KeyHash,
     /// While that is tried: the result for the key as text.
     text_result: Option<Found>,
+    /// The key is UTF-8. Otherwise only a binary key can match.
+    is_text: bool,
     /// A winner that was not found in the logs.
     missing: Option<KeyRow>,
     retries: u32,
@@ -93,10 +96,24 @@ pub(crate) struct Lookup {
 
 impl Lookup {
     pub(crate) fn new(task: Task, seed: Seed, key: &[u8]) -> Self {
-        let (text, binary) = (hash(seed, Domain::Key, key), hash(seed, Domain::Key, STANDARD.encode(key).as_bytes()));
-        let (hash, binary_hash, text_result) =
-            if std::str::from_utf8(key).is_ok() { (text, Some(binary), None) } else { (binary, None, Some(None)) };
-        Self { task, hash, binary_hash, text_result, missing: None, retries: 0, stage: Stage::Start }
+        let binary_hash = hash(seed, Domain::Key, STANDARD.encode(key).as_bytes());
+        let hash = hash(seed, Domain::Key, key);
+        Self {
+            task,
+            hash,
+            binary_hash,
+            text_result: None,
+            is_text: std::str::from_utf8(key).is_ok(),
+            missing: None,
+            retries: 0,
+            stage: Stage::Start,
+        }
+    }
+
+    /// Starts again, because the index was replaced.
+    pub(crate) fn restart(&mut self, io: &mut Io<'_>) {
+        io.end(self.task);
+        (self.text_result, self.stage) = (None, Stage::Start);
     }
 
     pub(crate) fn poll(
@@ -105,6 +122,9 @@ impl Lookup {
         cache: &mut Cache,
         io: &mut Io<'_>,
     ) -> Result<Option<Found>, LookupError> {
+        if !self.is_text && !index.coverage.has_byte_keys {
+            self.text_result.get_or_insert(None);
+        }
         loop {
             let found = match self.poll_hash(index, cache, io) {
                 Ok(None) => return Ok(None),
@@ -119,23 +139,24 @@ impl Lookup {
                 return Ok(Some(found.filter(|value| value.has_binary_key || value.payload.is_none()).or(text_result)));
             }
             let has_value = found.as_ref().is_some_and(|value| value.payload.is_some());
-            let Some(hash) = self.binary_hash.filter(|_| !has_value && index.coverage.has_binary_keys) else {
+            if has_value || !index.coverage.has_binary_keys || index.coverage.has_byte_keys {
                 return Ok(Some(found));
-            };
-            (self.hash, self.text_result, self.stage) = (hash, Some(found), Stage::Start);
+            }
+            (self.text_result, self.stage) = (Some(found), Stage::Start);
         }
     }
 
     fn poll_hash(&mut self, index: &Index, cache: &mut Cache, io: &mut Io<'_>) -> Result<Option<Found>, LookupError> {
+        let hash = if self.text_result.is_some() { self.binary_hash } else { self.hash };
         loop {
             self.stage = match &mut self.stage {
                 Stage::Start => {
-                    let (rows, runs) = (index.find_in_memory(self.hash).collect(), Arc::clone(&index.runs));
+                    let (rows, runs) = (index.find_in_memory(hash).collect(), Arc::clone(&index.runs));
                     let (coverage, run) = (index.coverage, runs.len());
                     Stage::Searching(Search { rows, coverage, runs, run, blocks: 0..0, read: None })
                 }
                 Stage::Searching(search) => {
-                    if !search.poll(self.hash, self.task, cache, io)? {
+                    if !search.poll(hash, self.task, cache, io)? {
                         return Ok(None);
                     }
                     let winner = latest_of(&search.rows);

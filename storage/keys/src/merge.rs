@@ -49,6 +49,8 @@ pub(crate) struct Merged {
     pub runs: Vec<StoredRun>,
     /// The locations that the compacted log keeps, in log order.
     pub winners: Option<(Merge<3>, Feeder)>,
+    /// See [`compacted::KafkaState::tombstone_ms`].
+    pub tombstone_ms: u64,
 }
 
 /// The state that moves to the pool and back.
@@ -63,13 +65,15 @@ struct Work {
     filter: Option<FilterBuilder>,
     sorter: Option<Sorter>,
     time_max_ms: u64,
+    tombstone_ms: u64,
     blocks: Vec<Bytes>,
     finished: Option<(Run<WORDS>, Filter)>,
 }
 
 impl Work {
     fn run(mut self: Box<Self>) -> Box<Self> {
-        let Self { memtable, sources, resolver, pruning, writer, filter, sorter, time_max_ms, .. } = &mut *self;
+        let Self { memtable, sources, resolver, pruning, writer, filter, sorter, time_max_ms, tombstone_ms, .. } =
+            &mut *self;
         if let Some(memtable) = memtable.take() {
             *sources.source_mut(sources.sources().len() - 1) = RunReader::of_rows(memtable.to_sorted());
         }
@@ -79,8 +83,12 @@ impl Work {
             if let Some(filter) = filter {
                 filter.insert(row.hash());
             }
-            if let Some(sorter) = sorter.as_mut().filter(|_| pruning.is_visible(row)) {
+            if let Some(sorter) = sorter
+                && row.position() <= pruning.new_horizon
+                && pruning.is_visible(row)
+            {
                 sorter.push(row.location());
+                *tombstone_ms = pruning.retained_since_ms(row).unwrap_or(0).max(*tombstone_ms);
             }
         };
         for _ in 0..JOB_ROWS {
@@ -132,6 +140,7 @@ impl Merging {
             writer: RunWriter::new(rows),
             sorter,
             time_max_ms: 0,
+            tombstone_ms: 0,
             blocks: Vec::new(),
             finished: None,
         };
@@ -173,6 +182,7 @@ impl Merging {
         Ok(io.take_response(commit).transpose()?.map(|_| Merged {
             runs: std::mem::take(&mut self.runs),
             winners: work.sorter.take().map(|sorter| sorter.into_merge(self.spill.ledger())),
+            tombstone_ms: work.tombstone_ms,
         }))
     }
 }

@@ -1,7 +1,7 @@
 //! Decoding of stored entries: their keys, the value of one message, and a batch reduced to its live messages. Runs in the pool.
 //!
-//! As in Pulsar, a key is identified by its stored text, which for a binary key is Base64, and a message with a null or empty
-//! payload is a tombstone. In a Kafka batch only a null value is.
+//! As in Pulsar, a binary key is decoded as its Base64 text, and a message with a null or empty payload is a tombstone.
+//! In a Kafka batch only a null value is.
 //!
 //! **Tests**  `tests/formats.rs`.
 
@@ -50,7 +50,7 @@ pub enum Unreadable {
 pub(crate) struct Decoded {
     pub metadata: MessageMetadata,
     payload: Bytes,
-    is_kafka: bool,
+    pub is_kafka: bool,
 }
 
 impl Decoded {

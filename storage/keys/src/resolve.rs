@@ -8,6 +8,7 @@
 //! - I2  a partial merge keeps a row per origin, because older rows of that origin may raise its time. Only a full merge, which
 //!   sees every row, drops losers, tombstones and chunks.
 //! - I3  every chunk of the winner is kept, and so are recent chunks of a message that is not complete yet.
+//! - I4  a tombstone's lifetime starts with the first run that commits it to the compacted log. A rebuilt index starts it again.
 //!
 //! **Tests**  `tests/model.rs`, `tests/formats.rs`.
 
@@ -19,11 +20,15 @@ pub const GRACE_MS: u64 = 7 * 24 * 3_600_000;
 /// Chunks of one message that are buffered. Beyond that they are kept unexamined.
 const CHUNKS_MAX: usize = 1 << 16;
 
-/// How long the latest message of a key stays, from its publish time. By default values stay, and tombstones do not.
+/// How a topic treats keys and tombstones. The default is Pulsar's behaviour.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Lifetimes {
+pub struct KeyRules {
+    /// How long a tombstone of a Pulsar producer stays after its first compaction.
     pub tombstone_ms: u64,
-    pub value_ms: Option<u64>,
+    /// The same for a Kafka record.
+    pub kafka_tombstone_ms: u64,
+    /// A binary key is identified by its bytes, as in Kafka, and not by its Base64 text.
+    pub has_byte_keys: bool,
 }
 
 /// What a full merge drops.
@@ -33,25 +38,40 @@ pub(crate) struct Pruning {
     pub first: Position,
     /// Tombstones after this position may delete a value in an opaque entry, so readers must get them.
     pub first_opaque: Option<Position>,
+    /// The horizon of the committed compacted log.
+    pub old_horizon: Position,
+    /// The horizon of the compacted log that this merge selects; the old one if it selects none.
+    pub new_horizon: Position,
     /// Another region may still send an older value of a deleted key.
     pub is_replicated: bool,
-    pub lifetimes: Lifetimes,
+    pub rules: KeyRules,
     pub now_ms: u64,
 }
 
 impl Pruning {
-    /// Whether a row that the merge has kept belongs in the compacted log.
+    /// Whether readers must get a row that the merge has kept.
     pub(crate) fn is_visible(&self, row: KeyRow) -> bool {
-        let (age_ms, follows_opaque) =
-            (self.now_ms.saturating_sub(row.time_ms()), self.first_opaque.is_some_and(|first| first < row.position()));
-        match row.kind() {
-            Some(Kind::Tombstone) => follows_opaque || age_ms < self.lifetimes.tombstone_ms,
-            // A record without a timestamp has the time 0.
-            Some(Kind::Value) => {
-                follows_opaque || row.time_ms() == 0 || self.lifetimes.value_ms.is_none_or(|max| age_ms < max)
-            }
-            Some(Kind::Chunked | Kind::Opaque) | None => true,
+        row.kind() != Some(Kind::Tombstone)
+            || self.first_opaque.is_some_and(|first| first < row.position())
+            || self.retained_since_ms(row).is_some()
+    }
+
+    /// For a tombstone whose lifetime has not ended: when it was first compacted (I4).
+    pub(crate) fn retained_since_ms(&self, row: KeyRow) -> Option<u64> {
+        let KeyRules { tombstone_ms, kafka_tombstone_ms, .. } = self.rules;
+        let lifetime_ms = if row.is_kafka_tombstone() { kafka_tombstone_ms } else { tombstone_ms };
+        if row.kind() != Some(Kind::Tombstone) || lifetime_ms == 0 {
+            return None;
         }
+        let committed_ms = row.compacted_ms().filter(|_| row.position() <= self.old_horizon);
+        let since_ms = committed_ms.unwrap_or(self.now_ms.next_multiple_of(1_000));
+        (self.now_ms < since_ms.saturating_add(lifetime_ms)).then_some(since_ms)
+    }
+
+    /// Records the time of a tombstone's first compaction in its row.
+    fn stamp(&self, row: KeyRow) -> KeyRow {
+        let since_ms = self.retained_since_ms(row).filter(|_| row.position() <= self.new_horizon);
+        since_ms.map_or(row, |since_ms| row.with_compacted_ms(since_ms))
     }
 
     fn is_recent(&self, row: KeyRow) -> bool {
@@ -122,7 +142,7 @@ impl Resolver {
         };
         if let Some(winner) = winner_of(self.latest.drain(..)).filter(|winner| pruning.keeps(*winner)) {
             self.winner = Some(winner.position());
-            keep(winner);
+            keep(pruning.stamp(winner));
         }
     }
 

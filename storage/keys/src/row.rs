@@ -1,7 +1,8 @@
 //! The rows of the key index, and the hash that identifies a key.
 //!
 //! A row is `[hash, hash, info, ledger, entry, time]`. The info word of a message has its kind in bits 0–1, its batch index plus
-//! one in bits 2–15 and its origin region in bits 16–23. That of a chunk has bit 63 set, so the chunks of a key follow its
+//! one in bits 2–15 and its origin region in bits 16–23. A tombstone has bit 24 set if it is a Kafka record, and the time of its
+//! first compaction in bits 25–62, in Unix seconds. The info word of a chunk has bit 63 set, so the chunks of a key follow its
 //! messages; bit 0 marks a last chunk, and bits 24–62 identify the chunked message.
 
 use base::{LedgerId, Position, RegionId};
@@ -13,6 +14,8 @@ pub(crate) const ROW_BYTES: usize = size_of::<Row>();
 pub(crate) type KeyHash = [u64; 2];
 
 const CHUNK: u64 = 1 << 63;
+const KAFKA_TOMBSTONE: u64 = 1 << 24;
+const COMPACTED_SHIFT: u32 = 25;
 
 /// The random seed of a topic's hash function. Tenants choose keys, so they must not be able to predict hashes.
 pub type Seed = [u64; 2];
@@ -102,6 +105,27 @@ impl KeyRow {
 
     pub(crate) fn with_time(mut self, time_ms: u64) -> Self {
         self.0[5] = time_ms;
+        self
+    }
+
+    pub(crate) fn into_kafka_tombstone(mut self) -> Self {
+        self.0[2] |= KAFKA_TOMBSTONE;
+        self
+    }
+
+    /// For a tombstone.
+    pub(crate) fn is_kafka_tombstone(self) -> bool {
+        self.0[2] & KAFKA_TOMBSTONE != 0
+    }
+
+    /// When a tombstone was first compacted, rounded up to a second.
+    pub(crate) fn compacted_ms(self) -> Option<u64> {
+        Some((self.0[2] >> COMPACTED_SHIFT) * 1_000).filter(|time_ms| *time_ms > 0)
+    }
+
+    pub(crate) fn with_compacted_ms(mut self, time_ms: u64) -> Self {
+        let other_bits = self.0[2] & ((1 << COMPACTED_SHIFT) - 1);
+        self.0[2] = other_bits | (time_ms.div_ceil(1_000) << COMPACTED_SHIFT & !CHUNK);
         self
     }
 

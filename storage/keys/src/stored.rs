@@ -13,6 +13,8 @@ use runs::{CorruptRun, Run, RunMeta};
 use serde::{Deserialize, Serialize};
 
 const VERSION: u8 = 1;
+/// The version of an index that has hashed binary keys by their bytes. A version of the server without this rule rebuilds it.
+const BYTE_KEYS_VERSION: u8 = 2;
 const LOAD_BYTES: u32 = 1 << 20;
 
 /// The part of the log that some rows cover, and what was seen in it.
@@ -28,6 +30,9 @@ pub(crate) struct Coverage {
     /// The last such entry that a consumer can read.
     pub last_sealed: Option<Position>,
     pub has_binary_keys: bool,
+    /// [`crate::KeyRules::has_byte_keys`]. It is stored as the version.
+    #[serde(skip)]
+    pub has_byte_keys: bool,
 }
 
 impl Coverage {
@@ -38,6 +43,7 @@ impl Coverage {
         opaque: None,
         last_sealed: None,
         has_binary_keys: false,
+        has_byte_keys: false,
     };
 
     pub(crate) fn has_several_origins(&self) -> bool {
@@ -62,7 +68,9 @@ pub(crate) struct Manifest {
 
 impl Manifest {
     pub(crate) fn of(set: &AttachedSet) -> Option<Self> {
-        let manifest: Self = postcard::from_bytes(set.state.strip_prefix(&[VERSION])?).ok()?;
+        let [version @ (VERSION | BYTE_KEYS_VERSION), encoded @ ..] = &set.state[..] else { return None };
+        let mut manifest: Self = postcard::from_bytes(encoded).ok()?;
+        manifest.coverage.has_byte_keys = *version == BYTE_KEYS_VERSION;
         (manifest.runs.len() == set.ledgers.len()).then_some(manifest)
     }
 }
@@ -85,7 +93,8 @@ pub(crate) fn commit(seed: Seed, coverage: Coverage, runs: &[StoredRun]) -> SetC
         time_max_ms: run.time_max_ms,
     };
     let manifest = Manifest { seed, coverage, runs: runs.iter().map(record).collect() };
-    let state = postcard::to_extend(&manifest, vec![VERSION]).expect("a vector grows");
+    let version = if coverage.has_byte_keys && coverage.has_binary_keys { BYTE_KEYS_VERSION } else { VERSION };
+    let state = postcard::to_extend(&manifest, vec![version]).expect("a vector grows");
     SetCommit { set: SetName::Keys, ledgers: runs.iter().map(|run| run.ledger).collect(), state: state.into() }
 }
 

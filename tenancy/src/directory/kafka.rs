@@ -14,31 +14,6 @@ pub const KAFKA_TOPIC: &str = "meridian.kafka";
 /// Kafka's default: seven days.
 pub const KAFKA_RETENTION_MINUTES: i32 = 7 * 24 * 60;
 
-/// Kafka's default for `delete.retention.ms`: one day.
-const TOMBSTONE_MS: u64 = 86_400_000;
-
-/// The configs for compaction that have no Pulsar policy, from a topic's properties.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct KafkaCleanup {
-    /// `delete.retention.ms`.
-    pub tombstone_ms: u64,
-    /// `cleanup.policy=compact,delete`: the retention time also applies to the latest values.
-    pub expires_values: bool,
-    /// `retention.ms`, or 0. No younger value expires, because a change of configs writes the retention policy first.
-    pub value_ms_min: u64,
-}
-
-impl KafkaCleanup {
-    fn of(record: &TopicRecord) -> Self {
-        let config = |name: &str| record.properties.get(name).map_or("", String::as_str);
-        Self {
-            tombstone_ms: config("kafka.delete.retention.ms").parse().unwrap_or(TOMBSTONE_MS),
-            value_ms_min: config("kafka.retention.ms").parse().map_or(0, i64::cast_unsigned),
-            expires_values: ["compact,delete", "delete,compact"].contains(&config("kafka.cleanup.policy")),
-        }
-    }
-}
-
 /// The kind of record that has the property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Record {
@@ -50,21 +25,20 @@ impl Directory {
     /// Tracks whether a changed record has [`KAFKA_TOPIC`].
     pub(super) fn apply_kafka_property(&mut self, topic: &TopicName, record: Record, value: Option<&[u8]>) {
         let parsed = value.and_then(|bytes| serde_json::from_slice::<TopicRecord>(bytes).ok());
-        let cleanup =
-            parsed.filter(|parsed| parsed.properties.contains_key(KAFKA_TOPIC)).as_ref().map(KafkaCleanup::of);
-        if !topic.is_persistent() || cleanup == self.cleanup_in(topic, record) {
+        let is_marked = parsed.is_some_and(|parsed| parsed.properties.contains_key(KAFKA_TOPIC));
+        if !topic.is_persistent() || is_marked == self.has_kafka_property(topic, record) {
             return;
         }
         self.generation += 1;
-        self.in_namespace(topic, |topics, (_, local)| match cleanup {
-            Some(cleanup) => topics.kafka.insert((local, record), cleanup),
-            None => topics.kafka.remove(&(local, record)),
+        self.in_namespace(topic, |topics, (_, local)| match is_marked {
+            true => topics.kafka.insert((local, record)),
+            false => topics.kafka.remove(&(local, record)),
         });
     }
 
-    fn cleanup_in(&self, topic: &TopicName, record: Record) -> Option<KafkaCleanup> {
-        let topics = self.topics.get(topic.namespace()).filter(|topics| !topics.kafka.is_empty())?;
-        topics.kafka.get(&(topic.local().into(), record)).copied()
+    fn has_kafka_property(&self, topic: &TopicName, record: Record) -> bool {
+        let topics = self.topics.get(topic.namespace()).filter(|topics| !topics.kafka.is_empty());
+        topics.is_some_and(|topics| topics.kafka.contains(&(topic.local().into(), record)))
     }
 
     /// Whether any topic of the namespace has [`KAFKA_TOPIC`].
@@ -82,15 +56,10 @@ impl Directory {
 
     /// Whether the topic or its partitioned topic has [`KAFKA_TOPIC`].
     pub fn is_kafka_topic(&self, topic: &TopicName) -> bool {
-        self.kafka_cleanup(topic).is_some()
-    }
-
-    /// `None` unless the topic or its partitioned topic has [`KAFKA_TOPIC`].
-    pub fn kafka_cleanup(&self, topic: &TopicName) -> Option<KafkaCleanup> {
-        if !topic.is_persistent() || !self.has_kafka_topics(topic.namespace()) {
-            return None;
-        }
-        self.cleanup_in(&topic.partitioned(), Record::Partitioned).or_else(|| self.cleanup_in(topic, Record::Topic))
+        topic.is_persistent()
+            && self.has_kafka_topics(topic.namespace())
+            && (self.has_kafka_property(&topic.partitioned(), Record::Partitioned)
+                || self.has_kafka_property(topic, Record::Topic))
     }
 
     /// The retention of a topic if neither it nor its namespace sets one.

@@ -1,6 +1,7 @@
 //! Kafka's topic configs for a topic's log that have no Pulsar policy. They are properties of the topic, however it was created.
 
 use super::kafka::{KAFKA_TOPIC, Record};
+use super::kafka_cleanup::KafkaCleanup;
 use super::{Directory, TopicRecord};
 use base::TopicName;
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ pub const KAFKA_REPLICAS_MAX: u16 = 16;
 /// The configs of a topic that a Kafka client has created or configured. `None` is unset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KafkaLog {
+    pub cleanup: KafkaCleanup,
     pub segment_ms: Option<u64>,
     pub segment_bytes: Option<u64>,
     /// `message.timestamp.type=LogAppendTime`.
@@ -45,6 +47,7 @@ impl KafkaLog {
         let min_insync = count("kafka.min.insync.replicas").unwrap_or(1);
         let replicas = count(KAFKA_REPLICATION_FACTOR).unwrap_or(min_insync);
         Some(Self {
+            cleanup: KafkaCleanup::of(properties),
             segment_ms: number("kafka.segment.ms"),
             segment_bytes: number("kafka.segment.bytes"),
             uses_append_time: text("kafka.message.timestamp.type") == "LogAppendTime",

@@ -136,7 +136,14 @@ impl BackgroundLoader {
 
     /// Returns the topic's slot if this call loads it.
     fn load_if_needed(&mut self, name: &TopicName, router: &mut TopicRouter<'_>) -> Option<OwnerId> {
-        if router.topics.has(name) || !has_work(&router.core.directory.effective(name)?, router.core) {
+        if router.topics.has(name) {
+            return None;
+        }
+        let policies = router.core.directory.effective(name)?;
+        // Kafka's configs start compactions without new records.
+        let is_kafka_compacted = policies.storage.compaction_threshold_bytes.is_some()
+            && tenancy::kafka_log(&router.core.directory, name).is_some();
+        if !is_kafka_compacted && !has_work(&policies, router.core) {
             return None;
         }
         if router.core.owner_of(name) == Owner::Unowned {

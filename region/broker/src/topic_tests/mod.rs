@@ -19,6 +19,7 @@ mod generations;
 mod geo_status;
 mod inactive;
 mod incoming;
+mod kafka_cleanup;
 mod kafka_produce;
 mod kafka_regions;
 mod ledgers;

@@ -1,6 +1,7 @@
 //! Connects the key index's engine to the topic's logs, the pool and the node's limits.
 
 use crate::TopicEnv;
+use crate::compaction::trigger::Trigger;
 use crate::log::TopicLog;
 use crate::log::completion::Completion;
 use api::io::BrokerEffect;
@@ -14,6 +15,7 @@ use subscription::env::SubId;
 pub(super) struct TopicHost<'a, 'b> {
     pub log: &'a mut TopicLog,
     pub env: &'a mut TopicEnv<'b>,
+    pub trigger: &'a Trigger,
 }
 
 impl keys::Host for TopicHost<'_, '_> {
@@ -29,13 +31,13 @@ impl keys::Host for TopicHost<'_, '_> {
         !self.log.settings.remote_regions.is_empty()
     }
 
-    fn lifetimes(&self) -> keys::Lifetimes {
-        let cleanup = self.env.core.directory.kafka_cleanup(&self.log.name).unwrap_or_default();
-        let minutes = u64::try_from(self.log.settings.policies.storage.retention.minutes).ok();
-        let value_ms = minutes
-            .filter(|minutes| cleanup.expires_values && *minutes > 0)
-            .map(|minutes| (minutes * 60_000).max(cleanup.value_ms_min));
-        keys::Lifetimes { tombstone_ms: cleanup.tombstone_ms, value_ms }
+    fn key_rules(&self) -> keys::KeyRules {
+        let tombstone_ms = self.log.settings.kafka_cleanup().map(|cleanup| cleanup.tombstone_ms);
+        keys::KeyRules {
+            tombstone_ms: tombstone_ms.unwrap_or(0),
+            kafka_tombstone_ms: tombstone_ms.unwrap_or(tenancy::KAFKA_TOMBSTONE_MS),
+            has_byte_keys: self.log.settings.kafka_cleanup().is_some(),
+        }
     }
 
     fn log(&self) -> &ManagedLedger {
@@ -98,8 +100,9 @@ impl keys::Host for TopicHost<'_, '_> {
         self.env.limits.key_indexes.allowance(self.log.slot, used)
     }
 
-    fn admit_run(&mut self) -> Result<(), Mono> {
-        self.env.limits.key_indexes.admit_run(self.env.now.mono, self.log.slot)
+    fn admit_run(&mut self) -> Result<keys::RunPlan, Mono> {
+        let plan = self.trigger.plan(self.log, self.env.now)?;
+        self.env.limits.key_indexes.admit_run(self.env.now.mono, self.log.slot).map(|()| plan)
     }
 }
 

@@ -12,7 +12,8 @@ use context::limits::DispatchLimit;
 use keys::{Engine, Found, LookupError, Value};
 use std::sync::Arc;
 
-pub(super) fn start(id: AdminId, key: &[u8], engine: &mut Engine, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+pub(super) fn start(id: AdminId, key: &[u8], engine: &mut Engine, host: TopicHost<'_, '_>) {
+    let TopicHost { log, env, trigger } = host;
     if key.len() > KEY_BYTES_MAX {
         let reason = format!("the key has {} bytes, and a lookup accepts at most {KEY_BYTES_MAX}", key.len());
         return fail(env.out, id, FailureKind::Precondition, reason);
@@ -22,7 +23,7 @@ pub(super) fn start(id: AdminId, key: &[u8], engine: &mut Engine, log: &mut Topi
         let reason = format!("topic {} has reached a dispatch rate limit; try again, or raise the limit", log.name);
         return fail(env.out, id, FailureKind::TooMany, reason);
     }
-    if let Err(error) = engine.get(id.0, key, &TopicHost { log, env }) {
+    if let Err(error) = engine.get(id.0, key, &TopicHost { log, env, trigger }) {
         respond(id, Err(error), log, env);
     }
 }

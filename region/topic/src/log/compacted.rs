@@ -3,11 +3,33 @@
 use crate::log::TopicLog;
 use api::admin_command::StartAt;
 use base::{Now, Position};
-use compacted::{CompactedLog, CompactedRead, Submit};
+use compacted::{CompactedLog, CompactedRead, KafkaState, Submit};
 use managed::SetName;
 use subscription::env::SubId;
+use tenancy::CleanupPolicy;
 
 impl TopicLog {
+    /// Kafka's `cleanup.policy`, if it decides what the compacted log keeps. That is `Delete` only while a compacted log remains
+    /// from an earlier policy.
+    pub(crate) fn cleanup_policy(&self) -> Option<CleanupPolicy> {
+        let policy = self.settings.kafka_cleanup()?.policy;
+        let has_threshold = self.settings.policies.storage.compaction_threshold_bytes.is_some();
+        let applies = match policy {
+            CleanupPolicy::Delete => !has_threshold && self.compacted_kafka_state().is_some(),
+            CleanupPolicy::Compact | CleanupPolicy::CompactAndDelete => has_threshold,
+        };
+        applies.then_some(policy)
+    }
+
+    /// Whether retention applies to the compacted log.
+    pub(crate) fn expires_latest_values(&self) -> bool {
+        self.cleanup_policy().is_some_and(|policy| policy != CleanupPolicy::Compact)
+    }
+
+    pub(crate) fn compacted_kafka_state(&self) -> Option<KafkaState> {
+        self.compacted.summary()?.kafka
+    }
+
     /// Runs `act` on the compacted log, with a function that sends its requests.
     pub(crate) fn with_compacted<R>(&mut self, now: Now, act: impl FnOnce(&mut CompactedLog, Submit<'_>) -> R) -> R {
         act(&mut self.compacted, &mut |request| {
@@ -21,9 +43,9 @@ impl TopicLog {
     pub(crate) fn adopt_compacted(&mut self, now: Now) {
         let set = self.ledger.store().attached(SetName::Compacted).cloned();
         if set.is_some() || self.compacted.as_used().is_some() {
-            let before = self.compacted.horizon();
+            let before = self.compacted.summary().copied();
             self.with_compacted(now, |log, submit| log.adopt(set.as_ref(), submit));
-            self.has_grown |= self.compacted.horizon() != before; // Wakes the consumers.
+            self.has_grown |= self.compacted.summary().copied() != before; // Wakes the consumers.
         }
     }
 

@@ -10,7 +10,8 @@ impl Topic {
         self.apply_keys(env);
         let (derived, deduplicated) =
             (self.log.settings.derives_state(), self.log.settings.policies.deduplication_enabled);
-        self.log.settings = env.settings.of(&self.log.name, env.core);
+        let before = std::mem::replace(&mut self.log.settings, env.settings.of(&self.log.name, env.core));
+        self.compaction.handle_settings_changed(&before, &self.log, env.now.mono);
         self.log.is_offload_stale = true;
         env.limits.reconfigure(self.log.slot, &self.log.name, &self.log.settings.policies.rates, env.core);
         if self.log.is_ready() && !self.log.settings.remote_regions.is_empty() && !derived {

@@ -159,17 +159,41 @@ fn published_now(world: &World) -> MessageMetadata {
 }
 
 #[test]
-fn tombstones_and_values_stay_for_their_lifetimes() {
-    let mut world = world_of([message("undated=1")]);
-    world.topic.lifetimes = crate::Lifetimes { tombstone_ms: 100_000, value_ms: Some(200_000) };
-    world.append(batch(1, published_now(&world), &["a=1", "b=1", "a="]));
-    for expected in [&["undated=1", "b=1", "a="][..], &["undated=1", "b=1"], &["undated=1"]] {
-        world.append(message("=keyless"));
-        world.compact().unwrap();
-        assert_eq!(world.compacted_messages(), expected);
-        assert_eq!((world.get("a"), world.get("b").is_some()), (None, expected.contains(&"b=1")));
-        world.advance(Duration::from_secs(100));
+fn a_tombstone_stays_for_its_lifetime_from_the_first_run_that_succeeds() {
+    let mut world = world_of([batch(1, MessageMetadata::default(), &["a=1", "b=1", "a="])]);
+    world.topic.rules.tombstone_ms = 100_000;
+    // The run commits its index, but not its compacted log.
+    world.engine.compact();
+    world.poll();
+    while crate::Host::log(&world.topic).store().attached(managed::SetName::Keys).is_none() {
+        assert!(world.step());
     }
+    world.crash();
+    world.advance(Duration::from_secs(200));
+    for expected in [&["b=1", "a="][..], &["b=1", "a="], &["b=1"]] {
+        world.compact().unwrap();
+        assert_eq!(world.compacted_messages(), expected, "resolve I4");
+        world.crash();
+        world.advance(Duration::from_secs(60));
+    }
+}
+
+#[test]
+fn a_change_of_the_key_rule_rebuilds_the_index_also_during_a_lookup() {
+    let binary = MessageMetadata { partition_key_b64_encoded: Some(true), ..Default::default() };
+    // "YWJj" is the Base64 text of "abc".
+    let mut world = world_of([single(1, binary, "YWJj=binary")]);
+    world.compact().unwrap();
+    world.append(message("YWJj=text"));
+    let id = world.start_lookup(b"abc");
+    world.topic.rules.has_byte_keys = true;
+    world.run_until(|world| world.lookups.contains_key(&id));
+    assert_eq!(text_of(world.lookups.remove(&id).unwrap().unwrap()).as_deref(), Some("binary"));
+    world.compact().unwrap();
+    world.crash();
+    world.append(message("abc=new"));
+    world.compact().unwrap();
+    assert_eq!(world.compacted_messages(), ["YWJj=text", "abc=new"]);
 }
 
 #[test]
@@ -178,7 +202,7 @@ fn a_longer_lifetime_for_a_removed_tombstone_keeps_no_superseded_value() {
     world.topic.is_replicated = true;
     world.append(batch(1, published_now(&world), &["a=", "b=1"]));
     world.compact().unwrap();
-    world.topic.lifetimes.tombstone_ms = GRACE_MS;
+    world.topic.rules.tombstone_ms = GRACE_MS;
     world.append(message("b=2"));
     world.compact().unwrap();
     assert_eq!(world.compacted_messages(), ["b=2"]);

@@ -20,7 +20,8 @@ pub(super) struct Topic {
     next_ctx: u64,
     pub allowance: usize,
     pub is_replicated: bool,
-    pub lifetimes: crate::Lifetimes,
+    pub rules: crate::KeyRules,
+    pub plan: crate::RunPlan,
     /// The last position before an open transaction.
     pub held_at: Option<Position>,
     pub aborted: BTreeSet<Position>,
@@ -50,8 +51,8 @@ impl Host for Topic {
         RegionId(1)
     }
 
-    fn lifetimes(&self) -> crate::Lifetimes {
-        self.lifetimes
+    fn key_rules(&self) -> crate::KeyRules {
+        self.rules
     }
 
     fn is_replicated(&self) -> bool {
@@ -123,8 +124,8 @@ impl Host for Topic {
         self.allowance
     }
 
-    fn admit_run(&mut self) -> Result<(), Mono> {
-        Ok(())
+    fn admit_run(&mut self) -> Result<crate::RunPlan, Mono> {
+        Ok(self.plan)
     }
 }
 
@@ -148,7 +149,8 @@ impl World {
             next_ctx: 0,
             allowance,
             is_replicated: false,
-            lifetimes: crate::Lifetimes::default(),
+            rules: crate::KeyRules::default(),
+            plan: crate::RunPlan::default(),
             held_at: None,
             aborted: BTreeSet::new(),
             jobs_run: 0,
