@@ -15,6 +15,7 @@ mod connections;
 mod consumers;
 mod content;
 mod context;
+mod declarations;
 mod exception;
 mod fields;
 mod frame;

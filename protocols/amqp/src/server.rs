@@ -3,6 +3,7 @@
 use crate::admin;
 use crate::connection::Connection;
 use crate::connections::Connections;
+use crate::declarations::{self, Declarations};
 use crate::exception::Code;
 use base::{Mono, earliest};
 use queues::{Notice, VirtualHost};
@@ -16,6 +17,7 @@ pub(crate) struct Server {
     v1: amqp1::Connections,
     /// Connections of 0-9-1 that run after the current notices, so that their confirms are coalesced.
     runnable: BTreeSet<ClientId>,
+    declarations: Declarations,
 }
 
 impl Service for Server {
@@ -49,13 +51,17 @@ impl Service for Server {
     }
 
     fn advance(&mut self, env: &mut dyn Env) {
-        let Self { host, v091, v1, runnable } = self;
+        let Self { host, v091, v1, runnable, declarations } = self;
         host.advance(env);
         v091.advance(host, env);
         // The virtual host ends the loop when the turn's work is used up.
         loop {
             while let Some(notice) = host.poll(env) {
                 let id = notice.client();
+                if id == declarations::CLIENT {
+                    declarations.notify(notice, host, env);
+                    continue;
+                }
                 if v1.contains(id) {
                     v1.notify(notice, host, env);
                     continue;
@@ -85,6 +91,10 @@ impl Service for Server {
             (["connections"], false) => admin::list(request, v091, v1),
             (["connections", id], false) => admin::find(id, v091, v1).map(|(_, description)| description),
             (["connections", id], true) => admin::close(id, v091, v1, host, env),
+            ([AdminRequest::DECLARE, path @ ..], false) => {
+                self.declarations.start(path, request.body.as_ref().unwrap_or_default(), host, env)
+            }
+            ([AdminRequest::OUTCOME, id], false) => self.declarations.outcome(id),
             _ => host.handle_admin(request, env),
         }
     }

@@ -12,6 +12,16 @@ pub struct AdminRequest {
     /// The decoded segments after the namespace.
     pub path: Vec<String>,
     pub query: BTreeMap<String, String>,
+    /// Of a declaration. Its path starts with [`AdminRequest::DECLARE`], which earlier versions refuse.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub body: Option<Value>,
+}
+
+impl AdminRequest {
+    /// Followed by the path of an object to create. The response is `{"pending": ID}`.
+    pub const DECLARE: &str = "declare";
+    /// Followed by that id. The response is the same until the declaration has an outcome.
+    pub const OUTCOME: &str = "outcome";
 }
 
 /// A body, or an HTTP status with its reason.

@@ -8,12 +8,16 @@ use crate::handler::call::Call;
 use crate::handler::commands::unexpected;
 use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
-use crate::http::response::{ApiError, json};
+use crate::http::response::{ApiError, json, no_content};
 use api::admin_command::{AdminCommand, AdminReply};
-use base::NamespaceName;
+use base::{NamespaceName, TopicName};
 use serde_json::{Value, json};
 use service::{AdminRequest, Kind};
+use std::time::Duration;
 use tenancy::ServiceTopic;
+
+/// The pauses while a declaration is pending grow to this, which takes about 20 s.
+const PAUSE_MAX: Duration = Duration::from_secs(8);
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
     forward(context, call, AdminRequest::default())
@@ -23,14 +27,61 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     forward(context, call, AdminRequest { is_delete: true, ..AdminRequest::default() })
 }
 
-fn forward(context: &Context<'_>, call: Call, mut request: AdminRequest) -> Next {
+/// Declares an exchange, a queue or a binding, and responds once it is in effect.
+pub(crate) fn declare(context: &Context<'_>, call: Call) -> Next {
+    let (kind, namespace, mut path) = target(context, &call)?;
+    let topic = ServiceTopic::state(kind, &namespace).ok_or_else(unexpected)?;
+    path.insert(0, AdminRequest::DECLARE.to_owned());
+    let body = if call.body.is_empty() { json!({}) } else { call.json()? };
+    let request = AdminRequest { path, body: Some(body), ..AdminRequest::default() };
+    Declaration { topic, request, pause: Duration::ZERO }.send(None).map(Step::without_redirect)
+}
+
+struct Declaration {
+    topic: TopicName,
+    request: AdminRequest,
+    /// Before the next request to the service.
+    pause: Duration,
+}
+
+impl Declaration {
+    /// Sends it, or asks for the outcome of the pending one. A service that starts meanwhile gets it again.
+    fn send(mut self, pending: Option<String>) -> Next {
+        let request = match pending {
+            Some(id) => AdminRequest { path: vec![AdminRequest::OUTCOME.to_owned(), id], ..self.request.clone() },
+            None => self.request.clone(),
+        };
+        Step::command(AdminCommand::Service { topic: self.topic.clone(), request }, move |context, reply| {
+            let pending = match reply {
+                AdminReply::Service(Ok(body)) if body["pending"].is_null() => return Ok(Step::Reply(no_content())),
+                AdminReply::Service(Ok(body)) => body["pending"].as_str().map(str::to_owned),
+                AdminReply::Service(Err((503, _))) if self.pause < PAUSE_MAX => None,
+                AdminReply::Service(Err((status, reason))) => return Err(ApiError::new(status, reason)),
+                _ => return Err(unexpected()),
+            };
+            if self.pause >= PAUSE_MAX {
+                return Err(ApiError::new(503, "the declaration has not finished yet; repeat it"));
+            }
+            let deadline = Some(context.now.mono + self.pause);
+            self.pause = self.pause * 3 / 2 + Duration::from_millis(2);
+            Ok(Step::Wait { until: Box::new(|_| false), deadline, then: Box::new(move |_, ()| self.send(pending)) })
+        })
+    }
+}
+
+/// The service of a request, and the segments after its namespace.
+fn target(context: &Context<'_>, call: &Call) -> Result<(Kind, NamespaceName, Vec<String>), ApiError> {
     let namespace = call.namespace()?;
     require_namespace(context, &namespace)?;
     let (prefix, rest) = call.pattern.split_once("/:tenant/:namespace").unwrap_or_default();
     let kind = if prefix.ends_with(Kind::Mqtt.name()) { Kind::Mqtt } else { Kind::Amqp };
     let segments = rest.split('/').skip(1).map(|word| word.strip_prefix(':').map_or(word, |name| call.param(name)));
-    request.path = segments.map(str::to_owned).collect();
-    request.query = call.query;
+    Ok((kind, namespace, segments.map(str::to_owned).collect()))
+}
+
+fn forward(context: &Context<'_>, call: Call, mut request: AdminRequest) -> Next {
+    let (kind, namespace, path) = target(context, &call)?;
+    (request.path, request.query) = (path, call.query);
     let Some(topic) = ServiceTopic::state(kind, &namespace).filter(|topic| context.directory().has_topic(topic)) else {
         return Ok(Step::Reply(json(&without_service(kind, &namespace, &request)?)));
     };

@@ -161,6 +161,7 @@ impl Broker {
         let query =
             query.split('&').filter_map(|pair| pair.split_once('=')).map(|(name, value)| (name.into(), value.into()));
         let request = AdminRequest {
+            body: None,
             is_delete,
             path: path.split_terminator('/').map(Into::into).collect(),
             query: query.collect(),

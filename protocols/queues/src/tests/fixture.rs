@@ -244,7 +244,12 @@ impl Fixture {
 
     pub(super) fn admin(&mut self, is_delete: bool, path: &str, query: &[(&str, &str)]) -> serde_json::Value {
         let query = query.iter().map(|&(name, value)| (name.into(), value.into())).collect();
-        let request = AdminRequest { is_delete, path: path.split_terminator('/').map(str::to_owned).collect(), query };
+        let request = AdminRequest {
+            is_delete,
+            path: path.split_terminator('/').map(str::to_owned).collect(),
+            query,
+            body: None,
+        };
         self.host.settle();
         self.host.service.handle_admin(&request, &mut self.host.env).unwrap()
     }

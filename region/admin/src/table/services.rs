@@ -1,7 +1,7 @@
 //! Routes of the MQTT and AMQP services.
 
 use crate::policies::mqtt_permissions;
-use crate::services::{delete, get};
+use crate::services::{declare, delete, get};
 use crate::table::Route;
 
 pub(super) const MQTT: &[Route] = rows! { "admin/v2/meridian/mqtt/:tenant/:namespace";
@@ -22,10 +22,13 @@ pub(super) const AMQP: &[Route] = rows! { "admin/v2/meridian/amqp/:tenant/:names
     Get "" (Namespace ManageServices) get;
     Get "/queues" (Namespace ManageServices) get;
     Get "/queues/:queue" (Namespace ManageServices) get;
+    Put "/queues/:queue" (Namespace ManageServices) declare;
     Delete "/queues/:queue" (Namespace ManageServices) delete;
     Delete "/queues/:queue/messages" (Namespace ManageServices) delete;
     Get "/exchanges" (Namespace ManageServices) get;
+    Put "/exchanges/:exchange" (Namespace ManageServices) declare;
     Get "/bindings" (Namespace ManageServices) get;
+    Post "/bindings" (Namespace ManageServices) declare;
     Get "/connections" (Namespace ManageServices) get;
     Delete "/connections/:connection" (Namespace ManageServices) delete;
     Get "/route" (Namespace ManageServices) get;

@@ -1,7 +1,7 @@
 //! A region's declarative configuration as one file, for `meridian admin export` and `apply`.
 //!
 //! `layout` and `stored` define the file format and `shape` parses it. `fetch` reads a region into the same form, `plan` turns
-//! the difference into steps, and `steps` executes them. `setup` offers this to backups.
+//! the difference into steps, and `steps` executes them. `amqp` does both for AMQP's definitions. `setup` offers this to backups.
 //!
 //! **Invariants**
 //! - I1  nothing changes until the whole file is parsed and compared with the region: only [`execute`] writes.
@@ -9,6 +9,7 @@
 //!   no step deletes a tenant, a namespace, a topic or a schema.
 //! - I3  applying a file again produces no steps.
 
+mod amqp;
 mod fetch;
 mod layout;
 mod plan;
@@ -21,12 +22,13 @@ mod tests;
 
 pub use steps::{Outcome, Step};
 
-use super::api::{Api, entries};
+use super::api::{Api, REQUESTS_MAX, entries};
 use super::pipeline::plan::{Change, Options};
 use super::{pipeline, yaml};
 use crate::admin::request::Request;
 use crate::http::encode;
 use exit::Failure;
+use futures_util::{StreamExt, stream};
 use serde_json::json;
 use serde_json::{Map, Value};
 use std::path::Path;
@@ -42,7 +44,7 @@ const ERRORS_SHOWN_MAX: usize = 20;
 /// If one of them does not exist, or a request fails.
 pub async fn export(api: &Api, scope: &Value) -> Result<Value, Failure> {
     let groups = if scope.is_null() { Value::Null } else { json!({}) };
-    let region = fetch::region(api, &groups, scope).await?;
+    let mut region = fetch::region(api, &groups, scope).await?;
     for (name, namespaces) in entries(scope) {
         let tenant =
             region["tenants"].get(name).ok_or_else(|| Failure::refused(format!("Tenant does not exist: {name}")))?;
@@ -50,7 +52,22 @@ pub async fn export(api: &Api, scope: &Value) -> Result<Value, Failure> {
             return Err(Failure::refused(format!("Namespace does not exist: {name}/{local}")));
         }
     }
+    let read = stream::iter(namespaces(&region)).map(async |(tenant, local)| {
+        let definitions = amqp::export(api, &format!("{tenant}/{local}")).await;
+        (tenant, local, definitions)
+    });
+    for (tenant, local, definitions) in read.buffered(REQUESTS_MAX).collect::<Vec<_>>().await {
+        region["tenants"][tenant]["namespaces"][local]["amqp"] = definitions;
+    }
     Ok(layout::FILE.normalize(&region))
+}
+
+/// The tenant and the local name of each namespace in a manifest.
+fn namespaces(manifest: &Value) -> Vec<(String, String)> {
+    let of_tenant = |(name, tenant): (&String, &Value)| {
+        entries(&tenant["namespaces"]).map(|(local, _)| (name.clone(), local.clone())).collect::<Vec<_>>()
+    };
+    entries(&manifest["tenants"]).flat_map(of_tenant).collect()
 }
 
 /// Reads and validates a manifest file; `-` is standard input.
@@ -105,7 +122,13 @@ pub async fn plan_steps(api: &Api, file: &str, wanted: &Value) -> Result<Vec<Ste
     let names = |of: &Value| each(of, &|_| Value::Null);
     let scope =
         each(&wanted["tenants"], &|tenant| each(&tenant["namespaces"], &|namespace| names(&namespace["topics"])));
-    let actual = fetch::region(api, &names(&wanted["resourceGroups"]), &scope).await?;
+    let mut actual = fetch::region(api, &names(&wanted["resourceGroups"]), &scope).await?;
+    for (tenant, local) in namespaces(&actual) {
+        if !wanted["tenants"][&tenant]["namespaces"][&local]["amqp"].is_null() {
+            let (definitions, _) = amqp::fetch(api, &format!("{tenant}/{local}")).await?;
+            actual["tenants"][tenant]["namespaces"][local]["amqp"] = definitions;
+        }
+    }
     let mut plan = plan::plan(wanted, &actual, api.clusters().await?);
     for group in plan.groups.iter().filter(|group| wanted["resourceGroups"].get(group).is_none()) {
         // If the caller may not read groups, the step reports the error instead.

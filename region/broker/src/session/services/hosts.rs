@@ -4,7 +4,7 @@
 //!
 //! **Invariants**
 //! - I1  a service has at most one host here. It runs while this node owns the state topic and this region serves the namespace.
-//! - I2  only a client starts a service that has no state topic.
+//! - I2  only a client or a declaration starts a service that has no state topic.
 
 use crate::session::authentication::identity::ConnIdentity;
 use crate::session::env::SessionEnv;
@@ -194,7 +194,7 @@ impl Hosts {
         env: &mut SessionEnv<'_>,
     ) {
         let exists = |service: &_| self.state_topics.contains_key(service) || self.by_service.contains_key(service);
-        let Some(service) = service_of(topic).filter(exists) else {
+        let Some(service) = service_of(topic).filter(|service| request.body.is_some() || exists(service)) else {
             return reply::fail(env.router.out, id, FailureKind::NotFound, format!("Topic {topic} not found")); // I2
         };
         match self.find_or_start(&service, topic, env) {

@@ -64,6 +64,25 @@ const NAMESPACE: Shape = record! {
     "topicPermissions" Named(|key| topic(key).map(drop), &GRANTS);
     "mqttPermissions" Named(non_empty, &Named(topic_filter, &Set(&Word("produce consume"))));
     "topics" Named(non_partition_topic, &TOPIC);
+    "amqp" AMQP;
+};
+pub(super) const AMQP: Shape =
+    record! { "exchanges" Named(non_empty, &EXCHANGE); "queues" Named(non_empty, &QUEUE); "bindings" List(&BINDING); };
+pub(super) const EXCHANGE: Shape = record! {
+    "type" Word("direct fanout topic headers x-delayed-message") => Fault;
+    "durable" Flag => Means("true"); "autoDelete" Flag => Blank("false"); "internal" Flag => Blank("false");
+    "arguments" record! { "alternate-exchange" Text; "x-delayed-type" Word("direct fanout topic headers"); };
+};
+pub(super) const QUEUE: Shape = record! {
+    "durable" Flag => Means("true"); "autoDelete" Flag => Blank("false");
+    "arguments" Open(&[keys! {
+        "x-expires" MILLIS; "x-message-ttl" MILLIS; "x-max-length-bytes" BYTES;
+        "x-dead-letter-exchange" Text; "x-dead-letter-routing-key" Text;
+    }]);
+};
+pub(super) const BINDING: Shape = record! {
+    "source" NAME => Fault; "destination" NAME => Fault; "destinationType" Word("queue exchange") => Blank("\"queue\"");
+    "routingKey" Text => Blank("\"\""); "arguments" FREE_FORM;
 };
 const TOPIC: Shape = record! {
     "partitions" COUNT => Blank("0");
@@ -102,6 +121,8 @@ const DURABILITY: &[Key] = keys! {
 };
 const OF_BOTH: &[Key] = keys! {
     "replication" NAMES;
+    // Keys are applied in order, and this one keeps the latest values under a short retention.
+    "compactionThreshold" Number(Kind::Bytes, 0, i64::MAX);
     "retention" Checked(|value| to_validation(typed::<Retention>(value)?.check()), &record! {
         "retentionTimeInMinutes" Number(Kind::Minutes, -1, INT) => Fault;
         "retentionSizeInMB" Number(Kind::Mebibytes, -1, i64::MAX) => Fault;
@@ -126,7 +147,6 @@ const OF_BOTH: &[Key] = keys! {
     "subscriptionTypesEnabled" Set(&Word(SUBSCRIPTION_TYPES));
     "maxConsumersPerSubscription" COUNT;
     "maxSubscriptionsPerTopic" COUNT;
-    "compactionThreshold" Number(Kind::Bytes, 0, i64::MAX);
     "deduplicationSnapshotInterval" SECONDS;
     "schemaCompatibilityStrategy" Word(STRATEGIES) => Blank("\"UNDEFINED\"");
     "entryFilters" record! { "entryFilterNames" Text => Fault; };

@@ -1,9 +1,9 @@
 //! Planner: computes the steps from a region's actual state to the file's desired state. No I/O.
 
-use super::layout;
 use super::layout::{DISPATCH, GROUP, NAMES, NAMESPACE_POLICIES, QUOTA, SCHEMA, TENANT, TOPIC_POLICIES, full_name};
 use super::shape::{Absence, Key, Shape};
 use super::steps::Step;
+use super::{amqp, layout};
 use crate::admin::api::{entries, strings};
 use crate::admin::request::{Request, argument};
 use crate::admin::value::scalar;
@@ -68,7 +68,13 @@ fn setting(method: &'static str, path: String, to: &Value) -> Vec<Request> {
 
 impl Plan {
     /// Adds a step unless the value is already as desired.
-    fn change(&mut self, description: String, from: Value, to: Value, requests: Vec<Request>) -> Option<&mut Step> {
+    pub(super) fn change(
+        &mut self,
+        description: String,
+        from: Value,
+        to: Value,
+        requests: Vec<Request>,
+    ) -> Option<&mut Step> {
         if from == to {
             return None;
         }
@@ -143,6 +149,8 @@ impl Plan {
         for (key, topic) in entries(&wanted["topics"]) {
             self.topic(&full_name(&name, key), topic, &actual["topics"][key]);
         }
+        // After the topics, so that a queue finds its topic with its partitions and policies.
+        amqp::plan(self, &name, &wanted["amqp"], &actual["amqp"]);
         self.grants(&object, &wanted["permissions"], &actual["permissions"]);
         for (key, roles) in entries(&wanted["topicPermissions"]) {
             let topic = self.topic_object(&full_name(&name, key));

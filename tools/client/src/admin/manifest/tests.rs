@@ -172,3 +172,17 @@ fn every_duration_and_size_is_exact_or_refused_or_rounded_up_with_a_warning() {
     let offload = |value| format!("policies: {{offloadPolicies: {{managedLedgerOffloadThresholdInBytes: {value}}}}}");
     assert_eq!(diff(&offload("1024"), &offload("1K")), [""; 0]);
 }
+
+#[test]
+fn amqp_definitions_are_declared_once_and_never_changed() {
+    let found = "amqp: {exchanges: {e: {type: topic}}, queues: {q: {arguments: {x-message-ttl: 60000}}}, \
+        bindings: [{source: e, destination: q, arguments: {a: 1, b: x}}]}";
+    let same = "amqp: {queues: {q: {durable: true, arguments: {x-message-ttl: 1m, x-queue-type: classic}}}, \
+        bindings: [{source: e, destination: q, routingKey: '', arguments: {b: x, a: 1}}]}";
+    assert_eq!(diff(found, same), [""; 0]); // I3
+    let steps = between("{}", &format!("{found}\ntopics: {{q: {{}}}}")).steps;
+    let paths: Vec<_> = steps.iter().map(|step| step.requests[0].path.split_once("/a/b/").unwrap().1).collect();
+    assert_eq!(paths, ["q", "exchanges/e", "queues/q", "bindings"]);
+    let errors = between(found, "amqp: {exchanges: {e: {type: fanout}}, queues: {q: {}}}").errors;
+    assert!(errors.len() == 2 && errors.iter().all(|error| error.contains("without being deleted")), "{errors:?}");
+}

@@ -1,0 +1,128 @@
+//! The AMQP definitions of a namespace: exchanges, queues and bindings.
+//!
+//! They are read apart from the other settings, because only a running service has them, and a backup copies its state instead.
+
+use super::layout::{AMQP, BINDING, EXCHANGE, QUEUE};
+use super::plan::Plan;
+use crate::admin::api::{Api, entries};
+use crate::admin::request::{Request, argument};
+use crate::admin::value::scalar;
+use crate::http::encode;
+use crate::notice::Notice;
+use exit::Failure;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Only the server declares such names.
+const RESERVED_PREFIX: &str = "amq.";
+
+fn path_of(namespace: &str) -> String {
+    format!("/admin/v2/meridian/amqp/{}", argument("ns", namespace).unwrap_or_default())
+}
+
+async fn list(api: &Api, path: &str) -> Result<Vec<Value>, Failure> {
+    let (mut items, mut after) = (Vec::new(), String::new());
+    loop {
+        let page = api.find(&format!("{path}?limit=1000&after={after}")).await?;
+        items.extend(page["items"].as_array().into_iter().flatten().cloned());
+        let Some(next) = page["next"].as_str() else { return Ok(items) };
+        after = encode(next);
+    }
+}
+
+/// The definitions in the file's form, and the durable queues that a file cannot declare.
+pub(super) async fn fetch(api: &Api, namespace: &str) -> Result<(Value, Vec<String>), Failure> {
+    let path = path_of(namespace);
+    let exchanges = list(api, &format!("{path}/exchanges")).await?;
+    // A service always has the standard exchanges.
+    if exchanges.is_empty() {
+        return Ok((Value::Null, Vec::new()));
+    }
+    // Bindings first, so that none refers to a queue that is declared meanwhile.
+    let bindings = list(api, &format!("{path}/bindings")).await?;
+    Ok(definitions(&exchanges, &list(api, &format!("{path}/queues")).await?, bindings))
+}
+
+/// Like [`fetch`], but warns about what is left out, and does not fail in a region that does not serve the namespace.
+pub(super) async fn export(api: &Api, namespace: &str) -> Value {
+    let warn = |text: String| Notice::Note(&format!("the export omits {text}")).emit();
+    match fetch(api, namespace).await {
+        Ok((definitions, omitted)) => {
+            if let Some(first) = omitted.first() {
+                let count = omitted.len();
+                warn(format!(
+                    "the JMS subscriptions and server-named AMQP queues of {namespace} ({count}), such as {first}"
+                ));
+            }
+            definitions
+        }
+        Err(failure) => {
+            warn(format!("the AMQP exchanges, queues and bindings of {namespace}: {}", failure.reason()));
+            Value::Null
+        }
+    }
+}
+
+fn definitions(exchanges: &[Value], queues: &[Value], mut bindings: Vec<Value>) -> (Value, Vec<String>) {
+    let name = |one: &Value| scalar(&one["name"]);
+    let is_declared = |one: &&Value| !name(one).starts_with(RESERVED_PREFIX) && one["exclusive"] != true;
+    let omitted = queues.iter().filter(|queue| !is_declared(queue) && queue["durable"] == true).map(name);
+    let omitted = omitted.filter(|name| name != "amq.delayed").collect();
+    let queues: BTreeMap<_, _> = queues.iter().filter(is_declared).map(|queue| (name(queue), queue)).collect();
+    let known: BTreeSet<_> = exchanges.iter().map(name).collect();
+    bindings.retain(|binding| {
+        let (source, destination) = (scalar(&binding["source"]), scalar(&binding["destination"]));
+        let is_queue = binding["destinationType"] == "queue";
+        known.contains(&source)
+            && if is_queue { queues.contains_key(&destination) } else { known.contains(&destination) }
+    });
+    let exchanges: Value = exchanges.iter().filter(is_declared).map(|one| (name(one), exchange(one))).collect();
+    (AMQP.normalize(&json!({ "exchanges": exchanges, "queues": queues, "bindings": bindings })), omitted)
+}
+
+/// As a client declares it.
+fn exchange(listed: &Value) -> Value {
+    let mut declared = listed.clone();
+    if listed["delayed"] == true {
+        declared["arguments"]["x-delayed-type"] = std::mem::replace(&mut declared["type"], json!("x-delayed-message"));
+    }
+    if !listed["alternateExchange"].is_null() {
+        declared["arguments"]["alternate-exchange"] = listed["alternateExchange"].clone();
+    }
+    declared
+}
+
+/// Adds the declarations that the namespace lacks. A definition cannot change, so a different one is an error.
+pub(super) fn plan(plan: &mut Plan, namespace: &str, wanted: &Value, actual: &Value) {
+    let path = path_of(namespace);
+    for (kind, shape) in [("exchange", &EXCHANGE), ("queue", &QUEUE)] {
+        let list = format!("{kind}s");
+        for (name, declared) in entries(&wanted[&list]) {
+            let what = format!("namespace {namespace} AMQP {kind} {name}");
+            let (from, to) = (shape.normalize(&actual[&list][name]), shape.normalize(declared));
+            if from.is_null() && !to.is_null() {
+                let put = Request::new("PUT", format!("{path}/{list}/{}", encode(name)), Some(to.clone()));
+                plan.change(what, from, to, vec![put]);
+            } else if !to.is_null() && effective(&from) != effective(&to) {
+                plan.errors.push(format!("{what} is {from} and cannot become {to} without being deleted"));
+            }
+        }
+    }
+    let bindings = |of: &Value| {
+        of["bindings"].as_array().into_iter().flatten().map(|one| BINDING.normalize(one)).collect::<Vec<_>>()
+    };
+    let mut known: BTreeSet<String> = bindings(actual).iter().map(Value::to_string).collect();
+    for to in bindings(wanted).into_iter().filter(|binding| known.insert(binding.to_string())) {
+        let post = Request::new("POST", format!("{path}/bindings"), Some(to.clone()));
+        plan.change(format!("namespace {namespace} AMQP binding"), Value::Null, to, vec![post]);
+    }
+}
+
+/// Without the arguments that have their default values, which the server does not list.
+fn effective(definition: &Value) -> Value {
+    let defaults = json!({ "x-queue-type": "classic", "x-overflow": "drop-head", "x-single-active-consumer": false });
+    let set = entries(&definition["arguments"]).filter(|(name, value)| **value != defaults[name]);
+    let mut effective = definition.clone();
+    effective["arguments"] = set.map(|(name, value)| (name, value.clone())).collect();
+    effective
+}
