@@ -353,6 +353,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("services/queue_churn.py", 35),
     // A restore brings back sessions, retained messages, bindings and queue contents.
     waiting("services/restored.py", 8),
+    // Export and apply carry AMQP exchanges, queues and bindings.
+    waiting("services/definitions.py", 8),
     // The state that the first version with MQTT and AMQP stored is still read.
     waiting("services/stored_state.py", 3),
     // The console asks other nodes only with the permissions of its visitor.
@@ -365,6 +367,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("monitoring.py", 16),
     // A backup comes back the same elsewhere and to a moment.
     waiting("backup_restore.py", 19),
+    // After generated histories, clients see the same topics and policies in a restored region.
+    busy("backup/histories.py", 15),
     // No limit of a tenant binds a backup and every quota comes back.
     waiting("backup/tenant_limits.py", 3),
     // Many holes in the acknowledgements survive a crash reach another region and are backed up.

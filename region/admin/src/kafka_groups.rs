@@ -163,3 +163,17 @@ pub(crate) fn locate(_context: &Context<'_>, call: Call) -> Next {
         _ => Err(unexpected()),
     })
 }
+
+/// Kafka's `DeleteRecords`, for a restore.
+pub(crate) fn delete_records(_context: &Context<'_>, call: Call) -> Next {
+    let offset = call.number("offset")?;
+    Step::command(kafka_command(call.topic()?, KafkaOp::DeleteBefore { offset }), move |_, reply| match reply {
+        AdminReply::Kafka(KafkaReply::Offsets { end, .. }) if offset > end => {
+            Err(ApiError::new(412, format!("offset {offset} is after the end of the partition; use at most {end}")))
+        }
+        AdminReply::Kafka(KafkaReply::Offsets { start, .. }) => {
+            Ok(Step::Reply(json(&serde_json::json!({ "startOffset": start }))))
+        }
+        _ => Err(unexpected()),
+    })
+}

@@ -30,6 +30,10 @@ pub enum KafkaOp {
     Locate {
         offset: u64,
     },
+    /// Raises the first offset of a log.
+    DeleteBefore {
+        offset: u64,
+    },
     #[serde(skip)]
     Migrate(Migration),
 }

@@ -108,6 +108,12 @@ pub struct LogLayout {
     /// The ranges of aborted entries that start in this page: ledger, first and last entry.
     #[serde(default)]
     pub aborted: Vec<(LedgerId, i64, i64)>,
+    /// The records before this offset have been deleted on request.
+    #[serde(default)]
+    pub deleted_before: u64,
+    /// The delayed messages in this page that were rescheduled, with their new times, or else cancelled.
+    #[serde(default)]
+    pub delay_edits: Vec<(Position, Option<u64>)>,
 }
 
 /// A topic's compacted log.
@@ -157,6 +163,12 @@ pub struct CursorLayout {
     /// The position of a consumer with `read_compacted`, while it lies before the first ledger.
     #[serde(default)]
     pub compacted_mark_delete: Option<Position>,
+    /// With `compacted_mark_delete`: everything after this position, up to `mark_delete`, is acknowledged.
+    #[serde(default)]
+    pub compacted_until: Option<Position>,
+    /// The acknowledgements between those two positions: the bits of a batch's unacknowledged messages, or none.
+    #[serde(default)]
+    pub compacted_acked: Vec<(Position, Vec<i64>)>,
     /// Entries.
     pub backlog: u64,
     /// The first ranges that are acknowledged beyond the mark-delete: ledger, first and last entry.

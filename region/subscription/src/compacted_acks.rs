@@ -95,6 +95,13 @@ impl FreedAcks {
         parse_position(properties.get(COMPACTED_POSITION)?.split(' ').next()?)
     }
 
+    /// Where tracking ends, at the latest at `last`, and the individual acknowledgements up to there in wire form.
+    pub fn acked_up_to(&self, last: Position) -> (Position, Vec<(Position, Vec<i64>)>) {
+        let until = self.until.min(last);
+        let words = |left: &Option<AckSet>| left.iter().flat_map(AckSet::to_wire).collect();
+        (until, self.acked.range(..=until).map(|(position, left)| (*position, words(left))).collect())
+    }
+
     fn tracks(&self, position: Position) -> bool {
         self.mark < position && position <= self.until
     }

@@ -135,6 +135,16 @@ impl DelayIndex {
         }
     }
 
+    /// The cancelled entries from a position on, in order.
+    pub fn cancelled_from(&self, from: Position) -> impl Iterator<Item = Position> {
+        std::iter::successors(self.cancelled.next_member(from), |last| self.cancelled.next_member(last.next()))
+    }
+
+    /// The rescheduled entries from a position on, in order, with their new times.
+    pub fn rescheduled_from(&self, from: Position) -> impl Iterator<Item = (Position, u64)> {
+        self.rescheduled.range(from..).map(|(position, moved)| (*position, moved.due_ms))
+    }
+
     /// Marks an entry that is never to be delivered. It is released, so that dispatchers acknowledge it.
     pub fn cancel(&mut self, position: Position) {
         self.merge(position, Edit::Cancelled);

@@ -148,3 +148,18 @@ pub fn retain(body: &[u8], keep: impl Fn(u32) -> bool) -> Result<Bytes, EntryErr
     let kept = batch.filter(keep)?;
     Ok(if batch.is_compressed() { kept.finish_compressed() } else { kept.finish(None) })
 }
+
+/// Like [`retain`], but the records get consecutive offset deltas, as in a new batch. Also returns their number.
+///
+/// # Errors
+/// As [`unpack`].
+pub fn extract(body: &[u8], keep: impl Fn(u32) -> bool) -> Result<(Bytes, u32), EntryError> {
+    let (batch, mut kept, mut count) = (Batch::parse(body)?, record_batch::Builder::default(), 0);
+    batch.for_each(&batch.decompress()?, |mut record| {
+        if keep(record.offset_delta) {
+            (record.offset_delta, count) = (count, count + 1);
+            kept.push(&record);
+        }
+    })?;
+    Ok((if batch.is_compressed() { kept.finish_compressed() } else { kept.finish(None) }, count))
+}

@@ -1,7 +1,7 @@
 //! Copies the values that only a topic's compacted log still has, because compaction has freed their ledgers.
 //!
 //! They go to sparse segments, which fill the gaps between the segments of the topic's log. A restore publishes both in position
-//! order and compacts the topic again.
+//! order, and compacts the topic again up to the same horizon.
 //!
 //! **Invariants**
 //! - I1  the compacted log is read after the topic's log, and up to the horizon of the last run that overlaps the copy. So a value
@@ -11,18 +11,19 @@
 //! **Tests**  `chaos/live/python/compaction/backup.py`.
 
 use super::cut::{Compaction, LogSnapshot};
-use super::manifest::{Log, Segment};
+use super::manifest::{Acks, Log, Segment};
 use super::reader::{Entry, subscribe};
 use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region};
 use super::segment::EntrySummary;
-use base::{LedgerId, Position, TopicName};
+use base::{EntryData, LedgerId, Position, TopicName};
 use bytes::Bytes;
 use client::clock;
 use client::error::ClientError;
 use client::pulsar::{Connection, Incoming};
 use entry::compression::{compress, decompress};
+use entry::{EntryFormat, tagged};
 use exit::Failure;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::commands;
 use wire::payload::{BatchBuilder, BatchView, PayloadView, build_body};
@@ -33,6 +34,9 @@ const PERMITS: u32 = 200_000;
 /// After this long without an entry, check whether a run has removed the one that is awaited.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The live messages of batches in the compacted log, one bit for each.
+pub(super) type LiveSets = BTreeMap<Position, Vec<i64>>;
+
 /// Reads the live entries that lie outside the segments of the topic's log.
 #[derive(Debug)]
 pub(super) struct CompactedReader<'a> {
@@ -42,6 +46,8 @@ pub(super) struct CompactedReader<'a> {
     copied: &'a [Segment],
     /// The compacted log that is being read.
     pub(super) compaction: Compaction,
+    /// The live set of the last entry returned; empty for all of it.
+    pub(super) live: Vec<i64>,
     next: Position,
     /// Entries received; `None` once a run has replaced the log.
     received: Option<u64>,
@@ -62,6 +68,7 @@ impl<'a> CompactedReader<'a> {
             created_ms,
             copied,
             compaction,
+            live: Vec::new(),
             next: Position::EARLIEST,
             received: Some(0),
             connection: None,
@@ -81,6 +88,7 @@ impl<'a> CompactedReader<'a> {
                         }
                         let body = live_part(body, &live)
                             .map_err(|how| Failure::refused(format!("entry {position}: {how}")))?;
+                        self.live = live;
                         return Ok(Some(Entry { position, summary: EntrySummary::of(&body), body }));
                     }
                     Ok(_) => Some(Failure::unreachable(format!("entry {last} of the compacted log was not delivered"))),
@@ -151,12 +159,26 @@ pub fn live_part(body: Bytes, live: &[i64]) -> Result<Bytes, String> {
     if live.is_empty() {
         return Ok(body);
     }
+    let body = match tagged::untag(body) {
+        (EntryFormat::Pulsar, body) => body,
+        // Pulsar's format cannot hold every header, and makes a tombstone of an empty value.
+        (EntryFormat::Kafka, body) => {
+            let kept = entry::kafka::extract(&body, |index| has_bit(live, index as usize));
+            return kept
+                .map(|(body, count)| tagged::tag(EntryFormat::Kafka, count, &body))
+                .map_err(|error| error.to_string());
+        }
+        (format, body) => {
+            let data = EntryData::new(entry::with_format(&[0; 2], format), body);
+            entry::try_to_pulsar(&data).ok_or("its format is unknown")?.into_owned()
+        }
+    };
     let PayloadView { metadata, payload, .. } = PayloadView::parse(&body).map_err(|error| error.to_string())?;
     let plain = decompress(metadata.compression(), &payload, metadata.uncompressed_size())?;
     let mut batch = BatchBuilder::default();
     for (index, message) in BatchView::new(plain, metadata.num_messages_in_batch().cast_unsigned()).enumerate() {
         let message = message.map_err(|error| error.to_string())?;
-        if live.get(index / 64).is_some_and(|word| word >> (index % 64) & 1 == 1) {
+        if has_bit(live, index) {
             batch.push(message.metadata, &message.payload);
         }
     }
@@ -164,6 +186,34 @@ pub fn live_part(body: Bytes, live: &[i64]) -> Result<Bytes, String> {
     let metadata =
         MessageMetadata { num_messages_in_batch, uncompressed_size: plain.len().try_into().ok(), ..metadata };
     Ok(build_body(&metadata, &compress(metadata.compression(), plain).ok_or("it cannot be compressed")?))
+}
+
+fn has_bit(words: &[i64], index: usize) -> bool {
+    words.get(index / 64).is_some_and(|word| word >> (index % 64) & 1 == 1)
+}
+
+/// The partly acknowledged batches that these segments lack, with an empty live set for each.
+pub(super) fn freed_batches<'a>(acks: impl Iterator<Item = &'a Acks>, copied: &[Segment]) -> LiveSets {
+    let all = acks.flat_map(|acks| &acks.batches).map(|(ledger, entry, _)| Position::new(*ledger, *entry));
+    all.filter(|position| !covers(copied, *position)).map(|position| (position, Vec::new())).collect()
+}
+
+/// Renumbers the messages of partly acknowledged batches as [`live_part`] does.
+pub(super) fn renumber(acks: &mut Acks, live_sets: &LiveSets) {
+    acks.batches.retain_mut(|(ledger, entry, left)| {
+        let Some(live) = live_sets.get(&Position::new(*ledger, *entry)).filter(|live| !live.is_empty()) else {
+            return true;
+        };
+        let indexes = (0..live.len() * 64).filter(|index| has_bit(live, *index));
+        let is_left: Vec<bool> = indexes.map(|index| has_bit(left, index)).collect();
+        let Some(last) = is_left.iter().rposition(|is_left| *is_left) else {
+            acks.ranges.push((*ledger, *entry, *entry));
+            return false;
+        };
+        let word = |bits: &[bool]| bits.iter().rfold(0, |word, bit| word << 1 | i64::from(*bit));
+        *left = is_left[..=last].chunks(64).map(word).collect();
+        is_left.contains(&false)
+    });
 }
 
 /// Drops the segments before the last part of `cut` that was trimmed before it was copied (I2).
@@ -218,6 +268,19 @@ mod tests {
         };
         assert_eq!(live_part(body(&["a", "b", "c", "d"]), &[0b0110]), Ok(body(&["b", "c"])));
         assert_eq!(live_part(body(&["a", "b"]), &[]), Ok(body(&["a", "b"])));
+    }
+
+    #[test]
+    fn acknowledgements_in_a_batch_follow_its_live_messages() {
+        let (ledger, live) = (LedgerId(3), vec![0b1_0110, 1]);
+        let batches = [vec![0b1_1001], vec![0b1001], vec![-1, 1], vec![0b100]];
+        let mut acks = Acks {
+            batches: (0..).zip(batches).map(|(entry, left)| (ledger, entry, left)).collect(),
+            ..Acks::default()
+        };
+        renumber(&mut acks, &(0..3).map(|entry| (at(3, entry), live.clone())).collect());
+        assert_eq!(acks.batches, [(ledger, 0, vec![0b100]), (ledger, 3, vec![0b100])]);
+        assert_eq!(acks.ranges, [(ledger, 1, 1)]);
     }
 
     #[test]

@@ -4,30 +4,27 @@
 //! backup's subscriptions still needed, another round follows, with newer acknowledgements and less to copy. Stored segments are
 //! recorded in a checkpoint (`progress`), from which the next backup resumes if this one fails.
 
-use super::catalog::{Catalog, is_present, tier};
-use super::compacted::{self, CompactedReader};
-use super::cut::{Cut, LogSnapshot, Span};
-use super::manifest::{Contents, Log, Manifest, Schema, Segment, Subscription};
+mod log;
+
+use super::catalog::{Catalog, tier};
+use super::cut::{Cut, LogSnapshot};
+use super::manifest::{Contents, Log, Manifest, Schema};
 use super::meter::{Meter, OnProgress};
 use super::names::BackupId;
 use super::note;
 use super::progress::Progress;
-use super::reader::{Entry, Reader};
 use super::region::{REQUESTS_MAX, Region, in_topic};
-use super::segment::SegmentBuilder;
 use super::settings::topic_of;
-use super::store::{Listing, ObjectStore};
+use super::store::ObjectStore;
 use super::transactions::await_outcomes;
 use super::{groups, system_topics};
 use crate::manifest::Summary;
 use crate::options::CreateOptions;
 use crate::options::{RegionOptions, Repository};
-use base::{NamespaceName, Position, TopicName};
-use bytes::Bytes;
+use base::{NamespaceName, TopicName};
 use client::admin::api::entries;
 use client::clock;
 use exit::Failure;
-use futures_util::future::try_join;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object::Tier;
 use serde_json::Value;
@@ -173,6 +170,9 @@ impl BackupJob<'_> {
                          or deleted"
                     )
                 }));
+                if self.options.tenant.is_none() {
+                    manifest.notes.extend(self.region.omissions().await?);
+                }
                 self.catalog.check_presence(&manifest.contents, |_| false).await?;
                 return Ok(manifest);
             }
@@ -303,150 +303,6 @@ impl BackupJob<'_> {
         let shapes = stream::iter(&names).map(|name| self.region.snapshot(name)).buffered(REQUESTS_MAX);
         let shapes: Vec<Option<LogSnapshot>> = shapes.try_collect().await.map_err(unreadable)?;
         Ok(names.into_iter().zip(shapes).filter_map(|(name, snapshot)| Some((name, snapshot?))).collect())
-    }
-
-    async fn log(&self, name: &TopicName, cut: &Cut, before: Option<&Log>, stored: &Listing) -> Result<Log, Failure> {
-        let snapshot = &cut.shape;
-        let infos = if snapshot.cursors.is_empty() { BTreeMap::new() } else { self.region.subscriptions(name).await? };
-        let subscriptions = infos.into_iter().filter_map(|(name, (properties, replicated))| {
-            let acknowledged = snapshot.cursors.get(name.as_str())?.clone();
-            Some((name, Subscription { properties, replicated, acknowledged }))
-        });
-        let is_usable = |segment: &Segment| is_present(segment, stored) && tier(segment, stored) != Tier::Archive;
-        let mut segments = cut.reusable(before, is_usable);
-        let reused = segments.len();
-        if let Some(last) = segments.last()
-            && !self.continues_after(name, snapshot, last).await?
-        {
-            segments.clear();
-        }
-        let before = before.filter(|log| log.created_ms == snapshot.created_ms && segments.len() == reused);
-        let wanted = snapshot.spans_after(segments.last().map(Segment::end));
-        let to_copy: u64 = wanted.iter().map(|span| span.last.entry.count() - span.next.entry.previous().count()).sum();
-        self.meter.advance(snapshot.entries().saturating_sub(to_copy));
-        let mut reader = Reader::new(&self.region, name, snapshot, wanted);
-        let record = |earlier: &[Segment], segment: &Segment| {
-            self.progress.borrow_mut().record(name, snapshot.created_ms, earlier, segment);
-        };
-        self.copy_entries(&mut reader, &mut segments, record).await?;
-        let horizon = Box::pin(self.add_compacted(name, snapshot, before, &mut segments, is_usable)).await?;
-        Ok(Log {
-            created_ms: snapshot.created_ms,
-            properties: snapshot.properties.clone(),
-            terminated: snapshot.terminated,
-            compacted: snapshot.is_compacted() || horizon.is_some(),
-            horizon,
-            pieces: segments,
-            subscriptions: subscriptions.collect(),
-            groups: BTreeMap::new(),
-        })
-    }
-
-    /// Adds the values that only the compacted log has, and returns its horizon.
-    async fn add_compacted(
-        &self,
-        name: &TopicName,
-        cut: &LogSnapshot,
-        before: Option<&Log>,
-        segments: &mut Vec<Segment>,
-        is_usable: impl Fn(&Segment) -> bool,
-    ) -> Result<Option<Position>, Failure> {
-        let copied: u64 = segments.iter().map(|segment| u64::from(segment.entries)).sum();
-        if cut.compaction.is_none() && copied == cut.entries() {
-            return Ok(None);
-        }
-        let now = self.region.snapshot(name).await.map_err(unreadable)?.filter(|now| now.created_ms == cut.created_ms);
-        let Some((compaction, trimmed)) = now.and_then(|now| Some((now.compaction?, now.trimmed))) else {
-            return Ok(None);
-        };
-        compacted::drop_before_loss(segments, cut, trimmed);
-        // Truncation empties the compacted log without moving its horizon.
-        let before = before.filter(|_| compaction.entries > 0);
-        if let Some(all) = before.and_then(|log| compacted::reuse(log, segments, compaction.horizon, is_usable)) {
-            *segments = all;
-            return Ok(Some(compaction.horizon));
-        }
-        let mut reader = CompactedReader::new(&self.region, name, (cut.created_ms, compaction), segments);
-        let (mut next, mut sparse) = (reader.next().await.map_err(unreadable)?, Vec::new());
-        while let Some(start) = next.as_ref().map(|entry| entry.position) {
-            let mut builder = self.start_segment(start, None).sparse();
-            while let Some(entry) = next.take_if(|entry| {
-                builder.accepts(entry.position) && compacted::is_same_gap(segments, start, entry.position)
-            }) {
-                builder.push(entry.position, &entry.body, &entry.summary);
-                next = reader.next().await.map_err(unreadable)?;
-            }
-            let (segment, file) = builder.finish();
-            self.catalog.store.put(&segment.key(), file).await?;
-            sparse.push(segment);
-        }
-        let horizon = reader.compaction.horizon;
-        *segments = compacted::merge(segments, sparse);
-        Ok(Some(horizon))
-    }
-
-    fn start_segment(&self, start: Position, spare: Option<Bytes>) -> SegmentBuilder {
-        SegmentBuilder::new(self.id.clone(), self.next_segment.replace(self.next_segment.get() + 1), start, spare)
-    }
-
-    /// Whether the log still continues from this segment: a server restored from a disk copy reuses positions for other entries.
-    /// A log with nothing new is not read, since that would count as topic activity.
-    async fn continues_after(
-        &self,
-        name: &TopicName,
-        snapshot: &LogSnapshot,
-        segment: &Segment,
-    ) -> Result<bool, Failure> {
-        if snapshot.end() == Some(segment.end()) {
-            return Ok(true);
-        }
-        let wanted = [Span { next: segment.end(), last: segment.end() }].into();
-        let entry = Reader::new(&self.region, name, snapshot, wanted).next().await.map_err(unreadable)?;
-        Ok(entry.is_none_or(|entry| crc32c::crc32c(&entry.body) == segment.last_crc32c))
-    }
-
-    /// Fills one segment while the previous one is being stored.
-    async fn copy_entries(
-        &self,
-        reader: &mut Reader<'_>,
-        segments: &mut Vec<Segment>,
-        on_stored: impl Fn(&[Segment], &Segment),
-    ) -> Result<(), Failure> {
-        let mut next = reader.next().await.map_err(unreadable)?;
-        let (mut full, mut spare): (Option<(Segment, Bytes)>, _) = (None, None);
-        while next.is_some() || full.is_some() {
-            let store = async {
-                let Some((segment, file)) = &full else { return Ok(()) };
-                self.catalog.store.put(&segment.key(), file.clone()).await.map(|()| on_stored(segments, segment))
-            };
-            let ((), filled) = try_join(store, self.fill(reader, &mut next, spare.take())).await?;
-            if let Some((segment, file)) = std::mem::replace(&mut full, filled) {
-                segments.push(segment);
-                spare = Some(file);
-            }
-        }
-        Ok(())
-    }
-
-    /// Starts a segment with `next`, and leaves the first entry of the following segment in `next`.
-    async fn fill(
-        &self,
-        reader: &mut Reader<'_>,
-        next: &mut Option<Entry>,
-        spare: Option<Bytes>,
-    ) -> Result<Option<(Segment, Bytes)>, Failure> {
-        let Some(start) = next.as_ref().map(|entry| entry.position) else { return Ok(None) };
-        let mut builder = self.start_segment(start, spare);
-        // Drop each entry before reading the next, so that the socket buffer is reused.
-        while next
-            .take_if(|entry| builder.accepts(entry.position))
-            .map(|entry| builder.push(entry.position, &entry.body, &entry.summary))
-            .is_some()
-        {
-            self.meter.advance(1);
-            *next = reader.next().await.map_err(unreadable)?;
-        }
-        Ok(Some(builder.finish()))
     }
 
     /// Active schemas, and deleted ones that messages refer to. `file` shows which topics have schemas.

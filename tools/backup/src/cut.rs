@@ -33,6 +33,10 @@ pub(super) struct LogSnapshot {
     pub(super) stable: Option<Position>,
     /// The last entry of each range of aborted entries, by its start.
     pub(super) aborted: BTreeMap<Position, i64>,
+    /// The first offset that Kafka's `DeleteRecords` has left.
+    pub(super) deleted_before: u64,
+    /// The new time of each rescheduled message; `None` for a cancelled one.
+    pub(super) delay_edits: BTreeMap<Position, Option<u64>>,
 }
 
 /// A topic's compacted log.

@@ -1,5 +1,5 @@
-//! The committed offsets of Kafka's groups. A restored log lacks trimmed, compacted and aborted records, so a backup stores each
-//! offset as a position, and a restore counts the records before it.
+//! The committed offsets of Kafka's groups, and the first offsets of partitions. A restored log lacks trimmed, compacted and aborted
+//! records, so a backup stores each offset as a position, and a restore counts the records before it.
 //!
 //! **Invariants**
 //! - I1  where the log changes during the backup, a position errs towards repeating records.
@@ -69,6 +69,23 @@ pub(super) async fn locate(
         ))
     };
     Ok(commits.iter().filter_map(position).collect())
+}
+
+/// Like [`locate`], for the first offset that a deletion of records has left.
+pub(super) async fn locate_start(
+    region: &Region,
+    log: &TopicName,
+    offset: u64,
+    segments: &[Segment],
+) -> Result<Option<GroupPosition>, Failure> {
+    let commits = (offset > 0).then(|| (String::new(), (offset, String::new()))).into_iter().collect();
+    Ok(locate(region, log, &commits, segments).await?.into_values().next())
+}
+
+/// Deletes the records before an offset of a restored log.
+pub(super) async fn delete_before(region: &Region, log: &TopicName, offset: u64) -> Result<(), Failure> {
+    let path = format!("{}/topics/{}/offsets/{offset}", path_of(log.namespace()), encode(log.local()));
+    region.change("DELETE", &path, None).await.map(drop)
 }
 
 /// Turns positions into the offsets of a restored log, while its entries pass.

@@ -31,6 +31,7 @@ mod restore;
 mod samples;
 mod segment;
 mod settings;
+mod snapshot;
 mod store;
 mod system_topics;
 mod time;

@@ -69,6 +69,15 @@ pub(super) struct Log {
     /// The horizon of the compacted log that its sparse segments are from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) horizon: Option<Position>,
+    /// The last entry that the region had trimmed, or the earliest position. Earlier versions do not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) trimmed: Option<Position>,
+    /// The first record that Kafka's `DeleteRecords` has left.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) start: Option<GroupPosition>,
+    /// In position order: the new time of each rescheduled message; `None` for a cancelled one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) delay_edits: Vec<(Position, Option<u64>)>,
     /// In the order of the log.
     pub(super) pieces: Vec<Segment>,
     pub(super) subscriptions: BTreeMap<SubscriptionName, Subscription>,
@@ -127,6 +136,9 @@ pub(super) struct Subscription {
 pub(super) struct Acks {
     /// The mark-delete position.
     pub(super) up_to: Option<Position>,
+    /// All entries after the first position and up to the second, while `up_to` lies inside the compacted log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) span: Option<(Position, Position)>,
     /// Individually acknowledged ranges: ledger, first and last entry.
     pub(super) ranges: Vec<(LedgerId, i64, i64)>,
     /// Ledger, entry, and a bit for each unacknowledged message of that batch.
@@ -341,6 +353,7 @@ mod tests {
         let ledger = LedgerId(7);
         let acknowledged = Acks {
             up_to: Some(Position::new(ledger, 0)),
+            span: None,
             ranges: vec![(ledger, 2, 2)],
             batches: vec![(ledger, 1, vec![6])],
         };

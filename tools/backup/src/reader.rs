@@ -143,9 +143,7 @@ pub(super) async fn subscribe(
     compacted: bool,
 ) -> Result<Connection, Failure> {
     let mut connection = region.connect(topic).await?;
-    // Batches of the compacted log are reduced to their live messages, for which they need Pulsar's format.
-    let keys =
-        (!compacted).then_some(STORED_FORMAT).into_iter().chain((!region.apply_tenant_limits).then_some(BACKUP_READER));
+    let keys = [STORED_FORMAT].into_iter().chain((!region.apply_tenant_limits).then_some(BACKUP_READER));
     let command = CommandSubscribe {
         metadata: keys.map(|key| KeyValue { key: key.to_owned(), value: "true".to_owned() }).collect(),
         topic: topic.to_string(),

@@ -1,11 +1,10 @@
 //! Region client for backup and restore. Uses the caller's permissions and retries when a node is lost.
 
-use super::cut::{COMPACTION, Compaction, LogSnapshot};
-use super::manifest::{Acks, Schema};
+use super::cut::{COMPACTION, LogSnapshot};
+use super::manifest::Schema;
 use super::settings::{Keys, Settings};
-use super::time;
 use crate::options::RegionOptions;
-use base::{LedgerId, NamespaceName, Position, SubscriptionName, TenantName, TopicName};
+use base::{NamespaceName, SubscriptionName, TenantName, TopicName};
 use client::access::{Caller, Security, ServiceUrl};
 use client::admin::api::{Api, entries, strings};
 use client::admin::manifest::setup;
@@ -129,19 +128,38 @@ impl Region {
                 return Ok(None);
             }
             let unexpected = || Failure::refused(format!("{topic} is partitioned now, or its server is not Meridian"));
-            let part = parse_snapshot(&info).ok_or_else(unexpected)?;
+            let part = crate::snapshot::parse(&info).ok_or_else(unexpected)?;
             match &mut shape {
                 // A topic that was deleted and created again meanwhile has other acknowledgements.
-                Some(shape) if shape.created_ms == part.created_ms => {
-                    add_page(&mut shape.cursors, part.cursors);
-                    shape.aborted.extend(part.aborted);
-                }
+                Some(shape) if shape.created_ms == part.created_ms => crate::snapshot::add_page(shape, part),
                 Some(_) => return Ok(None),
                 None => shape = Some(part),
             }
             let Some(next) = info["nextPage"].as_str() else { return Ok(shape) };
             page = encode(next);
         }
+    }
+
+    /// Whether the topic was ever compacted, or is being compacted. Independent of [`Self::snapshot`].
+    pub(super) async fn has_compaction(&self, topic: &TopicName) -> Result<bool, Failure> {
+        let response = self.api.find(&format!("{}/compaction", path_of(topic))).await?;
+        Ok(response["status"].as_str().is_some_and(|status| status != "NOT_RUN"))
+    }
+
+    /// Notes on what protects the region's data and is not in a backup. Only a super user sees it.
+    pub(super) async fn omissions(&self) -> Result<Vec<String>, Failure> {
+        let settings = self.api.find("/admin/v2/brokers/configuration/values").await?;
+        let names: Vec<_> = entries(&settings).map(|(name, _)| name.as_str()).collect();
+        let revoked = self.api.find("/admin/v2/meridian/revoked-tokens").await?;
+        let notes = [
+            (!names.is_empty())
+                .then(|| format!("dynamic settings are left out; set them before a restore: {}", names.join(", "))),
+            revoked
+                .as_array()
+                .filter(|all| !all.is_empty())
+                .map(|_| "revoked tokens are left out: revoke them again in a restored region".to_owned()),
+        ];
+        Ok(notes.into_iter().flatten().collect())
     }
 
     /// The properties of each durable subscription, and whether it is replicated.
@@ -277,49 +295,5 @@ fn schema_of(shown: &Value) -> Option<Schema> {
         registered_ms: shown["timestamp"].as_u64()?,
         in_force: false,
         definition,
-    })
-}
-
-/// Adds a later page of acknowledgements. Ranges that the mark-delete position has passed since the first page are in no page, so
-/// the later position is used.
-fn add_page(cursors: &mut BTreeMap<String, Acks>, page: BTreeMap<String, Acks>) {
-    for (name, more) in page {
-        if let Some(acks) = cursors.get_mut(&name) {
-            acks.up_to = acks.up_to.max(more.up_to);
-            acks.ranges.extend(more.ranges);
-            acks.batches.extend(more.batches);
-        }
-    }
-}
-
-fn parse_snapshot(info: &Value) -> Option<LogSnapshot> {
-    let position = |at: &Value| Some(Position::new(LedgerId(at["ledgerId"].as_u64()?), at["entryId"].as_i64()?));
-    let ledger = |one: &Value| Some((LedgerId(one["ledgerId"].as_u64()?), one["entries"].as_i64()?));
-    let mut ledgers: BTreeMap<_, _> = info["ledgers"].as_array()?.iter().map(ledger).collect::<Option<_>>()?;
-    ledgers.retain(|_, entries| *entries > 0);
-    fn or_none<T: DeserializeOwned + Default>(value: &Value) -> Option<T> {
-        read::<Option<T>>(value, "").ok().map(Option::unwrap_or_default)
-    }
-    let cursor = |(name, one): (&String, &Value)| {
-        let (ranges, batches) = (or_none(&one["acknowledgedRanges"])?, or_none(&one["partlyAcknowledged"])?);
-        let up_to = position(&one["compactedMarkDelete"]).or_else(|| position(&one["markDelete"]));
-        Some((name.clone(), Acks { up_to, ranges, batches }))
-    };
-    let compaction = |log: &Value| {
-        let (horizon, last) = (position(&log["horizon"])?, position(&log["lastEntry"]));
-        Some(Compaction { horizon, last, entries: log["entries"].as_u64()? })
-    };
-    let aborted: Vec<(LedgerId, i64, i64)> = or_none(&info["abortedRanges"])?;
-    Some(LogSnapshot {
-        created_ms: time::date(info["creationDate"].as_str()?)?,
-        properties: or_none(&info["properties"])?,
-        terminated: !info["terminatedPosition"].is_null(),
-        ledgers,
-        trimmed: position(&info["trimmedPosition"]),
-        cursors: entries(&info["cursors"]).map(cursor).collect::<Option<_>>()?,
-        has_all_acks: !info["trimmedPosition"].is_null(),
-        compaction: compaction(&info["compactedLog"]),
-        stable: position(&info["stablePosition"]),
-        aborted: aborted.into_iter().map(|(ledger, first, last)| (Position::new(ledger, first), last)).collect(),
     })
 }

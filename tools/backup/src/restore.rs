@@ -195,8 +195,14 @@ impl Restorer<'_> {
             }
             self.set(claim.marked(wanted, Stage::Filled)).await?;
         }
-        self.set(claim.topics_first(wanted)).await?;
-        self.set(self.finished(claim, options)).await?;
+        let starts = stream::iter(&self.contents.logs).map(async |(topic, log)| {
+            with_retry(async || fill::start(self, topic, log).await).await.map_err(in_topic(topic))
+        });
+        starts.buffer_unordered(self.region.jobs).try_collect::<()>().await?;
+        let finished = self.finished(claim, options);
+        for settings in claim::thresholds_first(&finished).into_iter().chain([claim.topics_first(wanted), finished]) {
+            self.set(settings).await?;
+        }
         self.set(claim.marked(wanted, Stage::Unmarked)).await?;
         Ok(sent)
     }

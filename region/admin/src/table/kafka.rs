@@ -9,4 +9,5 @@ pub(super) const KAFKA: &[Route] = rows! { "admin/v2/kafka/:tenant/:namespace";
     Delete "/groups/:group" (Group Consume) kafka_groups::delete;
     Post "/groups/:group/offsets" (Group Consume) reset::reset;
     Get "/topics/:topic/offsets/:offset" (Topic ReadMessages) kafka_groups::locate;
+    Delete "/topics/:topic/offsets/:offset" (Topic TruncateTopic) kafka_groups::delete_records;
 };

@@ -45,6 +45,8 @@ fn owner(topic: &str, op: TopicOp) -> AdminReply {
         TopicOp::Log(_) => {
             let cursor = CursorLayout {
                 compacted_mark_delete: None,
+                compacted_until: None,
+                compacted_acked: Vec::new(),
                 mark_delete: at(0),
                 backlog: 5,
                 acked: Vec::new(),

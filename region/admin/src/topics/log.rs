@@ -99,18 +99,32 @@ fn whole_info(shape: &LogLayout) -> Value {
     if !shape.aborted.is_empty() {
         info["abortedRanges"] = object!(shape.aborted);
     }
+    if shape.deleted_before > 0 {
+        info["deletedBefore"] = shape.deleted_before.into();
+    }
+    if !shape.delay_edits.is_empty() {
+        info["delayEdits"] =
+            shape.delay_edits.iter().map(|(at, due_ms)| object!([at.ledger, at.entry, due_ms])).collect();
+    }
     if let Some(next) = shape.next_page {
         info["nextPage"] = format!("{}:{}", next.ledger.0, next.entry.0).into();
     }
     for (name, cursor) in &shape.cursors {
-        let batches = cursor.batches.iter().map(|(at, left)| object!([at.ledger, at.entry, left]));
         info["cursors"][name]["acknowledgedRanges"] = object!(cursor.acked);
-        info["cursors"][name]["partlyAcknowledged"] = batches.collect();
+        info["cursors"][name]["partlyAcknowledged"] = rows(&cursor.batches);
+        if let Some(until) = cursor.compacted_until {
+            info["cursors"][name]["compactedUntil"] = position(until);
+            info["cursors"][name]["compactedAcknowledged"] = rows(&cursor.compacted_acked);
+        }
         if let Some(mark) = cursor.compacted_mark_delete {
             info["cursors"][name]["compactedMarkDelete"] = position(mark);
         }
     }
     info
+}
+
+fn rows(batches: &[(Position, Vec<i64>)]) -> Value {
+    batches.iter().map(|(at, left)| object!([at.ledger, at.entry, left])).collect()
 }
 
 fn outline(shape: &LogLayout) -> Value {

@@ -19,6 +19,7 @@ use api::log_command::{CompactedLayout, CursorLayout, LedgerLayout, LogEnd, LogL
 use base::{Position, SubscriptionName};
 use managed::{Cursor, CursorKind};
 use std::ops::Range;
+use subscription::FreedAcks;
 use txn::participant::Run;
 
 /// Maximum acknowledged ranges shown, over all cursors.
@@ -50,16 +51,7 @@ impl Admin {
             LogOp::WholeShape => {
                 reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, usize::MAX, usize::MAX, log))))
             }
-            LogOp::ShapePage(from) => {
-                let listed = || {
-                    log.ledger.cursors().iter().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from)
-                };
-                let size = PAGE_RANGES / listed().count().max(1);
-                let aborted_end = aborted_from(from, log).nth(PAGE_RANGES).map(Run::start);
-                let ends = listed().map(|(_, cursor)| cursor.page_end(from, size)).chain(aborted_end);
-                let end = ends.min().unwrap_or(ALL.end);
-                reply(env.out, id, AdminReply::Shape(Box::new(log_shape(from..end, usize::MAX, usize::MAX, log))));
-            }
+            LogOp::ShapePage(from) => respond_page(id, from, log, env),
             LogOp::BytesFrom(start) => {
                 reply(env.out, id, AdminReply::Size(log.ledger.chain().bytes_after(log.mark_delete_for(start))));
             }
@@ -143,6 +135,51 @@ fn aborted_from(from: Position, log: &TopicLog) -> impl Iterator<Item = Run> {
     log.txns.aborted().runs_from(from).filter(move |run| run.start() >= from)
 }
 
+fn respond_page(id: AdminId, from: Position, log: &TopicLog, env: &mut TopicEnv<'_>) {
+    if log.delays.is_loading() {
+        let reason = format!("the index of delayed messages of topic {} is loading; try again", log.name);
+        return fail(env.out, id, FailureKind::Unavailable, reason);
+    }
+    let listed = || log.ledger.cursors().iter().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from);
+    let size = PAGE_RANGES / listed().count().max(1);
+    let other_ends = [
+        aborted_from(from, log).nth(PAGE_RANGES).map(Run::start),
+        log.delays.cancelled_from(from).nth(PAGE_RANGES),
+        log.delays.rescheduled_from(from).nth(PAGE_RANGES).map(|(position, _)| position),
+    ];
+    let ends = listed().map(|(_, cursor)| cursor.page_end(from, size)).chain(other_ends.into_iter().flatten());
+    let page = from..ends.min().unwrap_or(ALL.end);
+    let rescheduled = log.delays.rescheduled_from(from).take_while(|(position, _)| *position < page.end);
+    let cancelled = log.delays.cancelled_from(from).take_while(|position| *position < page.end);
+    let edits = rescheduled.map(|(position, due_ms)| (position, Some(due_ms))).chain(cancelled.map(|at| (at, None)));
+    let shape = LogLayout { delay_edits: edits.collect(), ..log_shape(page.clone(), usize::MAX, usize::MAX, log) };
+    reply(env.out, id, AdminReply::Shape(Box::new(shape)));
+}
+
+fn cursor_shape(
+    cursor: &Cursor,
+    page: &Range<Position>,
+    ranges_max: usize,
+    batches_max: usize,
+    log: &TopicLog,
+) -> CursorLayout {
+    let dropped = log.ledger.chain().dropped_up_to();
+    let compacted_mark_delete = FreedAcks::mark_of(cursor.properties()).filter(|mark| *mark < dropped);
+    let is_listed = compacted_mark_delete.is_some() && batches_max > 0 && page.start <= Position::EARLIEST.next();
+    let freed = is_listed.then(|| FreedAcks::of(cursor.properties())).flatten().map(|acks| acks.acked_up_to(dropped));
+    let (compacted_until, compacted_acked) = freed.unzip();
+    let batches = cursor.batch_acks_within(page.clone()).take(batches_max);
+    CursorLayout {
+        mark_delete: cursor.mark_delete(),
+        compacted_mark_delete,
+        compacted_until,
+        compacted_acked: compacted_acked.unwrap_or_default(),
+        backlog: cursor.backlog_entries(&log.ledger),
+        acked: cursor.acked_within(page.clone()).take(ranges_max).collect(),
+        batches: batches.map(|(at, left)| (at, left.to_wire())).collect(),
+    }
+}
+
 /// The limits apply per cursor.
 fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: &TopicLog) -> LogLayout {
     let ledgers = log.ledger.chain().ledgers().map(|info| LedgerLayout {
@@ -152,23 +189,14 @@ fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: 
         closed_ms: info.closed_ms,
         is_offloaded: info.ledger <= log.ledger.store().record().offloaded().stored,
     });
-    let shape_of = |cursor: &Cursor| CursorLayout {
-        mark_delete: cursor.mark_delete(),
-        compacted_mark_delete: subscription::FreedAcks::mark_of(cursor.properties())
-            .filter(|mark| *mark < log.ledger.chain().dropped_up_to()),
-        backlog: cursor.backlog_entries(&log.ledger),
-        acked: cursor.acked_within(page.clone()).take(ranges_max).collect(),
-        batches: cursor
-            .batch_acks_within(page.clone())
-            .take(batches_max)
-            .map(|(at, left)| (at, left.to_wire()))
-            .collect(),
-    };
+    let shape_of = |cursor| cursor_shape(cursor, &page, ranges_max, batches_max, log);
     let durable = log.ledger.cursors().iter().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
     let aborted = aborted_from(page.start, log).take_while(|run| run.start() < page.end).take(ranges_max);
     LogLayout {
         stable: Some(log.stable_position()).filter(|stable| log.ledger.chain().entries_after(*stable) > 0),
         aborted: aborted.map(|run| (run.ledger, run.first, run.last)).collect(),
+        deleted_before: crate::offsets::deleted_before(log),
+        delay_edits: Vec::new(),
         created_ms: log.record.value.created_ms,
         properties: log.record.value.properties.clone(),
         terminated: log.terminated.as_deref().copied(),

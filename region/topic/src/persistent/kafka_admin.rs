@@ -17,6 +17,10 @@ pub(super) fn handle(topic: &mut Topic, id: AdminId, op: KafkaOp, env: &mut Topi
             let query = time_ms.map_or(OffsetQuery::Bounds, OffsetQuery::Time);
             return topic.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
         }
+        KafkaOp::DeleteBefore { offset } => {
+            let query = OffsetQuery::DeleteBefore(Some(offset));
+            return topic.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
+        }
         KafkaOp::Locate { offset } => return topic.locator.start(id, offset, &mut topic.log, env),
         KafkaOp::Migrate(Migration::Request) => return topic.legacy_groups.handle_request(&topic.log, env),
         KafkaOp::Migrate(Migration::Rows(rows)) => return topic.groups.import(&rows, &topic.log.name, env),

@@ -202,6 +202,29 @@ impl Claim {
     }
 }
 
+/// The compaction thresholds, which precede the end of the unlimited retention: they alone keep the values of a topic that was
+/// never compacted. Those that disable compaction come first, so that no run starts under a threshold that they override.
+pub(super) fn thresholds_first(finished: &Settings) -> [Settings; 2] {
+    [true, false].map(|disables| {
+        let threshold = |policies: &Keys| {
+            let own = policies.get_key_value("compactionThreshold").filter(|(_, bytes)| (**bytes == 0) == disables);
+            own.map(|(key, bytes)| (key.clone(), bytes.clone())).into_iter().collect()
+        };
+        let mut first = Settings::default();
+        for (name, namespace) in &finished.namespaces {
+            first
+                .namespaces
+                .insert(name.clone(), Namespace { policies: threshold(&namespace.policies), ..Namespace::default() });
+        }
+        for (name, topic) in &finished.topics {
+            let (policies, global_policies) = (threshold(&topic.policies), threshold(&topic.global_policies));
+            let topic = Topic { policies, global_policies, ..Topic::default() };
+            first.topics.extend(has_policies(&topic).then(|| (name.clone(), topic)));
+        }
+        first
+    })
+}
+
 /// The region's namespaces that would replicate restored messages to other regions.
 pub(super) fn replicated(wanted: &Settings, found: &Settings) -> Vec<String> {
     let has_others =

@@ -1,4 +1,6 @@
 //! `meridian restore --verify`: read-only, byte-by-byte comparison of a region with a backup.
+//!
+//! Compaction and backlogs are read from other routes than the one that a backup parses, so that one mistake cannot be in both.
 
 use super::claim::MARK;
 use super::entry_stream::EntryStream;
@@ -7,10 +9,11 @@ use super::schemas::Versions;
 use super::surplus::unset_surplus;
 use super::{Restorer, schemas};
 use crate::cut::LogSnapshot;
+use crate::groups::{self, Commits};
 use crate::manifest::Log;
 use crate::options::Existing;
 use crate::reader::Reader;
-use crate::region::{Region, in_topic};
+use crate::region::{Region, in_topic, path_of};
 use crate::settings::Settings;
 use crate::{first_lines, note};
 use base::TopicName;
@@ -63,8 +66,11 @@ pub(super) async fn all(
         differences
             .extend(missing.map(|schema| format!("{topic}: the schema of version {} is missing", schema.version)));
     }
+    let with_groups = contents.logs.iter().filter(|(_, log)| !log.groups.is_empty()).map(|(topic, _)| topic);
+    let commits = groups::read(region, with_groups.collect()).await?;
     let comparisons = stream::iter(&contents.logs).map(async |(topic, own)| {
-        let comparison = Box::pin(log(restoring, topic, own, versions.get(&topic.partitioned()))).await;
+        let (versions, commits) = (versions.get(&topic.partitioned()), commits.get(topic));
+        let comparison = Box::pin(log(restoring, topic, own, versions, commits)).await;
         Ok::<_, Failure>((topic, comparison.map_err(in_topic(topic))?))
     });
     let comparisons: Vec<(&TopicName, LogComparison)> = comparisons.buffered(region.jobs).try_collect().await?;
@@ -90,6 +96,7 @@ async fn log(
     topic: &TopicName,
     log: &Log,
     versions: Option<&Versions>,
+    commits: Option<&Commits>,
 ) -> Result<LogComparison, Failure> {
     let region = &restoring.region;
     loop {
@@ -100,8 +107,8 @@ async fn log(
         if tenancy::ServiceTopic::of(topic).is_some() {
             return Ok(LogComparison::default());
         }
-        let comparison =
-            compare_log(region, topic, &snapshot, log, EntryStream::new(restoring, topic, log, versions)).await?;
+        let walk = EntryStream::new(restoring, topic, log, versions);
+        let comparison = compare_log(region, topic, (&snapshot, commits), log, walk).await?;
         if comparison.differences.is_empty()
             || region.snapshot(topic).await?.is_none_or(|now| now.trimmed == snapshot.trimmed)
         {
@@ -113,7 +120,7 @@ async fn log(
 async fn compare_log(
     region: &Region,
     topic: &TopicName,
-    snapshot: &LogSnapshot,
+    (snapshot, commits): (&LogSnapshot, Option<&Commits>),
     log: &Log,
     mut walk: EntryStream<'_>,
 ) -> Result<LogComparison, Failure> {
@@ -133,13 +140,17 @@ async fn compare_log(
     }
     comparison.trimmed = positions.ordinals.start;
     let mut infos = region.subscriptions(topic).await?;
+    let stats =
+        region.api.find(&format!("{}/stats?excludePublishers=true&excludeConsumers=true", path_of(topic))).await?;
     for (name, wanted) in &log.subscriptions {
         let marks = walk.positions.marks(&wanted.acknowledged, 0);
+        let backlog = stats["subscriptions"][name.as_str()]["msgBacklog"].as_u64().unwrap_or(0);
         let how = match snapshot.cursors.get(name.as_str()).zip(infos.remove(name)) {
             None => "is missing",
             Some((acks, _)) if positions.marks(acks, positions.ordinals.start) != marks => {
                 "has acknowledged other messages"
             }
+            Some(_) if backlog + marks.count() < positions.ordinals.end => "has a smaller backlog",
             Some((_, infos)) if infos != (wanted.properties.clone(), wanted.replicated) => "has other properties",
             Some(_) => continue,
         };
@@ -149,10 +160,31 @@ async fn compare_log(
     if log.terminated != snapshot.terminated {
         comparison.differences.push(format!("it is {}terminated", if snapshot.terminated { "" } else { "not " }));
     }
-    if log.compacted && !positions.ordinals.is_empty() && !snapshot.is_compacted() {
+    if topic.partition().is_some() && log.properties.iter().any(|(key, own)| snapshot.properties.get(key) != Some(own))
+    {
+        comparison.differences.push("it has other properties".to_owned());
+    }
+    if log.compacted && !region.has_compaction(topic).await? {
         comparison.differences.push("it is not compacted".to_owned());
     }
+    let cancelled = log.delay_edits.iter().filter(|(_, due_ms)| due_ms.is_none());
+    let cancelled = cancelled.filter_map(|(at, _)| positions.position(walk.positions.ordinal(*at)?));
+    let uncancelled = cancelled.filter(|at| snapshot.delay_edits.get(at) != Some(&None));
+    comparison.differences.extend(uncancelled.map(|at| format!("its delayed message {at} is not cancelled")));
+    comparison.differences.extend(compare_offsets(snapshot, commits, walk));
     Ok(comparison)
+}
+
+/// Call it at the end of `walk`.
+fn compare_offsets(snapshot: &LogSnapshot, commits: Option<&Commits>, walk: EntryStream<'_>) -> Vec<String> {
+    let (found, wanted) = (snapshot.deleted_before, walk.start_offset);
+    let start =
+        (found != wanted).then(|| format!("its records are deleted before offset {found}, instead of {wanted}"));
+    let moved = walk.groups.finish().into_iter().filter(|(name, at)| commits.and_then(|all| all.get(name)) != Some(at));
+    start
+        .into_iter()
+        .chain(moved.map(|(name, (offset, _))| format!("group {name} is not at offset {offset}")))
+        .collect()
 }
 
 /// Reads a whole log, which must match `walk`, and returns the entries' positions or the first difference. For a trimmed log,

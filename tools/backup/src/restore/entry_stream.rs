@@ -13,12 +13,18 @@ use bytes::Bytes;
 use exit::Failure;
 use wire::payload::{PayloadView, build_body};
 
+/// The year 2100. Only a message that is not due can be cancelled again.
+const CANCELLED_DUE_MS: u64 = 4_102_444_800_000;
+
 pub(super) struct EntryStream<'a> {
     /// The original positions of the entries returned so far.
     pub(super) positions: PositionMap,
     /// Message count of the last entry returned.
     pub(super) messages: u32,
     pub(super) groups: Translator<'a>,
+    /// The number of returned records that precede the log's first offset.
+    pub(super) start_offset: u64,
+    log: &'a Log,
     catalog: &'a Catalog,
     meter: &'a Meter<'a>,
     topic: &'a TopicName,
@@ -38,7 +44,20 @@ impl<'a> EntryStream<'a> {
     ) -> Self {
         let (positions, segments, bodies) = (PositionMap::default(), log.pieces.iter(), Vec::new().into_iter());
         let groups = Translator::new(&log.groups);
-        Self { positions, messages: 0, groups, catalog, meter, topic, versions, segments, bodies, until_ms: None }
+        Self {
+            positions,
+            messages: 0,
+            groups,
+            start_offset: 0,
+            log,
+            catalog,
+            meter,
+            topic,
+            versions,
+            segments,
+            bodies,
+            until_ms: None,
+        }
     }
 
     /// # Errors
@@ -61,18 +80,39 @@ impl<'a> EntryStream<'a> {
                 self.positions.push(position);
                 self.messages = summary.messages();
                 self.groups.push(position, self.messages);
+                self.start_offset += u64::from(match &self.log.start {
+                    Some(start) if position < start.entry => self.messages,
+                    Some(start) if position == start.entry => start.skip.min(self.messages),
+                    _ => 0,
+                });
                 self.meter.advance(self.messages.into());
-                return self.renumbered(body, &summary).map(Some);
+                return self.rewritten(position, body, &summary).map(Some);
             }
         }
     }
 
-    fn renumbered(&self, body: Bytes, summary: &EntrySummary) -> Result<Bytes, Failure> {
+    /// Whether the last entry returned lies after a position of the backup.
+    pub(super) fn is_after(&self, position: Position) -> bool {
+        !self.positions.is_before(position.next())
+    }
+
+    /// The entry with its new schema version and delivery time.
+    fn rewritten(&self, position: Position, body: Bytes, summary: &EntrySummary) -> Result<Bytes, Failure> {
         let other = |old| self.versions?.get(&old).filter(|new| **new != old);
-        let Some(version) = summary.schema_version().and_then(other) else { return Ok(body) };
+        let version = summary.schema_version().and_then(other);
+        let edits = &self.log.delay_edits;
+        let edit = edits.binary_search_by_key(&position, |(at, _)| *at).ok().map(|index| edits[index].1);
+        if version.is_none() && edit.is_none() {
+            return Ok(body);
+        }
         let mut view =
             PayloadView::parse(&body).map_err(|error| Failure::refused(format!("a message of the backup: {error}")))?;
-        view.metadata.schema_version = Some(Bytes::copy_from_slice(&version.to_be_bytes()));
+        if let Some(version) = version {
+            view.metadata.schema_version = Some(Bytes::copy_from_slice(&version.to_be_bytes()));
+        }
+        if let Some(due_ms) = edit {
+            view.metadata.deliver_at_time = Some(due_ms.unwrap_or(CANCELLED_DUE_MS).cast_signed());
+        }
         Ok(build_body(&view.metadata, &view.payload))
     }
 }

@@ -1,4 +1,4 @@
-//! Restore of one log: entries, then subscriptions, compaction and termination.
+//! Restore of one log: entries, with a compaction at the original horizon, then subscriptions and termination.
 //!
 //! It first reads back what the topic already has, so it can be rerun at any point.
 
@@ -10,13 +10,13 @@ use super::schemas::Versions;
 use super::writer::Writer;
 use crate::cut::LogSnapshot;
 use crate::manifest::{Log, Subscription};
-use crate::note;
 use crate::reader::join;
-use crate::region::{RETRY_DELAY, Region, classify_error, path_of};
-use base::{SubscriptionName, TopicName};
+use crate::region::{REQUESTS_MAX, RETRY_DELAY, Region, classify_error, path_of};
+use base::{Position, SubscriptionName, TopicName};
 use client::admin::request::argument;
 use client::pulsar::{Connection, server_error};
 use exit::Failure;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
 use wire::commands;
 use wire::pulsar::base_command::Command;
@@ -38,15 +38,21 @@ pub(super) async fn log(
     if found.is_none() {
         region.change("PUT", &path, Some(&json!(log.properties))).await?;
     }
+    // The settings have the properties of topics, but not those of single partitions.
+    if topic.partition().is_some() && found.is_some() && !log.properties.is_empty() {
+        region.change("PUT", &format!("{path}/properties"), Some(&json!(log.properties))).await?;
+    }
     let is_terminated = found.is_some_and(|shape| shape.terminated);
     let mut walk = EntryStream::new(restoring, topic, log, versions);
     // Stays open until the end, which keeps other producers out.
     let mut writer = if is_terminated || log.pieces.is_empty() { None } else { Some(writer(region, topic).await?) };
-    let (positions, sent) = entries(region, topic, &mut walk, writer.as_mut()).await?;
+    let (positions, sent) = entries(region, topic, log, &mut walk, writer.as_mut()).await?;
     let filled = snapshot(region, topic).await?;
     if filled.entries() != positions.ordinals.end {
         return Err(foreign("another client has published to it, or has truncated it"));
     }
+    let cancelled = log.delay_edits.iter().filter(|(_, due_ms)| due_ms.is_none());
+    cancel(region, topic, cancelled.filter_map(|(at, _)| positions.position(walk.positions.ordinal(*at)?))).await?;
     for (name, subscription) in &log.subscriptions {
         let marks = walk.positions.marks(&subscription.acknowledged, 0);
         if marks != OrdinalAcks::default()
@@ -60,13 +66,30 @@ pub(super) async fn log(
             .map_err(|failure| failure.map_reason(|message| format!("{name}: {message}")))?;
     }
     crate::groups::commit(region, topic, walk.groups.finish()).await?;
-    if log.compacted && !positions.ordinals.is_empty() {
+    if log.compacted && !filled.is_compacted() {
         compact(region, topic).await?;
     }
     if log.terminated && !is_terminated {
         region.change("POST", &format!("{path}/terminate"), None).await?;
     }
     Ok(sent)
+}
+
+/// Raises the first offset. That lets the region trim, so it follows the filling of all logs.
+pub(super) async fn start(restoring: &Restorer<'_>, topic: &TopicName, log: &Log) -> Result<(), Failure> {
+    let Some(start) = &log.start else { return Ok(()) };
+    let mut walk = EntryStream::new(restoring, topic, log, None);
+    while walk.next().await?.is_some() && !walk.is_after(start.entry) {}
+    if walk.start_offset == 0 {
+        return Ok(());
+    }
+    crate::groups::delete_before(&restoring.region, topic, walk.start_offset).await
+}
+
+async fn cancel(region: &Region, topic: &TopicName, ids: impl Iterator<Item = Position>) -> Result<(), Failure> {
+    let cancel =
+        async |id| region.change("DELETE", &format!("{}/delayedMessages/{id}", path_of(topic)), None).await.map(drop);
+    stream::iter(ids).map(cancel).buffer_unordered(REQUESTS_MAX).try_collect().await
 }
 
 async fn snapshot(region: &Region, topic: &TopicName) -> Result<LogSnapshot, Failure> {
@@ -93,6 +116,7 @@ async fn writer(region: &Region, topic: &TopicName) -> Result<Writer, Failure> {
 async fn entries(
     region: &Region,
     topic: &TopicName,
+    log: &Log,
     walk: &mut EntryStream<'_>,
     mut writer: Option<&mut Writer>,
 ) -> Result<(PositionMap, u64), Failure> {
@@ -110,8 +134,13 @@ async fn entries(
         };
     };
     writer.positions = positions;
-    let mut sent = 0;
+    let (mut sent, mut horizon) = (0, log.horizon.filter(|_| !shape.is_compacted()));
     while let Some(body) = walk.next().await? {
+        // A later run would remove tombstones and keyless messages that the readers of the compacted log have yet to get.
+        if horizon.take_if(|horizon| walk.is_after(*horizon)).is_some() {
+            writer.drain().await?;
+            writer.keep_alive_during(compact(region, topic)).await?;
+        }
         writer.send(&body).await?;
         sent += u64::from(walk.messages);
     }
@@ -194,10 +223,7 @@ async fn compact(region: &Region, topic: &TopicName) -> Result<(), Failure> {
         match response["status"].as_str() {
             Some("RUNNING") => tokio::time::sleep(RETRY_DELAY / 5).await,
             Some("SUCCESS") => return Ok(()),
-            Some("ERROR") => {
-                note(&format!("{topic} has all its messages, and could not be compacted: {}", response["lastError"]));
-                return Ok(());
-            }
+            Some("ERROR") => return Err(Failure::refused(format!("its compaction failed: {}", response["lastError"]))),
             _ => return Err(Failure::unreachable("its compaction was interrupted")),
         }
     }

@@ -115,9 +115,10 @@ impl Image {
             let allowed = json!(allowed);
             record.insert("allowedClusters".to_owned(), allowed);
         }
-        let mut was_replicated = false;
+        let (mut was_replicated, mut has_limits) = (false, false);
         for policies in settings.policies() {
             was_replicated |= policies.get("replication").is_some_and(|regions| strings(regions).count() > 1);
+            has_limits |= GEO_POLICIES[1..].iter().any(|key| policies.contains_key(*key));
             if !self.replicates {
                 policies.retain(|key, _| !GEO_POLICIES.contains(&key.as_str()));
             }
@@ -135,6 +136,10 @@ impl Image {
         if was_replicated && !self.replicates {
             self.notes
                 .push("what was replicated stays in this region: --replicate sends it to the others too".to_owned());
+        }
+        if has_limits && !self.replicates {
+            self.notes
+                .push("the policies allowedClusters and geoDurability are restored only with --replicate".to_owned());
         }
     }
 }

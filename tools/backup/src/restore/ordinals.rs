@@ -23,6 +23,13 @@ pub(super) struct OrdinalAcks {
     pub(super) batches: BTreeMap<u64, Vec<i64>>,
 }
 
+impl OrdinalAcks {
+    /// The entries that are acknowledged in full.
+    pub(super) fn count(&self) -> u64 {
+        self.below + self.ranges.iter().map(|range| range.end - range.start).sum::<u64>()
+    }
+}
+
 impl PositionMap {
     pub(super) fn beginning_at(ordinal: u64) -> Self {
         Self { ordinals: ordinal..ordinal, ..Self::default() }
@@ -31,6 +38,11 @@ impl PositionMap {
     /// Whether `position` comes after all entries of the map.
     pub(super) fn is_before(&self, position: Position) -> bool {
         self.last < Some(position)
+    }
+
+    /// The ordinal of the entry at `position`, if the map has it.
+    pub(super) fn ordinal(&self, position: Position) -> Option<u64> {
+        self.ordinal_after(position).checked_sub(1).filter(|ordinal| self.position(*ordinal) == Some(position))
     }
 
     pub(super) fn push(&mut self, position: Position) {
@@ -55,6 +67,7 @@ impl PositionMap {
                 ..self.ordinal_after(Position::new(ledger, last))
         };
         let mut ranges: Vec<_> = acks.ranges.iter().map(|&(ledger, first, last)| within(ledger, first, last)).collect();
+        ranges.extend(acks.span.map(|(after, last)| self.ordinal_after(after)..self.ordinal_after(last)));
         ranges.sort_by_key(|range| range.start);
         let mut marks = OrdinalAcks {
             below: acks.up_to.map_or(0, |up_to| self.ordinal_after(up_to)).max(floor),
@@ -109,7 +122,7 @@ mod tests {
             let up_to = chosen((1 << acked.trailing_ones()) - 1).next_back();
             let ranges =
                 chosen(acked).filter(|at| Some(*at) > up_to).map(|at| (at.ledger, at.entry.0, at.entry.0)).collect();
-            let marks = line.marks(&Acks { up_to, ranges, batches: Vec::new() }, 0);
+            let marks = line.marks(&Acks { up_to, ranges, ..Acks::default() }, 0);
             let found = (0..marks.below)
                 .chain(marks.ranges.iter().cloned().flatten())
                 .map(|ordinal| line.position(ordinal).unwrap());
@@ -128,7 +141,7 @@ mod tests {
         let mut line = PositionMap::beginning_at(10);
         [at(3, 4), at(3, 5)].into_iter().for_each(|position| line.push(position));
         let batches = vec![(LedgerId(3), 5, vec![2]), (LedgerId(3), 6, vec![1])];
-        let acks = Acks { up_to: Some(at(3, 1)), ranges: vec![(LedgerId(4), i64::MIN, i64::MAX)], batches };
+        let acks = Acks { up_to: Some(at(3, 1)), span: None, ranges: vec![(LedgerId(4), i64::MIN, i64::MAX)], batches };
         assert_eq!(
             line.marks(&acks, 0),
             OrdinalAcks { below: 10, ranges: Vec::new(), batches: [(11, vec![2])].into() }

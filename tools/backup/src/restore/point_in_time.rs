@@ -6,7 +6,7 @@
 use super::image::Image;
 use crate::manifest::{Acks, Contents, Log, Manifest, Schema, Segment, Subscription};
 use crate::time;
-use base::TopicName;
+use base::{Position, TopicName};
 use std::collections::BTreeSet;
 
 /// `later` is sorted oldest first. `None` if the backups have no topic that old.
@@ -32,9 +32,24 @@ pub(super) fn image(base: Option<Manifest>, later: Vec<Manifest>, at_ms: u64) ->
     image.notes.push(acknowledged);
     for manifest in later {
         image.notes.extend(manifest.notes);
+        let has_gap =
+            |(name, log): &(&TopicName, &Log)| log.created_ms <= at_ms && has_gap(image.contents.logs.get(name), log);
+        image.notes.extend(manifest.contents.logs.iter().filter(has_gap).map(|(name, log)| {
+            let values =
+                if log.compacted { ", so keys can have older values, and deleted keys can be back" } else { "" };
+            format!("{name} lacks the messages that were published and trimmed between two backups{values}")
+        }));
         add(&mut image.contents, manifest.contents, at_ms);
     }
     Some(image).filter(|image| has_base || !image.contents.logs.is_empty())
+}
+
+/// Whether entries after the end of `earlier` were trimmed before `later` was copied.
+fn has_gap(earlier: Option<&Log>, later: &Log) -> bool {
+    let earlier = earlier.filter(|earlier| earlier.created_ms == later.created_ms);
+    let end = earlier.and_then(|log| log.pieces.last().map(Segment::end).max(log.trimmed));
+    let freed = later.pieces.iter().filter(|segment| segment.is_sparse()).map(Segment::end).max();
+    later.trimmed.max(freed) > end.or(Some(Position::EARLIEST))
 }
 
 /// The manifest's settings, without the topics whose creation time is known.
@@ -60,8 +75,8 @@ fn add(own: &mut Contents, mut later: Contents, at_ms: u64) {
     }
     own.encrypted.extend(later.encrypted.into_iter().filter(|tenant| own.settings.tenants.contains_key(tenant)));
     for (name, log) in later.logs {
-        let (created_ms, properties, compacted) = (log.created_ms, log.properties.clone(), log.compacted);
-        let new = Log { created_ms, properties, compacted, ..Log::default() };
+        let (created_ms, properties) = (log.created_ms, log.properties.clone());
+        let new = Log { created_ms, properties, ..Log::default() };
         let own = own.logs.entry(name).or_insert_with(|| new.clone());
         if own.created_ms != created_ms {
             *own = new;
@@ -105,6 +120,10 @@ fn adopt_settings(own: &mut Contents, later: &Contents, name: &TopicName, contin
 }
 
 fn continue_log(own: &mut Log, later: Log, at_ms: u64) {
+    // The time of the first run is unknown. With this horizon the topic keeps its values, and the restore removes nothing.
+    if later.compacted && !own.compacted {
+        (own.compacted, own.horizon) = (true, Some(Position::EARLIEST));
+    }
     let end = own.pieces.last().map(Segment::end);
     let new = later.pieces.into_iter().filter(|segment| Some(segment.end()) > end && segment.earliest_ms <= at_ms);
     own.pieces.extend(new.map(|segment| Segment { until_ms: Some(at_ms), ..segment }));
@@ -145,6 +164,17 @@ mod tests {
         assert_eq!(found.pieces, [trimmed, kept.clone(), until(1_500, around)]);
         let places: Vec<_> = found.subscriptions.values().map(|one| one.acknowledged.up_to).collect();
         assert_eq!(places, [None, Some(kept.end())], "new, old");
+    }
+
+    #[test]
+    fn a_topic_that_was_compacted_between_two_backups_keeps_its_values_and_its_gap_is_reported() {
+        let base = manifest(1_000, [("t", log(5, [segment(7, 0, 3)]))]);
+        for (last, has_gap) in [(segment(7, 0, 3), false), (segment(7, 0, 4), true)] {
+            let later = Log { compacted: true, trimmed: Some(last.end()), ..log(5, [segment(8, 0, 1)]) };
+            let found = image(Some(base.clone()), vec![manifest(2_000, [("t", later)])], 1_500).unwrap();
+            assert!(found.contents.logs[&topic("t")].compacted);
+            assert_eq!(found.notes.concat().contains("deleted keys can be back"), has_gap, "{:?}", found.notes);
+        }
     }
 
     #[test]

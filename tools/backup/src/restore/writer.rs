@@ -127,6 +127,22 @@ impl Writer {
         Ok(())
     }
 
+    /// Answers the server's pings while `work` runs. Nothing may be in flight.
+    pub(super) async fn keep_alive_during(
+        &mut self,
+        work: impl Future<Output = Result<(), Failure>>,
+    ) -> Result<(), Failure> {
+        let mut work = std::pin::pin!(work);
+        loop {
+            tokio::select! {
+                done = &mut work => return done,
+                incoming = self.connection.next() => if let Incoming::Closed(_) = incoming? {
+                    return Err(ClientError::Closed.into());
+                },
+            }
+        }
+    }
+
     async fn flush(&mut self) -> Result<(), Failure> {
         self.connection.send_bytes(&self.frames).await?;
         self.frames.clear();

@@ -73,6 +73,18 @@ fn i1_every_stored_field_is_in_the_layout() {
     assert_covered::<SubscribeRate>(policy("subscribeRate"), &[]);
 }
 
+#[test]
+fn i1_the_live_test_of_backups_sets_every_policy() {
+    let samples = include_str!("../../../../../../chaos/live/python/backup/policy_history.py");
+    for key in NAMESPACE_POLICIES.keys().chain(TOPIC_POLICIES.keys()) {
+        assert!(
+            samples.contains(&format!("\n    \"{}\": ", key.name)),
+            "give {} a sample in policy_history.py",
+            key.name
+        );
+    }
+}
+
 /// The body of the request that changes tenant `a` from `found` to what the file says.
 fn applied(found: &Value, file: &str) -> Value {
     let steps = plan(&read(&FILE, file).unwrap(), &json!({ "tenants": { "a": found } }), json!(["east"])).steps;

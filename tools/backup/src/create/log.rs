@@ -1,0 +1,181 @@
+//! Copies one log to segments, and describes it for the manifest.
+
+use super::{BackupJob, unreadable};
+use crate::catalog::{is_present, tier};
+use crate::compacted::{self, CompactedReader, LiveSets};
+use crate::cut::{Cut, LogSnapshot, Span};
+use crate::groups;
+use crate::manifest::{Log, Segment, Subscription};
+use crate::reader::{Entry, Reader};
+use crate::segment::SegmentBuilder;
+use crate::store::Listing;
+use base::{Position, TopicName};
+use bytes::Bytes;
+use exit::Failure;
+use futures_util::future::try_join;
+use object::Tier;
+use std::collections::BTreeMap;
+
+impl BackupJob<'_> {
+    pub(super) async fn log(
+        &self,
+        name: &TopicName,
+        cut: &Cut,
+        before: Option<&Log>,
+        stored: &Listing,
+    ) -> Result<Log, Failure> {
+        let snapshot = &cut.shape;
+        let infos = if snapshot.cursors.is_empty() { BTreeMap::new() } else { self.region.subscriptions(name).await? };
+        let is_usable = |segment: &Segment| is_present(segment, stored) && tier(segment, stored) != Tier::Archive;
+        let mut segments = cut.reusable(before, is_usable);
+        let reused = segments.len();
+        if let Some(last) = segments.last()
+            && !self.continues_after(name, snapshot, last).await?
+        {
+            segments.clear();
+        }
+        let before = before.filter(|log| log.created_ms == snapshot.created_ms && segments.len() == reused);
+        let wanted = snapshot.spans_after(segments.last().map(Segment::end));
+        let to_copy: u64 = wanted.iter().map(|span| span.last.entry.count() - span.next.entry.previous().count()).sum();
+        self.meter.advance(snapshot.entries().saturating_sub(to_copy));
+        let mut reader = Reader::new(&self.region, name, snapshot, wanted);
+        let record = |earlier: &[Segment], segment: &Segment| {
+            self.progress.borrow_mut().record(name, snapshot.created_ms, earlier, segment);
+        };
+        self.copy_entries(&mut reader, &mut segments, record).await?;
+        let mut live_sets = compacted::freed_batches(snapshot.cursors.values(), &segments);
+        let horizon =
+            Box::pin(self.add_compacted(name, snapshot, before, (&mut segments, &mut live_sets), is_usable)).await?;
+        let subscriptions = infos.into_iter().filter_map(|(name, (properties, replicated))| {
+            let mut acknowledged = snapshot.cursors.get(name.as_str())?.clone();
+            compacted::renumber(&mut acknowledged, &live_sets);
+            Some((name, Subscription { properties, replicated, acknowledged }))
+        });
+        let is_known = horizon.is_some() || snapshot.is_compacted();
+        // A first run has no horizon until it ends.
+        let horizon = horizon.or((!is_known && self.region.has_compaction(name).await?).then_some(Position::EARLIEST));
+        Ok(Log {
+            created_ms: snapshot.created_ms,
+            properties: snapshot.properties.clone(),
+            terminated: snapshot.terminated,
+            compacted: is_known || horizon.is_some(),
+            horizon,
+            trimmed: Some(snapshot.trimmed.unwrap_or(Position::EARLIEST)),
+            start: groups::locate_start(&self.region, name, snapshot.deleted_before, &segments).await?,
+            delay_edits: snapshot.delay_edits.clone().into_iter().collect(),
+            pieces: segments,
+            subscriptions: subscriptions.collect(),
+            groups: BTreeMap::new(),
+        })
+    }
+
+    /// Adds the values that only the compacted log has, and returns its horizon. Fills in `live_sets`.
+    async fn add_compacted(
+        &self,
+        name: &TopicName,
+        cut: &LogSnapshot,
+        before: Option<&Log>,
+        (segments, live_sets): (&mut Vec<Segment>, &mut LiveSets),
+        is_usable: impl Fn(&Segment) -> bool,
+    ) -> Result<Option<Position>, Failure> {
+        let copied: u64 = segments.iter().map(|segment| u64::from(segment.entries)).sum();
+        if cut.compaction.is_none() && copied == cut.entries() {
+            return Ok(None);
+        }
+        let now = self.region.snapshot(name).await.map_err(unreadable)?.filter(|now| now.created_ms == cut.created_ms);
+        let Some((compaction, trimmed)) = now.and_then(|now| Some((now.compaction?, now.trimmed))) else {
+            return Ok(None);
+        };
+        compacted::drop_before_loss(segments, cut, trimmed);
+        // Truncation empties the compacted log without moving its horizon.
+        let before = before.filter(|_| compaction.entries > 0);
+        // Segments have no live sets, and versions that record no `trimmed` have converted Kafka's batches.
+        let before = before.filter(|log| live_sets.is_empty() && log.trimmed.is_some());
+        if let Some(all) = before.and_then(|log| compacted::reuse(log, segments, compaction.horizon, is_usable)) {
+            *segments = all;
+            return Ok(Some(compaction.horizon));
+        }
+        let mut reader = CompactedReader::new(&self.region, name, (cut.created_ms, compaction), segments);
+        let (mut next, mut sparse) = (reader.next().await.map_err(unreadable)?, Vec::new());
+        while let Some(start) = next.as_ref().map(|entry| entry.position) {
+            let mut builder = self.start_segment(start, None).sparse();
+            while let Some(entry) = next.take_if(|entry| {
+                builder.accepts(entry.position) && compacted::is_same_gap(segments, start, entry.position)
+            }) {
+                builder.push(entry.position, &entry.body, &entry.summary);
+                live_sets.entry(entry.position).and_modify(|live| live.clone_from(&reader.live));
+                next = reader.next().await.map_err(unreadable)?;
+            }
+            let (segment, file) = builder.finish();
+            self.catalog.store.put(&segment.key(), file).await?;
+            sparse.push(segment);
+        }
+        let horizon = reader.compaction.horizon;
+        *segments = compacted::merge(segments, sparse);
+        Ok(Some(horizon))
+    }
+
+    fn start_segment(&self, start: Position, spare: Option<Bytes>) -> SegmentBuilder {
+        SegmentBuilder::new(self.id.clone(), self.next_segment.replace(self.next_segment.get() + 1), start, spare)
+    }
+
+    /// Whether the log still continues from this segment: a server restored from a disk copy reuses positions for other entries.
+    /// A log with nothing new is not read, since that would count as topic activity.
+    async fn continues_after(
+        &self,
+        name: &TopicName,
+        snapshot: &LogSnapshot,
+        segment: &Segment,
+    ) -> Result<bool, Failure> {
+        if snapshot.end() == Some(segment.end()) {
+            return Ok(true);
+        }
+        let wanted = [Span { next: segment.end(), last: segment.end() }].into();
+        let entry = Reader::new(&self.region, name, snapshot, wanted).next().await.map_err(unreadable)?;
+        Ok(entry.is_none_or(|entry| crc32c::crc32c(&entry.body) == segment.last_crc32c))
+    }
+
+    /// Fills one segment while the previous one is being stored.
+    async fn copy_entries(
+        &self,
+        reader: &mut Reader<'_>,
+        segments: &mut Vec<Segment>,
+        on_stored: impl Fn(&[Segment], &Segment),
+    ) -> Result<(), Failure> {
+        let mut next = reader.next().await.map_err(unreadable)?;
+        let (mut full, mut spare): (Option<(Segment, Bytes)>, _) = (None, None);
+        while next.is_some() || full.is_some() {
+            let store = async {
+                let Some((segment, file)) = &full else { return Ok(()) };
+                self.catalog.store.put(&segment.key(), file.clone()).await.map(|()| on_stored(segments, segment))
+            };
+            let ((), filled) = try_join(store, self.fill(reader, &mut next, spare.take())).await?;
+            if let Some((segment, file)) = std::mem::replace(&mut full, filled) {
+                segments.push(segment);
+                spare = Some(file);
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts a segment with `next`, and leaves the first entry of the following segment in `next`.
+    async fn fill(
+        &self,
+        reader: &mut Reader<'_>,
+        next: &mut Option<Entry>,
+        spare: Option<Bytes>,
+    ) -> Result<Option<(Segment, Bytes)>, Failure> {
+        let Some(start) = next.as_ref().map(|entry| entry.position) else { return Ok(None) };
+        let mut builder = self.start_segment(start, spare);
+        // Drop each entry before reading the next, so that the socket buffer is reused.
+        while next
+            .take_if(|entry| builder.accepts(entry.position))
+            .map(|entry| builder.push(entry.position, &entry.body, &entry.summary))
+            .is_some()
+        {
+            self.meter.advance(1);
+            *next = reader.next().await.map_err(unreadable)?;
+        }
+        Ok(Some(builder.finish()))
+    }
+}
