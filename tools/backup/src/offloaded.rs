@@ -72,6 +72,10 @@ pub async fn restore_offloaded(
     if topics.is_empty() && problems.is_empty() {
         return Err(Failure::refused(format!("{source} has no ledgers that match the flags")));
     }
+    crate::note(
+        "tiered storage lacks the newest ledgers, subscriptions, policies, permissions, schemas, compacted logs, deletions of \
+         records, and changes to delayed messages: they are not restored",
+    );
     let mut report = OffloadRestoreReport { source, topics: Vec::new(), notes, problems };
     let restore = Restore { region, options };
     report.topics = restore.send_all(topics.iter(), true, &mut report.problems).await?;

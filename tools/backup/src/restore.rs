@@ -182,6 +182,7 @@ impl Restorer<'_> {
             with_retry(async || crate::registries::restore(&self.region, &self.contents.registries, false).await)
                 .await?;
             let versions = self.versions(schemas::register).await?;
+            self.report_renumbering(&versions);
             // Catalogs come last: a function must find its code, its state and its subscriptions.
             for catalogs in [false, true] {
                 let logs = self.contents.logs.iter().filter(|(topic, _)| system_topics::is_catalog(topic) == catalogs);
@@ -205,6 +206,18 @@ impl Restorer<'_> {
         }
         self.set(claim.marked(wanted, Stage::Unmarked)).await?;
         Ok(sent)
+    }
+
+    /// A restore renumbers only the messages that it publishes.
+    fn report_renumbering(&self, versions: &BTreeMap<&TopicName, Versions>) {
+        let with_logs: BTreeSet<_> = self.contents.logs.keys().map(TopicName::partitioned).collect();
+        for (topic, versions) in versions.iter().filter(|(topic, _)| !with_logs.contains(topic)) {
+            if let Some((old, new)) = versions.iter().find(|(old, new)| old != new) {
+                note(&format!(
+                    "schema version {old} of {topic} is now {new}: messages from tiered storage would refer to the wrong schema"
+                ));
+            }
+        }
     }
 
     fn finished(&self, claim: &Claim, options: &RestoreOptions) -> Settings {

@@ -78,9 +78,11 @@ def main():
         operator.do("verify")
 
         Operator([target], operator.place).restore()
-        topic.assert_compacted(new)
+        assert topic.read(new) == topic.read(old)
+        topic.assert_current(new)
         topic.assert_lookups(target, ["k1", "k2", "k4", "k5", "k6", "k7"])
-        assert sorted(seen + consume(new, topic, len(topic.live()) - 5)) == sorted(topic.live())
+        keys = [key for key, _ in topic.read(old)]
+        assert seen + consume(new, topic, len(keys) - 5) == keys
         until("the subscription has no backlog", lambda: backlog(target, topic) == 0)
         check_truncation(source, spare, operator, topic)
 

@@ -203,7 +203,10 @@ pub(super) async fn read_back(
             continue;
         }
         let mut own = walk.next().await?;
-        while positions.is_none() && snapshot.trimmed.is_some() && own.as_ref().is_some_and(|own| *own != entry.body) {
+        // A ledger in the middle is freed once all subscriptions have acknowledged it, which the caller compares.
+        let follows_ledger = entry.position.entry.0 == 0 && walk.has_acks();
+        let may_follow_gap = if positions.is_none() { snapshot.trimmed.is_some() } else { follows_ledger };
+        while may_follow_gap && own.as_ref().is_some_and(|own| *own != entry.body) {
             own = walk.next().await?;
         }
         match own {
@@ -211,9 +214,10 @@ pub(super) async fn read_back(
             Some(_) => return Ok(Err(format!("its entry {} is not that of the backup", entry.position))),
             None => return Ok(Err(format!("its entries from {} on are not in the backup", entry.position))),
         }
-        positions
-            .get_or_insert_with(|| PositionMap::beginning_at(walk.positions.ordinals.end - 1))
-            .push(entry.position);
+        let ordinal = walk.positions.ordinals.end - 1;
+        let positions = positions.get_or_insert_with(|| PositionMap::beginning_at(ordinal));
+        positions.skip_freed(ordinal);
+        positions.push(entry.position);
     }
     if positions.is_none() && snapshot.trimmed.is_some() {
         while walk.next().await?.is_some() {}

@@ -5,7 +5,7 @@ use super::ordinals::PositionMap;
 use super::schemas::Versions;
 use crate::catalog::Catalog;
 use crate::groups::Translator;
-use crate::manifest::{Log, Segment};
+use crate::manifest::{Acks, Log, Segment};
 use crate::meter::Meter;
 use crate::segment::EntrySummary;
 use base::{Position, TopicName};
@@ -94,6 +94,12 @@ impl<'a> EntryStream<'a> {
     /// Whether the last entry returned lies after a position of the backup.
     pub(super) fn is_after(&self, position: Position) -> bool {
         !self.positions.is_before(position.next())
+    }
+
+    /// Whether the log has subscriptions, and each has acknowledged something.
+    pub(super) fn has_acks(&self) -> bool {
+        let mut all = self.log.subscriptions.values().peekable();
+        all.peek().is_some() && all.all(|subscription| subscription.acknowledged != Acks::default())
     }
 
     /// The entry with its new schema version and delivery time.

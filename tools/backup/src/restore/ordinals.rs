@@ -12,6 +12,8 @@ pub(super) struct PositionMap {
     /// Each discontinuity in the positions, with its ordinal.
     jumps: Vec<(Position, u64)>,
     last: Option<Position>,
+    /// The ordinals of entries whose ledgers were freed in the middle of the log.
+    freed: Vec<Range<u64>>,
 }
 
 /// Acknowledgements by ordinal, in a canonical form that can be compared.
@@ -53,10 +55,16 @@ impl PositionMap {
         (self.last, self.ordinals.end) = (Some(position), self.ordinals.end + 1);
     }
 
+    /// Skips the ordinals before `end`, whose entries every subscription has acknowledged.
+    pub(super) fn skip_freed(&mut self, end: u64) {
+        self.freed.extend(Some(self.ordinals.end..end).filter(|range| !range.is_empty()));
+        self.ordinals.end = end;
+    }
+
     pub(super) fn position(&self, ordinal: u64) -> Option<Position> {
         let (start, first) = self.jumps[..self.jumps.partition_point(|(_, first)| *first <= ordinal)].last()?;
-        self.ordinals
-            .contains(&ordinal)
+        let freed = self.freed.get(self.freed.partition_point(|range| range.end <= ordinal));
+        (self.ordinals.contains(&ordinal) && !freed.is_some_and(|range| range.contains(&ordinal)))
             .then(|| Position::new(start.ledger, start.entry.0 + (ordinal - first).cast_signed()))
     }
 
@@ -68,6 +76,7 @@ impl PositionMap {
         };
         let mut ranges: Vec<_> = acks.ranges.iter().map(|&(ledger, first, last)| within(ledger, first, last)).collect();
         ranges.extend(acks.span.map(|(after, last)| self.ordinal_after(after)..self.ordinal_after(last)));
+        ranges.extend(self.freed.iter().cloned());
         ranges.sort_by_key(|range| range.start);
         let mut marks = OrdinalAcks {
             below: acks.up_to.map_or(0, |up_to| self.ordinal_after(up_to)).max(floor),
@@ -134,6 +143,16 @@ mod tests {
             let ends = [marks.below].into_iter().chain(marks.ranges.iter().flat_map(|range| [range.start, range.end]));
             assert!(ends.is_sorted_by(|one, next| one < next), "{marks:?} has one form");
         }
+    }
+
+    #[test]
+    fn entries_of_freed_ledgers_count_as_acknowledged() {
+        let mut line = PositionMap::default();
+        line.push(at(3, 0));
+        line.skip_freed(4);
+        [at(9, 0), at(9, 1)].into_iter().for_each(|position| line.push(position));
+        let marks = line.marks(&Acks { ranges: vec![(LedgerId(9), 0, 0)], ..Acks::default() }, 0);
+        assert_eq!((marks.below, marks.ranges.first(), line.position(5)), (0, Some(&(1..5)), Some(at(9, 1))));
     }
 
     #[test]
