@@ -2,7 +2,8 @@
 //!
 //! Cleans one file at a time, the one with the lowest live ratio. The file is read block by block, and every record that the
 //! index still points to is appended again. When the last copy is durable, the file has no pins and is freed. One long-lived
-//! ledger therefore never pins the space of others.
+//! ledger therefore never pins the space of others. The fuller the disk, the less of a file needs to be dead
+//! ([`FileTable::cleaning_candidate`]).
 //!
 //! **States**  Idle → Reading → Copying → Reading → … → Idle.
 //!
@@ -10,6 +11,7 @@
 //! - I1  an old copy is dropped from the index only after the new one is durable.
 //! - I2  at most one block is being read or copied; the next one waits for the rate limit, unless space is low.
 //! - I3  a file with live records that could not be copied (damage) is kept and not retried.
+//! - I4  a file is started only if its live records fit into the free space, so that fences and deletions can still be written.
 
 use super::files::{FileNo, FileTable, file_id};
 use super::pending::AppendOp;
@@ -57,6 +59,11 @@ impl Cleaner {
         ready.then_some(self.next_at)
     }
 
+    /// Called when the free space has changed, which decides what is worth cleaning.
+    pub(super) fn recheck(&mut self) {
+        self.idle_since = None;
+    }
+
     pub(super) fn awaits(&self, id: ReadId) -> bool {
         matches!(self.phase, Phase::Reading { read: Some(read), .. } if read == id)
     }
@@ -69,7 +76,8 @@ impl Bookie {
             return;
         }
         if matches!(self.cleaner.phase, Phase::Idle) {
-            let Some(file) = self.index.files.cleaning_candidate(self.options.clean_below_percent) else {
+            let (percent, free_bytes) = (self.options.clean_below_percent, self.free_bytes()); // I4
+            let Some(file) = self.index.files.cleaning_candidate(percent, free_bytes, self.spare_bytes()) else {
                 self.cleaner.idle_since = Some(self.index.files.changes());
                 self.cleaner.next_at = now.mono + IDLE_INTERVAL;
                 return;
@@ -220,9 +228,13 @@ impl Bookie {
         self.cleaner.idle_since = None;
     }
 
+    /// The free space beyond twice the reserve, which is more than a read-only bookie needs to take adds again.
+    fn spare_bytes(&self) -> u64 {
+        self.free_bytes().saturating_sub(2 * self.options.reserve_bytes)
+    }
+
     fn throttle_cleaner(&mut self, now: Now, cost: u64) {
-        let low_space = self.stats.total_bytes > 0 && self.stats.free_bytes < 2 * self.options.reserve_bytes;
         let nanos = cost.saturating_mul(1_000_000_000) / self.options.clean_bytes_per_s.max(1);
-        self.cleaner.next_at = if low_space { now.mono } else { now.mono + Duration::from_nanos(nanos) };
+        self.cleaner.next_at = if self.spare_bytes() == 0 { now.mono } else { now.mono + Duration::from_nanos(nanos) };
     }
 }

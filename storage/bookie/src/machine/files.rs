@@ -8,6 +8,10 @@
 use crate::disk::{FileId, Placement};
 use std::collections::BTreeMap;
 
+/// Cleaning for lack of space skips a file of which less than one part in this many was deleted. The copies are padded too, so
+/// it could gain nothing.
+const GAIN_PARTS_MAX: u64 = 256;
+
 /// A file's number; the id without its upper half, to keep index points small.
 pub(crate) type FileNo = u32;
 
@@ -28,6 +32,8 @@ pub(crate) struct FileUsage {
     pub(crate) used: u64,
     /// Bytes of live records; an estimate if overlapping runs were split.
     pub(crate) live: u64,
+    /// Bytes of the entries of deleted ledgers. Unlike padding, they do not come back when the file is rewritten.
+    pub(crate) deleted: u64,
     pub(crate) pins: u64,
     pub(crate) sealed: bool,
     /// The cleaner could not relocate everything (damage) and skips this file.
@@ -104,6 +110,12 @@ impl FileTable {
         }
     }
 
+    /// Like [`Self::unpin`], for entries of a deleted ledger.
+    pub(crate) fn unpin_deleted(&mut self, file: FileNo, bytes: u32) {
+        self.unpin(file, bytes);
+        self.files.entry(file).or_default().deleted += u64::from(bytes);
+    }
+
     /// Removes and returns the next file without live data.
     pub(crate) fn take_empty(&mut self) -> Option<FileNo> {
         while let Some(no) = self.empty.pop() {
@@ -115,13 +127,21 @@ impl FileTable {
         None
     }
 
-    /// The sealed file with the lowest live ratio, if that is below `percent`.
-    pub(crate) fn cleaning_candidate(&self, percent: u32) -> Option<FileNo> {
-        let part = |f: &FileUsage| f.live.saturating_mul(100) / f.used.max(1);
+    /// The sealed file with the lowest live ratio among those worth cleaning, and whose live records fit into `free_bytes`.
+    ///
+    /// A file is worth cleaning if it is less than `percent` live, or if the log would gain more than `spare_bytes` were every
+    /// file as dead. So the threshold rises as the disk fills.
+    pub(crate) fn cleaning_candidate(&self, percent: u32, free_bytes: u64, spare_bytes: u64) -> Option<FileNo> {
+        let (log_bytes, _) = self.totals();
+        let scaled = |part: u64, f: &FileUsage, to: u64| u128::from(part) * u128::from(to) / u128::from(f.used.max(1));
+        let is_worthwhile = |f: &FileUsage| {
+            let is_needed = scaled(f.used.saturating_sub(f.live), f, log_bytes) > u128::from(spare_bytes);
+            scaled(f.live, f, 100) < u128::from(percent) || (is_needed && f.deleted >= f.used / GAIN_PARTS_MAX)
+        };
         self.files
             .iter()
-            .filter(|(_, f)| f.sealed && !f.stuck && f.pins > 0 && part(f) < u64::from(percent))
-            .min_by_key(|(_, f)| part(f))
+            .filter(|(_, f)| f.sealed && !f.stuck && f.pins > 0 && f.live < free_bytes && is_worthwhile(f))
+            .min_by_key(|(_, f)| scaled(f.live, f, u64::MAX))
             .map(|(no, _)| *no)
     }
 

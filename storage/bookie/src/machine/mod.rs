@@ -249,6 +249,8 @@ impl Bookie {
         if self.unverified.contains(ledger) {
             return self.defer_add(to, add, fx); // I7
         }
+        // A burst of adds must not take the reserve, without which the cleaner cannot free anything.
+        self.read_only |= self.free_bytes() < self.options.reserve_bytes;
         match self.check_add(&add) {
             Err(outcome) => {
                 match outcome {
@@ -444,7 +446,13 @@ impl Bookie {
         self.space = Some((free_bytes, total_bytes));
         let reserve = self.options.reserve_bytes;
         // Hysteresis of half the reserve, so that one freed file does not cause flapping.
-        self.read_only = free_bytes < if self.read_only { reserve + reserve / 2 } else { reserve };
+        self.read_only = self.free_bytes() < if self.read_only { reserve + reserve / 2 } else { reserve };
+        self.cleaner.recheck();
+    }
+
+    /// The space that the appends in flight leave; unlimited until the device has reported it.
+    fn free_bytes(&self) -> u64 {
+        self.space.map_or(u64::MAX, |(free_bytes, _)| free_bytes.saturating_sub(self.pending.bytes()))
     }
 
     /// Frees every file without live data (I6).

@@ -163,10 +163,10 @@ impl RunList {
         self.runs.len()
     }
 
-    /// Releases all pins.
+    /// Releases all pins, because the ledger is deleted.
     pub(crate) fn release(self, files: &mut FileTable) {
         for run in self.runs {
-            files.unpin(run.file, run.bytes);
+            files.unpin_deleted(run.file, run.bytes);
         }
     }
 

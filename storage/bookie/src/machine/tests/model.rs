@@ -248,7 +248,7 @@ impl Model {
             let known = bookie.index.files.get(file).map_or(0, |f| f.pins);
             assert_eq!(known, counted + tombstones, "FileTable I1: file {file}");
         }
-        assert_eq!(bookie.index.files.cleaning_candidate(bookie.options.clean_below_percent), None);
+        assert_eq!(bookie.index.files.cleaning_candidate(bookie.options.clean_below_percent, u64::MAX, u64::MAX), None);
     }
 }
 

@@ -145,3 +145,92 @@ fn the_index_is_sparse() {
         assert!(matches!(world.read(1, entry, 1), ReadOutcome::Entries(_)));
     }
 }
+
+/// Large files, so that padding is as small a part of them as on a real disk.
+const LARGE: LayoutOptions = LayoutOptions { file_bytes: 1 << 20, group_bytes_max: 1 << 20 };
+const ENTRY_BYTES: usize = 8000;
+
+impl TestBookie {
+    /// A bookie on a disk of `files` files, two of which are its reserve.
+    fn on_small_disk(files: usize) -> Self {
+        let options = BookieOptions { reserve_bytes: 2 * LARGE.file_bytes, pending_bytes_max: u64::MAX / 2, ..options() };
+        let mut world = Self::with(options, LARGE, Files::new());
+        world.disk.files_max = files;
+        world.report_space();
+        world
+    }
+
+    /// Reports the files that are not in use, as the device does.
+    fn report_space(&mut self) {
+        let bytes = |files: usize| files as u64 * LARGE.file_bytes;
+        let total_bytes = bytes(self.disk.files_max);
+        let free_bytes = total_bytes - self.bookie.stats().files * LARGE.file_bytes;
+        self.event(Some(DiskEvent::Space { free_bytes, total_bytes }));
+    }
+
+    /// Fills the disk in bursts, with every `period`th entry in ledger 2 and the others in ledger 1, whose entries it returns.
+    fn fill(&mut self, period: usize) -> i64 {
+        let mut next = [0, 0];
+        for index in 0.. {
+            let ledger = usize::from(index % period == 0);
+            let id = self.send_add(ledger as u64 + 1, next[ledger], ENTRY_BYTES);
+            if self.added(id) == Some(AddOutcome::ReadOnly) {
+                break;
+            }
+            next[ledger] += 1;
+            if index % 500 == 499 {
+                self.settle();
+                self.report_space();
+            }
+        }
+        self.settle();
+        self.report_space();
+        next[0]
+    }
+
+    /// Runs the cleaner until it has nothing left to do.
+    fn clean_all(&mut self) {
+        for _ in 0..1000 {
+            self.report_space();
+            self.clean(1);
+            if self.bookie.next_deadline().is_none() {
+                return;
+            }
+        }
+        panic!("the cleaner does not stop: {:?}", self.bookie.stats());
+    }
+}
+
+#[test]
+fn a_deletion_on_a_full_disk_lets_adds_resume_whatever_share_of_each_file_is_live() {
+    for (period, files, restarts) in [(2, 10, false), (3, 12, true), (10, 30, false)] {
+        let mut world = TestBookie::on_small_disk(files);
+        let entries = world.fill(period);
+        world.clean_all();
+        assert_eq!(world.bookie.stats().relocated_bytes_total, 0, "nothing was deleted, so nothing can be gained");
+        assert_eq!(world.add(3, 0, 10), AddOutcome::ReadOnly);
+        world.delete(2);
+        if restarts {
+            world = world.crash();
+        }
+        world.clean_all();
+        let stats = world.bookie.stats();
+        assert!(stats.relocated_bytes_total <= stats.live_bytes, "no entry is copied twice: {stats:?}");
+        assert_eq!(world.add(3, 0, 10), AddOutcome::Stored, "one entry in {period} deleted: {stats:?}");
+        for entry in (0..entries).step_by(97) {
+            assert_eq!(world.read(1, entry, 1), ReadOutcome::Entries(vec![stored(1, entry, ENTRY_BYTES)]));
+        }
+    }
+}
+
+#[test]
+fn mostly_live_files_are_cleaned_only_when_space_is_short_and_their_records_fit() {
+    let mut world = TestBookie::on_small_disk(8);
+    world.fill(4);
+    world.delete(2);
+    for (free_bytes, is_cleaned) in [(100 << 20, false), (100 << 10, false), (1 << 20, true)] {
+        world.event(Some(DiskEvent::Space { free_bytes, total_bytes: 1 << 30 }));
+        world.clean(3);
+        assert_eq!(world.bookie.stats().relocated_bytes_total > 0, is_cleaned, "{free_bytes} bytes are free");
+    }
+}
