@@ -29,8 +29,6 @@ use wire::commands::BrokerUrls;
 pub(crate) const WALL_START_MS: u64 = 1_800_000_000_000;
 /// Interval of load reports; shorter than in production, so that the balancer moves bundles too.
 const LOAD_REPORT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long an orphaned ledger stays on disk in a multi-node region, as in the server.
-const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
 /// How long a node may be down before its ledgers are repaired, where nodes are lost; short, so that repairs meet other faults.
 const REPAIR_GRACE: Duration = Duration::from_secs(2);
 /// The last data format without shards, lanes and repair workers.
@@ -354,12 +352,13 @@ pub(crate) fn disk_space(disk: DiskId, free_bytes: u64) -> Input {
 }
 
 fn bookie_options(options: &Options) -> BookieOptions {
-    let standard = BookieOptions { scrub_pass: None, ..BookieOptions::standard() };
-    let orphan_grace = options.cluster.takeovers.map_or(ORPHAN_GRACE, |t| Duration::from_nanos(t.orphan_grace));
-    if options.nodes > 1 { BookieOptions { orphan_grace, ..standard } } else { standard }
+    BookieOptions { scrub_pass: None, deletes_unlisted: options.nodes == 1, ..BookieOptions::standard() }
 }
 
 fn configure(node: &mut Node, options: &Options) {
+    if let Some(takeovers) = options.cluster.takeovers {
+        node.set_orphan_interval(Duration::from_nanos(takeovers.orphan_interval));
+    }
     // Load reports grow with the square of the number of nodes.
     if !options.is(Variant::Large) {
         node.set_balance_options(BalanceOptions::interval(LOAD_REPORT_INTERVAL));

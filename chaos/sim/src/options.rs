@@ -127,8 +127,8 @@ pub struct Takeovers {
     pub scenarios: u64,
     /// Ensemble, write quorum and ack quorum of the namespace.
     pub quorums: (u32, u32, u32),
-    /// How long an orphaned ledger stays on a disk.
-    pub orphan_grace: Time,
+    /// The time between two searches for orphaned ledgers.
+    pub orphan_interval: Time,
 }
 
 impl Options {
@@ -256,7 +256,7 @@ impl Options {
                 takeovers: Some(Takeovers {
                     scenarios: rng.range(2, 5),
                     quorums: *rng.pick(&[(3, 3, 2), (3, 3, 2), (2, 2, 2), (3, 2, 2)]).unwrap_or(&(3, 3, 2)),
-                    orphan_grace: rng.range(1, 10) * SECOND,
+                    orphan_interval: rng.range(1, 10) * SECOND,
                 }),
             },
             ..base
@@ -419,8 +419,8 @@ impl Options {
             ms(peer_delay),
             ms(watch_lag),
         )?;
-        let Some(Takeovers { scenarios, quorums, orphan_grace }) = takeovers else { return Ok(()) };
-        write!(f, " stories={scenarios} resets={resets} copies={quorums:?} orphans={}ms", ms(orphan_grace))
+        let Some(Takeovers { scenarios, quorums, orphan_interval }) = takeovers else { return Ok(()) };
+        write!(f, " stories={scenarios} resets={resets} copies={quorums:?} orphans={}ms", ms(orphan_interval))
     }
 }
 

@@ -321,7 +321,7 @@ impl Health {
     }
 }
 
-/// A bookie that misses the request deletes the orphan at its next start.
+/// A bookie that misses the request finds the orphan later.
 fn delete_replicas(ledger: LedgerId, env: &mut HealthEnv<'_>) {
     for to in env.core.bookies.iter().copied() {
         let request = BookieRequest::Delete { id: RequestId::new(NO_REPLY, ledger.0), ledger };

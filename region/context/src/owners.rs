@@ -50,7 +50,7 @@ components! {
     Controller,
     /// The auditor of under-replicated ledgers.
     Auditor,
-    /// The bookie's checks for orphaned ledgers; sequence numbers are ledger ids.
+    /// The bookie's checks whether a ledger exists; sequence numbers are ledger ids.
     Bookie,
     /// The load balancer.
     Balancer,
@@ -58,6 +58,8 @@ components! {
     Uploader,
     /// The collector of offloaded objects that are no longer needed.
     Collector,
+    /// The search for orphaned ledgers on the node's disks.
+    Orphans,
 }
 
 impl Component {

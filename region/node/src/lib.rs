@@ -11,6 +11,7 @@
 mod fair_limiter;
 mod gateway;
 mod lanes;
+mod orphans;
 mod peer_requests;
 mod relay;
 mod route;

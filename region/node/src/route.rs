@@ -20,6 +20,7 @@ mod transit;
 pub use io::{Input, Output};
 
 use crate::lanes::{LaneEffect, Lanes};
+use crate::orphans::Orphans;
 use crate::peer_requests::PeerRequests;
 use crate::relay::{Relay, RelayEffect};
 use admin::{AdminApi, AdminEffect};
@@ -63,6 +64,7 @@ pub struct Node {
     balancer: Balancer,
     uploader: Uploader,
     collector: Collector,
+    orphans: Orphans,
     gateway: Lanes,
     relay: Relay,
     transit: RelayRouter,
@@ -101,6 +103,7 @@ impl Node {
             balancer: Balancer::new(Component::Balancer.id(), BalanceOptions::standard()),
             uploader,
             collector: Collector::new(Component::Collector.id()),
+            orphans: Orphans::new(Component::Orphans.id(), listing.below.region()),
             gateway: Lanes::new(id),
             relay,
             transit: RelayRouter::new(region),
@@ -117,6 +120,7 @@ impl Node {
             node.audit(|auditor, view, _| auditor.set_single_node(now, view));
             node.set_collecting(true);
         }
+        node.search_orphans_soon(now);
         let mut fx = Effects::new();
         node.bookie.retain_ledgers(now, listing, &mut fx);
         node.steps.extend(fx.take().into_iter().map(Step::Bookie));
@@ -152,6 +156,11 @@ impl Node {
         self.auditor.set_options(options);
     }
 
+    /// Sets the time between two searches for orphaned ledgers; call before the first input.
+    pub fn set_orphan_interval(&mut self, interval: std::time::Duration) {
+        self.orphans.interval = interval;
+    }
+
     pub fn bookie(&self) -> &DiskSet {
         &self.bookie
     }
@@ -181,6 +190,7 @@ impl Node {
                     self.audit(|auditor, view, fx| auditor.handle_meta(now, id, response, view, fx))
                 }
                 Some(Component::Bookie) => self.handle_ledger_check(id, &response),
+                Some(Component::Orphans) => self.handle_orphans_meta(now, id, &response),
                 Some(Component::Balancer) => self.handle_balancer_meta(id, &response),
                 Some(Component::Collector) => self.collector.handle_meta(now, id, response),
                 Some(Component::Uploader) => {
@@ -235,7 +245,7 @@ impl Node {
         let broker = earliest(broker, self.shards.commands.next_deadline());
         let broker = earliest(broker, self.gateway.next_deadline());
         let offloading = earliest(self.uploader.next_deadline(), self.collector.next_deadline());
-        let storage = earliest(self.bookie.next_deadline(), offloading);
+        let storage = earliest(earliest(self.bookie.next_deadline(), self.orphans.next_deadline()), offloading);
         earliest(leader, earliest(broker, storage))
     }
 
@@ -259,6 +269,9 @@ impl Node {
         }
         if self.collector.next_deadline().is_some_and(|at| at <= now.mono) {
             self.collector.on_deadline(now);
+        }
+        if let Some((id, request)) = self.orphans.on_deadline(now.mono, || self.bookie.ledgers()) {
+            out.push(Output::Meta { id, request });
         }
         self.control_deadline(now);
         self.report_load(now, out);

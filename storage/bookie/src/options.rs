@@ -48,7 +48,8 @@ pub struct BookieOptions {
     pub entry_bytes_max: u32,
     /// Below this much free space adds get `ReadOnly`; the reserve is for fences, deletes and the cleaner.
     pub reserve_bytes: u64,
-    /// A sealed file whose live part is below this many percent of its size is emptied by the cleaner.
+    /// A sealed file whose live part is below this many percent of its size is emptied by the cleaner. The threshold rises
+    /// as the disk fills.
     pub clean_below_percent: u32,
     /// How fast the cleaner copies live records out of mostly dead files, bytes per second.
     pub clean_bytes_per_s: u64,
@@ -56,16 +57,15 @@ pub struct BookieOptions {
     pub scrub_pass: Option<Duration>,
     /// What is known of the disk.
     pub start: BookieStart,
-    /// How long an orphan is kept after a listing omits it. Zero if only this node creates and deletes ledgers; otherwise an hour
-    /// or more.
-    pub orphan_grace: Duration,
+    /// Whether the ledgers that the listing at startup omits are deleted at once. Otherwise the node must find them.
+    pub deletes_unlisted: bool,
     /// Tells a recovery that entries which may be lost do not exist, so that it can close their ledger without them.
     pub unclean_recovery: bool,
 }
 
 impl BookieOptions {
     /// Server defaults: 128 MiB of pending adds, 64 MiB of reads, entries up to 16 MiB, a 128 MiB reserve, files less than half
-    /// live are cleaned at 64 MiB/s, one scrub pass every 14 days, a clean start, no grace for orphans.
+    /// live are cleaned at 64 MiB/s, one scrub pass every 14 days, a clean start that deletes orphans.
     pub fn standard() -> Self {
         Self {
             pending_bytes_max: 128 << 20,
@@ -76,7 +76,7 @@ impl BookieOptions {
             clean_bytes_per_s: 64 << 20,
             scrub_pass: Some(Duration::from_secs(14 * 24 * 3600)),
             start: BookieStart::Clean,
-            orphan_grace: Duration::ZERO,
+            deletes_unlisted: true,
             unclean_recovery: false,
         }
     }

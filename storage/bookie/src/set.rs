@@ -118,6 +118,11 @@ impl DiskSet {
         self.disks.run_all(fx, |bookie, fx| bookie.handle_existence(ledger, existence, fx)); // I3
     }
 
+    /// The ledgers that have records on an online disk.
+    pub fn ledgers(&self) -> BTreeSet<LedgerId> {
+        self.disks.ledgers().collect()
+    }
+
     pub fn next_deadline(&self) -> Option<Mono> {
         let marking = self.marking.is_due(&self.disks).then_some(Mono::default());
         self.disks.iter().map(|(_, bookie)| bookie.next_deadline()).fold(marking, earliest)

@@ -120,6 +120,19 @@ impl Node {
         }
     }
 
+    /// Called when this node may have missed a deletion. A standalone node misses none while it runs.
+    pub(super) fn search_orphans_soon(&mut self, now: Now) {
+        if self.view().is_some() && self.id.shard_index() == 0 {
+            self.orphans.search_soon(now.mono);
+        }
+    }
+
+    pub(super) fn handle_orphans_meta(&mut self, now: Now, id: RequestId, response: &MetaResponse) {
+        for ledger in self.orphans.handle_meta(now.mono, id, response) {
+            self.with_bookie(|bookie, fx| bookie.handle_existence(ledger, LedgerExistence::Gone, fx));
+        }
+    }
+
     /// Passes the metadata's answer on whether a ledger exists to the bookie.
     pub(super) fn handle_ledger_check(&mut self, id: RequestId, response: &MetaResponse) {
         let proof = match response {

@@ -16,12 +16,9 @@ use broker::Broker;
 use meta::{MetaOptions, MetaStore, Watch};
 use node::Input;
 use quic::Identity;
-use std::time::Duration;
 
 /// The node id in a single-node region.
 pub(super) const STANDALONE_NODE: NodeId = NodeId(1);
-/// How long a bookie keeps an orphaned ledger in a multi-node region.
-const ORPHAN_GRACE: Duration = Duration::from_secs(3600);
 
 pub(super) struct Storage {
     pub(super) meta: MetaStore,
@@ -66,10 +63,10 @@ pub(super) fn open_log(
 }
 
 pub(super) fn disk_set(config: &ServerConfig, me: LocalNode, logs: Logs) -> DiskSet {
-    // In a multi-node region, a slow node may still be using an unlisted ledger.
-    let orphan_grace = if me.shared { ORPHAN_GRACE } else { Duration::ZERO };
+    // In a multi-node region, `node::orphans` has the metadata's leader confirm each deletion.
+    let deletes_unlisted = !me.shared;
     let unclean_recovery = config.storage.unclean_recovery;
-    let options = BookieOptions { orphan_grace, unclean_recovery, ..config.resources().bookie_options() };
+    let options = BookieOptions { deletes_unlisted, unclean_recovery, ..config.resources().bookie_options() };
     match logs {
         Logs::Default(log) => {
             DiskSet::single(Bookie::new(me.node, options, log), config.data.join("log").display().to_string())

@@ -49,7 +49,6 @@ use index::Index;
 use limbo::LimboState;
 pub(crate) use member::Member;
 use member::MemberMut;
-use orphans::Orphans;
 use pending::{AppendOp, Pending, ReadParams, Waiter};
 use reads::Reads;
 use scrub::Scrubber;
@@ -71,7 +70,6 @@ pub struct Bookie {
     scrubber: Scrubber,
     limbo: LimboState,
     damaged: DamagedEntries,
-    orphans: Orphans,
     unverified: UnverifiedLedgers,
     read_only: bool,
     /// Free and total bytes, as last reported.
@@ -107,7 +105,6 @@ impl Bookie {
             pending: Pending::default(),
             limbo: LimboState::open(options.start, &log.lost, &index),
             damaged: DamagedEntries::default(),
-            orphans: Orphans::default(),
             unverified: UnverifiedLedgers::default(),
             read_only: false,
             space: None,
@@ -178,15 +175,13 @@ impl Bookie {
     /// When [`Bookie::on_deadline`] must be called next.
     pub fn next_deadline(&self) -> Option<Mono> {
         let start = self.limbo.needs_write().then_some(Mono::default());
-        let waiter = earliest(start, self.orphans.next_deadline());
-        let waiter = earliest(waiter, self.scrubber.next_deadline(&self.options));
+        let waiter = earliest(start, self.scrubber.next_deadline(&self.options));
         earliest(waiter, self.cleaner.next_deadline(&self.index.files))
     }
 
-    /// Runs due work: recording a whole-disk loss, deleting orphans, and the next cleaner and scrubber steps.
+    /// Runs due work: recording a whole-disk loss, and the next cleaner and scrubber steps.
     pub fn on_deadline(&mut self, now: Now, fx: &mut Fx) {
         self.record_start(fx);
-        self.delete_orphans(now, fx);
         self.clean(now, fx);
         self.scrub(now, fx);
         self.release_files(fx);

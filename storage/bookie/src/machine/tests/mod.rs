@@ -31,7 +31,7 @@ fn options() -> BookieOptions {
         clean_bytes_per_s: 1 << 20,
         scrub_pass: None,
         start: BookieStart::Clean,
-        orphan_grace: Duration::ZERO,
+        deletes_unlisted: true,
         unclean_recovery: false,
     }
 }

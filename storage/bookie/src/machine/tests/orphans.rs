@@ -13,10 +13,9 @@ fn retain(world: &mut TestBookie, listing: &LedgerListing) {
     world.settle();
 }
 
-/// Ledgers 1 to 4, found at startup by a bookie with an orphan grace period of one hour.
+/// Ledgers 1 to 4, found at startup.
 fn found_at_boot() -> TestBookie {
-    let options = BookieOptions { orphan_grace: Duration::from_secs(3600), ..options() };
-    let mut world = TestBookie::with(options, LAYOUT, Files::new());
+    let mut world = TestBookie::new();
     for ledger in 1..=4 {
         world.add(ledger, 0, 10);
     }
@@ -31,8 +30,6 @@ fn present(world: &mut TestBookie) -> Vec<u64> {
 fn an_orphan_is_deleted_only_below_the_bound_of_the_listing() {
     let mut world = found_at_boot();
     retain(&mut world, &listing(&[1], 3));
-    world.now.mono = world.now.mono + Duration::from_secs(3600);
-    world.clean(2);
     assert_eq!(present(&mut world), [1, 3, 4], "Orphans I1: 3 and 4 may be newer than the listing");
 }
 
@@ -46,36 +43,21 @@ fn a_listing_proves_nothing_of_another_regions_ledgers() {
 }
 
 #[test]
-fn an_orphan_is_kept_during_the_grace_period_and_if_it_is_used() {
+fn a_ledger_that_was_written_to_since_the_start_is_no_orphan() {
     let mut world = found_at_boot();
-    let start = world.now.mono;
-    retain(&mut world, &listing(&[1], 100));
-    assert_eq!(world.bookie.next_deadline().map(|at| at <= start + Duration::from_secs(3600)), Some(true));
-    world.now.mono = start + Duration::from_secs(3599);
-    let mut fx = Fx::new();
-    world.bookie.on_deadline(world.now, &mut fx);
-    world.perform(&mut fx);
-    world.settle();
-    assert_eq!(present(&mut world), [1, 2, 3, 4], "Orphans I2");
     world.add(3, 1, 10);
-    world.now.mono = start + Duration::from_secs(3600);
     world.send_add(4, 1, 10);
-    let mut fx = Fx::new();
-    world.bookie.on_deadline(world.now, &mut fx);
-    world.perform(&mut fx);
-    world.settle();
-    assert_eq!(present(&mut world), [1, 3, 4], "Orphans I2: 3 was written to, an add to 4 was in flight");
+    retain(&mut world, &listing(&[1], 100));
+    assert_eq!(present(&mut world), [1, 3, 4], "3 was written to, an add to 4 was in flight");
 }
 
 #[test]
-fn a_kill_during_the_grace_deletes_nothing_and_a_later_listing_replaces_an_earlier_one() {
+fn a_bookie_that_does_not_delete_unlisted_ledgers_waits_until_it_is_told() {
     let mut world = found_at_boot();
+    world.bookie.options.deletes_unlisted = false;
     retain(&mut world, &listing(&[1], 100));
-    let mut world = world.crash();
     assert_eq!(present(&mut world), [1, 2, 3, 4]);
-    retain(&mut world, &listing(&[], 100));
-    retain(&mut world, &listing(&[1, 2], 100));
-    world.now.mono = world.now.mono + Duration::from_secs(3600);
-    world.clean(2);
-    assert_eq!(present(&mut world), [1, 2]);
+    world.lookups.push(LedgerId(2));
+    world.complete_lookups(LedgerExistence::Gone);
+    assert_eq!(present(&mut world), [1, 3, 4]);
 }

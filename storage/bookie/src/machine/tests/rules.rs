@@ -235,7 +235,7 @@ fn i7_a_ledger_deleted_before_a_restart_takes_no_entry_after_it() {
             world.clean(20);
         }
         let mut world = world.crash();
-        world.bookie.options.orphan_grace = Duration::from_secs(3600);
+        world.bookie.options.deletes_unlisted = false;
         world.auto_lookup = false;
         world.retain(&[7]);
         let (first, second) = (world.send_add(1, 1, 10), world.send_add(1, 2, 10));
