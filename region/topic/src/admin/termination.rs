@@ -42,6 +42,7 @@ impl Admin {
         }
         // Producers get the error when they reconnect: some clients do not understand it as a send error.
         publishing.disconnect_producers(env);
+        log.ledger.roll_over(env.now, &mut log.ledger_fx); // Only a closed ledger can be offloaded or trimmed.
         log.record.value.terminated = Some(log.ledger.chain().last_confirmed());
         log.terminated = log.record.value.terminated.map(Box::new);
         let (change, request) = log.record.changed();
