@@ -86,7 +86,9 @@ impl Delayed {
     pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         if path.log.delays.as_used().is_some() && path.log.is_ready() {
             self.activate(path.log, env).settle(path, env);
-            path.replication.replicated.settle_freeing(path.log, path.subs, &path.replication.links, env);
+            if !path.log.ledger.options().has_dense_holes && env.core.is_format_6_enabled() {
+                path.log.ledger.context_mut().allow_dense_holes();
+            }
         }
     }
 

@@ -1,10 +1,12 @@
 //! Frees ledgers in the middle of the chain, so that an entry that stays unacknowledged pins only its own ledger.
 //!
+//! While a mark-delete stands still, the current ledger is rolled over as early as a consumed one, so that the pinned ledger is small.
+//!
 //! **States**  idle → candidates found (a barrier waits until their acknowledgements are durable) → committed by the trimmer.
 //!
 //! **Invariants**
 //! - I1  a ledger is freed only when every durable cursor has durably acknowledged all of it, and neither retention, the
-//!   checkpoint nor a holder keeps it.
+//!   checkpoint, a holder nor a volatile cursor keeps it.
 //! - I2  the last ledger with entries is never freed, because it defines the end of the log.
 //! - I3  a ledger and its acknowledgements leave memory only after the commit. Otherwise a cursor snapshot could omit the
 //!   acknowledgements of a ledger that a crash brings back.
@@ -23,6 +25,10 @@ use std::time::Duration;
 
 /// The delay between a change and the search that it causes, which visits every ledger.
 const SEARCH_DELAY: Duration = Duration::from_secs(1);
+/// The delay of the next search while a volatile cursor keeps a ledger: its moves cause none.
+const VOLATILE_DELAY: Duration = Duration::from_secs(10);
+/// The current ledger counts as consumed while at most one of this many entries is unacknowledged.
+const CONSUMED_PARTS: u64 = 4;
 
 /// Finds the ledgers to free.
 #[derive(Debug, Default)]
@@ -31,6 +37,15 @@ pub(crate) struct Freeing {
     is_current: bool,
     due: Option<Mono>,
     candidates: Vec<LedgerId>,
+    /// The slowest mark-delete at the last search.
+    searched_mark: Option<Position>,
+    /// The current ledger should be rolled over.
+    pub(crate) wants_rollover: bool,
+}
+
+/// The slowest durable cursor, if it has acknowledged entries out of order. Otherwise there is nothing to free.
+pub(crate) fn slowest_with_holes(cursors: &Cursors) -> Option<&Cursor> {
+    cursors.get(cursors.slowest_durable().next()?.1).filter(|cursor| cursor.range_count() > 0)
 }
 
 impl Freeing {
@@ -59,10 +74,14 @@ impl Freeing {
         cursors: &mut Cursors,
         cx: &Context,
     ) -> Vec<LedgerId> {
-        if !std::mem::replace(&mut self.is_current, true) {
+        if !self.is_current && slowest_with_holes(cursors).is_some() {
+            self.is_current = true;
             self.due = earliest(self.due, Some(now.mono + SEARCH_DELAY));
         }
         if cursors.barrier.is_idle() && self.due.take_if(|due| *due <= now.mono).is_some() {
+            let mark = slowest_with_holes(cursors).map(Cursor::mark_delete);
+            let is_stuck = std::mem::replace(&mut self.searched_mark, mark) == mark && mark.is_some();
+            self.wants_rollover = is_stuck && is_current_consumed(now, chain, cursors, cx);
             self.candidates = self.search(now, held, chain, cursors, cx);
             if !self.candidates.is_empty() {
                 cursors.raise_barrier();
@@ -80,11 +99,11 @@ impl Freeing {
 
     /// The ledgers that could be freed if all acknowledgements were durable.
     fn search(&mut self, now: Now, held: Position, chain: &Chain, cursors: &Cursors, cx: &Context) -> Vec<LedgerId> {
-        let Some((slowest, _)) = cursors.slowest_durable().next() else { return Vec::new() };
-        let (mut found, mut blocker) = (Vec::new(), None);
-        for info in chain.ledgers_from(slowest.ledger) {
+        let Some(slowest) = slowest_with_holes(cursors) else { return Vec::new() };
+        let (mut found, mut blocker, last_acked) = (Vec::new(), None, slowest.last_acked());
+        for info in chain.ledgers_from(slowest.mark_delete().ledger) {
             let (Some(last), Some(closed_ms)) = (chain.last_of(info.ledger), info.closed_ms) else { break };
-            if last > held || last == chain.last_confirmed() || found.len() == LEDGERS_MAX {
+            if last > held.min(last_acked) || last == chain.last_confirmed() || found.len() == LEDGERS_MAX {
                 break; // I1, I2
             }
             // The cursor that needed the previous ledger probably needs this one too.
@@ -97,8 +116,21 @@ impl Freeing {
                 self.due = earliest(self.due, wait.map(|wait| now.mono + wait));
                 break;
             }
+            if cursors.iter().any(|(_, cursor)| needs(&cursor)) {
+                self.due = earliest(self.due, Some(now.mono + VOLATILE_DELAY));
+                break;
+            }
             found.push(info.ledger);
         }
         found
     }
+}
+
+/// Whether the current ledger is large, and only a few unacknowledged entries keep it.
+fn is_current_consumed(now: Now, chain: &Chain, cursors: &Cursors, cx: &Context) -> bool {
+    let Some(current) = chain.newest().filter(|newest| newest.closed_ms.is_none()) else { return false };
+    let unacked = |cursor: &Cursor| current.entries.saturating_sub(cursor.acked_in(current.ledger));
+    current.bytes >= cx.options.consumed_bytes_min
+        && retained(&[cx.options.retention], 0, now.wall_ms, now).is_none()
+        && cursors.set().durable().all(|(_, cursor)| unacked(cursor) <= current.entries / CONSUMED_PARTS)
 }

@@ -276,7 +276,6 @@ impl ManagedLedger {
                     offloading.recheck();
                 }
                 self.trim(now, fx);
-                self.trimmer.free(now, &self.chain, &mut self.cursors, &mut self.store, &self.cx);
                 offload::advance(self, now, fx);
             }
             Phase::Closing { close_requested: true } => self.advance_close(now, fx),

@@ -11,7 +11,7 @@ use crate::chain::Chain;
 use crate::context::{Context, is_due};
 use crate::cursors::Cursors;
 use crate::deletion::LedgerReplicas;
-use crate::freeing::Freeing;
+use crate::freeing::{Freeing, slowest_with_holes};
 use crate::pending_ops::CommitGroup;
 use crate::store::{Change, RecordStore};
 use crate::trim::{Floor, TrimPlan, plan};
@@ -212,6 +212,10 @@ impl Trimmer {
         if cx.free_rule == FreeRule::Never {
             return self.stop_freeing();
         }
+        let is_large = || chain.ledgers().nth(1).is_some() || chain.bytes() >= cx.options.consumed_bytes_min;
+        if self.freeing().is_none() && !(is_large() && slowest_with_holes(cursors).is_some()) {
+            return;
+        }
         let (held, is_busy) = (self.held(cursors, &cx.options).unwrap_or(Position::LATEST), self.in_flight.is_some());
         let freeing = self.rare.get_or_insert_default().freeing.get_or_insert_default();
         if is_busy {
@@ -222,6 +226,11 @@ impl Trimmer {
         let rows = ledgers.iter().filter_map(|ledger| store.record().ledger(*ledger));
         self.in_flight = Some(rows.map(|ledger| store.record().replicas(ledger)).collect());
         store.change(Change::Free { ledgers, last });
+    }
+
+    /// Whether [`Self::free`] has found that the current ledger should be rolled over.
+    pub(crate) fn take_rollover(&mut self) -> bool {
+        self.freeing().is_some_and(|freeing| std::mem::take(&mut freeing.wants_rollover))
     }
 
     pub(crate) fn stop_freeing(&mut self) {

@@ -17,12 +17,12 @@ use wire::pulsar::{CommandAck, MessageIdData, MessageMetadata};
 const SECOND: Duration = Duration::from_secs(1);
 const YEAR_S: u64 = 365 * 86_400;
 
-fn small_ledgers() -> BrokerOptions {
+pub(super) fn small_ledgers() -> BrokerOptions {
     BrokerOptions { sim_overrides: Some(SMALL_LEDGERS), ..options() }
 }
 
 /// Ledgers of three entries, a producer on connection 1 and a Shared consumer on connection 2.
-fn fixture(set: impl FnOnce(&mut Policies)) -> TestBroker {
+pub(super) fn fixture(set: impl FnOnce(&mut Policies)) -> TestBroker {
     let mut broker = TestBroker::new(small_ledgers(), set);
     broker.connect(1);
     broker.connect(2);
@@ -44,16 +44,16 @@ fn publish_delayed(broker: &mut TestBroker, sequence: u64, delay_s: u64) {
     broker.send(1, sequence, metadata, &[b'x'; 100]);
 }
 
-fn publish(broker: &mut TestBroker, sequences: Range<u64>) {
+pub(super) fn publish(broker: &mut TestBroker, sequences: Range<u64>) {
     sequences.for_each(|sequence| broker.publish(1, sequence, &"x".repeat(100)));
 }
 
-fn received(broker: &mut TestBroker) -> Vec<MessageIdData> {
+pub(super) fn received(broker: &mut TestBroker) -> Vec<MessageIdData> {
     let id = |command| if let Command::Message(message) = command { Some(message.message_id) } else { None };
     broker.take_commands(2).into_iter().filter_map(id).collect()
 }
 
-fn ack(broker: &mut TestBroker, message_id: Vec<MessageIdData>, request_id: Option<u64>) {
+pub(super) fn ack(broker: &mut TestBroker, message_id: Vec<MessageIdData>, request_id: Option<u64>) {
     broker.send_command(2, CommandAck { consumer_id: 1, message_id, request_id, ..CommandAck::default() });
 }
 
@@ -70,11 +70,11 @@ fn stats(broker: &mut TestBroker) -> TopicStats {
     (**stats).clone()
 }
 
-fn backlog(broker: &mut TestBroker) -> u64 {
+pub(super) fn backlog(broker: &mut TestBroker) -> u64 {
     stats(broker).subscriptions["s"].backlog.msg_backlog
 }
 
-fn stored_entries(broker: &mut TestBroker) -> u64 {
+pub(super) fn stored_entries(broker: &mut TestBroker) -> u64 {
     let replies = broker.topic_op(TopicOp::InternalStats);
     let [AdminReply::Internal(stats)] = &replies[..] else { panic!("{replies:?}") };
     stats.number_of_entries

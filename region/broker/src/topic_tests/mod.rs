@@ -17,6 +17,7 @@ mod formats;
 mod full_disk;
 mod generations;
 mod geo_status;
+mod held_messages;
 mod inactive;
 mod incoming;
 mod kafka_cleanup;

@@ -68,6 +68,9 @@ pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     topic.transactions.settle(path, env);
     path.log.apply_offload(env);
     topic.delayed.settle(path, env);
+    if path.log.is_ready() {
+        path.replication.replicated.settle_freeing(path.log, path.subs, &path.replication.links, env);
+    }
     topic.coordinator.settle(path, env);
     topic.offset_sync.settle(path.log, &path.replication.links, env);
 }

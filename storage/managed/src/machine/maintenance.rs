@@ -78,16 +78,18 @@ impl ManagedLedger {
         }
     }
 
-    /// Starts a trim or a rollover if the plan calls for one.
+    /// Starts a trim, the freeing of later ledgers or a rollover, if one is called for.
     pub(super) fn trim(&mut self, now: Now, fx: &mut Fx) {
-        if !self.trimmer.wants_check() || self.deletions.is_full() {
-            return;
+        let mut current = RolloverAction::Keep;
+        if self.trimmer.wants_check() && !self.deletions.is_full() {
+            let plan = self.trimmer.plan(now, &self.chain, &self.cursors, &self.cx.options, self.appender.opened());
+            if let Some(last) = plan.up_to {
+                self.begin_trim(now, last, fx);
+            }
+            current = plan.current;
         }
-        let plan = self.trimmer.plan(now, &self.chain, &self.cursors, &self.cx.options, self.appender.opened());
-        if let Some(last) = plan.up_to {
-            self.begin_trim(now, last, fx);
-        }
-        if plan.current == RolloverAction::RollOver {
+        self.trimmer.free(now, &self.chain, &mut self.cursors, &mut self.store, &self.cx);
+        if (self.trimmer.take_rollover() && self.appender.opened().is_some()) || current == RolloverAction::RollOver {
             let events = self.appender.roll_over(now, fx);
             self.handle_writer(now, events, fx);
         }

@@ -1,4 +1,4 @@
-//! Decides when a topic with delayed messages may free ledgers in the middle of its log.
+//! Decides when a topic may free ledgers in the middle of its log.
 //!
 //! **Invariants**
 //! - I1  a ledger is freed only after every other region has confirmed its acknowledgements of replicated subscriptions, because
@@ -15,7 +15,7 @@ use crate::subscriptions::Subscriptions;
 use managed::FreeRule;
 
 impl ReplicatedSubs {
-    /// Runs after every input of a ready topic with delayed messages.
+    /// Runs after every input of a ready topic.
     pub(crate) fn settle_freeing(
         &mut self,
         log: &mut TopicLog,
@@ -23,9 +23,6 @@ impl ReplicatedSubs {
         links: &Links,
         env: &TopicEnv<'_>,
     ) {
-        if !log.ledger.options().has_dense_holes && env.core.is_format_6_enabled() {
-            log.ledger.context_mut().allow_dense_holes();
-        }
         if log.keeps_latest_values() {
             return set_rule(FreeRule::Never, log, env); // I2
         }
