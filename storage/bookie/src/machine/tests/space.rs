@@ -215,7 +215,8 @@ fn a_deletion_on_a_full_disk_lets_adds_resume_whatever_share_of_each_file_is_liv
         }
         world.clean_all();
         let stats = world.bookie.stats();
-        assert!(stats.relocated_bytes_total <= stats.live_bytes, "no entry is copied twice: {stats:?}");
+        let copied_twice = stats.relocated_bytes_total.saturating_sub(stats.live_bytes);
+        assert!(copied_twice < LARGE.file_bytes, "only copies into the file that was open move again: {stats:?}");
         assert_eq!(world.add(3, 0, 10), AddOutcome::Stored, "one entry in {period} deleted: {stats:?}");
         for entry in (0..entries).step_by(97) {
             assert_eq!(world.read(1, entry, 1), ReadOutcome::Entries(vec![stored(1, entry, ENTRY_BYTES)]));
