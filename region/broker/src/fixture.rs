@@ -84,6 +84,9 @@ pub(crate) struct TestBroker {
     pub audited: Vec<AuditEvent>,
     /// Frames for other regions.
     pub sent: Vec<(RegionName, RegionFrame)>,
+    /// Requests to the object store get no response, and are listed in `hanging`.
+    pub is_store_hanging: bool,
+    pub hanging: Vec<RequestId>,
     requests: u64,
     connections: u64,
 }
@@ -159,6 +162,8 @@ impl TestBroker {
             debug_log: Vec::new(),
             audited: Vec::new(),
             sent: Vec::new(),
+            is_store_hanging: false,
+            hanging: Vec::new(),
             requests: 0,
             connections: 0,
         }
@@ -291,6 +296,7 @@ impl TestBroker {
             BrokerEffect::Region { to, frame, .. } => self.sent.push((to, frame)),
             BrokerEffect::Alarm { text } => self.alarms.push(text),
             BrokerEffect::Job(job) => self.inbox.push_back(BrokerInput::JobDone(job.run())),
+            BrokerEffect::Offload { id, .. } if self.is_store_hanging => self.hanging.push(id),
             BrokerEffect::Offload { id, request } => {
                 // Locations belong in the broker's metadata.
                 std::mem::swap(&mut self.meta, self.storage.meta());

@@ -62,15 +62,16 @@ impl Chunks {
         }
     }
 
-    /// Up to `count` waiting entries that could be sent now, ascending.
+    /// Up to `count` waiting entries that could be sent now, ascending. Those up to `after` cannot be read.
     pub(super) fn candidates(
         &self,
-        replay: &Replay,
+        (replay, after): (&Replay, Position),
         count: usize,
         can_take: impl Fn(ConsumerKey) -> bool,
     ) -> Vec<Position> {
-        let mut found: Vec<Position> = replay.of(UNCHUNKED).take(count).collect();
-        let chunked = replay.occupied_slots(UNCHUNKED + 1..=u16::MAX);
+        let mut found: Vec<Position> = replay.of_after(UNCHUNKED, after).take(count).collect();
+        let chunked =
+            replay.occupied_slots(UNCHUNKED + 1..=u16::MAX).filter(|slot| replay.first_of(*slot) > Some(after));
         for slot in chunked.filter(|slot| self.holders.holder(*slot).is_none_or(&can_take)).take(CANDIDATE_SLOTS_MAX) {
             found.extend(replay.of(slot).take(count));
         }

@@ -189,11 +189,37 @@ impl DueQueue {
         self.search = Some(mark_delete(env, members.cursor).next()..read_from);
     }
 
-    /// Reads the queued entries; false if the log is too busy.
-    pub(super) fn read(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
+    /// Forgets the queue, and searches all positions before `read_from` again, in the order of the log.
+    pub(super) fn start_over(&mut self, read_from: Position, members: &DispatchCtx<'_>, env: &Env<'_>) {
+        self.queue.clear();
+        self.start_search(read_from, members, env);
+    }
+
+    /// Removes the entries up to `last`, which only [`Self::start_over`] finds again; false if there were none.
+    pub(super) fn remove_up_to(&mut self, last: Position) -> bool {
+        let before = self.queue.len();
+        self.queue.retain(|(position, _)| *position > last);
+        self.queue.len() < before
+    }
+
+    /// The reads in flight, each with the positions that wait for it.
+    pub(super) fn reads(&self) -> impl Iterator<Item = (ReadId, Position)> + '_ {
+        let read_of = |fetch: &Fetch| if let Fetch::Reading(read) = fetch { Some(*read) } else { None };
+        self.queue.iter().filter_map(move |(position, fetch)| Some((read_of(fetch)?, *position)))
+    }
+
+    /// Stops waiting for the reads of the entries up to `last`.
+    pub(super) fn abandon_reads(&mut self, last: Position) {
+        let reads: Vec<_> = self.reads().filter(|(_, position)| *position <= last).collect();
+        reads.into_iter().for_each(|(read, _)| self.handle_read(read, None));
+    }
+
+    /// Reads the queued entries that follow `after`; false if the log is too busy.
+    pub(super) fn read(&mut self, after: Option<Position>, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
         let mut start = 0;
         while self.reads.len() < READS_MAX {
-            let is_unread = |(_, fetch): &(Position, Fetch)| matches!(fetch, Fetch::Unread);
+            let is_unread =
+                |(position, fetch): &(Position, Fetch)| matches!(fetch, Fetch::Unread) && Some(*position) > after;
             let Some(skipped) = self.queue.range(start..).position(is_unread) else { break };
             start += skipped;
             let pairs = self.queue.range(start..).zip(self.queue.range(start + 1..));

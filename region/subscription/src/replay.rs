@@ -8,6 +8,7 @@
 
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Included};
 use std::ops::RangeInclusive;
 
 /// The replay queue.
@@ -48,6 +49,11 @@ impl Replay {
     /// The positions of a slot, ascending.
     pub(super) fn of(&self, slot: u16) -> impl Iterator<Item = Position> + '_ {
         self.by_slot.range((slot, BEFORE_ALL)..=(slot, AFTER_ALL)).map(|(_, position)| *position)
+    }
+
+    /// The positions of a slot that follow `after`, ascending.
+    pub(super) fn of_after(&self, slot: u16, after: Position) -> impl Iterator<Item = Position> + '_ {
+        self.by_slot.range((Excluded((slot, after)), Included((slot, AFTER_ALL)))).map(|(_, position)| *position)
     }
 
     /// The slots within `slots` that have queued entries, ascending.

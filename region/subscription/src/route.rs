@@ -125,6 +125,11 @@ impl Route {
         self.by_key().is_some() || slot != chunks::UNCHUNKED
     }
 
+    /// Whether entries with the same key must be sent in order.
+    pub(super) fn keeps_key_order(&self) -> bool {
+        self.by_key().is_some_and(|by_key| by_key.order == KeyOrder::Strict)
+    }
+
     /// The consumer that gets an entry of `slot` now.
     pub(super) fn choose(
         &mut self,
@@ -213,20 +218,20 @@ impl Route {
         }
     }
 
-    /// Up to `count` waiting entries that could be sent now, ascending. `permits` is the total of all consumers.
+    /// Up to `count` waiting entries that could be sent now, ascending. `permits` is the total of all consumers. The entries up to
+    /// `after` cannot be read.
     pub(super) fn candidates(
         &mut self,
-        replay: &Replay,
+        (replay, after): (&Replay, Position),
         (count, permits): (usize, usize),
         rotation: &mut RoundRobin,
         capacity: &Capacity<'_, '_>,
     ) -> Vec<Position> {
         match self {
             _ if replay.len() == 0 => Vec::new(),
-            Self::RoundRobin(chunks) => {
-                chunks.candidates(replay, count.min(permits), |key| capacity.readiness(key) == Readiness::Ready)
-            }
-            Self::ByKey(by_key) => by_key.candidates(replay, count, rotation, capacity),
+            Self::RoundRobin(chunks) => chunks
+                .candidates((replay, after), count.min(permits), |key| capacity.readiness(key) == Readiness::Ready),
+            Self::ByKey(by_key) => by_key.candidates((replay, after), count, rotation, capacity),
         }
     }
 }
@@ -350,7 +355,7 @@ impl ByKey {
 
     fn candidates(
         &mut self,
-        replay: &Replay,
+        (replay, after): (&Replay, Position),
         count: usize,
         rotation: &mut RoundRobin,
         capacity: &Capacity<'_, '_>,
@@ -365,7 +370,7 @@ impl ByKey {
                     break;
                 }
                 let before = found.len();
-                let unblocked = |position: &Position| self.is_unblocked(*slot, *position);
+                let unblocked = |position: &Position| *position > after && self.is_unblocked(*slot, *position);
                 found.extend(replay.of(*slot).take_while(unblocked).take(room));
                 room -= found.len() - before;
             }

@@ -6,18 +6,19 @@
 //!
 //! **Invariants**
 //! - I1  every entry between the mark-delete and `read_from` is acknowledged (perhaps not yet durably) or in exactly
-//!   one of: pending with a consumer, replay, delayed (`due` I1).
+//!   one of: pending with a consumer, replay, delayed (`due` I1), set aside (`outage`).
 //! - I2  an entry is pending from the moment it is sent until its acknowledgement is durable, or its consumer returns
 //!   it or leaves.
 //! - I3  nothing is sent to a consumer at `unacked_max_per_consumer` messages, nor to any while the total is at
 //!   `unacked_max_per_subscription`.
-//! - I4  at most one read is in flight, besides those of the due queue.
+//! - I4  at most one read is in flight, besides those of the due queue and the probe of an outage.
 //! - I5  (Key_Shared) at most [`LOOK_AHEAD_MAX`] entries wait in replay before reading ahead stops.
 //!
 //! **Out of scope**  Consumer selection (`route`), acknowledgement (`acks`).
 //!
 //! **Tests**  `tests_shared.rs`, `tests_key_shared.rs`, `tests_delayed.rs`, `tests_model.rs`.
 
+mod outage;
 mod waiting;
 
 use super::SubscriptionOptions;
@@ -36,6 +37,7 @@ use api::client::{ConsumerKey, ConsumerSpec};
 use base::{Mono, Position};
 use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
+use outage::Outage;
 
 /// Key_Shared entries that may wait for their consumers before reading ahead stops.
 pub(super) const LOOK_AHEAD_MAX: usize = 20_000;
@@ -53,6 +55,7 @@ pub(crate) struct Shared {
     read_from: Position,
     pub reading: Option<ActiveRead>,
     pace: Pace,
+    outage: Outage,
     /// No consumer has capacity, so new entries alone need no dispatch.
     starved: bool,
 }
@@ -92,6 +95,7 @@ impl Shared {
             read_from: mark_delete(env, members.cursor).next(),
             reading: None,
             pace: Pace::new(),
+            outage: Outage::default(),
             starved: false,
         }
     }
@@ -132,7 +136,7 @@ impl Shared {
     /// The cursor was moved before anything was sent: starts after the mark-delete.
     pub(super) fn restart(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
         assert!(self.pending.len() + self.replay.len() == 0, "Shared I1: restarted with pending or queued entries");
-        (self.reading, self.due) = (None, DueQueue::new(members, env));
+        (self.reading, self.due, self.outage) = (None, DueQueue::new(members, env), Outage::default());
         self.read_from = mark_delete(env, members.cursor).next();
     }
 
@@ -141,7 +145,7 @@ impl Shared {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        self.pace.next_deadline()
+        base::earliest(self.pace.next_deadline(), self.outage.next_deadline())
     }
 
     /// Releases the acknowledged part of an entry, or a trimmed entry. Returns the consumer to credit and its message count.
@@ -191,6 +195,7 @@ impl Shared {
             return;
         }
         self.pace.begin(env.now.mono);
+        self.check_store(members, env);
         self.starved = false;
         self.rotation.unblock(|conn| env.out.writable(conn)).into_iter().for_each(|key| self.route.resume(key));
         let mut left = CALL_ENTRIES_MAX;
@@ -204,6 +209,7 @@ impl Shared {
             self.pace.yield_now(env.now.mono);
         }
         self.rotation.end_turn();
+        self.watch_store(env);
     }
 
     /// The outcome of a read.
@@ -214,6 +220,9 @@ impl Shared {
         members: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
+        if self.handle_store_read(read, result.is_err(), members, env) {
+            return self.dispatch(members, env);
+        }
         if self.due.awaits(read) {
             self.due.handle_read(read, result.as_deref().ok());
             result.err().into_iter().for_each(|error| self.pace.wait_after(&error, env.now.mono));
@@ -249,14 +258,15 @@ impl Shared {
             return false;
         };
         let most = (READ_ENTRIES_MAX as usize, usize::try_from(budget.permits).unwrap_or(usize::MAX));
-        let waiting = self.route.candidates(&self.replay, most, &mut self.rotation, &capacity);
+        let after = self.outage.unreadable_up_to(env).unwrap_or(Position::EARLIEST);
+        let waiting = self.route.candidates((&self.replay, after), most, &mut self.rotation, &capacity);
         if !waiting.is_empty() {
             return self.send_waiting(waiting, budget, members, env, left);
         }
         if self.replay.len() >= look_ahead(members) || env.delays.is_loading() {
             return false;
         }
-        if env.delays.as_used().is_none() {
+        if env.delays.as_used().is_none() && !self.outage.has_set_aside {
             self.read_from = skip_acked(self.read_from, members.cursor, env);
         } else if self.send_due(budget, members, env, left) {
             return true;
@@ -274,7 +284,7 @@ impl Shared {
         env: &mut Env<'_>,
         left: &mut u32,
     ) -> bool {
-        if members.waits_for_holes(env, self.read_from) {
+        if !self.pass_unreadable(members, env) || members.waits_for_holes(env, self.read_from) {
             return false;
         }
         let read = match due::sparse_run(self.read_from, members, env) {
@@ -310,7 +320,8 @@ impl Shared {
     ) -> bool {
         let (before, is_taken) = (*left, |position| is_taken(&self.pending, &self.replay, position));
         self.due.fill((self.read_from, budget.permits), is_taken, members, env, left);
-        if !self.due.read(members, env) {
+        self.set_aside_due(env);
+        if !self.due.read(self.outage.unreadable_up_to(env), members, env) {
             self.pace.wait_for_log(env.now.mono);
             return true;
         }
@@ -350,12 +361,22 @@ impl Shared {
         let Some(unacked) = members.unacked(env, entry) else { return Offer::Done };
         let hints = EntryView::of(&entry.data).unwrap_or_default();
         let slot = self.route.slot_of(&hints);
+        if hints.chunk.is_some() && self.outage.has_set_aside {
+            // Outage I2. The search after the outage finds a due entry again.
+            self.outage.holds_reader |= lane == Lane::Log;
+            match lane {
+                Lane::Log => return Offer::Hold,
+                Lane::Due if self.outage.is_down() => return Offer::Done,
+                Lane::Due => (),
+            }
+        }
         if hints.deliver_at_ms.is_some() {
             if due::withhold(entry.position, hints.deliver_at_ms, members, env) {
                 return Offer::Done;
             }
             // Related messages with the same delivery time keep their order.
             if lane == Lane::Log && self.route.may_wait(slot) && !self.due.is_caught_up(env) {
+                self.outage.holds_reader |= self.outage.is_down();
                 return Offer::Hold;
             }
         }

@@ -73,7 +73,7 @@ pub use error::{AddRejected, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
 pub use machine::internal_stats::LedgerActivity;
 pub use machine::maintenance::end_retention;
-pub use machine::offload::{OffloadInput, offload_progress, read_at_time};
+pub use machine::offload::{OffloadInput, offload_progress, read_at_time, released_end};
 pub use offloading::{OffloadProgress, OffloadRule};
 pub use offsets::{IndexSearch, IndexStep, entries_around_time, first_index};
 pub use options::{CheckpointRule, FreeRule, ManagedOptions, OpenMode, Retention, SegmentLimits};

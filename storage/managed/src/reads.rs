@@ -9,6 +9,7 @@
 //! **Invariants**
 //! - I1  every pending read is covered by a fetch, or waits for one of the fetches to end.
 //! - I2  block fetches ≤ [`FETCHES_MAX`], sparse ones ≤ [`SPARSE_FETCHES_MAX`]; pending reads ≤ `pending_requests_max`.
+//!   The bookies and the object store each have these limits, so that an outage of the store delays no other read.
 //! - I3  only confirmed entries are fetched.
 //!
 //! **Out of scope**  Choosing the replica (`ledger`), the tail (`cache`), block eviction by budget (`read_path`).
@@ -105,7 +106,7 @@ impl Reads {
         self.pending.push(PendingRead { id, rank, limits });
         if !limits.is_sparse {
             self.fetch(rank, limits.entries_max, limits.bytes_max, scope);
-        } else if self.fetches.len() - self.block_fetches() < SPARSE_FETCHES_MAX {
+        } else {
             self.fetch_sparse(rank, limits, scope);
         }
         self.advance(scope);
@@ -146,7 +147,7 @@ impl Reads {
             let Some(expected) = fetch.expected_bytes else { break };
             (rank, wanted) = (fetch.end_rank, wanted.saturating_sub(held + expected));
             // Reserve half of the fetches for pending reads.
-            if wanted == 0 || self.block_fetches() >= FETCHES_MAX / 2 {
+            if wanted == 0 || self.fetches_beside(gap, false, scope) >= FETCHES_MAX / 2 {
                 break;
             }
         }
@@ -166,7 +167,7 @@ impl Reads {
     /// Adds a fetch for this rank unless one covers it: a whole block if the cache can keep it, else only the requested part.
     fn fetch(&mut self, rank: u64, entries_max: u32, bytes_max: u64, scope: &ReadScope<'_>) {
         let covered = self.fetches.iter().any(|fetch| fetch.covers(rank));
-        if covered || self.block_fetches() >= FETCHES_MAX {
+        if covered || self.fetches_beside(rank, false, scope) >= FETCHES_MAX {
             // I2
             return;
         }
@@ -187,11 +188,14 @@ impl Reads {
         self.fetches.push(Fetch::new(ledger, rank..end_rank, bytes_max, false, scope.record));
     }
 
-    /// Adds a fetch of only the requested entries; false if another fetch covers them.
+    /// Adds a fetch of only the requested entries, unless another fetch covers them; false if there are too many (I2).
     fn fetch_sparse(&mut self, rank: u64, limits: ReadLimits, scope: &ReadScope<'_>) -> bool {
+        if self.fetches_beside(rank, true, scope) >= SPARSE_FETCHES_MAX {
+            return false;
+        }
         let is_covered = self.fetches.iter().any(|fetch| fetch.covers(rank));
         let Some((ledger, _, end)) = (!is_covered).then(|| scope.chain.ledger_ranks(rank)).flatten() else {
-            return false;
+            return true;
         };
         let ranks = rank..end.min(rank + u64::from(limits.entries_max.max(1)));
         let bytes_max = limits.bytes_max.clamp(1, u64::from(scope.cx.options.read_block_bytes));
@@ -200,8 +204,11 @@ impl Reads {
         true
     }
 
-    fn block_fetches(&self) -> usize {
-        self.fetches.iter().filter(|fetch| !fetch.is_sparse).count()
+    /// The sparse fetches, or the others, that go where a fetch of `rank` would: to the bookies or to the object store.
+    fn fetches_beside(&self, rank: u64, is_sparse: bool, scope: &ReadScope<'_>) -> usize {
+        let (released, is_released) = (scope.record.offloaded().released, is_released(rank, scope));
+        let is_alike = |fetch: &&Fetch| fetch.is_sparse == is_sparse && (fetch.ledger <= released) == is_released;
+        self.fetches.iter().filter(is_alike).count()
     }
 
     /// Sends the fetches whose readers are ready.
@@ -319,13 +326,13 @@ impl Reads {
             !ended
         });
         self.fetches.retain(|fetch| fetch.sent.is_some() || scope.chain.at(fetch.first_rank).is_some());
-        let mut sparse = self.fetches.len() - self.block_fetches();
+        let mut is_sparse_full = [false; 2];
         for index in 0..self.pending.len() {
             let PendingRead { rank, limits, .. } = self.pending[index];
             if !limits.is_sparse {
                 self.fetch(rank, limits.entries_max, limits.bytes_max, scope);
-            } else if sparse < SPARSE_FETCHES_MAX {
-                sparse += usize::from(self.fetch_sparse(rank, limits, scope));
+            } else if let is_full @ false = &mut is_sparse_full[usize::from(is_released(rank, scope))] {
+                *is_full = !self.fetch_sparse(rank, limits, scope);
             }
         }
         self.advance(scope);
@@ -440,6 +447,10 @@ impl Reads {
     pub(crate) fn blocks_mut(&mut self) -> &mut Blocks {
         &mut self.blocks
     }
+}
+
+fn is_released(rank: u64, scope: &ReadScope<'_>) -> bool {
+    scope.chain.at(rank).is_some_and(|at| at.ledger <= scope.record.offloaded().released)
 }
 
 fn read_done(read: ReadId, result: Result<Vec<Entry>, ReadError>) -> ManagedEffect {

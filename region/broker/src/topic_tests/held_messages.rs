@@ -39,7 +39,11 @@ fn a_held_message_keeps_only_its_own_ledger_and_is_delivered_after_a_restart() {
 fn retention_another_subscription_a_reader_and_compaction_keep_the_later_ledgers() {
     type Case = (&'static str, fn(&mut Policies), Option<bool>);
     let cases: [Case; 4] = [
-        ("retention", |policies| policies.retention = Some(Retention { minutes: 10, megabytes: -1, ..Retention::default() }), None),
+        (
+            "retention",
+            |policies| policies.retention = Some(Retention { minutes: 10, megabytes: -1, ..Retention::default() }),
+            None,
+        ),
         ("compaction", |policies| policies.compaction_threshold_bytes = Some(1 << 30), None),
         ("subscription", |_| (), Some(true)),
         ("reader", |_| (), Some(false)),
@@ -48,7 +52,8 @@ fn retention_another_subscription_a_reader_and_compaction_keep_the_later_ledgers
         let mut broker = fixture(set);
         broker.connect(3);
         if durable.is_some() {
-            let other = CommandSubscribe { subscription: "other".to_owned(), durable, ..earliest(3, SubType::Exclusive) };
+            let other =
+                CommandSubscribe { subscription: "other".to_owned(), durable, ..earliest(3, SubType::Exclusive) };
             broker.subscribe(3, other);
         }
         hold_first(&mut broker);

@@ -69,6 +69,11 @@ fn send(broker: &mut TestBroker, batches: impl IntoIterator<Item = Bytes>) -> Ve
     responses.collect()
 }
 
+pub(super) fn publish_idempotent_batch(broker: &mut TestBroker) {
+    connect(broker);
+    assert_eq!(send(broker, [numbered(7, 0, 0)]), [Ok(Some(0))]);
+}
+
 fn publish_as_pulsar_client(broker: &mut TestBroker) {
     broker.connect(1);
     broker.produce(1, named(1, "p"));

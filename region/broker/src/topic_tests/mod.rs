@@ -46,6 +46,7 @@ mod scale;
 mod standby;
 mod stats;
 mod storage_quota;
+mod store_outage;
 mod terminate;
 mod time_search;
 mod two_regions;

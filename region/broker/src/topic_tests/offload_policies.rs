@@ -18,8 +18,7 @@ fn topic() -> TopicName {
     TopicName::parse(TOPIC).unwrap()
 }
 
-/// Three closed ledgers of a topic that is not loaded.
-fn fixture() -> TestBroker {
+pub(super) fn with_store() -> BrokerOptions {
     let offload = OffloadOptions {
         driver: "aws-s3".to_owned(),
         bucket: "cold".to_owned(),
@@ -30,7 +29,12 @@ fn fixture() -> TestBroker {
         deletion_lag: 60 * MINUTE,
         early_percent: 80,
     };
-    let mut broker = TestBroker::new(BrokerOptions { offload: Some(offload), ..options() }, |_| ());
+    BrokerOptions { offload: Some(offload), ..options() }
+}
+
+/// Three closed ledgers of a topic that is not loaded.
+fn fixture() -> TestBroker {
+    let mut broker = TestBroker::new(with_store(), |_| ());
     set_namespace(&mut broker, json!({}));
     broker.connect(1);
     for sequence in 0..3 {
@@ -43,13 +47,20 @@ fn fixture() -> TestBroker {
     broker
 }
 
-fn set_namespace(broker: &mut TestBroker, mut policies: Value) {
+pub(super) fn set_namespace(broker: &mut TestBroker, mut policies: Value) {
     policies["retention_policies"] = json!({ "retentionTimeInMinutes": -1, "retentionSizeInMB": -1 });
     broker.put(keys::namespace_key(topic().namespace()), &json!({ "policies": policies }));
 }
 
+pub(super) fn add_clusters(broker: &mut TestBroker) {
+    for (name, number) in [("east", 1), ("west", 2)] {
+        let data = ClusterData { number: Some(RegionId(number)), ..ClusterData::default() };
+        broker.put(keys::cluster_key(&RegionName::parse(name).unwrap()), &data);
+    }
+}
+
 /// The offloaded and the released ledgers; does not load the topic.
-fn counts(broker: &TestBroker) -> (usize, usize) {
+pub(super) fn counts(broker: &TestBroker) -> (usize, usize) {
     let record = ManagedRecord::read(&broker.meta.get(&keys::managed_ledger_key(&topic())).unwrap().value).unwrap();
     let up_to = |mark| record.ledgers.iter().filter(|ledger| ledger.id <= mark).count();
     (up_to(record.offloaded().stored), up_to(record.offloaded().released))
@@ -116,10 +127,7 @@ fn a_search_by_time_in_released_ledgers_is_exact_and_reports_a_store_that_is_dow
 #[test]
 fn a_replicated_topic_releases_ledgers_although_it_has_never_reached_the_other_region() {
     let mut broker = fixture();
-    for (name, number) in [("east", 1), ("west", 2)] {
-        let data = ClusterData { number: Some(RegionId(number)), ..ClusterData::default() };
-        broker.put(keys::cluster_key(&RegionName::parse(name).unwrap()), &data);
-    }
+    add_clusters(&mut broker);
     let policies =
         json!({ "replication_clusters": ["east", "west"], "offload_threshold": 0, "offload_deletion_lag_ms": 0 });
     set_namespace(&mut broker, policies);
@@ -127,6 +135,19 @@ fn a_replicated_topic_releases_ledgers_although_it_has_never_reached_the_other_r
     broker.publish(1, 3, "payload");
     broker.advance(2 * MINUTE);
     assert_eq!(counts(&broker), (3, 3));
+}
+
+#[test]
+fn the_last_ledger_of_a_terminated_topic_is_offloaded() {
+    let mut broker = fixture();
+    set_namespace(&mut broker, json!({ "offload_threshold": 0, "offload_deletion_lag_ms": 0 }));
+    broker.produce(1, named(1, "p"));
+    broker.publish(1, 3, "payload");
+    broker.advance(MINUTE);
+    assert_eq!(counts(&broker), (3, 3));
+    broker.topic_op(TopicOp::Terminate);
+    broker.advance(Duration::from_secs(1));
+    assert_eq!(counts(&broker), (4, 3));
 }
 
 #[test]

@@ -3,7 +3,8 @@
 //! **Invariants**
 //! - I1  the replay starts right after the checkpoint, or at the first entry, and ends at the last entry confirmed when the log
 //!   opened; nothing is added meanwhile. If only deduplication needs it and there is no checkpoint, only the tail is replayed.
-//! - I2  a restored history is not replayed, so that its topic loads, and can be deleted, without the object store.
+//! - I2  neither a restored history nor a released ledger is replayed, so that a topic loads, and can be deleted, without the object
+//!   store. Like trimming, a release waits for open transactions, and for the checkpoint while any state is derived from the log.
 //! - I3  a log without a checkpoint that ends with a batch of an idempotent producer was closed before its first checkpoint was
 //!   durable, and its tail is replayed. Until that checkpoint, no other message follows such a batch.
 
@@ -135,6 +136,9 @@ impl TopicLog {
     fn continue_replay(&mut self, env: &TopicEnv<'_>) -> ReplayProgress {
         loop {
             let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return ReplayProgress::Waiting };
+            if let Some(end) = managed::released_end(&self.ledger).filter(|end| *end >= replay.next) {
+                replay.next = self.ledger.chain().next(end); // I2
+            }
             if replay.next > replay.until || replay.until.entry == base::EntryId::NONE {
                 if replay.mode == ReplayMode::Transactions {
                     return ReplayProgress::Done;

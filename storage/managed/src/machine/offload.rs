@@ -52,6 +52,12 @@ pub fn offload_progress(log: &ManagedLedger) -> OffloadProgress {
     log.offloading.as_deref().unwrap_or(&unused).progress(&log.chain, &log.store)
 }
 
+/// The position up to which entries can be read only from the object store; `None` if no ledger was released.
+pub fn released_end(log: &ManagedLedger) -> Option<Position> {
+    let released = log.store.record().offloaded().released;
+    (released != LedgerId::default()).then(|| Position::new(released, i64::MAX))
+}
+
 /// Reads one entry from `from` on, and skips only entries whose seek time is before `time_ms`. `None` unless the ledger of
 /// `from` has an index of times, which released ledgers have unless they are encrypted.
 pub fn read_at_time(log: &mut ManagedLedger, now: Now, from: Position, time_ms: u64, fx: &mut Fx) -> Option<Read> {

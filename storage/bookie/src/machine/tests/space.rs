@@ -153,7 +153,8 @@ const ENTRY_BYTES: usize = 8000;
 impl TestBookie {
     /// A bookie on a disk of `files` files, two of which are its reserve.
     fn on_small_disk(files: usize) -> Self {
-        let options = BookieOptions { reserve_bytes: 2 * LARGE.file_bytes, pending_bytes_max: u64::MAX / 2, ..options() };
+        let options =
+            BookieOptions { reserve_bytes: 2 * LARGE.file_bytes, pending_bytes_max: u64::MAX / 2, ..options() };
         let mut world = Self::with(options, LARGE, Files::new());
         world.disk.files_max = files;
         world.report_space();

@@ -52,7 +52,8 @@ fn an_unacknowledged_entry_pins_only_its_own_ledger() {
 #[test]
 fn the_ledger_of_an_entry_that_stays_unacknowledged_is_rolled_over_as_early_as_a_consumed_one() {
     for (retention, entries) in [(Retention::NONE, 15..30), (Retention::FOREVER, 200..201)] {
-        let mut rig = TestLog::new(ManagedOptions { ledger_entries_max: 1000, consumed_bytes_min: 100, retention, ..options() });
+        let mut rig =
+            TestLog::new(ManagedOptions { ledger_entries_max: 1000, consumed_bytes_min: 100, retention, ..options() });
         rig.log.context_mut().set_free_rule(FreeRule::Acknowledged);
         let id = rig.cursor("s", Position::EARLIEST);
         for first in (0..200).step_by(5) {
