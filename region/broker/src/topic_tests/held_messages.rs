@@ -41,7 +41,7 @@ fn retention_another_subscription_a_reader_and_compaction_keep_the_later_ledgers
     let cases: [Case; 4] = [
         (
             "retention",
-            |policies| policies.retention = Some(Retention { minutes: 10, megabytes: -1, ..Retention::default() }),
+            |policies| policies.retention = Some(Retention::new(10, -1)),
             None,
         ),
         ("compaction", |policies| policies.compaction_threshold_bytes = Some(1 << 30), None),
