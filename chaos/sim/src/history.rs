@@ -8,7 +8,7 @@ pub mod scale;
 use crate::clocks::Drift;
 use crate::queue::Time;
 use api::usage::Usage;
-use base::{NodeId, OwnerId, Position};
+use base::{LedgerId, NodeId, OwnerId, Position};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -320,6 +320,8 @@ pub struct History {
     pub usage: Vec<(usize, Usage)>,
     /// Region and topic → trim position at the final usage check; `None` if the run did not get there.
     pub trimmed: Option<BTreeMap<(usize, String), Position>>,
+    /// The delivered ledgers that are gone, up to the last one of each log that was freed in its middle.
+    pub freed: BTreeSet<LedgerId>,
     pub apps: apps::AppHistory,
     pub offload: OffloadHistory,
     pub scale: scale::ScaleHistory,

@@ -204,6 +204,14 @@ impl Region {
         })
     }
 
+    /// Whether a ledger of `topic` is gone, and is not after the last one that was freed in the middle of the log.
+    pub(crate) fn is_freed(&self, topic: &str, ledger: LedgerId) -> bool {
+        let stored = TopicName::parse(topic).ok().and_then(|topic| self.meta.get(&keys::managed_ledger_key(&topic)));
+        let record = stored.and_then(|found| managed::ManagedRecord::read(&found.value));
+        record.is_some_and(|record| ledger <= record.freed.ledger)
+            && [ledger.key(), offload::keys::location(ledger)].iter().all(|key| self.meta.get(key).is_none())
+    }
+
     /// The owner recorded under a key of [`keys::OWNERS`].
     pub(crate) fn bundle_owner(&self, key: &str) -> Option<BundleOwner> {
         let record = self.meta.get(key).and_then(|found| OwnerRecord::decode(&found.value))?;

@@ -50,21 +50,23 @@ pub(super) fn check_delivery_order(history: &History, found: &mut Vec<Violation>
 }
 
 /// After a subscription's last seek, if it was confirmed, the log is redelivered from the target, or from the first retained
-/// position; unacknowledged entries are always retained.
+/// position; unacknowledged entries are always retained. A ledger that it had got before may have been freed.
 pub(super) fn check_seeks(history: &History, found: &mut Vec<Violation>) {
     let last: BTreeMap<&SubKey, &crate::history::Seek> = history.seeks.iter().map(|seek| (&seek.sub, seek)).collect();
     for (sub, seek) in last {
         let Some(step) = seek.step else { continue };
         let after = |d: &&Delivered| d.sub == *sub && d.step > step;
         let again: BTreeSet<Position> = history.delivered.iter().filter(after).map(|d| d.position).collect();
-        let Some(first) = again.first().filter(|first| **first <= seek.kept) else {
+        let before = history.delivered.iter().filter(|d| d.sub == *sub && d.step <= step).map(|d| d.position);
+        let freed: BTreeSet<Position> = before.filter(|position| history.freed.contains(&position.ledger)).collect();
+        let Some(first) = again.first().filter(|first| **first <= seek.kept || freed.contains(&seek.kept)) else {
             let text = format!("{sub:?}: after a seek to {} came {:?} first", seek.to, again.first());
             found.push(Violation::new(ViolationKind::Seek, text));
             continue;
         };
         let audit = |d: &&Delivered| d.sub.name == AUDIT && (d.sub.region, &d.sub.topic) == (sub.region, &sub.topic);
         for position in history.delivered.iter().filter(audit).map(|d| d.position) {
-            if position >= *first && !again.contains(&position) {
+            if position >= *first && !again.contains(&position) && !freed.contains(&position) {
                 let text = format!("{sub:?}: {position} did not come again after a seek to {}", seek.to);
                 found.push(Violation::new(ViolationKind::Seek, text));
             }

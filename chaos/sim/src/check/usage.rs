@@ -51,7 +51,8 @@ pub(crate) fn check_usage(history: &History, found: &mut Vec<Violation>) {
         expect("out", usage[Meter::Out], (sum(bounds.iter().map(|b| b.0)), sum(bounds.iter().map(|b| b.1))));
         let kept = logs().flat_map(|(sub, log)| {
             let end = trimmed.get(&(region, sub.topic.clone())).copied().unwrap_or(Position::EARLIEST);
-            log.range(end.next()..).map(|(_, (size, _))| Amount(1, size.1))
+            let stored = log.range(end.next()..).filter(|(position, _)| !history.freed.contains(&position.ledger));
+            stored.map(|(_, (size, _))| Amount(1, size.1))
         });
         let kept = sum(kept);
         expect("stored", usage[Meter::Stored], (kept, Amount(kept.0, kept.1 + kept.0 * HEAD_BYTES_MAX)));

@@ -76,6 +76,7 @@ impl World {
 
 /// The clients' history is complete.
 pub(super) fn finish(world: &mut World) {
+    super::usage::record_freed(world);
     match world.options.offload {
         Some(_) => objects::begin_collecting(world),
         None => world.phase = Phase::Over,

@@ -5,6 +5,7 @@
 use super::{Phase, World};
 use crate::check::check_usage;
 use crate::queue::{SECOND, Time};
+use std::collections::BTreeMap;
 
 /// Time after quiescence within which double counting would show.
 const COUNTED_AFTER: Time = 3 * SECOND;
@@ -30,6 +31,7 @@ impl World {
     }
 
     pub(super) fn poll_usage(&mut self, since: Time) {
+        record_freed(self);
         let regions = self.regions.iter().enumerate();
         let trimmed =
             regions.flat_map(|(index, region)| region.trimmed().map(move |(topic, end)| ((index, topic), end)));
@@ -43,4 +45,11 @@ impl World {
             self.phase = Phase::Counting { since, next: self.now + 2 * SECOND }
         }
     }
+}
+
+/// Tells the checker which ledgers were freed: they are not stored, and a seek does not bring them back.
+pub(super) fn record_freed(world: &mut World) {
+    let delivered: BTreeMap<_, _> = world.history.delivered.iter().map(|one| (one.position.ledger, &one.sub)).collect();
+    let freed = delivered.into_iter().filter(|(ledger, sub)| world.regions[sub.region].is_freed(&sub.topic, *ledger));
+    world.history.freed = freed.map(|(ledger, _)| ledger).collect();
 }

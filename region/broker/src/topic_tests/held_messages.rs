@@ -39,11 +39,7 @@ fn a_held_message_keeps_only_its_own_ledger_and_is_delivered_after_a_restart() {
 fn retention_another_subscription_a_reader_and_compaction_keep_the_later_ledgers() {
     type Case = (&'static str, fn(&mut Policies), Option<bool>);
     let cases: [Case; 4] = [
-        (
-            "retention",
-            |policies| policies.retention = Some(Retention::new(10, -1)),
-            None,
-        ),
+        ("retention", |policies| policies.retention = Some(Retention::new(10, -1)), None),
         ("compaction", |policies| policies.compaction_threshold_bytes = Some(1 << 30), None),
         ("subscription", |_| (), Some(true)),
         ("reader", |_| (), Some(false)),
