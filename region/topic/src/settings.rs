@@ -84,7 +84,7 @@ impl TopicSettings {
         let remote_regions = others.cloned().collect();
         let kafka = tenancy::kafka_log(&core.directory, name).filter(|_| !name.is_system());
         if let Some(kafka) = kafka {
-            raise_quorums(&mut policies.storage.persistence, kafka);
+            raise_quorums(&mut policies.storage.persistence, kafka.replicas.into());
         }
         Self { policies, remote_regions, kafka }
     }
@@ -154,6 +154,11 @@ impl TopicSettings {
         Retention { bytes: retention.bytes(), time }
     }
 
+    /// Kafka's `min.insync.replicas`.
+    pub(crate) fn acks_min(&self) -> u32 {
+        self.kafka.map_or(0, |kafka| kafka.min_insync.into())
+    }
+
     /// Retention deletes whole ledgers, so they must be short for Kafka's configs to hold.
     pub(crate) fn segments(&self) -> Option<SegmentLimits> {
         let kafka = self.kafka.filter(|_| !self.policies.storage.retention.keeps_nothing())?;
@@ -171,6 +176,7 @@ impl TopicSettings {
         options.debug_log = core.options.debug_log;
         options.guard = core.guard_of(name);
         options.retention = log_retention(self, false);
+        options.acks_min = self.acks_min();
         options.set_segments(self.segments());
         options.local_bookie = Some(core.options.node.node());
         options.cache_bytes_max = core.options.topic_cache_bytes;
@@ -195,16 +201,14 @@ impl TopicSettings {
     }
 }
 
-/// Kafka's replication factor and `min.insync.replicas` raise the persistence policy, and never lower it.
-fn raise_quorums(policy: &mut Persistence, kafka: KafkaLog) {
-    let replicas = u32::from(kafka.replicas);
+/// Kafka's replication factor raises the persistence policy, and never lowers it.
+fn raise_quorums(policy: &mut Persistence, replicas: u32) {
     if replicas > policy.bookkeeper_write_quorum {
         policy.bookkeeper_write_quorum = replicas;
         policy.bookkeeper_ensemble = policy.bookkeeper_ensemble.max(replicas);
         // Recovery needs all but an ack quorum of the replicas.
         policy.bookkeeper_ack_quorum = policy.bookkeeper_ack_quorum.max(replicas.div_ceil(2));
     }
-    policy.bookkeeper_ack_quorum = policy.bookkeeper_ack_quorum.max(kafka.min_insync.into());
 }
 
 fn set_rollover(options: &mut ManagedOptions, rollover: Rollover) {
@@ -235,5 +239,26 @@ pub(crate) fn log_retention(settings: &TopicSettings, is_compacted: bool) -> Ret
         Some(_) if !is_compacted => Retention::FOREVER,
         Some(_) if is_kafka_compacted => Retention::NONE,
         Some(_) | None => settings.retention(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_replication_factor_raises_the_quorums_and_never_lowers_them() {
+        let cases = [
+            ([3, 3, 2], 1, [3, 3, 2]),
+            ([3, 3, 2], 5, [5, 5, 3]),
+            ([1, 1, 1], 3, [3, 3, 2]),
+            ([4, 2, 1], 2, [4, 2, 1]),
+        ];
+        for (policy, replicas, raised) in cases {
+            let mut own = Persistence::default();
+            [own.bookkeeper_ensemble, own.bookkeeper_write_quorum, own.bookkeeper_ack_quorum] = policy;
+            raise_quorums(&mut own, replicas);
+            assert_eq!([own.bookkeeper_ensemble, own.bookkeeper_write_quorum, own.bookkeeper_ack_quorum], raised);
+        }
     }
 }

@@ -37,16 +37,29 @@ impl PendingAdd {
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct PendingAdds {
     replication: ReplicationConfig,
+    /// The acks that confirm an entry: the ack quorum or more. One byte, because every open ledger has it.
+    acks: u8,
     seeded: Seeded,
     first: EntryId,
     entries: VecDeque<PendingAdd>,
     bytes: usize,
 }
 
+/// A quorum is at most [`crate::ENSEMBLE_MAX`].
+fn narrow(quorum: u32) -> u8 {
+    u8::try_from(quorum).unwrap_or(u8::MAX)
+}
+
 impl PendingAdds {
     /// An empty window whose next entry is `first`.
     pub(crate) fn new(replication: ReplicationConfig, first: EntryId, seeded: Seeded) -> Self {
-        Self { replication, seeded, first, entries: VecDeque::new(), bytes: 0 }
+        Self { replication, acks: narrow(replication.ack_quorum()), seeded, first, entries: VecDeque::new(), bytes: 0 }
+    }
+
+    /// Sets the acks that confirm an entry, between the ack quorum and the write quorum. Returns whether they are fewer now.
+    pub(crate) fn require_acks(&mut self, acks: u32) -> bool {
+        let acks = narrow(acks.clamp(self.replication.ack_quorum(), self.replication.write_quorum()));
+        std::mem::replace(&mut self.acks, acks) > acks
     }
 
     /// Appends an entry and gives it the next id (I1).
@@ -92,7 +105,7 @@ impl PendingAdds {
     }
 
     fn front_is_confirmed(&self) -> bool {
-        let quorum = self.replication.ack_quorum();
+        let quorum = u32::from(self.acks);
         if self.seeded.has(SeededBug::AckBelowAckQuorum) {
             return self.entries.front().is_some_and(|add| add.acked.count() >= (quorum - 1).max(1));
         }

@@ -242,6 +242,14 @@ impl LedgerWriter {
         }
     }
 
+    /// Confirms entries only with so many acks, if that is above the ack quorum. A recovery still needs only the ack quorum, so the
+    /// ledger stays readable while it cannot be written.
+    pub fn require_acks(&mut self, now: Now, acks: u32, fx: &mut WriterEffects) {
+        if self.pending.require_acks(acks) {
+            self.advance_lac(now, fx);
+        }
+    }
+
     /// Updates the zones used to choose replacements.
     pub fn set_zones(&mut self, zones: Zones) {
         self.placement.set_zones(zones);

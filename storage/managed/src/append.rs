@@ -103,6 +103,9 @@ impl Appender {
         fx: &mut Fx,
     ) -> Vec<WriterEvent> {
         let mut inner = Effects::new();
+        if let Some(current) = self.current_mut() {
+            current.writer.require_acks(now, cx.options.acks_min, &mut inner);
+        }
         while let Tail::Open(current) = &mut self.tail {
             // A new key causes a rollover only on the next add; otherwise a rotation would roll all idle logs at once.
             if current.is_full(now, cx, store) || (!self.queued.is_empty() && !current.has_newest_key(cx)) {

@@ -78,6 +78,11 @@ impl Context {
         self.set_options(|options| options.replication = replication);
     }
 
+    /// Sets [`ManagedOptions::acks_min`], also for pending entries.
+    pub fn set_acks_min(&mut self, acks: u32) {
+        self.set_options(|options| options.acks_min = acks);
+    }
+
     /// Sets the limits from the next [`crate::ManagedLedger::set_retention`] on.
     pub fn set_segments(&mut self, limits: Option<crate::SegmentLimits>) {
         self.set_options(|options| options.set_segments(limits));

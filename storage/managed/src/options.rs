@@ -76,6 +76,8 @@ pub enum OpenMode {
 pub struct ManagedOptions {
     /// Ensemble size and quorums of the data ledgers and the cursor ledger.
     pub replication: ReplicationConfig,
+    /// An entry waits for so many replicas if that is above the ack quorum; at most for the write quorum.
+    pub acks_min: u32,
     /// The region whose ledger ids are used.
     pub region: RegionId,
     /// A ledger rolls over at this many entries.
@@ -148,6 +150,7 @@ impl ManagedOptions {
     pub fn new(region: RegionId, replication: ReplicationConfig) -> Self {
         Self {
             replication,
+            acks_min: 0,
             region,
             ledger_entries_max: 50_000,
             ledger_bytes_max: 256 << 20,

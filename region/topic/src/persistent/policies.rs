@@ -39,12 +39,12 @@ impl Topic {
     }
 }
 
-/// A ledger keeps its quorums. Kafka's `min.insync.replicas` applies to the next batch, so that needs a new ledger.
+/// A ledger keeps its quorums. Kafka's configs apply to the next batch, so more replicas need a new ledger.
 fn apply_replication(log: &mut TopicLog, env: &TopicEnv<'_>) {
     let (before, after) = (log.ledger.options().replication, log.settings.replication(env.core));
     log.ledger.context_mut().set_replication(after);
-    let is_raised = after.ack_quorum() > before.ack_quorum() || after.write_quorum() > before.write_quorum();
-    if is_raised && log.settings.kafka.is_some() {
+    log.ledger.context_mut().set_acks_min(log.settings.acks_min());
+    if after.write_quorum() > before.write_quorum() && log.settings.kafka.is_some() {
         log.ledger.roll_over(env.now, &mut log.ledger_fx);
     }
 }

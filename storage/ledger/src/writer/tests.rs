@@ -122,6 +122,21 @@ fn a_single_replica_is_confirmed_by_its_ack() {
 }
 
 #[test]
+fn an_entry_waits_for_required_acks_above_the_ack_quorum() {
+    let mut setup = Setup::new(3, 3, 2, 0);
+    setup.writer.require_acks(ms(0), 5, &mut setup.fx);
+    for entry in [0, 1] {
+        setup.add(0, entry);
+        [1, 2].into_iter().for_each(|from| setup.stored(from, entry.cast_signed()));
+    }
+    assert!(setup.confirmed().is_empty());
+    setup.stored(3, 0);
+    assert_eq!(setup.confirmed(), [0]);
+    setup.writer.require_acks(ms(1), 0, &mut setup.fx);
+    assert_eq!(setup.confirmed(), [1]);
+}
+
+#[test]
 fn b1_an_entry_waits_for_its_ack_quorum_and_for_all_entries_before_it() {
     let mut setup = Setup::new(3, 3, 2, 0);
     (0..3).for_each(|ctx| setup.add(0, ctx));
