@@ -98,10 +98,12 @@ const SCENARIOS: &[Scenario] = &[
     waiting("mqtt/two_regions.py", 35),
     // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
     waiting("kafka/one_node.py", 20),
+    // Every Kafka topic config is read back as it was set and has its effect, on new and existing topics.
+    busy("kafka/topic_configs.py", 15),
     // Kafka offsets by record time, deleted records, and throttle times.
     waiting("kafka/offsets_and_quotas.py", 12),
     // An idempotent Kafka producer and a consumer group lose and repeat nothing when nodes are killed.
-    timed("kafka/failover.py", 20),
+    timed("kafka/failover.py", 28),
     // A deletion under Kafka producers leaves no partition that the recreated topic lacks.
     busy("kafka/deletion.py", 10),
     // Running Kafka clients follow a switchover without repeating a record, and a failover without skipping one.

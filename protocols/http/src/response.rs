@@ -107,6 +107,7 @@ fn status_of(code: ErrorCode) -> u16 {
         | ErrorCode::InvalidTxnStatus
         | ErrorCode::TxnConflict
         | ErrorCode::OutOfOrderSequence
+        | ErrorCode::InvalidTimestamp
         | ErrorCode::Terminated => 409,
         ErrorCode::NotAllowed | ErrorCode::InvalidName => 412,
         ErrorCode::TooLarge => 413,
@@ -116,6 +117,7 @@ fn status_of(code: ErrorCode) -> u16 {
         | ErrorCode::NodeUnavailable
         | ErrorCode::CoordinatorNotFound
         | ErrorCode::Storage
+        | ErrorCode::NotEnoughReplicas
         | ErrorCode::BacklogQuotaHold
         | ErrorCode::BacklogQuotaExceeded => 503,
     }

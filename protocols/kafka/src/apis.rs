@@ -98,6 +98,8 @@ pub(crate) static APIS: &[Api] = &[
         Array(&Struct(&[Fixed(1), Text, Array(&Struct(&[Text, Fixed(1), Text]))])),
         Fixed(1),
     ]),
+    api(ApiKey::AlterPartitionReassignments, 0..=0, &[Fixed(4), by_partition![Fixed(4), INTS]]),
+    api(ApiKey::ListPartitionReassignments, 0..=0, &[Fixed(4), TOPIC_INDEXES]),
     api(ApiKey::OffsetDelete, 0..=0, &[Text, by_partition![Fixed(4)]]),
     api(ApiKey::DescribeCluster, 0..=2, &[Fixed(1), Since(1, &Fixed(1)), Since(2, &Fixed(1))]),
     api(ApiKey::ConsumerGroupHeartbeat, 0..=1, &[

@@ -7,7 +7,7 @@
 use crate::consumer_groups;
 use crate::fetch::Fetcher;
 use crate::frame::{Header, Request, Response};
-use crate::produce::Producers;
+use crate::produce::{Producers, Receipt};
 use crate::scope::Scope;
 use crate::share::{self, ShareSession};
 use crate::task::{Effect, Output, Reply, Task, Tasks, request_id_of};
@@ -117,8 +117,8 @@ impl Dispatcher {
             }
             ClientEvent::Stored(delivery) => self.fetcher.handle_delivery(delivery, bytes, out),
             ClientEvent::ConsumerClosed { consumer_id } => self.fetcher.remove(consumer_id, out),
-            ClientEvent::OffsetReceipt { producer_id, offset } => {
-                self.producers.handle_outcome(producer_id, Ok(offset))
+            ClientEvent::OffsetReceipt { producer_id, offset, append_ms } => {
+                self.producers.handle_outcome(producer_id, Ok(Receipt { offset, append_ms }))
             }
             ClientEvent::PublishThrottled(delay) => self.producers.throttle.record(delay),
             ClientEvent::DispatchThrottled(delay) => self.fetcher.throttle.record(delay),
@@ -206,6 +206,8 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::CreateTopics => encoded(header, topics::create(scope, request.decode()?)),
         ApiKey::CreatePartitions => encoded(header, topics::add_partitions(scope, request.decode()?)),
         ApiKey::DeleteTopics => encoded(header, topics::delete(scope, request.decode()?)),
+        ApiKey::AlterPartitionReassignments => encoded(header, crate::replicas::reassign(scope, request.decode()?)),
+        ApiKey::ListPartitionReassignments => encoded(header, crate::replicas::list_reassignments(&request.decode()?)),
         ApiKey::DescribeConfigs => encoded(header, configs::describe(scope, request.decode()?)),
         ApiKey::AlterConfigs => encoded(header, configs::alter(scope, request.decode()?)),
         ApiKey::IncrementalAlterConfigs => encoded(header, configs::alter_incrementally(scope, request.decode()?)),

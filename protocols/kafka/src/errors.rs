@@ -45,6 +45,8 @@ impl From<BrokerError> for Error {
             ErrorCode::Unauthenticated | ErrorCode::Unauthorized => Code::TopicAuthorizationFailed,
             ErrorCode::Checksum => Code::CorruptMessage,
             ErrorCode::Invalid => Code::InvalidRecord,
+            ErrorCode::InvalidTimestamp => Code::InvalidTimestamp,
+            ErrorCode::NotEnoughReplicas => Code::NotEnoughReplicas,
             ErrorCode::TooLarge => Code::MessageTooLarge,
             ErrorCode::OutOfOrderSequence => Code::OutOfOrderSequenceNumber,
             ErrorCode::ProducerFenced => Code::InvalidProducerEpoch,

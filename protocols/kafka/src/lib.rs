@@ -7,7 +7,7 @@
 //! | `login` | SASL, and the namespace that a login selects |
 //! | `produce`, `fetch` | the data path, with one producer or reader for each partition |
 //! | `throttle` | the throttle time of their responses |
-//! | `metadata`, `topic_pages`, `topics`, `configs`, `acls` | stateless handlers for nodes and topics |
+//! | `metadata`, `topic_pages`, `topics`, `replicas`, `configs`, `acls` | stateless handlers for nodes and topics |
 //! | `offsets`, `epochs`, `records` | stateless handlers for the offsets of a partition |
 //! | `groups`, `consumer_groups`, `commits` | stateless handlers for classic and KIP-848 groups, and their offsets |
 //! | `transactions` | the requests of transactional producers |
@@ -39,6 +39,7 @@ mod metadata;
 mod offsets;
 mod produce;
 mod records;
+mod replicas;
 mod scope;
 mod session;
 mod share;

@@ -1,13 +1,15 @@
 //! Metadata, DescribeCluster and FindCoordinator: the nodes, and which of them owns a partition or the groups.
 //!
-//! Replicas are not shown. Storage replicates ledgers, not partitions, and any node can become the owner.
+//! Storage replicates ledgers, not partitions, so only the number of a partition's replicas has a meaning (`replicas`).
 
 use crate::errors::{self, Error};
+use crate::replicas;
 use crate::scope::{self, Fallible, Scope, log_of};
 use crate::task::{Call, Task};
 use api::event::LookupResult;
 use api::group::coordinator_topic;
 use api::nodes::{BundleOwners, NodeAddresses, NodeList};
+use api::topic_id::Replicas;
 use base::{NodeId, RegionId, Rng, TopicName};
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::describe_cluster_response::DescribeClusterBroker;
@@ -196,12 +198,14 @@ fn topic_by_id(scope: &Scope, id: Uuid, version: i16, cluster: Arc<Cluster>) -> 
 
 fn topic(found: Fallible<(TopicName, u32)>, name: StrBytes, cluster: &Arc<Cluster>) -> Task<MetadataResponseTopic> {
     let (response, cluster) = (MetadataResponseTopic::default().with_name(Some(name.into())), Arc::clone(cluster));
-    let found = found.and_then(|(topic, count)| scope::topic_id(&topic).map(move |id| Ok((topic, count, id?))));
+    let found =
+        found.and_then(|(topic, count)| scope::known_topic(&topic).map(move |known| Ok((topic, count, known?))));
     found.then(move |found| match found {
-        Ok((topic, count, id)) => {
-            let response = response.with_topic_id(id);
+        Ok((topic, count, known)) => {
+            let response = response.with_topic_id(Uuid::from_u128(known.info.id.0));
             let indexes = 0..i32::try_from(count.max(1)).unwrap_or(0);
-            let partitions = indexes.map(|index| partition(log_of(&topic, count, index), index, Arc::clone(&cluster)));
+            let partitions = indexes
+                .map(|index| partition(log_of(&topic, count, index), index, known.replicas, Arc::clone(&cluster)));
             Task::all(partitions).map(|partitions| response.with_partitions(partitions))
         }
         Err(error) if error.kind.is_retriable() && error.kind != Code::UnknownTopicOrPartition => {
@@ -211,12 +215,22 @@ fn topic(found: Fallible<(TopicName, u32)>, name: StrBytes, cluster: &Arc<Cluste
     })
 }
 
-fn partition(log: Result<String, Error>, index: i32, cluster: Arc<Cluster>) -> Task<MetadataResponsePartition> {
+fn partition(
+    log: Result<String, Error>,
+    index: i32,
+    replicas: Replicas,
+    cluster: Arc<Cluster>,
+) -> Task<MetadataResponsePartition> {
     Task::Done(log.clone()).and_then(scope::lookup).map(move |found| {
         let response =
             MetadataResponsePartition::default().with_partition_index(index).with_leader_epoch(cluster.leader_epoch);
-        match found.and_then(|found| Ok(cluster.owner(&log?, &found)?.node_id)) {
-            Ok(owner) => response.with_leader_id(owner).with_replica_nodes(vec![owner]).with_isr_nodes(vec![owner]),
+        let owner = found.and_then(|found| Ok(cluster.owner(&log?, &found)?.node_id));
+        // Also without a leader, because tools take another number of replicas for a change of the topic.
+        let brokers = cluster.brokers.iter().map(|(_, broker)| broker.node_id);
+        let nodes = replicas::nodes(*owner.as_ref().unwrap_or(&cluster.own), brokers, replicas.factor);
+        let (in_sync, response) = (nodes[..replicas.in_sync].to_vec(), response.with_replica_nodes(nodes));
+        match owner {
+            Ok(owner) => response.with_leader_id(owner).with_isr_nodes(in_sync),
             Err(_) => response.with_leader_id(NO_BROKER).with_error_code(Code::LeaderNotAvailable.code()),
         }
     })

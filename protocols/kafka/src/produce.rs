@@ -52,6 +52,14 @@ struct Slot {
     partition: usize,
 }
 
+/// A stored batch.
+#[derive(Clone, Copy)]
+pub(crate) struct Receipt {
+    /// `None` for a duplicate whose offset is forgotten.
+    pub offset: Option<u64>,
+    pub append_ms: Option<u64>,
+}
+
 struct Unchecked {
     slot: Slot,
     topic: StrBytes,
@@ -66,6 +74,7 @@ struct Unchecked {
 /// A valid batch.
 struct Checked {
     body: Bytes,
+    earliest_ms: Option<u64>,
     is_transactional: bool,
     /// Adds the partition to the batch's transaction (I5).
     addition: Option<Fallible<()>>,
@@ -174,10 +183,10 @@ impl Producers {
         };
         let is_transactional = transactional_id.is_some();
         match check_batch(records, fills_buffer, is_transactional, message_bytes_max) {
-            Ok(batch) if self.would_overtake(&topic, index, &batch) => {
+            Ok((batch, _)) if self.would_overtake(&topic, index, &batch) => {
                 self.complete(slot, &Err(Error::new(Code::NotLeaderOrFollower, "an earlier batch has failed")));
             }
-            Ok(batch) => {
+            Ok((batch, earliest_ms)) => {
                 let id = self.producer_of(&topic, index, scope, out);
                 let addition = transactional_id.filter(|_| adds_partition).and_then(|name| {
                     let sequence = entry::kafka::sequence_of(EntryFormat::Kafka, &batch)?;
@@ -185,7 +194,7 @@ impl Producers {
                     let is_new = self.by_id.get_mut(&id)?.added_for.replace(epoch) != Some(epoch);
                     is_new.then(|| transactions::add_implicitly(scope, &name, epoch, (&topic, index)))
                 });
-                self.publish(id, Checked { body: batch, is_transactional, addition }, slot, out);
+                self.publish(id, Checked { body: batch, earliest_ms, is_transactional, addition }, slot, out);
             }
             Err(error) => self.complete(slot, &Err(error)),
         }
@@ -268,8 +277,7 @@ impl Producers {
         }
     }
 
-    /// `Ok(None)` is a duplicate whose offset is forgotten.
-    pub(crate) fn handle_outcome(&mut self, id: u64, outcome: Result<Option<u64>, BrokerError>) {
+    pub(crate) fn handle_outcome(&mut self, id: u64, outcome: Result<Receipt, BrokerError>) {
         if let Some(slot) = self.by_id.get_mut(&id).and_then(|producer| producer.slots.pop_front()) {
             self.complete(slot, &outcome.map_err(Error::from)); // I2
         }
@@ -298,7 +306,7 @@ impl Producers {
         slots.into_iter().for_each(|slot| self.complete(slot, &outcome)); // I2
     }
 
-    fn complete(&mut self, slot: Slot, outcome: &Result<Option<u64>, Error>) {
+    fn complete(&mut self, slot: Slot, outcome: &Result<Receipt, Error>) {
         let index = usize::try_from(slot.request - self.first).ok();
         let Some(pending) = index.and_then(|index| self.pending.get_mut(index)) else { return };
         fill(&mut pending.response.responses[slot.topic].partition_responses[slot.partition], outcome);
@@ -335,13 +343,13 @@ fn check_request(request: &ProduceRequest) -> Result<(), Error> {
     Ok(())
 }
 
-/// Returns the batch in an allocation of its own, because the topic caches it.
+/// Returns the batch in an allocation of its own, because the topic caches it, and its earliest timestamp.
 fn check_batch(
     mut records: Bytes,
     fills_buffer: bool,
     is_transactional: bool,
     message_bytes_max: u32,
-) -> Result<Bytes, Error> {
+) -> Result<(Bytes, Option<u64>), Error> {
     if is_transactional {
         let mut copy = records.to_vec();
         entry::kafka::clear_transactional(&mut copy)?;
@@ -351,16 +359,16 @@ fn check_batch(
     }
     let [batch] = <[Bytes; 1]>::try_from(entry::kafka::split(records)?)
         .map_err(|_| Error::new(Code::InvalidRecord, "a request must have exactly one record batch for a partition"))?;
-    Ok(entry::kafka::validate(&batch, message_bytes_max)?)
+    Ok(entry::kafka::validate_with_time(&batch, message_bytes_max)?)
 }
 
 fn first_sequence(batch: &[u8]) -> Option<u32> {
     entry::kafka::sequence_of(EntryFormat::Kafka, batch).map(|sequence| sequence.first)
 }
 
-fn send(producer_id: u64, Checked { body, is_transactional, .. }: Checked, out: &mut Output) {
+fn send(producer_id: u64, Checked { body, earliest_ms, is_transactional, .. }: Checked, out: &mut Output) {
     let (sequence_id, highest_sequence_id, format, txn) =
-        (0, None, EntryFormat::Kafka, is_transactional.then_some(TXN_OF_PRODUCER));
+        (earliest_ms.unwrap_or(u64::MAX), None, EntryFormat::Kafka, is_transactional.then_some(TXN_OF_PRODUCER));
     out.request(ClientRequest::Publish(PublishRequest {
         producer_id,
         sequence_id,
@@ -371,13 +379,16 @@ fn send(producer_id: u64, Checked { body, is_transactional, .. }: Checked, out: 
     }));
 }
 
-fn fill(response: &mut PartitionProduceResponse, outcome: &Result<Option<u64>, Error>) {
+fn fill(response: &mut PartitionProduceResponse, outcome: &Result<Receipt, Error>) {
     (response.error_code, response.error_message) = errors::fields(outcome);
     response.base_offset = -1;
     match outcome {
-        Ok(Some(offset)) => response.base_offset = offset.cast_signed(),
+        Ok(Receipt { offset: Some(offset), append_ms }) => {
+            response.base_offset = offset.cast_signed();
+            response.log_append_time_ms = append_ms.map_or(-1, u64::cast_signed);
+        }
         // Clients take this as a success with an unknown offset.
-        Ok(None) => response.error_code = Code::DuplicateSequenceNumber.code(),
+        Ok(Receipt { offset: None, .. }) => response.error_code = Code::DuplicateSequenceNumber.code(),
         Err(_) => (),
     }
 }

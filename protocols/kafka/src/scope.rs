@@ -189,16 +189,20 @@ fn find_topic(query: TopicQuery) -> Fallible<FoundTopic> {
     })
 }
 
-/// The id of a topic that is known to exist. Tries twice, because the node's view may lack a topic that was just created.
+/// The id of a topic that is known to exist.
 pub(crate) fn topic_id(topic: &TopicName) -> Fallible<Uuid> {
+    known_topic(topic).map(|found| Ok(Uuid::from_u128(found?.info.id.0)))
+}
+
+/// Tries twice, because the node's view may lack a topic that was just created.
+pub(crate) fn known_topic(topic: &TopicName) -> Fallible<FoundTopic> {
     let query = TopicQuery::Name(topic.clone());
-    let found = find_topic(query.clone()).then(|found| match found {
+    find_topic(query.clone()).then(|found| match found {
         Err(error) if error.kind == Code::UnknownTopicOrPartition => {
             Task::call(Call::Sleep(RETRY_DELAY), drop).then(|()| find_topic(query))
         }
         other => Task::Done(other),
-    });
-    found.map(|found| Ok(Uuid::from_u128(found?.info.id.0)))
+    })
 }
 
 /// The full name of a partition's log. A topic that is not partitioned is its own partition 0.

@@ -34,31 +34,32 @@ pub(crate) fn create(scope: &Scope, request: CreateTopicsRequest) -> Task<Create
         let (scope, checked) =
             (scope.clone(), if count > TOPICS_MAX { Err(too_many()) } else { check(scope, &wanted) });
         let created = Task::Done(checked).and_then(move |(topic, partitions, changes)| {
-            let configs = changes.described();
+            let (configs, replicas) = (changes.described(), changes.replicas());
             let created = scope.existing(topic.local()).then(move |found| match found {
                 Ok(_) => Task::Done(Err(Error::new(Code::TopicAlreadyExists, format!("topic {topic} already exists")))),
                 Err(error) if error.kind != Code::UnknownTopicOrPartition => Task::Done(Err(error)),
                 Err(_) if request.validate_only => Task::Done(Ok(Uuid::nil())),
                 Err(_) => create_topic(scope, topic, partitions, changes),
             });
-            created.map(move |created| created.map(|id| (id, partitions, configs)))
+            created.map(move |created| created.map(|id| (id, partitions, replicas, configs)))
         });
         created.map(|created| {
             let (code, message) = errors::fields(&created);
             let result = CreatableTopicResult::default().with_name(wanted.name).with_error_code(code);
-            let Ok((id, partitions, configs)) = created else { return result.with_error_message(message) };
+            let Ok((id, partitions, replicas, configs)) = created else { return result.with_error_message(message) };
             let configs = configs.into_iter().map(|one| {
                 let config = CreatableTopicConfigs::default().with_config_source(one.source());
                 config.with_name(one.name.into()).with_value(Some(one.value.into()))
             });
-            let result = result.with_error_message(None).with_num_partitions(partitions).with_replication_factor(1);
+            let result =
+                result.with_error_message(None).with_num_partitions(partitions).with_replication_factor(replicas);
             result.with_topic_id(id).with_configs(Some(configs.collect()))
         })
     });
     Task::all(topics).map(|topics| CreateTopicsResponse::default().with_topics(topics))
 }
 
-/// The replication factor and the replicas have no effect: the namespace's persistence policy decides.
+/// Replica assignments only give the numbers of partitions and replicas.
 fn check(scope: &Scope, wanted: &CreatableTopic) -> Result<(TopicName, i32, Changes), Error> {
     let topic = scope.topic(&wanted.name)?;
     let partitions = match wanted.num_partitions {
@@ -70,7 +71,11 @@ fn check(scope: &Scope, wanted: &CreatableTopic) -> Result<(TopicName, i32, Chan
         return Err(Error::new(Code::InvalidReplicationFactor, "the replication factor must be positive, or -1"));
     }
     let changes = Changes::parse(wanted.configs.iter().map(|one| (one.name.as_str(), one.value.as_deref())))?;
-    Ok((topic, partitions, changes))
+    let assigned = wanted.assignments.first().map(|first| first.broker_ids.len());
+    Ok(match usize::try_from(wanted.replication_factor).ok().or(assigned) {
+        Some(factor) => (topic, partitions, changes.with_replicas(factor)),
+        None => (topic, partitions, changes),
+    })
 }
 
 /// One request stores the topic with its configs. Otherwise a retry after a crash would find the topic, and use it without them.

@@ -7,8 +7,10 @@ use wire::pulsar::ServerError;
 pub(crate) fn server_error(code: ErrorCode) -> ServerError {
     match code {
         ErrorCode::NotReady | ErrorCode::NodeUnavailable => ServerError::ServiceNotReady,
-        ErrorCode::Storage => ServerError::PersistenceError,
-        ErrorCode::NotAllowed | ErrorCode::OutOfOrderSequence | ErrorCode::TooLarge => ServerError::NotAllowedError,
+        ErrorCode::Storage | ErrorCode::NotEnoughReplicas => ServerError::PersistenceError,
+        ErrorCode::NotAllowed | ErrorCode::OutOfOrderSequence | ErrorCode::InvalidTimestamp | ErrorCode::TooLarge => {
+            ServerError::NotAllowedError
+        }
         ErrorCode::Invalid => ServerError::MetadataError,
         ErrorCode::InvalidName => ServerError::InvalidTopicName,
         ErrorCode::Checksum => ServerError::ChecksumError,

@@ -54,6 +54,10 @@ pub enum ErrorCode {
     OutOfOrderSequence,
     /// The message is larger than the topic allows.
     TooLarge,
+    /// A record's timestamp is outside the range that the topic allows.
+    InvalidTimestamp,
+    /// Retriable: fewer nodes are writable than the topic's `min.insync.replicas`.
+    NotEnoughReplicas,
     /// None of the above.
     Failed,
 }

@@ -179,6 +179,8 @@ pub enum ClientEvent {
     OffsetReceipt {
         producer_id: u64,
         offset: Option<u64>,
+        /// The timestamp that the topic has given the records, if it uses `LogAppendTime`; `None` for a duplicate.
+        append_ms: Option<u64>,
     },
     /// A quota delays this client's batches in Kafka's format.
     PublishThrottled(Duration),

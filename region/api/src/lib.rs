@@ -31,6 +31,7 @@ pub mod spans;
 pub mod stats;
 pub mod throttling;
 pub mod top;
+pub mod topic_configs;
 pub mod topic_id;
 pub mod txn;
 pub mod usage;

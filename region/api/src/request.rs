@@ -224,6 +224,8 @@ pub struct CreateProducer {
 #[derive(Clone, Debug)]
 pub struct PublishRequest {
     pub producer_id: u64,
+    /// A Kafka producer's batch has its own sequence numbers. For it, this is the earliest timestamp of its records, which the
+    /// topic could not read without decompressing them; `u64::MAX` if they have none.
     pub sequence_id: u64,
     /// Set for a batch.
     pub highest_sequence_id: Option<u64>,

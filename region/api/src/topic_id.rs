@@ -15,4 +15,22 @@ pub struct FoundTopic {
     pub request_id: u64,
     pub name: TopicName,
     pub info: TopicInfo,
+    pub replicas: Replicas,
+}
+
+/// The replicas of each partition, as Kafka's clients see them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Replicas {
+    /// The requested replication factor. The region may store more replicas, or have fewer nodes.
+    pub factor: usize,
+    /// Less than `factor` while replicas are missing because nodes are down; at least 1.
+    pub in_sync: usize,
+}
+
+impl Replicas {
+    /// In a region of `nodes`, of which `writable` take writes now.
+    pub fn new(factor: usize, nodes: usize, writable: usize) -> Self {
+        let missing = factor.min(nodes).saturating_sub(writable);
+        Self { factor, in_sync: (factor - missing).max(1) }
+    }
 }

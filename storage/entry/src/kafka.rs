@@ -16,6 +16,7 @@ mod tests;
 
 pub use crate::record_batch::{
     Batch, Builder, HEADERS_MAX, ProducerSequence, RECORDS_BYTES_MAX, Record, clear_transactional, verified_entry,
+    with_append_time,
 };
 pub use from_pulsar::{CHUNK, COMPRESSION, ENCRYPTED};
 
@@ -43,6 +44,15 @@ pub fn split(mut records: Bytes) -> Result<Vec<Bytes>, EntryError> {
 /// # Errors
 /// It is corrupt, transactional or a control batch, or it exceeds a limit ([`EntryError::is_over_limit`]).
 pub fn validate(body: &Bytes, message_bytes_max: u32) -> Result<Bytes, EntryError> {
+    validate_with_time(body, message_bytes_max).map(|(body, _)| body)
+}
+
+/// Like [`validate`], and also returns the earliest timestamp of the records that have one.
+///
+/// # Errors
+/// As [`validate`].
+pub fn validate_with_time(body: &Bytes, message_bytes_max: u32) -> Result<(Bytes, Option<u64>), EntryError> {
+    let mut earliest_ms = None;
     let frame_max = body_bytes_max(message_bytes_max) as usize;
     if body.len() > frame_max {
         return Err(EntryError::BatchTooLarge { max: frame_max, unit: "bytes (maxMessageSize)" });
@@ -57,6 +67,7 @@ pub fn validate(body: &Bytes, message_bytes_max: u32) -> Result<Bytes, EntryErro
     batch.for_each(&records, |record| {
         headers += record.headers.len();
         latest_ms = record.timestamp_ms.max(latest_ms);
+        earliest_ms = earliest_ms.into_iter().chain(u64::try_from(record.timestamp_ms)).min();
     })?;
     // Pulsar clients discard a compressed payload that is larger than the limit itself.
     let max = if batch.is_compressed() { message_bytes_max as usize } else { frame_max };
@@ -65,7 +76,7 @@ pub fn validate(body: &Bytes, message_bytes_max: u32) -> Result<Bytes, EntryErro
     if worst_case > max && batch.to_pulsar(&records, batch.is_compressed())?.len() > max {
         return Err(EntryError::BatchTooLarge { max, unit: "bytes in Pulsar's format (maxMessageSize)" }); // I1
     }
-    Ok(record_batch::with_max_timestamp(body, latest_ms))
+    Ok((record_batch::with_max_timestamp(body, latest_ms), earliest_ms))
 }
 
 /// The producer's sequence numbers, if the body is a batch of an idempotent producer. Reads the header only.

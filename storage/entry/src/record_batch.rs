@@ -36,6 +36,7 @@ const MAGIC_AT: usize = 16;
 const CRC_AT: usize = 17;
 const ATTRIBUTES_AT: usize = 21;
 const LAST_DELTA_AT: usize = 23;
+const BASE_TIMESTAMP_AT: usize = 27;
 const MAX_TIMESTAMP_AT: usize = 35;
 const MAGIC: u8 = 2;
 
@@ -121,6 +122,18 @@ pub(crate) fn with_max_timestamp(body: &Bytes, time_ms: i64) -> Bytes {
     }
     let mut body = body.to_vec();
     (&mut body[MAX_TIMESTAMP_AT..]).put_i64(time_ms);
+    write_checksum(&mut body);
+    body.into()
+}
+
+/// A copy of a parsed batch in which every record has this time, as its `LogAppendTime`.
+pub fn with_append_time(body: &[u8], time_ms: u64) -> Bytes {
+    let mut body = body.to_vec();
+    let attributes = (&body[ATTRIBUTES_AT..]).get_u16();
+    (&mut body[ATTRIBUTES_AT..]).put_u16(attributes | LOG_APPEND_TIME);
+    for at in [BASE_TIMESTAMP_AT, MAX_TIMESTAMP_AT] {
+        (&mut body[at..]).put_u64(time_ms);
+    }
     write_checksum(&mut body);
     body.into()
 }
@@ -226,6 +239,7 @@ impl<'a> Batch<'a> {
     /// A builder with the records whose offset deltas pass `keep`. The batch's time stays, because compaction compares it.
     pub(crate) fn filter(&self, keep: impl Fn(u32) -> bool) -> Result<Builder, EntryError> {
         let mut kept = Builder { max_timestamp_ms: Some(self.time_ms().cast_signed()), ..Builder::default() };
+        kept.timestamp_type = self.attributes & LOG_APPEND_TIME;
         self.for_each(&self.decompress()?, |record| {
             if keep(record.offset_delta) {
                 kept.push(&record);
@@ -243,6 +257,8 @@ pub struct Builder {
     last_delta: u32,
     base_timestamp_ms: Option<i64>,
     max_timestamp_ms: Option<i64>,
+    /// [`LOG_APPEND_TIME`] or 0.
+    timestamp_type: u16,
 }
 
 impl Builder {
@@ -274,7 +290,7 @@ impl Builder {
         body.put_i32(-1);
         body.put_u8(MAGIC);
         body.put_u32(0);
-        body.put_u16(attributes);
+        body.put_u16(attributes | self.timestamp_type);
         body.put_u32(self.last_delta);
         body.put_i64(self.base_timestamp_ms.unwrap_or(-1));
         body.put_i64(self.max_timestamp_ms.unwrap_or(-1));

@@ -8,9 +8,10 @@ from contextlib import closing
 from itertools import cycle, islice
 
 from cluster import Cluster
-from confluent_kafka import TopicPartition
-from kafka_clients import TIMEOUT, Clients, run_checks
-from kafka_wire import FIND_COORDINATOR, Connection, string
+from confluent_kafka import KafkaError, TopicPartition
+from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
+from kafka_clients import TIMEOUT, Clients, result, run_checks
+from kafka_wire import FIND_COORDINATOR, Connection, batch, string
 from region import free_ports, until
 
 TOPIC, GROUP, PARTITIONS = "orders", "billing", range(6)
@@ -140,8 +141,36 @@ def kills(nodes, clients):
         assert log == [(number, number) for number in range(load.sent)], f"partition {partition} has {len(log)} of {load.sent}"
 
 
+def min_insync_replicas(nodes, clients):
+    """A topic that needs all three replicas takes no batch while its former leader is down, and stays readable."""
+
+    def replicas(topic):
+        partition = clients.admin.list_topics(topic, TIMEOUT).topics[topic].partitions[0]
+        return len(partition.replicas), len(set(partition.isrs))
+
+    def produce():
+        with closing(Connection(clients.leaders("all")[0])) as connection:
+            return connection.produce("all", batch(b"v"))[0]
+
+    for topic, factor in (("all", 3), ("one", 1)):
+        result(clients.admin.create_topics([NewTopic(topic, 1, factor)]))
+        clients.send(topic, [{"value": b"first"}])
+        until(f"{topic} is in sync", lambda topic=topic, factor=factor: replicas(topic) == (factor, factor))
+    change = ConfigEntry("min.insync.replicas", "3", incremental_operation=AlterConfigOpType.SET)
+    result(clients.admin.incremental_alter_configs([ConfigResource("topic", "all", incremental_configs=[change])]))
+    clients.send("all", [{"value": b"second"}], {"enable.idempotence": True})
+    leader = next(node for node in nodes if node.ports["kafka"] == clients.leaders("all")[0])
+    leader.kill()
+    until("a replica is out of sync", lambda: (replicas("all"), replicas("one")) == ((3, 2), (1, 1)), 60)
+    until("the topic has a new leader", lambda: clients.leaders("all").get(0) not in (None, leader.ports["kafka"]), 60)
+    until("batches are refused", lambda: produce() == KafkaError.NOT_ENOUGH_REPLICAS)
+    assert [record.value() for record in clients.read("all")] == [b"first", b"second"]
+    leader.start()
+    assert clients.send("all", [{"value": b"third"}], {"enable.idempotence": True}) == [2]
+
+
 if __name__ == "__main__":
     cluster = KafkaCluster(sys.argv[1])
     # Level 2 omits the refused connections.
     clients = Clients(*(node.ports["kafka"] for node in cluster.nodes), settings={"log_level": 2})
-    run_checks([kills], cluster.nodes, cluster.nodes, clients)
+    run_checks([kills, min_insync_replicas], cluster.nodes, cluster.nodes, clients)

@@ -32,7 +32,7 @@ def committed(group, topic):
 
 
 def configs_codecs_and_deleted_records():
-    topic = old.new_topic("plain", 1, {"retention.ms": "90000000", "segment.ms": "7200000"})
+    topic = old.new_topic("plain", 1, {"retention.ms": "90000000", "segment.ms": "7200000", "flush.ms": "7200000"})
     table = old.new_topic("table", 2, {"cleanup.policy": "compact"})
     for codec in ("none", "gzip", "snappy", "zstd"):
         old.send(topic, [{"value": b"%100d" % number} for number in range(20)], {"compression.type": codec})
@@ -42,11 +42,15 @@ def configs_codecs_and_deleted_records():
     if not old.nodes:  # Only Kafka accepts this name.
         commit("g" * 300, topic, 30)
         assert "needs another name" in migration.run("--dry-run")
-    assert "segment.ms=7200000" in migration.run("--dry-run") and topic not in new.topics()
+    assert "flush.ms=7200000" in migration.run("--dry-run") and topic not in new.topics()
     assert migration.once("--verify")["messages"] == 75
     assert_equal(topic)
     assert committed("early", topic) == (25, "note")
-    for name, key, value in ((topic, "retention.ms", "90000000"), (table, "cleanup.policy", "compact")):
+    for name, key, value in (
+        (topic, "retention.ms", "90000000"),
+        (topic, "segment.ms", "7200000"),
+        (table, "cleanup.policy", "compact"),
+    ):
         assert result(new.admin.describe_configs([ConfigResource("topic", name)]))[key].value == value
 
     old.send(topic, values(10))

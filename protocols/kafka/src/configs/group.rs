@@ -34,6 +34,8 @@ pub(super) fn parse<'a>(pairs: impl Iterator<Item = (&'a str, Option<&'a str>)>)
         value.map_or(Ok(()), |value| check_config(name, value)).map_err(|rule| format!("{name} must be {rule}"))?;
         Ok((*name, value.map(str::to_owned)))
     };
+    // Deleting an unknown config changes nothing.
+    let pairs = pairs.filter(|(name, value)| value.is_some() || CONFIGS.iter().any(|(known, _)| *known == name.trim()));
     pairs.map(parse).collect::<Result<_, String>>().map(Changes).map_err(|text| Error::new(Code::InvalidConfig, text))
 }
 

@@ -1,6 +1,8 @@
 //! Kafka's topic configs: their names, defaults and valid values.
 
 use crate::errors::Error;
+use api::offsets::KAFKA_CONFIG_PREFIX;
+use api::topic_configs::{KAFKA_REPLICAS_MAX, KafkaLog};
 use kafka_protocol::ResponseError as Code;
 use std::collections::BTreeMap;
 
@@ -9,20 +11,25 @@ pub(crate) const MAX_MESSAGE_BYTES: &str = "max.message.bytes";
 pub(crate) const RETENTION_BYTES: &str = "retention.bytes";
 pub(crate) const RETENTION_MS: &str = "retention.ms";
 
+/// Stored like a config, but set and shown by other requests.
+const REPLICATION_FACTOR: &str = "replication.factor";
+
 const VALUE_BYTES_MAX: usize = 64;
+const REPLICA_LIST_BYTES_MAX: usize = 16 << 10;
 
 enum Values {
     /// An integer of at least this value.
     From(i64),
     Ratio,
     OneOf(&'static [&'static str]),
+    /// `*`, or `PARTITION:BROKER` with commas.
+    Replicas,
 }
 
 const NEVER: &str = "9223372036854775807";
 const FLAG: Values = Values::OneOf(&["true", "false"]);
 
-/// Name, default and values. The first four are topic policies, and compaction reads `delete.retention.ms`. The others are
-/// stored and shown, but have no effect.
+/// Name, default and values of every topic config of Kafka 4.3. `chaos/live/python/kafka/topic_configs.py` checks the effect of each.
 const SETTINGS: &[(&str, &str, Values)] = &[
     (CLEANUP_POLICY, "delete", Values::OneOf(&["delete", "compact", "compact,delete", "delete,compact"])),
     (MAX_MESSAGE_BYTES, "5242880", Values::From(1)),
@@ -36,17 +43,21 @@ const SETTINGS: &[(&str, &str, Values)] = &[
     ("file.delete.delay.ms", "60000", Values::From(0)),
     ("flush.messages", "1", Values::From(1)),
     ("flush.ms", "0", Values::From(0)),
+    ("follower.replication.throttled.replicas", "", Values::Replicas),
     ("index.interval.bytes", "4096", Values::From(0)),
+    ("leader.replication.throttled.replicas", "", Values::Replicas),
     ("local.retention.bytes", "-2", Values::From(-2)),
     ("local.retention.ms", "-2", Values::From(-2)),
     ("max.compaction.lag.ms", NEVER, Values::From(1)),
     ("message.timestamp.after.max.ms", NEVER, Values::From(0)),
     ("message.timestamp.before.max.ms", NEVER, Values::From(0)),
-    ("message.timestamp.type", "CreateTime", Values::OneOf(&["CreateTime"])),
+    ("message.timestamp.type", "CreateTime", Values::OneOf(&["CreateTime", "LogAppendTime"])),
     ("min.cleanable.dirty.ratio", "0.5", Values::Ratio),
     ("min.compaction.lag.ms", "0", Values::From(0)),
     ("min.insync.replicas", "1", Values::From(1)),
     ("preallocate", "false", FLAG),
+    ("remote.log.copy.disable", "false", FLAG),
+    ("remote.log.delete.on.disable", "false", FLAG),
     ("remote.storage.enable", "false", Values::OneOf(&["false"])),
     ("segment.bytes", "1073741824", Values::From(1)),
     ("segment.index.bytes", "10485760", Values::From(1)),
@@ -72,7 +83,7 @@ impl Config {
     /// Kafka's config type: boolean, string, long, double, list, or unknown.
     pub(crate) fn type_code(&self) -> i8 {
         match SETTINGS.iter().find(|(name, ..)| *name == self.name) {
-            Some((CLEANUP_POLICY, ..)) => 7,
+            Some((CLEANUP_POLICY, ..) | (.., Values::Replicas)) => 7,
             Some((.., Values::OneOf(["true", "false"]))) => 1,
             Some((.., Values::OneOf(_))) => 2,
             Some((.., Values::From(_))) => 5,
@@ -102,14 +113,30 @@ pub(crate) fn with_defaults(own: impl Fn(&str) -> Option<String>) -> Vec<Config>
 pub(crate) struct Changes(pub BTreeMap<&'static str, Option<String>>);
 
 impl Changes {
+    /// Deleting an unknown config changes nothing: MirrorMaker deletes those of whichever version it copies from.
     pub(crate) fn parse<'a>(pairs: impl Iterator<Item = (&'a str, Option<&'a str>)>) -> Result<Self, Error> {
-        let parse = |(name, value): (&str, Option<&str>)| {
-            let unknown =
-                || Error::new(Code::InvalidConfig, format!("'{name}' is not a topic config that Meridian knows"));
-            let (name, _, values) = SETTINGS.iter().find(|(known, ..)| *known == name.trim()).ok_or_else(unknown)?;
-            Ok((*name, value.map(|value| normalize(name, values, value)).transpose()?))
-        };
-        pairs.map(parse).collect::<Result<_, _>>().map(Self)
+        let mut changes = Self::default();
+        for (name, value) in pairs {
+            if let Some((name, _, values)) = SETTINGS.iter().find(|(known, ..)| *known == name.trim()) {
+                changes.0.insert(name, value.map(|value| normalize(name, values, value)).transpose()?);
+            } else if value.is_some() {
+                let text = format!("'{name}' is not a topic config that Meridian knows");
+                return Err(Error::new(Code::InvalidConfig, text));
+            }
+        }
+        Ok(changes)
+    }
+
+    pub(crate) fn with_replicas(mut self, factor: usize) -> Self {
+        self.0.insert(REPLICATION_FACTOR, Some(factor.clamp(1, KAFKA_REPLICAS_MAX.into()).to_string()));
+        self
+    }
+
+    /// The replication factor of a new topic.
+    pub(crate) fn replicas(&self) -> i16 {
+        let set =
+            self.0.iter().filter_map(|(name, value)| Some((format!("{KAFKA_CONFIG_PREFIX}{name}"), value.clone()?)));
+        KafkaLog::of(&set.collect()).map_or(1, |kafka| kafka.replicas.cast_signed())
     }
 
     /// The configs of a new topic.
@@ -129,6 +156,14 @@ fn normalize(name: &str, values: &Values, value: &str) -> Result<String, Error> 
             let is_valid =
                 text.len() <= VALUE_BYTES_MAX && text.parse().is_ok_and(|ratio| (0.0..=1.0).contains(&ratio));
             (is_valid.then_some(text), "a number from 0 to 1".to_owned())
+        }
+        Values::Replicas => {
+            let is_number = |part: &str| part.parse::<u32>().is_ok();
+            let is_replica =
+                |one: &str| one.split_once(':').is_some_and(|(partition, id)| is_number(partition) && is_number(id));
+            let is_valid =
+                text.len() <= REPLICA_LIST_BYTES_MAX && (matches!(&*text, "" | "*") || text.split(',').all(is_replica));
+            (is_valid.then_some(text), "'*' or a list of PARTITION:BROKER of at most 16 KiB".to_owned())
         }
         Values::OneOf(words) => {
             let word = words.iter().find(|word| word.eq_ignore_ascii_case(&text));
@@ -154,11 +189,10 @@ mod tests {
             parse(RETENTION_MS, "7d").unwrap_err().text,
             "retention.ms must be an integer of at least -1, not '7d'"
         );
-        for (name, value) in
-            [("retention.hours", "1"), ("message.timestamp.type", "LogAppendTime"), (RETENTION_MS, "-2")]
-        {
+        for (name, value) in [("retention.hours", "1"), ("message.timestamp.type", "Now"), (RETENTION_MS, "-2")] {
             assert_eq!(parse(name, value).unwrap_err().kind, Code::InvalidConfig);
         }
+        assert_eq!(Changes::parse([("retention.hours", None)].into_iter()), Ok(Changes::default()));
         assert!(SETTINGS.iter().all(|(name, default, _)| parse(name, default).is_ok()));
     }
 }

@@ -1,7 +1,10 @@
 //! Reads and writes a topic's configs as its policies and properties.
 //!
-//! The policies decide. The property `kafka.NAME` remembers what a client has set, and is shown as long as the policy matches it,
-//! so that a tool which compares configs sees no difference after rounding.
+//! The values of [`IN_POLICIES`] are only in the policies, and a property lists those that a client has set. Any other config is the
+//! property `kafka.NAME`. Whether a topic is compacted is decided by its `compactionThreshold`, whatever `cleanup.policy` was set to.
+//!
+//! Older versions rounded the retention, and kept the requested value in `kafka.NAME`. It is shown as long as the policy matches it, so
+//! that a tool which compares configs sees no difference.
 
 use crate::configs::settings::{
     CLEANUP_POLICY, Changes, Config, MAX_MESSAGE_BYTES, RETENTION_BYTES, RETENTION_MS, with_defaults,
@@ -9,145 +12,256 @@ use crate::configs::settings::{
 use crate::scope::{Fallible, Scope};
 use crate::task::AdminMethod::{Delete, Get, Post, Put};
 use crate::task::{AdminMethod, Task};
-use api::offsets::{KAFKA_CONFIG_PREFIX as PREFIX, KAFKA_CONFIG_VERSION, KAFKA_RETENTION_MINUTES};
+use api::offsets::{KAFKA_CONFIG_PREFIX as PREFIX, KAFKA_CONFIG_VERSION, KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
+use api::topic_configs::{COMPACTION_THRESHOLD_BYTES, KAFKA_POLICY_CONFIGS, Retention};
 use base::TopicName;
 use kafka_protocol::ResponseError as Code;
 use serde_json::{Map, Value, json};
 
-/// New data after which a compacted topic is compacted again.
-const COMPACTION_THRESHOLD_BYTES: i64 = 16 << 20;
-/// The halves of the retention policy: the config, the policy's field, and its unit.
-const RETENTION: [(&str, &str, i64); 2] =
-    [(RETENTION_MS, "retentionTimeInMinutes", 60_000), (RETENTION_BYTES, "retentionSizeInMB", 1 << 20)];
+const IN_POLICIES: [&str; 3] = [MAX_MESSAGE_BYTES, RETENTION_BYTES, RETENTION_MS];
+const RETENTION: [&str; 2] = [RETENTION_BYTES, RETENTION_MS];
+const KAFKA_RETENTION: Retention = Retention::new(KAFKA_RETENTION_MINUTES, -1);
 
-/// Rounds up, because 0 in a policy would keep nothing. −1 is without limit in both.
-fn in_units(value: &str, unit: i64) -> Option<i64> {
-    let value: i64 = value.parse().ok()?;
-    let units = if value < 0 { -1 } else { ((value - 1) / unit + 1).max(1) };
-    Some(if units > i32::MAX.into() { -1 } else { units })
+/// A request to the admin API: its method, the path after the topic's, and its body.
+type AdminCall = (AdminMethod, &'static str, Value);
+
+/// A topic's properties.
+struct Properties(Value);
+
+impl Properties {
+    /// A config that was reset is empty.
+    fn value(&self, name: &str) -> Option<&str> {
+        self.0[format!("{PREFIX}{name}")].as_str().filter(|value| !value.is_empty())
+    }
+
+    fn is_listed(&self, name: &str) -> bool {
+        self.0[KAFKA_POLICY_CONFIGS].as_str().is_some_and(|list| list.split(',').any(|listed| listed == name))
+    }
+
+    fn is_set(&self, name: &str) -> bool {
+        self.value(name).is_some() || self.is_listed(name)
+    }
 }
 
-fn all(scope: &Scope, topic: &TopicName, calls: Vec<(AdminMethod, String, Value)>) -> Fallible<Vec<Value>> {
-    let call =
-        |(method, target, body): (_, String, _)| scope.admin(method, (topic, &target), &body, Code::InvalidConfig);
-    Task::all(calls.into_iter().map(call)).map(|replies| replies.into_iter().collect())
+fn call(scope: &Scope, topic: &TopicName, (method, target, body): AdminCall) -> Fallible<Value> {
+    scope.admin(method, (topic, target), &body, Code::InvalidConfig)
 }
 
 pub(crate) fn load(scope: &Scope, topic: &TopicName) -> Fallible<Vec<Config>> {
-    let policies = ["retention", "compactionThreshold", "maxMessageSize"].map(|name| format!("/{name}?applied=true"));
-    let targets = std::iter::once("/properties".to_owned()).chain(policies);
-    all(scope, topic, targets.map(|target| (Get, target, Value::Null)).collect()).map(|replies| {
-        let [properties, retention, threshold, size] = replies?.try_into().unwrap_or_default();
-        let mut configs = with_defaults(|name| {
-            Some(properties[format!("{PREFIX}{name}")].as_str().filter(|value| !value.is_empty())?.to_owned())
-        });
-        for Config { name, value, .. } in &mut configs {
-            let is_compacted = threshold.as_i64().is_some_and(|bytes| bytes > 0);
-            if let Some((_, field, unit)) = RETENTION.iter().find(|(own, ..)| own == name) {
-                let units = retention[field].as_i64().unwrap_or(0);
-                if in_units(value, *unit) != Some(units) {
-                    *value = units.saturating_mul(*unit).max(-1).to_string();
-                }
-            } else if *name == CLEANUP_POLICY && is_compacted != value.contains("compact") {
-                *value = if is_compacted { "compact" } else { "delete" }.to_owned();
-            } else if *name == MAX_MESSAGE_BYTES && size.is_number() {
-                *value = size.to_string();
-            }
-        }
-        Ok(configs)
+    let targets =
+        ["/properties", "/retention?applied=true", "/compactionThreshold?applied=true", "/maxMessageSize?applied=true"];
+    Task::all(targets.map(|target| call(scope, topic, (Get, target, Value::Null)))).map(|replies| {
+        let replies: Vec<_> = replies.into_iter().collect::<Result<_, _>>()?;
+        let [properties, retention, threshold, size] = replies.try_into().unwrap_or_default();
+        let is_compacted = threshold.as_i64().is_some_and(|bytes| bytes > 0);
+        Ok(described(&Properties(properties), parsed(retention).unwrap_or_default(), is_compacted, &size))
     })
+}
+
+fn parsed(retention: Value) -> Option<Retention> {
+    serde_json::from_value(retention).ok()
+}
+
+fn described(properties: &Properties, retention: Retention, is_compacted: bool, size: &Value) -> Vec<Config> {
+    let mut configs = with_defaults(|name| properties.value(name).map(str::to_owned));
+    for Config { name, value, is_own } in &mut configs {
+        match *name {
+            RETENTION_MS | RETENTION_BYTES => {
+                let requested = Retention::exact(value.parse().ok(), value.parse().ok());
+                let rounded = Retention::new(requested.minutes, requested.megabytes);
+                if !*is_own || limit(&rounded, name) != limit(&retention, name) {
+                    let shown = limit(&retention, name).map_or(-1, |limit| i64::try_from(limit).unwrap_or(i64::MAX));
+                    *value = shown.to_string();
+                }
+            }
+            MAX_MESSAGE_BYTES if size.is_number() => *value = size.to_string(),
+            CLEANUP_POLICY if is_compacted != value.contains("compact") => {
+                *value = if is_compacted { "compact" } else { "delete" }.to_owned();
+            }
+            _ => (),
+        }
+        *is_own |= properties.is_listed(name);
+    }
+    configs
+}
+
+/// The half of the policy that a config of [`RETENTION`] stands for.
+fn limit(retention: &Retention, name: &str) -> Option<u64> {
+    if name == RETENTION_MS { retention.ms() } else { retention.bytes() }
+}
+
+fn changes_retention(changes: &Changes) -> bool {
+    RETENTION.iter().any(|name| changes.0.contains_key(name))
+}
+
+/// The namespace's retention policy, if it has one and the changes need it.
+fn inherited_retention(scope: &Scope, changes: &Changes) -> Fallible<Option<Retention>> {
+    if !changes_retention(changes) {
+        return Task::Done(Ok(None));
+    }
+    let target = format!("/admin/v2/namespaces/{}/retention", scope.namespace);
+    scope.admin_at(Get, &target, &Value::Null, Code::InvalidConfig).map(|policy| policy.map(parsed))
 }
 
 /// The `policies` and `properties` for the request that creates a topic.
 pub(crate) fn initial(scope: &Scope, changes: Changes) -> Fallible<Value> {
-    if changes.0.is_empty() {
-        return Task::Done(Ok(json!({})));
-    }
-    let target = format!("/admin/v2/namespaces/{}/retention", scope.namespace);
-    let retention = match RETENTION.iter().any(|(name, ..)| changes.0.contains_key(name)) {
-        true => scope
-            .admin_at(Get, &target, &Value::Null, Code::InvalidConfig)
-            .map(|inherited| inherited.map(|inherited| if inherited.is_object() { inherited } else { json!({}) })),
-        false => Task::Done(Ok(Value::Null)),
-    };
-    retention.map(|retention| {
-        let calls = policy_calls(&changes, retention?).into_iter();
-        let policies: Map<_, _> = calls.map(|(_, path, value)| (path.replace('/', ""), value)).collect();
-        Ok(json!({ "policies": policies, "properties": property_call(changes, &Value::Null).2 }))
+    inherited_retention(scope, &changes).map(|inherited| {
+        let (inherited, mut body) = (inherited?, json!({}));
+        for (_, target, value) in calls(changes, &Properties(Value::Null), inherited, inherited) {
+            match &target[1..] {
+                "properties" => body["properties"] = value,
+                policy => body["policies"][policy] = value,
+            }
+        }
+        Ok(body)
     })
 }
 
 pub(crate) fn apply(scope: &Scope, topic: &TopicName, changes: Changes) -> Fallible<()> {
-    if changes.0.is_empty() {
-        return Task::Done(Ok(()));
-    }
     let (scope, topic) = (scope.clone(), topic.clone());
-    let retention = match RETENTION.iter().any(|(name, ..)| changes.0.contains_key(name)) {
-        true => scope.admin(Get, (&topic, "/retention?applied=true"), &Value::Null, Code::InvalidConfig),
-        false => Task::Done(Ok(Value::Null)),
-    };
-    let properties = scope.admin(Get, (&topic, "/properties"), &Value::Null, Code::InvalidConfig);
-    let calls = retention.and_then(|retention| {
-        properties.map(|stored| Ok((policy_calls(&changes, retention), [property_call(changes, &stored?)])))
+    let inherited = inherited_retention(&scope, &changes);
+    let [properties, applied] =
+        ["/properties", "/retention?applied=true"].map(|target| call(&scope, &topic, (Get, target, Value::Null)));
+    let calls = inherited.and_then(|inherited| {
+        applied.and_then(move |applied| {
+            properties.map(move |properties| Ok(calls(changes, &Properties(properties?), parsed(applied), inherited)))
+        })
     });
-    // One at a time: they change the same records, and the properties must not show a policy that was refused.
-    calls.and_then(move |(policies, properties)| {
-        policies.into_iter().chain(properties).fold(Task::Done(Ok(())), |before, call| {
-            let next = all(&scope, &topic, vec![call]);
-            before.and_then(|()| next.map(|replies| replies.map(drop)))
+    // One at a time, because their order matters and they change the same records.
+    calls.and_then(move |calls| {
+        calls.into_iter().fold(Task::Done(Ok(())), |before, next| {
+            let next = call(&scope, &topic, next);
+            before.and_then(|()| next.map(|reply| reply.map(drop)))
         })
     })
 }
 
-/// `retention` is the applied policy, if the changes concern it.
-fn policy_calls(changes: &Changes, mut retention: Value) -> Vec<(AdminMethod, String, Value)> {
-    let mut calls = Vec::new();
-    let mut set = |policy: &str, value: Option<Value>| {
-        calls.push((if value.is_some() { Post } else { Delete }, format!("/{policy}"), value.unwrap_or_default()));
+/// The requests that make the changes. `applied` is the topic's present retention, and `inherited` the namespace's.
+fn calls(
+    mut changes: Changes,
+    properties: &Properties,
+    applied: Option<Retention>,
+    inherited: Option<Retention>,
+) -> Vec<AdminCall> {
+    // Deleting a config that is not set must not remove a policy that was set in another way.
+    changes.0.retain(|name, value| value.is_some() || properties.is_set(name));
+    if changes.0.is_empty() {
+        return Vec::new();
+    }
+    let policy =
+        |target, value: Option<Value>| (if value.is_some() { Post } else { Delete }, target, value.unwrap_or_default());
+    let size = changes.0.get(MAX_MESSAGE_BYTES).map(|bytes| bytes.as_ref().and_then(|bytes| bytes.parse().ok()));
+    let cleanup = changes.0.get(CLEANUP_POLICY).map(Option::as_deref);
+    let threshold = |cleanup: &str| json!(if cleanup.contains("compact") { COMPACTION_THRESHOLD_BYTES } else { 0 });
+    let retention = changes_retention(&changes)
+        .then(|| policy("/retention", new_retention(&changes, properties, applied, inherited).map(|own| json!(own))));
+    // No state in between may delete more than the old or the new configs: a retention changes while it does not apply.
+    let (early, late) = if cleanup == Some(Some("compact")) { (None, retention) } else { (retention, None) };
+    let calls = [
+        size.map(|size| policy("/maxMessageSize", size)),
+        early,
+        cleanup.map(|cleanup| policy("/compactionThreshold", cleanup.map(threshold))),
+        Some((Put, "/properties", new_properties(&changes, properties).into())),
+        late,
+    ];
+    calls.into_iter().flatten().collect()
+}
+
+/// The topic's own policy after the changes; `None` if it inherits the same.
+fn new_retention(
+    changes: &Changes,
+    properties: &Properties,
+    applied: Option<Retention>,
+    inherited: Option<Retention>,
+) -> Option<Retention> {
+    let or_kafka =
+        |policy: Option<Retention>| policy.filter(|policy| !policy.keeps_nothing()).unwrap_or(KAFKA_RETENTION);
+    let half = |name| match changes.0.get(name) {
+        Some(Some(value)) => value.parse().ok(),
+        Some(None) => limit(&or_kafka(inherited), name),
+        None => limit(&or_kafka(applied), name),
     };
-    if let Some(value) = changes.0.get(CLEANUP_POLICY) {
-        let threshold = |value: &String| json!(if value.contains("compact") { COMPACTION_THRESHOLD_BYTES } else { 0 });
-        set("compactionThreshold", value.as_ref().map(threshold));
-    }
-    if let Some(value) = changes.0.get(MAX_MESSAGE_BYTES) {
-        set("maxMessageSize", value.as_ref().and_then(|value| value.parse().ok()));
-    }
-    if retention.is_object() {
-        for ((name, field, unit), default) in RETENTION.into_iter().zip([KAFKA_RETENTION_MINUTES.into(), -1]) {
-            let units = match changes.0.get(name) {
-                Some(value) => value.as_ref().and_then(|value| in_units(value, unit)),
-                None => retention[field].as_i64().filter(|units| *units != 0),
-            };
-            retention[field] = json!(units.unwrap_or(default));
-        }
-        set("retention", Some(retention));
-    }
-    calls
+    let retention = Retention::exact(half(RETENTION_MS), half(RETENTION_BYTES));
+    let is_set = RETENTION.iter().any(|name| changes.0.get(name).map_or(properties.is_set(name), Option::is_some));
+    let default = inherited.or(properties.0.get(KAFKA_TOPIC).map(|_| KAFKA_RETENTION));
+    (is_set || default != Some(retention)).then_some(retention)
 }
 
 /// One write, because other regions take all configs with their version. A config that is reset becomes empty.
-fn property_call(changes: Changes, stored: &Value) -> (AdminMethod, String, Value) {
-    let version = stored[KAFKA_CONFIG_VERSION].as_str().and_then(|text| text.parse().ok()).unwrap_or(0_u64);
-    let named = changes.0.into_iter().map(|(name, value)| (format!("{PREFIX}{name}"), value));
-    let changed = named.filter(|(name, value)| value.is_some() || stored.get(name).is_some());
-    let mut properties: Map<_, _> = changed.map(|(name, value)| (name, value.unwrap_or_default().into())).collect();
-    properties.insert(KAFKA_CONFIG_VERSION.to_owned(), version.saturating_add(1).to_string().into());
-    (Put, "/properties".to_owned(), properties.into())
+fn new_properties(changes: &Changes, before: &Properties) -> Map<String, Value> {
+    let is_listed = |name: &&str| changes.0.get(name).map_or(before.is_listed(name), Option::is_some);
+    let list = Vec::from_iter(IN_POLICIES.into_iter().filter(is_listed)).join(",");
+    let values = changes.0.iter().map(|(name, value)| {
+        let value = value.clone().filter(|_| !IN_POLICIES.contains(name));
+        (format!("{PREFIX}{name}"), value.unwrap_or_default())
+    });
+    let all = values.chain([(KAFKA_POLICY_CONFIGS.to_owned(), list)]);
+    let changed = all.filter(|(name, value)| !value.is_empty() || before.0.get(name).is_some());
+    let version = before.0[KAFKA_CONFIG_VERSION].as_str().and_then(|text| text.parse().ok()).unwrap_or(0_u64);
+    let version = (KAFKA_CONFIG_VERSION.to_owned(), version.saturating_add(1).to_string());
+    changed.chain([version]).map(|(name, value)| (name, value.into())).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn changes(pairs: &[(&str, Option<&str>)]) -> Changes {
+        Changes::parse(pairs.iter().copied()).unwrap()
+    }
+
     #[test]
-    fn retention_is_rounded_up_and_keeps_its_other_half() {
-        let minutes = ["0", "1", "60000", "60001", "-1", "9223372036854775807"].map(|ms| in_units(ms, 60_000).unwrap());
-        assert_eq!(minutes, [1, 1, 1, 2, -1, -1]);
-        let changes = Changes::parse([(RETENTION_MS, Some("90000"))].into_iter()).unwrap();
-        for (before, after) in [(64, 64), (0, -1)] {
-            let calls = policy_calls(&changes, json!({ "retentionTimeInMinutes": 0, "retentionSizeInMB": before }));
-            let expected = json!({ "retentionTimeInMinutes": 2, "retentionSizeInMB": after });
-            assert_eq!(calls, [(Post, "/retention".to_owned(), expected)]);
+    fn retention_is_stored_once_and_keeps_its_other_half() {
+        let old = Properties(json!({ "kafka.retention.ms": "5" }));
+        for (before, after) in [(Retention::new(1, 64), 64), (Retention::default(), -1)] {
+            let calls = calls(changes(&[(RETENTION_MS, Some("90000"))]), &old, Some(before), None);
+            let policy =
+                json!({ "retentionTimeInMinutes": 2, "retentionSizeInMB": after, "retentionTimeInMillis": 90_000 });
+            let properties =
+                json!({ "kafka.retention.ms": "", KAFKA_POLICY_CONFIGS: "retention.ms", KAFKA_CONFIG_VERSION: "1" });
+            assert_eq!(calls, [(Post, "/retention", policy), (Put, "/properties", properties)]);
         }
+    }
+
+    #[test]
+    fn a_value_of_an_older_version_is_shown_while_the_policy_matches_it() {
+        let old = Properties(json!({ "kafka.retention.ms": "90000" }));
+        let policies = [Retention::new(2, -1), Retention::new(3, -1), Retention::exact(Some(100_000), None)];
+        let shown = policies.map(|policy| {
+            let configs = described(&old, policy, false, &Value::Null);
+            configs.into_iter().find(|config| config.name == RETENTION_MS).unwrap().value
+        });
+        assert_eq!(shown, ["90000", "180000", "100000"]);
+    }
+
+    #[test]
+    fn a_deleted_retention_is_inherited_again_unless_that_keeps_nothing() {
+        let delete = |properties, inherited| {
+            let own = Some(Retention::new(5, -1));
+            let first =
+                calls(changes(&[(RETENTION_MS, None)]), &Properties(properties), own, inherited).into_iter().next();
+            first.map(|(method, _, body)| (method, parsed(body)))
+        };
+        let set = json!({ KAFKA_POLICY_CONFIGS: RETENTION_MS });
+        assert_eq!(delete(json!({}), None), None);
+        assert_eq!(
+            delete(json!({ KAFKA_POLICY_CONFIGS: RETENTION_MS, KAFKA_TOPIC: "true" }), None),
+            Some((Delete, None))
+        );
+        assert_eq!(delete(set.clone(), Some(Retention::new(9, -1))), Some((Delete, None)));
+        assert_eq!(delete(set.clone(), None), Some((Post, Some(KAFKA_RETENTION))));
+        assert_eq!(delete(set, Some(Retention::default())), Some((Post, Some(KAFKA_RETENTION))));
+    }
+
+    #[test]
+    fn the_retention_changes_while_the_cleanup_policy_does_not_apply_it() {
+        let order = |cleanup| {
+            let changes = changes(&[(CLEANUP_POLICY, Some(cleanup)), (RETENTION_MS, Some("1"))]);
+            Vec::from_iter(
+                calls(changes, &Properties(Value::Null), None, None).into_iter().map(|(_, target, _)| target),
+            )
+        };
+        assert_eq!(order("compact"), ["/compactionThreshold", "/properties", "/retention"]);
+        assert_eq!(order("compact,delete"), ["/retention", "/compactionThreshold", "/properties"]);
     }
 }

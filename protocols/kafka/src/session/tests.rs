@@ -225,8 +225,12 @@ fn pipelined_requests_are_answered_in_order_also_when_a_producer_is_closed() {
     let [first, second, third] = [0, 1, 0].map(|partition| send(&mut session, &produce(partition)));
     assert!(third.is_empty(), "{third:?}");
     let [first, second] = [first, second].map(|effects| open_producer(&mut session, &effects));
-    assert!(event(&mut session, ClientEvent::OffsetReceipt { producer_id: second, offset: Some(9) }).is_empty());
-    let effects = event(&mut session, ClientEvent::OffsetReceipt { producer_id: first, offset: Some(4) });
+    assert!(
+        event(&mut session, ClientEvent::OffsetReceipt { producer_id: second, offset: Some(9), append_ms: None })
+            .is_empty()
+    );
+    let effects =
+        event(&mut session, ClientEvent::OffsetReceipt { producer_id: first, offset: Some(4), append_ms: None });
     assert_eq!(receipts(&effects), [(0, 0, 4), (1, 0, 9)]);
     let effects = event(&mut session, ClientEvent::ProducerClosed { producer_id: first });
     assert_eq!(receipts(&effects), [(0, Code::NotLeaderOrFollower.code(), -1)]);

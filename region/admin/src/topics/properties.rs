@@ -42,7 +42,24 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn add(context: &Context<'_>, call: Call) -> Next {
     let more = call.optional("map of properties")?.unwrap_or_default();
     warn_of_shadow(&call, &more);
+    warn_of_kafka_copies(context, &call, &more);
     change(context, &call, PropertyChange::Add(more))
+}
+
+/// Warns of Kafka's configs that a policy decides, as in an edited export.
+fn warn_of_kafka_copies(context: &Context<'_>, call: &Call, properties: &BTreeMap<String, String>) {
+    let effective = || context.directory().effective(&call.topic().ok()?);
+    let is_compacted = || effective().is_some_and(|own| own.storage.compaction_threshold_bytes.is_some());
+    for (name, value) in properties.iter().filter(|(_, value)| !value.is_empty()) {
+        let policy = match name.as_str() {
+            "kafka.retention.ms" | "kafka.retention.bytes" => "retention",
+            "kafka.max.message.bytes" => "maxMessageSize",
+            "kafka.cleanup.policy" if value.contains("compact") != is_compacted() => "compactionThreshold",
+            _ => continue,
+        };
+        call.warnings
+            .add("Kafka config", format!("property {name} has no effect alone: the topic's policy {policy} decides"));
+    }
 }
 
 pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {

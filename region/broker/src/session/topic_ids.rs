@@ -3,13 +3,18 @@
 use crate::session::env::SessionEnv;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::topic_id::{FoundTopic, TopicInfo, TopicQuery};
+use api::topic_id::{FoundTopic, Replicas, TopicInfo, TopicQuery};
 use base::TopicName;
 use tenancy::Operation;
 
 pub(crate) fn handle(conn: ConnId, request_id: u64, query: TopicQuery, env: &mut SessionEnv<'_>) {
     let event = match find(conn, query, env) {
-        Ok((name, info)) => ClientEvent::FoundTopic(Box::new(FoundTopic { request_id, name, info })),
+        Ok((name, info)) => {
+            let core = &env.router.core;
+            let factor = tenancy::kafka_log(&core.directory, &name).map_or(1, |kafka| kafka.replicas);
+            let replicas = Replicas::new(factor.into(), core.nodes, core.bookies.len());
+            ClientEvent::FoundTopic(Box::new(FoundTopic { request_id, name, info, replicas }))
+        }
         Err((code, text)) => ClientEvent::Rejected { request_id, code, text },
     };
     env.router.out.emit(conn, event);

@@ -1,5 +1,7 @@
 //! Tests of publishes in Kafka's format: offsets in receipts, and idempotent producers.
 
+mod configs;
+
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};
 use api::client::ConnInfo;

@@ -9,7 +9,7 @@ use crate::publishing::queue::{NewEntry, Source};
 use crate::publishing::{AcceptedPublish, Publishing};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
-use api::event::BrokerError;
+use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::ProducerEpoch;
 use api::request::PublishRequest;
 use api::txn::Access;
@@ -34,6 +34,10 @@ impl Publishing {
             log.txns.check_producer(producer.unwrap_or_default(), Access::Publish, self.role_of(key))
         });
         let result = sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core));
+        let result = check_replicas(log, env.core).and(result).and_then(|result| match result {
+            DedupResult::New => check_configs((request, hints), log, env).map(|()| result),
+            DedupResult::Duplicate => Ok(result),
+        });
         let (txn, result) = match txn.transpose().and_then(|txn| Ok((txn, result?))) {
             Ok(checked) => checked,
             Err(error) => {
@@ -44,7 +48,8 @@ impl Publishing {
         let bytes = request.body.len() as u64;
         self.admit_publish(key, (hints.num_messages, bytes), sequence.is_some(), charge, log, env)?;
         self.count_publish(key, hints, bytes, log, env);
-        let source = Source::Kafka { key, sequence, is_transactional: txn.is_some() };
+        let has_append_time = log.settings.kafka.is_some_and(|configs| configs.uses_append_time);
+        let source = Source::Kafka { key, sequence, is_transactional: txn.is_some(), has_append_time };
         if result == DedupResult::Duplicate {
             self.queue.respond_in_order(source, bytes, log, links, env);
             return Ok(None);
@@ -52,9 +57,57 @@ impl Publishing {
         if let Some(sequence) = sequence {
             log.state.idempotence.push(sequence);
         }
-        let entry = NewEntry::new(request.body.clone(), hints, None, txn, env.core);
+        // The same time as in the entry's head, so it never decreases.
+        let append_ms = has_append_time.then(|| self.queue.broker_ms.max(env.now.wall_ms));
+        let body = append_ms.map_or_else(|| request.body.clone(), |ms| kafka::with_append_time(&request.body, ms));
+        let entry = NewEntry::new(body, hints, None, txn, env.core);
         Ok(Some(AcceptedPublish { source, entry, is_conflict: false }))
     }
+}
+
+/// Checks a new batch against the topic's Kafka configs.
+fn check_configs(
+    (request, hints): (&PublishRequest, &EntryView),
+    log: &TopicLog,
+    env: &TopicEnv<'_>,
+) -> Result<(), BrokerError> {
+    let (Some(configs), topic) = (log.settings.kafka, &log.name) else { return Ok(()) };
+    let (bytes, bytes_max) = (request.body.len(), log.settings.policies.limits.message_bytes);
+    if configs.limits_batches && bytes > bytes_max as usize {
+        let text = format!(
+            "a batch of {bytes} bytes exceeds max.message.bytes={bytes_max} of {topic}; send smaller batches or raise it"
+        );
+        return Err((ErrorCode::TooLarge, text));
+    }
+    let (earliest_ms, latest_ms, now_ms) = (request.sequence_id, hints.publish_time_ms, env.now.wall_ms);
+    let bounds = [
+        ("before", now_ms.saturating_sub(earliest_ms), configs.before_ms_max),
+        ("after", latest_ms.saturating_sub(now_ms), configs.after_ms_max),
+    ];
+    for (side, ms, max) in bounds.into_iter().filter(|_| !configs.uses_append_time) {
+        if let Some(max) = max.filter(|max| ms > *max) {
+            let text = format!(
+                "a record's timestamp is {ms} ms {side} the node's time, and {topic} has message.timestamp.{side}.max.ms={max}; \
+                 correct the timestamp or raise it"
+            );
+            return Err((ErrorCode::InvalidTimestamp, text));
+        }
+    }
+    Ok(())
+}
+
+/// Also for a duplicate, which a new owner may have recovered from fewer replicas.
+fn check_replicas(log: &TopicLog, core: &BrokerContext) -> Result<(), BrokerError> {
+    let (required, writable) = ((log.settings.acks_min() as usize).min(core.nodes), core.bookies.len());
+    let topic = &log.name;
+    if required > 1 && writable < required {
+        let text = format!(
+            "{topic} needs {required} replicas in sync, and {writable} nodes take writes; start the others or lower \
+             min.insync.replicas"
+        );
+        return Err((ErrorCode::NotEnoughReplicas, text));
+    }
+    Ok(())
 }
 
 /// A producer that has moved here without a switchover may have left batches behind. librdkafka would not survive their rejection.

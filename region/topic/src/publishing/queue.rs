@@ -15,6 +15,9 @@
 mod admission;
 mod geo_durability;
 mod overdue;
+mod validation;
+
+pub use validation::check;
 
 use crate::TopicEnv;
 use crate::accounting::account::Account;
@@ -28,7 +31,7 @@ use crate::publishing::receipts::Receipts;
 use crate::publishing::spans::Traced;
 use crate::replication::links::Links;
 use api::client::ProducerKey;
-use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::event::{BrokerError, ClientEvent};
 use api::request::PublishRequest;
 use base::{EntryData, Mono, Position, RegionName, TxnId};
 use bytes::{Bytes, BytesMut};
@@ -37,7 +40,6 @@ use entry::EntryView;
 use entry::kafka::{self, ProducerSequence};
 use std::collections::VecDeque;
 use wire::payload;
-use wire::payload::body_bytes_max;
 use wire::stored::{DedupKey, EntryFormat, Origin, StoredHead};
 
 /// Maximum size of an entry's head, in bytes.
@@ -65,6 +67,7 @@ pub enum Source {
         key: ProducerKey,
         sequence: Option<ProducerSequence>,
         is_transactional: bool,
+        has_append_time: bool,
     },
     /// A client whose message is rejected. The error follows the responses to its earlier messages.
     Rejected {
@@ -192,7 +195,7 @@ pub struct PublishQueue {
     /// Message index after the last pending entry.
     next_index: u64,
     /// Broker timestamp of the last pending entry.
-    broker_ms: u64,
+    pub(super) broker_ms: u64,
     /// Receipts of locally durable messages that wait for other regions.
     receipts: Receipts<ProducerResponse>,
     /// A producer's close is, or was, queued behind its receipts.
@@ -352,10 +355,16 @@ impl PublishQueue {
                 let response = ProducerResponse { key, kind, on_close: pending.on_close };
                 self.respond_to_client(response, only, pending.since, log, env);
             }
-            Source::Kafka { key, sequence, is_transactional } => {
-                let offset = pending.stored.map(|own| own.head.first_index());
+            Source::Kafka { key, sequence, is_transactional, has_append_time } => {
+                let (offset, time_ms) =
+                    pending.stored.map(|own| (own.head.first_index(), own.head.broker_timestamp_ms)).unzip();
                 let offset = offset.or_else(|| log.state.idempotence.as_used()?.offset_of(sequence?));
-                let kind = ResponseKind::Offset { position, offset, is_transactional };
+                let kind = ResponseKind::Offset {
+                    position,
+                    offset,
+                    append_ms: time_ms.filter(|_| has_append_time),
+                    is_transactional,
+                };
                 let response = ProducerResponse { key, kind, on_close: pending.on_close };
                 self.respond_to_client(response, None, pending.since, log, env);
             }
@@ -371,39 +380,6 @@ impl PublishQueue {
             Source::Internal | Source::TimedOut => (),
         }
     }
-}
-
-/// Validates a message and extracts the metadata that the broker needs.
-pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<EntryView, BrokerError> {
-    let body = &request.body;
-    if let Some(highest) = request.highest_sequence_id
-        && highest != 0
-        && request.sequence_id > highest
-    {
-        let text = format!("sequence id {} is above the batch's highest sequence id {highest}", request.sequence_id);
-        return Err((ErrorCode::Invalid, text));
-    }
-    let too_large = if request.format == EntryFormat::Kafka { ErrorCode::TooLarge } else { ErrorCode::NotAllowed };
-    let most = body_bytes_max(message_bytes_max);
-    if body.len() as u64 > u64::from(most) {
-        let text = format!(
-            "message of {} bytes exceeds the maximum message size: maxMessageSize of the broker, the tenant or the topic is \
-             {message_bytes_max}, and with metadata {most} bytes are taken; send smaller messages, enable chunking or raise it",
-            body.len()
-        );
-        return Err((too_large, text));
-    }
-    entry::verify_checksum(request.format, body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
-    let hints = EntryView::validate(request.format, body)
-        .map_err(|error| (if error.is_over_limit() { too_large } else { ErrorCode::Invalid }, error.to_string()))?;
-    api::message_size::check(body, &hints, message_bytes_max)?;
-    // A Pulsar consumer would close its connection on every delivery of a larger frame.
-    if let Some(bytes) = entry::converted_len(request.format, body).filter(|bytes| *bytes as u64 > u64::from(most)) {
-        let text =
-            format!("message has {bytes} bytes in Pulsar's format, at most {most}: send fewer records or shorter keys");
-        return Err((ErrorCode::NotAllowed, text));
-    }
-    Ok(hints)
 }
 
 impl Publishing {

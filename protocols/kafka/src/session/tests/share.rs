@@ -5,7 +5,7 @@ use api::admin_command::StartAt;
 use api::group::{GroupReply, GroupResponse};
 use api::offsets::{Offsets, OffsetsResponse, StoredDelivery};
 use api::share_group::{ShareConfigs, ShareReply};
-use api::topic_id::{FoundTopic, TopicId, TopicInfo};
+use api::topic_id::{FoundTopic, Replicas, TopicId, TopicInfo};
 use base::{EntryData, LedgerId, Position, TopicName};
 use wire::stored::{EntryFormat, StoredHead};
 
@@ -34,7 +34,12 @@ fn call(session: &mut Session, frame: &[u8]) -> Vec<Effect> {
             Some(Effect::Request(ClientRequest::FindTopic { request_id, .. })) => {
                 let name = TopicName::parse("persistent://public/default/t").unwrap();
                 let info = TopicInfo { id: TopicId(0), partitions: 1 };
-                ClientEvent::FoundTopic(Box::new(FoundTopic { request_id: *request_id, name, info }))
+                ClientEvent::FoundTopic(Box::new(FoundTopic {
+                    request_id: *request_id,
+                    name,
+                    info,
+                    replicas: Replicas::new(1, 1, 1),
+                }))
             }
             Some(Effect::Request(ClientRequest::Subscribe(call))) => {
                 ClientEvent::Success { request_id: call.request_id }

@@ -44,7 +44,7 @@ pub(crate) enum ResponseKind {
     /// A receipt. `position` is `None` for a duplicate.
     Stored { sequence_id: u64, highest_sequence_id: Option<u64>, position: Option<Position>, is_transactional: bool },
     /// A receipt for a Kafka producer. Both are `None` for a duplicate.
-    Offset { position: Option<Position>, offset: Option<u64>, is_transactional: bool },
+    Offset { position: Option<Position>, offset: Option<u64>, append_ms: Option<u64>, is_transactional: bool },
     /// A send error.
     Rejected(Box<ClientEvent>),
     /// The response to producer creation, with the last sequence id stored under its name.
@@ -60,7 +60,9 @@ impl ProducerResponse {
                 ResponseKind::Stored { sequence_id, highest_sequence_id, position, .. } => {
                     ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position }
                 }
-                ResponseKind::Offset { offset, .. } => ClientEvent::OffsetReceipt { producer_id, offset },
+                ResponseKind::Offset { offset, append_ms, .. } => {
+                    ClientEvent::OffsetReceipt { producer_id, offset, append_ms }
+                }
                 ResponseKind::Rejected(error) => *error,
                 ResponseKind::Ready(ready) => ClientEvent::ProducerReady(ready),
             },
