@@ -4,7 +4,9 @@ mod model;
 mod partition;
 
 use crate::fixture::clients::earliest;
-use api::admin_command::TopicOp;
+use api::admin_command::{StartAt, TopicOp};
+use api::event::ErrorCode;
+use api::log_command::LogOp;
 use api::offsets::OffsetQuery;
 use base::SubscriptionName;
 use entry::kafka::Record;
@@ -114,6 +116,11 @@ const STORAGE: &[Case] = &[
 
 const RETENTION: &[Case] = &[
     (
+        "short limits",
+        "cleanup.policy=compact,delete retention.ms=5000",
+        "put a=1; wait 4s; read a=1; wait 4s; read; set retention.ms=0; put b=1; wait 9s; read",
+    ),
+    (
         "retention.ms on an idle partition",
         "cleanup.policy=compact,delete retention.ms=3600000",
         "put a=1; wait 50m; put b=1; read a=1 b=1; wait 30m; read b=1; start 1; get a=; restart; wait 1h; read; start 2; stored 0",
@@ -178,6 +185,11 @@ const CHANGES: &[Case] = &[
          wait 2h; read a=3 a=4; start 3; wait 1d; read; stored 0; put a=5; wait 2d; stored 0",
     ),
     (
+        "compact to delete, and a truncation",
+        "cleanup.policy=compact segment.ms=100 retention.ms=86400000",
+        "put a=1; wait 1h; set cleanup.policy=delete; truncate; read; put b=1; wait 23h; read b=1; wait 5h; stored 0",
+    ),
+    (
         "compact to delete and back",
         "cleanup.policy=compact segment.ms=100 retention.ms=86400000",
         "put a=1 b=1; wait 1h; set cleanup.policy=delete; put a=2 a=3; wait 1h; set cleanup.policy=compact min.cleanable.dirty.ratio=0; \
@@ -232,8 +244,8 @@ fn run_step(partition: &mut Partition, verb: &str, argument: &str) -> Option<Str
         "fill" => argument.split(' ').for_each(|key| put(partition, &format!("{key}={}", "*".repeat(300 << 10)))),
         "wait" => partition.wait(duration(argument)),
         "restart" => partition.restart(),
-        "compact" => {
-            partition.broker.topic_op(TopicOp::Compact);
+        "compact" | "truncate" => {
+            partition.broker.topic_op(if verb == "compact" { TopicOp::Compact } else { TopicOp::Log(LogOp::Truncate) });
             partition.wait(duration("5s"));
         }
         "subscribe" => {
@@ -303,6 +315,18 @@ fn retention_applies_with_compact_and_delete() {
 #[test]
 fn a_changed_policy_applies_to_existing_records() {
     check(CHANGES);
+}
+
+#[test]
+fn a_share_group_cannot_start_before_values_that_it_would_miss() {
+    let mut partition = Partition::new(true, "cleanup.policy=compact segment.ms=100");
+    put(&mut partition, "a=1");
+    assert_eq!(partition.join_share_group("early", StartAt::Earliest), Ok(()));
+    partition.broker.topic_op(TopicOp::SkipAll { name: SubscriptionName::parse("early").unwrap() });
+    partition.wait(duration("1h"));
+    assert_eq!(partition.join_share_group("late", StartAt::Earliest), Err(ErrorCode::NotAllowed));
+    assert_eq!(partition.join_share_group("late", StartAt::Latest), Ok(()));
+    assert_eq!(partition.join_share_group("early", StartAt::Earliest), Ok(()), "it exists already");
 }
 
 #[test]

@@ -27,6 +27,7 @@ use api::event::{ClientEvent, ErrorCode};
 use api::io::BrokerEffect;
 use api::properties::mark_replicated;
 use api::request::ONLY_EXISTING;
+use api::share_group::SHARE_CONSUMER;
 use base::{ErrorClass, Position};
 use context::work::{HANDLE_UNITS, SUBSCRIPTION_UNITS};
 use managed::{CursorError, CursorKind};
@@ -90,6 +91,11 @@ impl Clients {
         if !spec.consumer.is_backup
             && let Err((code, text)) =
                 path.subs.check_new_subscription(&spec.name, spec.durability, may_create, path.log)
+        {
+            return reject_consumer(&spec.consumer, code, &text, env.out);
+        }
+        if spec.consumer.metadata.contains_key(SHARE_CONSUMER)
+            && let Err((code, text)) = path.log.check_share_start(spec.start)
         {
             return reject_consumer(&spec.consumer, code, &text, env.out);
         }

@@ -2,6 +2,7 @@
 
 use crate::log::TopicLog;
 use api::admin_command::StartAt;
+use api::event::{BrokerError, ErrorCode};
 use base::{Now, Position};
 use compacted::{CompactedLog, CompactedRead, KafkaState, Submit};
 use managed::SetName;
@@ -24,6 +25,22 @@ impl TopicLog {
     /// Whether retention applies to the compacted log.
     pub(crate) fn expires_latest_values(&self) -> bool {
         self.cleanup_policy().is_some_and(|policy| policy != CleanupPolicy::Compact)
+    }
+
+    /// A share group does not read the compacted log, so it cannot start with values that only that log has.
+    pub(crate) fn check_share_start(&self, start: StartAt) -> Result<(), BrokerError> {
+        let dropped = self.ledger.chain().dropped_up_to();
+        let has_values =
+            dropped > Position::EARLIEST && self.compacted.entries_between(Position::EARLIEST, dropped) > 0;
+        if start != StartAt::Earliest || !has_values {
+            return Ok(());
+        }
+        let text = format!(
+            "a share group cannot read the compacted records of topic {}; use a consumer group, or set \
+             share.auto.offset.reset=latest",
+            self.name
+        );
+        Err((ErrorCode::NotAllowed, text))
     }
 
     pub(crate) fn compacted_kafka_state(&self) -> Option<KafkaState> {

@@ -7,6 +7,7 @@ use api::event::{ClientEvent, ErrorCode};
 use api::io::{BrokerInput, ClientInput, ConnId};
 use api::offsets::{BY_OFFSET, KAFKA_TOPIC, OffsetQuery, Offsets, OffsetsRequest};
 use api::request::{ClientRequest, CreateProducer, PublishRequest, SubscribeRequest};
+use api::share_group::SHARE_CONSUMER;
 use base::TopicName;
 use bytes::BytesMut;
 use entry::EntryFormat;
@@ -131,26 +132,7 @@ impl Partition {
     pub(super) fn fetch_all(&mut self) -> Vec<Fetched> {
         let start = self.start_offset();
         let after = self.offsets(OffsetQuery::Offset(start)).unwrap().start_after.unwrap();
-        let subscribe = SubscribeRequest {
-            request_id: 5,
-            consumer_id: 9,
-            topic: TOPIC.to_owned(),
-            subscription: "fetch".to_owned(),
-            sub_type: SubType::Exclusive,
-            durability: Durability::NonDurable,
-            consumer_name: String::new(),
-            priority_level: 0,
-            key_shared: None,
-            epoch: None,
-            metadata: BTreeMap::from([(BY_OFFSET.to_owned(), String::new())]),
-            start: StartAt::After(after),
-            properties: BTreeMap::new(),
-            replicated: false,
-            schema: None,
-            read_compacted: true,
-            create_topic: false,
-        };
-        self.request(ClientRequest::Subscribe(Box::new(subscribe)));
+        self.request(ClientRequest::Subscribe(Box::new(fetch_request(StartAt::After(after)))));
         let mut fetched = Vec::new();
         for event in self.request(ClientRequest::Flow { consumer_id: 9, messages: 1_000 }) {
             let ClientEvent::Stored(stored) = event else { panic!("{event:?}") };
@@ -166,6 +148,24 @@ impl Partition {
         fetched
     }
 
+    pub(super) fn join_share_group(&mut self, group: &str, start: StartAt) -> Result<(), ErrorCode> {
+        let subscribe = SubscribeRequest {
+            subscription: group.to_owned(),
+            sub_type: SubType::Shared,
+            durability: Durability::Durable,
+            metadata: [BY_OFFSET, SHARE_CONSUMER].map(|key| (key.to_owned(), String::new())).into(),
+            read_compacted: false,
+            ..fetch_request(start)
+        };
+        let events = self.request(ClientRequest::Subscribe(Box::new(subscribe)));
+        self.request(ClientRequest::CloseConsumer { request_id: 4, consumer_id: 9 });
+        match events[..] {
+            [ClientEvent::Success { .. }] => Ok(()),
+            [ClientEvent::ConsumerRejected { code, .. }] => Err(code),
+            ref other => panic!("{other:?}"),
+        }
+    }
+
     /// The value that a lookup finds.
     pub(super) fn look_up(&mut self, key: &[u8]) -> Option<Vec<u8>> {
         let replies = self.broker.topic_op(TopicOp::GetKey { key: key.to_vec() });
@@ -176,5 +176,27 @@ impl Partition {
     /// Panics unless the topic is loaded.
     pub(super) fn topic(&self) -> &Topic {
         self.broker.broker.topics.by_slot.values().next().unwrap()
+    }
+}
+
+fn fetch_request(start: StartAt) -> SubscribeRequest {
+    SubscribeRequest {
+        request_id: 5,
+        consumer_id: 9,
+        topic: TOPIC.to_owned(),
+        subscription: "fetch".to_owned(),
+        sub_type: SubType::Exclusive,
+        durability: Durability::NonDurable,
+        consumer_name: String::new(),
+        priority_level: 0,
+        key_shared: None,
+        epoch: None,
+        metadata: BTreeMap::from([(BY_OFFSET.to_owned(), String::new())]),
+        start,
+        properties: BTreeMap::new(),
+        replicated: false,
+        schema: None,
+        read_compacted: true,
+        create_topic: false,
     }
 }
