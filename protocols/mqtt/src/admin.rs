@@ -121,7 +121,7 @@ fn describe_group(ns: &Namespace, subscription: &Subscription) -> Option<Value> 
     let (group, queue) = (ns.groups.get(subscription.group?)?, ns.queues.queue(subscription.group?));
     Some(json!({
         "members": group.members,
-        "connected": group.connected,
+        "connected": group.connected.len(),
         "queuedMessages": queue.map_or(0, |queue| queue.waiting.len()),
         "dropped": queue.map_or(0, |queue| queue.dropped),
     }))
@@ -188,12 +188,14 @@ fn explain_session(
     if subscriptions.is_empty() {
         sentences.push("The session has no subscriptions.".to_owned());
     }
-    if session.shared.keys().any(|group| ns.groups.get(*group).is_some_and(|group| group.connected > 1)) {
+    if session.shared.keys().any(|group| ns.groups.get(*group).is_some_and(|group| group.connected.len() > 1)) {
         sentences.push("Other members of a shared subscription get a part of its messages.".to_owned());
     }
+    let (queue, groups) = (ns.queues.queue(id), session.shared.keys().filter_map(|group| ns.queues.queue(*group)));
     let losses = [
-        (ns.queues.queue(id).map_or(0, |queue| queue.dropped), "were dropped at a limit of queued bytes"),
-        (session.discards.expired, "expired before they were sent"),
+        (queue.map_or(0, |queue| queue.dropped), "were dropped at a limit of queued bytes"),
+        (groups.map(|queue| queue.dropped).sum(), "its shared groups dropped at a limit of queued bytes"),
+        (session.discards.expired + queue.map_or(0, |queue| queue.expired), "expired before they were sent"),
         (session.discards.too_large, "exceeded the client's Maximum Packet Size"),
         (session.discards.unauthorized, "its role was not permitted to consume"),
     ];
@@ -222,10 +224,11 @@ fn find_retained(
     env: &dyn Env,
 ) -> Result<(Vec<Publication>, Option<String>), (u16, String)> {
     topic::check_filter(filter).map_err(invalid)?;
-    let (mut cursor, mut budget) = (Cursor { after: after.to_owned(), is_done: false }, Budget::slice());
+    let (mut cursor, mut budget) =
+        (Cursor { after: after.to_owned(), ..ns.retained.cursor(u64::MAX) }, Budget::slice());
     let mut messages: Vec<Publication> = Vec::new();
     while budget.remains()
-        && let Some((_, message)) = ns.retained.next(filter, u64::MAX, &mut cursor, &mut budget, env)
+        && let Some((_, message)) = ns.retained.next(filter, &mut cursor, &mut budget, env)
     {
         if let Some(last) = messages.get(limit - 1) {
             cursor.after.clone_from(&last.topic);

@@ -1,4 +1,4 @@
-//! Makes the queues, the receipts and the position in the log durable as one consistent state.
+//! Makes the queues, the scans, the receipts and the position in the log durable as one consistent state.
 //!
 //! Entries are written in slices while routing waits. The checkpoint's own row follows and commits them. Checkpoints are numbered
 //! from 1 in each run, and one is in flight at a time, so many requests share each.
@@ -8,6 +8,7 @@ use crate::log::{Log, Positions};
 use crate::queues::Queues;
 use crate::receipts::Receipts;
 use crate::rows::{self, Table};
+use crate::sessions::Sessions;
 use base::Mono;
 use serde::{Deserialize, Serialize};
 use service::{Change, ClientId, Env, Version};
@@ -81,11 +82,22 @@ impl Checkpoints {
     }
 
     /// Requires that no message is partly routed.
-    pub(crate) fn advance(&mut self, queues: &mut Queues, receipts: &mut Receipts, log: &mut Log, env: &mut dyn Env) {
+    pub(crate) fn advance(
+        &mut self,
+        queues: &mut Queues,
+        receipts: &mut Receipts,
+        sessions: &mut Sessions,
+        log: &mut Log,
+        env: &mut dyn Env,
+    ) {
         let now = env.now().mono;
         if receipts.needs_checkpoint() {
             self.request();
-        } else if log.has_unsaved() || queues.has_stale_rows() || receipts.has_unsaved() {
+        } else if log.has_unsaved()
+            || queues.has_stale_rows()
+            || receipts.has_unsaved()
+            || !sessions.unsaved_scans.is_empty()
+        {
             self.schedule(now);
         }
         if self.next_deadline().is_none_or(|at| at > now) {
@@ -97,8 +109,9 @@ impl Checkpoints {
         }
         let (region, positions) = (env.region().to_owned(), log.positions.clone());
         let row = rows::encode(&Checkpoint { region, positions, next_id: queues.next_id() });
-        let receipts = receipts.take_unsaved();
-        let changes = receipts
+        let mut unsaved = sessions.take_unsaved_scans();
+        unsaved.extend(receipts.take_unsaved());
+        let changes = unsaved
             .iter()
             .map(|(key, value)| value.as_ref().map_or(Change::Remove(key), |value| Change::Put(key, value)));
         let changes: Vec<Change<'_>> = changes.chain([Change::Put(KEY, &row)]).collect();

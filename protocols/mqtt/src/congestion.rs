@@ -3,7 +3,7 @@
 //! The pause grows from nothing at half of the queue's limit to [`PAUSE_MAX`] at the limit. A subscriber that has stalled, or
 //! reads only a trickle, slows no publisher.
 
-use crate::queues::Queue;
+use crate::holders::Queue;
 use crate::subscriptions::Subscription;
 use crate::topic;
 use base::Mono;

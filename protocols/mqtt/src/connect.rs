@@ -5,7 +5,7 @@ use crate::failure::{Code, Failure};
 use crate::limits::{ALIASES_MAX, Budget, NAMESPACE_SESSION_BYTES_MAX, RECEIVE_MAX};
 use crate::namespace::Namespace;
 use crate::rows::Table;
-use crate::sessions::Record;
+use crate::sessions::{Record, Session};
 use crate::{decode, disconnect, input, log, mapping};
 use mqtt_proto::v5;
 use service::{Action, ClientId, ClientInfo, Env, Message};
@@ -143,15 +143,21 @@ fn open_session(
     will: Option<Message>,
     env: &mut dyn Env,
 ) -> bool {
+    let was_counted = ns.sessions.get(id).is_some_and(Session::counts_as_connected);
     match ns.sessions.get_mut(id) {
         Some(session) => session.record = record,
         None => ns.sessions.insert(id, record),
     }
+    if !was_counted {
+        ns.count_subscriber(id, true);
+    }
     ns.sessions.timers.set(id, None);
-    let Some(session) = ns.sessions.get_mut(id) else { return false };
+    let Some((session, connection)) = ns.sessions.get_mut(id).zip(ns.connections.get(client)) else { return false };
+    session.uses_no_local |= connection.is_bridge;
+    session.packet_bytes_max = connection.encoder.packet_bytes_max;
     (session.client, session.ends_at) = (Some(client), None);
     session.window.rewind();
-    session.shared.keys().for_each(|group| ns.groups.set_connected(*group, id, true));
+    session.shared.keys().for_each(|group| ns.groups.set_connected(*group, id, session.packet_bytes_max, true));
     // The session comes first: after a crash, a will without it would be published.
     let is_stored = session.save(id, env);
     if let Some((will, message)) = session.record.will.zip(will) {

@@ -138,6 +138,8 @@ pub(crate) struct Connection {
     pub(crate) identity: Identity,
     pub(crate) peer: String,
     pub(crate) is_tls: bool,
+    /// Its subscriptions have No Local and Retain As Published. See `handshake`.
+    pub(crate) is_bridge: bool,
     pub(crate) encoder: Encoder,
     pub(crate) keep_alive_s: u16,
     pub(crate) receive_max: u16,
@@ -160,6 +162,7 @@ impl Connection {
             identity: Identity { client_id: connect.client_id, role: info.role.into(), permissions: info.permissions },
             peer: info.peer,
             is_tls: info.is_tls,
+            is_bridge: connect.username.is_some(),
             keep_alive_s: connect.keep_alive,
             receive_max: connect.properties.receive_max.unwrap_or(u16::MAX).min(RECEIVE_MAX),
             hello: info.hello,

@@ -14,6 +14,8 @@ use service::{Action, ClientId, Env};
 
 /// A longer topic name gets no alias, which bounds the memory of a connection.
 const ALIASED_BYTES_MAX: usize = 256;
+/// What a PUBLISH with one Subscription Identifier adds to the size of its message.
+const SHARED_HEADER_BYTES_MAX: usize = 23;
 
 /// A packet that ends a delivery.
 #[derive(Clone, Copy)]
@@ -45,19 +47,17 @@ pub(crate) fn deliver(ns: &mut Namespace, client: ClientId, budget: &mut Budget,
 /// Moves the next queued or retained message into the window. `None` if there is nothing to do.
 fn fill_window(ns: &mut Namespace, id: u64, receive_max: u16, budget: &mut Budget, env: &dyn Env) -> Option<()> {
     let session = ns.sessions.get_mut(id).filter(|session| session.window.has_room(receive_max))?;
-    let scan = session.scans.first().filter(|(place, ..)| ns.queues.front(id).is_none_or(|front| *place < front));
-    let entry = if let Some((place, subscription, cursor)) = scan {
-        let Some((revision, publication)) = ns.retained.next(&subscription.name, place, cursor, budget, env) else {
-            if cursor.is_done {
-                session.scans.remove(&subscription.name);
-            }
-            return Some(());
-        };
-        let options = Options { retain: true, ..subscription.options(publication.qos, true) };
-        let is_durable = session.is_persistent() && options.qos > 0;
-        if is_durable {
-            ns.checkpoints.schedule(env.now().mono);
+    let scan = session.scans.first().filter(|(_, cursor)| ns.queues.front(id).is_none_or(|front| cursor.place < front));
+    let entry = if let Some((subscription, cursor)) = scan {
+        let (next, is_done) = (ns.retained.next(&subscription.name, cursor, budget, env), cursor.is_done);
+        if is_done {
+            session.scans.remove(&subscription.name);
         }
+        let is_persistent = session.is_persistent();
+        ns.sessions.unsaved_scans.extend(is_persistent.then(|| (id, subscription.name.clone())));
+        let Some((revision, publication)) = next else { return Some(()) };
+        let options = Options { retain: true, ..subscription.options(publication.qos, true) };
+        let is_durable = is_persistent && options.qos > 0;
         let body = ns.queues.add_body(publication, Some(revision));
         let entry = ns.queues.push_taken(Entry { holder: id, body, options, slot: None, is_durable });
         ns.queues.release_body(body);
@@ -66,7 +66,7 @@ fn fill_window(ns: &mut Namespace, id: u64, receive_max: u16, budget: &mut Budge
         ns.queues.take(id)?
     };
     budget.spend(1);
-    let (queued, body) = ns.queues.get(entry)?;
+    let (session, (queued, body)) = (ns.sessions.get_mut(id)?, ns.queues.get(entry)?);
     let mut flight = Flight::new(
         entry,
         session.window.next_slot(env.primary_term()),
@@ -88,6 +88,11 @@ pub(crate) fn distribute(ns: &mut Namespace, budget: &mut Budget, env: &dyn Env)
     {
         budget.spend(2);
         let Some(member) = ns.queues.front(group).and_then(|_| ns.groups.choose(group)) else { continue };
+        let member = member_for_large_message(ns, group, member).unwrap_or(member);
+        if !ns.groups.get(group).is_some_and(|group| group.available.contains(&member)) {
+            // The group is woken when that member has room or disconnects.
+            continue;
+        }
         if lend(ns, group, member, budget, env).is_none() {
             ns.groups.set_available(group, member, false);
             if let Some(session) = ns.sessions.get_mut(member) {
@@ -96,6 +101,17 @@ pub(crate) fn distribute(ns: &mut Namespace, budget: &mut Budget, env: &dyn Env)
         }
         ns.groups.wake(group);
     }
+}
+
+/// The member with the highest Maximum Packet Size, if the group's next message may be too large for the `chosen` one.
+fn member_for_large_message(ns: &mut Namespace, group: u64, chosen: u64) -> Option<u64> {
+    let own_limit = ns.sessions.get(chosen)?.packet_bytes_max;
+    let &(limit, member) = ns.groups.get(group)?.connected.last().filter(|(limit, _)| *limit > own_limit)?;
+    let (_, body) = ns.queues.get(ns.queues.front(group)?)?;
+    let (size, session) = (body.publication.size(), ns.sessions.get(member)?);
+    let identity = &ns.connections.get(session.client?)?.identity;
+    let is_too_large = size + SHARED_HEADER_BYTES_MAX > own_limit && size < limit;
+    (is_too_large && identity.allows(Action::Consume, session.shared.get(&group)?.filter())).then_some(member)
 }
 
 /// `None` if the member cannot take a message.
@@ -136,14 +152,17 @@ fn send_next(ns: &mut Namespace, client: ClientId, id: u64, budget: &mut Budget,
         return None;
     }
     budget.spend(1 + flight.bytes / 1024 + connection.identity.cost());
+    budget.spend(flight.options.subscription_ids.len() / 64);
     let (entry, packet_id, qos) = (flight.entry, flight.slot.packet_id, flight.options.qos);
     let mut is_sent = false;
     if !flight.slot.is_released
         && let Some((_, body)) = ns.queues.get(entry)
     {
+        let too_large = session.discards.too_large;
         is_sent = encode_header(connection, flight, body, &mut session.discards, &mut ns.header, env.now().wall_ms);
         ns.counters.delivered += u64::from(is_sent);
         ns.counters.discarded += u64::from(!is_sent);
+        ns.counters.too_large += session.discards.too_large - too_large;
         if is_sent {
             env.write(client, &ns.header);
             env.write(client, &body.publication.payload);

@@ -3,6 +3,7 @@
 use crate::failure::{Code, Failure};
 use crate::limits::Budget;
 use crate::namespace::Namespace;
+use crate::sessions::Session;
 use crate::subscribe;
 use crate::wills::{self, Wills};
 use mqtt_proto::v5;
@@ -47,11 +48,12 @@ pub(crate) fn close(ns: &mut Namespace, client: ClientId, failure: Option<&Failu
     env.close(client, error);
 
     let Some(id) = connection.session else { return };
+    ns.count_subscriber(id, false);
     let Some(session) = ns.sessions.get_mut(id) else { return };
     session.client = None;
     session.record.disconnected_at_ms = Some(env.now().wall_ms);
     session.last_error = failure.map(|failure| failure.text.as_str().into());
-    session.shared.keys().for_each(|group| ns.groups.set_connected(*group, id, false));
+    session.shared.keys().for_each(|group| ns.groups.set_connected(*group, id, session.packet_bytes_max, false));
     if !session.is_persistent() {
         return end_session(ns, id, env);
     }
@@ -77,6 +79,9 @@ fn return_borrowed(ns: &mut Namespace, id: u64) {
 /// Ends a disconnected session, and publishes its will.
 pub(crate) fn end_session(ns: &mut Namespace, id: u64, env: &mut dyn Env) {
     return_borrowed(ns, id);
+    if ns.sessions.get(id).is_some_and(Session::counts_as_connected) {
+        ns.count_subscriber(id, false);
+    }
     let Some(session) = ns.sessions.remove(id, env) else { return };
     if let Some(will) = session.record.will {
         Wills::publish((id, will), &mut ns.log, env);
@@ -122,7 +127,7 @@ pub(crate) fn check_keep_alive(ns: &mut Namespace, client: ClientId, env: &mut d
     close(ns, client, Some(&Code::KeepAliveTimeout.because(text)), env);
 }
 
-/// Publishes delayed wills, and ends expired sessions.
+/// Ends the wait for interrupted sessions, publishes delayed wills, and ends expired sessions.
 pub(crate) fn expire_sessions(ns: &mut Namespace, budget: &mut Budget, env: &mut dyn Env) {
     let now = env.now().mono;
     while budget.remains()
@@ -130,6 +135,13 @@ pub(crate) fn expire_sessions(ns: &mut Namespace, budget: &mut Budget, env: &mut
     {
         let Some(session) = ns.sessions.get_mut(id) else { continue };
         budget.spend(16 + session.shared.len());
+        if session.is_interrupted() {
+            session.end_interruption(env.now().wall_ms);
+            session.save(id, env);
+            ns.count_subscriber(id, false);
+            ns.sessions.start_timers(id, env);
+            continue;
+        }
         let ends_at = session.ends_at;
         if ends_at.is_some_and(|at| at <= now) {
             end_session(ns, id, env);

@@ -73,7 +73,7 @@ pub(crate) struct PublishHeader<'a> {
 #[derive(Clone, Copy)]
 pub(crate) struct Encoder {
     pub(crate) protocol: Protocol,
-    packet_bytes_max: usize,
+    pub(crate) packet_bytes_max: usize,
     wants_reasons: bool,
 }
 

@@ -8,13 +8,14 @@ use std::sync::Arc;
 
 #[derive(Default)]
 pub(crate) struct Group {
-    name: Arc<str>,
+    pub(crate) name: Arc<str>,
     pub(crate) members: usize,
-    pub(crate) connected: usize,
+    /// The connected members, by their Maximum Packet Size.
+    pub(crate) connected: BTreeSet<(usize, u64)>,
     /// The queue is durable while there is one.
     pub(crate) persistent: BTreeSet<u64>,
     /// Members that may have room for a message.
-    available: BTreeSet<u64>,
+    pub(crate) available: BTreeSet<u64>,
     last_chosen: u64,
     is_ready: bool,
 }
@@ -62,9 +63,13 @@ impl Groups {
         true
     }
 
-    pub(crate) fn set_connected(&mut self, id: u64, session: u64, is_connected: bool) {
+    pub(crate) fn set_connected(&mut self, id: u64, session: u64, packet_bytes_max: usize, is_connected: bool) {
         let Some(group) = self.groups.get_mut(&id) else { return };
-        group.connected = if is_connected { group.connected + 1 } else { group.connected - 1 };
+        if is_connected {
+            group.connected.insert((packet_bytes_max, session));
+        } else {
+            group.connected.remove(&(packet_bytes_max, session));
+        }
         self.set_available(id, session, is_connected);
     }
 

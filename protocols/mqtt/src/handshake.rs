@@ -1,4 +1,7 @@
 //! Reads CONNECT on the node that accepted the connection. The service gets its body without the credentials.
+//!
+//! A bridge of MQTT 3, such as mosquitto's, sets the high bit of its protocol level. The service gets the plain level and an empty
+//! user name instead, which older versions accept.
 
 use crate::decode;
 use crate::encode::Encoder;
@@ -8,6 +11,8 @@ use mqtt_proto::Protocol;
 use service::{HANDSHAKE_BYTES_MAX, Handshake, Login, Refusal, Step};
 
 const CREDENTIAL_FLAGS: u8 = 0xC0;
+const USER_NAME_FLAG: u8 = 0x80;
+const BRIDGE_PROTOCOLS: [&[u8]; 2] = [b"\0\x06MQIsdp\x83", b"\0\x04MQTT\x84"];
 
 #[derive(Default)]
 pub(crate) struct ConnectHandshake {
@@ -22,17 +27,26 @@ impl ConnectHandshake {
         Code::ProtocolError
             .unless(is_connect, "the first packet is not an MQTT CONNECT: check the port and the use of TLS")?;
         let Some(frame) = decode::frame(input, HANDSHAKE_BYTES_MAX)? else { return Ok(Step::NeedMore) };
-        let (protocol, flags_at) = decode::protocol(frame.body)?;
+        let mut hello = frame.body.to_vec();
+        let bridge = BRIDGE_PROTOCOLS.into_iter().find(|start| hello.starts_with(start));
+        if let Some(start) = bridge {
+            hello[start.len() - 1] &= 0x7F;
+        }
+        let (protocol, flags_at) = decode::protocol(&hello)?;
         self.encoder = Some(Encoder::new(protocol, &Default::default()));
-        let connect = decode::connect(frame.body)?;
+        let connect = decode::connect(&hello)?;
         self.encoder = Some(Encoder::new(protocol, &connect.properties));
 
         // The credentials are the last fields.
         let credentials = [connect.username.as_deref().map(str::as_bytes), connect.password.as_deref()];
         let credential_bytes: usize = credentials.iter().flatten().map(|field| 2 + field.len()).sum();
-        let mut hello = frame.body[..frame.body.len() - credential_bytes].to_vec();
+        hello.truncate(hello.len() - credential_bytes);
         hello[flags_at] &= !CREDENTIAL_FLAGS;
-        self.hello = Some(hello.into());
+        if bridge.is_some() {
+            hello[flags_at] |= USER_NAME_FLAG;
+            hello.extend([0, 0]);
+        }
+        self.hello = Some(Bytes::copy_from_slice(&hello));
         self.client_id = connect.client_id.to_string();
         let size = frame.size;
         input.advance(size);

@@ -7,8 +7,8 @@
 //! | Layer | Modules |
 //! |---|---|
 //! | packets and messages | `decode`, `encode`, `failure`, `handshake`, `mapping`, `topic`, `access` |
-//! | components, held by `namespace` | `connections`, `sessions`, `window`, `subscriptions`, `trie`, `groups`, `queues`, `retained`, `deletions`, `wills`, `receipts`, `log`, `barrier`, `checkpoints`, `congestion` |
-//! | procedures, called by `machine` | `merge`, `recovery`, `connect`, `input`, `publish`, `subscribe`, `routing`, `delivery`, `disconnect`, `admin`, `metrics` |
+//! | components, held by `namespace` | `connections`, `sessions`, `window`, `subscriptions`, `trie`, `groups`, `queues`, `holders`, `retained`, `name_index`, `scans`, `deletions`, `wills`, `receipts`, `log`, `barrier`, `checkpoints`, `congestion` |
+//! | procedures, called by `machine` | `merge`, `recovery`, `connect`, `input`, `publish`, `subscribe`, `routing`, `delivery`, `disconnect`, `admin`, `metrics`, `losses` |
 //!
 //! **Out of scope**  Sockets, authentication and the storage of the state (`service`).
 
@@ -27,13 +27,16 @@ mod encode;
 mod failure;
 mod groups;
 mod handshake;
+mod holders;
 mod input;
 mod limits;
 mod log;
+mod losses;
 mod machine;
 mod mapping;
 mod merge;
 mod metrics;
+mod name_index;
 mod namespace;
 mod publish;
 mod queues;
@@ -42,6 +45,7 @@ mod recovery;
 mod retained;
 mod routing;
 mod rows;
+mod scans;
 mod sessions;
 mod subscribe;
 mod subscriptions;

@@ -12,7 +12,6 @@ pub(crate) const WINDOW_BYTES_MAX: usize = 4 << 20;
 /// A session with this many unacknowledged messages gets none from a shared group.
 pub(crate) const SHARED_WINDOW_MAX: u16 = 128;
 pub(crate) const ALIASES_MAX: u16 = 64;
-pub(crate) const SUBSCRIPTION_IDS_MAX: usize = 16;
 
 pub(crate) const QUEUE_BYTES_MAX: usize = 128 << 20;
 /// A larger queue takes no QoS 0 messages.
@@ -20,8 +19,12 @@ pub(crate) const QUEUE_BYTES_MAX_QOS_0: usize = 32 << 20;
 pub(crate) const SESSION_SUBSCRIPTION_BYTES_MAX: usize = 128 << 20;
 pub(crate) const SESSION_GROUPS_MAX: usize = 1000;
 
-pub(crate) const NAMESPACE_QUEUE_BYTES_MAX: usize = 256 << 20;
+pub(crate) const NAMESPACE_OFFLINE_QUEUE_BYTES_MAX: usize = 256 << 20;
+/// Leaves room for the others when all offline sessions reconnect with full queues.
+pub(crate) const NAMESPACE_CONNECTED_QUEUE_BYTES_MAX: usize = 320 << 20;
 pub(crate) const NAMESPACE_RETAINED_BYTES_MAX: usize = 256 << 20;
+/// The index of their topic names.
+pub(crate) const NAMESPACE_INDEX_BYTES_MAX: usize = 256 << 20;
 /// Remembered deletions of retained messages.
 pub(crate) const NAMESPACE_DELETION_BYTES_MAX: usize = 16 << 20;
 /// Includes wills.
@@ -46,6 +49,11 @@ impl Budget {
 
     pub(crate) fn spend_on_bytes(&mut self, bytes: usize) {
         self.spend(1 + bytes / 1024);
+    }
+
+    #[cfg(test)]
+    pub(crate) fn spent(&self) -> usize {
+        Self::slice().0 - self.0
     }
 
     pub(crate) fn remains(&self) -> bool {

@@ -3,18 +3,24 @@
 use crate::failure::Code;
 use crate::limits::Budget;
 use crate::log::Sender;
+use crate::losses::LossLog;
 use crate::namespace::Namespace;
 use crate::recovery::Recovery;
 use crate::routing::Router;
 use crate::{admin, connect, delivery, disconnect, input, merge, metrics, publish};
-use base::Mono;
+use base::{Mono, Now};
 use service::{AdminRequest, AdminResponse, Env, Event, Metric, Service, StopReason, Table};
+use std::time::Duration;
+
+/// An expiry can be further away than a deadline can express.
+const EXPIRY_WAIT_MAX: Duration = Duration::from_secs(3600);
 
 #[derive(Default)]
 pub(crate) struct Machine {
     ns: Namespace,
     router: Router,
     recovery: Option<Recovery>,
+    losses: LossLog,
     deadline: Option<Mono>,
 }
 
@@ -40,7 +46,7 @@ impl Machine {
             budget.spend(8);
             disconnect::check_keep_alive(ns, client, env);
         }
-        ns.retained.sweep(budget, env);
+        ns.retained.remove_expired(budget, env);
     }
 
     fn advance_barrier(&mut self, env: &mut dyn Env) {
@@ -72,16 +78,16 @@ impl Machine {
     fn advance_checkpoint(&mut self, env: &mut dyn Env) {
         let ns = &mut self.ns;
         if self.recovery.is_none() && self.router.is_between_messages() {
-            ns.checkpoints.advance(&mut ns.queues, &mut ns.receipts, &mut ns.log, env);
+            ns.checkpoints.advance(&mut ns.queues, &mut ns.receipts, &mut ns.sessions, &mut ns.log, env);
         }
     }
 
-    fn find_deadline(&self, now: Mono) -> Option<Mono> {
+    fn find_deadline(&self, Now { mono: now, wall_ms }: Now) -> Option<Mono> {
         let ns = &self.ns;
+        let expiry_ms = [ns.queues.next_trim_ms(), ns.retained.next_expiry_ms()].into_iter().flatten().min();
         let has_work = self.router.has_work(ns, now)
             || ns.connections.has_ready()
             || ns.groups.has_ready()
-            || ns.queues.needs_trim()
             || (!ns.sessions.ended.is_empty() && !ns.receipts.needs_checkpoint())
             || connect::can_admit(ns)
             || publish::can_complete(ns);
@@ -91,7 +97,8 @@ impl Machine {
             ns.connections.keep_alives.next(),
             ns.sessions.timers.next().filter(|_| ns.log.is_subscribed),
             ns.wills.next_deadline().filter(|_| ns.log.is_subscribed),
-            ns.retained.next_deadline(),
+            expiry_ms.map(|at| now + Duration::from_millis(at.saturating_sub(wall_ms)).min(EXPIRY_WAIT_MAX)),
+            self.losses.next_deadline(ns),
             ns.log.next_deadline(),
             ns.checkpoints.next_deadline(),
         ];
@@ -107,6 +114,7 @@ impl Machine {
             let (encoder, is_open) = (connection.encoder, connection.responses.has_sent_connack);
             env.write(client, &if is_open { encoder.disconnect(&shutdown) } else { encoder.refusal(&unavailable) });
         }
+        self.losses.flush(&self.ns, env);
         if reason.is_switchover {
             // The positions of a checkpoint mean nothing there, so a further one would only duplicate its messages.
             self.ns.log.ack_finished(&self.ns.queues, self.router.is_between_messages(), env);
@@ -167,7 +175,7 @@ impl Service for Machine {
             publish::complete(&mut self.ns, &mut Budget::slice());
             delivery::distribute(&mut self.ns, &mut Budget::slice(), env);
             self.serve_connections(env);
-            self.ns.queues.trim(&mut Budget::slice());
+            self.ns.queues.trim(env.now().wall_ms, &mut Budget::slice());
             if !self.ns.receipts.needs_checkpoint() {
                 disconnect::purge_sessions(&mut self.ns, &mut Budget::slice(), env);
             }
@@ -179,7 +187,8 @@ impl Service for Machine {
             self.ns.log.open(env);
         }
         self.advance_barrier(env);
-        self.deadline = self.find_deadline(env.now().mono);
+        self.losses.advance(&self.ns, env);
+        self.deadline = self.find_deadline(env.now());
     }
 
     fn next_deadline(&self) -> Option<Mono> {

@@ -22,6 +22,8 @@ const RETAIN: &str = "meridian.mqtt.retain";
 const UTF8: &str = "meridian.mqtt.utf8";
 /// The indexes of user properties whose names would otherwise be translated.
 const LITERAL: &str = "meridian.mqtt.literal";
+/// Precedes the name of a user property that would otherwise count as internal.
+const ESCAPE: &str = "meridian.mqtt.user.";
 /// `SESSION:PACKET_ID`, for QoS 2 and No Local.
 const ORIGIN: &str = "meridian.mqtt.origin";
 const FIELDS: [&str; 5] = [CONTENT_TYPE, REPLY_TO, CORRELATION_ID, CORRELATION_ID_BASE64, TTL];
@@ -73,11 +75,15 @@ fn from_user_properties(user: &[UserProperty]) -> Vec<(String, String)> {
     let is_attribute =
         |name: &str| !name.is_empty() && name.bytes().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
     let (mut properties, mut literal) = (Vec::new(), Vec::new());
-    for UserProperty { name, value } in user.iter().filter(|property| !property.name.starts_with(INTERNAL_PREFIX)) {
+    for UserProperty { name, value } in user {
         if FIELDS.contains(&&**name) || name.starts_with(CLOUD_EVENTS_PREFIX) {
             literal.push(properties.len().to_string());
         }
-        let prefix = if is_event && is_attribute(name) { CLOUD_EVENTS_PREFIX } else { "" };
+        let prefix = match &**name {
+            name if name.starts_with(INTERNAL_PREFIX) => ESCAPE,
+            name if is_event && is_attribute(name) => CLOUD_EVENTS_PREFIX,
+            _ => "",
+        };
         properties.push(([prefix, name].concat(), (**value).to_owned()));
     }
     if !literal.is_empty() {
@@ -164,6 +170,7 @@ fn encode_properties(message: &Message) -> (Vec<u8>, Option<u64>) {
             }
         };
         match name.as_str() {
+            name if name.starts_with(ESCAPE) => add_user_property(&name[ESCAPE.len()..]),
             name if name.starts_with(INTERNAL_PREFIX) => {}
             name if literal.contains(&index) => add_user_property(name),
             CONTENT_TYPE if is_string(value) => content_type = Some(value.as_bytes()),

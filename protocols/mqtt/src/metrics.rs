@@ -5,7 +5,11 @@ use service::{Metric, MetricKind};
 
 /// Each with its name in JSON.
 pub(crate) fn all(ns: &Namespace) -> impl Iterator<Item = (&'static str, Metric)> {
-    let totals = &ns.counters;
+    gauges(ns).chain(counters(ns))
+}
+
+fn gauges(ns: &Namespace) -> impl Iterator<Item = (&'static str, Metric)> {
+    let queues = &ns.queues.holders;
     let gauges = [
         ("connections", "meridian_mqtt_connections", "Open MQTT connections.", ns.connections.len()),
         ("sessions", "meridian_mqtt_sessions", "Sessions, connected or not.", ns.sessions.len()),
@@ -19,21 +23,34 @@ pub(crate) fn all(ns: &Namespace) -> impl Iterator<Item = (&'static str, Metric)
         ),
         ("sharedGroups", "meridian_mqtt_shared_groups", "Groups of shared subscriptions.", ns.groups.len()),
         ("queuedMessages", "meridian_mqtt_queued_messages", "Messages queued or in flight.", ns.queues.len()),
-        ("queuedBytes", "meridian_mqtt_queued_bytes", "Size of the messages queued or in flight.", ns.queues.bytes()),
+        ("queuedBytes", "meridian_mqtt_queued_bytes", "Size of the messages queued or in flight.", queues.bytes()),
+        (
+            "offlineQueuedBytes",
+            "meridian_mqtt_offline_queued_bytes",
+            "Size of the messages queued for offline sessions.",
+            queues.offline_bytes(),
+        ),
         ("retainedMessages", "meridian_mqtt_retained_messages", "Retained messages.", ns.retained.count),
         ("retainedBytes", "meridian_mqtt_retained_bytes", "Size of the retained messages.", ns.retained.bytes),
         ("bufferBytes", "meridian_mqtt_buffer_bytes", "Size of unprocessed input.", ns.connections.buffer_bytes()),
     ];
+    let kind = MetricKind::Gauge;
+    gauges.into_iter().map(move |(field, name, help, value)| (field, Metric { name, help, kind, value: value as u64 }))
+}
+
+fn counters(ns: &Namespace) -> impl Iterator<Item = (&'static str, Metric)> {
+    let totals = &ns.counters;
+    let rejected = totals.rejected + ns.wills.refused;
     let counters = [
         ("published", "meridian_mqtt_published_total", "Messages of clients that were stored.", totals.published),
-        ("rejected", "meridian_mqtt_rejected_total", "Messages of clients that were refused.", totals.rejected),
+        ("rejected", "meridian_mqtt_rejected_total", "Messages of clients that were refused.", rejected),
         ("delivered", "meridian_mqtt_delivered_total", "Messages sent to subscribers.", totals.delivered),
         ("dropped", "meridian_mqtt_dropped_total", "Messages dropped at the limit of a queue.", ns.queues.dropped),
         (
             "discarded",
             "meridian_mqtt_discarded_total",
             "Messages not sent: expired, too large for the client, or not permitted.",
-            totals.discarded,
+            totals.discarded + ns.queues.expired,
         ),
         ("unmatched", "meridian_mqtt_unmatched_total", "Messages that matched no subscription.", totals.unmatched),
         (
@@ -58,9 +75,6 @@ pub(crate) fn all(ns: &Namespace) -> impl Iterator<Item = (&'static str, Metric)
             totals.connection_errors,
         ),
     ];
-    let gauges = gauges
-        .map(|(field, name, help, value)| (field, Metric { name, help, kind: MetricKind::Gauge, value: value as u64 }));
-    let counters =
-        counters.map(|(field, name, help, value)| (field, Metric { name, help, kind: MetricKind::Counter, value }));
-    gauges.into_iter().chain(counters)
+    let kind = MetricKind::Counter;
+    counters.into_iter().map(move |(field, name, help, value)| (field, Metric { name, help, kind, value }))
 }

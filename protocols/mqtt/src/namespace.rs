@@ -20,6 +20,8 @@ pub(crate) struct Counters {
     pub(crate) rejected: u64,
     pub(crate) delivered: u64,
     pub(crate) discarded: u64,
+    /// The part of them that exceeded a Maximum Packet Size.
+    pub(crate) too_large: u64,
     pub(crate) unmatched: u64,
     pub(crate) skipped: u64,
     pub(crate) pauses: u64,
@@ -54,6 +56,15 @@ impl Namespace {
     /// Makes the changes of a session durable, if it is persistent.
     pub(crate) fn commit(&mut self, session: u64) -> After {
         if self.is_persistent(session) { After::Checkpoint(self.checkpoints.request()) } else { After::Nothing }
+    }
+
+    /// Moves the queues of a session and its groups to the limit for connected or for offline subscribers. Called when
+    /// [`Session::counts_as_connected`] changes.
+    pub(crate) fn count_subscriber(&mut self, id: u64, is_connected: bool) {
+        let Some(session) = self.sessions.get(id) else { return };
+        for holder in session.shared.keys().chain([&id]) {
+            self.queues.holders.count_subscriber(*holder, is_connected);
+        }
     }
 
     pub(crate) fn session_bytes(&self) -> usize {

@@ -3,7 +3,8 @@
 //! A message has one body, and an entry for each holder. Both take their ids from one counter. They reach the state only if they
 //! still exist at a checkpoint, so a subscriber that keeps up causes almost no writes.
 
-use crate::limits::{Budget, NAMESPACE_QUEUE_BYTES_MAX, QUEUE_BYTES_MAX};
+use crate::holders::{Holders, Queue};
+use crate::limits::{Budget, QUEUE_BYTES_MAX};
 use crate::mapping::Publication;
 use crate::rows::{self, Table};
 use base::FixedMap;
@@ -44,56 +45,62 @@ pub(crate) struct Entry {
     pub(crate) is_durable: bool,
 }
 
+impl Entry {
+    fn bytes(&self) -> usize {
+        OVERHEAD_BYTES + size_of_val(&self.options.subscription_ids[..])
+    }
+}
+
 pub(crate) struct Body {
     pub(crate) publication: Publication,
     /// Reading it from the log has paid for one delivery.
     pub(crate) is_prepaid: bool,
     revision: Option<Revision>,
+    /// Callers of `add_body`, and entries.
     references: usize,
+    entries: BTreeSet<u64>,
+    /// The entry whose holder is charged for it.
+    charged_entry: Option<u64>,
     is_stored: bool,
 }
 
-#[derive(Default)]
-pub(crate) struct Queue {
-    /// In ascending order.
-    pub(crate) waiting: VecDeque<u64>,
-    /// Entries that are in a window.
-    taken: BTreeSet<u64>,
-    pub(crate) bytes: usize,
-    /// The total of the entries that were delivered.
-    pub(crate) completed_bytes: u64,
-    pub(crate) dropped: u64,
-    /// At least the number of bits in `bytes`. It is lowered only when the largest queue is needed.
-    rank: u32,
-}
-
-impl Queue {
-    fn pop_oldest(&mut self) -> Option<u64> {
-        self.waiting.pop_front().or_else(|| self.taken.pop_first())
+impl Body {
+    fn new(publication: Publication) -> Box<Self> {
+        Box::new(Self {
+            publication,
+            is_prepaid: false,
+            revision: None,
+            references: 0,
+            entries: BTreeSet::new(),
+            charged_entry: None,
+            is_stored: false,
+        })
     }
 
-    fn true_rank(&self) -> u32 {
-        usize::BITS - self.bytes.leading_zeros()
+    fn bytes(&self) -> usize {
+        OVERHEAD_BYTES + self.publication.size()
     }
 }
 
 #[derive(Default)]
 pub(crate) struct Queues {
-    queues: FixedMap<u64, Queue>,
+    pub(crate) holders: Holders,
     entries: BTreeMap<u64, Entry>,
     bodies: FixedMap<u64, Box<Body>>,
     retained_bodies: BTreeMap<Revision, u64>,
-    /// Ranks and holders.
-    by_size: BTreeSet<(u32, u64)>,
+    /// Unix milliseconds, and entries.
+    by_expiry: BTreeSet<(u64, u64)>,
     /// Queues without a holder, whose entries are freed in slices.
     closed: Vec<Queue>,
-    body_bytes: usize,
     next_id: u64,
     /// Durable entries below this id are stored, unless they are in `changed`.
     saved_below: u64,
     changed: BTreeSet<u64>,
     obsolete_rows: VecDeque<[u8; 9]>,
     pub(crate) dropped: u64,
+    /// The holder of the last entry that was dropped.
+    pub(crate) last_dropped_from: u64,
+    pub(crate) expired: u64,
 }
 
 impl Queues {
@@ -114,16 +121,12 @@ impl Queues {
         self.entries.len()
     }
 
-    pub(crate) fn bytes(&self) -> usize {
-        self.body_bytes + (self.entries.len() + self.bodies.len()) * OVERHEAD_BYTES
-    }
-
     pub(crate) fn queue(&self, holder: u64) -> Option<&Queue> {
-        self.queues.get(&holder)
+        self.holders.get(holder)
     }
 
     pub(crate) fn front(&self, holder: u64) -> Option<u64> {
-        self.queue(holder)?.waiting.front().copied()
+        self.queue(holder)?.waiting.first().copied()
     }
 
     pub(crate) fn get(&mut self, id: u64) -> Option<(&Entry, &mut Body)> {
@@ -146,10 +149,10 @@ impl Queues {
             self.bodies.entry(id).and_modify(|body| body.references += 1);
             return id;
         }
-        let (id, is_prepaid) = (self.new_id(), revision.is_none());
+        let (id, mut body) = (self.new_id(), Body::new(publication));
+        (body.is_prepaid, body.revision, body.references) = (revision.is_none(), revision, 1);
         self.retained_bodies.extend(revision.zip(Some(id)));
-        self.body_bytes += publication.size();
-        self.bodies.insert(id, Box::new(Body { publication, is_prepaid, revision, references: 1, is_stored: false }));
+        self.bodies.insert(id, body);
         id
     }
 
@@ -161,7 +164,6 @@ impl Queues {
             if let Some(revision) = &body.revision {
                 self.retained_bodies.remove(revision);
             }
-            self.body_bytes -= body.publication.size();
             self.obsolete_rows.extend(body.is_stored.then(|| Table::Bodies.key(id)));
             if self.bodies.len().max(1024) < self.bodies.capacity() / 16 {
                 self.bodies.shrink_to_fit();
@@ -188,30 +190,34 @@ impl Queues {
     fn insert(&mut self, id: u64, entry: Entry, is_taken: bool) {
         let Some(body) = self.bodies.get_mut(&entry.body) else { return };
         body.references += 1;
-        let queue = self.queues.entry(entry.holder).or_default();
-        queue.bytes += weight(body);
-        if is_taken {
-            queue.taken.insert(id);
-        } else {
-            queue.waiting.push_back(id);
-        }
-        if queue.true_rank() > queue.rank {
-            self.by_size.remove(&(queue.rank, entry.holder));
-            queue.rank = queue.true_rank();
-            self.by_size.insert((queue.rank, entry.holder));
-        }
+        body.entries.insert(id);
+        self.holders.add_entry(entry.holder, id, is_taken, entry.bytes() + body.bytes());
+        let is_charged = *body.charged_entry.get_or_insert(id) == id;
+        self.holders.charge(entry.holder, entry.bytes() + if is_charged { body.bytes() } else { 0 });
+        self.by_expiry.extend(body.publication.expires_at_ms.map(|at| (at, id)));
         self.entries.insert(id, entry);
     }
 
     /// Takes out an entry that is not waiting. The caller releases its body.
     fn extract(&mut self, id: u64, is_delivered: bool) -> Option<Entry> {
         let entry = self.entries.remove(&id)?;
-        if let (Some(queue), Some(body)) = (self.queues.get_mut(&entry.holder), self.bodies.get(&entry.body)) {
+        let body = self.bodies.get_mut(&entry.body)?;
+        body.entries.remove(&id);
+        if let Some(at) = body.publication.expires_at_ms {
+            self.by_expiry.remove(&(at, id));
+        }
+        if let Some(queue) = self.holders.get_mut(entry.holder) {
+            let bytes = entry.bytes() + body.bytes();
             queue.taken.remove(&id);
-            queue.bytes -= weight(body);
-            queue.completed_bytes += if is_delivered { weight(body) as u64 } else { 0 };
-            if queue.waiting.len() < queue.waiting.capacity() / 8 {
-                queue.waiting.shrink_to(queue.waiting.len() * 2);
+            queue.bytes -= bytes;
+            queue.completed_bytes += if is_delivered { bytes as u64 } else { 0 };
+        }
+        self.holders.refund(entry.holder, entry.bytes());
+        if body.charged_entry == Some(id) {
+            self.holders.refund(entry.holder, body.bytes());
+            body.charged_entry = body.entries.last().copied();
+            if let Some(next) = body.charged_entry.and_then(|next| self.entries.get(&next)) {
+                self.holders.charge(next.holder, body.bytes());
             }
         }
         Some(entry)
@@ -219,19 +225,19 @@ impl Queues {
 
     /// Marks the first waiting entry as being in a window.
     pub(crate) fn take(&mut self, holder: u64) -> Option<u64> {
-        let queue = self.queues.get_mut(&holder)?;
-        let id = queue.waiting.pop_front()?;
+        let queue = self.holders.get_mut(holder)?;
+        let id = queue.waiting.pop_first()?;
         queue.taken.insert(id);
         Some(id)
     }
 
     /// Undoes `take`, and returns the holder.
     pub(crate) fn put_back(&mut self, id: u64) -> Option<u64> {
-        let holder = self.entries.get(&id)?.holder;
-        let queue = self.queues.get_mut(&holder)?;
-        queue.taken.take(&id)?;
-        queue.waiting.insert(queue.waiting.partition_point(|other| *other < id), id);
-        Some(holder)
+        let entry = self.entries.get(&id)?;
+        self.holders.get_mut(entry.holder)?.taken.take(&id)?;
+        self.holders.add_entry(entry.holder, id, false, 0);
+        self.by_expiry.extend(self.bodies.get(&entry.body)?.publication.expires_at_ms.map(|at| (at, id)));
+        Some(entry.holder)
     }
 
     /// Moves a taken entry from a group to a member. It keeps its row, so the move is atomic.
@@ -262,50 +268,55 @@ impl Queues {
 
     pub(crate) fn count_drop(&mut self, holder: u64) {
         self.dropped += 1;
-        self.queues.entry(holder).and_modify(|queue| queue.dropped += 1);
+        self.last_dropped_from = holder;
+        if let Some(queue) = self.holders.get_mut(holder) {
+            queue.dropped += 1;
+        }
     }
 
     fn drop_oldest(&mut self, holder: u64) -> bool {
-        let Some(id) = self.queues.get_mut(&holder).and_then(Queue::pop_oldest) else { return false };
+        let Some(id) = self.holders.get_mut(holder).and_then(Queue::pop_oldest) else { return false };
         self.remove(id, false);
         self.count_drop(holder);
         true
     }
 
+    /// An entry in a window stays, because its client may have got it.
+    fn expire(&mut self, id: u64) {
+        if let Some(queue) = self.entries.get(&id).and_then(|entry| self.holders.get_mut(entry.holder))
+            && queue.waiting.remove(&id)
+        {
+            queue.expired += 1;
+            self.expired += 1;
+            self.remove(id, false);
+        }
+    }
+
     pub(crate) fn close(&mut self, holder: u64) {
-        if let Some(queue) = self.queues.remove(&holder) {
-            self.by_size.remove(&(queue.rank, holder));
-            self.closed.push(queue);
-        }
+        self.closed.extend(self.holders.remove(holder));
     }
 
-    pub(crate) fn is_over_limit(&self) -> bool {
-        self.bytes() > NAMESPACE_QUEUE_BYTES_MAX && !self.entries.is_empty()
+    /// When `trim` has work, in Unix milliseconds.
+    pub(crate) fn next_trim_ms(&self) -> Option<u64> {
+        let is_due = !self.closed.is_empty() || self.holders.is_over_limit();
+        if is_due { Some(0) } else { self.by_expiry.first().map(|(at, _)| *at) }
     }
 
-    pub(crate) fn needs_trim(&self) -> bool {
-        !self.closed.is_empty() || self.is_over_limit()
-    }
-
-    /// Frees closed queues. Over the namespace's limit, then drops from a queue that is at least half as large as any other.
-    pub(crate) fn trim(&mut self, budget: &mut Budget) {
-        while budget.remains() && self.needs_trim() {
+    /// Frees closed queues and expired entries. Only after that does it drop entries at a limit of the namespace.
+    pub(crate) fn trim(&mut self, now_ms: u64, budget: &mut Budget) {
+        while budget.remains() && self.next_trim_ms().is_some_and(|at| at <= now_ms) {
             budget.spend(1);
-            match self.closed.last_mut().map(Queue::pop_oldest) {
-                Some(Some(id)) => self.remove(id, false),
-                Some(None) => drop(self.closed.pop()),
-                None => self.trim_largest(),
+            if let Some(queue) = self.closed.last_mut() {
+                match queue.pop_oldest() {
+                    Some(id) => self.remove(id, false),
+                    None => drop(self.closed.pop()),
+                }
+            } else if let Some(&(at, id)) = self.by_expiry.first().filter(|(at, _)| *at <= now_ms) {
+                self.by_expiry.remove(&(at, id));
+                self.expire(id);
+            } else if let Some(holder) = self.holders.choose_for_drop() {
+                self.drop_oldest(holder);
             }
-        }
-    }
-
-    fn trim_largest(&mut self) {
-        let Some((rank, holder)) = self.by_size.pop_last() else { return };
-        let Some(queue) = self.queues.get_mut(&holder) else { return };
-        queue.rank = queue.true_rank();
-        self.by_size.insert((queue.rank, holder));
-        if queue.rank == rank {
-            self.drop_oldest(holder);
         }
     }
 
@@ -347,23 +358,10 @@ impl Queues {
             return None;
         }
         if let hash_map::Entry::Vacant(vacant) = self.bodies.entry(entry.body) {
-            let publication: Publication = rows::decode(env.get(&Table::Bodies.key(entry.body))?)?;
-            self.body_bytes += publication.size();
-            vacant.insert(Box::new(Body {
-                publication,
-                is_prepaid: false,
-                revision: None,
-                references: 0,
-                is_stored: true,
-            }));
+            vacant.insert(Body::new(rows::decode(env.get(&Table::Bodies.key(entry.body))?)?)).is_stored = true;
         }
         let is_taken = entry.slot.is_some();
         self.insert(id, entry, is_taken);
         self.get(id).map(|(_, body)| body.publication.size())
     }
-}
-
-/// What a message counts in each queue that holds it.
-fn weight(body: &Body) -> usize {
-    body.publication.size() + 2 * OVERHEAD_BYTES
 }

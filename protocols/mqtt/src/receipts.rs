@@ -90,8 +90,9 @@ impl Receipts {
     }
 
     /// Keys, and the values of those that are not removed.
-    pub(crate) fn take_unsaved(&mut self) -> Vec<(Vec<u8>, Option<Checksum>)> {
+    pub(crate) fn take_unsaved(&mut self) -> Vec<(Vec<u8>, Option<Vec<u8>>)> {
         let unsaved = std::mem::take(&mut self.unsaved).into_iter();
-        unsaved.map(|((session, id), value)| (Table::Receipts.key_with(session, &id.to_be_bytes()), value)).collect()
+        let key = |(session, id): Origin| Table::Receipts.key_with(session, &id.to_be_bytes());
+        unsaved.map(|(origin, value)| (key(origin), value.map(Vec::from))).collect()
     }
 }

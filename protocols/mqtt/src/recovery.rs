@@ -4,7 +4,7 @@ use crate::checkpoints::{self, Checkpoint};
 use crate::limits::Budget;
 use crate::namespace::Namespace;
 use crate::queues::{Entry, Queues};
-use crate::retained::Retained;
+use crate::retained::{Cursor, Retained};
 use crate::rows::{self, Table};
 use crate::subscriptions::Subscription;
 use crate::window::Flight;
@@ -13,10 +13,11 @@ use service::Env;
 use std::sync::Arc;
 
 /// Owners precede their rows.
-const ORDER: [Table; 8] = [
+const ORDER: [Table; 9] = [
     Table::Sessions,
     Table::Wills,
     Table::Subscriptions,
+    Table::Scans,
     Table::Receipts,
     Table::Entries,
     Table::Bodies,
@@ -29,6 +30,8 @@ pub(crate) struct Recovery {
     from: Vec<u8>,
     /// The positions and receipts refer to this region's log.
     is_local: bool,
+    /// Of the checkpoint.
+    next_id: u64,
 }
 
 impl Recovery {
@@ -43,7 +46,7 @@ impl Recovery {
             }
             ns.log.open(env);
         }
-        Self { tables: &ORDER, from: Vec::new(), is_local }
+        Self { tables: &ORDER, from: Vec::new(), is_local, next_id: ns.queues.next_id() }
     }
 
     /// Returns whether everything is loaded.
@@ -85,7 +88,8 @@ impl Recovery {
         env: &dyn Env,
     ) -> Option<()> {
         if table == Table::Retained {
-            ns.retained.count_row(key, value);
+            budget.spend(topic::levels(str::from_utf8(key).ok()?));
+            ns.retained.restore(key, value);
             return Some(());
         }
         if table == Table::Deletions {
@@ -97,6 +101,9 @@ impl Recovery {
             Table::Sessions => {
                 ns.sessions.insert(id, rows::decode(value)?);
                 ns.sessions.start_timers(id, env);
+                if ns.sessions.get(id)?.counts_as_connected() {
+                    ns.count_subscriber(id, true);
+                }
             }
             Table::Wills => {
                 let will = u64::from_be_bytes(rest.try_into().ok()?);
@@ -108,6 +115,7 @@ impl Recovery {
                 budget.spend(topic::levels(&subscription.name));
                 subscribe::add(ns, id, &Arc::new(subscription));
             }
+            Table::Scans => self.load_scan(ns, id, str::from_utf8(rest).ok()?.into(), rows::decode(value)?)?,
             Table::Receipts if self.is_local && ns.is_persistent(id) => {
                 ns.receipts.restore((id, u16::from_be_bytes(rest.try_into().ok()?)), value.try_into().ok()?);
             }
@@ -115,6 +123,18 @@ impl Recovery {
             Table::Bodies if ns.queues.has_body(id) => {}
             _ => return None,
         }
+        Some(())
+    }
+
+    fn load_scan(&self, ns: &mut Namespace, id: u64, name: Arc<str>, mut cursor: Cursor) -> Option<()> {
+        let subscription = ns.subscriptions.get(id, &name)?.clone();
+        // It started after the last checkpoint, so its id is handed out again.
+        if cursor.place >= self.next_id {
+            cursor.place = ns.queues.new_id();
+        }
+        ns.retained.resume(&mut cursor);
+        ns.sessions.get_mut(id)?.scans.start(subscription, cursor);
+        ns.sessions.unsaved_scans.insert((id, name));
         Some(())
     }
 }

@@ -1,23 +1,21 @@
-//! Retained messages. They exist only as rows, which a new subscription reads at the pace of its client.
+//! Retained messages. They are rows, which a new subscription reads at the pace of its client.
 
 use crate::deletions::{self, Deletions};
 use crate::limits::{Budget, NAMESPACE_RETAINED_BYTES_MAX};
 use crate::mapping::{Publication, PublicationView};
+use crate::name_index::{self, NameIndex, Term};
 use crate::queues::Revision;
 use crate::rows::{self, Table};
-use crate::subscriptions::Subscription;
 use crate::topic;
-use base::Mono;
 use serde::{Deserialize, Serialize};
 use service::{Change, Env};
-use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::time::Duration;
+use std::collections::BTreeSet;
 
 const OVERHEAD_BYTES: usize = 64;
+/// After more restarts, a cursor can return a message that its subscription also got live.
+const CURSOR_RUNS_MAX: usize = 16;
 /// Publishes are refused at the limit; this leaves room for those that were accepted just before.
 const STORED_BYTES_MAX: usize = NAMESPACE_RETAINED_BYTES_MAX / 4 * 5;
-const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The start of a row; the [`Publication`] and its [`Source`] follow.
 #[derive(Serialize, Deserialize)]
@@ -53,50 +51,26 @@ fn key(name: &str) -> Vec<u8> {
     Table::Retained.named(name.as_bytes())
 }
 
-fn can_expire(value: &[u8]) -> bool {
-    rows::decode::<Stamp>(value).is_some_and(|stamp| stamp.expires_at_ms.is_some())
+fn name_of(key: &[u8]) -> &str {
+    str::from_utf8(&key[1..]).unwrap_or_default()
 }
 
-/// A position among the retained messages.
-#[derive(Default)]
+fn expiry_of(key: &[u8], value: &[u8]) -> Option<(u64, Vec<u8>)> {
+    Some((rows::decode::<Stamp>(value)?.expires_at_ms?, key.to_vec()))
+}
+
+/// A position among the retained messages. It is a stored row.
+#[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Cursor {
+    /// The latest runs of the service since it was created. Only their ids are comparable with its place.
+    pub(crate) runs: Vec<u64>,
+    /// An id from the counter of the queues, which places the retained messages among the session's entries. The cursor skips
+    /// those that were set later, because the subscription gets them as live messages.
+    pub(crate) place: u64,
     /// The last topic name that was examined.
     pub(crate) after: String,
+    #[serde(skip)]
     pub(crate) is_done: bool,
-}
-
-/// The subscriptions of a session that have yet to get their retained messages. Each has an id from the counter of the queues,
-/// which is its place among the session's entries.
-#[derive(Default)]
-pub(crate) struct Scans(Option<Box<PendingScans>>);
-
-#[derive(Default)]
-struct PendingScans {
-    by_id: BTreeMap<u64, (Arc<Subscription>, Cursor)>,
-    by_name: BTreeMap<Arc<str>, u64>,
-}
-
-impl Scans {
-    pub(crate) fn start(&mut self, id: u64, subscription: Arc<Subscription>) {
-        self.remove(&subscription.name);
-        let scans = self.0.get_or_insert_default();
-        scans.by_name.insert(subscription.name.clone(), id);
-        scans.by_id.insert(id, (subscription, Cursor::default()));
-    }
-
-    pub(crate) fn first(&mut self) -> Option<(u64, Arc<Subscription>, &mut Cursor)> {
-        let (id, (subscription, cursor)) = self.0.as_mut()?.by_id.iter_mut().next()?;
-        Some((*id, subscription.clone(), cursor))
-    }
-
-    pub(crate) fn remove(&mut self, name: &str) {
-        if let Some(scans) = &mut self.0
-            && let Some(id) = scans.by_name.remove(name)
-        {
-            scans.by_id.remove(&id);
-        }
-        self.0.take_if(|scans| scans.by_id.is_empty());
-    }
 }
 
 #[derive(Default)]
@@ -107,9 +81,9 @@ pub(crate) struct Retained {
     pub(crate) bytes: usize,
     pub(crate) dropped: u64,
     pub(crate) deletions: Deletions,
-    expiring: usize,
-    sweep_from: Vec<u8>,
-    sweep_at: Mono,
+    index: NameIndex,
+    /// Unix milliseconds, and keys.
+    by_expiry: BTreeSet<(u64, Vec<u8>)>,
 }
 
 impl Retained {
@@ -124,17 +98,27 @@ impl Retained {
             || env.get(&key(name)).is_some_and(|old| old.len() >= payload.len())
     }
 
-    pub(crate) fn count_row(&mut self, key: &[u8], value: &[u8]) {
-        self.count += 1;
-        self.bytes += OVERHEAD_BYTES + key.len() + value.len();
-        self.expiring += usize::from(can_expire(value));
+    /// Counts a row of the stored state.
+    pub(crate) fn restore(&mut self, key: &[u8], value: &[u8]) {
+        self.index.insert(name_of(key));
+        self.count_row(key, value);
     }
 
-    fn discount_row(&mut self, key: &[u8], env: &dyn Env) {
-        let Some(value) = env.get(key) else { return };
+    fn count_row(&mut self, key: &[u8], value: &[u8]) {
+        self.count += 1;
+        self.bytes += OVERHEAD_BYTES + key.len() + value.len();
+        self.by_expiry.extend(expiry_of(key, value));
+    }
+
+    /// Returns whether the row exists.
+    fn discount_row(&mut self, key: &[u8], env: &dyn Env) -> bool {
+        let Some(value) = env.get(key) else { return false };
         self.count -= 1;
         self.bytes -= OVERHEAD_BYTES + key.len() + value.len();
-        self.expiring -= usize::from(can_expire(value));
+        if let Some(expiry) = expiry_of(key, value) {
+            self.by_expiry.remove(&expiry);
+        }
+        true
     }
 
     pub(crate) fn set(
@@ -152,12 +136,14 @@ impl Retained {
         {
             return;
         }
-        self.discount_row(&key, env);
+        let exists = self.discount_row(&key, env);
         if publication.payload.is_empty() || self.bytes + publication.size() > STORED_BYTES_MAX {
             self.dropped += u64::from(!publication.payload.is_empty());
             self.deletions.insert(name, publish_time_ms, env);
-            rows::remove(&key, env);
-            return;
+            return self.erase(&key, env);
+        }
+        if !exists {
+            self.index.insert(&publication.topic);
         }
         self.deletions.remove(name, env);
         let stamp = Stamp { run: self.run, id, expires_at_ms: publication.expires_at_ms };
@@ -177,63 +163,83 @@ impl Retained {
         let time_ms = row.map_or(0, |(.., source)| source.publish_time_ms).max(time_ms);
         self.deletions.insert(&key[1..], time_ms, env);
         self.discount_row(key, env);
-        rows::remove(key, env);
+        self.erase(key, env);
     }
 
-    /// The next message that matches, or `None` at the end of the rows or of the budget. It skips those that were set after the
-    /// id `before`, because the subscription gets them as live messages.
+    fn erase(&mut self, key: &[u8], env: &mut dyn Env) {
+        if rows::remove(key, env).is_some() {
+            self.index.remove(name_of(key));
+        }
+    }
+
+    pub(crate) fn cursor(&self, place: u64) -> Cursor {
+        Cursor { runs: vec![self.run], place, ..Cursor::default() }
+    }
+
+    /// Continues a stored cursor in this run.
+    pub(crate) fn resume(&self, cursor: &mut Cursor) {
+        cursor.runs.truncate(CURSOR_RUNS_MAX - 1);
+        cursor.runs.insert(0, self.run);
+    }
+
+    /// The next message that matches, or `None` at the end of the rows or of the budget.
     pub(crate) fn next(
         &self,
         filter: &str,
-        before: u64,
         cursor: &mut Cursor,
         budget: &mut Budget,
         env: &dyn Env,
     ) -> Option<(Revision, Publication)> {
-        let literal = filter.split(['+', '#']).next().unwrap_or_default();
-        let (prefix, from) = (key(literal), [key(&cursor.after), vec![0]].concat());
-        // `a/#` also matches `a`, which sorts before the prefix.
-        let exact = key(filter.strip_suffix("/#").unwrap_or(filter));
-        let first = env.get(&exact).filter(|_| exact >= from).map(|value| (&exact[..], value));
-        let rest = (literal != filter).then(|| env.rows(&prefix, (&from).max(&prefix)));
-        budget.spend_on_bytes(filter.len());
-        for (key, value) in first.into_iter().chain(rest.into_iter().flatten()) {
-            budget.spend_on_bytes(key.len());
-            let name = str::from_utf8(&key[1..]).unwrap_or_default();
-            let is_wanted = |stamp: Stamp| (stamp.run != self.run || stamp.id < before) && !stamp.is_expired(env);
-            let is_match = topic::covers(filter, name) && rows::decode(value).is_some_and(is_wanted);
-            if is_match || !budget.remains() {
-                name.clone_into(&mut cursor.after);
-                let (stamp, publication): (Stamp, Publication) = is_match.then(|| rows::decode(value))??;
+        let terms = name_index::filter_terms(filter);
+        while let Some(name) = self.candidate(filter, &terms, &cursor.after, env) {
+            budget.spend((1 + terms.len()) * (1 + (filter.len() + name.len()) / 1024));
+            cursor.after = name;
+            let is_earlier = |stamp: &Stamp| stamp.id < cursor.place || !cursor.runs.contains(&stamp.run);
+            if topic::covers(filter, &cursor.after)
+                && let Some(value) = env.get(&key(&cursor.after))
+                && rows::decode::<Stamp>(value).is_some_and(|stamp| is_earlier(&stamp) && !stamp.is_expired(env))
+            {
+                let (stamp, publication): (Stamp, Publication) = rows::decode(value)?;
                 budget.spend_on_bytes(value.len());
                 return Some(((stamp.run, stamp.id), publication));
             }
+            if !budget.remains() {
+                return None;
+            }
         }
+        budget.spend_on_bytes(filter.len());
         cursor.is_done = true;
         None
     }
 
-    pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        (self.expiring > 0).then_some(self.sweep_at)
+    /// A topic name after `after`, such that the filter matches none between the two.
+    fn candidate(&self, filter: &str, terms: &[Term], after: &str, env: &dyn Env) -> Option<String> {
+        // `a/#` also matches `a`, which sorts before the prefix.
+        let exact = filter.strip_suffix("/#").unwrap_or(filter);
+        if exact > after && env.get(&key(exact)).is_some() {
+            return Some(exact.to_owned());
+        }
+        let prefix = &filter[..filter.find(['+', '#'])?];
+        // A leading wildcard matches no name that starts with `$`.
+        let from = if prefix.is_empty() && after.starts_with('$') { "%".to_owned() } else { format!("{after}\0") };
+        let from = from.as_str().max(prefix);
+        if terms.is_empty() {
+            return env.rows(&key(prefix), &key(from)).next().map(|(key, _)| name_of(key).to_owned());
+        }
+        self.index.candidate(terms, from).filter(|name| name.starts_with(prefix)).map(|name| name.to_string())
     }
 
-    /// Removes the expired messages among the next rows.
-    pub(crate) fn sweep(&mut self, budget: &mut Budget, env: &mut dyn Env) {
-        if self.next_deadline().is_none_or(|at| at > env.now().mono) {
-            return;
-        }
-        self.sweep_at = env.now().mono + SWEEP_INTERVAL;
-        let from = std::mem::take(&mut self.sweep_from).max(key(""));
-        let mut expired = Vec::new();
-        for (key, value) in env.rows(&[Table::Retained as u8], &from) {
-            if !budget.remains() {
-                self.sweep_from = key.to_vec();
-                break;
-            }
-            budget.spend_on_bytes(key.len());
-            expired.extend(rows::decode::<Stamp>(value).filter(|stamp| stamp.is_expired(env)).map(|_| key.to_vec()));
-        }
-        for key in expired {
+    /// Unix milliseconds.
+    pub(crate) fn next_expiry_ms(&self) -> Option<u64> {
+        self.by_expiry.first().map(|(at, _)| *at)
+    }
+
+    pub(crate) fn remove_expired(&mut self, budget: &mut Budget, env: &mut dyn Env) {
+        while budget.remains()
+            && self.next_expiry_ms().is_some_and(|at| at <= env.now().wall_ms)
+            && let Some((_, key)) = self.by_expiry.pop_first()
+        {
+            budget.spend(4 + topic::levels(name_of(&key)) + key.len() / 256);
             self.remove_row(&key, 0, env);
         }
     }

@@ -1,12 +1,13 @@
 //! Takes each message from the log to the retained messages and to the queues of its subscribers.
 
 use crate::input;
-use crate::limits::{Budget, QUEUE_BYTES_MAX, QUEUE_BYTES_MAX_QOS_0, SUBSCRIPTION_IDS_MAX};
+use crate::limits::{Budget, QUEUE_BYTES_MAX, QUEUE_BYTES_MAX_QOS_0};
 use crate::mapping::{self, Publication};
 use crate::namespace::Namespace;
 use crate::queues::{Entry, Options};
 use crate::receipts::Origin;
 use crate::subscriptions::Subscription;
+use crate::topic;
 use crate::trie::Search;
 use base::Mono;
 use bytes::Bytes;
@@ -55,8 +56,8 @@ impl Router {
         // A slice that continues a message ends with it, so that a checkpoint can start.
         let end = if self.stage.is_some() { Some(self.routed(ns) + 1) } else { ns.barrier.position() };
         while budget.remains() && self.has_work(ns, now) && end.is_none_or(|end| self.routed(ns) < end) {
-            if ns.queues.is_over_limit() {
-                ns.queues.trim(budget);
+            if ns.queues.holders.is_over_limit() {
+                ns.queues.trim(env.now().wall_ms, budget);
                 continue;
             }
             self.stage = match self.stage.take() {
@@ -96,7 +97,7 @@ impl Router {
             return None;
         };
         if publication.retain {
-            budget.spend(4);
+            budget.spend(4 + topic::levels(&publication.topic));
             ns.log.keep_last();
             ns.retained.set(ns.queues.new_id(), &publication, publish_time_ms, is_replicated, env);
         }
@@ -125,9 +126,7 @@ impl Router {
             }
             options.qos = options.qos.max(qos.min(subscription.qos));
             options.retain |= retain && subscription.retain_as_published;
-            if options.subscription_ids.len() < SUBSCRIPTION_IDS_MAX {
-                options.subscription_ids.extend(subscription.id);
-            }
+            options.subscription_ids.extend(subscription.id);
         });
         if !self.search.is_done() {
             return Some(Stage::Matching { publication, publisher });
@@ -165,7 +164,7 @@ fn enqueue(ns: &mut Namespace, holder: u64, target: Target, body: u64, budget: &
     } else {
         ns.groups.wake(holder);
         let Some(group) = ns.groups.get(holder) else { return };
-        (group.connected > 0, !group.persistent.is_empty())
+        (!group.connected.is_empty(), !group.persistent.is_empty())
     };
     let is_qos_0 = target.options.qos == 0;
     if is_connected && let Some(queue) = ns.queues.queue(holder) {

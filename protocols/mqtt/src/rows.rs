@@ -13,6 +13,8 @@ pub(crate) enum Table {
     Sessions = b's',
     /// By session and filter.
     Subscriptions = b'f',
+    /// By session and filter.
+    Scans = b'n',
     /// By session and packet identifier.
     Receipts = b'p',
     /// By session and will.

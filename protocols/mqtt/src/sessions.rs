@@ -1,7 +1,8 @@
 //! Sessions, by client id and by a random number that is new after each clean start.
 
-use crate::retained::Scans;
+use crate::limits::Budget;
 use crate::rows::{self, Table};
+use crate::scans::{self, Scans};
 use crate::subscriptions::Subscription;
 use crate::window::Window;
 use base::timers::Timers;
@@ -29,6 +30,13 @@ pub(crate) struct Record {
     pub(crate) disconnected_at_ms: Option<u64>,
 }
 
+impl Record {
+    /// The time that its client has to reconnect after a restart of the service.
+    fn grace_ms(&self) -> u64 {
+        if self.keep_alive_s == 0 { 30_000 } else { (u64::from(self.keep_alive_s) * 1500).clamp(5000, 30_000) }
+    }
+}
+
 /// Messages that were not sent to a session, by cause.
 #[derive(Default)]
 pub(crate) struct Discards {
@@ -50,6 +58,8 @@ pub(crate) struct Session {
     pub(crate) subscriptions: usize,
     pub(crate) subscription_bytes: usize,
     pub(crate) uses_no_local: bool,
+    /// The Maximum Packet Size of its latest connection.
+    pub(crate) packet_bytes_max: usize,
     pub(crate) ends_at: Option<Mono>,
     pub(crate) discards: Discards,
     /// Why it was last disconnected, or a subscription refused.
@@ -61,9 +71,19 @@ impl Session {
         self.record.expiry_s > 0
     }
 
-    /// Its client was connected when the previous run of the service ended, and has not returned.
+    /// Its client is connected, or the session is interrupted.
+    pub(crate) fn counts_as_connected(&self) -> bool {
+        self.record.disconnected_at_ms.is_none()
+    }
+
+    /// Its client was connected when the previous run of the service ended, and still has time to return.
     pub(crate) fn is_interrupted(&self) -> bool {
-        self.client.is_none() && self.record.disconnected_at_ms.is_none()
+        self.client.is_none() && self.counts_as_connected()
+    }
+
+    /// The client of an interrupted session has not returned in time, so it counts as disconnected since the restart.
+    pub(crate) fn end_interruption(&mut self, now_ms: u64) {
+        self.record.disconnected_at_ms = Some(now_ms.saturating_sub(self.record.grace_ms()));
     }
 
     /// Updates its row, and returns whether that took a write.
@@ -89,6 +109,8 @@ pub(crate) struct Sessions {
     pub(crate) timers: Timers<u64>,
     /// Sessions whose subscriptions and receipts have yet to be removed.
     pub(crate) ended: Vec<u64>,
+    /// Sessions and filters whose scans have changed since the last checkpoint.
+    pub(crate) unsaved_scans: BTreeSet<(u64, Arc<str>)>,
     bytes: usize,
 }
 
@@ -141,17 +163,26 @@ impl Sessions {
     pub(crate) fn start_timers(&mut self, id: u64, env: &dyn Env) {
         let Some(session) = self.sessions.get_mut(&id) else { return };
         let (record, now) = (&session.record, env.now());
-        let grace_ms = if record.keep_alive_s == 0 { u64::MAX } else { u64::from(record.keep_alive_s) * 1500 };
-        let after = |seconds: u32| {
-            let interval_ms = u64::from(seconds) * 1000;
-            now.mono
-                + Duration::from_millis(match record.disconnected_at_ms {
-                    Some(at) => interval_ms.saturating_sub(now.wall_ms.saturating_sub(at)),
-                    None => interval_ms.max(grace_ms.clamp(5000, 30_000)),
-                })
+        let Some(disconnected_at_ms) = record.disconnected_at_ms else {
+            return self.timers.set(id, Some(now.mono + Duration::from_millis(record.grace_ms())));
         };
+        let elapsed = Duration::from_millis(now.wall_ms.saturating_sub(disconnected_at_ms));
+        let after = |seconds: u32| now.mono + Duration::from_secs(seconds.into()).saturating_sub(elapsed);
         let will_at = record.will.map(|_| after(record.will_delay_s));
         session.ends_at = (record.expiry_s != NEVER).then(|| after(record.expiry_s));
         self.timers.set(id, earliest(will_at, session.ends_at));
+    }
+
+    /// The rows of as many changed scans as fit in a checkpoint. A finished scan has no value.
+    pub(crate) fn take_unsaved_scans(&mut self) -> Vec<(Vec<u8>, Option<Vec<u8>>)> {
+        let (mut changes, mut budget) = (Vec::new(), Budget::slice());
+        while budget.remains()
+            && let Some((id, name)) = self.unsaved_scans.pop_first()
+        {
+            let value = self.get(id).and_then(|session| session.scans.cursor(&name)).map(rows::encode);
+            budget.spend_on_bytes(name.len() + value.as_ref().map_or(0, Vec::len));
+            changes.push((scans::key(id, &name), value));
+        }
+        changes
     }
 }

@@ -6,7 +6,7 @@ use crate::failure::{Code, Failure};
 use crate::limits::{Budget, NAMESPACE_SUBSCRIPTION_BYTES_MAX, SESSION_GROUPS_MAX, SESSION_SUBSCRIPTION_BYTES_MAX};
 use crate::namespace::Namespace;
 use crate::subscriptions::{self, Subscription};
-use crate::{rows, topic};
+use crate::{rows, scans, topic};
 use mqtt_proto::v5::{self, Packet, RetainHandling};
 use service::{Action, ClientId, Env};
 use std::sync::Arc;
@@ -30,14 +30,15 @@ pub(crate) fn step(
     env: &mut dyn Env,
 ) {
     let index = request.codes.len();
+    let is_bridge = ns.connections.get(client).is_some_and(|connection| connection.is_bridge);
     let (first_byte, packet_id, outcome) = match &request.packet {
         Packet::Subscribe(packet) => {
             let outcome = packet.topics.get(index).map(|(name, options)| {
                 let subscription = Subscription {
                     name: Arc::from(&**name),
                     qos: options.max_qos as u8,
-                    no_local: options.no_local,
-                    retain_as_published: options.retain_as_published,
+                    no_local: options.no_local || (is_bridge && !name.is_shared()),
+                    retain_as_published: options.retain_as_published || is_bridge,
                     id: packet.properties.subscription_id.map(v5::VarByteInt::value),
                     group: name.is_shared().then(|| ns.groups.find(name).unwrap_or_else(|| env.random())),
                 };
@@ -116,7 +117,11 @@ fn subscribe(
         && ns.retained.count > 0
         && let Some(session) = ns.sessions.get_mut(id)
     {
-        session.scans.start(ns.queues.new_id(), subscription.clone());
+        let cursor = ns.retained.cursor(ns.queues.new_id());
+        if session.is_persistent() {
+            rows::put(&scans::key(id, &subscription.name), &cursor, env);
+        }
+        session.scans.start(subscription.clone(), cursor);
     }
     subscription.qos
 }
@@ -136,7 +141,10 @@ pub(crate) fn add(ns: &mut Namespace, id: u64, subscription: &Arc<Subscription>)
             ns.subscriptions.trie.insert(subscription.filter(), group, subscription.clone());
         }
         if session.client.is_some() {
-            ns.groups.set_connected(group, id, true);
+            ns.groups.set_connected(group, id, session.packet_bytes_max, true);
+        }
+        if session.counts_as_connected() {
+            ns.queues.holders.count_subscriber(group, true);
         }
     }
     true
@@ -154,7 +162,8 @@ fn unsubscribe(ns: &mut Namespace, id: u64, name: &str, env: &mut dyn Env) -> u8
     if let Some(group) = subscription.group {
         session.shared.remove(&group);
         session.skipped_by.remove(&group);
-        ns.groups.set_connected(group, id, false);
+        ns.groups.set_connected(group, id, session.packet_bytes_max, false);
+        ns.queues.holders.count_subscriber(group, false);
         leave_group(ns, id, group, &subscription);
     }
     0

@@ -90,7 +90,9 @@ impl Subscriptions {
             self.trie.remove(&subscription.name, session);
         }
         self.bytes -= subscription.bytes();
-        rows::remove(&key(session, &subscription.name), env);
+        for table in [Table::Subscriptions, Table::Scans] {
+            rows::remove(&table.key_with(session, subscription.name.as_bytes()), env);
+        }
         Some(subscription)
     }
 

@@ -2,6 +2,7 @@
 
 use crate::limits::Budget;
 use crate::log::{Log, Sender};
+use crate::mapping;
 use crate::rows::{self, Table};
 use base::Mono;
 use base::timers::Timers;
@@ -31,6 +32,8 @@ pub(crate) struct Wills {
     retries: Timers<WillId>,
     pub(crate) bytes: usize,
     pub(crate) published: u64,
+    /// As too large for the topic.
+    pub(crate) refused: u64,
 }
 
 impl Wills {
@@ -49,13 +52,15 @@ impl Wills {
     }
 
     pub(crate) fn publish(id: WillId, log: &mut Log, env: &mut dyn Env) {
-        if let Some(message) = message(id, env) {
+        if let Some(mut message) = message(id, env) {
+            mapping::set_origin(&mut message, id.0, 0);
             log.publish(message, Sender::Will(id), env);
         }
     }
 
     pub(crate) fn on_done(&mut self, id: WillId, result: Result<(), Error>, env: &mut dyn Env) {
         self.published += u64::from(result.is_ok());
+        self.refused += u64::from(result.as_ref().is_err_and(|error| error.kind == ErrorKind::TooLarge));
         match result.map_err(|error| error.kind) {
             Ok(()) | Err(ErrorKind::TooLarge) => self.remove(id, env),
             Err(_) => self.retries.set(id, Some(env.now().mono + RETRY_DELAY)),

@@ -1,10 +1,10 @@
 //! Subscribers that are slow or absent, and the limits of memory.
 
-use super::fixture::{Broker, bytes, clean, message, persistent, retained};
+use super::fixture::{Broker, bytes, clean, message, persistent, retained, with_will};
 use crate::connections::Connection;
 use crate::sessions::Session;
 use bytes::Bytes;
-use service::Event;
+use service::{ErrorKind, Event};
 use std::time::Duration;
 
 fn fill(broker: &mut Broker, topic: &str, mebibytes: usize, properties: &[(&str, &str)]) {
@@ -21,14 +21,135 @@ fn an_idle_connection_and_its_session_take_under_a_kibibyte() {
 #[test]
 fn only_the_largest_queues_lose_messages() {
     let mut broker = Broker::new();
-    let [small, ..] = ["small", "a", "b"].map(|name| broker.subscriber(clean(name), &format!("{name}/#")));
+    let [small, ..] = ["small", "a", "b", "c"].map(|name| broker.subscriber(clean(name), &format!("{name}/#")));
     fill(&mut broker, "small", 10, &[]);
     fill(&mut broker, "a", 130, &[]);
     assert_eq!(broker.get("sessions/a")["dropped"], 3);
     assert!(broker.explains("a", "does not read") && broker.explains("a", "dropped"));
     fill(&mut broker, "b", 125, &[]);
-    assert_eq!(broker.get("")["queuedMessages"], 255);
+    fill(&mut broker, "c", 70, &[]);
+    assert_eq!(broker.get("")["queuedMessages"], 319);
     assert_eq!(broker.messages(small).len(), 10);
+}
+
+fn offline_subscriber(broker: &mut Broker, name: &str, filter: &str) {
+    let client = broker.subscriber(persistent(name), filter);
+    broker.detach(client);
+}
+
+#[test]
+fn expired_messages_free_their_memory_and_rows_without_a_delivery() {
+    for restarts in [false, true] {
+        let mut broker = Broker::new();
+        offline_subscriber(&mut broker, "a", "t");
+        offline_subscriber(&mut broker, "b", "$share/g/t");
+        for (payload, ttl_ms) in [("long", "60000"), ("short", "10000"), ("longest", "18446744073709551615")] {
+            broker.produce("t", payload, &[("ttl-ms", ttl_ms)]);
+        }
+        broker.elapse(9);
+        if restarts {
+            broker.host.crash();
+        }
+        assert_eq!(broker.get("")["queuedMessages"], 6);
+        broker.elapse(3);
+        let summary = broker.get("");
+        assert_eq!(["queuedMessages", "discarded", "dropped"].map(|field| &summary[field]), [4, 2, 0]);
+        assert_eq!(broker.rows(), "bbceeeeffss");
+        assert!(broker.explains("a", "expired before they were sent: 1"));
+        for name in ["a", "b"] {
+            let client = broker.connect(persistent(name));
+            assert_eq!(broker.payloads(client), ["long", "longest"]);
+        }
+        assert_eq!(broker.get("")["queuedBytes"], 0);
+    }
+}
+
+#[test]
+fn offline_sessions_displace_neither_connected_subscribers_nor_messages_in_flight() {
+    let mut broker = Broker::new();
+    let interrupted = broker.subscriber(persistent("in-flight"), "flight/#");
+    broker.produce("flight/0", vec![0; 4 << 20], &[]);
+    broker.host.settle();
+    broker.detach(interrupted);
+    let subscribers = [("backend", "orders/#"), ("member", "$share/g/jobs/#")];
+    let clients = subscribers.map(|(name, filter)| broker.subscriber(clean(name), filter));
+    ["orders", "jobs"].iter().for_each(|topic| fill(&mut broker, topic, 20, &[]));
+    for device in (0..260).map(|number| format!("device{number}")) {
+        offline_subscriber(&mut broker, &device, &format!("{device}/#"));
+        fill(&mut broker, &device, 1, &[]);
+    }
+    assert_eq!(broker.get("")["dropped"], 9);
+    assert_eq!(clients.map(|client| broker.messages(client).len()), [20, 20]);
+    let client = broker.connect(persistent("in-flight"));
+    assert_eq!(broker.messages(client).len(), 1);
+}
+
+#[test]
+fn stalled_subscribers_do_not_displace_offline_sessions_and_their_losses_are_logged() {
+    let mut broker = Broker::new();
+    offline_subscriber(&mut broker, "device", "d/#");
+    fill(&mut broker, "d", 3, &[]);
+    for name in ["a", "b", "c"] {
+        broker.subscriber(clean(name), &format!("{name}/#"));
+        fill(&mut broker, name, 110, &[]);
+    }
+    assert_eq!([&broker.get("")["dropped"], &broker.get("sessions/device")["dropped"]], [11, 0]);
+    broker.elapse(60);
+    let warnings = &broker.host.env.warnings;
+    let counts = warnings.iter().map(|text| text.split(' ').next().unwrap().parse::<u32>().unwrap());
+    assert_eq!((warnings.len(), counts.sum()), (2, 11), "{warnings:?}");
+    assert!(warnings[1].contains("of client id \"") && warnings[1].contains("were dropped"), "{warnings:?}");
+}
+
+#[test]
+fn a_queue_counts_as_offline_once_its_client_has_had_time_to_return_after_a_restart() {
+    let mut broker = Broker::new();
+    let offline_bytes = |broker: &mut Broker| broker.get("")["offlineQueuedBytes"].as_u64().unwrap();
+    for (name, filter) in [("a", "t"), ("b", "$share/g/u")] {
+        broker.subscriber(persistent(name), filter);
+    }
+    ["t", "u"].iter().for_each(|topic| broker.produce(topic, vec![0; 743], &[]));
+    broker.elapse(5);
+    broker.host.crash();
+    broker.elapse(29);
+    assert_eq!(offline_bytes(&mut broker), 0);
+    broker.elapse(1);
+    assert_eq!(offline_bytes(&mut broker), 2000);
+    broker.host.crash();
+    assert_eq!(offline_bytes(&mut broker), 2000);
+    broker.connect(persistent("b"));
+    assert_eq!(offline_bytes(&mut broker), 1000);
+}
+
+#[test]
+fn a_shared_message_stays_counted_until_its_last_subscriber_has_it() {
+    let mut broker = Broker::new();
+    let first = broker.subscriber(clean("first"), "t");
+    (0..5).for_each(|number| offline_subscriber(&mut broker, &number.to_string(), "t"));
+    broker.produce("t", vec![0; 871], &[]);
+    assert_eq!(broker.payloads(first).len(), 1);
+    for left in (0..5).rev() {
+        assert_eq!(broker.get("")["offlineQueuedBytes"], 1000 + 128 * (left + 1));
+        broker.admin(true, &format!("sessions/{left}"));
+    }
+    assert_eq!(broker.get("")["queuedBytes"], 0);
+}
+
+#[test]
+fn every_other_loss_is_logged() {
+    let mut broker = Broker::new();
+    let mut small = clean("small");
+    small.properties.max_packet_size = Some(50);
+    broker.subscriber(small, "t");
+    broker.produce("t", vec![0; 50], &[]);
+    broker.produce("#", "x", &[]);
+    let device = broker.connect(with_will(clean("device"), "w", 0));
+    broker.log().refusal = Some(ErrorKind::TooLarge);
+    broker.detach(device);
+    broker.elapse(10);
+    let log = broker.host.env.warnings.join("\n");
+    assert!(["Maximum Packet Size", "were skipped", "were wills"].iter().all(|words| log.contains(words)), "{log}");
+    assert_eq!(broker.get("")["rejected"], 1);
 }
 
 #[test]

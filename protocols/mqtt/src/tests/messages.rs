@@ -6,7 +6,7 @@ use mqtt_proto::{Pid, QoS};
 use serde_json::json;
 use service::{ErrorKind, Event, Ticket};
 
-fn user(pairs: &[(&str, &str)]) -> Vec<v5::UserProperty> {
+pub(super) fn user(pairs: &[(&str, &str)]) -> Vec<v5::UserProperty> {
     pairs.iter().map(|&(name, value)| v5::UserProperty { name: name.into(), value: value.into() }).collect()
 }
 

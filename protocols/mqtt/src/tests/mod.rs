@@ -1,10 +1,13 @@
 //! Tests of the whole service on a simulated host.
 
 mod bad_input;
+mod bridges;
 mod crashes;
 mod fixture;
 mod limits;
 mod messages;
 mod permissions;
+mod properties;
 mod regions;
+mod retained;
 mod sessions;
