@@ -84,15 +84,15 @@ impl Pending {
     }
 
     fn run(self) -> Next {
-        let tenant = self.store.log.tenant().clone();
-        let prepare: Prepare = Box::new(move |context| {
-            let (snapshot, position) = self.store.snapshot(context.core);
-            Box::new(move || {
-                let outcome = registry::handle(&snapshot, &self.request);
-                Box::new(move |context, ()| self.commit(context, &position, outcome))
+        let namespace = self.store.log.namespace().clone();
+        let prepare: Prepare = Box::new(move |context, registry| {
+            let (snapshot, position) = self.store.snapshot(context.core, registry.last_record());
+            Box::new(move |registry| match registry::handle(registry, &snapshot, &self.request) {
+                Some(outcome) => Box::new(move |context, ()| self.commit(context, &position, outcome)),
+                None => Box::new(move |context, ()| self.retry(context)),
             })
         });
-        Ok(Step::Job { tenant, prepare })
+        Ok(Step::Job { namespace, prepare })
     }
 
     fn commit(mut self, context: &Context<'_>, position: &Position, outcome: Outcome) -> Next {

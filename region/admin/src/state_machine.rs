@@ -238,6 +238,11 @@ impl AdminApi {
         self.start_jobs(&context, fx);
     }
 
+    #[cfg(test)]
+    pub(crate) fn registry_work(&self, namespace: &base::NamespaceName) -> Option<u64> {
+        self.jobs.registries.by_namespace.get(namespace).map(|(_, registry)| registry.work())
+    }
+
     fn start_jobs(&mut self, context: &Context<'_>, fx: &mut Effects<AdminEffect>) {
         while let Some(job) = self.jobs.start(context, self.options.owner, |task| self.tasks.contains_key(&task)) {
             fx.push(AdminEffect::Job(job));
@@ -410,9 +415,9 @@ impl AdminApi {
             Step::BestEffort { commands, time, then } => {
                 self.send_all(context, number, http, (commands, then, Some(time)), fx);
             }
-            Step::Job { tenant, prepare } => {
+            Step::Job { namespace, prepare } => {
                 self.tasks.insert(number, Task { http, deadline: now + TASK_TIME_MAX, state: State::Job });
-                self.jobs.push(number, tenant, prepare);
+                self.jobs.push(number, namespace, prepare);
                 self.start_jobs(context, fx);
             }
             Step::Yield { .. } if !self.may_yield(http) => {

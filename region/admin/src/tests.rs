@@ -27,6 +27,7 @@ mod quotas;
 mod region;
 mod restore;
 mod revocations;
+mod schema_registry;
 mod schemas;
 mod scripted;
 mod services;

@@ -7,7 +7,7 @@
 //!
 //! **Out of scope**  Compatibility (`schemas`); writing (`broker::registrar`).
 
-use base::{NamespaceName, RegionId, TenantName, TopicName};
+use base::{NamespaceName, RegionId, Rng, TenantName, TopicName};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 use std::collections::BTreeMap;
@@ -42,6 +42,8 @@ pub struct StoredSchema {
     pub schema: Schema,
     /// When it was registered, Unix milliseconds.
     pub registered_ms: u64,
+    /// Pseudo-random, and new each time that a version enters this view.
+    pub stamp: u64,
     /// The size of its metadata record.
     bytes: u64,
     /// Known once a check has parsed it.
@@ -67,6 +69,9 @@ pub struct SchemaRegistry {
     by_prefix: BTreeMap<String, Versions>,
     by_tenant: BTreeMap<TenantName, SchemaUsage>,
     by_namespace: BTreeMap<NamespaceName, SchemaUsage>,
+    /// See [`Self::registry_digest`].
+    registry_digests: BTreeMap<NamespaceName, u64>,
+    changes: u64,
 }
 
 impl SchemaRegistry {
@@ -75,19 +80,27 @@ impl SchemaRegistry {
         let Some(keys::Key::Schema(topic, version)) = keys::Key::parse(key) else { return None };
         let (prefix, _) = key.rsplit_once('/')?;
         let bytes = value.map_or(0, |value| stored_bytes(key, value));
+        self.changes += 1;
         let stored = value.and_then(decode).map(|(schema, registered_ms)| StoredSchema {
             version,
             schema,
             registered_ms,
+            stamp: Rng::new(self.changes).next_u64(),
             bytes,
             fingerprint: OnceLock::new(),
         });
         let versions = self.by_prefix.entry(prefix.to_owned()).or_default();
         let topics_before = usize::from(!versions.is_empty());
+        let stamp = stored.as_ref().map_or(0, |stored| stored.stamp);
         let (bytes, replaced) = match stored {
             Some(stored) => (bytes, versions.insert(version, stored)),
             None => (0, versions.remove(&version)),
         };
+        if topic.local() == TopicName::SCHEMA_REGISTRY {
+            let old = self.registry_digests.remove(topic.namespace()).unwrap_or(0);
+            let digest = old.wrapping_add(stamp).wrapping_sub(replaced.as_ref().map_or(0, |stored| stored.stamp));
+            self.registry_digests.extend((digest != 0).then(|| (topic.namespace().clone(), digest)));
+        }
         let before = SchemaUsage { topics: topics_before, bytes: replaced.map_or(0, |stored| stored.bytes) };
         let after = SchemaUsage { topics: usize::from(!versions.is_empty()), bytes };
         if versions.is_empty() {
@@ -96,6 +109,11 @@ impl SchemaRegistry {
         update_usage(&mut self.by_tenant, topic.tenant(), before, after);
         update_usage(&mut self.by_namespace, topic.namespace(), before, after);
         Some(topic.tenant().clone())
+    }
+
+    /// The wrapping sum of the stamps of the records in a namespace's registry for Kafka clients.
+    pub fn registry_digest(&self, namespace: &NamespaceName) -> u64 {
+        self.registry_digests.get(namespace).copied().unwrap_or(0)
     }
 
     pub fn usage_of_tenant(&self, tenant: &TenantName) -> SchemaUsage {

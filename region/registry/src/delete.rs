@@ -13,14 +13,13 @@ const NOT_DELETED: &str = "must be soft deleted before it is deleted permanently
 
 pub(crate) fn subject(registry: &mut Registry, request: &Request) -> Result<Value, Error> {
     let (subject, permanent) = (&request.subject, request.flag("permanent"));
-    let (all, live) = (registry.subject(subject, true)?, registry.versions(subject, false));
-    let versions = match (permanent, live.is_empty()) {
+    registry.require_subject(subject, true)?;
+    let versions = match (permanent, registry.latest(subject).is_none()) {
         (false, true) => return Err(Code::SubjectSoftDeleted.with(format!("Subject '{subject}' {ALREADY_DELETED}"))),
         (true, false) => return Err(Code::SubjectNotSoftDeleted.with(format!("Subject '{subject}' {NOT_DELETED}"))),
-        (false, false) => live,
-        (true, true) => all,
+        _ => registry.versions(subject, permanent),
     };
-    let (numbers, ids): (Vec<u32>, _) = versions.iter().map(|version| (version.number, version.id)).unzip();
+    let (numbers, ids): (Vec<u32>, _) = versions.map(|version| (version.number, version.id)).unzip();
     delete(registry, subject, ids, permanent)?;
     Ok(numbers.into())
 }
@@ -47,7 +46,7 @@ fn delete(registry: &mut Registry, subject: &str, ids: BTreeSet<u32>, permanent:
             .with(format!("version {number} of subject '{other}' refers to '{subject}': delete it first")));
     }
     registry.append(Record::Delete { subject: subject.to_owned(), ids: ids.into_iter().collect(), permanent });
-    if registry.versions(subject, false).is_empty() {
+    if registry.latest(subject).is_none() {
         settings::store(registry, Setting::Config, subject, Object::new());
         settings::store(registry, Setting::Mode, subject, Object::new());
     }

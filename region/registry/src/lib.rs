@@ -1,13 +1,13 @@
 //! Confluent's schema registry API for one namespace.
 //!
-//! A registry is a list of immutable records. [`handle`] replays them, answers one request, and returns the records to append.
-//! It can take long, so a server calls it in a thread pool.
+//! A registry is a list of immutable records. [`handle`] replays those that a [`Registry`] lacks, answers one request, and returns
+//! the records to append. It can take long, so a server calls it in a thread pool.
 //!
 //! | module | job |
 //! |---|---|
 //! | `read`, `register`, `delete`, `settings`, `transfer` | the endpoints |
 //! | `topic` | keeps subject `t-value` and the schema of topic `t` in step |
-//! | `state`, `record` | subjects and settings, and the records that they are replayed from |
+//! | `state`, `subjects`, `inventory`, `record` | subjects and settings, and the records that they are replayed from |
 //! | `format` | parsing, canonical forms and compatibility of Avro, JSON Schema and Protobuf |
 //! | `request`, `error` | parameters, and Confluent's error codes |
 //!
@@ -16,6 +16,7 @@
 //!
 //! **Invariants**
 //! - I1  erasing the oldest obsolete records changes no response.
+//! - I2  a `Registry` that is kept between requests responds like one that replays all records.
 //!
 //! **Out of scope**  Storage, permissions and quotas (`admin::schema_registry`).
 //!
@@ -24,31 +25,41 @@
 mod delete;
 mod error;
 mod format;
+mod inventory;
 mod read;
 mod record;
 mod register;
 mod request;
 mod settings;
 mod state;
+mod subjects;
 #[cfg(test)]
 mod tests;
 mod topic;
 mod transfer;
 
 pub use error::Error;
+pub use record::StoredRecord;
 pub use request::{Endpoint, Request};
+pub use state::Registry;
 pub use topic::{TopicSchemas, is_adoptable, is_from_registry};
 
 use bytes::Bytes;
 use serde_json::{Value, json};
-use state::Registry;
 use wire::pulsar::Schema;
+
+/// Of one outcome.
+const OBSOLETE_MAX: usize = 400;
 
 /// What a request sees of its namespace.
 #[derive(Clone, Debug, Default)]
 pub struct Snapshot {
-    /// In the order of their numbers.
-    pub records: Vec<(u64, Bytes)>,
+    /// Those after [`Registry::last_record`], in the order of their numbers.
+    pub records: Vec<StoredRecord>,
+    /// The number of all records.
+    pub count: usize,
+    /// The wrapping sum of their stamps.
+    pub digest: u64,
     /// For a request about subject `t-value`, the schemas of topic `t`.
     pub topic: Option<TopicSchemas>,
 }
@@ -61,27 +72,35 @@ pub struct Outcome {
     pub records: Vec<Bytes>,
     /// The next version of the topic's schema; the default value is a deletion.
     pub topic_schema: Option<Schema>,
-    /// The numbers of the records that no longer have an effect, ascending (I1).
+    /// The numbers of the oldest records that no longer have an effect, ascending (I1).
     pub obsolete: Vec<u64>,
+    /// The size of the snapshot's records.
+    pub stored_bytes: usize,
 }
 
-pub fn handle(snapshot: &Snapshot, request: &Request) -> Outcome {
-    let mut registry = Registry::replay(&snapshot.records);
-    if let Some(topic) = &snapshot.topic {
-        topic.adopt(&mut registry, &request.subject);
+/// `None` if the records have changed other than by appending and erasing, as when another region's arrive late. The registry is
+/// then empty, and the request needs a new snapshot.
+pub fn handle(registry: &mut Registry, snapshot: &Snapshot, request: &Request) -> Option<Outcome> {
+    snapshot.records.iter().for_each(|record| registry.replay(record));
+    registry.inventory.erase_down_to(snapshot.count);
+    if registry.inventory.digest != snapshot.digest {
+        registry.clear(); // I2
+        return None;
     }
-    let latest = |registry: &Registry| registry.versions(&request.subject, false).last().map(|version| version.id);
-    let before = latest(&registry);
-    let response = respond(&mut registry, request).map(|value| match value {
+    if let Some(topic) = &snapshot.topic {
+        topic.adopt(registry, &request.subject);
+    }
+    let latest = |registry: &Registry| registry.latest(&request.subject).map(|version| version.id);
+    let before = latest(registry);
+    let response = respond(registry, request).map(|value| match value {
         Value::String(text) => text,
         other => other.to_string(),
     });
-    let changed = snapshot.topic.as_ref().filter(|_| latest(&registry) != before);
-    let topic_schema = changed.and_then(|topic| topic.next_version(&registry, &request.subject));
-    let needed = registry.needed_records();
-    let obsolete =
-        snapshot.records.iter().map(|(number, _)| *number).filter(|number| !needed.contains(number)).collect();
-    Outcome { response, records: registry.appended, topic_schema, obsolete }
+    let changed = snapshot.topic.as_ref().filter(|_| latest(registry) != before);
+    let topic_schema = changed.and_then(|topic| topic.next_version(registry, &request.subject));
+    let obsolete = registry.inventory.obsolete.iter().copied().take(OBSOLETE_MAX).collect();
+    let stored_bytes = registry.inventory.bytes;
+    Some(Outcome { response, records: registry.roll_back(), topic_schema, obsolete, stored_bytes })
 }
 
 fn respond(registry: &mut Registry, request: &Request) -> Result<Value, Error> {

@@ -5,6 +5,7 @@ use crate::format::{Format, is_serialized};
 use crate::record::{Reference, Version};
 use crate::request::Request;
 use crate::state::Registry;
+use crate::subjects::Key;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -72,8 +73,7 @@ pub(crate) fn schemas(registry: &Registry, request: &Request) -> Result<Value, E
 
 /// A soft-deleted schema is still found, because records refer to it.
 fn with_id<'a>(registry: &'a Registry, request: &Request) -> Result<&'a Version, Error> {
-    let id = request.id.parse().ok();
-    let found = registry.all(true).find(|version| Some(version.id) == id || version.definition.guid == request.id);
+    let found = registry.subjects.with(request.id.parse().map_or(Key::Guid(&request.id), Key::Id)).next();
     found.ok_or_else(|| Code::SchemaNotFound.with(format!("Schema {} not found", request.id)))
 }
 
@@ -88,16 +88,16 @@ pub(crate) fn by_id(registry: &Registry, request: &Request) -> Result<Value, Err
 /// The versions that have an id.
 pub(crate) fn uses(registry: &Registry, request: &Request, show: fn(&Version) -> Value) -> Result<Value, Error> {
     let id = with_id(registry, request)?.id;
-    Ok(request.page(registry.all(request.flag("deleted")).filter(|version| version.id == id)).map(show).collect())
+    let versions = registry.subjects.with(Key::Id(id)).filter(|version| !version.deleted || request.flag("deleted"));
+    Ok(request.page(versions).map(show).collect())
 }
 
 pub(crate) fn versions(registry: &Registry, request: &Request) -> Result<Value, Error> {
     let only_deleted = request.flag("deletedOnly");
-    let all = registry.subject(&request.subject, only_deleted || request.flag("deleted"))?;
-    Ok(request
-        .page(all.iter().filter(|version| version.deleted || !only_deleted))
-        .map(|version| version.number)
-        .collect())
+    let with_deleted = only_deleted || request.flag("deleted");
+    registry.require_subject(&request.subject, with_deleted)?;
+    let all = registry.versions(&request.subject, with_deleted);
+    Ok(request.page(all.filter(|version| version.deleted || !only_deleted)).map(|version| version.number).collect())
 }
 
 pub(crate) fn version(registry: &Registry, request: &Request) -> Result<Value, Error> {

@@ -8,6 +8,15 @@ use std::collections::BTreeMap;
 
 pub(crate) type Object = Map<String, Value>;
 
+/// A record in its encoded form.
+#[derive(Clone, Debug)]
+pub struct StoredRecord {
+    pub number: u64,
+    /// A pseudo-random value that differs from that of any other record, also of an earlier one with this number.
+    pub stamp: u64,
+    pub bytes: Bytes,
+}
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) enum Record {

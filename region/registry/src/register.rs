@@ -5,6 +5,7 @@ use crate::format::{Format, Parsed};
 use crate::record::{Definition, Object, Record, Reference, Setting, Version};
 use crate::request::Request;
 use crate::state::{IMPORTS_MAX, Registry};
+use crate::subjects::Key;
 use crate::{read, settings};
 use schemas::Budget;
 use serde::Deserialize;
@@ -112,23 +113,31 @@ fn normalizes(registry: &Registry, request: &Request) -> bool {
     request.flag("normalize") || settings::effective(registry, Setting::Config, &request.subject)["normalize"] == true
 }
 
-fn find_same<'a>(versions: &[&'a Version], new: &Definition, normalize: bool) -> Option<&'a Version> {
-    let exact = versions.iter().rfind(|old| old.definition.guid == new.guid);
-    // A serializer sends the schema without the metadata and rules that it was registered with.
-    let is_bare_copy =
-        |old: &Definition| new.contract.is_empty() && old.text == new.text && old.references == new.references;
-    let is_equivalent = |old: &Definition| {
-        old.format == new.format && (normalize && old.normalized == new.normalized || is_bare_copy(old))
+fn find_same<'a>(
+    registry: &'a Registry,
+    request: &Request,
+    new: &Definition,
+    with_deleted: bool,
+) -> Option<&'a Version> {
+    let newest = |key: Key<'_>, is_same: &dyn Fn(&Definition) -> bool| {
+        let mut versions = registry.subjects.newest_with(&request.subject, key);
+        versions.find(|old| (with_deleted || !old.deleted) && is_same(&old.definition))
     };
-    exact.or_else(|| versions.iter().rfind(|old| is_equivalent(&old.definition))).copied()
+    newest(Key::Guid(&new.guid), &|_| true).or_else(|| {
+        let normalized = normalizes(registry, request)
+            .then(|| newest(Key::Normalized(&new.normalized), &|old| old.format == new.format));
+        // A serializer sends the schema without the metadata and rules that it was registered with.
+        let is_bare_copy = |old: &Definition| old.format == new.format && old.references == new.references;
+        let bare_copy = new.contract.is_empty().then(|| newest(Key::Text(&new.text), &is_bare_copy));
+        [normalized, bare_copy].into_iter().flatten().flatten().max_by_key(|version| version.number)
+    })
 }
 
 pub(crate) fn lookup(registry: &Registry, request: &Request) -> Result<Value, Error> {
-    let (versions, normalize) =
-        (registry.subject(&request.subject, request.flag("deleted"))?, normalizes(registry, request));
-    let (definition, _) = request.json::<Submission>()?.define(registry, normalize)?;
-    let found =
-        find_same(&versions, &definition, normalize).ok_or_else(|| Code::SchemaNotFound.with("Schema not found"))?;
+    registry.require_subject(&request.subject, request.flag("deleted"))?;
+    let (definition, _) = request.json::<Submission>()?.define(registry, normalizes(registry, request))?;
+    let found = find_same(registry, request, &definition, request.flag("deleted"));
+    let found = found.ok_or_else(|| Code::SchemaNotFound.with("Schema not found"))?;
     read::show(registry, request, found)
 }
 
@@ -137,8 +146,8 @@ pub(crate) fn register(registry: &mut Registry, request: &Request) -> Result<Val
     let (subject, given, normalize) = (&request.subject, request.json::<Submission>()?, normalizes(registry, request));
     let (definition, parsed) = given.define(registry, normalize)?;
     let [id, number] = [given.id, given.version].map(|given| given.filter(|given| *given > 0).map(i32::unsigned_abs));
-    let versions = registry.versions(subject, false);
-    if let Some(known) = find_same(&versions, &definition, normalize).filter(|known| id.is_none_or(|id| id == known.id))
+    if let Some(known) =
+        find_same(registry, request, &definition, false).filter(|known| id.is_none_or(|id| id == known.id))
     {
         return read::show(registry, request, known);
     }
@@ -157,7 +166,7 @@ pub(crate) fn register(registry: &mut Registry, request: &Request) -> Result<Val
         (false, None) if number.is_some_and(|number| number != new.number) => {
             return Err(Error::invalid_schema(format!("the next version of subject {subject} is {}", new.number)));
         }
-        (false, None) => check(registry, subject, &parsed, &versions).map_err(|reason| {
+        (false, None) => check(registry, subject, &parsed, None).map_err(|reason| {
             let head = "Schema being registered is incompatible with an earlier schema";
             Code::Incompatible.with(format!("{head} for subject \"{subject}\": {reason}"))
         })?,
@@ -169,15 +178,13 @@ pub(crate) fn register(registry: &mut Registry, request: &Request) -> Result<Val
 
 pub(crate) fn test(registry: &Registry, request: &Request) -> Result<Value, Error> {
     let subject = &request.subject;
-    let mut versions = registry.versions(subject, false);
-    if !request.version.is_empty() {
-        versions = match request.version()? {
-            None => versions.pop().into_iter().collect(),
-            number => vec![registry.version(subject, number, false)?],
-        };
-    }
+    let only = match (!request.version.is_empty()).then(|| request.version()).transpose()? {
+        None => None,
+        Some(None) => registry.latest(subject),
+        Some(number) => Some(registry.version(subject, number, false)?),
+    };
     let (_, parsed) = request.json::<Submission>()?.define(registry, false)?;
-    let reason = check(registry, subject, &parsed, &versions).err();
+    let reason = check(registry, subject, &parsed, only).err();
     let mut shown = json!({ "is_compatible": reason.is_none() });
     if request.flag("verbose") {
         shown["messages"] = reason.into_iter().collect();
@@ -185,13 +192,14 @@ pub(crate) fn test(registry: &Registry, request: &Request) -> Result<Value, Erro
     Ok(shown)
 }
 
-/// Whether `new` may follow `versions` under the subject's compatibility level.
-fn check(registry: &Registry, subject: &str, new: &Parsed, versions: &[&Version]) -> Result<(), String> {
+/// Whether `new` may follow the subject's versions, or `only` one, under the subject's compatibility level.
+fn check(registry: &Registry, subject: &str, new: &Parsed, only: Option<&Version>) -> Result<(), String> {
     let config = settings::effective(registry, Setting::Config, subject);
     let level = config[settings::LEVEL].as_str().unwrap_or_default();
     let count = if level.ends_with("_TRANSITIVE") { usize::MAX } else { usize::from(level != "NONE") };
     let mut budget = Budget::new(CHECK_WORK_MAX);
-    for version in versions.iter().rev().take(count) {
+    let all = only.is_none().then(|| registry.versions(subject, false).rev());
+    for version in only.into_iter().chain(all.into_iter().flatten()).take(count) {
         let (old, number) = (registry.parse(&version.definition).map_err(|error| error.message)?, version.number);
         let mut result = Ok(());
         if !level.starts_with("FORWARD") {

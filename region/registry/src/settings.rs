@@ -97,10 +97,8 @@ pub(crate) fn set_mode(registry: &mut Registry, request: &Request) -> Result<Val
     request.check_subject()?;
     let (subject, mode) = (&request.subject, one_of(&MODES, &request.json::<Value>()?[MODE], Code::InvalidMode)?);
     let starts_import = mode == "IMPORT" && effective(registry, Setting::Mode, subject)[MODE] != mode;
-    if starts_import
-        && !request.flag("force")
-        && registry.all(false).any(|version| subject.is_empty() || version.subject == *subject)
-    {
+    let existing = if subject.is_empty() { registry.all(false).next() } else { registry.latest(subject) };
+    if starts_import && !request.flag("force") && existing.is_some() {
         return Err(
             Code::NotPermitted.with("cannot start an import, because schemas exist: delete them, or set force=true")
         );

@@ -2,7 +2,9 @@
 
 use crate::error::{Code, Error};
 use crate::format::{Parsed, Source};
-use crate::record::{Definition, Object, Record, Reference, Setting, Version};
+use crate::inventory::Inventory;
+use crate::record::{Definition, Object, Record, Reference, Setting, StoredRecord, Version};
+use crate::subjects::{Key, Subjects};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,90 +14,127 @@ const IMPORT_BYTES_MAX: usize = 1 << 20;
 /// Clients store ids and versions as signed 32-bit integers.
 const ID_MAX: u32 = i32::MAX.unsigned_abs();
 
-#[derive(Debug, Default)]
-struct Subject {
-    by_number: BTreeMap<u32, Version>,
-    numbers_by_id: BTreeMap<u32, u32>,
+/// The number of a record that a request has appended.
+const UNSTORED: u64 = u64::MAX;
+/// Roughly what a replayed record takes besides its bytes.
+const RECORD_OVERHEAD_BYTES: usize = 1024;
+
+type SettingKey = (Setting, String);
+
+/// One change of the state.
+#[derive(Debug)]
+enum Change {
+    Insert(Box<Version>),
+    /// A subject and an id.
+    Remove(String, u32),
+    /// With the number of its record.
+    Set(SettingKey, Option<(u64, Object)>),
 }
 
-impl Subject {
-    fn next_number(&self) -> u32 {
-        self.by_number.keys().next_back().map_or(1, |last| last.saturating_add(1))
-    }
-
-    fn take(&mut self, id: u32) -> Option<Version> {
-        self.by_number.remove(&self.numbers_by_id.remove(&id)?)
-    }
-
-    fn insert(&mut self, mut version: Version) {
-        // Another region has used the number meanwhile.
-        if self.by_number.contains_key(&version.number) {
-            version.number = self.next_number();
-        }
-        self.numbers_by_id.insert(version.id, version.number);
-        self.by_number.insert(version.number, version);
-    }
-}
-
+/// The state of a namespace's registry, which a server keeps between requests.
 #[derive(Debug, Default)]
-pub(crate) struct Registry {
-    subjects: BTreeMap<String, Subject>,
+pub struct Registry {
+    pub(crate) subjects: Subjects,
     /// Each with the number of its record.
-    pub settings: BTreeMap<(Setting, String), (u64, Object)>,
-    /// Records in a format of a later release.
-    unknown: Vec<u64>,
+    pub(crate) settings: BTreeMap<SettingKey, (u64, Object)>,
+    pub(crate) inventory: Inventory,
     /// The records of this request.
-    pub appended: Vec<Bytes>,
+    pub(crate) appended: Vec<Bytes>,
+    /// The inverse of each change of this request.
+    undo: Vec<Change>,
     /// What the topic's policy implies for the request's subject, if nothing is configured.
-    pub topic_defaults: BTreeMap<&'static str, &'static str>,
+    pub(crate) topic_defaults: BTreeMap<&'static str, &'static str>,
 }
 
 impl Registry {
-    pub(crate) fn replay(records: &[(u64, Bytes)]) -> Self {
-        let mut registry = Self::default();
-        for (number, bytes) in records {
-            match Record::decode(bytes) {
-                Some(record) => registry.apply(*number, record),
-                None => registry.unknown.push(*number),
-            }
+    /// The number of the last record that it has replayed.
+    pub fn last_record(&self) -> Option<u64> {
+        self.inventory.last()
+    }
+
+    /// Roughly its memory.
+    pub fn bytes(&self) -> usize {
+        self.inventory.bytes + (1 + self.inventory.len()) * RECORD_OVERHEAD_BYTES
+    }
+
+    /// How many versions all its requests have replayed or examined.
+    pub fn work(&self) -> u64 {
+        self.subjects.work.get()
+    }
+
+    pub(crate) fn clear(&mut self) {
+        std::mem::take(self).subjects.work.swap(&self.subjects.work);
+    }
+
+    pub(crate) fn replay(&mut self, stored: &StoredRecord) {
+        self.inventory.add(stored);
+        match Record::decode(&stored.bytes) {
+            Some(record) => self.apply(stored.number, record),
+            // It is in a format of a later release.
+            None => self.inventory.hold(stored.number),
         }
-        registry
+        self.undo.clear();
     }
 
     pub(crate) fn append(&mut self, record: Record) {
         self.appended.push(record.encode().into());
-        self.apply(u64::MAX, record);
+        self.apply(UNSTORED, record);
+    }
+
+    /// Undoes the request's changes, and returns its records. They take effect when they have been stored and replayed.
+    pub(crate) fn roll_back(&mut self) -> Vec<Bytes> {
+        for change in std::mem::take(&mut self.undo).into_iter().rev() {
+            self.change(change);
+        }
+        self.undo.clear();
+        self.topic_defaults.clear();
+        std::mem::take(&mut self.appended)
     }
 
     fn apply(&mut self, number: u64, record: Record) {
         match record {
+            Record::Version(version) if self.find(&version.subject, version.id).is_some_and(|old| !old.deleted) => {}
             Record::Version(version) => {
-                let subject = self.subjects.entry(version.subject.clone()).or_default();
-                let live = subject.take(version.id).filter(|earlier| !earlier.deleted);
-                subject.insert(live.unwrap_or_else(|| Version { records: vec![number], ..*version }));
+                self.change(Change::Remove(version.subject.clone(), version.id));
+                self.change(Change::Insert(Box::new(Version { records: vec![number], ..*version })));
             }
             Record::Delete { subject, ids, permanent } => {
-                let Some(subject) = self.subjects.get_mut(&subject) else { return };
                 for id in ids {
-                    if let Some(mut version) = subject.take(id).filter(|_| !permanent) {
+                    let kept = self.find(&subject, id).filter(|_| !permanent).cloned();
+                    self.change(Change::Remove(subject.clone(), id));
+                    if let Some(mut version) = kept {
                         version.deleted = true;
                         version.records.push(number);
-                        subject.insert(version);
+                        self.change(Change::Insert(Box::new(version)));
                     }
                 }
             }
-            Record::Set { setting, subject, values } if values.is_empty() => {
-                drop(self.settings.remove(&(setting, subject)))
-            }
             Record::Set { setting, subject, values } => {
-                drop(self.settings.insert((setting, subject), (number, values)))
+                self.change(Change::Set((setting, subject), (!values.is_empty()).then_some((number, values))));
             }
         }
     }
 
-    pub(crate) fn needed_records(&self) -> BTreeSet<u64> {
-        let settings = self.settings.values().map(|(number, _)| number);
-        self.all(true).flat_map(|version| &version.records).chain(settings).chain(&self.unknown).copied().collect()
+    fn change(&mut self, change: Change) {
+        match change {
+            Change::Insert(version) => {
+                version.records.iter().for_each(|number| self.inventory.hold(*number));
+                self.undo.push(Change::Remove(version.subject.clone(), version.id));
+                self.subjects.insert(*version);
+            }
+            Change::Remove(subject, id) => {
+                let Some(version) = self.subjects.take(&subject, id) else { return };
+                version.records.iter().for_each(|number| self.inventory.release(*number));
+                self.undo.push(Change::Insert(Box::new(version)));
+            }
+            Change::Set(key, new) => {
+                let old = self.settings.remove(&key);
+                old.iter().for_each(|(number, _)| self.inventory.release(*number));
+                new.iter().for_each(|(number, _)| self.inventory.hold(*number));
+                self.settings.extend(new.map(|new| (key.clone(), new)));
+                self.undo.push(Change::Set(key, old));
+            }
+        }
     }
 
     pub(crate) fn setting(&self, setting: Setting, subject: &str) -> Option<&Object> {
@@ -104,64 +143,68 @@ impl Registry {
 
     /// By subject and version.
     pub(crate) fn all(&self, with_deleted: bool) -> impl Iterator<Item = &Version> {
-        self.subjects
-            .values()
-            .flat_map(|subject| subject.by_number.values())
-            .filter(move |version| with_deleted || !version.deleted)
+        self.subjects.all().filter(move |version| with_deleted || !version.deleted)
     }
 
     /// Oldest first.
-    pub(crate) fn versions(&self, subject: &str, with_deleted: bool) -> Vec<&Version> {
-        let all = self.subjects.get(subject).into_iter().flat_map(|subject| subject.by_number.values());
-        all.filter(|version| with_deleted || !version.deleted).collect()
+    pub(crate) fn versions<'a>(
+        &'a self,
+        subject: &str,
+        with_deleted: bool,
+    ) -> impl DoubleEndedIterator<Item = &'a Version> + use<'a> {
+        self.subjects.of(subject).filter(move |version| with_deleted || !version.deleted)
     }
 
-    /// Like `versions`, for a subject that must have some.
-    pub(crate) fn subject(&self, subject: &str, with_deleted: bool) -> Result<Vec<&Version>, Error> {
-        let versions = Some(self.versions(subject, with_deleted)).filter(|versions| !versions.is_empty());
-        versions.ok_or_else(|| Code::SubjectNotFound.with(format!("Subject '{subject}' not found.")))
+    /// The newest version that is not deleted.
+    pub(crate) fn latest(&self, subject: &str) -> Option<&Version> {
+        self.versions(subject, false).next_back()
+    }
+
+    /// The newest version of a subject that must have one.
+    pub(crate) fn require_subject(&self, subject: &str, with_deleted: bool) -> Result<&Version, Error> {
+        let latest = self.versions(subject, with_deleted).next_back();
+        latest.ok_or_else(|| Code::SubjectNotFound.with(format!("Subject '{subject}' not found.")))
     }
 
     /// `None` selects the latest version.
     pub(crate) fn version(&self, subject: &str, number: Option<u32>, with_deleted: bool) -> Result<&Version, Error> {
-        let mut versions = self.subject(subject, with_deleted)?.into_iter();
-        let found = versions.rfind(|version| number.is_none_or(|number| number == version.number));
-        found.ok_or_else(|| Code::VersionNotFound.with(format!("Version {} not found.", number.unwrap_or_default())))
+        let latest = self.require_subject(subject, with_deleted)?;
+        let Some(number) = number else { return Ok(latest) };
+        let found = self.subjects.get(subject, number).filter(|version| with_deleted || !version.deleted);
+        found.ok_or_else(|| Code::VersionNotFound.with(format!("Version {number} not found.")))
     }
 
     pub(crate) fn find(&self, subject: &str, id: u32) -> Option<&Version> {
-        let subject = self.subjects.get(subject)?;
-        subject.by_number.get(subject.numbers_by_id.get(&id)?)
+        self.subjects.newest_with(subject, Key::Id(id)).next()
     }
 
     /// The next version of a subject. The schema keeps the id that it has elsewhere, or gets the first free one from its hash.
     pub(crate) fn next_version(&self, subject: &str, definition: Definition) -> Version {
-        let known = self.all(true).find(|version| version.definition.guid == definition.guid);
+        let known = self.subjects.with(Key::Guid(&definition.guid)).next();
         let id = known.map_or_else(|| self.free_id(&definition.guid), |version| version.id);
-        let number = self.subjects.get(subject).map_or(1, Subject::next_number);
+        let number = self.subjects.next_number(subject);
         Version { subject: subject.to_owned(), number, id, deleted: false, definition, records: Vec::new() }
     }
 
     fn free_id(&self, guid: &str) -> u32 {
-        let taken: BTreeSet<u32> = self.all(true).map(|version| version.id).collect();
         let hash = guid.get(..8).and_then(|digits| u32::from_str_radix(digits, 16).ok()).unwrap_or(0);
-        (hash % ID_MAX + 1..=ID_MAX).chain(1..).find(|id| !taken.contains(id)).unwrap_or(0)
+        let is_free = |id: &u32| self.subjects.with(Key::Id(*id)).next().is_none();
+        (hash % ID_MAX + 1..=ID_MAX).chain(1..).find(is_free).unwrap_or(0)
     }
 
     /// Checks that a version with a given id gives that id no second meaning.
     pub(crate) fn check_id(&self, new: &Version) -> Result<(), Error> {
-        match self.all(true).find(|old| old.id == new.id && old.definition.guid != new.definition.guid) {
-            Some(_) => {
-                Err(Code::NotPermitted.with(format!("id {} belongs to another schema; use another namespace", new.id)))
-            }
-            None => Ok(()),
+        if self.subjects.with(Key::Id(new.id)).next().is_some_and(|old| old.definition.guid != new.definition.guid) {
+            let rule = format!("id {} belongs to another schema; use another namespace", new.id);
+            return Err(Code::NotPermitted.with(rule));
         }
+        Ok(())
     }
 
     /// The versions that refer to one of `ids` in `subject`.
     pub(crate) fn referrers(&self, subject: &str, ids: &BTreeSet<u32>, with_deleted: bool) -> Vec<&Version> {
-        let is_match = |reference: &Reference| reference.subject == subject && ids.contains(&reference.id);
-        self.all(with_deleted).filter(|version| version.definition.references.iter().any(is_match)).collect()
+        let all = ids.iter().flat_map(|id| self.subjects.with(Key::Reference(subject, *id)));
+        all.filter(|version| with_deleted || !version.deleted).collect()
     }
 
     /// Parses a schema with all that it refers to.

@@ -4,15 +4,37 @@ use super::*;
 use base::Rng;
 use std::collections::BTreeMap;
 
-#[derive(Clone, Default)]
+#[derive(Default)]
 struct Region {
     number: u64,
     records: BTreeMap<u64, Bytes>,
     /// How many obsolete records a write erases.
     erases: usize,
+    registry: Registry,
+}
+
+fn snapshot(records: &BTreeMap<u64, Bytes>, registry: &Registry) -> Snapshot {
+    let stamp = |number: &u64| Rng::new(*number).next_u64();
+    let unseen = records.iter().filter(|(number, _)| Some(**number) > registry.last_record());
+    Snapshot {
+        records: unseen
+            .map(|(number, bytes)| StoredRecord { number: *number, stamp: stamp(number), bytes: bytes.clone() })
+            .collect(),
+        count: records.len(),
+        digest: records.keys().map(stamp).fold(0, u64::wrapping_add),
+        topic: None,
+    }
 }
 
 impl Region {
+    /// Checks I2.
+    fn handle(&mut self, request: &Request) -> Outcome {
+        let run = |registry: &mut Registry| handle(registry, &snapshot(&self.records, registry), request);
+        let outcome = run(&mut self.registry).or_else(|| run(&mut self.registry));
+        assert_eq!(format!("{outcome:?}"), format!("{:?}", run(&mut Registry::default())));
+        outcome.unwrap()
+    }
+
     /// `target` is `SUBJECT[/VERSION][?FLAG]`, or an id.
     fn call(&mut self, endpoint: Endpoint, target: &str, body: &Value) -> Result<Value, u16> {
         let (path, flag) = target.split_once('?').unwrap_or((target, ""));
@@ -27,7 +49,7 @@ impl Region {
             body,
             ..Request::default()
         };
-        let outcome = handle(&Snapshot { records: self.records.clone().into_iter().collect(), topic: None }, &request);
+        let outcome = self.handle(&request);
         for record in outcome.records {
             let last = self.records.keys().next_back().unwrap_or(&0);
             self.records.insert((last / 10 + 1) * 10 + self.number, record);
@@ -100,10 +122,26 @@ fn an_id_has_one_meaning_whatever_records_a_region_has_received() {
 }
 
 #[test]
+fn a_request_whose_records_were_not_stored_leaves_no_trace() {
+    for seed in 0..40 {
+        let (mut rng, mut region) = (Rng::new(seed), Region { erases: 2, ..Region::default() });
+        for _ in 0..60 {
+            let ((endpoint, target, body), records) = (random_request(&mut rng), region.records.clone());
+            let before = region.export();
+            region.call(endpoint, &target, &body).ok();
+            if rng.one_in(3) {
+                region.records = records;
+                assert_eq!(region.export(), before, "seed {seed}");
+            }
+        }
+    }
+}
+
+#[test]
 fn ids_are_stable_and_avoid_imported_ones() {
     const STRING_ID: u32 = 850_935_159;
     let (mut region, string) = (Region::default(), json!({ "schema": r#"{"type": "string"}"# }));
-    assert_eq!(region.clone().call(Endpoint::Register, "s", &string).unwrap()["id"], STRING_ID);
+    assert_eq!(Region::default().call(Endpoint::Register, "s", &string).unwrap()["id"], STRING_ID);
     let imported = |schema| json!({ "schema": schema, "id": STRING_ID });
     assert_eq!(region.call(Endpoint::Register, "i", &imported("\"int\"")), Err(42205));
     region.call(Endpoint::SetMode, "i", &json!({ "mode": "IMPORT" })).unwrap();
@@ -152,7 +190,8 @@ fn topic_change(existing: &Value, endpoint: Endpoint, schema: &Value) -> Option<
     };
     let body = json!({ "schema": schema.to_string() }).to_string().into();
     let request = Request { endpoint, subject: "t-value".into(), body, ..Request::default() };
-    let outcome = handle(&Snapshot { records: Vec::new(), topic: Some(topic) }, &request);
+    let outcome =
+        handle(&mut Registry::default(), &Snapshot { topic: Some(topic), ..Snapshot::default() }, &request).unwrap();
     outcome.response.unwrap();
     outcome.topic_schema
 }

@@ -49,7 +49,7 @@ impl TopicSchemas {
             other => (LEVEL, LEVELS.into_iter().find(|level| json!(other) == *level).unwrap_or("FULL")),
         }]);
         let before = adopted_keys(registry, subject);
-        let (mut sources, was_empty) = (Vec::<&str>::new(), registry.versions(subject, false).is_empty());
+        let (mut sources, was_empty) = (Vec::<&str>::new(), registry.latest(subject).is_none());
         for (key, text) in &self.adoptable {
             let is_new = !before.split(' ').any(|source| source == key);
             if is_new && registry.appended.iter().map(Bytes::len).sum::<usize>() > ADOPTED_BYTES_MAX {
@@ -89,7 +89,7 @@ impl TopicSchemas {
         if !self.is_latest_adopted(registry, subject) {
             return None;
         }
-        let Some(version) = registry.versions(subject, false).pop() else {
+        let Some(version) = registry.latest(subject) else {
             return self.latest.is_some().then(Schema::default);
         };
         let (kind, data) = registry.parse(&version.definition).ok()?.for_pulsar();

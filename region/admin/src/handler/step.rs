@@ -13,6 +13,7 @@ use base::{Mono, Now};
 use context::BrokerContext;
 use meta_api::{MetaRequest, MetaResponse};
 use offload::{StoreRequest, StoreResult};
+use registry::Registry;
 use std::sync::Arc;
 use std::time::Duration;
 use tenancy::Directory;
@@ -38,8 +39,11 @@ pub(crate) type Next = Result<Step, ApiError>;
 /// A continuation.
 pub(crate) type Then<T> = Box<dyn FnOnce(&Context<'_>, T) -> Next + Send>;
 
-/// Collects the input of a job on the node thread. The job runs in the thread pool, and returns the continuation.
-pub(crate) type Prepare = Box<dyn FnOnce(&Context<'_>) -> Box<dyn FnOnce() -> Then<()> + Send> + Send>;
+/// Collects the input of a job on the node thread.
+pub(crate) type Prepare = Box<dyn FnOnce(&Context<'_>, &Registry) -> Work + Send>;
+
+/// Runs in the thread pool with the schema registry of its namespace, and returns the continuation.
+pub(crate) type Work = Box<dyn FnOnce(&mut Registry) -> Then<()> + Send>;
 
 /// A predicate on the metadata view.
 pub(crate) type Until = Box<dyn Fn(&BrokerContext) -> bool + Send>;
@@ -79,7 +83,7 @@ pub(crate) enum Step {
     },
     /// Work that is too long for the node thread.
     Job {
-        tenant: base::TenantName,
+        namespace: base::NamespaceName,
         prepare: Prepare,
     },
     /// Sends the commands to the owners that are known now, once. Those without a reply after `time` count as failed.

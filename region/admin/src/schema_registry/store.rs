@@ -7,7 +7,7 @@ use bytes::Bytes;
 use context::BrokerContext;
 use context::schema::{self, NO_VERSIONS, StoredSchema, VERSION_STRIDE, Versions};
 use meta_api::{Compare, MetaRequest, Write};
-use registry::{Outcome, Snapshot, TopicSchemas};
+use registry::{Outcome, Snapshot, StoredRecord, TopicSchemas};
 use tenancy::keys;
 use wire::pulsar::Schema;
 
@@ -15,7 +15,6 @@ const RECORDS_MAX: usize = 20_000;
 const BYTES_MAX: usize = 64 << 20;
 /// The newest versions of a topic's schema that its subject adopts.
 const ADOPTED_MAX: usize = 100;
-const ERASED_MAX: usize = 400;
 /// Longer than a request lasts, so that no request with an older snapshot finds the number of an erased record free.
 const ERASE_AFTER_MS: u64 = 60_000;
 
@@ -46,25 +45,36 @@ impl Store {
         MetaRequest::Range { prefix: format!("{}/", keys::schema_key(&self.log)), after, limit: 100 }
     }
 
-    pub(super) fn snapshot(&self, core: &BrokerContext) -> (Snapshot, Position) {
-        let records =
-            self.records(core).values().map(|stored| (stored.version, stored.schema.schema_data.clone())).collect();
+    /// With the records after the number `after`.
+    pub(super) fn snapshot(&self, core: &BrokerContext, after: Option<u64>) -> (Snapshot, Position) {
+        let all = self.records(core);
+        let (count, digest) = (all.len(), core.schemas.registry_digest(self.log.namespace()));
+        let records = all
+            .range(after.map_or(0, |last| last.saturating_add(1))..)
+            .map(|(&number, stored)| StoredRecord {
+                number,
+                stamp: stored.stamp,
+                bytes: stored.schema.schema_data.clone(),
+            })
+            .collect();
         // Numbers always include the region, because the namespace can be replicated later.
         let record = core.schemas.next_version(&self.log, Some(core.options.region));
         let next_key =
             |topic| keys::schema_version_key(topic, core.schemas.next_version(topic, core.region_if_replicated(topic)));
         let topic = self.topic.as_ref();
         (
-            Snapshot { records, topic: topic.and_then(|topic| topic_schemas(core, topic)) },
+            Snapshot { records, count, digest, topic: topic.and_then(|topic| topic_schemas(core, topic)) },
             Position { record, topic_version: topic.map(next_key) },
         )
     }
 
     /// The obsolete records to erase. None in a replicated namespace, where other regions would send them again.
     pub(super) fn erasable<'a>(&self, context: &Context<'a>, outcome: &Outcome) -> Vec<&'a StoredSchema> {
-        let (records, count) =
-            (self.records(context.core), if context.core.is_replicated(&self.log) { 0 } else { ERASED_MAX });
-        let obsolete = outcome.obsolete.iter().take(count).filter_map(|number| records.get(number));
+        if context.core.is_replicated(&self.log) {
+            return Vec::new();
+        }
+        let records = self.records(context.core);
+        let obsolete = outcome.obsolete.iter().filter_map(|number| records.get(number));
         obsolete
             .take_while(|stored| context.now.wall_ms.saturating_sub(stored.registered_ms) >= ERASE_AFTER_MS)
             .collect()
@@ -82,7 +92,7 @@ impl Store {
         let is_over =
             |used: usize, added: usize, freed: usize, limit: usize| added > freed && used + added - freed > limit;
         if is_over(records.len(), outcome.records.len(), erased.len(), RECORDS_MAX)
-            || is_over(records.values().map(size).sum(), added, freed, BYTES_MAX)
+            || is_over(outcome.stored_bytes, added, freed, BYTES_MAX)
         {
             let reason = format!(
                 "the schema registry of {} has reached its limit of {RECORDS_MAX} records or {BYTES_MAX} bytes: delete subjects \
