@@ -143,6 +143,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("services/message_model.py", 8),
     // MQTT and AMQP clients log in over TCP, TLS and WebSocket, and are closed when they lose their permissions.
     waiting("services/logins.py", 11),
+    // A paused former owner gives no stale response, and bundle splits disconnect no MQTT or AMQP client.
+    timed("services/ownership.py", 15),
     // Quotas, usage accounting and namespace deletion apply to MQTT and AMQP clients.
     waiting("services/tenant_quotas.py", 12),
     // Any node forwards clients to a service's host, and another node takes over from a killed one.

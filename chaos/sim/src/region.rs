@@ -214,7 +214,8 @@ impl Region {
 
     /// The owner recorded under a key of [`keys::OWNERS`].
     pub(crate) fn bundle_owner(&self, key: &str) -> Option<BundleOwner> {
-        let record = self.meta.get(key).and_then(|found| OwnerRecord::decode(&found.value))?;
+        let record = self.meta.get(key).and_then(|found| OwnerRecord::decode(&found.value));
+        let record = record.filter(|record| !record.is_released())?;
         let holder = NodeIncarnation { node: record.node, incarnation: record.incarnation };
         Some(BundleOwner { holder, epoch: record.epoch })
     }

@@ -6,6 +6,7 @@ use crate::clients::Connections;
 use crate::context::{Context, Reply};
 use crate::env::HostEnv;
 use crate::io::{Effect, HostConfig, Input, LOCAL};
+use crate::ownership::OwnershipGate;
 use crate::state::StateLog;
 use crate::topics::TopicTasks;
 use api::event::ClientEvent;
@@ -40,6 +41,7 @@ pub struct Host {
     service: Box<dyn Service>,
     env: HostEnv,
     phase: Phase,
+    unconfirmed: OwnershipGate<Input>,
     /// By session; `None` is its end.
     from_broker: VecDeque<(usize, Option<ClientEvent>)>,
     admin_requests: VecDeque<(u64, AdminRequest)>,
@@ -54,6 +56,7 @@ impl Host {
             service,
             env: HostEnv { cx, clients: Connections::default(), topics, state, rng, uncharged: (0, 0) },
             phase: Phase::Loading,
+            unconfirmed: OwnershipGate::default(),
             from_broker: VecDeque::new(),
             admin_requests: VecDeque::new(),
             admin_responses: VecDeque::new(),
@@ -61,6 +64,17 @@ impl Host {
     }
 
     pub fn handle(&mut self, now: Now, input: Input) {
+        if input.is_from_client() {
+            self.unconfirmed.push(now.mono, input);
+        } else {
+            self.apply(now, input);
+        }
+        while let Some(input) = self.unconfirmed.pop() {
+            self.apply(now, input);
+        }
+    }
+
+    fn apply(&mut self, now: Now, input: Input) {
         let HostEnv { cx, clients, topics, state, .. } = &mut self.env;
         cx.now = now;
         match input {
@@ -92,6 +106,7 @@ impl Host {
                 cx.config.replication = replication;
                 state.start_epoch(topics, cx);
             }
+            Input::OwnershipConfirmed => self.unconfirmed.confirm(),
             Input::Throttled(time) => cx.throttled_until = now.mono + time,
         }
     }
@@ -102,6 +117,9 @@ impl Host {
             return Vec::new();
         }
         self.env.cx.now = now;
+        if self.unconfirmed.take_request(now.mono) {
+            self.env.cx.effects.push(Effect::ConfirmOwnership);
+        }
         self.serve_storage();
         if self.phase == Phase::Running && self.env.state.restart_at.is_some_and(|at| at <= now.mono) {
             self.handle(
@@ -181,6 +199,11 @@ impl Host {
             }
             Phase::Loading => (),
             Phase::Stopping(..) | Phase::Stopped => return,
+        }
+        for input in self.unconfirmed.drain() {
+            if let Input::Attached(id, _) = input {
+                self.env.clients.add(id);
+            }
         }
         self.env.clients.close_all(&mut self.env.cx.effects);
         self.phase = Phase::Stopping(reason.text, self.env.cx.now.mono + STOP_TIMEOUT);

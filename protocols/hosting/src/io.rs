@@ -60,8 +60,25 @@ pub enum Input {
     Replication(Replication),
     /// A dispatch quota is used up for this long, after [`Effect::ChargeDeliveries`].
     Throttled(Duration),
+    /// The response to [`Effect::ConfirmOwnership`].
+    OwnershipConfirmed,
     /// Closes the clients, and takes up to about a second to finish pending writes.
     Stop(StopReason),
+}
+
+impl Input {
+    /// Whether this is in the ordered stream of one client's input.
+    pub(crate) fn is_from_client(&self) -> bool {
+        matches!(
+            self,
+            Self::Attached(..)
+                | Self::Data(..)
+                | Self::PermissionsChanged(..)
+                | Self::CredentialsRenewed(_)
+                | Self::CredentialsExpired(..)
+                | Self::Detached(_)
+        )
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,6 +92,8 @@ pub enum Method {
 pub enum Effect {
     /// The state is loaded.
     Started,
+    /// Gets [`Input::OwnershipConfirmed`], or else the host is stopped.
+    ConfirmOwnership,
     /// Of any size.
     Write(ClientId, Bytes),
     /// This many more bytes of the client's data are processed. Sent once they add up to 16 KiB.

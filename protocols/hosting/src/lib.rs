@@ -5,6 +5,7 @@
 //! | `host` | the lifecycle, and the loop that gives the service its events |
 //! | `env` | the service's view of the three components below |
 //! | `clients` | buffers and backpressure of connections |
+//! | `ownership` | holds the input of clients until this host is confirmed |
 //! | `state` | the state table on its topic |
 //! | `topics` | routes responses and timers to `writer`, `reader` and `operation` |
 //! | `layout`, `handle`, `call` | a topic's partitions; a producer or consumer at its owner; an admin request |
@@ -21,6 +22,7 @@ mod host;
 mod io;
 mod layout;
 mod operation;
+mod ownership;
 mod reader;
 mod state;
 mod topics;

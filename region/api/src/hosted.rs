@@ -87,6 +87,8 @@ pub enum HostRequest {
         bytes: u64,
     },
     AdminResponse(u64, AdminResponse),
+    /// Gets [`HostEvent::OwnershipConfirmed`], unless the host must stop.
+    ConfirmOwnership,
 }
 
 /// An event for a host.
@@ -102,6 +104,8 @@ pub enum HostEvent {
     Throttled(Duration),
     /// The host must end and close its session, for this reason.
     Stop(StopReason),
+    /// No other node had taken over the service when the host sent its request.
+    OwnershipConfirmed,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

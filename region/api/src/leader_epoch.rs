@@ -1,13 +1,15 @@
-//! Leader epochs: they tell a client that the primary region has changed, and tell the broker whose offsets a client has (ADR 0029).
+//! Leader epochs: they tell a client that the primary region or a partition's owner has changed, and tell the broker whose offsets a client has (ADR 0029).
 //!
-//! A log never diverges within a region, so a change of node needs no new epoch. Until a namespace first gets a primary region, all
-//! of its epochs are 0. From then on an epoch has these bits, highest first:
+//! A log never diverges within a region, so the epoch of an offset does not depend on the node. It is 0 until the namespace first
+//! gets a primary region, and from then on has these bits, highest first:
 //!
-//! | bits | field | in a partition's metadata |
+//! | bits | field | in [`current`] |
 //! |---|---|---|
 //! | 7, 10 | term and step of the primary record | the same |
 //! | 8 | the region that served the offset | all set |
 //! | 6 | the sync points of that region's log before the offset | all set |
+//!
+//! A partition's metadata adds the epoch of its owner ([`of_partition`]), so that a client ignores the metadata of a former owner.
 
 use base::RegionId;
 use tenancy::PrimaryRecord;
@@ -18,11 +20,16 @@ const SOURCE_BITS: u32 = u8::BITS + POINT_BITS;
 const SOURCE_MASK: i32 = (1 << SOURCE_BITS) - 1;
 const STEP_BITS: u32 = 10;
 
-/// The epoch of a namespace's partitions. No offset has a higher one.
+/// The epoch of a namespace. No offset has a higher one.
 pub fn current(record: Option<&PrimaryRecord>) -> i32 {
     let changes = record.map_or(0, |record| record.term.saturating_mul(1 << STEP_BITS).saturating_add(record.step));
     let epoch = i32::try_from(changes.saturating_mul(1 << SOURCE_BITS)).unwrap_or(i32::MAX);
     if epoch == 0 { 0 } else { epoch | SOURCE_MASK }
+}
+
+/// The epoch in a partition's metadata. It stays below the namespace's next epoch, and so stops growing after 16,383 owners.
+pub fn of_partition(namespace_epoch: i32, owner_epoch: u64) -> i32 {
+    namespace_epoch.saturating_add(i32::try_from(owner_epoch).map_or(SOURCE_MASK, |epoch| epoch.min(SOURCE_MASK)))
 }
 
 /// The region of an offset with this epoch, and the number of sync points before it, if the epoch has them.
@@ -59,6 +66,7 @@ mod tests {
             let epochs = LeaderEpochs { current: current(Some(&record)), region, sync_points: vec![10] };
             assert!([before, epochs.at(9), epochs.at(10), epochs.current].is_sorted_by(|low, high| low < high));
             assert_eq!([epochs.at(10), epochs.current, 5, -1].map(source), [Some((region, 1)), None, None, None]);
+            assert!(of_partition(before, 1) > before && of_partition(before, u64::MAX) < epochs.current);
             before = epochs.current;
         }
     }

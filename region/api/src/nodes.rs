@@ -27,6 +27,7 @@ pub struct NodeList {
     pub extra: Vec<(RegionId, NodeAddresses)>,
     /// See [`crate::leader_epoch::current`].
     pub leader_epoch: i32,
+    pub owner_epochs: OwnerEpochs,
     /// The responding node.
     pub own: NodeId,
     /// Clients keep the address they used for this node, because its own is not known to be reachable.
@@ -35,6 +36,32 @@ pub struct NodeList {
     pub nodes: Vec<NodeAddresses>,
     /// Empty except in a standby region.
     pub owners: BundleOwners,
+}
+
+/// The epochs of the owners of a namespace's bundles.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum OwnerEpochs {
+    /// Owners do not change, or not every node counts them, or they are those of another region.
+    #[default]
+    Constant,
+    /// Several regions serve the namespace, and a client could not compare their epochs.
+    Incomparable,
+    /// By the lower bound of each bundle, ascending.
+    ByBundle(Vec<(u32, u64)>),
+}
+
+impl OwnerEpochs {
+    /// The leader epoch in the metadata of a partition; -1 is Kafka's value for an unknown one.
+    pub fn leader_epoch(&self, namespace_epoch: i32, topic: &str) -> i32 {
+        let (bundles, topic) = match (self, TopicName::parse(topic)) {
+            (Self::Incomparable, _) => return -1,
+            (Self::Constant, _) | (_, Err(_)) => return namespace_epoch,
+            (Self::ByBundle(bundles), Ok(topic)) => (bundles, topic),
+        };
+        let hash = topic_hash(&topic);
+        let bundle = bundles[..bundles.partition_point(|(lower, _)| *lower <= hash)].last();
+        crate::leader_epoch::of_partition(namespace_epoch, bundle.map_or(0, |(_, epoch)| *epoch))
+    }
 }
 
 /// What another region has announced.

@@ -28,14 +28,14 @@ use crate::topics::Topics;
 use crate::topics::deleting_namespaces::DeletingNamespaces;
 use crate::txn_routing::TxnRouting;
 use crate::usage::sweep::Sweeper;
-use api::admin_command::{BrokerStats, PrimaryStats};
+use api::admin_command::{BrokerStats, FailureKind, PrimaryStats};
 use api::io::{BrokerEffect, BrokerInput};
 use api::protocol::WireProtocol;
 use base::{Mono, NamespaceName, NodeId, Now, RequestId, Rng, earliest};
 use context::close_limiter::CloseLimiter;
 use context::ingress::Ingress;
 use context::limits::Limits;
-use context::outbox::{Outbox, TopicEvent};
+use context::outbox::{Discarded, Outbox, TopicEvent};
 use context::owners::{Component, SWEEP_REQUEST};
 use context::{BrokerContext, BrokerOptions, Members};
 use meta_api::MetaResponse;
@@ -254,17 +254,33 @@ impl Broker {
     pub(crate) fn settle(&mut self, now: Now) {
         loop {
             self.router(now).with_table(Topics::settle);
+            if self.bundles.confirmations.take_loss() {
+                self.discard_unconfirmed(now);
+            }
             let events = self.out.take_topic_events();
             if events.is_empty() && self.topics.touched.is_empty() {
                 self.router(now).with_bundles(Bundles::release);
                 if self.topics.touched.is_empty() {
                     self.txn_routing.flush(&mut self.out);
+                    self.bundles.confirmations.settle(&self.core, &mut self.out);
                     return self.topics.flush_usage(now, &self.core, &mut self.out);
                 }
             }
             for event in events {
                 self.deliver_event(now, event);
             }
+        }
+    }
+
+    /// Ends the requests whose responses may be those of a former owner. Clients retry after a lost connection in every protocol.
+    fn discard_unconfirmed(&mut self, now: Now) {
+        let Discarded { conns, commands, closes } = self.out.discard_unconfirmed();
+        self.bundles.confirmations.settle(&self.core, &mut self.out);
+        closes.into_iter().for_each(|close| self.out.effect(BrokerEffect::Client(close)));
+        let reason = "another node may have taken over this node's topics; try again";
+        self.with_clients(now, |_, env| conns.into_iter().for_each(|conn| env.end_connection(conn, reason)));
+        for id in commands {
+            topic::call::reply::fail(&mut self.out, id, FailureKind::Unavailable, reason.to_owned());
         }
     }
 
@@ -321,7 +337,9 @@ impl Broker {
                     });
                 }
             }
-            Some(Component::Confirmations) => admin::handle_confirmation(id, &response, &mut self.router(now)),
+            Some(Component::Confirmations) => {
+                self.bundles.confirmations.handle_meta(now.mono, id, &response, &mut self.out)
+            }
             Some(Component::Accounting) if id.seq & SWEEP_REQUEST != 0 => {
                 self.sweeper.handle_page(now.mono, id.seq, response, &mut self.topics, &self.core);
             }

@@ -8,12 +8,13 @@
 //!
 //! **Invariants**
 //! - I1  a topic is loaded only while its bundle is owned and not being released, under the owner record's current version.
+//!   The state topics of services stay loaded during a split.
 //!
 //! **Out of scope**  Lookups and assignment (`lookups`), releasing (`release`) and splitting (`split`) bundles; the view of nodes
 //! and owners and the contents of transactions (`cluster`); node liveness (`node`).
 
 use crate::pending_meta::PendingMeta;
-pub(crate) use actions::{BundleEnv, OwnershipAction, slots_in};
+pub(crate) use actions::{BundleEnv, OwnershipAction, topics_in};
 use api::event::{BrokerError, ErrorCode};
 use api::io::BrokerEffect;
 use base::{Domain, Mono, NamespaceName, NodeId, RequestId, TopicName};
@@ -22,6 +23,7 @@ use context::owners::Component;
 use membership::{AliveRecord, BundleId, Owner, Ownership, UNSTORED, ViewChange};
 use meta_api::{MetaRequest, MetaResponse};
 use std::collections::{BTreeMap, BTreeSet};
+use tenancy::ServiceTopic;
 
 mod actions;
 pub(crate) mod check;
@@ -60,6 +62,10 @@ pub(crate) struct Bundles {
     releasing: BTreeMap<BundleId, bool>,
     /// Bundles being split.
     splitting: BTreeMap<BundleId, split::Split>,
+    /// The epochs of owned bundles that are being split, until the view shows their parts.
+    split_epochs: BTreeMap<BundleId, u64>,
+    /// Bundles whose split is in the current batch of changes, with the epoch of their parts.
+    divided: Vec<(BundleId, u64)>,
     /// Lookups waiting for their bundle to get an owner.
     lookups: lookups::Lookups,
     /// The node is shutting down and releases all bundles.
@@ -69,7 +75,7 @@ pub(crate) struct Bundles {
     pending: PendingMeta<BundleRequest>,
     /// Ownership checks for client commands that may have reached the wrong node.
     checks: PendingMeta<check::PendingCheck>,
-    confirmations: confirm::Confirmations,
+    pub(crate) confirmations: confirm::Confirmations,
     /// Detects bundles that grow too large.
     watch: load::OverloadTracker,
     pub(crate) counts: api::stats::BalanceCounts,
@@ -84,12 +90,14 @@ impl Default for Bundles {
             releasing: BTreeMap::new(),
             counts: api::stats::BalanceCounts::default(),
             splitting: BTreeMap::new(),
+            split_epochs: BTreeMap::new(),
+            divided: Vec::new(),
             lookups: lookups::Lookups::default(),
             draining: false,
             stopping: None,
             pending: PendingMeta::new(Component::Bundles.id(), REQUESTS_MAX),
             checks: check::pending_checks(),
-            confirmations: confirm::confirmations(),
+            confirmations: confirm::Confirmations::default(),
             watch: load::OverloadTracker::default(),
             liveness_changed_at: BTreeMap::new(),
         }
@@ -120,8 +128,9 @@ impl Bundles {
             Ownership::Sole => return Ok(()),
         };
         let Some(bundle) = core.bundle_of(topic) else { return Err(not_owned(topic)) };
+        let stays_open = || !self.draining && self.split_epochs.contains_key(&bundle) && ServiceTopic::is_state(topic);
         match view.owner(&bundle) {
-            Owner::Local { moving_to: None, .. } if !self.releasing.contains_key(&bundle) => Ok(()),
+            Owner::Local { moving_to: None, .. } if !self.releasing.contains_key(&bundle) || stays_open() => Ok(()),
             Owner::Local { .. } | Owner::Remote(_) | Owner::Unowned => Err(not_owned(topic)),
         }
     }
@@ -236,6 +245,7 @@ impl Bundles {
         if let Ownership::Shared(view) = &mut env.core.cluster
             && view.set_isolated(isolated)
         {
+            self.confirmations.record_loss();
             self.refresh_all(env);
             self.retry_all_lookups(env);
         }
@@ -277,7 +287,9 @@ impl Bundles {
                 }
             }
             Owner::Remote(_) | Owner::Unowned => {
-                if self.releasing.remove(bundle) == Some(true) {
+                let split_epoch = self.split_epochs.remove(bundle);
+                let is_released = self.releasing.remove(bundle) == Some(true);
+                if is_released {
                     // Ignore the response: the bundle may be acquired and released again before it arrives (`release` I3).
                     self.pending.retain(
                         |pending| !matches!(pending, BundleRequest::Release { bundle: gone, .. } if gone == bundle),
@@ -286,7 +298,13 @@ impl Bundles {
                     self.abort_split(bundle, env);
                 }
                 if self.owned.remove(bundle).is_some() {
-                    env.push(OwnershipAction::Abort(bundle.clone())); // I1
+                    if !is_released {
+                        self.confirmations.record_loss();
+                    }
+                    match split_epoch.filter(|_| is_released && self.lookups.is_in_batch()) {
+                        Some(epoch) => self.divided.push((bundle.clone(), epoch + 1)),
+                        None => env.push(OwnershipAction::Abort(bundle.clone())), // I1
+                    }
                 }
             }
         }

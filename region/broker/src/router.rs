@@ -4,7 +4,7 @@
 //! reach sessions: what concerns them is returned, or queued in the outbox as a `TopicEvent`.
 
 use crate::health::{Health, HealthEnv};
-use crate::ownership::{BundleEnv, Bundles, OwnershipAction, slots_in};
+use crate::ownership::{BundleEnv, Bundles, OwnershipAction, topics_in};
 use crate::topics::Topics;
 use crate::topics::deleting_namespaces::DeletingNamespaces;
 use api::event::BrokerError;
@@ -15,11 +15,14 @@ use context::ingress::Ingress;
 use context::limits::Limits;
 use context::outbox::Outbox;
 use membership::{BundleId, Owner, Ownership};
+use tenancy::ServiceTopic;
 use topic::any::AnyTopic;
 use topic::call::TopicCall;
 use topic::log::replay::CreateTopic;
 use topic::settings::SharedSettings;
 use topic::{Topic, TopicEnv};
+
+const LOST: &str = "another node serves the topic now; look it up again";
 
 /// The components below sessions, borrowed for one input.
 pub(crate) struct TopicRouter<'a> {
@@ -226,10 +229,15 @@ impl TopicRouter<'_> {
 
     fn execute(&mut self, action: OwnershipAction) {
         match action {
-            OwnershipAction::Close(bundle) => self.with_topics_of(&bundle, |topic, env| topic.begin_close(env)),
+            OwnershipAction::Close(bundle) => {
+                self.with_topics_of(&bundle, |_| true, |topic, env| topic.begin_close(env))
+            }
+            OwnershipAction::CloseForSplit(bundle) => {
+                self.with_topics_of(&bundle, |name| !ServiceTopic::is_state(name), |topic, env| topic.begin_close(env));
+            }
+            OwnershipAction::Inherit(bundle, epoch) => self.inherit(&bundle, epoch),
             OwnershipAction::Abort(bundle) => {
-                let reason = "another node serves the topic now; look it up again";
-                self.with_topics_of(&bundle, |topic, env| topic.abort(reason, env));
+                self.with_topics_of(&bundle, |_| true, |topic, env| topic.abort(LOST, env))
             }
             OwnershipAction::Load(name) => {
                 self.load(&name);
@@ -241,8 +249,26 @@ impl TopicRouter<'_> {
         }
     }
 
-    fn with_topics_of(&mut self, bundle: &BundleId, mut act: impl FnMut(&mut AnyTopic<'_>, &mut TopicEnv<'_>)) {
-        for slot in slots_in(bundle, &self.topics.by_name).collect::<Vec<_>>() {
+    /// A part with the next epoch has had no other owner, so its topics need only the new owner record as their guard.
+    fn inherit(&mut self, parent: &BundleId, part_epoch: u64) {
+        let open: Vec<_> = topics_in(parent, &self.topics.by_name).map(|(name, slot)| (name.clone(), *slot)).collect();
+        for (name, slot) in open {
+            let stays = matches!(self.core.owner_of(&name), Owner::Local { epoch, .. } if epoch == part_epoch);
+            match self.core.guard_of(&name).filter(|_| stays) {
+                Some(guard) => self.with_persistent(slot, |topic, _| topic.log.ledger.context_mut().set_guard(guard)),
+                None => self.with_topic(slot, |topic, env| topic.abort(LOST, env)),
+            };
+        }
+    }
+
+    fn with_topics_of(
+        &mut self,
+        bundle: &BundleId,
+        matches: impl Fn(&TopicName) -> bool,
+        mut act: impl FnMut(&mut AnyTopic<'_>, &mut TopicEnv<'_>),
+    ) {
+        let topics = topics_in(bundle, &self.topics.by_name).filter(|(name, _)| matches(name));
+        for slot in topics.map(|(_, slot)| *slot).collect::<Vec<_>>() {
             self.with_topic(slot, &mut act);
         }
     }

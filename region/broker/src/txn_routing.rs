@@ -3,6 +3,7 @@
 //! A message is dropped if its destination has no owner or has moved. Its sender repeats it.
 
 use crate::router::TopicRouter;
+use api::confirmation::producer_outcome_needs_confirmation;
 use api::event::ClientEvent;
 use api::io::{BrokerEffect, ConnId};
 use api::producer_txn::ProducerTxnResponse;
@@ -27,6 +28,9 @@ impl TxnRouting {
     pub(crate) fn route(&mut self, message: TxnMessage, router: &mut TopicRouter<'_>) {
         match message.signal {
             Signal::Response(to, _) if to.node == router.core.options.node => return deliver(message, router),
+            Signal::Response(to, ref outcome) if producer_outcome_needs_confirmation(outcome) => {
+                return router.out.effect_if_confirmed(frame_for(to.node, &[message]));
+            }
             Signal::Response(to, _) => return self.outgoing.entry(to.node).or_default().push(message),
             _ => (),
         }
@@ -51,13 +55,14 @@ impl TxnRouting {
 
     pub(crate) fn flush(&mut self, out: &mut Outbox) {
         while let Some((to, messages)) = self.outgoing.pop_first() {
-            for frame in messages.chunks(FRAME_MESSAGES_MAX) {
-                // Names and numbers always serialise.
-                let content = serde_json::to_vec(frame).unwrap_or_default().into();
-                out.effect(BrokerEffect::TxnMessages { to, content });
-            }
+            messages.chunks(FRAME_MESSAGES_MAX).for_each(|messages| out.effect(frame_for(to, messages)));
         }
     }
+}
+
+fn frame_for(to: NodeId, messages: &[TxnMessage]) -> BrokerEffect {
+    // Names and numbers always serialise.
+    BrokerEffect::TxnMessages { to, content: serde_json::to_vec(messages).unwrap_or_default().into() }
 }
 
 /// Delivers the messages of a frame from another node.

@@ -304,6 +304,11 @@ impl BrokerContext {
         self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(9))
     }
 
+    /// Whether every node of the region knows the structures of data format 11.
+    pub fn is_format_11_enabled(&self) -> bool {
+        self.cluster.view().into_iter().flat_map(View::nodes).all(|(_, record, _)| record.newest_format >= Some(11))
+    }
+
     /// # Errors
     /// The reason why this region may not store an entry of this format.
     #[inline]

@@ -8,6 +8,9 @@
 //!   read still progress. A window reopens only through its own connection's writes, which wake its consumers.
 
 mod effect_queue;
+mod unconfirmed;
+
+pub use unconfirmed::Discarded;
 
 use crate::owners::{Component, TOPIC_REQUEST};
 use crate::scheduling::SchedulingClass;
@@ -16,7 +19,7 @@ use crate::work::WorkMeter;
 use api::client::HANDLES_MAX;
 use api::client_library::ClientLibrary;
 use api::event::{BrokerError, BrokerUrls, ClientEvent, Delivery, OwnedDelivery, Redirected};
-use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
+use api::io::{AdminId, BrokerEffect, ClientEffect, ConnId, Outgoing};
 use api::offsets::StoredDelivery;
 use api::protocol::{ClientProfile, Receipt, WireProtocol};
 use base::{FixedMap, OwnerId, RegionName, RequestId, TopicName};
@@ -200,6 +203,9 @@ impl Outbox {
     pub fn emit(&mut self, conn: ConnId, event: ClientEvent) {
         let Self { windows, effects, .. } = self;
         let Some(window) = windows.get_mut(&conn) else { return };
+        if effects.is_confirming() && event.needs_confirmation() {
+            effects.unconfirmed().hold_connection(conn);
+        }
         match (window.protocol, event) {
             (
                 Protocol::Wire(wire, _),
@@ -337,6 +343,44 @@ impl Outbox {
 
     pub fn drain_effects(&mut self) -> impl Iterator<Item = BrokerEffect> {
         self.effects.drain()
+    }
+}
+
+/// Responses that wait for a confirmation of ownership (`unconfirmed`).
+impl Outbox {
+    /// Sets whether responses are held.
+    pub fn set_confirming(&mut self, is_enabled: bool) {
+        self.effects.set_confirming(is_enabled);
+    }
+
+    /// Holds the reply to this command when it comes, if it needs a confirmation.
+    pub fn confirm_reply(&mut self, id: AdminId) {
+        if self.effects.is_confirming() {
+            self.effects.unconfirmed().expect_reply(id);
+        }
+    }
+
+    /// Emits an effect once ownership is confirmed, and otherwise drops it.
+    pub fn effect_if_confirmed(&mut self, effect: BrokerEffect) {
+        if self.effects.is_confirming() { self.effects.unconfirmed().hold(effect) } else { self.effect(effect) }
+    }
+
+    /// Returns the number of a new confirmation, if responses wait and none is in progress.
+    pub fn begin_confirmation(&mut self) -> Option<u64> {
+        self.effects.begin_round()
+    }
+
+    pub fn current_confirmation(&mut self) -> Option<u64> {
+        self.effects.unconfirmed().current_round()
+    }
+
+    /// Sends the responses of the current confirmation.
+    pub fn release_confirmed(&mut self) {
+        self.effects.release_round();
+    }
+
+    pub fn discard_unconfirmed(&mut self) -> Discarded {
+        self.effects.unconfirmed().discard()
     }
 }
 

@@ -38,7 +38,7 @@ components! {
     Bundles,
     /// Ownership checks for client commands that may have reached the wrong node.
     OwnershipChecks,
-    /// Confirmations of ownership before lookups by key.
+    /// Confirmations of ownership for held responses.
     Confirmations,
     /// Usage records and per-topic accounting positions.
     Accounting,

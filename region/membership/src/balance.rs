@@ -20,6 +20,7 @@
 //! - I5  bundles of excluded namespaces never move; they still count towards their node's load.
 //! - I6  a bundle moves only to a node that the placement rules rank best (`view::Chooser`). Misplaced bundles move first, once
 //!   there have been some for [`SAMPLES`] ticks.
+//! - I7  a pinned bundle moves only off a node that an isolation policy forbids. Its move would disconnect MQTT or AMQP clients.
 //!
 //! **Out of scope**  Unowned bundles (`View::assign`), splitting a bundle that is too hot by itself (`broker`).
 //!
@@ -121,6 +122,8 @@ pub struct Balancer {
     options: BalanceOptions,
     /// Namespaces whose bundles stay (I5).
     excluded: BTreeSet<NamespaceName>,
+    /// Bundles with the state topic of a service (I7).
+    pinned: BTreeSet<BundleId>,
     leading: bool,
     due: Option<Mono>,
     /// The hot nodes, with their consecutive hot ticks.
@@ -145,6 +148,7 @@ impl Balancer {
             owner,
             options,
             excluded,
+            pinned: BTreeSet::new(),
             leading: false,
             due: None,
             hot,
@@ -172,6 +176,11 @@ impl Balancer {
             || self.options.excluded.clone(),
             |value| parse_namespaces(value).filter_map(Result::ok).collect(),
         );
+    }
+
+    /// Sets the bundles that stay with their owners (I7).
+    pub fn set_pinned(&mut self, bundles: BTreeSet<BundleId>) {
+        self.pinned = bundles;
     }
 
     /// Sets whether this node leads the metadata. The first call also schedules the first tick.
@@ -230,7 +239,10 @@ impl Balancer {
         let gives = |node: &NodeId| !view.is_full(*node) && view.node(*node).is_some_and(|record| !record.draining);
         let mut seen = BTreeSet::new();
         view.bundles().filter(|(bundle, _)| !self.excluded.contains(&bundle.0)).find_map(|(bundle, _)| {
-            let from = view.served_by(bundle).filter(|from| gives(from) && seen.insert((&bundle.0, *from)))?;
+            let may_leave = |from: &NodeId| !self.pinned.contains(bundle) || view.is_misplaced(&bundle.0, *from); // I7
+            let from = view
+                .served_by(bundle)
+                .filter(|from| gives(from) && may_leave(from) && seen.insert((&bundle.0, *from)))?;
             let candidates = chooser.candidates(&bundle.0, Some(from));
             let lingers = || view.may_stay(&bundle.0, from) && !view.allowed(&bundle.0).contains(&from.node());
             if candidates.contains(&from) || lingers() {
@@ -322,7 +334,7 @@ impl Balancer {
 
     fn may_move(&self, bundle: &BundleId, from: NodeId, view: &View) -> bool {
         let stays = self.cooldowns.contains_key(bundle) || self.excluded.contains(&bundle.0); // I4, I5
-        !stays && view.served_by(bundle) == Some(from)
+        !stays && !self.pinned.contains(bundle) && view.served_by(bundle) == Some(from)
     }
 }
 

@@ -148,6 +148,17 @@ pub struct OwnerRecord {
     pub moving_to: Option<NodeId>,
 }
 
+impl OwnerRecord {
+    /// The record of a bundle without an owner, which keeps the last epoch. No node has the id 0.
+    pub fn released(epoch: u64) -> Self {
+        Self { node: NodeId(0), incarnation: 0, epoch, moving_to: None }
+    }
+
+    pub fn is_released(&self) -> bool {
+        *self == Self::released(self.epoch)
+    }
+}
+
 macro_rules! json {
     ($($record:ty),*) => {$(
         impl $record {

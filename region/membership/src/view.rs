@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  an owner counts only while `/alive/NODE` carries its incarnation; this includes the local node.
 //! - I2  the higher version of a record wins, in whatever order updates arrive.
-//! - I3  an assignment raises the epoch by one and goes to a node that is alive and not draining.
+//! - I3  an assignment raises the epoch by one, also after a release, and goes to a node that is alive and not draining.
 //! - I4  a node that is partitioned from the majority of its region owns nothing and assigns nothing.
 //! - I5  the parts of a split bundle get their records in the transaction that deletes the original's record.
 //!
@@ -88,6 +88,8 @@ pub struct View {
     pub(crate) shards: ActiveShards,
     alive: BTreeMap<NodeId, VersionedRecord<AliveRecord>>,
     owners: BTreeMap<BundleId, VersionedRecord<OwnerRecord>>,
+    /// The records of bundles that their owners have released.
+    released: BTreeMap<BundleId, VersionedRecord<OwnerRecord>>,
     /// Revision of the newest applied change.
     revision: u64,
     /// This node is partitioned from the majority, so its view of other nodes is stale.
@@ -111,6 +113,7 @@ impl View {
             shards: ActiveShards::default(),
             alive: BTreeMap::new(),
             owners: BTreeMap::new(),
+            released: BTreeMap::new(),
             revision: 0,
             isolated: false,
             loads: BTreeMap::new(),
@@ -153,13 +156,31 @@ impl View {
                 self.loads.retain(|shard, _| shard.node() != node); // The node started or stopped.
                 apply_record(&mut self.alive, node, version, read, ViewChange::Alive(node))
             }
-            Some(Key::Owner(namespace, range)) => {
-                let bundle = (namespace, range);
-                let read = value.map(OwnerRecord::decode);
-                apply_record(&mut self.owners, bundle.clone(), version, read, ViewChange::Owner(bundle))
-            }
+            Some(Key::Owner(namespace, range)) => self.apply_owner((namespace, range), version, value),
             _ => ViewChange::Unchanged,
         }
+    }
+
+    fn apply_owner(&mut self, bundle: BundleId, version: u64, value: Option<&[u8]>) -> ViewChange {
+        if self.stored(&bundle).is_some_and(|stored| stored.version >= version) {
+            return ViewChange::Unchanged; // I2
+        }
+        self.released.remove(&bundle);
+        let mut read = value.map(OwnerRecord::decode);
+        if let Some(Some(record)) = read.take_if(|read| read.is_some_and(|record| record.is_released())) {
+            self.released.insert(bundle.clone(), VersionedRecord { record, version });
+        }
+        apply_record(&mut self.owners, bundle.clone(), version, read, ViewChange::Owner(bundle))
+    }
+
+    /// A bundle's record, also if it is released.
+    fn stored(&self, bundle: &BundleId) -> Option<&VersionedRecord<OwnerRecord>> {
+        self.owners.get(bundle).or_else(|| self.released.get(bundle))
+    }
+
+    /// The epoch of a bundle's current or last owner; 0 if it never had one.
+    pub fn epoch(&self, bundle: &BundleId) -> u64 {
+        self.stored(bundle).map_or(0, |stored| stored.record.epoch)
     }
 
     /// The revision of the newest change that the view was fed with.
@@ -302,7 +323,7 @@ impl View {
             return None;
         }
         let key = keys::owner_key(&bundle.0, bundle.1);
-        let (condition, epoch) = match self.owners.get(bundle) {
+        let (condition, epoch) = match self.stored(bundle) {
             Some(stored) => (Compare::Version { key: key.clone(), version: stored.version }, stored.record.epoch),
             None => (Compare::Absent { key: key.clone() }, 0),
         };
@@ -312,12 +333,15 @@ impl View {
         Some(Assignment { record, request: MetaRequest::Txn { compare: vec![condition, is_alive], writes } })
     }
 
-    /// Gives up a bundle that this node serves: deletes its owner record. `None` when it is not ours.
+    /// Gives up a bundle that this node serves. `None` when it is not ours.
     pub fn release(&self, bundle: &BundleId) -> Option<MetaRequest> {
-        let Owner::Local { version, .. } = self.owner(bundle) else { return None };
+        let Owner::Local { version, epoch, .. } = self.owner(bundle) else { return None };
         let key = keys::owner_key(&bundle.0, bundle.1);
         let compare = vec![Compare::Version { key: key.clone(), version }];
-        Some(MetaRequest::Txn { compare, writes: vec![Write::Delete { key }] })
+        Some(MetaRequest::Txn {
+            compare,
+            writes: vec![Write::Put { key, value: OwnerRecord::released(epoch).encode() }],
+        })
     }
 
     /// Marks this node as draining. `None` on shards other than 0, and when its record is not stored or says so already.

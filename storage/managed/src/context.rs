@@ -73,6 +73,11 @@ impl Context {
         }
     }
 
+    /// Replaces [`ManagedOptions::guard`], for an owner that has kept the log without interruption.
+    pub fn set_guard(&mut self, guard: meta_api::Compare) {
+        self.set_options(|options| options.guard = Some(guard));
+    }
+
     /// Sets the replication of future ledgers.
     pub fn set_replication(&mut self, replication: ReplicationConfig) {
         self.set_options(|options| options.replication = replication);

@@ -129,7 +129,7 @@ impl ManagedLedger {
 
     /// Handles a response of the metadata store; unexpected ones are ignored.
     pub fn handle_meta(&mut self, now: Now, id: RequestId, response: MetaResponse, fx: &mut Fx) {
-        let stored = self.store.handle_meta(now, id, &response);
+        let stored = self.store.handle_meta(now, id, &response, &self.cx);
         match &mut self.phase {
             Phase::Stopped(_) => return,
             Phase::Opening(opening) => {

@@ -184,7 +184,13 @@ impl RecordStore {
     }
 
     /// Handles the response to a transaction; `None` if it is not ours, late or inconclusive.
-    pub(crate) fn handle_meta(&mut self, now: Now, id: RequestId, response: &MetaResponse) -> Option<StoreOutcome> {
+    pub(crate) fn handle_meta(
+        &mut self,
+        now: Now,
+        id: RequestId,
+        response: &MetaResponse,
+        cx: &Context,
+    ) -> Option<StoreOutcome> {
         let transaction = self.in_flight.as_mut().filter(|transaction| transaction.sent == Some(id))?;
         match response {
             MetaResponse::Committed { revision } => Some(self.finish(*revision)),
@@ -192,7 +198,9 @@ impl RecordStore {
                 Some(version) => Some(self.finish(version)),
                 None => Some(StoreOutcome::Superseded),
             },
-            MetaResponse::Conflict { index: 1, .. } if transaction.guarded => Some(StoreOutcome::Superseded),
+            MetaResponse::Conflict { index: 1, .. } if transaction.guarded => {
+                (!transaction.retry_with_new_guard(now, cx)).then_some(StoreOutcome::Superseded)
+            }
             MetaResponse::Conflict { index, .. } => {
                 let reason =
                     format!("condition {index} failed: a fresh ledger id is in use, or a location has changed");
@@ -330,6 +338,18 @@ impl RecordStore {
 }
 
 impl Transaction {
+    /// Schedules another attempt if the guard was replaced since this one was sent, and returns whether it was.
+    fn retry_with_new_guard(&mut self, now: Now, cx: &Context) -> bool {
+        let MetaRequest::Txn { compare, .. } = &mut self.request else { return false };
+        let Some((sent, current)) = compare.get_mut(1).zip(cx.options.guard.as_ref()) else { return false };
+        if sent == current {
+            return false;
+        }
+        sent.clone_from(current);
+        (self.sent, self.due) = (None, now.mono);
+        true
+    }
+
     fn send(&mut self, now: Now, cx: &mut Context, fx: &mut Fx) {
         let id = cx.request_id();
         (self.sent, self.due) = (Some(id), now.mono + META_TIMEOUT);

@@ -7,7 +7,7 @@
 //! - O1  a log is changed only by the shard and incarnation that its bundle's record names at that moment (ADR 0009 §6).
 //! - O2  an owner that replaces another one has the next epoch (`membership::View` I3).
 //! - O3  a bundle is assigned to an existing shard of an incarnation that is alive (`membership::View` I3).
-//! - O4  an owner's record is deleted only by that owner.
+//! - O4  a bundle is released only by its owner.
 
 use super::{Violation, ViolationKind};
 use crate::history::{History, OwnerChanged};
@@ -24,9 +24,7 @@ pub(super) fn check_owners(history: &History, found: &mut Vec<Violation>) {
 
 fn violated_rule(change: &OwnerChanged) -> Option<&'static str> {
     match (change.before, change.after) {
-        (Some(before), None) => {
-            (before.holder != change.by).then_some("O4: an owner's record was deleted by another node")
-        }
+        (Some(before), None) => (before.holder != change.by).then_some("O4: a bundle was released by another node"),
         (Some(before), Some(after)) if before == after => None, // A handover request.
         (Some(before), Some(after)) if after.epoch != before.epoch + 1 => Some("O2: two owners under one epoch"),
         (_, Some(after)) => (change.alive != Some(after.holder.incarnation)).then_some("O3: given to a dead node"),

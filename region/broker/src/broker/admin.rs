@@ -5,15 +5,13 @@
 //! **Out of scope**  HTTP and permissions (`admin`), the topic's handling (`topic::admin`).
 
 use crate::broker::Broker;
-use crate::ownership::confirm;
 use crate::registrar::{SchemaSubmission, SchemaWait};
 use crate::router::TopicRouter;
 use crate::topics::DUE_AT_ONCE_MAX;
 use api::admin_command::{AdminCommand, AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
 use api::log_command::LogOp;
-use base::{Now, OwnerId, RequestId, TopicName};
-use meta_api::MetaResponse;
+use base::{Now, OwnerId, TopicName};
 use std::collections::BTreeMap;
 use topic::call::TopicCall;
 use topic::call::reply;
@@ -21,8 +19,11 @@ use topic::log::replay::CreateTopic;
 
 impl Broker {
     pub(super) fn handle_admin(&mut self, now: Now, id: AdminId, command: AdminCommand) {
+        if matches!(command, AdminCommand::Topic { .. } | AdminCommand::Service { .. }) {
+            self.out.confirm_reply(id);
+        }
         match command {
-            AdminCommand::Topic { topic, op } => handle_topic_command(id, topic, op, &mut self.router(now)),
+            AdminCommand::Topic { topic, op } => route_to_topic(id, &topic, op, &mut self.router(now)),
             AdminCommand::Service { topic, request } => {
                 self.with_clients(now, |clients, env| clients.services.hosts.handle_admin(id, &topic, request, env))
             }
@@ -90,23 +91,6 @@ impl Broker {
 
     fn reply_to_admin(&mut self, id: AdminId, reply: AdminReply) {
         reply::reply(&mut self.out, id, reply);
-    }
-}
-
-fn handle_topic_command(id: AdminId, topic: TopicName, op: TopicOp, router: &mut TopicRouter<'_>) {
-    let ready = match op {
-        TopicOp::GetKey { .. } => router.with_bundles(|bundles, env| confirm::begin(bundles, (id, topic, op), env)),
-        _ => Some((id, topic, op)),
-    };
-    if let Some((id, topic, op)) = ready {
-        route_to_topic(id, &topic, op, router);
-    }
-}
-
-/// Routes the request whose ownership was read.
-pub(super) fn handle_confirmation(read: RequestId, response: &MetaResponse, router: &mut TopicRouter<'_>) {
-    if let Some((id, topic, op)) = router.with_bundles(|bundles, env| confirm::finish(bundles, read, response, env)) {
-        route_to_topic(id, &topic, op, router);
     }
 }
 

@@ -14,6 +14,11 @@ use tenancy::BundleRange;
 use wire::cluster::RateUsage;
 
 impl Broker {
+    /// The region's bundles whose owners host an MQTT or AMQP service.
+    pub fn bundles_with_services(&self) -> std::collections::BTreeSet<membership::BundleId> {
+        self.clients.services.hosts.state_topics().filter_map(|topic| self.core.bundle_of(topic)).collect()
+    }
+
     /// Stores a node's load report, possibly this node's own.
     pub fn set_load(&mut self, now: Now, node: NodeId, load: NodeLoad) {
         if let Ownership::Shared(view) = &mut self.core.cluster {

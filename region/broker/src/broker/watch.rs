@@ -42,6 +42,7 @@ impl Broker {
             }
             let (key, revision, value) = (event.key.as_str(), event.revision, event.value.as_deref());
             if self.router(now).with_bundles(|bundles, env| bundles.handle_record(key, revision, value, env)) {
+                self.bundles.confirmations.handle_change(&event, &self.core);
                 self.maintenance.loader.handle_owners_changed(now.mono);
                 self.clients.services.hosts.check_soon(now.mono);
                 self.topics.sweep.schedule(now.mono);

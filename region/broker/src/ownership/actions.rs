@@ -8,12 +8,17 @@ use context::BrokerContext;
 use context::outbox::Outbox;
 use membership::BundleId;
 use std::collections::BTreeMap;
+use tenancy::ServiceTopic;
 
 /// An action for topics.
 #[derive(Debug)]
 pub(crate) enum OwnershipAction {
     /// Close the bundle's topics gracefully.
     Close(BundleId),
+    /// Like `Close`, but the state topics of MQTT and AMQP services stay open.
+    CloseForSplit(BundleId),
+    /// The bundle was split: its open topics go on in the parts that have this epoch here, and any other is dropped.
+    Inherit(BundleId, u64),
     /// Drop its topics at once, because another node owns them. Pending writes cannot be stored and are not awaited.
     Abort(BundleId),
     /// Load the topic if it is not loaded.
@@ -52,21 +57,31 @@ impl<'a> BundleEnv<'a> {
 
     /// Whether a topic of the bundle is loaded.
     pub(super) fn is_loaded(&self, bundle: &BundleId) -> bool {
-        slots_in(bundle, self.loaded).next().is_some()
+        topics_in(bundle, self.loaded).next().is_some()
+    }
+
+    /// Whether a topic is loaded that must close before the bundle is split.
+    pub(super) fn blocks_split(&self, bundle: &BundleId) -> bool {
+        topics_in(bundle, self.loaded).any(|(name, _)| !ServiceTopic::is_state(name))
+    }
+
+    /// The hashes of the bundle's loaded topics.
+    pub(super) fn loaded_hashes(&self, bundle: &BundleId) -> Vec<u32> {
+        topics_in(bundle, self.loaded).map(|(name, _)| tenancy::topic_hash(name)).collect()
     }
 }
 
 /// Scans only the bundle's namespace: a stopping node calls this for every bundle after every input.
-pub(crate) fn slots_in<'a>(
+pub(crate) fn topics_in<'a>(
     bundle: &'a BundleId,
     loaded: &'a BTreeMap<TopicName, OwnerId>,
-) -> impl Iterator<Item = OwnerId> + 'a {
+) -> impl Iterator<Item = (&'a TopicName, &'a OwnerId)> + 'a {
     let of_domain = move |domain| {
         let from = loaded.range(TopicName::min_in(domain, bundle.0.clone())..);
         from.take_while(move |(name, _)| name.domain() == domain && *name.namespace() == bundle.0)
     };
     let all = [Domain::Persistent, Domain::NonPersistent].into_iter().flat_map(of_domain);
-    all.filter(|(name, _)| bundle.1.contains(tenancy::topic_hash(name))).map(|(_, slot)| *slot)
+    all.filter(|(name, _)| bundle.1.contains(tenancy::topic_hash(name)))
 }
 
 #[cfg(test)]

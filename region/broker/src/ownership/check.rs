@@ -4,8 +4,6 @@
 //! holds for new partitions and namespaces. A rejection would cost the client a backoff and another lookup, or be final. So
 //! the request is held while the records are read from the metadata store, and is then decided once.
 //!
-//! A compacted reader is held on the owner too: a node that was replaced without noticing would present a stale table as complete.
-//!
 //! **States**  held: read the partition count, if relevant → read the owner record and this node's liveness record → decided.
 //!
 //! **Invariants**
@@ -36,18 +34,12 @@ pub(crate) enum HeldRequest {
     Subscribe(Box<SubscribeRequest>),
 }
 
-impl HeldRequest {
-    fn reads_compacted(&self) -> bool {
-        matches!(self, Self::Subscribe(request) if request.read_compacted)
-    }
-}
-
 /// Whether the local view of a topic was checked against the metadata store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum OwnershipCheck {
     NotDone,
     Done,
-    /// The metadata store did not respond, or has no owner to confirm.
+    /// The metadata store did not respond.
     Failed,
 }
 
@@ -79,15 +71,13 @@ impl PendingCheck {
     }
 }
 
-/// Keys of the records whose local view would reject the topic, or must be confirmed; they are read last first.
-fn keys_to_check(core: &BrokerContext, topic: &TopicName, reads_compacted: bool) -> Vec<String> {
+/// Keys of the records whose local view would reject the topic; they are read last first.
+fn keys_to_check(core: &BrokerContext, topic: &TopicName) -> Vec<String> {
     let mut to_check = Vec::new();
-    if let (Some(bundle), Ownership::Shared(view)) = (core.bundle_of(topic), &core.cluster) {
-        let owner_key = || keys::owner_key(&bundle.0, bundle.1);
-        match view.owner(&bundle) {
-            Owner::Remote(_) | Owner::Unowned => to_check.extend([keys::alive_key(view.me().node()), owner_key()]),
-            Owner::Local { .. } => to_check.extend(reads_compacted.then(owner_key)),
-        }
+    if let (Some(bundle), Ownership::Shared(view)) = (core.bundle_of(topic), &core.cluster)
+        && !matches!(view.owner(&bundle), Owner::Local { .. })
+    {
+        to_check.extend([keys::alive_key(view.me().node()), keys::owner_key(&bundle.0, bundle.1)]);
     }
     if let (None, Some(view)) = (core.directory.namespace(topic.namespace()), core.cluster.view()) {
         // Any read will do: its response follows all earlier changes.
@@ -101,19 +91,11 @@ fn keys_to_check(core: &BrokerContext, topic: &TopicName, reads_compacted: bool)
 
 impl Bundles {
     /// Whether the metadata store must be read before rejecting a topic's client.
-    pub(crate) fn needs_check(
-        &self,
-        core: &BrokerContext,
-        topic: &TopicName,
-        reads_compacted: bool,
-        check: OwnershipCheck,
-    ) -> bool {
+    pub(crate) fn needs_check(&self, core: &BrokerContext, topic: &TopicName, check: OwnershipCheck) -> bool {
         if core.cluster.view().is_some_and(|view| view.is_isolated()) {
             return false; // The metadata store is unreachable.
         }
-        check == OwnershipCheck::NotDone
-            && !keys_to_check(core, topic, reads_compacted).is_empty()
-            && !self.checks.is_full() // I4
+        check == OwnershipCheck::NotDone && !keys_to_check(core, topic).is_empty() && !self.checks.is_full() // I4
     }
 
     /// Holds a request until the records that would reject it have been read. Call only if `needs_check` is true.
@@ -124,7 +106,7 @@ impl Bundles {
         command: HeldRequest,
         env: &mut BundleEnv<'_>,
     ) {
-        let keys = keys_to_check(env.core, topic, command.reads_compacted());
+        let keys = keys_to_check(env.core, topic);
         let finished = self.check_next(PendingCheck { conn, command, keys, check: OwnershipCheck::Done }, env);
         assert!(finished.is_none(), "I4: `needs_check` found a record to read and room to hold the request");
     }
@@ -153,7 +135,7 @@ impl Bundles {
             MetaResponse::Value(Some(found)) => {
                 self.handle_record(&key, found.version, Some(&found.value), env);
             }
-            MetaResponse::Value(None) if !(pending.command.reads_compacted() && key.starts_with(keys::OWNERS)) => (),
+            MetaResponse::Value(None) => (),
             _ => pending.check = OwnershipCheck::Failed,
         }
         self.check_next(pending, env)

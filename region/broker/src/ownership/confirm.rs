@@ -1,56 +1,88 @@
-//! Confirms ownership before a lookup by key, with a linearizable read of the bundle's owner record.
+//! Confirms that this node has not been replaced, for the responses that the outbox holds (ADR 0040).
 //!
-//! A node that was replaced without noticing cannot write, but would go on answering with the values that it knows.
+//! Another node takes a bundle only after its owner was declared down, which deletes the owner's liveness record. So one
+//! linearizable read of that record confirms all bundles.
 //!
-//! **Tests**  `tests/late.rs`.
+//! **Tests**  `tests/replaced.rs`.
 
-use crate::ownership::check::HELD_MAX;
-use crate::ownership::{BundleEnv, Bundles};
-use crate::pending_meta::PendingMeta;
-use api::admin_command::{FailureKind, TopicOp};
-use api::io::AdminId;
-use base::{RequestId, TopicName};
+use api::io::BrokerEffect;
+use base::{Mono, RequestId};
+use context::BrokerContext;
+use context::outbox::Outbox;
 use context::owners::Component;
-use meta_api::{MetaRequest, MetaResponse};
+use meta_api::{MetaEvent, MetaRequest, MetaResponse};
+use std::time::Duration;
 use tenancy::keys;
-use topic::call::reply::fail;
 
-/// An admin request for a topic.
-pub(crate) type TopicRequest = (AdminId, TopicName, TopicOp);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// The requests that wait, each with the key that is read for it.
-pub(super) type Confirmations = PendingMeta<(String, TopicRequest)>;
-
-pub(super) fn confirmations() -> Confirmations {
-    PendingMeta::new(Component::Confirmations.id(), HELD_MAX)
+#[derive(Debug, Default)]
+pub(crate) struct Confirmations {
+    /// The version of this process's liveness record. It comes from the watch, so the view has every earlier change of owners.
+    liveness: Option<u64>,
+    /// The held responses must be discarded.
+    is_lost: bool,
+    /// When to repeat a read that failed.
+    retry_at: Option<Mono>,
 }
 
-/// Holds a request for a topic that this node owns in a region of several nodes; returns any other.
-pub(crate) fn begin(bundles: &mut Bundles, request: TopicRequest, env: &mut BundleEnv<'_>) -> Option<TopicRequest> {
-    let (id, topic, _) = &request;
-    let is_shared = env.core.cluster.view().is_some() && bundles.require_owned(env.core, topic).is_ok();
-    let Some((namespace, range)) = env.core.bundle_of(topic).filter(|_| is_shared) else { return Some(request) };
-    let (id, tenant, key) = (*id, topic.tenant().clone(), keys::owner_key(&namespace, range));
-    let read = MetaRequest::Get { key: key.clone() };
-    if let Err((_, (_, topic, _))) = bundles.confirmations.send_for(Some(tenant), read, (key, request), env.out) {
-        fail(env.out, id, FailureKind::TooMany, format!("too many lookups wait on the owner of topic {topic}; retry"));
+impl Confirmations {
+    /// Follows this node's liveness record; call it after the view has applied the change.
+    pub(crate) fn handle_change(&mut self, event: &MetaEvent, core: &BrokerContext) {
+        let me = core.options.node.node();
+        if !core.options.shared || !event.key.starts_with(keys::ALIVE) || event.key != keys::alive_key(me) {
+            return;
+        }
+        let alive = core.cluster.view().and_then(|view| view.alive(me));
+        let is_this_process = alive.is_some_and(|(incarnation, _)| incarnation == core.options.incarnation);
+        let liveness = (is_this_process && event.value.is_some()).then_some(event.revision);
+        self.is_lost |= std::mem::replace(&mut self.liveness, liveness) != liveness;
     }
-    None
+
+    /// Records that a bundle was taken from this node.
+    pub(crate) fn record_loss(&mut self) {
+        self.is_lost = true;
+    }
+
+    /// Whether the held responses must be discarded; true once for each loss.
+    pub(crate) fn take_loss(&mut self) -> bool {
+        std::mem::take(&mut self.is_lost)
+    }
+
+    /// Sends a read if responses wait for one. A node that is down or isolated serves no topic, and so holds nothing.
+    pub(crate) fn settle(&mut self, core: &BrokerContext, out: &mut Outbox) {
+        out.set_confirming(self.liveness.is_some() && core.cluster.view().is_some_and(|view| !view.is_isolated()));
+        if let Some(round) = out.begin_confirmation() {
+            self.retry_at = None;
+            read(round, core, out);
+        }
+    }
+
+    pub(crate) fn handle_meta(&mut self, now: Mono, id: RequestId, response: &MetaResponse, out: &mut Outbox) {
+        if out.current_confirmation() != Some(id.seq) {
+            return;
+        }
+        match response {
+            MetaResponse::Value(Some(record)) if Some(record.version) == self.liveness => out.release_confirmed(),
+            MetaResponse::Value(_) => self.is_lost = true,
+            _ => self.retry_at = Some(now + RETRY_DELAY),
+        }
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.retry_at
+    }
+
+    pub(crate) fn on_deadline(&mut self, now: Mono, core: &BrokerContext, out: &mut Outbox) {
+        if self.retry_at.take_if(|at| *at <= now).is_some()
+            && let Some(round) = out.current_confirmation()
+        {
+            read(round, core, out);
+        }
+    }
 }
 
-/// Updates the view of ownership with the record, and returns the request to be routed by that view.
-pub(crate) fn finish(
-    bundles: &mut Bundles,
-    read: RequestId,
-    response: &MetaResponse,
-    env: &mut BundleEnv<'_>,
-) -> Option<TopicRequest> {
-    let (key, request) = bundles.confirmations.take(read)?;
-    if let MetaResponse::Value(Some(found)) = response {
-        bundles.handle_record(&key, found.version, Some(&found.value), env);
-        return Some(request);
-    }
-    let (id, topic, _) = request;
-    fail(env.out, id, FailureKind::Unavailable, format!("the owner of topic {topic} cannot be confirmed now; retry"));
-    None
+fn read(round: u64, core: &BrokerContext, out: &mut Outbox) {
+    let request = MetaRequest::Get { key: keys::alive_key(core.options.node.node()) };
+    out.effect(BrokerEffect::Meta { id: RequestId::new(Component::Confirmations.id(), round), request });
 }

@@ -10,7 +10,7 @@
 //!
 //! **Out of scope**  Declaring a node dead (`membership::Controller`).
 
-use crate::ownership::{BundleEnv, BundleRequest, Bundles};
+use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction};
 use api::admin_command::{AdminReply, FailureKind};
 use api::client_library::ClientLibrary;
 use api::event::{ClientEvent, ErrorCode, LookupResult};
@@ -70,6 +70,10 @@ pub(super) struct Lookups {
 }
 
 impl Lookups {
+    pub(super) fn is_in_batch(&self) -> bool {
+        self.batch.is_some()
+    }
+
     fn wait(&mut self, bundle: BundleId, until: Mono, lookup: PendingLookup) {
         self.waiting += 1;
         self.due = earliest(self.due, Some(until));
@@ -154,6 +158,7 @@ impl Bundles {
 
     /// Ends the batch and retries the affected lookups, including all those of the changed namespaces.
     pub(crate) fn end_batch(&mut self, namespaces: &BTreeSet<NamespaceName>, env: &mut BundleEnv<'_>) {
+        self.divided.drain(..).for_each(|(bundle, epoch)| env.push(OwnershipAction::Inherit(bundle, epoch))); // `split` I9
         let mut bundles = self.lookups.batch.take().unwrap_or_default();
         let waiters = self.lookups.awaiting_takeover.keys();
         bundles.extend(waiters.filter(|bundle| namespaces.contains(&bundle.0)).cloned());
@@ -168,14 +173,16 @@ impl Bundles {
         }
     }
 
-    /// The next lookup timeout or step of a stop.
+    /// The next lookup timeout, step of a stop or repeated confirmation.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        earliest(self.lookups.due, self.stopping.as_ref().and_then(|stopping| stopping.due))
+        let stop = self.stopping.as_ref().and_then(|stopping| stopping.due);
+        earliest(earliest(self.lookups.due, stop), self.confirmations.next_deadline())
     }
 
     /// Answers timed-out lookups from the current view.
     pub(crate) fn on_deadline(&mut self, env: &mut BundleEnv<'_>) {
         self.continue_stop(env);
+        self.confirmations.on_deadline(env.now.mono, env.core, env.out);
         if self.lookups.due.is_some_and(|due| due <= env.now.mono) {
             self.retry_all_lookups(env);
             let waiting = self.lookups.awaiting_takeover.values().flatten().map(|(until, _)| *until);

@@ -38,7 +38,7 @@ impl Bundles {
     pub(crate) fn release(&mut self, env: &mut BundleEnv<'_>) {
         let unrequested = self.releasing.iter().filter(|(_, requested)| !**requested);
         let ready: Vec<BundleId> =
-            unrequested.filter(|(bundle, _)| !env.is_loaded(bundle)).map(|(bundle, _)| bundle.clone()).collect(); // I3
+            unrequested.filter(|(bundle, _)| !env.blocks_split(bundle)).map(|(bundle, _)| bundle.clone()).collect();
         for bundle in ready {
             let to = match env.core.cluster.owner(&bundle) {
                 Owner::Local { moving_to, .. } => moving_to,
@@ -48,6 +48,9 @@ impl Bundles {
                 let requested = self.read_for_split(&bundle, env);
                 self.releasing.insert(bundle, requested);
                 continue;
+            }
+            if env.is_loaded(&bundle) {
+                continue; // I3
             }
             self.abort_split(&bundle, env);
             let Ownership::Shared(view) = &env.core.cluster else { return };

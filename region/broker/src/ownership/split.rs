@@ -8,8 +8,9 @@
 //! changed meanwhile.
 //!
 //! **Invariants**
-//! - I7  a bundle is split only while none of its topics is loaded, unless this node is the only one.
+//! - I7  a bundle is split only while none of its topics is loaded, except those of I9, or this node is the only one.
 //! - I8  an operator's split request is answered exactly once.
+//! - I9  the state topic of an MQTT or AMQP service stays open, and its part stays on this node, so that no client is disconnected.
 //!
 //! **Out of scope**  Choosing the split point (`tenancy::BundleRange`), assigning the parts (`membership::View`).
 
@@ -20,7 +21,7 @@ use base::Domain;
 use context::BrokerContext;
 use membership::{BundleId, Owner, OwnerChange};
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
-use tenancy::{PolicyRecord, keys, topic_hash};
+use tenancy::{BundleRange, PolicyRecord, keys, topic_hash};
 use topic::call::reply;
 
 /// Maximum attempts of a split that conflicts with changes of the namespace record.
@@ -52,9 +53,13 @@ impl Bundles {
             Err(failure) => return report_split(admin_id, bundle, Err(failure), env),
         };
         self.splitting.insert(bundle.clone(), Split { admin_id, at, spread: unload, tries: 0 });
-        match env.core.cluster.view() {
-            Some(_) if env.core.cluster.owner(bundle) != Owner::Unowned => return self.begin_release(bundle, env),
-            None if unload => env.push(OwnershipAction::Close(bundle.clone())),
+        match env.core.cluster.view().map(|view| view.owner(bundle)) {
+            Some(Owner::Local { epoch, .. }) => {
+                self.split_epochs.insert(bundle.clone(), epoch);
+                self.releasing.insert(bundle.clone(), false);
+                return env.push(OwnershipAction::CloseForSplit(bundle.clone()));
+            }
+            None if unload => env.push(OwnershipAction::CloseForSplit(bundle.clone())),
             // I7: the bundle has no owner, or this is the only node.
             None | Some(_) => (),
         }
@@ -138,7 +143,15 @@ impl Bundles {
         let value = serde_json::to_vec(&record)
             .map_err(|error| (FailureKind::Internal, format!("the namespace's record cannot be written: {error}")))?;
         let owners = match env.core.cluster.view() {
-            Some(view) => view.split(bundle, &bundle.1.parts(&split.at), split.spread).ok_or_else(moving)?,
+            Some(view) => {
+                let (parts, open) = (bundle.1.parts(&split.at), env.loaded_hashes(bundle));
+                // I9. Without an open topic, the first part stays.
+                let stays = |part: &BundleRange| match open.is_empty() {
+                    true => parts.first() == Some(part),
+                    false => open.iter().any(|hash| part.contains(*hash)),
+                };
+                view.split(bundle, &parts, |part| !split.spread || stays(part)).ok_or_else(moving)?
+            }
             None => OwnerChange::default(),
         };
         let key = keys::namespace_key(&bundle.0);
@@ -146,7 +159,7 @@ impl Bundles {
         compare.extend(owners.compare);
         let mut writes = vec![Write::Put { key, value: value.into() }];
         writes.extend(owners.writes);
-        let served = env.core.cluster.view().is_some() && env.is_loaded(bundle);
+        let served = env.core.cluster.view().is_some() && env.blocks_split(bundle);
         assert!(!served, "Ownership I7: a bundle being split has no open topics");
         Ok(MetaRequest::Txn { compare, writes })
     }
@@ -177,6 +190,7 @@ impl Bundles {
             return;
         }
         self.releasing.remove(bundle);
+        self.split_epochs.remove(bundle);
         match env.core.cluster.owner(bundle) {
             Owner::Local { moving_to: None, .. } if !self.draining => load_replicated(bundle, env),
             Owner::Local { .. } => self.begin_release(bundle, env),
@@ -187,6 +201,7 @@ impl Bundles {
 
     /// Aborts the split of a bundle that was lost or is being released.
     pub(super) fn abort_split(&mut self, bundle: &BundleId, env: &mut BundleEnv<'_>) {
+        self.split_epochs.remove(bundle);
         if let Some(split) = self.splitting.remove(bundle) {
             report_split(split.admin_id, bundle, Err(moving()), env);
         }

@@ -4,6 +4,8 @@ mod late;
 mod lookups;
 mod new_topics;
 mod non_persistent;
+mod replaced;
+mod services;
 mod settings;
 
 use super::lookups::TAKEOVER_MAX;
@@ -33,6 +35,9 @@ struct TwoNodeBroker {
     store: MetaState,
     replies: Vec<AdminReply>,
     responses: Vec<Command>,
+    /// For clients without a wire protocol.
+    events: Vec<api::event::ClientEvent>,
+    closed: Vec<ConnId>,
     /// Metadata responses are queued here while the store is slow.
     delayed: Option<Vec<BrokerInput>>,
     last_admin_id: u64,
@@ -54,6 +59,8 @@ impl TwoNodeBroker {
             store: MetaState::new(),
             replies: Vec::new(),
             responses: Vec::new(),
+            events: Vec::new(),
+            closed: Vec::new(),
             delayed: None,
             last_admin_id: 0,
         };
@@ -113,6 +120,8 @@ impl TwoNodeBroker {
                     BrokerEffect::Client(ClientEffect::Send { bytes: Outgoing::One(frame), .. }) => {
                         self.responses.extend(decode_command(&frame.slice(8..)).unwrap().command);
                     }
+                    BrokerEffect::Client(ClientEffect::Emit { event, .. }) => self.events.push(event),
+                    BrokerEffect::Client(ClientEffect::Close { conn, .. }) => self.closed.push(conn),
                     BrokerEffect::Admin { reply, .. } => self.replies.push(reply),
                     _ => (),
                 }
@@ -294,10 +303,8 @@ fn i4_a_held_command_is_dropped_when_its_consumer_or_its_connection_closes() {
         } else {
             fixture.frame(CommandCloseConsumer { consumer_id: 1, request_id: 8, ..CommandCloseConsumer::default() });
         }
-        fixture.responses.clear();
-        while let Some(later) = fixture.delayed.replace(Vec::new()).filter(|later| !later.is_empty()) {
-            later.into_iter().for_each(|input| fixture.handle(input));
-        }
+        flush_meta(&mut fixture);
+        fixture.responses.retain(|response| !matches!(response, Command::Success(close) if close.request_id == 8));
         assert_eq!((fixture.broker.stats(NOW).topics, fixture.responses.len()), (0, 0), "I4");
     }
 }

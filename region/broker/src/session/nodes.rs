@@ -3,7 +3,7 @@
 use crate::session::env::SessionEnv;
 use api::event::ClientEvent;
 use api::io::ConnId;
-use api::nodes::{NodeAddresses, NodeList};
+use api::nodes::{NodeAddresses, NodeList, OwnerEpochs};
 use base::{Mono, NamespaceName, NodeId, RegionId};
 use context::BrokerContext;
 use context::primary::Routing;
@@ -41,12 +41,30 @@ pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env
             }
         },
         leader_epoch: api::leader_epoch::current(core.directory.primary(namespace)),
+        owner_epochs: owner_epochs(namespace, core),
         own: core.options.node,
         keep_address: core.keep_client_address,
         nodes: primary.map_or_else(|| live_nodes(core), |(_, region)| region.nodes.clone()),
         owners: primary.and_then(|(_, region)| region.owners.get(&namespace.to_string()).cloned()).unwrap_or_default(),
     };
     env.router.out.emit(conn, ClientEvent::Nodes(Box::new(list)));
+}
+
+/// Clients ignore metadata with a lower epoch than they have seen, so an owner's epoch is used only where it cannot fall.
+fn owner_epochs(namespace: &NamespaceName, core: &BrokerContext) -> OwnerEpochs {
+    let counts_owners = core.options.shared && core.is_format_11_enabled();
+    let Some((view, policies)) = core.cluster.view().filter(|_| counts_owners).zip(core.directory.namespace(namespace))
+    else {
+        return OwnerEpochs::Constant;
+    };
+    if matches!(core.consumer_routing(namespace), Routing::Remote(_)) {
+        return OwnerEpochs::Constant;
+    }
+    if policies.replication_clusters.len() > 1 && core.primary_record(namespace).is_none() {
+        return OwnerEpochs::Incomparable;
+    }
+    let epoch_of = |range: tenancy::BundleRange| (range.lower, view.epoch(&(namespace.clone(), range)));
+    OwnerEpochs::ByBundle(policies.bundles.ranges().map(epoch_of).collect())
 }
 
 /// The other regions' nodes, just after a failover. librdkafka 2.16 can deadlock if one response both moves a partition and

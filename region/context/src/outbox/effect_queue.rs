@@ -3,6 +3,7 @@
 //! **Invariants**
 //! - I1  no effect overtakes an earlier receipt.
 
+use super::unconfirmed::Unconfirmed;
 use api::io::{BrokerEffect, ClientEffect, ConnId, Outgoing};
 use bytes::{Bytes, BytesMut};
 
@@ -13,12 +14,37 @@ pub(crate) struct EffectQueue {
     /// The connection of `receipts`, which follow all `effects`.
     conn: Option<ConnId>,
     receipts: BytesMut,
+    unconfirmed: Unconfirmed,
 }
 
 impl EffectQueue {
     pub(super) fn push(&mut self, effect: BrokerEffect) {
         self.flush_receipts(); // I1
-        self.effects.push(effect);
+        self.effects.extend(self.unconfirmed.pass(effect));
+    }
+
+    pub(super) fn is_confirming(&self) -> bool {
+        self.unconfirmed.is_enabled
+    }
+
+    /// The held effects. Earlier receipts are queued first (I1).
+    pub(super) fn unconfirmed(&mut self) -> &mut Unconfirmed {
+        self.flush_receipts();
+        &mut self.unconfirmed
+    }
+
+    pub(super) fn set_confirming(&mut self, is_enabled: bool) {
+        self.unconfirmed.is_enabled = is_enabled;
+    }
+
+    /// Receipts that are being coalesced stay behind the responses of either round.
+    pub(super) fn begin_round(&mut self) -> Option<u64> {
+        self.unconfirmed.begin_round()
+    }
+
+    pub(super) fn release_round(&mut self) {
+        let released = self.unconfirmed().release();
+        self.effects.extend(released);
     }
 
     /// Returns the encoded size in bytes.
@@ -41,7 +67,7 @@ impl EffectQueue {
         let Some(conn) = self.conn.take() else { return };
         let bytes = Outgoing::One(Bytes::copy_from_slice(&self.receipts));
         self.receipts.clear();
-        self.effects.push(BrokerEffect::Client(ClientEffect::Send { conn, bytes }));
+        self.effects.extend(self.unconfirmed.pass(BrokerEffect::Client(ClientEffect::Send { conn, bytes })));
     }
 }
 

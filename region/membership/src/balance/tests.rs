@@ -251,6 +251,17 @@ fn i5_bundles_of_an_excluded_namespace_stay_until_it_is_excluded_no_more() {
 }
 
 #[test]
+fn i7_a_pinned_bundle_stays_and_the_others_make_way() {
+    for traffic in [3_000, 0] {
+        let mut world = World::new(&[&[traffic; 4], &[0], &[0]]);
+        world.balancer.set_pinned([bundle(0), bundle(1)].into());
+        world.rounds(100);
+        let moved: Vec<_> = world.moves.iter().map(|(moved, _)| moved.clone()).collect();
+        assert!(moved.contains(&bundle(2)) && !moved.contains(&bundle(0)) && !moved.contains(&bundle(1)), "{moved:?}");
+    }
+}
+
+#[test]
 fn i5_configured_exclusions_apply_until_overridden() {
     let mut world = World::new(&[&[3_000; 4], &[100]]);
     let excluded = super::parse_namespaces("a/b").collect::<Result<_, _>>().unwrap();

@@ -41,7 +41,7 @@ impl View {
         served.into_iter().filter(|(name, node)| self.is_misplaced(name, *node)).map(|(name, _)| name.clone()).collect()
     }
 
-    fn is_misplaced(&self, namespace: &NamespaceName, node: NodeId) -> bool {
+    pub(crate) fn is_misplaced(&self, namespace: &NamespaceName, node: NodeId) -> bool {
         let allowed = self.allowed(namespace);
         !allowed.is_empty() && !allowed.contains(&node.node()) && !self.may_stay(namespace, node)
     }
@@ -100,14 +100,25 @@ impl View {
         Some(MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: record.encode() }] })
     }
 
-    /// The owner record changes for splitting a bundle into `parts` in the same transaction (I5). This node keeps the first part,
-    /// and the others too unless `spread`, which places each on the best node. A bundle without a record yields parts without
+    /// The owner record changes for splitting a bundle into `parts` in the same transaction (I5). This node keeps those for
+    /// which `stays` holds, and each other one goes to the best node. A bundle without an owner yields parts without
     /// one. `None` while the bundle is moving, or if this node does not own it.
-    pub fn split(&self, bundle: &BundleId, parts: &[BundleRange], spread: bool) -> Option<OwnerChange> {
+    pub fn split(
+        &self,
+        bundle: &BundleId,
+        parts: &[BundleRange],
+        stays: impl Fn(&BundleRange) -> bool,
+    ) -> Option<OwnerChange> {
         let key = keys::owner_key(&bundle.0, bundle.1);
-        let Some(held) = self.owners.get(bundle) else {
+        let Some(held) = self.stored(bundle) else {
             return Some(OwnerChange { compare: vec![Compare::Absent { key }], writes: Vec::new() });
         };
+        if held.record.is_released() {
+            let put =
+                |part: &BundleRange| Write::Put { key: keys::owner_key(&bundle.0, *part), value: held.record.encode() };
+            let writes = std::iter::once(Write::Delete { key: key.clone() }).chain(parts.iter().map(put)).collect();
+            return Some(OwnerChange { compare: vec![Compare::Version { key, version: held.version }], writes });
+        }
         let Owner::Local { moving_to: None, version, epoch } = self.owner(bundle) else { return None };
         let mut change = OwnerChange {
             compare: vec![Compare::Version { key: key.clone(), version }],
@@ -115,8 +126,9 @@ impl View {
         };
         let mut chooser = Chooser::new(self);
         chooser.remove(bundle, self.me);
-        for (at, part) in parts.iter().enumerate() {
-            let least = if at == 0 || !spread { None } else { chooser.choose(&bundle.0) };
+        let (kept, spread): (Vec<_>, Vec<_>) = parts.iter().partition(|part| stays(part));
+        for part in kept.into_iter().chain(spread) {
+            let least = if stays(part) { None } else { chooser.choose(&bundle.0) };
             let target = least.and_then(|node| Some((node, self.alive(node)?)));
             let (node, incarnation) = match target {
                 Some((node, (incarnation, alive))) if node != self.me => {

@@ -147,13 +147,14 @@ fn i5_a_split_assigns_its_parts_atomically_and_the_old_guard_fails() {
         join(&mut store, &mut [&mut one, &mut two], 2);
         let whole = (NamespaceName::parse("a/b").unwrap(), BundleRange { lower: 0, upper: 90 });
         let parts = whole.1.parts(&[30, 60]);
-        let unowned = one.split(&whole, &parts, spread).unwrap();
+        let stays = |part: &BundleRange| !spread || part.lower == 0;
+        let unowned = one.split(&whole, &parts, stays).unwrap();
         assert!(unowned.writes.is_empty(), "an unowned bundle splits into unowned parts: {unowned:?}");
         let request = one.assign(&whole, &BTreeMap::new()).unwrap().request;
         apply(&mut store, &mut [&mut one, &mut two], &request);
-        assert_eq!(two.split(&whole, &parts, spread), None, "only the owner divides it");
+        assert_eq!(two.split(&whole, &parts, stays), None, "only the owner divides it");
         let guard = one.guard(&whole).unwrap();
-        let change = one.split(&whole, &parts, spread).unwrap();
+        let change = one.split(&whole, &parts, stays).unwrap();
         let request = MetaRequest::Txn { compare: change.compare, writes: change.writes };
         assert!(matches!(apply(&mut store, &mut [&mut one, &mut two], &request), MetaResponse::Committed { .. }), "I5");
         let owners: Vec<Owner> = parts.iter().map(|part| two.owner(&(whole.0.clone(), *part))).collect();
@@ -177,7 +178,7 @@ fn a_node_whose_disk_is_full_gets_no_bundle_and_no_part_of_one_while_another_has
     let assignment = one.assign(&whole, &BTreeMap::new()).unwrap();
     assert_eq!(assignment.record.node, NodeId(1));
     apply(&mut store, &mut [&mut one], &assignment.request);
-    let change = one.split(&whole, &whole.1.parts(&[30]), true).unwrap();
+    let change = one.split(&whole, &whole.1.parts(&[30]), |part| part.lower == 0).unwrap();
     let parts = change.writes.iter().filter_map(|write| match write {
         Write::Put { value, .. } => Some(OwnerRecord::decode(value).unwrap().node),
         Write::Delete { .. } => None,
@@ -206,4 +207,27 @@ fn a_bundle_goes_to_the_node_with_the_least_traffic_and_a_chosen_one_where_it_is
     apply(&mut store, &mut [&mut one], &request);
     assert!(one.is_unloading(&bundle(0).0));
     assert_eq!(one.move_bundle(&bundle(0), NodeId(2)), None, "it moves already");
+}
+
+#[test]
+fn i3_the_epoch_grows_through_a_release_and_a_split() {
+    let (mut store, mut one) = (MetaState::new(), View::new(NodeId(1), 1));
+    join(&mut store, &mut [&mut one], 1);
+    let whole = (bundle(0).0, BundleRange { lower: 0, upper: 90 });
+    let part = (whole.0.clone(), BundleRange { lower: 30, upper: 90 });
+    let mut run = |view: &mut View, request: MetaRequest| {
+        assert!(matches!(apply(&mut store, &mut [view], &request), MetaResponse::Committed { .. }), "{request:?}");
+    };
+    for epoch in 1..=2 {
+        let request = one.assign(&whole, &BTreeMap::new()).unwrap().request;
+        run(&mut one, request);
+        let request = one.release(&whole).unwrap();
+        run(&mut one, request);
+        assert_eq!((one.owner(&whole), one.epoch(&whole), one.orphans().count()), (Owner::Unowned, epoch, 0));
+    }
+    let change = one.split(&whole, &whole.1.parts(&[30]), |_| true).unwrap();
+    run(&mut one, MetaRequest::Txn { compare: change.compare, writes: change.writes });
+    let request = one.assign(&part, &BTreeMap::new()).unwrap().request;
+    run(&mut one, request);
+    assert!(matches!(one.owner(&part), Owner::Local { epoch: 3, .. }));
 }

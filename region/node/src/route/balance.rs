@@ -57,6 +57,7 @@ impl Node {
         self.audit(|auditor, view, _| auditor.handle_view(now, view));
         let balancing = &self.broker.core().directory.defaults().balancing;
         self.balancer.set_enabled(balancing.enabled && balancing.shedding);
+        self.balancer.set_pinned(self.broker.bundles_with_services());
         self.balancer.set_excluded(self.broker.core().directory.dynamic_config(membership::SHEDDING_EXCLUDED));
         let Some(view) = self.broker.core().cluster.view() else { return };
         let mut fx = Effects::new();

@@ -165,6 +165,7 @@ impl HostTask {
                 HostEvent::Admin(id, request) => Input::Admin(id, request),
                 HostEvent::Regions(regions) => Input::Replication(replication(regions)),
                 HostEvent::Throttled(time) => Input::Throttled(time),
+                HostEvent::OwnershipConfirmed => Input::OwnershipConfirmed,
                 HostEvent::Stop(reason) => Input::Stop(reason),
             },
             InboxItem::Event(index, event) => Input::Event(index, event),
@@ -187,6 +188,7 @@ impl HostTask {
                 Effect::Write(client, bytes) => output.push((client, ServiceEvent::Write(bytes))),
                 Effect::Consumed(client, bytes) => output.push((client, ServiceEvent::Consumed(bytes))),
                 Effect::Close(client, error) => output.push((client, ServiceEvent::Close(error))),
+                Effect::ConfirmOwnership => self.request(HostRequest::ConfirmOwnership),
                 Effect::Started => self.request(HostRequest::Started),
                 Effect::RenewCredentials(client, token) => {
                     self.request(HostRequest::RenewCredentials(ConnId(client.0), token))

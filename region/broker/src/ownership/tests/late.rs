@@ -40,7 +40,8 @@ fn i3_a_late_response_does_not_release_a_bundle_with_open_topics() {
     fixture.handle(BrokerInput::MetaEvents(events));
     assert_eq!(fixture.broker.stats(NOW).topics, 1, "a message of the topic is not stored yet");
     fixture.handle(late.pop().unwrap());
-    assert!(fixture.store.get(&keys::owner_key(&bundle.0, bundle.1)).is_some(), "I3");
+    let stored = fixture.store.get(&keys::owner_key(&bundle.0, bundle.1)).unwrap();
+    assert_eq!(membership::OwnerRecord::decode(&stored.value).unwrap().node, NodeId(1), "I3");
 }
 
 /// Delivers the delayed responses, including follow-ups, until none are left.
@@ -99,37 +100,4 @@ fn bundles_that_are_assigned_at_once_go_to_several_nodes() {
     deliver_all(&mut fixture, late);
     let theirs = by_bundle.values().filter(|topic| fixture.broker.core().owner_of(topic) == Owner::Remote(NodeId(2)));
     assert_eq!((theirs.count(), by_bundle.len()), (2, 4));
-}
-
-#[test]
-fn a_replaced_owner_does_not_answer_a_lookup_by_key() {
-    let mut fixture = TwoNodeBroker::new(true);
-    fixture.assign_to(1);
-    fixture.admin(create());
-    fixture.assign_unnotified(2);
-    let replies = fixture.admin(AdminCommand::Topic { topic: topic(), op: TopicOp::GetKey { key: b"k".to_vec() } });
-    let Some(AdminReply::Failed(failure)) = replies.last() else { panic!("{replies:?}") };
-    assert!(matches!(failure.kind, api::admin_command::FailureKind::Moved { .. }), "{failure:?}");
-}
-
-#[test]
-fn only_a_confirmed_owner_accepts_a_compacted_reader() {
-    for owner in [1, 2] {
-        let mut fixture = TwoNodeBroker::new(true);
-        fixture.assign_to(1);
-        fixture.admin(create());
-        fixture.connect();
-        if owner == 2 {
-            fixture.assign_unnotified(2);
-        }
-        fixture.frame(CommandSubscribe {
-            topic: topic().to_string(),
-            subscription: "s".to_owned(),
-            durable: Some(false),
-            read_compacted: Some(true),
-            ..CommandSubscribe::default()
-        });
-        let is_accepted = fixture.responses.iter().any(|response| matches!(response, Command::Success(_)));
-        assert_eq!((is_accepted, fixture.responses.len()), (owner == 1, 1), "{:?}", fixture.responses);
-    }
 }

@@ -166,7 +166,7 @@ impl Consumers {
             Some(names) => names,
             None => env.authorize_subscription(conn, &request.topic, &request.subscription, Operation::Consume)?,
         };
-        if env.router.bundles.needs_check(env.router.core, &name, request.read_compacted, check) {
+        if env.router.bundles.needs_check(env.router.core, &name, check) {
             let held = HeldRequest::Subscribe(Box::new(request));
             env.router.with_bundles(|bundles, env| bundles.begin_check(conn, &name, held, env));
             return Ok(());
@@ -189,9 +189,6 @@ impl Consumers {
             check_compacted(&name, request.sub_type)?;
         }
         let create = env.creation_rule(&name, request.create_topic, check)?;
-        if request.read_compacted && check != OwnershipCheck::Done && env.router.core.cluster.view().is_some() {
-            return Err((ErrorCode::NotReady, format!("the owner of topic {name} cannot be confirmed now; retry")));
-        }
         let schema = request.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
         let spec = Self::subscribe_spec(conn, request, &name, subscription, is_backup, env)?;
         if !is_backup {

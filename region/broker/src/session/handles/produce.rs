@@ -132,7 +132,7 @@ impl Producers {
         env: &mut SessionEnv<'_>,
     ) -> Result<(), BrokerError> {
         let name = env.authorize_topic(conn, &request.topic, Operation::Produce)?;
-        if env.router.bundles.needs_check(env.router.core, &name, false, check) {
+        if env.router.bundles.needs_check(env.router.core, &name, check) {
             let held = HeldRequest::Produce(Box::new(request));
             env.router.with_bundles(|bundles, env| bundles.begin_check(conn, &name, held, env));
             return Ok(());

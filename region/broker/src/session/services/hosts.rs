@@ -63,6 +63,7 @@ struct Host {
     /// The delay of the next start, if this run fails early.
     backoff: Duration,
     is_stopping: bool,
+    awaits_confirmation: bool,
     clients: BTreeSet<ConnId>,
     admin_requests: BTreeSet<AdminId>,
 }
@@ -129,8 +130,18 @@ impl Hosts {
         let backoff = self.restarts.remove(&service).map_or(BACKOFF_MIN, |(_, last)| BACKOFF_MAX.min(last * 2));
         let (since, (clients, admin_requests)) = (env.now.mono, Default::default());
         self.by_service.insert(service.clone(), conn);
-        let host =
-            Host { service, topic, slot: None, regions, since, backoff, is_stopping: false, clients, admin_requests };
+        let host = Host {
+            service,
+            topic,
+            slot: None,
+            regions,
+            since,
+            backoff,
+            is_stopping: false,
+            awaits_confirmation: false,
+            clients,
+            admin_requests,
+        };
         self.by_conn.insert(conn, host);
         self.due.get_or_insert(since + CHECK_INTERVAL);
         conn
@@ -148,6 +159,11 @@ impl Hosts {
         let backoff = if failed_early { host.backoff } else { BACKOFF_MIN };
         self.by_service.remove(&host.service);
         self.restarts.insert(host.service, (env.now.mono + backoff, backoff));
+    }
+
+    /// The state topics of all services of the region.
+    pub(crate) fn state_topics(&self) -> impl Iterator<Item = &TopicName> {
+        self.state_topics.values()
     }
 
     pub(super) fn namespace_of(&self, host: ConnId) -> Option<NamespaceName> {
@@ -168,6 +184,14 @@ impl Hosts {
             HostRequest::Started => host.slot = env.router.topics.slot_of(&host.topic),
             // `Clients` passes it to the authentication.
             HostRequest::RenewCredentials(..) => (),
+            HostRequest::ConfirmOwnership if check_owner(&host.service, &host.topic, env).is_ok() => {
+                emit(conn, HostEvent::OwnershipConfirmed, env);
+            }
+            // The next check responds, or stops the host.
+            HostRequest::ConfirmOwnership => {
+                host.awaits_confirmation = true;
+                self.check_soon(env.now.mono);
+            }
             HostRequest::Forward(client, event) => env.router.out.emit(client, ClientEvent::Service(event)),
             HostRequest::AdminResponse(id, response) => {
                 host.admin_requests.remove(&AdminId(id));
@@ -293,9 +317,14 @@ impl Hosts {
                 let is_switchover =
                     matches!(env.router.core.consumer_routing(&service.namespace), Routing::Switchover(..));
                 emit(*conn, HostEvent::Stop(StopReason { text: error.reason(service), is_switchover }), env);
-            } else if regions != host.regions {
+                continue;
+            }
+            if regions != host.regions {
                 host.regions = regions.clone();
                 emit(*conn, HostEvent::Regions(regions), env);
+            }
+            if std::mem::take(&mut host.awaits_confirmation) {
+                emit(*conn, HostEvent::OwnershipConfirmed, env);
             }
         }
         self.restarts.retain(|_, (at, _)| now < *at + IDLE_RESTART_DELAY);
