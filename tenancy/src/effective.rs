@@ -98,6 +98,8 @@ pub struct EffectiveLimits {
     pub consumers_per_subscription: Option<u32>,
     pub unacked_messages_per_consumer: Option<u32>,
     pub unacked_messages_per_subscription: Option<u32>,
+    /// The tenant's quota, which is the only limit on the unacknowledged messages of an AMQP queue.
+    pub unacked_messages_quota: Option<u32>,
     pub subscriptions_per_topic: Option<u32>,
     pub topics_per_namespace: Option<u32>,
     /// Bytes; never above the broker's own limit.
@@ -262,6 +264,7 @@ impl EffectiveLimits {
                 self.unacked_messages_per_subscription,
                 tenant.max_unacked_messages_per_subscription,
             ),
+            unacked_messages_quota: tenant.max_unacked_messages_per_subscription.and_then(positive),
             message_bytes: self.message_bytes.min(tenant.max_message_size.and_then(positive).unwrap_or(u32::MAX)),
             ..self
         }
@@ -295,6 +298,7 @@ impl EffectiveLimits {
                 namespace.max_unacked_messages_per_subscription,
                 defaults.max_unacked_messages_per_subscription,
             ),
+            unacked_messages_quota: None,
             subscriptions_per_topic: limit(
                 topic.max_subscriptions_per_topic,
                 namespace.max_subscriptions_per_topic,

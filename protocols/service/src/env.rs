@@ -155,8 +155,8 @@ pub trait Clients {
 pub enum Mode {
     /// An Exclusive subscription: strictly in order, without delays, and with any number of unacknowledged messages.
     Log,
-    /// A Shared subscription: in order, except that delayed messages come when they are due. The topic's limit of
-    /// unacknowledged messages per consumer applies.
+    /// A Shared subscription: in order, except that delayed messages come when they are due. Only the tenant's quota limits
+    /// the unacknowledged messages.
     Queue,
 }
 

@@ -56,6 +56,8 @@ pub struct ConsumerSpec {
     pub read_compacted: bool,
     /// The consumer reads for a super user's backup: tenant limits and billing do not apply.
     pub is_backup: bool,
+    /// The consumer is the host of a service. It acts for many clients, and limits their unacknowledged messages itself.
+    pub is_host: bool,
     pub metadata: BTreeMap<String, String>,
     /// `ip:port` of the peer.
     pub address: String,

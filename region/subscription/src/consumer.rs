@@ -91,6 +91,11 @@ impl Consumers {
         self.get(key).is_some_and(|consumer| consumer.spec.read_compacted)
     }
 
+    /// Whether the host of a service is the only consumer.
+    pub(super) fn is_only_host(&self) -> bool {
+        self.members.len() == 1 && self.members.values().all(|consumer| consumer.spec.is_host)
+    }
+
     /// Checks that a consumer may join the connected ones, whose type is `kind`.
     pub(super) fn check_joining(
         &self,

@@ -33,8 +33,8 @@ impl Subscription {
             next_due: env.delays.next_due_ms().filter(|_| delayed > 0),
             delayed_full: false,
             some_keys_only: self.is_active() && self.filter.has_key_ranges(),
-            unacked_max_per_consumer: self.options.unacked_max_per_consumer,
-            unacked_max_per_subscription: self.options.unacked_max_per_subscription,
+            unacked_max_per_consumer: self.options.applied_to(&self.consumers).unacked_max_per_consumer,
+            unacked_max_per_subscription: self.options.applied_to(&self.consumers).unacked_max_per_subscription,
             full_connections: full.map(address).collect(),
             active_address: self.dispatcher.active(&self.consumers).map(address),
             oldest: backlog::nth_unacked(self.cursor(), 1, ledger)

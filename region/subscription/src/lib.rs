@@ -145,8 +145,19 @@ pub struct SubscriptionOptions {
     pub unacked_max_per_consumer: u32,
     /// The same limit for all consumers together.
     pub unacked_max_per_subscription: u32,
+    /// Replaces both limits while a service's host is the only consumer.
+    pub unacked_max_of_host: u32,
     /// Whether delayed delivery is enabled.
     pub delayed_delivery: bool,
+}
+
+impl SubscriptionOptions {
+    fn applied_to(self, consumers: &Consumers) -> Self {
+        if !consumers.is_only_host() {
+            return self;
+        }
+        Self { unacked_max_per_consumer: 0, unacked_max_per_subscription: self.unacked_max_of_host, ..self }
+    }
 }
 
 /// Why a consumer's command was rejected.
@@ -439,7 +450,7 @@ impl Subscription {
         let members = DispatchCtx {
             id: self.id(),
             cursor: self.cursor(),
-            options: self.options,
+            options: self.options.applied_to(&self.consumers),
             paused: self.reset.is_running() || self.paused || self.awaits_ids,
             ids: &self.ids,
             merged_up_to: self.merger.merged_up_to(),

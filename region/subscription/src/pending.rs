@@ -32,6 +32,8 @@ pub(crate) struct Pending {
 
 /// Maximum pending entries per subscription, even if its limits are disabled.
 pub(crate) const ENTRIES_MAX: usize = 1_000_000;
+/// The same for a service's host. It exceeds what the service holds of all its topics together.
+pub(crate) const HOST_ENTRIES_MAX: usize = 4_000_000;
 
 impl Pending {
     pub(super) fn insert(&mut self, consumer: ConsumerKey, position: Position, entry: PendingEntry) {

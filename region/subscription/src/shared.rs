@@ -23,11 +23,12 @@ mod waiting;
 
 use super::SubscriptionOptions;
 use super::capacity::{Capacity, ReadBudget};
+use super::consumer::Consumers;
 use super::deliver::{DispatchCtx, Unacked, skip_acked};
 use super::due::{self, DueQueue};
 use super::key_shared::RangeError;
 use super::pace::{CALL_ENTRIES_MAX, Pace, READ_ENTRIES_MAX};
-use super::pending::{ENTRIES_MAX, Pending, PendingEntry};
+use super::pending::{ENTRIES_MAX, HOST_ENTRIES_MAX, Pending, PendingEntry};
 use super::replay::Replay;
 use super::round_robin::{Readiness, RoundRobin};
 use super::route::Route;
@@ -247,7 +248,7 @@ impl Shared {
     /// Performs one read and dispatches it; false if nothing more can be done now.
     fn step(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
         let is_held = members.is_filter_busy() || members.awaits_merge(env) || !self.pace.may_continue(env);
-        if self.reading.is_some() || self.is_full(members.options) || is_held {
+        if self.reading.is_some() || self.is_full(members.options, members.consumers) || is_held {
             // I4
             return false;
         }
@@ -448,13 +449,17 @@ impl Shared {
     }
 
     fn may_send(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
-        !members.paused && !members.awaits_merge(env) && !self.is_full(members.options) && self.pace.may_continue(env)
+        !members.paused
+            && !members.awaits_merge(env)
+            && !self.is_full(members.options, members.consumers)
+            && self.pace.may_continue(env)
     }
 
     /// Whether the limit of all consumers together is reached (I3).
-    pub(super) fn is_full(&self, options: SubscriptionOptions) -> bool {
+    pub(super) fn is_full(&self, options: SubscriptionOptions, consumers: &Consumers) -> bool {
         let max = u64::from(options.unacked_max_per_subscription);
-        (max > 0 && self.pending.unacked_total() >= max) || self.pending.len() >= ENTRIES_MAX
+        let entries_max = if consumers.is_only_host() { HOST_ENTRIES_MAX } else { ENTRIES_MAX };
+        (max > 0 && self.pending.unacked_total() >= max) || self.pending.len() >= entries_max
     }
 }
 

@@ -77,7 +77,12 @@ impl Subscription {
                 .consumers
                 .iter()
                 .map(|consumer| {
-                    self.dispatcher.consumer_stats(consumer, keys.get(&consumer.spec.key), self.options, now.mono)
+                    self.dispatcher.consumer_stats(
+                        consumer,
+                        keys.get(&consumer.spec.key),
+                        self.options.applied_to(&self.consumers),
+                        now.mono,
+                    )
                 })
                 .collect(),
             is_durable: durable,
@@ -134,7 +139,7 @@ impl Subscription {
     pub fn consumer_stats(&self, key: ConsumerKey, ledger: &ManagedLedger, now: Now) -> Option<ConsumerReport> {
         let consumer = self.consumers.get(key)?;
         Some(ConsumerReport {
-            stats: self.dispatcher.consumer_stats(consumer, None, self.options, now.mono),
+            stats: self.dispatcher.consumer_stats(consumer, None, self.options.applied_to(&self.consumers), now.mono),
             sub_type: consumer.spec.sub_type.name(),
             expired_rate: self.meters.expired.rate(now.mono),
             backlog: self.backlog(ledger),
@@ -150,7 +155,10 @@ impl Subscription {
             backlog_size: cursor.map_or(0, |cursor| cursor.backlog_bytes(ledger)),
             msg_backlog_no_delayed: entries,
             blocked_subscription_on_unacked_msgs: is_paused
-                || self.dispatcher.shared().is_some_and(|shared| shared.is_full(self.options)),
+                || self
+                    .dispatcher
+                    .shared()
+                    .is_some_and(|shared| shared.is_full(self.options.applied_to(&self.consumers), &self.consumers)),
             blocked_subscription_on_ack_holes: is_paused,
             ack_holes: cursor.map_or(0, |cursor| cursor.holes() as u64),
             rejected_ack_count: self.acks.rejected_total(),

@@ -90,6 +90,7 @@ pub(super) enum Cache {
 pub(super) const OPTIONS: SubscriptionOptions = SubscriptionOptions {
     unacked_max_per_consumer: 50_000,
     unacked_max_per_subscription: 200_000,
+    unacked_max_of_host: 0,
     delayed_delivery: true,
 };
 
@@ -296,6 +297,7 @@ impl Fixture {
             epoch: None,
             read_compacted: false,
             is_backup: false,
+            is_host: false,
             metadata: BTreeMap::new(),
             address: format!("127.0.0.1:{conn}"),
             client_version: "Pulsar Test v1".into(),

@@ -78,6 +78,7 @@ impl World {
         let options = SubscriptionOptions {
             unacked_max_per_consumer: setup.unacked_max,
             unacked_max_per_subscription: setup.unacked_max * 3,
+            unacked_max_of_host: 0,
             delayed_delivery: true,
         };
         let mut fixture = Fixture::with(options, setup.cache);

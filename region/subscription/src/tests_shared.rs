@@ -185,6 +185,19 @@ fn unacknowledged_messages_of_all_together_stop_the_subscription() {
 }
 
 #[test]
+fn only_the_tenants_quota_limits_the_unacknowledged_messages_of_a_host() {
+    for (unacked_max_of_host, expected) in [(0, (10, false)), (7, (7, true))] {
+        let limits = SubscriptionOptions { unacked_max_per_consumer: 2, unacked_max_per_subscription: 3, ..OPTIONS };
+        let mut fixture = Fixture::with(SubscriptionOptions { unacked_max_of_host, ..limits }, Cache::Warm);
+        fixture.publish(10);
+        fixture.join(ConsumerSpec { is_host: true, ..Fixture::spec(1, SubType::Shared) }).unwrap();
+        fixture.flow(1, 100);
+        let is_blocked = fixture.sub.stats(&fixture.log, fixture.now).backlog.blocked_subscription_on_unacked_msgs;
+        assert_eq!((fixture.delivered.len(), is_blocked), expected);
+    }
+}
+
+#[test]
 fn skip_expiry_and_clear_unblock_a_consumer() {
     let options = SubscriptionOptions { unacked_max_per_consumer: 1, unacked_max_per_subscription: 1, ..OPTIONS };
     type Take = fn(&mut Fixture, Position);

@@ -130,6 +130,7 @@ impl TopicSettings {
         SubscriptionOptions {
             unacked_max_per_consumer: limits.unacked_messages_per_consumer.unwrap_or(0),
             unacked_max_per_subscription: limits.unacked_messages_per_subscription.unwrap_or(0),
+            unacked_max_of_host: limits.unacked_messages_quota.unwrap_or(0),
             delayed_delivery: self.policies.delayed_delivery.active,
         }
     }

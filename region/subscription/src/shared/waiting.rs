@@ -21,7 +21,7 @@ impl Shared {
         left: &mut u32,
     ) -> bool {
         for group in read_groups(&waiting) {
-            if *left == 0 || self.is_full(members.options) || !self.pace.may_continue(env) {
+            if *left == 0 || self.is_full(members.options, members.consumers) || !self.pace.may_continue(env) {
                 return true; // The next step, or the end of the call, handles the cause.
             }
             *left = left.saturating_sub(u32::try_from(group.len()).unwrap_or(u32::MAX));

@@ -292,6 +292,7 @@ impl Consumers {
             epoch: request.epoch,
             read_compacted: request.read_compacted,
             is_backup,
+            is_host: env.sessions.is_host(conn),
             metadata: request.metadata,
             address: session.info.peer.clone(),
             client_version: session.client_version.clone(),
