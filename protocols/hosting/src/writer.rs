@@ -1,6 +1,6 @@
 //! Publishes to one topic, with a producer for each partition that has messages.
 //!
-//! Messages are not batched: a backlog then counts messages, and Key_Shared subscriptions and selectors are exact.
+//! An entry has one message: a backlog then counts messages, and Key_Shared subscriptions and selectors are exact.
 //!
 //! **Invariants**
 //! - I1  a partition's messages are sent in order, and after a reconnect again from the oldest without a receipt.
@@ -16,12 +16,15 @@ use entry::EntryFormat;
 use service::{ClientId, Error, ErrorKind, Event, Message, Ticket};
 use std::collections::VecDeque;
 use std::time::Duration;
-use wire::payload::{build_body, murmur3_32};
-use wire::pulsar::{KeyValue, MessageMetadata};
+use wire::payload::{BatchBuilder, build_body, murmur3_32};
+use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
 
 const IN_FLIGHT_BYTES_MAX: usize = 4 << 20;
 /// An unused writer closes its producers, which count against quotas and keep a topic from being deleted.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+/// Slightly below the broker's limits for the properties in an entry's metadata.
+const PROPERTIES_MAX: usize = 1_000;
+const PROPERTY_BYTES_MAX: usize = 60 << 10;
 
 /// A message that waits for its receipt.
 pub(crate) struct Publish {
@@ -41,7 +44,7 @@ impl Publish {
         cx: &Context,
     ) -> Self {
         let key_hash = message.key.as_ref().map_or(0, |key| murmur3_32(key.as_bytes()) & 0x7fff_ffff);
-        let metadata = MessageMetadata {
+        let mut metadata = MessageMetadata {
             producer_name: cx.producer_name.clone(),
             sequence_id: ticket.0,
             publish_time: cx.now.wall_ms,
@@ -50,10 +53,11 @@ impl Publish {
             partition_key: message.key,
             event_time: message.event_time_ms,
             deliver_at_time: message.deliver_at_ms.map(|at| i64::try_from(at).unwrap_or(i64::MAX)),
-            uncompressed_size: u32::try_from(message.payload.len()).ok(),
             ..MessageMetadata::default()
         };
-        Self { ticket, sender, key_hash, body: build_body(&metadata, &message.payload) }
+        let payload = batch_if_needed(&mut metadata, message.payload);
+        metadata.uncompressed_size = u32::try_from(payload.len()).ok();
+        Self { ticket, sender, key_hash, body: build_body(&metadata, &payload) }
     }
 
     /// Its memory here and in the broker.
@@ -65,6 +69,25 @@ impl Publish {
         cx.completed.extend(self.sender.map(|sender| (sender, self.size())));
         cx.events.push_back(Event::Done(self.ticket, outcome));
     }
+}
+
+/// Makes a message whose properties do not fit into the metadata a batch of one, which has them in its payload.
+fn batch_if_needed(metadata: &mut MessageMetadata, payload: bytes::Bytes) -> bytes::Bytes {
+    const ENCODING_BYTES: usize = 8;
+    let bytes: usize = metadata.properties.iter().map(|pair| ENCODING_BYTES + pair.key.len() + pair.value.len()).sum();
+    if metadata.properties.len() <= PROPERTIES_MAX && bytes <= PROPERTY_BYTES_MAX {
+        return payload;
+    }
+    let single = SingleMessageMetadata {
+        properties: std::mem::take(&mut metadata.properties),
+        partition_key: metadata.partition_key.clone(),
+        event_time: metadata.event_time,
+        ..SingleMessageMetadata::default()
+    };
+    let mut batch = BatchBuilder::default();
+    batch.push(single, &payload);
+    metadata.num_messages_in_batch = Some(1);
+    batch.finish()
 }
 
 struct Producer {
