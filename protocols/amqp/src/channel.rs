@@ -6,7 +6,7 @@ use crate::consumers::Consumers;
 use crate::content::{Assembly, Publish};
 use crate::context::Context;
 use crate::exception::{Code, MethodId, Result};
-use crate::frame::{self, BASIC_ACK, BASIC_PUBLISH, Frame, method, short};
+use crate::frame::{self, BASIC_ACK, BASIC_PUBLISH, BASIC_QOS, Frame, method, short};
 use crate::limits::CHANNEL_BYTES;
 use crate::requests::{self, Response, invalid_method, queue_name};
 use crate::transaction::Transaction;
@@ -44,6 +44,8 @@ pub(crate) struct Channel {
     transaction: Option<Transaction>,
     steps: VecDeque<Step>,
     awaited: Option<Response>,
+    /// The tags of consumers that the server has cancelled, until the client is told.
+    cancelled: Vec<String>,
     memory: Reservation,
 }
 
@@ -64,6 +66,7 @@ impl Channel {
             transaction: None,
             steps: VecDeque::new(),
             awaited: None,
+            cancelled: Vec::new(),
             memory,
         })
     }
@@ -172,11 +175,16 @@ impl Channel {
             }
             Notice::Cancelled { error, .. } if error.kind == ErrorKind::AccessRefused => return Err(error.into()),
             Notice::Cancelled { consumer, .. } => {
-                if let Some(tag) = self.consumers.remove(consumer).filter(|_| cx.peer.hello.accepts_cancel) {
-                    cx.send(number, &method!(Basic, basic::Cancel { consumer_tag: short(&tag), nowait: true }));
-                }
+                self.cancelled.extend(self.consumers.remove(consumer).filter(|_| cx.peer.hello.accepts_cancel));
             }
+            Notice::TimedOut { error, .. } => return Err(error.into()),
             Notice::Drained { .. } | Notice::Resumed(_) => (),
+        }
+        // A client may close its channel at `basic.cancel`, and would then miss the response to its own `queue.delete`.
+        if !matches!(self.awaited, Some(Response::Deleted)) {
+            for tag in std::mem::take(&mut self.cancelled) {
+                cx.send(number, &method!(Basic, basic::Cancel { consumer_tag: short(&tag), nowait: true }));
+            }
         }
         Ok(())
     }
@@ -189,6 +197,10 @@ impl Channel {
     fn on_method(&mut self, frame: Frame<'_>, cx: &mut Context<'_>) -> Result {
         use channel::AMQPMethod::{Close, Flow, Open};
         let (method, arguments) = frame.decode()?;
+        // The codec does not return this field.
+        if self.method == BASIC_QOS && frame.arguments().array()? != [0; 4] {
+            cx.host.warn("the prefetch-size of basic.qos is ignored; use prefetch-count".to_owned(), cx.env);
+        }
         match method {
             AMQPClass::Basic(method) => self.on_basic(method, &arguments, cx)?,
             AMQPClass::Exchange(method) => self.request(requests::for_exchange(method, arguments)?, cx),

@@ -3,7 +3,7 @@
 use crate::context::Context;
 use crate::exception::{Code, Result};
 use amq_protocol::protocol::basic;
-use queues::{ChannelId, ConsumeSpec, ConsumerHandle, Table, Value, field};
+use queues::{ChannelId, ConsumeSpec, ConsumerHandle, Table};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
@@ -19,7 +19,7 @@ impl Consumers {
         // Celery expects the specification's meaning from any product but RabbitMQ. It raises the count of a running
         // consumer for each task that it holds until a later time, and would otherwise stop receiving.
         if qos.global || cx.peer.hello.product == "py-amqp" {
-            cx.host.set_channel_prefetch(id, qos.prefetch_count.into());
+            cx.host.set_channel_prefetch(id, qos.prefetch_count.into(), qos.global);
         } else {
             self.prefetch = qos.prefetch_count;
         }
@@ -39,15 +39,14 @@ impl Consumers {
         if self.handles.contains_key(&name) {
             return Err(Code::NOT_ALLOWED.because(format!("attempt to reuse consumer tag '{name}'")));
         }
-        let priority = field(arguments, "x-priority").map_or(Some(0), Value::as_i64);
+        let priority = cx.host.consumer_priority(&queue, arguments, cx.env)?;
         Ok(ConsumeSpec {
             queue,
             name,
             is_auto_ack: consume.no_ack,
             is_exclusive: consume.exclusive,
             prefetch: self.prefetch.into(),
-            priority: priority
-                .ok_or_else(|| Code::PRECONDITION_FAILED.because("invalid arg 'x-priority': give an integer"))?,
+            priority,
             ..ConsumeSpec::default()
         })
     }

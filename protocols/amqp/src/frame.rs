@@ -14,6 +14,7 @@ pub(crate) const OVERHEAD: usize = 8;
 const END: u8 = 0xCE;
 
 pub(crate) const BASIC: u16 = 60;
+pub(crate) const BASIC_QOS: MethodId = (BASIC, 10);
 pub(crate) const BASIC_PUBLISH: MethodId = (BASIC, 40);
 const BASIC_DELIVER: MethodId = (BASIC, 60);
 pub(crate) const BASIC_GET: MethodId = (BASIC, 70);

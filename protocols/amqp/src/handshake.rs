@@ -6,7 +6,7 @@ use crate::frame::{self, Frame, Kind, PROTOCOL_HEADER, method, short};
 use crate::limits::{CHANNELS_MAX, FRAME_BYTES_MAX, FRAME_BYTES_MIN, HEARTBEAT_SECONDS};
 use amq_protocol::protocol::{AMQPClass, connection};
 use amq_protocol::types::{AMQPValue, FieldTable};
-use bytes::{Buf, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use queues::{Table, Value, field};
 use serde::{Deserialize, Serialize};
 use service::{Handshake, Login, Refusal, Step};
@@ -42,6 +42,10 @@ pub(crate) struct Hello {
 }
 
 impl Hello {
+    pub(crate) fn encode(&self) -> Bytes {
+        postcard::to_extend(self, vec![HELLO_TAG]).expect("plain fields").into()
+    }
+
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let hello: Self = postcard::from_bytes(bytes.strip_prefix(&[HELLO_TAG])?).ok()?;
         (FRAME_BYTES_MIN..=FRAME_BYTES_MAX).contains(&hello.frame_max).then_some(hello)
@@ -171,7 +175,7 @@ impl Negotiation {
                 self.hello.tune(&tune).map(|()| None)
             }
             (Stage::Open, 0, AMQPClass::Connection(Open(open))) => {
-                let hello = postcard::to_extend(&self.hello, vec![HELLO_TAG]).expect("plain fields").into();
+                let hello = self.hello.encode();
                 Ok(Some(Step::Attach { namespace: amqp1::namespace_of(open.virtual_host.as_str()), hello }))
             }
             (_, 0, AMQPClass::Connection(Close(_))) => {

@@ -8,6 +8,8 @@ use queues::{Dialect, Message, Value};
 use std::borrow::Cow;
 
 const CLUSTER_ID: &str = "cluster-id";
+/// The extension of a message whose table of headers is present, but empty.
+const EMPTY_HEADERS: &str = "empty-headers";
 /// Counts the headers that did not fit into the frame.
 const OMITTED_HEADERS: &str = "x-omitted-headers";
 /// Leaves room for all other properties.
@@ -32,7 +34,11 @@ pub(crate) fn decode(mut reader: Reader<'_>, message: &mut Message) -> Result {
     let id = |bytes| text_or(bytes, Value::Binary);
     message.content_type = list.next(Reader::short_text)?;
     message.content_encoding = list.next(Reader::short_text)?;
-    message.headers = list.next(Reader::table)?.unwrap_or_default();
+    let headers = list.next(Reader::table)?;
+    if headers.as_ref().is_some_and(Vec::is_empty) {
+        message.extensions.push((EMPTY_HEADERS.to_owned(), String::new()));
+    }
+    message.headers = headers.unwrap_or_default();
     message.delivery_mode = list.next(Reader::byte)?;
     message.priority = list.next(Reader::byte)?;
     message.correlation_id = list.next(Reader::short_bytes)?.map(id);
@@ -86,7 +92,7 @@ fn encode_within(out: &mut Vec<u8>, message: &Message, headers_bytes_max: usize)
     let mut long_ids = Vec::new();
     let correlation_id = short_id(message.correlation_id.as_ref(), "x-correlation-id", &mut long_ids);
     let message_id = short_id(message.message_id.as_ref(), "x-message-id", &mut long_ids);
-    let has_headers = !message.headers.is_empty() || !long_ids.is_empty();
+    let has_headers = !message.headers.is_empty() || !long_ids.is_empty() || message.extension(EMPTY_HEADERS).is_some();
     let headers = headers.iter().map(|(name, value)| (name.as_str(), value)).chain(long_ids);
     let put_id = |out: &mut Vec<u8>, id: Cow<'_, [u8]>| {
         out.push(id.len() as u8);

@@ -11,11 +11,15 @@ use queues::{BindingSpec, Declare, Destination, ExchangeSpec, QueueSpec, Reply, 
 pub(crate) enum Response {
     None,
     Fixed(Box<AMQPClass>),
-    Declared,
+    /// With the name that the client gave, if any. pika waits for that name, even if line breaks were removed from it.
+    Declared(String),
     Purged,
     Deleted,
     Got,
-    Consuming { tag: String, nowait: bool },
+    Consuming {
+        tag: String,
+        nowait: bool,
+    },
 }
 
 impl From<AMQPClass> for Response {
@@ -30,7 +34,8 @@ impl Response {
         let count = |messages: u64| messages.min(i32::MAX as u64) as u32;
         let method = match (self, reply) {
             (Self::Fixed(method), _) => *method,
-            (Self::Declared, Reply::Queue { name, messages, consumers: consumer_count }) => {
+            (Self::Declared(given), Reply::Queue { name, messages, consumers: consumer_count }) => {
+                let name = if given.is_empty() { name } else { given };
                 method!(Queue, queue::DeclareOk { queue: short(&name), message_count: count(messages), consumer_count })
             }
             (Self::Purged, Reply::Removed { messages }) => {
@@ -130,7 +135,8 @@ pub(crate) fn for_queue(method: queue::AMQPMethod, arguments: Table, last_queue:
                 is_auto_delete: declare.auto_delete,
                 arguments,
             };
-            (Request::DeclareQueue(spec), Response::Declared, declare.nowait)
+            let response = Response::Declared(spec.name.clone());
+            (Request::DeclareQueue(spec), response, declare.nowait)
         }
         Method::Bind(bind) => {
             let spec = queue_binding(bind.exchange, bind.queue, bind.routing_key, arguments)?;

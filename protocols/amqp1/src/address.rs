@@ -68,6 +68,16 @@ impl Address {
         !matches!(self, Self::Exchange { .. }) && self.name().starts_with("amq.gen-")
     }
 
+    /// About a name that has a special meaning in ActiveMQ.
+    pub(crate) fn warning(&self) -> Option<String> {
+        let (Self::Queue(name) | Self::Topic(name)) = self else { return None };
+        let is_special = name.contains([',', '?'])
+            || name.split('.').any(|word| matches!(word, "*" | ">" | "#" | "VirtualTopic"))
+            || name.starts_with("ActiveMQ.Advisory.");
+        let rule = "wildcard, composite, virtual and advisory destinations and their options are not supported";
+        is_special.then(|| format!("address '{name:.255}' is taken as a plain name: {rule}; use an exchange"))
+    }
+
     /// The request that creates it on first use.
     pub(crate) fn creation(&self) -> Option<Request> {
         match self.clone() {

@@ -5,7 +5,7 @@ use crate::codec::descriptor::{BEGIN, CLOSE, END};
 use crate::codec::encode::Composite;
 use crate::codec::frame::{Frame, KEEP_ALIVE, Layer, write_frame};
 use crate::codec::performative::{Begin, Open, TransactionId};
-use crate::context::{Context, LINK_TOKEN, Peer};
+use crate::context::{Context, LINK_TOKEN, Peer, SETTLED_TOKEN};
 use crate::error::{Error, Result, condition};
 use crate::limits::{CHANNEL_MAX, IDLE_TIMEOUT};
 use crate::link::locate;
@@ -164,7 +164,7 @@ impl Connection {
             (Notice::Confirm { token, result, .. }, _) if channel.label == COMMIT_LABEL => {
                 self.transactions.on_stored(TransactionId(token), result.map_err(Error::from));
             }
-            (Notice::Confirm { token, result, .. }, Some(session)) => {
+            (Notice::Confirm { token, result, .. }, Some(session)) if token != SETTLED_TOKEN => {
                 session.confirm(channel, token as u32, result.map_err(Error::from), context);
             }
             (notice, Some(session)) => session.notify(channel, notice, &mut self.transactions, context),

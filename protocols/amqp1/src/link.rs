@@ -105,6 +105,11 @@ impl Link {
             (Notice::Cancelled { error, .. }, State::Sender(_)) => {
                 return Err(Error::from(error).replacing(condition::NOT_FOUND, condition::RESOURCE_DELETED));
             }
+            (Notice::TimedOut { error, .. }, State::Sender(_)) => return Err(error.into()),
+            // The outcome of a settled delivery cannot carry the error. A full queue was declared to drop such messages.
+            (Notice::Confirm { result: Err(error), .. }, State::Receiver(_)) if !error.is_queue_full() => {
+                return Err(error.into());
+            }
             _ => (),
         }
         Ok(())

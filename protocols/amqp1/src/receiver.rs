@@ -7,18 +7,20 @@ use crate::codec::descriptor::{
 };
 use crate::codec::encode::{Composite, Encode, NULL};
 use crate::codec::performative::{Attach, RECEIVER, SETTLE_SECOND, TransactionId, Transfer};
-use crate::context::Context;
+use crate::context::{Context, SETTLED_TOKEN};
 use crate::error::{Error, Result, condition};
 use crate::limits::{LINK_CREDIT, METADATA_BYTES_MAX};
 use crate::message::{self, Sections};
 use crate::transactions::Transactions;
 use crate::window::{LinkFlow, Window};
-use queues::{ChannelId, Message};
+use queues::{ChannelId, Message, field};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// How many prepared topics an anonymous link remembers.
 const RELAY_TOPICS_MAX: usize = 1_000;
+/// The properties with which ActiveMQ repeats a message.
+const REPEATING_SCHEDULE: [&str; 2] = ["AMQ_SCHEDULED_CRON", "AMQ_SCHEDULED_REPEAT"];
 
 pub(crate) enum Target {
     Fixed(Address),
@@ -157,6 +159,11 @@ impl Receiver {
             }
         };
         let message = message::decode(&sections, &address, context)?;
+        if let Some(name) = REPEATING_SCHEDULE.into_iter().find(|name| field(&message.headers, name).is_some()) {
+            let text =
+                format!("property '{name}' of a message to '{:.255}' is ignored; it is delivered once", address.name());
+            context.vhost.warn(text, context.env);
+        }
         if !is_prepared && let Some(request) = context.prepare_target(&address)? {
             let memory = context.peer.budget.reserve(message.size())?;
             self.waiting = Some(Box::new((incoming, address, message, memory)));
@@ -201,13 +208,18 @@ impl Receiver {
         context: &mut Context<'_>,
     ) -> Result<Response> {
         if let Some(id) = incoming.transaction {
+            if let Address::Exchange { name, .. } = &address
+                && !context.vhost.has_route(context.peer.client, name, &message)
+            {
+                return Ok(Response::Released);
+            }
             return transactions.add_publish(id, address, message).map(|()| Response::Accepted);
         }
-        let token = (!incoming.is_settled).then_some(incoming.id.into());
-        if !context.publish(self.channel, &address, message, token)? {
+        let token = if incoming.is_settled { SETTLED_TOKEN } else { incoming.id.into() };
+        if !context.publish(self.channel, &address, message, Some(token))? {
             return Ok(Response::Released);
         }
-        self.unconfirmed += u32::from(token.is_some());
+        self.unconfirmed += u32::from(!incoming.is_settled);
         Ok(Response::Later)
     }
 

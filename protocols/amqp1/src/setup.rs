@@ -51,6 +51,9 @@ impl Setup {
             Some(name) => Some(Address::named(name.clone(), is_topic)),
             None => terminus.address.map(|text| Address::parse(text, is_topic)).transpose()?,
         };
+        if let Some(warning) = address.as_ref().and_then(Address::warning) {
+            context.vhost.warn(warning, context.env);
+        }
         if attach.role == RECEIVER {
             return self.advance_source(attach, channel, address, reply, context);
         }
@@ -104,6 +107,7 @@ impl Setup {
             is_auto_ack: attach.send_mode == Some(SETTLED),
             is_browser: queue_source.is_some_and(|source| source.is_copy),
             needs_credit: true,
+            priority: attach.priority,
             selector: queue_source.and_then(selector),
             ..ConsumeSpec::default()
         })))

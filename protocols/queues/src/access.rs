@@ -62,10 +62,14 @@ impl<'a> Access<'a> {
         self.check_consume(&queue.definition, env).map(|()| queue)
     }
 
+    pub(crate) fn may_consume(&self, queue: &QueueDefinition) -> bool {
+        let (topic, subscription) = (&queue.location.topic, &queue.location.subscription);
+        self.permissions.allows_subscription(topic, subscription) || self.temporary_owner(topic) == Some(self.client)
+    }
+
     pub(crate) fn check_consume(&self, queue: &QueueDefinition, env: &mut dyn Env) -> Result<()> {
         let (topic, subscription) = (&queue.location.topic, &queue.location.subscription);
-        if self.permissions.allows_subscription(topic, subscription) || self.temporary_owner(topic) == Some(self.client)
-        {
+        if self.may_consume(queue) {
             return Ok(());
         }
         self.deny(
@@ -106,7 +110,9 @@ impl<'a> Access<'a> {
         match settings.dead_letter_exchange.as_deref() {
             None => Ok(()),
             Some("") => {
-                self.check_produce(&names::topic(settings.dead_letter_key.as_deref().unwrap_or(name), env), true, env)
+                let target = settings.dead_letter_key.as_deref().unwrap_or(name);
+                self.check_produce(&names::topic(target, env), true, env)?;
+                self.check_produce(&names::topic(&names::resolve(target, |_| false), env), true, env)
             }
             Some(exchange) => self.check_namespace(Action::Produce, exchange, env),
         }

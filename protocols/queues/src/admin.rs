@@ -3,7 +3,6 @@
 use crate::api::{ConsumerHandle, Destination};
 use crate::barrier::Operation;
 use crate::channels::Block;
-use crate::definition::QueueSettings;
 use crate::exchanges::{Binding, Exchange};
 use crate::message::Message;
 use crate::parts::Parts;
@@ -121,10 +120,6 @@ fn describe_binding(binding: &Binding) -> Json {
 
 fn describe_queue(queue: &Queue) -> Json {
     let definition = &queue.definition;
-    let (mut arguments, defaults) = (json!(definition.settings), json!(QueueSettings::default()));
-    if let Some(arguments) = arguments.as_object_mut() {
-        arguments.retain(|name, value| name.starts_with("x-") && *value != defaults[name]);
-    }
     json!({
         "name": definition.name,
         "topic": definition.location.topic,
@@ -132,7 +127,7 @@ fn describe_queue(queue: &Queue) -> Json {
         "durable": definition.settings.is_durable,
         "exclusive": definition.is_exclusive,
         "autoDelete": definition.settings.is_auto_delete,
-        "arguments": arguments,
+        "arguments": definition.settings.arguments(),
         "selector": definition.subscription.as_ref().map(|own| &own.selector),
         "messagesReady": queue.length(),
         "messagesUnacknowledged": queue.unsettled,

@@ -242,6 +242,11 @@ pub enum Notice {
         consumer: ConsumerHandle,
         error: Error,
     },
+    /// A delivery was not settled within its queue's `x-consumer-timeout`. The caller closes the channel.
+    TimedOut {
+        channel: ChannelId,
+        error: Error,
+    },
     /// See [`crate::VirtualHost::must_wait`].
     Resumed(ClientId),
 }
@@ -261,6 +266,7 @@ impl Notice {
             | Self::Confirm { channel, .. }
             | Self::Deliver { channel, .. }
             | Self::Drained { channel, .. }
+            | Self::TimedOut { channel, .. }
             | Self::Cancelled { channel, .. } => (channel.client, Some(channel)),
             Self::Resumed(client) => (client, None),
         }

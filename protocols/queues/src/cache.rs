@@ -1,5 +1,6 @@
 //! The messages that all queues have in memory. The oldest make room for new ones, and are read again when needed.
 
+use crate::delivery_counts::DeliveryCounts;
 use crate::limits::CACHE_BYTES_MAX;
 use crate::message::Message;
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ pub(crate) struct Cache {
     pub bytes: usize,
     /// The entries of all windows, with or without their messages.
     pub window_entries: usize,
+    pub delivery_counts: DeliveryCounts,
 }
 
 impl Cache {

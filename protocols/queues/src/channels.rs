@@ -8,7 +8,8 @@ use crate::limits::{
     UNSETTLED_MAX, UNSETTLED_PER_CLIENT_MAX, UNSETTLED_PER_CLIENT_MIN,
 };
 use crate::window::{Cursor, Entry};
-use base::FixedMap;
+use base::timers::Timers;
+use base::{FixedMap, Mono};
 use selector::Rule;
 use service::{ClientId, Env, Permissions};
 use std::collections::{BTreeMap, BTreeSet, VecDeque, btree_map};
@@ -45,7 +46,11 @@ enum Input {
 pub(crate) struct Channel {
     pub consumers: BTreeSet<ConsumerHandle>,
     pub unsettled: BTreeMap<u64, Unsettled>,
+    /// The tags of those that have a deadline.
+    deadlines: BTreeSet<(Mono, u64)>,
     pub prefetch: u32,
+    /// While the prefetch limit is reached, consumers that do not acknowledge wait too.
+    pub prefetch_holds_all: bool,
     pub is_paused: bool,
     /// For direct reply-to.
     pub reply_address: Option<String>,
@@ -61,6 +66,8 @@ pub(crate) struct Unsettled {
     pub queue: QueueId,
     pub consumer: Option<ConsumerHandle>,
     pub entry: Entry,
+    /// From the queue's `x-consumer-timeout`.
+    pub deadline: Option<Mono>,
 }
 
 pub(crate) struct Consumer {
@@ -115,6 +122,8 @@ pub(crate) struct Channels {
     pub unblocked: VecDeque<ConsumerHandle>,
     /// The deliveries of closed channels, to requeue.
     abandoned: VecDeque<btree_map::IntoValues<u64, Unsettled>>,
+    /// No later than each channel's first deadline.
+    timeouts: Timers<ChannelId>,
     pub unsettled: usize,
     pub deliveries: u64,
     selector_bytes: usize,
@@ -147,6 +156,7 @@ impl Channels {
     pub(crate) fn close(&mut self, id: ChannelId) {
         let (Some(channel), Some(client)) = (self.by_id.remove(&id), self.clients.get_mut(&id.client)) else { return };
         client.channels.remove(&id);
+        self.timeouts.set(id, None);
         if !channel.unsettled.is_empty() {
             client.unsettled -= channel.unsettled.len();
             self.unsettled -= channel.unsettled.len();
@@ -257,11 +267,12 @@ impl Channels {
     pub(crate) fn block(&self, consumer: &Consumer, env: &dyn Env) -> Option<Block> {
         let (channel, needs_ack) = (self.by_id.get(&consumer.channel)?, !consumer.is_presettled());
         let (unsettled, limit) = self.unsettled_of(consumer.channel.client);
+        let is_channel_full = channel.prefetch > 0 && channel.prefetched >= channel.prefetch;
         let blocks = [
             (consumer.credit == Some(0), Block::Credit),
             (consumer.room() == 0, Block::Prefetch),
             (channel.is_paused, Block::ChannelPaused),
-            (needs_ack && channel.prefetch > 0 && channel.prefetched >= channel.prefetch, Block::ChannelPrefetch),
+            (is_channel_full && (needs_ack || channel.prefetch_holds_all), Block::ChannelPrefetch),
             (!env.is_writable(consumer.channel.client), Block::Socket),
             (needs_ack && unsettled >= limit, Block::UnsettledLimit),
         ];
@@ -286,7 +297,7 @@ impl Channels {
         &mut self,
         id: ChannelId,
         consumer: Option<ConsumerHandle>,
-        kept: Option<(QueueId, Entry)>,
+        kept: Option<Unsettled>,
     ) -> Option<u64> {
         let channel = self.by_id.get_mut(&id)?;
         channel.last_tag += 1;
@@ -296,11 +307,17 @@ impl Channels {
             consumer.unsettled += u32::from(kept.is_some());
             consumer.last_delivery = self.deliveries;
         }
-        if let Some((queue, entry)) = kept {
+        if let Some(unsettled) = kept {
             self.clients.get_mut(&id.client)?.unsettled += 1;
             self.unsettled += 1;
             channel.prefetched += u32::from(consumer.is_some());
-            channel.unsettled.insert(channel.last_tag, Unsettled { queue, consumer, entry });
+            if let Some(at) = unsettled.deadline {
+                channel.deadlines.insert((at, channel.last_tag));
+                if self.timeouts.get(id).is_none_or(|earlier| at < earlier) {
+                    self.timeouts.set(id, Some(at));
+                }
+            }
+            channel.unsettled.insert(channel.last_tag, unsettled);
         }
         Some(channel.last_tag)
     }
@@ -308,6 +325,9 @@ impl Channels {
     pub(crate) fn settle(&mut self, id: ChannelId, tag: u64, env: &dyn Env) -> Option<Unsettled> {
         let (channel, client) = (self.by_id.get_mut(&id)?, self.clients.get_mut(&id.client)?);
         let unsettled = channel.unsettled.remove(&tag)?;
+        if let Some(at) = unsettled.deadline {
+            channel.deadlines.remove(&(at, tag));
+        }
         self.unsettled -= 1;
         client.unsettled -= 1;
         if !client.parked.is_empty() && env.is_writable(id.client) {
@@ -322,6 +342,29 @@ impl Channels {
             }
         }
         Some(unsettled)
+    }
+
+    /// A channel that has not settled a delivery by its deadline, and the delivery's queue, which still `exists`.
+    pub(crate) fn pop_timed_out(
+        &mut self,
+        now: Mono,
+        exists: impl Fn(QueueId) -> bool,
+    ) -> Option<(ChannelId, QueueId)> {
+        while let Some(id) = self.timeouts.pop_due(now) {
+            let Some(channel) = self.by_id.get_mut(&id) else { continue };
+            let overdue = channel.deadlines.extract_if(..=(now, u64::MAX), |_| true);
+            let mut queues = overdue.filter_map(|(_, tag)| Some(channel.unsettled.get(&tag)?.queue));
+            if let Some(queue) = queues.find(|queue| exists(*queue)) {
+                return Some((id, queue));
+            }
+            drop(queues);
+            self.timeouts.set(id, channel.deadlines.first().map(|(at, _)| *at));
+        }
+        None
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.timeouts.next()
     }
 
     pub(crate) fn start_turn(&mut self) {

@@ -4,7 +4,9 @@ use crate::access::Access;
 use crate::api::{ChannelId, ConsumerHandle, Destination, Notice, Outcome};
 use crate::barrier::Operation;
 use crate::channels::Unsettled;
+use crate::error::ErrorKind;
 use crate::parts::Parts;
+use crate::queue::Queue;
 use crate::{dispatch, lifecycle};
 use service::{Action, ClientId, Env, Permissions};
 use std::sync::Arc;
@@ -37,11 +39,31 @@ pub(crate) fn settle(parts: &mut Parts, id: ChannelId, tag: u64, outcome: Outcom
     true
 }
 
-fn return_to_queue(parts: &mut Parts, Unsettled { queue, entry, .. }: Unsettled, outcome: Outcome, env: &mut dyn Env) {
+fn return_to_queue(parts: &mut Parts, unsettled: Unsettled, outcome: Outcome, env: &mut dyn Env) {
+    let Unsettled { queue, consumer, entry, .. } = unsettled;
     let Some(queue) = parts.queues.get_mut(queue) else { return parts.cache.remove(entry.slot) };
-    queue.settle(entry, outcome, &mut parts.cache, env);
-    if outcome != Outcome::Ack {
+    let is_exhausted = queue.settle(entry, outcome, &mut parts.cache, env);
+    let (name, settings) = (queue.name(), &queue.definition.settings);
+    if is_exhausted && settings.dead_letter_exchange.is_none() {
+        let remedy = "give it an x-dead-letter-exchange, or an x-delivery-limit of -1";
+        parts.warnings.log(format!("queue '{name}' drops messages that exceed its delivery limit; {remedy}"), env);
+    }
+    let is_handover = settings.is_single_active && queue.rotation.preferred() != consumer;
+    if is_handover {
+        queue.rotation.enter_preferred();
+    }
+    if outcome != Outcome::Ack || is_handover {
         parts.schedule.wake(queue.id);
+    }
+}
+
+pub(crate) fn time_out(parts: &mut Parts, env: &mut dyn Env) {
+    while let Some((channel, id)) = parts.channels.pop_timed_out(env.now().mono, |id| parts.queues.get(id).is_some()) {
+        let name = parts.queues.get(id).map_or("", Queue::name);
+        let rule = format!("queue '{name}' allows only its x-consumer-timeout; acknowledge sooner, or raise that");
+        let error = ErrorKind::PreconditionFailed.because(format!("delivery acknowledgement timed out: {rule}"));
+        parts.warnings.log(error.text.clone(), env);
+        parts.notices.push_back(Notice::TimedOut { channel, error });
     }
 }
 

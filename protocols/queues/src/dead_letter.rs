@@ -1,13 +1,41 @@
-//! The history that a dead letter carries in `x-death`, and the cycles that it reveals.
+//! What a message carries for dead-lettering: its hidden keys, and its history in `x-death`, which reveals cycles.
 
 use crate::definition::QueueDefinition;
+use crate::limits::TYPED_PROPERTY_BYTES_MAX;
 use crate::message::Message;
 use crate::reason::Reason;
-use crate::routing::{self, BCC, CC};
+use crate::routing::{self, BCC, CC, REPLACED_KEYS};
 use crate::value::{Table, Value, field, set_field};
 use std::collections::BTreeSet;
 
 const DEATHS: &str = "x-death";
+/// The extension of a message whose publisher has set `x-death`, as when it sends a dead letter again with its headers.
+const COPIED_DEATHS: &str = "copied-deaths";
+/// The extension with the keys of the header `BCC`, as a JSON array.
+const HIDDEN_KEYS: &str = "bcc";
+
+/// A client's message starts a new history, although its consumers see the publisher's header until it dies.
+pub(crate) fn mark_published(message: &mut Message) {
+    if field(&message.headers, DEATHS).is_some() {
+        message.extensions.push((COPIED_DEATHS.to_owned(), String::new()));
+    }
+}
+
+/// Keeps the keys in `BCC` for dead-lettering, although the header is not stored.
+pub(crate) fn save_hidden_keys(message: &mut Message) {
+    let keys = Vec::from_iter(routing::listed_keys(message, BCC));
+    if !keys.is_empty() {
+        let json = serde_json::json!(keys).to_string();
+        message.extensions.push((HIDDEN_KEYS.to_owned(), json));
+    }
+}
+
+pub(crate) fn restore_hidden_keys(message: &mut Message) {
+    let json = message.take_extension(HIDDEN_KEYS).filter(|json| json.len() <= TYPED_PROPERTY_BYTES_MAX);
+    if let Some(keys) = json.and_then(|json| serde_json::from_str::<Vec<String>>(&json).ok()) {
+        set_field(&mut message.headers, BCC, Value::Array(keys.into_iter().map(Value::Text).collect()));
+    }
+}
 
 /// Latest first.
 fn deaths(message: &Message) -> impl Iterator<Item = &Table> {
@@ -21,6 +49,10 @@ fn text<'a>(death: &'a Table, name: &str) -> Option<&'a str> {
 
 /// Records a death, and addresses the message to the queue's dead-letter exchange.
 pub(crate) fn record(message: &mut Message, queue: &QueueDefinition, reason: Reason, now_ms: u64) {
+    if message.take_extension(COPIED_DEATHS).is_some() {
+        message.headers.retain(|(name, _)| name != DEATHS);
+    }
+    let is_first = deaths(message).next().is_none();
     let cause = [("reason", reason.name()), ("queue", queue.name.as_str()), ("exchange", message.exchange.as_str())];
     let is_repeated = |death: &Table| cause[..2].iter().all(|(name, own)| text(death, name) == Some(own));
     let (mut same, others): (Vec<_>, Vec<_>) = deaths(message).cloned().partition(is_repeated);
@@ -36,14 +68,16 @@ pub(crate) fn record(message: &mut Message, queue: &QueueDefinition, reason: Rea
     let headers = &mut message.headers;
     set_field(headers, DEATHS, Value::Array([death].into_iter().chain(others).map(Value::Table).collect()));
     for (name, text) in cause {
-        let first = format!("x-first-death-{name}");
-        if field(headers, &first).is_none() {
-            headers.push((first, text.into()));
+        if is_first {
+            set_field(headers, &format!("x-first-death-{name}"), text.into());
         }
         set_field(headers, &format!("x-last-death-{name}"), text.into());
     }
     if let Some(key) = &queue.settings.dead_letter_key {
-        headers.retain(|(name, _)| name != CC && name != BCC);
+        headers.retain(|(name, _)| name != BCC);
+        if field(headers, CC).is_some() && message.extension(REPLACED_KEYS).is_none() {
+            message.extensions.push((REPLACED_KEYS.to_owned(), String::new()));
+        }
         message.key = Some(key.clone());
     }
     message.exchange = queue.settings.dead_letter_exchange.clone().unwrap_or_default();

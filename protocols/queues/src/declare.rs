@@ -7,6 +7,7 @@ use crate::error::{ErrorKind, Result, check_limit, invalid, not_found};
 use crate::exchanges::Binding;
 use crate::limits::{EXCHANGES_MAX, EXCLUSIVE_QUEUES_PER_CLIENT_MAX, QUEUES_MAX, SELECTOR_BYTES_MAX};
 use crate::parts::Parts;
+use crate::queue::Queue;
 use crate::{filter, lifecycle, names, store};
 use service::{Action, ClientId, Env};
 
@@ -22,7 +23,9 @@ pub(crate) fn exchange(parts: &mut Parts, client: ClientId, spec: ExchangeSpec, 
     check_not_default(name)?;
     match (parts.exchanges.get(name), spec.mode) {
         (Ok(own), Declare::Exact) => {
-            return check_equivalent("exchange", name, &ExchangeSettings::parse(&spec)?, &own.settings);
+            check_equivalent("exchange", name, &ExchangeSettings::parse(&spec)?, &own.settings)?;
+            own.settings.warnings(&spec).into_iter().for_each(|text| parts.warnings.log(text, env));
+            return Ok(());
         }
         (found @ Ok(_), _) | (found, Declare::Passive) => return found.map(drop),
         (Err(_), _) => names::check_unreserved("exchange", name)?,
@@ -34,6 +37,7 @@ pub(crate) fn exchange(parts: &mut Parts, client: ClientId, spec: ExchangeSpec, 
         access.check_namespace(Action::Produce, name, env)?;
     }
     check_limit(parts.exchanges.by_name.len(), EXCHANGES_MAX, "exchanges per virtual host")?;
+    settings.warnings(&spec).into_iter().for_each(|text| parts.warnings.log(text, env));
     parts.store.put(store::EXCHANGE, name, &settings);
     parts.exchanges.insert(spec.name, settings);
     Ok(())
@@ -90,16 +94,7 @@ pub(crate) fn unbind(parts: &mut Parts, client: ClientId, spec: BindingSpec, env
 pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: &mut dyn Env) -> Result<QueueId> {
     let access = Access::of(parts, client)?;
     if spec.mode == Declare::Passive || parts.queues.named(&spec.name).is_some() {
-        let (name, queue) = (&spec.name, access.queue(&spec.name)?);
-        access.check_declare(&queue.definition, env)?;
-        if spec.mode == Declare::Exact {
-            if spec.is_exclusive != queue.definition.is_exclusive {
-                let text = format!("queue '{name}' exists with exclusive={}; declare it alike", !spec.is_exclusive);
-                return Err(ErrorKind::ResourceLocked.because(text));
-            }
-            check_equivalent("queue", name, &QueueSettings::parse(spec)?, &queue.definition.settings)?;
-        }
-        return Ok(queue.id);
+        return existing_queue(parts, client, spec, env);
     }
     let is_generated = spec.name.is_empty();
     let name = if is_generated {
@@ -115,6 +110,7 @@ pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: 
         is_exclusive: spec.is_exclusive,
         may_create_topic: true,
         owns_topic: is_generated,
+        may_dead_letter_anywhere: access.has_namespace(Action::Produce),
         keeps_rejected: spec.mode == Declare::IfMissing && spec.name != names::DEAD_LETTER_QUEUE,
         ..QueueDefinition::default()
     };
@@ -126,7 +122,34 @@ pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: 
         }
     }
     access.check_dead_letters(&definition.name, &definition.settings, env)?;
+    definition.settings.warnings(spec).into_iter().for_each(|text| parts.warnings.log(text, env));
     create(parts, client, definition, env)
+}
+
+fn existing_queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: &mut dyn Env) -> Result<QueueId> {
+    let (access, name) = (Access::of(parts, client)?, &spec.name);
+    let Queue { id, ref definition, .. } = *access.queue(name)?;
+    access.check_declare(definition, env)?;
+    if spec.mode != Declare::Exact {
+        return Ok(id);
+    }
+    if spec.is_exclusive != definition.is_exclusive {
+        let text = format!("queue '{name}' exists with exclusive={}; declare it alike", !spec.is_exclusive);
+        return Err(ErrorKind::ResourceLocked.because(text));
+    }
+    let settings = definition.settings.redeclared(name, &QueueSettings::parse(spec)?)?;
+    // Only a client that could have created the queue with these settings adds to them.
+    let may_change = access.may_consume(definition);
+    let allows_dead_letters = settings.dead_letters_follow_keys() && access.has_namespace(Action::Produce);
+    let Some(queue) = parts.queues.get_mut(id) else { return Ok(id) };
+    let own = &mut queue.definition;
+    if may_change && (own.settings != settings || (allows_dead_letters && !own.may_dead_letter_anywhere)) {
+        own.settings = settings;
+        own.may_dead_letter_anywhere |= allows_dead_letters;
+        queue.record(&mut parts.store, env);
+    }
+    queue.definition.settings.warnings(spec).into_iter().for_each(|text| parts.warnings.log(text, env));
+    Ok(id)
 }
 
 pub(crate) fn subscription(

@@ -1,6 +1,7 @@
 //! Moves the next message out of a queue's window: to a consumer, or away because it is filtered, expired or in excess.
 
 use crate::api::{ChannelId, ConsumerHandle, Delivery, Notice, QueueId};
+use crate::channels::Unsettled;
 use crate::definition::QueueKind;
 use crate::filter;
 use crate::message::Message;
@@ -10,6 +11,7 @@ use crate::value::{Value, set_field};
 use crate::window::Key;
 use service::Env;
 use std::sync::Arc;
+use std::time::Duration;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Progress {
@@ -77,7 +79,11 @@ fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option<Progress> 
     let (channel, is_browser) = (consumer.channel, consumer.spec.is_browser);
     let is_selective = is_browser || consumer.rule.is_some();
     let recipient = Recipient { channel, consumer: Some(handle), is_settled: consumer.is_presettled(), is_browser };
-    if !(is_browser || queue.is_active(handle)) || parts.channels.park_if_blocked(handle, env).is_some() {
+    let previous = queue.rotation.last_recipient.filter(|other| *other != handle);
+    let awaits_handover = queue.definition.settings.is_single_active
+        && previous.and_then(|other| parts.channels.consumers.get(&other)).is_some_and(|other| other.unsettled > 0);
+    let is_active = is_browser || (queue.is_active(handle) && !awaits_handover);
+    if !is_active || parts.channels.park_if_blocked(handle, env).is_some() {
         queue.rotation.leave(handle);
         return Some(Progress::Made);
     }
@@ -158,7 +164,10 @@ pub(crate) fn deliver(
         queue.ack(&entry, &mut parts.cache, env);
     }
     queue.unsettled += u64::from(kept.is_some());
-    let tag = parts.channels.deliver(to.channel, to.consumer, kept.map(|entry| (id, entry)))?;
+    queue.rotation.last_recipient = to.consumer.filter(|_| !to.is_browser).or(queue.rotation.last_recipient);
+    let deadline = queue.definition.settings.consumer_timeout_ms.map(|ms| env.now().mono + Duration::from_millis(ms));
+    let kept = kept.map(|entry| Unsettled { queue: id, consumer: to.consumer, entry, deadline });
+    let tag = parts.channels.deliver(to.channel, to.consumer, kept)?;
     Some(Delivery { tag, message, is_settled: to.is_settled, is_redelivered, delivery_count, publish_time_ms })
 }
 
@@ -177,6 +186,11 @@ fn trim(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option<Progress> {
     let is_filtering = queue.rule.is_some() && queue.window.next_for(&queue.filtered).is_some();
     if std::mem::replace(&mut queue.offered, queue.window.sequence) != queue.offered || is_filtering {
         return queue.window.head().map(|_| Progress::Made);
+    }
+    // A steady supply of higher priorities may keep a message from ever reaching the head.
+    let expired = queue.window.heads().find(|head| queue.expiry_of(head) <= env.now().wall_ms);
+    if let Some(key) = expired.map(|head| head.key) {
+        return expire(parts, id, key, env);
     }
     let entry = queue.must_drop_head().then(|| queue.window.take_head())??;
     queue.discard(entry, Reason::MaxLength, &mut parts.cache, env);

@@ -6,8 +6,9 @@ use crate::error::{Result, check_limit, invalid, not_found};
 use crate::limits::{BINDING_ARGUMENT_BYTES_MAX, BINDING_BYTES_MAX, BINDINGS_MAX, NAME_BYTES_MAX};
 use crate::store::{self, Store};
 use crate::trie::{self, Trie};
-use crate::typed_text;
+use crate::{names, typed_text};
 use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -98,6 +99,11 @@ impl Default for Exchanges {
 impl Exchanges {
     pub(crate) fn get(&self, name: &str) -> Result<&Exchange> {
         self.by_name.get(name).ok_or_else(|| not_found("exchange", name))
+    }
+
+    /// See [`names::resolve`].
+    pub(crate) fn resolve<'a>(&self, name: &'a str) -> Cow<'a, str> {
+        names::resolve(name, |name| self.by_name.contains_key(name))
     }
 
     pub(crate) fn insert(&mut self, name: String, settings: ExchangeSettings) {

@@ -5,7 +5,7 @@ use crate::barrier::Stage;
 use crate::channels::Channels;
 use crate::dead_letter;
 use crate::definition::{Location, Overflow, QueueDefinition, QueueSettings};
-use crate::error::{Error, Result};
+use crate::error::{Error, ErrorKind, Result};
 use crate::limits::{
     PENDING_BYTES_PER_SOURCE_MAX, READ_AHEAD_MESSAGES, STALLED_DUE_BYTES_MAX, STEP_MESSAGES, TURN_WORK,
     WRITING_BYTES_PER_QUEUE_MAX,
@@ -23,6 +23,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const CONGESTION_PAUSE: Duration = Duration::from_millis(100);
+/// How long a dead letter that no queue takes waits for its next routing, if it is kept.
+const PARKING_TIME: Duration = Duration::from_secs(5);
+
+/// Where a dead letter or a due message goes.
+struct Routed {
+    targets: Targets,
+    /// Why a dead letter goes nowhere, with the remedy.
+    obstacle: Option<String>,
+    /// It stays in its queue instead of being dropped.
+    is_kept: bool,
+}
+
+impl Routed {
+    fn of(targets: Targets) -> Self {
+        Self { targets, obstacle: None, is_kept: false }
+    }
+}
 
 pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
     // A purge is emptying the window, which later messages must not enter yet.
@@ -69,7 +86,8 @@ fn is_full(queue: &Queue, body_bytes: u64, channels: &Channels) -> bool {
     if settings.overflow == Overflow::DropHead {
         return false;
     }
-    let messages = queue.window.ready_count() as u64 + expected.messages + 1;
+    let kept = if settings.keeps_dead_letters() { queue.window.dead_count() } else { 0 };
+    let messages = (queue.window.ready_count() + kept) as u64 + expected.messages + 1;
     let bytes = queue.window.bytes + expected.bytes + body_bytes;
     let waiting = queue.rotation.waiting().take(STEP_MESSAGES).filter(|handle| queue.is_active(*handle));
     let takers = waiting.filter_map(|handle| channels.consumers.get(&handle)).filter(|own| own.rule.is_none());
@@ -79,20 +97,27 @@ fn is_full(queue: &Queue, body_bytes: u64, channels: &Channels) -> bool {
     }
 }
 
-/// As in a classic queue of RabbitMQ, a dead letter that meets a full queue is dropped.
+/// As in RabbitMQ, a dead letter that meets a full queue is dropped, unless its source has the strategy `at-least-once`.
 fn refuse(parts: &mut Parts, id: QueueId, job: JobId, message: Arc<service::Message>, env: &mut dyn Env) {
-    let (Some(&Purpose::Publish(client, _)), Some(queue)) = (parts.outbox.purpose(job), parts.queues.get(id)) else {
-        parts.counters.dead_letters_dropped += 1;
-        return publish::finish_queue_write(parts, id, job, Ok(()), env);
+    let Some(queue) = parts.queues.get(id) else { return publish::finish_write(parts, job, Ok(()), env) };
+    let (error, settings) = (Error::queue_full(queue.name()), &queue.definition.settings);
+    let keeps = |source| parts.queues.get(source).is_some_and(|own| own.definition.settings.keeps_dead_letters());
+    let client = match parts.outbox.purpose(job) {
+        Some(&Purpose::Publish(client, _)) => client,
+        Some(&Purpose::Forward(source, _)) if keeps(source) => {
+            return publish::fail_write(parts, id, job, message, error, env);
+        }
+        _ => {
+            let text =
+                format!("queue '{}' is full, and drops dead letters and delayed messages; consume it", queue.name());
+            parts.warnings.log(text, env);
+            parts.counters.dead_letters_dropped += 1;
+            return publish::finish_queue_write(parts, id, job, Ok(()), env);
+        }
     };
-    let error = Error::queue_full(queue.name());
-    let settings = &queue.definition.settings;
-    if settings.overflow == Overflow::RejectPublishDlx
-        && settings.dead_letter_exchange.is_some()
-        && !parts.outbox.is_congested()
-    {
+    if settings.overflow == Overflow::RejectPublishDlx && settings.dead_letter_exchange.is_some() {
         let mut message = mapping::decode(Arc::unwrap_or_clone(message));
-        if let Ok(targets) = route(parts, id, &mut message, Reason::MaxLength, env) {
+        if let Ok(Routed { targets, is_kept: false, .. }) = route(parts, id, &mut message, Reason::MaxLength, env) {
             publish::send(parts, targets, message, Purpose::Overflow(client), env);
         }
     }
@@ -102,6 +127,9 @@ fn refuse(parts: &mut Parts, id: QueueId, job: JobId, message: Arc<service::Mess
 /// In the delay queue, each message that is due counts as a dead letter.
 pub(crate) fn send_dead_letter(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
     let Some(queue) = parts.queues.get_mut(id) else { return };
+    if queue.unpark_at.take_if(|at| *at <= env.now().mono).is_some() {
+        queue.stranded -= queue.window.unpark() as u64;
+    }
     let limit = if queue.is_delay_queue() { STALLED_DUE_BYTES_MAX } else { PENDING_BYTES_PER_SOURCE_MAX };
     if queue.window.dead_count() == 0 || queue.forwarding_bytes > limit {
         return;
@@ -118,13 +146,21 @@ pub(crate) fn send_dead_letter(parts: &mut Parts, id: QueueId, env: &mut dyn Env
     if queue.definition.keeps_rejected && parts.queues.named(names::DEAD_LETTER_QUEUE).is_none() {
         create_dead_letter_queue(parts, env);
     }
-    parts.cache.remove(entry.slot);
     parts.schedule.wake(id);
     let mut message = Arc::unwrap_or_clone(message);
-    let targets = route(parts, id, &mut message, entry.reason.unwrap_or(Reason::Expired), env);
+    let routed = route(parts, id, &mut message, entry.reason.unwrap_or(Reason::Expired), env);
+    if let (Ok(Routed { obstacle: Some(obstacle), is_kept: true, .. }), Some(queue)) =
+        (&routed, parts.queues.get_mut(id))
+    {
+        queue.window.park(entry);
+        queue.unpark_at.get_or_insert(env.now().mono + PARKING_TIME);
+        (queue.stranded, queue.forward_error) = (queue.stranded + 1, Some(ErrorKind::NotFound.because(obstacle)));
+        return;
+    }
+    parts.cache.remove(entry.slot);
     let purpose = Purpose::Forward(id, Box::new(entry));
-    match targets {
-        Ok(targets) => publish::send(parts, targets, message, purpose, env),
+    match routed {
+        Ok(routed) => publish::send(parts, routed.targets, message, purpose, env),
         Err(error) => {
             let job = parts.outbox.start(purpose, 0, 1);
             publish::finish_write(parts, job, Err(error), env);
@@ -144,21 +180,27 @@ fn create_dead_letter_queue(parts: &mut Parts, env: &mut dyn Env) {
     parts.queues.insert(definition, env.now().mono).record(&mut parts.store, env);
 }
 
-fn route(parts: &mut Parts, id: QueueId, message: &mut Message, reason: Reason, env: &dyn Env) -> Result<Targets> {
+fn route(parts: &mut Parts, id: QueueId, message: &mut Message, reason: Reason, env: &mut dyn Env) -> Result<Routed> {
     let source = parts.queues.get(id).filter(|queue| !queue.is_delay_queue());
-    let targets = match source {
+    let routed = match source {
         Some(source) => route_dead_letter(parts, source, message, reason, env),
-        None => route_delayed(parts, message).map(|targets| targets.postpone_blocked(parts, env.now().mono)),
+        None => {
+            route_delayed(parts, message).map(|targets| Routed::of(targets.postpone_blocked(parts, env.now().mono)))
+        }
     };
     let header_work = (message.size() - message.body.len()) / 128;
-    parts.schedule.spend(header_work + targets.as_ref().map_or(TURN_WORK, |targets| targets.work));
-    match (source, targets.as_ref().map(Targets::count)) {
-        (Some(_), Ok(0)) => parts.counters.dead_letters_dropped += 1,
-        (Some(_), Ok(_)) => parts.counters.dead_lettered += 1,
-        (None, Ok(0)) => parts.counters.unroutable += 1,
-        _ => (),
+    parts.schedule.spend(header_work + routed.as_ref().map_or(TURN_WORK, |routed| routed.targets.work));
+    let Routed { targets, obstacle, is_kept } = routed.as_ref().map_err(Error::clone)?;
+    match (source, obstacle) {
+        (Some(source), Some(obstacle)) => {
+            let verb = if *is_kept { "keeps" } else { "drops" };
+            parts.warnings.log(format!("queue '{}' {verb} dead letters: {obstacle}", source.name()), env);
+            parts.counters.dead_letters_dropped += u64::from(!is_kept);
+        }
+        (Some(_), None) => parts.counters.dead_lettered += 1,
+        (None, _) => parts.counters.unroutable += u64::from(targets.count() == 0),
     }
-    targets
+    routed
 }
 
 fn route_dead_letter(
@@ -167,18 +209,33 @@ fn route_dead_letter(
     message: &mut Message,
     reason: Reason,
     env: &dyn Env,
-) -> Result<Targets> {
-    dead_letter::record(message, &source.definition, reason, env.now().wall_ms);
+) -> Result<Routed> {
+    let (definition, settings) = (&source.definition, &source.definition.settings);
+    dead_letter::restore_hidden_keys(message);
+    // Otherwise its publisher has addressed the queue or its topic, and the key is a subject or a partition key.
+    let has_routing_keys = !message.exchange.is_empty()
+        || routing::all_keys(message).any(|key| parts.queues.resolve(key) == source.name());
+    dead_letter::record(message, definition, reason, env.now().wall_ms);
     let mut route = routing::route(&parts.exchanges, &[&message.exchange], message)?;
-    if source.definition.keeps_rejected {
+    if definition.keeps_rejected {
         route.queues = vec![names::DEAD_LETTER_QUEUE];
-    } else if message.exchange.is_empty() && source.definition.settings.dead_letter_key.is_none() {
-        // The key is the publisher's choice, who could otherwise reach any queue.
-        route.queues = vec![source.name()];
     }
-    let cycle = dead_letter::cycle(message);
-    route.queues.retain(|name| !cycle.contains(name));
-    Ok(Targets::of(&route, parts))
+    let mut targets = Targets::of(&route, parts);
+    if settings.dead_letters_follow_keys() && !(has_routing_keys && definition.may_dead_letter_anywhere) {
+        if has_routing_keys && targets.queues.iter().any(|id| *id != source.id) {
+            let obstacle = "their keys name other queues; declare it again with a role that may consume it, and produce to \
+                            the whole namespace";
+            return Ok(Routed { targets, obstacle: Some(obstacle.to_owned()), is_kept: true });
+        }
+        targets.queues = vec![source.id];
+    }
+    let (matched, cycle, exchange) = (targets.count(), dead_letter::cycle(message), &message.exchange);
+    targets.queues.retain(|id| parts.queues.get(*id).is_some_and(|queue| !cycle.contains(queue.name())));
+    let obstacle = (targets.count() == 0).then(|| match matched {
+        0 => format!("exchange '{exchange}' is missing, or routes them to no queue; check their keys and its bindings"),
+        _ => "they would return to a queue without a rejection in between; break the cycle".to_owned(),
+    });
+    Ok(Routed { targets, is_kept: obstacle.is_some() && settings.keeps_dead_letters(), obstacle })
 }
 
 fn route_delayed(parts: &Parts, message: &mut Message) -> Result<Targets> {

@@ -3,14 +3,16 @@
 use crate::api::{
     Caller, ChannelId, ConsumerHandle, Notice, Outcome, Published, QueueId, Request, SubscriptionSpec, Target,
 };
+use crate::arguments::Arguments;
 use crate::dispatch::Progress;
 use crate::error::Error;
 use crate::limits::TEARDOWN_BYTES_PER_TURN;
 use crate::message::Message;
 use crate::parts::Parts;
 use crate::store::Waiter;
+use crate::value::{Table, Value};
 use crate::{admin, consume, dispatch, forward, lifecycle, names, operations, publish, requests};
-use base::{Mono, earliest};
+use base::Mono;
 use service::{AdminRequest, AdminResponse, ClientId, Env, Event, Metric, Permissions};
 use std::sync::Arc;
 
@@ -62,6 +64,7 @@ impl VirtualHost {
         lifecycle::load(parts, env);
         parts.cleanup.advance(env);
         publish::retry(parts, env);
+        consume::time_out(parts, env);
     }
 
     /// The next notice. Write it before the next call: a delivery is chosen only now, by the credit and the socket's state.
@@ -96,7 +99,9 @@ impl VirtualHost {
         if !self.parts.is_ready() || store.has_work() || !notices.is_empty() || channels.has_work() {
             return Some(Mono(0));
         }
-        earliest(schedule.next_deadline(), earliest(outbox.next_deadline(), cleanup.next_deadline()))
+        let deadlines =
+            [schedule.next_deadline(), outbox.next_deadline(), cleanup.next_deadline(), channels.next_deadline()];
+        deadlines.into_iter().flatten().min()
     }
 
     pub fn attach(&mut self, client: ClientId, permissions: Arc<Permissions>) {
@@ -151,6 +156,23 @@ impl VirtualHost {
         publish::publish(&mut self.parts, channel, target, message, token, env)
     }
 
+    /// Whether an exchange would route the message to a queue now.
+    pub fn has_route(&mut self, client: ClientId, exchange: &str, message: &Message) -> bool {
+        publish::has_route(&mut self.parts, client, exchange, message)
+    }
+
+    /// Reads the arguments of a consumer, of which only its priority has an effect.
+    pub fn consumer_priority(&mut self, queue: &str, arguments: &Table, env: &mut dyn Env) -> Result<i64, Error> {
+        let arguments = Arguments::of_consumer(queue, arguments);
+        arguments.ignored().into_iter().for_each(|text| self.warn(text, env));
+        Ok(arguments.get("x-priority", "an integer", Value::as_i64)?.unwrap_or(0))
+    }
+
+    /// Logs a warning, unless it was logged lately.
+    pub fn warn(&mut self, text: String, env: &mut dyn Env) {
+        self.parts.warnings.log(text, env);
+    }
+
     /// No delivery follows. Earlier ones stay unsettled.
     pub fn cancel(&mut self, consumer: ConsumerHandle, env: &mut dyn Env) {
         consume::cancel(&mut self.parts, consumer, env);
@@ -162,9 +184,10 @@ impl VirtualHost {
         consume::set_credit(&mut self.parts, consumer, credit, is_drain);
     }
 
-    /// Limits the unsettled deliveries of all the channel's consumers together; 0 is no limit.
-    pub fn set_channel_prefetch(&mut self, channel: ChannelId, prefetch: u32) {
-        self.parts.channels.adjust(channel, |channel| channel.prefetch = prefetch);
+    /// Limits the unsettled deliveries of all the channel's consumers together; 0 is no limit. With `holds_all`, consumers that
+    /// do not acknowledge also wait while the limit is reached.
+    pub fn set_channel_prefetch(&mut self, channel: ChannelId, prefetch: u32, holds_all: bool) {
+        self.parts.channels.adjust(channel, |own| (own.prefetch, own.prefetch_holds_all) = (prefetch, holds_all));
     }
 
     /// Stops or resumes deliveries from queues, for `channel.flow` or a full session window.

@@ -14,6 +14,7 @@
 mod access;
 mod admin;
 mod api;
+mod arguments;
 mod backlog;
 mod barrier;
 mod cache;
@@ -24,6 +25,7 @@ mod consume;
 mod dead_letter;
 mod declare;
 mod definition;
+mod delivery_counts;
 mod dispatch;
 mod due;
 mod error;
@@ -53,6 +55,7 @@ mod tests;
 mod trie;
 mod typed_text;
 mod value;
+mod warnings;
 mod window;
 
 pub use api::{

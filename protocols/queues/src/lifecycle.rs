@@ -4,8 +4,9 @@ use crate::api::{Destination, Notice, QueueId, Reply};
 use crate::barrier::{Operation, Stage};
 use crate::cleanup::{self, Remains};
 use crate::definition::{Location, QueueDefinition};
+use crate::delivery_counts::DELIVERY_COUNT;
 use crate::error::{Error, ErrorKind};
-use crate::limits::READ_AHEAD_MESSAGES;
+use crate::limits::{INDEXED_ENTRIES_MAX, READ_AHEAD_MESSAGES};
 use crate::parts::Parts;
 use crate::queue::{Inherited, Phase};
 use crate::store::{self, Waiter};
@@ -62,6 +63,7 @@ fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], env: &mut dyn Env) -> O
             );
         }
         (&store::TOMBSTONE, _) => parts.cleanup.tombstones += 1,
+        (&DELIVERY_COUNT, _) => parts.cache.delivery_counts.rows += 1,
         _ => (),
     }
     Some(())
@@ -243,10 +245,20 @@ pub(crate) fn rest(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
         let interval = if settings.max_length.is_some() { LIMITED_COUNT_INTERVAL } else { COUNT_INTERVAL };
         queue.count_at.get_or_insert_with(|| now.mono + interval);
     }
-    let head_expiry = queue.window.head().map(|head| queue.expiry_of(head)).filter(|ms| *ms != u64::MAX);
+    if queue.needs_index() && !queue.is_reading && parts.cache.window_entries >= INDEXED_ENTRIES_MAX {
+        let rule = format!("the virtual host indexes {INDEXED_ENTRIES_MAX} waiting messages; consume or purge some");
+        let text = format!(
+            "the priorities, selectors and byte limit of queue '{}' miss its newest messages: {rule}",
+            queue.name()
+        );
+        parts.warnings.log(text, env);
+    }
+    let head_expiry = queue.window.heads().map(|head| queue.expiry_of(head)).min().filter(|ms| *ms != u64::MAX);
     let head_expires_at = head_expiry.map(|ms| now.mono + Duration::from_millis(ms.saturating_sub(now.wall_ms).max(1)));
     let barrier_at = queue.barrier.pause_at().or_else(|| queue.publish_deadline()).filter(|at| now.mono < *at);
-    if let Some(at) = [expires_at, barrier_at, queue.count_at, head_expires_at].into_iter().flatten().min() {
+    if let Some(at) =
+        [expires_at, barrier_at, queue.count_at, head_expires_at, queue.unpark_at].into_iter().flatten().min()
+    {
         parts.schedule.wake_at(id, at);
     }
 }

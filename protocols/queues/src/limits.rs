@@ -25,8 +25,11 @@ pub(crate) const ROUTING_STEPS_MAX: usize = 500_000;
 pub(crate) const CACHE_BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 128 << 20 };
 pub(crate) const READ_AHEAD_MESSAGES: usize = if cfg!(test) { 20 } else { 2_000 };
 pub(crate) const READ_AHEAD_BYTES: u64 = 2 << 20;
-/// Beyond this many entries in all windows, only a queue with an empty window reads.
-pub(crate) const WINDOW_ENTRIES_MAX: usize = 1_000_000;
+/// Beyond this many entries in all windows, no queue reads further than its read-ahead.
+pub(crate) const INDEXED_ENTRIES_MAX: usize = if cfg!(test) { 10_000 } else { 1_000_000 };
+/// Beyond this many, only a queue with an empty window reads.
+pub(crate) const WINDOW_ENTRIES_MAX: usize = INDEXED_ENTRIES_MAX / 4 * 5;
+pub(crate) const DELIVERY_COUNTS_MAX: usize = if cfg!(test) { 100 } else { 100_000 };
 /// A queue stops reading while this many of its messages wait to be dead-lettered.
 pub(crate) const DEAD_LETTERS_MAX: usize = 10_000;
 

@@ -54,6 +54,10 @@ impl Message {
         self.extensions.iter().rfind(|(own, _)| own == name).map(|(_, value)| value.as_str())
     }
 
+    pub(crate) fn take_extension(&mut self, name: &str) -> Option<String> {
+        self.extensions.extract_if(.., |(own, _)| own == name).last().map(|(_, value)| value)
+    }
+
     /// Records the publisher's version, whose consumers then get CloudEvents attributes unchanged.
     pub fn set_dialect(&mut self, dialect: Dialect) {
         self.default_priority = (dialect == Dialect::V10).then_some(4);

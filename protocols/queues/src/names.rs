@@ -6,6 +6,7 @@ use base::{Domain, TopicName};
 use service::Env;
 use service::queue_names::TEMPORARY_SUBSCRIPTION_PREFIX;
 pub(crate) use service::queue_names::{SUBSCRIPTION, TEMPORARY_QUEUE_PREFIX};
+use std::borrow::Cow;
 
 /// The pseudo-queue of direct reply-to.
 pub const DIRECT_REPLY_TO: &str = "amq.rabbitmq.reply-to";
@@ -25,6 +26,15 @@ pub fn subscription_queue(name: &str) -> String {
 
 pub(crate) fn generate(prefix: &str, env: &mut dyn Env) -> String {
     format!("{prefix}{:016x}{:016x}", env.random(), env.random())
+}
+
+/// Removes line breaks from the name of a queue or exchange, as RabbitMQ does, unless one `exists` with them.
+pub(crate) fn resolve(name: &str, exists: impl FnOnce(&str) -> bool) -> Cow<'_, str> {
+    const LINE_BREAKS: [char; 2] = ['\r', '\n'];
+    if !name.contains(LINE_BREAKS) || name.starts_with(RESERVED_PREFIX) || exists(name) {
+        return name.into();
+    }
+    name.replace(LINE_BREAKS, "").into()
 }
 
 pub(crate) fn check_length(kind: &str, name: &str) -> Result<()> {

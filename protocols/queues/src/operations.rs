@@ -3,6 +3,7 @@
 use crate::access::Access;
 use crate::api::{Caller, ConsumeSpec, ConsumerHandle, QueueId, Reply};
 use crate::barrier::{Operation, Stage};
+use crate::definition::QueueKind;
 use crate::dispatch::{self, Recipient};
 use crate::error::{ErrorKind, Result, check_limit, invalid, not_found};
 use crate::lifecycle;
@@ -88,7 +89,8 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
         parts.schedule.spend(STEP_MESSAGES);
         return parts.schedule.wake(id);
     }
-    let is_sorting = queue.definition.settings.max_priority.is_some() && queue.rotation.consumers.is_empty();
+    let is_sorting = queue.has_priorities() && queue.rotation.consumers.is_empty();
+    let barrier = &mut queue.barrier;
     barrier.sync_deadline = env.now().mono + if is_sorting { SORTING_TIME } else { SYNC_TIME };
     // Only the count of a paused queue includes the messages that are not due.
     if barrier.round.iter().any(|operation| matches!(operation, Operation::Delete { if_empty: true, .. })) {
@@ -169,7 +171,7 @@ fn execute(parts: &mut Parts, id: QueueId, operation: &Operation, is_idle: bool,
         Operation::Purge(caller) => {
             let messages = std::mem::take(&mut queue.barrier.purged);
             if queue.barrier.unread > 0 {
-                let remedy = "check its topic's limit of unacknowledged messages, quotas and open transactions";
+                let remedy = "check the tenant's quotas, and the topic's dispatch rate and open transactions";
                 return invalid(format!(
                     "the purge of queue '{}' stopped after {messages} messages; {remedy}",
                     queue.name()
@@ -211,7 +213,7 @@ fn delete(
     Ok(Verdict::Finished)
 }
 
-fn consume(parts: &mut Parts, caller: Caller, spec: ConsumeSpec, env: &mut dyn Env) -> Result<()> {
+fn consume(parts: &mut Parts, caller: Caller, mut spec: ConsumeSpec, env: &mut dyn Env) -> Result<()> {
     // The permission may have been revoked while the request waited.
     let id = Access::of(parts, caller.channel.client)?.consumable_queue(&spec.queue, env)?.id;
     let queue = parts.queues.get_mut(id).ok_or_else(|| not_found("queue", &spec.queue))?;
@@ -224,6 +226,11 @@ fn consume(parts: &mut Parts, caller: Caller, spec: ConsumeSpec, env: &mut dyn E
     if queue.rotation.exclusive.is_some() || (spec.is_exclusive && has_consumers) {
         let text = format!("queue '{}' in exclusive use: an exclusive consumer must be the only one", spec.queue);
         return Err(ErrorKind::AccessRefused.because(text));
+    }
+    let settings = &queue.definition.settings;
+    // Priorities choose the single active consumer only in a quorum queue.
+    if settings.is_single_active && settings.kind == QueueKind::Classic {
+        spec.priority = 0;
     }
     let handle = parts.channels.add_consumer(caller.channel, Some(id), spec.clone())?;
     queue.rotation.add(handle, &spec);

@@ -10,6 +10,7 @@ use crate::outbox::Outbox;
 use crate::queue::Queues;
 use crate::schedule::Schedule;
 use crate::store::Store;
+use crate::warnings::Warnings;
 use std::collections::VecDeque;
 
 #[derive(Default)]
@@ -25,6 +26,7 @@ pub(crate) struct Parts {
     pub schedule: Schedule,
     pub notices: VecDeque<Notice>,
     pub counters: Counters,
+    pub warnings: Warnings,
 }
 
 impl Parts {

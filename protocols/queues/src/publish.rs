@@ -10,7 +10,7 @@ use crate::outbox::{JobId, Outgoing, Purpose, Retry};
 use crate::parts::Parts;
 use crate::routing::{self, BCC, CC, Route};
 use crate::value::Value;
-use crate::{mapping, names};
+use crate::{dead_letter, mapping, names};
 use base::Mono;
 use service::{Action, ClientId, Env, Ticket};
 use std::sync::Arc;
@@ -39,7 +39,11 @@ pub(crate) struct Targets {
 impl Targets {
     pub(crate) fn of(route: &Route<'_>, parts: &Parts) -> Self {
         Self {
-            queues: route.queues.iter().filter_map(|name| Some(parts.queues.routable(name)?.id)).collect(),
+            queues: route
+                .queues
+                .iter()
+                .filter_map(|name| Some(parts.queues.routable(&parts.queues.resolve(name))?.id))
+                .collect(),
             delay: (!route.delayed_by.is_empty())
                 .then(|| (DELAYED_BY, serde_json::json!(route.delayed_by).to_string())),
             postponement: None,
@@ -104,6 +108,8 @@ pub(crate) fn publish(
     env: &mut dyn Env,
 ) -> Result<Published> {
     let client = channel.client;
+    let exchange = if let Target::Exchange(name) = target { Some(parts.exchanges.resolve(name)) } else { None };
+    let target = exchange.as_deref().map_or(target, Target::Exchange);
     let purpose = Purpose::Publish(client, token.map(|token| Caller { channel, token }));
     prepare(parts, channel, target, &mut message, env)?;
     parts.counters.published += 1;
@@ -142,6 +148,13 @@ pub(crate) fn publish(
     Ok(Published::Routed)
 }
 
+/// A message that is too costly to route counts as routable: its publish fails with that error.
+pub(crate) fn has_route(parts: &mut Parts, client: ClientId, exchange: &str, message: &Message) -> bool {
+    let targets = routing::route(&parts.exchanges, &[exchange], message).ok().map(|route| Targets::of(&route, parts));
+    parts.channels.charge(client, targets.as_ref().map_or(TURN_WORK, |targets| targets.work), 0);
+    targets.is_none_or(|targets| targets.count() > 0)
+}
+
 fn prepare(
     parts: &Parts,
     channel: ChannelId,
@@ -154,6 +167,7 @@ fn prepare(
     }
     check_limit(parts.outbox.bytes, PENDING_BYTES_MAX, "bytes of unconfirmed messages per virtual host")?;
     message.exchange.clear();
+    dead_letter::mark_published(message);
     if let Target::Exchange(exchange) = target {
         message.exchange.push_str(exchange);
         if message.headers.iter().any(|(name, value)| (name == CC || name == BCC) && !matches!(value, Value::Array(_)))
@@ -207,19 +221,33 @@ pub(crate) fn send(parts: &mut Parts, targets: Targets, mut message: Message, pu
         // Another protocol's producer may have set it on a dead letter.
         delayed.extensions.retain(|(name, _)| name != POSTPONED_FOR);
         delayed.extensions.push((extension.to_owned(), names));
-        let own_ms = routing::delay_ms(&message).map(|ms| ms.unsigned_abs().min(u32::MAX.into()));
+        let own_ms = routing::delay_ms(&message).map(i64::unsigned_abs);
         let delay_ms = targets.postponement.map(|time| time.as_millis() as u64).or(own_ms);
         delayed.deliver_at_ms = delay_ms.map(|ms| env.now().wall_ms + ms);
         let queue = delay_queue(parts, env);
         enqueue(parts, queue, job, Arc::new(mapping::encode(&delayed)), env);
     }
-    let ranks =
-        |id: &QueueId| parts.queues.get(*id).is_some_and(|queue| queue.definition.settings.max_priority.is_some());
-    if message.priority.is_none() {
-        message.priority = message.default_priority.filter(|_| targets.queues.iter().any(ranks));
-    }
+    prepare_for_queues(parts, &targets.queues, &mut message, env);
     let stored = Arc::new(encode_routed(&mut message));
     targets.queues.into_iter().for_each(|queue| enqueue(parts, queue, job, stored.clone(), env));
+}
+
+/// Adds to a message what only some queues need, and records that a quorum queue gets a high priority.
+fn prepare_for_queues(parts: &mut Parts, queues: &[QueueId], message: &mut Message, env: &mut dyn Env) {
+    let mut needs_keys = false;
+    for id in queues {
+        let Some(queue) = parts.queues.get_mut(*id) else { continue };
+        let QueueDefinition { settings, has_priorities, .. } = &mut queue.definition;
+        needs_keys |= settings.dead_letter_exchange.is_some() && settings.dead_letter_key.is_none();
+        if settings.max_priority.is_some() {
+            message.priority = message.priority.or(message.default_priority);
+        } else if settings.rank(message.priority) > 0 && !std::mem::replace(has_priorities, true) {
+            queue.record(&mut parts.store, env);
+        }
+    }
+    if needs_keys {
+        dead_letter::save_hidden_keys(message);
+    }
 }
 
 fn delay_queue(parts: &mut Parts, env: &mut dyn Env) -> QueueId {
@@ -307,7 +335,14 @@ pub(crate) fn finish_write(parts: &mut Parts, job_id: JobId, result: Result<()>,
             parts.counters.refused += u64::from(result.is_err());
             parts.notices.extend(caller.map(|Caller { channel, token }| Notice::Confirm { channel, token, result }));
         }
-        Purpose::Overflow(_) => (),
+        Purpose::Overflow(_) => {
+            if let Err(error) = result {
+                parts.counters.dead_letters_dropped += 1;
+                parts
+                    .warnings
+                    .log(format!("a message that a full queue refused is not dead-lettered: {}", error.text), env);
+            }
+        }
         Purpose::Reply(caller, reply) => parts.notices.push_back(caller.reply(result.map(|()| *reply))),
         Purpose::Forward(id, entry) => {
             parts.due.remove(job_id);
@@ -315,7 +350,11 @@ pub(crate) fn finish_write(parts: &mut Parts, job_id: JobId, result: Result<()>,
             source.forwarding_bytes -= job.bytes;
             match result {
                 Ok(()) => source.ack(&entry, &mut parts.cache, env),
-                Err(error) => (source.stranded, source.forward_error) = (source.stranded + 1, Some(error)),
+                Err(error) => {
+                    let text = format!("queue '{}' keeps dead letters until a restart: {}", source.name(), error.text);
+                    parts.warnings.log(text, env);
+                    (source.stranded, source.forward_error) = (source.stranded + 1, Some(error));
+                }
             }
             source.forward_error.take_if(|_| source.stranded == 0 && source.forwarding_bytes == 0);
             parts.schedule.wake(id);

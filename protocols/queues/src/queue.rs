@@ -6,7 +6,9 @@ use crate::barrier::{Barrier, Operation, Stage};
 use crate::cache::Cache;
 use crate::definition::{Overflow, QueueDefinition};
 use crate::error::Error;
-use crate::limits::{DEAD_LETTERS_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX};
+use crate::limits::{
+    DEAD_LETTERS_MAX, INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX,
+};
 use crate::outbox::{JobId, Outgoing};
 use crate::reason::Reason;
 use crate::rotation::Rotation;
@@ -16,6 +18,7 @@ use crate::{filter, mapping, names};
 use base::{FixedMap, Mono, earliest};
 use selector::Rule;
 use service::{ClientId, ConsumerId, Env, Received, Ticket, Version};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 
 /// On a message with a delivery delay: the time of its write, but later than the last purge.
@@ -86,6 +89,8 @@ pub(crate) struct Queue {
     /// Dead letters that stay unacknowledged because they cannot be forwarded, and the last reason.
     pub stranded: u64,
     pub forward_error: Option<Error>,
+    /// When its parked dead letters are routed again.
+    pub unpark_at: Option<Mono>,
 
     pub barrier: Barrier,
     /// Drains of blocked consumers, which join the round at `count_at`.
@@ -107,12 +112,20 @@ impl Queue {
 
     /// False for a browser, and for a consumer that stands by for the single active one.
     pub(crate) fn is_active(&self, handle: ConsumerHandle) -> bool {
-        let consumers = &self.rotation.consumers;
         if self.definition.settings.is_single_active {
-            consumers.first() == Some(&handle)
+            self.rotation.preferred() == Some(handle)
         } else {
-            consumers.contains(&handle)
+            self.rotation.consumers.contains(&handle)
         }
+    }
+
+    pub(crate) fn has_priorities(&self) -> bool {
+        self.definition.settings.max_priority > Some(0) || self.definition.has_priorities
+    }
+
+    /// Whether it must index its whole backlog to choose or drop the right messages.
+    pub(crate) fn needs_index(&self) -> bool {
+        self.has_priorities() || self.definition.settings.max_bytes.is_some() || self.rotation.has_starved()
     }
 
     /// The messages that wait for a consumer. It is an estimate if other producers send batches.
@@ -199,9 +212,12 @@ impl Queue {
         {
             return env.ack(reader, id);
         }
-        let size = message.size();
+        let (size, rank) = (message.size(), settings.rank(message.priority));
+        self.definition.has_priorities |= rank > 0 && settings.has_two_priorities();
+        let stored_count =
+            settings.effective_delivery_limit().map(|_| cache.delivery_counts.get(id, publish_time_ms, env));
         let entry = Entry {
-            key: self.window.next_key(message.priority.min(settings.max_priority).unwrap_or(0)),
+            key: self.window.next_key(rank),
             ttl_ms: message.ttl_ms.into_iter().chain(settings.message_ttl_ms).min().unwrap_or(u64::MAX),
             slot: cache.insert(message, size),
             reader,
@@ -211,7 +227,7 @@ impl Queue {
             publish_time_ms,
             is_redelivered,
             requeued_as: 0,
-            delivery_count: 0,
+            delivery_count: stored_count.unwrap_or(0),
             reason: None,
         };
         if self.is_delay_queue() {
@@ -224,16 +240,16 @@ impl Queue {
 
     /// Pauses or resumes reading.
     pub(crate) fn regulate(&mut self, cache: &mut Cache, env: &mut dyn Env) {
-        let (ready, dead, settings) = (self.window.ready_count(), self.window.dead_count(), &self.definition.settings);
+        let (ready, dead) = (self.window.ready_count(), self.window.dead_count());
         cache.window_entries = cache.window_entries + ready + dead - self.counted_entries;
         self.counted_entries = ready + dead;
         // A paused queue resumes at half its read-ahead.
         let shift = u32::from(!self.is_reading);
         let is_short = ready < READ_AHEAD_MESSAGES >> shift && self.window.bytes < READ_AHEAD_BYTES >> shift;
-        let needs_all = settings.max_priority > Some(0) || settings.max_bytes.is_some() || self.rotation.has_starved();
+        let is_indexing = self.needs_index() && cache.window_entries < INDEXED_ENTRIES_MAX;
         let has_room =
             dead < DEAD_LETTERS_MAX >> shift && (ready + dead == 0 || cache.window_entries < WINDOW_ENTRIES_MAX);
-        let wants_more = (is_short || needs_all) && self.barrier.pause_at().is_none_or(|at| env.now().mono < at);
+        let wants_more = (is_short || is_indexing) && self.barrier.pause_at().is_none_or(|at| env.now().mono < at);
         let is_reading = self.phase == Phase::Open && (self.barrier.is_purging || (has_room && wants_more));
         self.barrier.was_paused |= !is_reading;
         if let Some(reader) = self.reader.filter(|_| is_reading != self.is_reading) {
@@ -255,6 +271,9 @@ impl Queue {
         cache.remove(entry.slot);
         if self.reader == Some(entry.reader) {
             env.ack(entry.reader, entry.id);
+            if entry.delivery_count > 0 && self.definition.settings.effective_delivery_limit().is_some() {
+                cache.delivery_counts.remove(entry.id, entry.publish_time_ms, env);
+            }
         }
     }
 
@@ -268,11 +287,15 @@ impl Queue {
         }
     }
 
-    pub(crate) fn settle(&mut self, mut entry: Entry, outcome: Outcome, cache: &mut Cache, env: &mut dyn Env) {
+    /// Returns whether the message has exceeded the delivery limit.
+    pub(crate) fn settle(&mut self, mut entry: Entry, outcome: Outcome, cache: &mut Cache, env: &mut dyn Env) -> bool {
         self.unsettled -= 1;
         entry.delivery_count = entry.delivery_count.saturating_add(u32::from(outcome == Outcome::Requeue));
-        let is_exhausted =
-            self.definition.settings.delivery_limit.is_some_and(|limit| u64::from(entry.delivery_count) > limit);
+        let limit = self.definition.settings.effective_delivery_limit().filter(|_| outcome == Outcome::Requeue);
+        let is_exhausted = limit.is_some_and(|limit| u64::from(entry.delivery_count) > limit);
+        if limit.is_some() && !is_exhausted {
+            cache.delivery_counts.set(entry.id, entry.publish_time_ms, entry.delivery_count, env);
+        }
         match outcome {
             // The queue has subscribed again, and reads the message anew.
             _ if self.reader != Some(entry.reader) => cache.remove(entry.slot),
@@ -281,6 +304,7 @@ impl Queue {
             _ if is_exhausted => self.discard(entry, Reason::DeliveryLimit, cache, env),
             Outcome::Requeue | Outcome::Release => self.window.requeue(entry),
         }
+        is_exhausted
     }
 
     fn selector(&self) -> Option<&str> {
@@ -317,6 +341,11 @@ impl Queues {
         self.get(*self.by_name.get(name)?)
     }
 
+    /// See [`names::resolve`].
+    pub(crate) fn resolve<'a>(&self, name: &'a str) -> Cow<'a, str> {
+        names::resolve(name, |name| self.by_name.contains_key(name))
+    }
+
     /// A topic subscription takes messages only from its topic.
     pub(crate) fn routable(&self, name: &str) -> Option<&Queue> {
         self.named(name).filter(|queue| queue.definition.subscription.is_none())
@@ -335,6 +364,7 @@ impl Queues {
         let id = self.next_id();
         let inherited = definition.was_consumed.then(Inherited::default);
         let mut queue = Box::new(Queue { id, definition, inherited, used_at: now, ..Queue::default() });
+        queue.window.turn = queue.definition.settings.has_two_priorities().then_some(0);
         queue.rule = filter::parse(queue.selector()).ok().flatten();
         self.selector_bytes += queue.selector().map_or(0, str::len);
         if queue.is_delay_queue() {

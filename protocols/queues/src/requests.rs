@@ -1,7 +1,7 @@
 //! Starts each kind of request. Those for a queue wait at its barrier; the others are answered when the state is durable.
 
 use crate::access::Access;
-use crate::api::{Caller, ConsumeSpec, QueueId, Reply, Request, Target};
+use crate::api::{Caller, ConsumeSpec, Declare, Destination, QueueId, Reply, Request, Target};
 use crate::barrier::Operation;
 use crate::error::{Result, invalid, not_found};
 use crate::limits::{NAME_BYTES_MAX, TEARDOWN_BYTES_PER_TURN};
@@ -20,7 +20,7 @@ enum Next {
     Queue(QueueId, Operation),
 }
 
-pub(crate) fn start(parts: &mut Parts, caller: Caller, request: Request, env: &mut dyn Env) -> Result<()> {
+pub(crate) fn start(parts: &mut Parts, caller: Caller, mut request: Request, env: &mut dyn Env) -> Result<()> {
     if !parts.channels.is_open(caller.channel) {
         return Ok(());
     }
@@ -30,6 +30,7 @@ pub(crate) fn start(parts: &mut Parts, caller: Caller, request: Request, env: &m
         parts.exchanges.tear_down(TEARDOWN_BYTES_PER_TURN, &mut parts.store);
         parts.store.commit(env);
     }
+    resolve_names(parts, &mut request);
     match apply(parts, caller, request, env)? {
         Next::Nothing(reply) => parts.notices.push_back(caller.reply(Ok(reply))),
         Next::State(reply) => _ = parts.store.commit_for(Waiter::Reply(caller, reply), env),
@@ -38,6 +39,30 @@ pub(crate) fn start(parts: &mut Parts, caller: Caller, request: Request, env: &m
         Next::Queue(id, operation) => operations::submit(parts, id, operation, env)?,
     }
     Ok(())
+}
+
+fn resolve_names(parts: &Parts, request: &mut Request) {
+    let queue = |name: &mut String| *name = parts.queues.resolve(name).into_owned();
+    let exchange = |name: &mut String| *name = parts.exchanges.resolve(name).into_owned();
+    match request {
+        Request::DeclareExchange(spec) => exchange(&mut spec.name),
+        Request::DeleteExchange { name, .. } => exchange(name),
+        Request::Bind(spec) | Request::Unbind(spec) => {
+            exchange(&mut spec.source);
+            match &mut spec.destination {
+                Destination::Queue(name) => queue(name),
+                Destination::Exchange(name) => exchange(name),
+            }
+        }
+        // An address of AMQP 1.0 is taken as it is.
+        Request::DeclareQueue(spec) if spec.mode == Declare::IfMissing => (),
+        Request::DeclareQueue(spec) => queue(&mut spec.name),
+        Request::Consume(spec) => queue(&mut spec.queue),
+        Request::DeleteQueue { name, .. } | Request::Purge { queue: name } | Request::Get { queue: name, .. } => {
+            queue(name)
+        }
+        Request::Subscribe(_) | Request::OpenTopic { .. } | Request::FlushAcks => (),
+    }
 }
 
 fn apply(parts: &mut Parts, caller: Caller, request: Request, env: &mut dyn Env) -> Result<Next> {

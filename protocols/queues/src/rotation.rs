@@ -16,6 +16,10 @@ pub(crate) struct Rotation {
     last_turn: u64,
     /// Oldest first, without browsers.
     pub consumers: BTreeSet<ConsumerHandle>,
+    /// The same by priority.
+    ranking: BTreeSet<(Reverse<i64>, ConsumerHandle)>,
+    /// Of the last delivery. A single active consumer takes over only when this one has settled its messages, or has left.
+    pub last_recipient: Option<ConsumerHandle>,
     /// Selectors and browsers that have examined the whole window, as of `starved_at`.
     starved: BTreeSet<ConsumerHandle>,
     starved_at: u64,
@@ -32,9 +36,21 @@ impl Rotation {
         self.order.values().copied()
     }
 
+    /// The oldest consumer of the highest priority.
+    pub(crate) fn preferred(&self) -> Option<ConsumerHandle> {
+        self.ranking.first().map(|(_, handle)| *handle)
+    }
+
+    pub(crate) fn enter_preferred(&mut self) {
+        if let Some(handle) = self.preferred() {
+            self.enter(handle);
+        }
+    }
+
     pub(crate) fn add(&mut self, handle: ConsumerHandle, spec: &ConsumeSpec) {
         self.places.insert(handle, (Reverse(spec.priority), 0));
         self.consumers.extend((!spec.is_browser).then_some(handle));
+        self.ranking.extend((!spec.is_browser).then_some((Reverse(spec.priority), handle)));
         if spec.is_exclusive {
             self.exclusive = Some(handle);
         }
@@ -43,14 +59,14 @@ impl Rotation {
 
     pub(crate) fn remove(&mut self, handle: ConsumerHandle) {
         self.leave(handle);
-        self.places.remove(&handle);
+        if let Some((priority, _)) = self.places.remove(&handle) {
+            self.ranking.remove(&(priority, handle));
+        }
         self.consumers.remove(&handle);
         self.starved.remove(&handle);
         self.exclusive.take_if(|own| *own == handle);
         // It may be the single active consumer now.
-        if let Some(oldest) = self.consumers.first() {
-            self.enter(*oldest);
-        }
+        self.enter_preferred();
     }
 
     pub(crate) fn enter(&mut self, handle: ConsumerHandle) {

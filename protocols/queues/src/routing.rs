@@ -14,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) const CC: &str = "CC";
 pub(crate) const BCC: &str = "BCC";
 pub(crate) const DELAY: &str = "x-delay";
+/// The extension of a dead letter whose keys were replaced. It keeps its header `CC`, which no longer routes it.
+pub(crate) const REPLACED_KEYS: &str = "replaced-keys";
 
 #[derive(Default)]
 pub(crate) struct Route<'a> {
@@ -35,10 +37,16 @@ struct Router<'a> {
 
 /// The routing key, and those in the header `CC`.
 pub(crate) fn visible_keys(message: &Message) -> impl Iterator<Item = &str> {
-    std::iter::once(message.routing_key()).chain(listed_keys(message, CC))
+    let is_replaced = message.extension(REPLACED_KEYS).is_some();
+    let copies = listed_keys(message, CC).take_while(move |_| !is_replaced);
+    std::iter::once(message.routing_key()).chain(copies)
 }
 
-fn listed_keys<'a>(message: &'a Message, header: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+pub(crate) fn all_keys(message: &Message) -> impl Iterator<Item = &str> {
+    visible_keys(message).chain(listed_keys(message, BCC))
+}
+
+pub(crate) fn listed_keys<'a>(message: &'a Message, header: &str) -> impl Iterator<Item = &'a str> + use<'a> {
     let keys = if let Some(Value::Array(keys)) = field(&message.headers, header) { keys.as_slice() } else { &[] };
     keys.iter().filter_map(Value::as_str)
 }
@@ -51,7 +59,7 @@ pub(crate) fn delay_ms(message: &Message) -> Option<i64> {
 
 /// The route from these exchanges. A missing one routes nowhere.
 pub(crate) fn route<'a>(exchanges: &'a Exchanges, starts: &[&'a str], message: &'a Message) -> Result<Route<'a>> {
-    let keys = visible_keys(message).chain(listed_keys(message, BCC)).collect();
+    let keys = all_keys(message).collect();
     let mut route = if starts == [""] {
         Route { queues: keys, ..Route::default() }
     } else {
@@ -73,7 +81,8 @@ impl<'a> Router<'a> {
     fn run(mut self, exchanges: &'a Exchanges) -> Option<Route<'a>> {
         let (mut visited, has_delay) = (BTreeSet::new(), delay_ms(self.message).is_some());
         while let Some(name) = self.next_exchanges.pop() {
-            let Some(exchange) = exchanges.by_name.get(name).filter(|_| visited.insert(name)) else { continue };
+            let found = exchanges.by_name.get_key_value(&*exchanges.resolve(name));
+            let Some((name, exchange)) = found.filter(|(name, _)| visited.insert(*name)) else { continue };
             if exchange.settings.is_delayed && has_delay {
                 self.route.delayed_by.push(name);
                 continue;

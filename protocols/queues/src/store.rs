@@ -6,7 +6,7 @@ use serde::Serialize;
 use service::{Change, Env, Version};
 use std::collections::VecDeque;
 
-// The first byte of a key. Rows are loaded in this order, so a binding follows both its ends.
+// The first byte of a key. Rows are loaded in this order, so a binding follows both its ends. `delivery_counts` uses `u`.
 pub(crate) const CLEANUP: u8 = b'c';
 pub(crate) const EXCHANGE: u8 = b'e';
 pub(crate) const QUEUE: u8 = b'q';

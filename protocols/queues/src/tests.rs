@@ -1,5 +1,6 @@
 //! Tests of the virtual host on a simulated host. The cache and the read-ahead are small here (`limits`).
 
+mod arguments;
 mod consumers;
 mod crashes;
 mod dead_letters;

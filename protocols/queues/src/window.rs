@@ -12,6 +12,8 @@ use std::sync::Arc;
 const RELOAD_MESSAGES: usize = 256;
 const RELOAD_BYTES: usize = CACHE_BYTES_MAX / 128;
 const SEQUENCE_BITS: u32 = 56;
+/// With two priorities, the normal one gets one of this many turns.
+const TURNS: u8 = 3;
 
 /// The inverted priority, then the order of arrival.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -74,6 +76,8 @@ pub(crate) struct Window {
     ready: BTreeMap<Key, Entry>,
     /// Dead letters that are not routed yet.
     dead: BTreeMap<Key, Entry>,
+    /// Dead letters that no queue could take, until they are routed again.
+    parked: Vec<Entry>,
     /// The ready messages that have been requeued, in the order of their return.
     requeued: BTreeMap<u64, Key>,
     reloading: BTreeMap<MessageId, Key>,
@@ -83,6 +87,8 @@ pub(crate) struct Window {
     pub sequence: u64,
     /// Of the bodies of ready messages.
     pub bytes: u64,
+    /// Counts up to [`TURNS`] in a queue whose two priorities share the deliveries.
+    pub turn: Option<u8>,
 }
 
 impl Window {
@@ -91,11 +97,22 @@ impl Window {
     }
 
     pub(crate) fn dead_count(&self) -> usize {
-        self.dead.len()
+        self.dead.len() + self.parked.len()
     }
 
     pub(crate) fn head(&self) -> Option<&Entry> {
-        self.ready.first_key_value().map(|(_, entry)| entry)
+        if self.turn == Some(TURNS - 1) {
+            return self.heads().min_by_key(|entry| entry.key.sequence());
+        }
+        self.ready.values().next()
+    }
+
+    /// The first message of each priority.
+    pub(crate) fn heads(&self) -> impl Iterator<Item = &Entry> {
+        std::iter::successors(self.ready.values().next(), |entry| {
+            let next_level = Key((entry.key.level() + 1).checked_mul(1 << SEQUENCE_BITS)?);
+            self.ready.range(next_level..).next().map(|(_, entry)| entry)
+        })
     }
 
     pub(crate) fn get(&self, key: Key) -> Option<&Entry> {
@@ -122,6 +139,7 @@ impl Window {
         let entry = self.ready.remove(&key)?;
         self.bytes -= entry.body_bytes;
         self.requeued.remove(&entry.requeued_as);
+        self.turn = self.turn.map(|turn| (turn + 1) % TURNS);
         Some(entry)
     }
 
@@ -141,9 +159,22 @@ impl Window {
         Some((self.dead.remove(&key)?, message))
     }
 
+    /// Takes back the result of [`Self::pop_dead`].
+    pub(crate) fn park(&mut self, entry: Entry) {
+        self.parked.push(entry);
+    }
+
+    /// Returns their number.
+    pub(crate) fn unpark(&mut self) -> usize {
+        let parked = std::mem::take(&mut self.parked);
+        let count = parked.len();
+        self.dead.extend(parked.into_iter().map(|entry| (entry.key, entry)));
+        count
+    }
+
     /// The first message that the cursor has not passed.
     pub(crate) fn next_for(&self, cursor: &Cursor) -> Option<&Entry> {
-        let mut entry = self.head()?;
+        let mut entry = self.ready.values().next()?;
         while let Some(next) = cursor.beyond(entry.key) {
             entry = self.ready.range(next..).next()?.1;
         }
@@ -209,7 +240,7 @@ impl Window {
 
     /// Forgets all messages without acknowledging them.
     pub(crate) fn clear(&mut self, cache: &mut Cache) {
-        self.ready.values().chain(self.dead.values()).for_each(|entry| cache.remove(entry.slot));
-        *self = Self { sequence: self.sequence, ..Self::default() };
+        self.ready.values().chain(self.dead.values()).chain(&self.parked).for_each(|entry| cache.remove(entry.slot));
+        *self = Self { sequence: self.sequence, turn: self.turn, ..Self::default() };
     }
 }

@@ -9,7 +9,7 @@ import pytest
 from pika import BasicProperties
 from pika.exceptions import AMQPConnectionError, ChannelClosedByBroker, NackError, UnroutableError
 from region import until
-from services.fixtures import Server, amqp_channel, amqp_take, run_checks
+from services.fixtures import TIMEOUT, Server, amqp_channel, amqp_take, run_checks
 
 
 def fill(channel, queue, bodies=(), arguments=None):
@@ -72,6 +72,23 @@ def properties(server):
         _, received, received_body = channel.basic_get("properties", True)
         assert vars(received) == vars(sent), received
         assert received_body == body
+
+
+def headers_that_fill_a_frame(server):
+    channel, client = amqp_channel(server), server.client()
+    fill(channel, "small")
+    fill(channel, "large", "", {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "small"})
+    reader = client.subscribe("large", "audit")
+    many = {f"h{number}": number for number in range(9000)}
+    for headers in (many, {"text": "\0" * 130_000}, {"raw": b"\xff" * 130_000}, {"table": {"text": "\0" * 130_000}}, {}):
+        channel.basic_publish("", "large", b"body", BasicProperties(headers=headers))
+        method, received, body = channel.basic_get("large")
+        assert (received.headers, body) == (headers, b"body"), list(headers)[:1]
+        channel.basic_reject(method.delivery_tag, requeue=False)
+        assert amqp_take(channel, "small", 1)[0][1].headers.items() > headers.items(), list(headers)[:1]
+    message = reader.receive(TIMEOUT * 1000)
+    assert (message.data(), message.properties()["h8999"]) == (b"body", "8999")
+    client.close()
 
 
 def prefetch_and_acknowledgements(server):
@@ -176,7 +193,7 @@ def channel_errors(server):
     refused(first, "406.*unknown delivery tag 1", lambda channel: channel.basic_ack(1))
     refused(first, "406.*user_id", lambda channel: channel.basic_publish("", "strict", "", BasicProperties(user_id="admin")))
     refused(first, "406.*expiration", lambda channel: channel.basic_publish("", "strict", "", BasicProperties(expiration="-1")))
-    assert drain(first, "strict") == "a"
+    assert drain(first, "str\nict") == "a"
 
 
 def virtual_hosts(server):
@@ -191,4 +208,5 @@ def virtual_hosts(server):
 if __name__ == "__main__":
     node = Server(sys.argv[1])
     checks = [exchanges, properties, prefetch_and_acknowledgements, transactions, retry_through_dead_letters, maximum_length]
-    run_checks([*checks, priorities_and_delays, direct_reply_to, queue_lifetimes, channel_errors, virtual_hosts], [node], node)
+    checks += [headers_that_fill_a_frame, priorities_and_delays, direct_reply_to, queue_lifetimes, channel_errors, virtual_hosts]
+    run_checks(checks, [node], node)

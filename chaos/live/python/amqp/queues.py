@@ -78,23 +78,19 @@ def priorities_order_more_messages_than_fit_in_memory(node):
     channel.queue_delete("ranked")
 
 
-def the_limit_of_unacknowledged_messages_bounds_the_window_only(node):
+def limits_of_unacknowledged_messages_stop_no_other_consumer(node):
     node.http("PUT", f"{TOPICS}/narrow")
-    node.http("POST", f"{TOPICS}/narrow/maxUnackedMessagesOnConsumer", 50)
-    channel = amqp_channel(node, confirms=False)
+    for scope in ("Consumer", "Subscription"):
+        node.http("POST", f"{TOPICS}/narrow/maxUnackedMessagesOn{scope}", 50)
+    holder, channel = amqp_channel(node), amqp_channel(node, confirms=False)
     declare(channel, "narrow", max_priority=2)
     fill(channel, "narrow", range(500))
-    assert count(channel, "narrow") == 500
-    assert [channel.basic_get("narrow", True)[2] for _ in range(120)] == [b"%d" % number for number in range(120)]
-    assert channel.queue_purge("narrow").method.message_count == 380
-    assert count(channel, "narrow") == 0
-    fill(channel, "narrow", range(500))
-    channel.basic_consume("narrow", lambda *_: None)
-    try:
-        channel.queue_purge("narrow")
-        raise AssertionError("a purge succeeded although a consumer holds the whole window")
-    except ChannelClosedByBroker as error:
-        assert "stopped after 0 messages" in error.reply_text, error
+    holder.basic_qos(prefetch_count=200)
+    holder.basic_consume("narrow", lambda *_: None)
+    assert count(channel, "narrow") == 300
+    channel.basic_publish("", "narrow", b"urgent", pika.BasicProperties(priority=1))
+    assert [channel.basic_get("narrow", True)[2] for _ in range(2)] == [b"urgent", b"200"]
+    assert channel.queue_purge("narrow").method.message_count == 299
 
 
 def retries_delays_and_limits_survive_a_crash(node):
@@ -241,7 +237,7 @@ CHECKS = [
     a_deep_backlog_is_counted_limited_and_purged,
     batches_are_counted_by_their_messages,
     priorities_order_more_messages_than_fit_in_memory,
-    the_limit_of_unacknowledged_messages_bounds_the_window_only,
+    limits_of_unacknowledged_messages_stop_no_other_consumer,
     retries_delays_and_limits_survive_a_crash,
     requests_overtake_publishes_that_a_backlog_quota_holds,
     reaching_a_backlog_quota_doubles_no_publish_in_flight,

@@ -2,6 +2,7 @@
 
 use super::*;
 use amq_protocol::protocol::{confirm, tx};
+use amq_protocol::types::{AMQPValue, FieldTable};
 use queues::Value;
 use service::ErrorKind;
 use std::collections::BTreeSet;
@@ -136,4 +137,61 @@ fn a_consumer_that_fills_the_socket_does_not_starve_a_get() {
     host.settle();
     call(&mut host, client, &[command!(1, Basic, basic::Get)]);
     assert!(call(&mut host, client, &[]).methods.contains(&method!(Basic, basic::GetEmpty {})));
+}
+
+#[test]
+fn an_empty_table_of_headers_is_delivered_as_one() {
+    let (mut host, client) = start(1);
+    let mut header = Vec::new();
+    // The class, the weight and size, the flag for headers, and their length.
+    frame::put(&mut header, Kind::Header, 1, |out| out.extend([&[0, 60][..], &[0; 10], &[0x20, 0], &[0; 4]].concat()));
+    call(&mut host, client, &[command!(1, Basic, basic::Publish, routing_key = short("q")), header.clone()]);
+    host.send(client, &command!(1, Basic, basic::Get));
+    host.settle();
+    assert!(host.receive(client).ends_with(&header));
+}
+
+#[test]
+fn the_response_to_a_deletion_precedes_the_cancellation_of_its_consumers() {
+    let mut host = TestHost::new(crate::service, 1);
+    let hello = crate::handshake::Hello {
+        channel_max: 1,
+        frame_max: FRAME_BYTES_MAX,
+        accepts_cancel: true,
+        ..Default::default()
+    };
+    let permissions = service::Permissions { is_admin: true, ..Default::default() }.into();
+    let client = host.attach(service::ClientInfo { hello: hello.encode(), permissions, ..Default::default() });
+    let consume = command!(1, Basic, basic::Consume, consumer_tag = short("c"));
+    call(&mut host, client, &[command!(1, Channel, channel::Open), declare("q"), consume]);
+    let expected = [
+        method!(Queue, queue::DeleteOk { message_count: 0 }),
+        method!(Basic, basic::Cancel { consumer_tag: short("c"), nowait: true }),
+    ];
+    assert_eq!(call(&mut host, client, &[command!(1, Queue, queue::Delete)]).methods, expected);
+}
+
+#[test]
+fn a_consumer_timeout_closes_the_channel_and_requeues_its_messages() {
+    let (mut host, client) = start(1);
+    let mut arguments = FieldTable::default();
+    arguments.insert(short("x-consumer-timeout"), AMQPValue::LongInt(1_000));
+    let redeclare = command!(1, Queue, queue::Declare, queue = short("q"), durable = true, arguments = arguments);
+    call(&mut host, client, &[redeclare, publish("q", 1), command!(1, Basic, basic::Consume)]);
+    host.elapse(std::time::Duration::from_secs(1));
+    assert_eq!(call(&mut host, client, &[]).close_code(), Some(406));
+    let other = connect(&mut host);
+    assert_eq!(call(&mut host, other, &[command!(1, Basic, basic::Get)]).messages.len(), 1);
+}
+
+#[test]
+fn a_prefetch_size_is_reported_as_ignored() {
+    let (mut host, client) = start(1);
+    let mut qos = command!(1, Basic, basic::Qos);
+    for size in [0, 1] {
+        // The first argument, after the frame's header and the method's id.
+        qos[11] = size;
+        assert_eq!(call(&mut host, client, &[qos.clone()]).methods, [method!(Basic, basic::QosOk {})]);
+        assert_eq!(host.env.warnings.len(), usize::from(size));
+    }
 }

@@ -84,12 +84,15 @@ pub(crate) struct Attach<'a> {
     pub(crate) client_terminus: Encoded<'a>,
     pub(crate) delivery_count: u32,
     pub(crate) message_bytes_max: Option<u64>,
+    /// Of a consumer.
+    pub(crate) priority: i64,
 }
 
 impl<'a> Attach<'a> {
     pub(crate) fn parse(fields: &Fields<'a>) -> Result<Self> {
         let role = fields.required(2)?;
         let (own, other) = if role == RECEIVER { (5, 6) } else { (6, 5) };
+        let priority = fields.values[13].entries().find(|(key, _)| key.get() == Some("rabbitmq:priority"));
         Ok(Self {
             name: check_name("link name", fields.required(0)?)?,
             handle: fields.required(1)?,
@@ -100,6 +103,7 @@ impl<'a> Attach<'a> {
             client_terminus: fields.values[other],
             delivery_count: fields.optional(9)?.unwrap_or(0),
             message_bytes_max: fields.optional(10)?.filter(|bytes| *bytes > 0),
+            priority: priority.and_then(|(_, value)| value.get::<queues::Value>()?.as_i64()).unwrap_or(0),
         })
     }
 }

@@ -39,7 +39,10 @@ pub(crate) fn decode(sections: &Sections<'_>, to: &Address, context: &Context<'_
     let (payload, form) = body::decode(&sections.body);
     check_size("body", payload.len(), context.env.message_bytes_max())?;
     let headers = to_table(sections.application_properties);
-    let headers = headers.ok_or_else(|| Error::decode("an application property has an invalid name or value"))?;
+    let mut headers = headers.ok_or_else(|| Error::decode("an application property has an invalid name or value"))?;
+    if matches!(to, Address::Exchange { .. }) {
+        add_routing_annotations(sections, &mut headers);
+    }
     let user_id = check_user(properties.optional(property::USER_ID)?, &context.peer.role)?;
     let (key, subject) = match (to, text(property::SUBJECT)?) {
         (Address::Exchange { key: key @ Some(_), .. }, subject) => (key.clone(), Some(subject.unwrap_or_default())),
@@ -88,6 +91,19 @@ pub(crate) fn decode(sections: &Sections<'_>, to: &Address, context: &Context<'_
     };
     message.set_dialect(Dialect::V10);
     Ok(message)
+}
+
+/// Turns the annotations by which RabbitMQ routes into the headers that exchanges read. The keys of `x-cc` become `BCC`, because
+/// consumers get the annotation already.
+fn add_routing_annotations(sections: &Sections<'_>, headers: &mut Vec<(String, Value)>) {
+    for (annotation, header) in [("x-cc", "BCC"), ("x-delay", "x-delay")] {
+        let value = sections.annotation(annotation).and_then(|value| value.get::<Value>());
+        if let Some(value) = value.filter(|value| header != "BCC" || matches!(value, Value::Array(_)))
+            && field(headers, header).is_none()
+        {
+            headers.push((header.to_owned(), value));
+        }
+    }
 }
 
 fn check_user<'a>(user_id: Option<&'a [u8]>, role: &str) -> Result<Option<&'a [u8]>> {

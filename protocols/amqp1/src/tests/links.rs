@@ -1,11 +1,11 @@
 //! Credit, windows, outcomes, and the lifetime of nodes and subscriptions.
 
 use super::fixture::{
-    Fixture, attach_source, begin, consumer, credit, detach, frame, part, producer, settle, text, transfer,
+    Fixture, attach_source, begin, consumer, credit, detach, frame, frame_with, part, producer, settle, text, transfer,
 };
 use crate::codec::decode::Fields;
 use crate::codec::descriptor as d;
-use crate::codec::encode::{Composite, NULL};
+use crate::codec::encode::{Binary, Composite, Described, Encode, Map, NULL};
 use crate::codec::performative::{Outcome, RECEIVER};
 use crate::error::condition;
 use crate::limits::LINK_CREDIT;
@@ -146,4 +146,39 @@ fn a_refused_message_moves_to_the_default_dead_letter_queue_and_ends_there() {
         fixture.host.crash();
         assert_eq!(fixture.remaining("ActiveMQ.DLQ").messages(), []);
     }
+}
+
+#[test]
+fn a_settled_message_that_cannot_be_stored_closes_its_link() {
+    let mut fixture = Fixture::new(1);
+    let settled = |id: u32| frame_with(d::TRANSFER, &[&0u32, &id, &Binary(b"tag"), &0u32, &true], &text("a"));
+    fixture.exchange(&[producer(0, "q")]);
+    assert!(fixture.exchange(&[settled(0)]).kinds().is_empty());
+    fixture.host.env.topics.by_name.get_mut("q").unwrap().refusal = Some(service::ErrorKind::QuotaExceeded);
+    assert_eq!(fixture.exchange(&[settled(1)]).condition(d::DETACH), Some(condition::RESOURCE_LIMIT_EXCEEDED));
+}
+
+#[test]
+fn the_consumer_with_the_higher_priority_gets_the_messages() {
+    let mut fixture = Fixture::new(1);
+    let (source, properties) = (Composite(d::SOURCE, &[&"q"]), Map::of(&[("rabbitmq:priority", &1i32)]));
+    let fields: [&dyn Encode; 6] = [&"preferred", &2u32, &RECEIVER, NULL, NULL, &source];
+    let preferred = frame(d::ATTACH, &[&fields[..], &[NULL; 7], &[&properties]].concat());
+    fixture.exchange(&[producer(0, "q"), consumer(1, "q"), credit(1, 0, 9), preferred, credit(2, 0, 9)]);
+    let responses = fixture.exchange(&[0, 1].map(|id| transfer(0, id, NULL, &text("a"))));
+    assert_eq!(responses.fields::<u32>(d::TRANSFER, 0), [2, 2]);
+}
+
+#[test]
+fn activemq_features_without_an_effect_are_logged() {
+    let mut fixture = Fixture::new(1);
+    let repeated = Described(d::APPLICATION_PROPERTIES, &{
+        let mut properties = Map::default();
+        properties.insert(&"AMQ_SCHEDULED_REPEAT", &3i32);
+        properties
+    })
+    .to_bytes();
+    fixture.exchange(&[producer(0, "a.b"), consumer(1, "a.>"), transfer(0, 0, NULL, &[repeated, text("a")].concat())]);
+    let [address, property] = &fixture.host.env.warnings[..] else { panic!("{:?}", fixture.host.env.warnings) };
+    assert!(address.contains("'a.>'") && property.contains("AMQ_SCHEDULED_REPEAT"));
 }

@@ -5,6 +5,7 @@ use super::fixture::{
     COORDINATOR_HANDLE, Fixture, TRANSACTION, consumer, credit, declare, detach, discharge, producer, settle, text,
     transfer,
 };
+use crate::codec::decode::Fields;
 use crate::codec::descriptor as d;
 use crate::codec::performative::{Outcome, State};
 use crate::error::condition;
@@ -71,4 +72,13 @@ fn a_crash_during_a_commit_loses_nothing_and_an_accepted_commit_is_durable() {
         accepted += u32::from(is_accepted);
     }
     assert!((1..200).contains(&accepted));
+}
+
+#[test]
+fn a_message_without_a_route_is_released_in_a_transaction_too() {
+    let mut fixture = Fixture::new(1);
+    fixture.exchange(&[producer(0, "/exchanges/amq.fanout"), declare()]);
+    let responses = fixture.exchange(&[transfer(0, 0, &SEND, &text("a"))]);
+    let states = responses.fields::<Fields<'_>>(d::DISPOSITION, 4);
+    assert_eq!(states[0].values[1].get::<Fields<'_>>().unwrap().descriptor, d::RELEASED);
 }

@@ -1,7 +1,7 @@
 //! Delivery order, credit, selectors and topic subscriptions.
 
 use super::fixture::{Fixture, admin, durable, from, number, numbered, take_notices};
-use crate::limits::CACHE_BYTES_MAX;
+use crate::limits::{CACHE_BYTES_MAX, INDEXED_ENTRIES_MAX};
 use crate::{
     ConsumeSpec, DIRECT_REPLY_TO, ErrorKind, Message, Notice, Outcome, Reply, Request, SubscriptionSpec, Target, Value,
     subscription_queue,
@@ -29,7 +29,7 @@ fn consumers_take_turns_up_to_their_prefetch_and_by_priority() {
 fn queues_share_the_prefetch_of_a_channel() {
     let mut f = Fixture::with_queue(&[]);
     f.declare(durable("r", &[]));
-    f.with(|vhost, channel, _| vhost.set_channel_prefetch(channel, 1));
+    f.with(|vhost, channel, _| vhost.set_channel_prefetch(channel, 1, false));
     let consumers = ["q", "r"].map(|queue| {
         f.fill(queue, 0..10);
         f.consume(from(queue))
@@ -187,4 +187,32 @@ fn a_message_of_1_0_without_a_priority_ranks_as_4() {
         f.publish("", message).unwrap();
     }
     assert_eq!(f.take_all("q"), [5, 4, 3]);
+}
+
+#[test]
+fn a_backlog_beyond_the_index_is_reported_and_stops_no_other_queue() {
+    let mut f = Fixture::with_queue(&[("x-max-priority", Value::I32(1))]);
+    f.declare(durable("plain", &[]));
+    f.fill("q", 0..2 * INDEXED_ENTRIES_MAX as i64);
+    assert_eq!(f.count("q"), Ok(2 * INDEXED_ENTRIES_MAX as u64));
+    assert!(f.has_warned("of queue 'q' miss its newest messages"));
+    let consumer = f.consume(from("plain"));
+    f.fill("plain", 0..100);
+    assert_eq!(f.received(consumer).len(), 100);
+}
+
+#[test]
+fn a_full_channel_holds_consumers_without_acknowledgements_only_if_asked_to() {
+    for (holds_all, early) in [(false, 1), (true, 0)] {
+        let mut f = Fixture::with_queue(&[]);
+        f.declare(durable("r", &[]));
+        f.with(|vhost, channel, _| vhost.set_channel_prefetch(channel, 1, holds_all));
+        f.fill("q", 0..1);
+        f.fill("r", 0..1);
+        f.consume(from("q"));
+        let consumer = f.consume(ConsumeSpec { is_auto_ack: true, ..from("r") });
+        assert_eq!(f.received(consumer).len(), early);
+        f.settle(1, Outcome::Ack);
+        assert_eq!(f.received(consumer).len(), 1 - early);
+    }
 }

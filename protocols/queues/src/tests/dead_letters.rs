@@ -1,7 +1,10 @@
 //! TTL, maximum length, delays and dead letters.
 
 use super::fixture::{Fixture, binding, durable, exchange, from, numbered, table};
+use crate::delivery_counts::DELIVERY_COUNT;
+use crate::limits::DELIVERY_COUNTS_MAX;
 use crate::{ConsumeSpec, ErrorKind, Message, Outcome, QueueSpec, Request, Value, field};
+use service::State;
 
 fn dead_lettering(name: &str, to: &str, arguments: &[(&str, Value)]) -> QueueSpec {
     durable(
@@ -110,6 +113,7 @@ fn a_cycle_without_a_rejection_drops_the_message() {
         ["dead_lettered_total", "dead_letters_dropped_total", "messages_ready"].map(|name| f.metric(name)),
         [1, 1, 0]
     );
+    assert!(f.has_warned("queue 'b' drops dead letters: they would return"));
 }
 
 #[test]
@@ -215,4 +219,60 @@ fn a_purge_removes_earlier_messages_that_are_not_due() {
         f.elapse(500);
         assert_eq!(f.take_all("q"), [2], "seed {seed}");
     }
+}
+
+fn keys(keys: &[&str]) -> Value {
+    Value::Array(keys.iter().map(|key| Value::from(*key)).collect())
+}
+
+#[test]
+fn a_dead_letter_keeps_all_its_keys_until_a_queue_replaces_them() {
+    let mut f = Fixture::new(1);
+    let expiring = |exchange: &str| [("x-message-ttl", Value::I32(10)), ("x-dead-letter-exchange", exchange.into())];
+    f.declare(durable("first", &expiring("amq.topic")));
+    f.declare(durable("second", &expiring("")));
+    f.declare(dead_lettering("bcc", "replaced", &[("x-message-ttl", Value::I32(10))]));
+    f.declare(durable("replaced", &[("x-dead-letter-exchange", "".into())]));
+    ["key", "cc"].into_iter().for_each(|name| _ = f.declare(durable(name, &[])));
+    f.ok(Request::Bind(binding("amq.fanout", "", "first")));
+    f.ok(Request::Bind(binding("amq.topic", "bcc", "second")));
+    let headers = table(&[("CC", keys(&["cc"])), ("BCC", keys(&["bcc"]))]);
+    f.publish("amq.fanout", Message { headers, ttl_ms: Some(5), ..numbered("key", 0) }).unwrap();
+    f.crash();
+    f.elapse(100);
+    let message = f.refuse("replaced", Outcome::Reject).message;
+    assert_eq!(["key", "cc", "replaced"].map(|queue| f.count(queue)), [Ok(1); 3]);
+    let header = |name| field(&message.headers, name);
+    assert_eq!((header("CC"), header("BCC"), message.ttl_ms), (Some(&keys(&["cc"])), None, None));
+    assert_eq!(header("x-first-death-exchange"), Some(&"amq.fanout".into()));
+    assert_eq!(header("x-last-death-queue"), Some(&"bcc".into()));
+    let first = &crate::typed_text::json(header("x-death").unwrap())[2];
+    assert_eq!(format!("{} {}", first["routing-keys"], first["original-expiration"]), r#"["key","cc"] "5""#);
+}
+
+#[test]
+fn a_republished_dead_letter_starts_a_new_history() {
+    let mut f = fixture(&[("x-message-ttl", Value::I32(10))]);
+    f.declare(dead_lettering("wait", "q", &[("x-message-ttl", Value::I32(0))]));
+    f.fill("q", 0..1);
+    f.elapse(10);
+    let headers = f.get("dead", true).unwrap().message.headers.clone();
+    f.publish("", Message { headers, ..numbered("wait", 0) }).unwrap();
+    let message = f.get("q", true).expect("the earlier death in q closes no cycle").message;
+    assert_eq!(field(&message.headers, "x-first-death-queue"), Some(&"wait".into()));
+    assert!(matches!(field(&message.headers, "x-death"), Some(Value::Array(all)) if all.len() == 1));
+}
+
+#[test]
+fn delivery_counts_are_bounded_and_end_with_their_messages() {
+    let mut f = Fixture::with_queue(&[("x-queue-type", "quorum".into())]);
+    let rows = |f: &Fixture| f.host.env.rows(&[DELIVERY_COUNT], &[DELIVERY_COUNT]).count();
+    f.fill("q", 0..2 * DELIVERY_COUNTS_MAX as i64);
+    f.consume(from("q"));
+    f.host.settle();
+    f.reconnect();
+    f.host.settle();
+    f.crash();
+    assert_eq!(rows(&f), DELIVERY_COUNTS_MAX);
+    assert_eq!((f.take_all("q").len(), rows(&f)), (2 * DELIVERY_COUNTS_MAX, 0));
 }

@@ -233,6 +233,19 @@ impl Fixture {
         assert!(self.with(|vhost, channel, env| vhost.settle(channel, tag, outcome, env)));
     }
 
+    /// Gets the next message of a queue, and settles it.
+    pub(super) fn refuse(&mut self, queue: &str, outcome: Outcome) -> Delivery {
+        let delivery = self.get(queue, false).unwrap();
+        self.settle(delivery.tag, outcome);
+        self.host.settle();
+        delivery
+    }
+
+    /// Takes the logged warnings, and returns whether one has this text.
+    pub(super) fn has_warned(&mut self, text: &str) -> bool {
+        std::mem::take(&mut self.host.env.warnings).iter().any(|warning| warning.contains(text))
+    }
+
     pub(super) fn topics(&mut self) -> Vec<String> {
         self.host.settle();
         self.host.env.topics.by_name.keys().cloned().collect()

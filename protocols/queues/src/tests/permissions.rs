@@ -81,3 +81,23 @@ fn revoking_a_grant_cancels_consumers_and_unbinds_temporary_queues() {
     assert!(matches!(take_notices(|_| true)[..], [Notice::Cancelled { consumer, .. }] if consumer == handle));
     assert_eq!(f.metric("bindings"), 0);
 }
+
+#[test]
+fn dead_letters_follow_their_keys_only_after_a_declaration_with_the_permission() {
+    let mut f = Fixture::with_queue(&[]);
+    let own = durable("own", &[("x-dead-letter-exchange", "".into())]);
+    let operator = f.connect(Permissions { may_create_topics: true, ..grant("own", true, true) });
+    f.declare(own.clone());
+    let limited = std::mem::replace(&mut f.channel, operator);
+    f.ok(Request::Bind(binding("amq.fanout", "", "own")));
+    f.channel = limited;
+    f.publish("amq.fanout", numbered("q", 0)).unwrap();
+    f.refuse("own", Outcome::Reject);
+    f.declare(own.clone());
+    f.elapse(60_000);
+    assert!(f.host.env.topics.by_name["q"].log.is_empty() && f.has_warned("queue 'own' keeps dead letters"));
+    f.channel = operator;
+    f.declare(own);
+    f.elapse(5_000);
+    assert_eq!(f.take_all("q"), [0]);
+}

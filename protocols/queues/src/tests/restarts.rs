@@ -1,9 +1,9 @@
 //! Which definitions survive a restart, and for how long.
 
-use super::fixture::{Fixture, binding, exchange, from, numbered};
-use crate::ErrorKind::NotFound;
-use crate::{ExchangeSpec, QueueSpec, Request};
-use service::State;
+use super::fixture::{Fixture, binding, durable, exchange, from, numbered};
+use crate::ErrorKind::{NotFound, PreconditionFailed};
+use crate::{ExchangeSpec, Outcome, QueueSpec, Request, Value, store};
+use service::{Change, State};
 
 fn transient(name: &str) -> QueueSpec {
     QueueSpec { name: name.into(), ..QueueSpec::default() }
@@ -62,4 +62,40 @@ fn an_auto_delete_exchange_ends_with_its_last_queue() {
     f.crash();
     assert_eq!(["private", "shared"].map(|name| f.publish(name, numbered("", 0))), [Err(NotFound), Ok(true)]);
     assert_eq!(f.host.env.rows(&[], &[]).count(), 3, "one exchange, queue and binding");
+}
+
+/// Restarts with a durable queue whose row has only these settings.
+fn with_stored_queue(name: &str, settings: &serde_json::Value) -> Fixture {
+    let mut f = Fixture::new(1);
+    let location = serde_json::json!({ "topic": "q", "subscription": "amqp" });
+    let row = serde_json::json!({ "name": name, "location": location, "settings": settings, "may_create_topic": true });
+    f.host.env.update(&[Change::Put(&store::key(store::QUEUE, name), row.to_string().as_bytes())]);
+    f.host.settle();
+    f.crash();
+    f
+}
+
+#[test]
+fn a_quorum_queue_without_a_delivery_limit_never_gets_the_default() {
+    let quorum = ("x-queue-type", Value::from("quorum"));
+    let mut f = with_stored_queue("q", &serde_json::json!({ "durable": true, "x-queue-type": "quorum" }));
+    f.declare(durable("q", std::slice::from_ref(&quorum)));
+    f.fill("q", 0..1);
+    (0..30).for_each(|count| assert_eq!(f.refuse("q", Outcome::Requeue).delivery_count, count));
+    assert_eq!(f.admin(false, "queues/q", &[])["arguments"]["x-delivery-limit"], -1);
+    f.declare(durable("new", std::slice::from_ref(&quorum)));
+    let unlimited = durable("new", &[quorum, ("x-delivery-limit", Value::I32(-1))]);
+    assert_eq!(f.request(Request::DeclareQueue(unlimited)), Err(PreconditionFailed));
+}
+
+#[test]
+fn line_breaks_are_removed_from_names_unless_a_stored_name_has_them() {
+    let mut f = with_stored_queue("old\n", &serde_json::json!({ "durable": true }));
+    assert_eq!(["old\n", "n\rew\n"].map(|name| f.declare(durable(name, &[]))), ["old\n", "new"]);
+    f.ok(Request::DeclareExchange(exchange("x\n", "fanout", &[])));
+    f.ok(Request::Bind(binding("\rx", "", "new\n")));
+    for (n, (exchange, key)) in (0..).zip([("x", ""), ("x\n", ""), ("", "new\n"), ("", "old\n")]) {
+        assert_eq!(f.publish(exchange, numbered(key, n)), Ok(true));
+    }
+    assert_eq!(["new\r\n", "old\n"].map(|name| f.take_all(name)), [vec![0, 1, 2], vec![3]]);
 }
