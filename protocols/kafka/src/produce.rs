@@ -19,9 +19,10 @@ use crate::transactions;
 use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ClientEvent};
 use api::producer_txn::{ProducerEpoch, TRANSACTIONAL_ID_BYTES_MAX, TXN_OF_PRODUCER};
-use api::request::{ClientRequest, CreateProducer, PublishRequest};
+use api::request::{ClientRequest, CreateProducer, HAS_KEYLESS_RECORD, PublishRequest};
 use bytes::Bytes;
 use entry::EntryFormat;
+use entry::kafka::RecordSummary;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use kafka_protocol::messages::{ProduceRequest, ProduceResponse};
@@ -74,7 +75,7 @@ struct Unchecked {
 /// A valid batch.
 struct Checked {
     body: Bytes,
-    earliest_ms: Option<u64>,
+    summary: RecordSummary,
     is_transactional: bool,
     /// Adds the partition to the batch's transaction (I5).
     addition: Option<Fallible<()>>,
@@ -186,7 +187,7 @@ impl Producers {
             Ok((batch, _)) if self.would_overtake(&topic, index, &batch) => {
                 self.complete(slot, &Err(Error::new(Code::NotLeaderOrFollower, "an earlier batch has failed")));
             }
-            Ok((batch, earliest_ms)) => {
+            Ok((batch, summary)) => {
                 let id = self.producer_of(&topic, index, scope, out);
                 let addition = transactional_id.filter(|_| adds_partition).and_then(|name| {
                     let sequence = entry::kafka::sequence_of(EntryFormat::Kafka, &batch)?;
@@ -194,7 +195,7 @@ impl Producers {
                     let is_new = self.by_id.get_mut(&id)?.added_for.replace(epoch) != Some(epoch);
                     is_new.then(|| transactions::add_implicitly(scope, &name, epoch, (&topic, index)))
                 });
-                self.publish(id, Checked { body: batch, earliest_ms, is_transactional, addition }, slot, out);
+                self.publish(id, Checked { body: batch, summary, is_transactional, addition }, slot, out);
             }
             Err(error) => self.complete(slot, &Err(error)),
         }
@@ -343,13 +344,13 @@ fn check_request(request: &ProduceRequest) -> Result<(), Error> {
     Ok(())
 }
 
-/// Returns the batch in an allocation of its own, because the topic caches it, and its earliest timestamp.
+/// Returns the batch in an allocation of its own, because the topic caches it, and a summary of its records.
 fn check_batch(
     mut records: Bytes,
     fills_buffer: bool,
     is_transactional: bool,
     message_bytes_max: u32,
-) -> Result<(Bytes, Option<u64>), Error> {
+) -> Result<(Bytes, RecordSummary), Error> {
     if is_transactional {
         let mut copy = records.to_vec();
         entry::kafka::clear_transactional(&mut copy)?;
@@ -359,16 +360,17 @@ fn check_batch(
     }
     let [batch] = <[Bytes; 1]>::try_from(entry::kafka::split(records)?)
         .map_err(|_| Error::new(Code::InvalidRecord, "a request must have exactly one record batch for a partition"))?;
-    Ok(entry::kafka::validate_with_time(&batch, message_bytes_max)?)
+    Ok(entry::kafka::validate_and_summarize(&batch, message_bytes_max)?)
 }
 
 fn first_sequence(batch: &[u8]) -> Option<u32> {
     entry::kafka::sequence_of(EntryFormat::Kafka, batch).map(|sequence| sequence.first)
 }
 
-fn send(producer_id: u64, Checked { body, earliest_ms, is_transactional, .. }: Checked, out: &mut Output) {
-    let (sequence_id, highest_sequence_id, format, txn) =
-        (earliest_ms.unwrap_or(u64::MAX), None, EntryFormat::Kafka, is_transactional.then_some(TXN_OF_PRODUCER));
+fn send(producer_id: u64, Checked { body, summary, is_transactional, .. }: Checked, out: &mut Output) {
+    let sequence_id = summary.earliest_ms.unwrap_or(u64::MAX);
+    let highest_sequence_id = summary.has_keyless.then_some(HAS_KEYLESS_RECORD);
+    let (format, txn) = (EntryFormat::Kafka, is_transactional.then_some(TXN_OF_PRODUCER));
     out.request(ClientRequest::Publish(PublishRequest {
         producer_id,
         sequence_id,

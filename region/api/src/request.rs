@@ -220,6 +220,9 @@ pub struct CreateProducer {
     pub encrypted: bool,
 }
 
+/// Marks a Kafka producer's batch in which a record has no key.
+pub const HAS_KEYLESS_RECORD: u64 = u64::MAX;
+
 /// One message or batch to be stored.
 #[derive(Clone, Debug)]
 pub struct PublishRequest {
@@ -227,7 +230,7 @@ pub struct PublishRequest {
     /// A Kafka producer's batch has its own sequence numbers. For it, this is the earliest timestamp of its records, which the
     /// topic could not read without decompressing them; `u64::MAX` if they have none.
     pub sequence_id: u64,
-    /// Set for a batch.
+    /// Set for a batch. For a Kafka producer's batch it is `None` or [`HAS_KEYLESS_RECORD`].
     pub highest_sequence_id: Option<u64>,
     /// A format other than Pulsar's needs a persistent topic, and a data format that has it.
     pub format: EntryFormat,

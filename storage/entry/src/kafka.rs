@@ -44,15 +44,23 @@ pub fn split(mut records: Bytes) -> Result<Vec<Bytes>, EntryError> {
 /// # Errors
 /// It is corrupt, transactional or a control batch, or it exceeds a limit ([`EntryError::is_over_limit`]).
 pub fn validate(body: &Bytes, message_bytes_max: u32) -> Result<Bytes, EntryError> {
-    validate_with_time(body, message_bytes_max).map(|(body, _)| body)
+    validate_and_summarize(body, message_bytes_max).map(|(body, _)| body)
 }
 
-/// Like [`validate`], and also returns the earliest timestamp of the records that have one.
+/// What a topic's configs need to know about the records of a batch, and its header does not say.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RecordSummary {
+    /// The earliest timestamp of the records that have one.
+    pub earliest_ms: Option<u64>,
+    pub has_keyless: bool,
+}
+
+/// Like [`validate`], and also returns a summary of the records.
 ///
 /// # Errors
 /// As [`validate`].
-pub fn validate_with_time(body: &Bytes, message_bytes_max: u32) -> Result<(Bytes, Option<u64>), EntryError> {
-    let mut earliest_ms = None;
+pub fn validate_and_summarize(body: &Bytes, message_bytes_max: u32) -> Result<(Bytes, RecordSummary), EntryError> {
+    let mut summary = RecordSummary::default();
     let frame_max = body_bytes_max(message_bytes_max) as usize;
     if body.len() > frame_max {
         return Err(EntryError::BatchTooLarge { max: frame_max, unit: "bytes (maxMessageSize)" });
@@ -67,7 +75,8 @@ pub fn validate_with_time(body: &Bytes, message_bytes_max: u32) -> Result<(Bytes
     batch.for_each(&records, |record| {
         headers += record.headers.len();
         latest_ms = record.timestamp_ms.max(latest_ms);
-        earliest_ms = earliest_ms.into_iter().chain(u64::try_from(record.timestamp_ms)).min();
+        summary.earliest_ms = summary.earliest_ms.into_iter().chain(u64::try_from(record.timestamp_ms)).min();
+        summary.has_keyless |= record.key.is_none();
     })?;
     // Pulsar clients discard a compressed payload that is larger than the limit itself.
     let max = if batch.is_compressed() { message_bytes_max as usize } else { frame_max };
@@ -76,7 +85,7 @@ pub fn validate_with_time(body: &Bytes, message_bytes_max: u32) -> Result<(Bytes
     if worst_case > max && batch.to_pulsar(&records, batch.is_compressed())?.len() > max {
         return Err(EntryError::BatchTooLarge { max, unit: "bytes in Pulsar's format (maxMessageSize)" }); // I1
     }
-    Ok((record_batch::with_max_timestamp(body, latest_ms), earliest_ms))
+    Ok((record_batch::with_max_timestamp(body, latest_ms), summary))
 }
 
 /// The producer's sequence numbers, if the body is a batch of an idempotent producer. Reads the header only.

@@ -6,8 +6,8 @@ from contextlib import closing
 import pulsar
 import standard
 from compaction.compacted_topic import CompactedTopic
-from confluent_kafka import TopicPartition
-from confluent_kafka.admin import ConfigResource
+from confluent_kafka import KafkaError, TopicPartition
+from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks
 from kafka_wire import Connection
 from region import until
@@ -93,6 +93,25 @@ def expired_values(server, clients):
     assert clients.read("windows") == []
 
 
+def small_compacted_topic(_, clients):
+    """The configs alone compact it, and a change of its policy lets the values expire."""
+
+    def offsets():
+        return [record.offset() for record in clients.read("small")]
+
+    eager = {"segment.ms": "100", "min.cleanable.dirty.ratio": "0", "delete.retention.ms": "100"}
+    clients.create("small", 1, {"cleanup.policy": "compact", "retention.ms": "1000", **eager})
+    for codec in ("none", "gzip"):
+        ((error, _),) = clients.try_send("small", [{"value": "no key" * 100}], {"compression.type": codec})
+        assert error.code() == KafkaError.INVALID_RECORD, error
+    pairs = [(b"\xff", "old"), (b"\xff", "new"), ("/w==", "Base64 of that key"), ("gone", "1"), ("gone", None)]
+    clients.send("small", [{"key": key, "value": value} for key, value in pairs])
+    until("only the latest values are left", lambda: offsets() == [1, 2])
+    change = ConfigEntry("cleanup.policy", "delete", incremental_operation=AlterConfigOpType.SET)
+    result(clients.admin.incremental_alter_configs([ConfigResource("topic", "small", incremental_configs=[change])]))
+    until("the values have expired", lambda: offsets() == [])
+
+
 def first_fetch(server, clients):
     """It returns the stored batches, even if it may not wait. A busy machine may need several attempts."""
 
@@ -113,5 +132,14 @@ def broker_configs(_, clients):
 
 if __name__ == "__main__":
     node = KafkaServer(sys.argv[1])
-    checks = [kafka_to_pulsar, pulsar_to_kafka, compacted_topic, removed_tail, expired_values, first_fetch, broker_configs]
+    checks = [
+        kafka_to_pulsar,
+        pulsar_to_kafka,
+        compacted_topic,
+        removed_tail,
+        expired_values,
+        small_compacted_topic,
+        first_fetch,
+        broker_configs,
+    ]
     run_checks([*checks, *standard.CHECKS], [node], node, Clients(node.ports["kafka"]))

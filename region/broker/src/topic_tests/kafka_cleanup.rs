@@ -318,6 +318,23 @@ fn a_changed_policy_applies_to_existing_records() {
 }
 
 #[test]
+fn a_record_without_a_key_is_refused_while_compaction_would_remove_it() {
+    let mut partition = Partition::new(false, "");
+    let changes = [
+        ("", Ok(0)),
+        ("cleanup.policy=compact", Err(ErrorCode::Invalid)),
+        ("cleanup.policy=compact,delete", Err(ErrorCode::Invalid)),
+        ("cleanup.policy=delete", Ok(1)),
+        ("threshold=1", Err(ErrorCode::Invalid)),
+    ];
+    for (change, expected) in changes {
+        partition.configure(change);
+        assert_eq!(partition.produce(&Record { value: Some(b"v"), ..Record::default() }), expected, "{change}");
+    }
+    assert_eq!(partition.produce(&Record { key: Some(b""), ..Record::default() }), Ok(2), "an empty key is a key");
+}
+
+#[test]
 fn a_share_group_cannot_start_before_values_that_it_would_miss() {
     let mut partition = Partition::new(true, "cleanup.policy=compact segment.ms=100");
     put(&mut partition, "a=1");

@@ -11,7 +11,7 @@ use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ErrorCode};
 use api::producer_txn::ProducerEpoch;
-use api::request::PublishRequest;
+use api::request::{HAS_KEYLESS_RECORD, PublishRequest};
 use api::txn::Access;
 use context::BrokerContext;
 use context::limits::{Charge, Throttle};
@@ -71,7 +71,16 @@ fn check_configs(
     log: &TopicLog,
     env: &TopicEnv<'_>,
 ) -> Result<(), BrokerError> {
-    let (Some(configs), topic) = (log.settings.kafka, &log.name) else { return Ok(()) };
+    let topic = &log.name;
+    let is_compacted = log.settings.policies.storage.compaction_threshold_bytes.is_some();
+    if is_compacted && request.highest_sequence_id == Some(HAS_KEYLESS_RECORD) {
+        let text = format!(
+            "{topic} is compacted, and compaction removes records without a key; give every record a key, or set \
+             cleanup.policy=delete"
+        );
+        return Err((ErrorCode::Invalid, text));
+    }
+    let Some(configs) = log.settings.kafka else { return Ok(()) };
     let (bytes, bytes_max) = (request.body.len(), log.settings.policies.limits.message_bytes);
     if configs.limits_batches && bytes > bytes_max as usize {
         let text = format!(

@@ -6,7 +6,7 @@ use api::client::{ConnInfo, Durability, SubType};
 use api::event::{ClientEvent, ErrorCode};
 use api::io::{BrokerInput, ClientInput, ConnId};
 use api::offsets::{BY_OFFSET, KAFKA_TOPIC, OffsetQuery, Offsets, OffsetsRequest};
-use api::request::{ClientRequest, CreateProducer, PublishRequest, SubscribeRequest};
+use api::request::{ClientRequest, CreateProducer, HAS_KEYLESS_RECORD, PublishRequest, SubscribeRequest};
 use api::share_group::SHARE_CONSUMER;
 use base::TopicName;
 use bytes::BytesMut;
@@ -108,8 +108,8 @@ impl Partition {
         let mut batch = Builder::default();
         batch.push(record);
         let (format, body) = (EntryFormat::Kafka, batch.finish(None));
-        let publish =
-            PublishRequest { producer_id: 0, sequence_id: 0, highest_sequence_id: None, format, body, txn: None };
+        let highest_sequence_id = record.key.is_none().then_some(HAS_KEYLESS_RECORD);
+        let publish = PublishRequest { producer_id: 0, sequence_id: 0, highest_sequence_id, format, body, txn: None };
         match self.request(ClientRequest::Publish(publish))[..] {
             [ClientEvent::OffsetReceipt { offset: Some(offset), .. }] => Ok(offset),
             [ClientEvent::SendError { code, .. }] => Err(code),
