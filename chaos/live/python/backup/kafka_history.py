@@ -16,16 +16,14 @@ class KafkaHistory:
     def __init__(self, seed):
         self.rng, self.name, self.end = random.Random(seed), f"kafka-{seed}", 0
         self.admin, self.steps = path(f"public/default/{self.name}-partition-0"), []
-        self.is_compacted, self.groups = seed % 2 == 0, set()
+        self.policy = ["compact", "delete", "compact,delete"][seed % 3]
+        self.is_compacted, self.groups = "compact" in self.policy, set()
 
     def generate(self, region, clients):
-        config = {"cleanup.policy": "compact"} if self.is_compacted else {"retention.ms": "90000000"}
-        clients.create(self.name, 1, config | {"max.message.bytes": "50000", "delete.retention.ms": "7200000"})
-        if self.is_compacted:
-            region.http(
-                "POST", path(f"public/default/{self.name}/retention"), {"retentionTimeInMinutes": 0, "retentionSizeInMB": 0}
-            )
-        steps = [self.write, self.commit, self.trim, self.compact if self.is_compacted else self.delete_records]
+        config = {"cleanup.policy": self.policy, "retention.ms": "90000001", "delete.retention.ms": "7200000"}
+        clients.create(self.name, 1, config | {"max.message.bytes": "50000"})
+        cleanups = {"compact": self.compact, "delete": self.delete_records}
+        steps = [self.write, self.commit, self.trim, *(cleanups[word] for word in self.policy.split(","))]
         for step in [self.write, *self.rng.choices(steps, k=self.rng.randrange(4, 14))]:
             self.steps.append((step.__name__, step(region, clients)))
 
