@@ -2,7 +2,7 @@
 //!
 //! They are read apart from the other settings, because only a running service has them, and a backup copies its state instead.
 
-use super::layout::{AMQP, BINDING, EXCHANGE, QUEUE};
+use super::layout::{AMQP, BINDING, EXCHANGE, EXCHANGE_ARGUMENTS, QUEUE, QUEUE_ARGUMENTS};
 use super::plan::Plan;
 use crate::admin::api::{Api, entries};
 use crate::admin::request::{Request, argument};
@@ -103,7 +103,7 @@ pub(super) fn plan(plan: &mut Plan, namespace: &str, wanted: &Value, actual: &Va
             if from.is_null() && !to.is_null() {
                 let put = Request::new("PUT", format!("{path}/{list}/{}", encode(name)), Some(to.clone()));
                 plan.change(what, from, to, vec![put]);
-            } else if !to.is_null() && effective(&from) != effective(&to) {
+            } else if !to.is_null() && effective(&from, &from) != effective(&to, &from) {
                 plan.errors.push(format!("{what} is {from} and cannot become {to} without being deleted"));
             }
         }
@@ -118,10 +118,17 @@ pub(super) fn plan(plan: &mut Plan, namespace: &str, wanted: &Value, actual: &Va
     }
 }
 
-/// Without the arguments that have their default values, which the server does not list.
-fn effective(definition: &Value) -> Value {
-    let defaults = json!({ "x-queue-type": "classic", "x-overflow": "drop-head", "x-single-active-consumer": false });
-    let set = entries(&definition["arguments"]).filter(|(name, value)| **value != defaults[name]);
+/// Without the arguments that the server does not list: those with their default values, and those that it ignores.
+fn effective(definition: &Value, listed: &Value) -> Value {
+    let defaults = json!({
+        "x-queue-type": "classic", "x-overflow": "drop-head", "x-single-active-consumer": false,
+        "x-dead-letter-strategy": "at-most-once",
+    });
+    let is_known = |name: &str| {
+        !listed["arguments"][name].is_null()
+            || QUEUE_ARGUMENTS.keys().chain(EXCHANGE_ARGUMENTS.keys()).any(|key| key.name == name)
+    };
+    let set = entries(&definition["arguments"]).filter(|(name, value)| is_known(name) && **value != defaults[name]);
     let mut effective = definition.clone();
     effective["arguments"] = set.map(|(name, value)| (name, value.clone())).collect();
     effective

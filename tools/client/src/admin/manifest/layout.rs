@@ -71,15 +71,19 @@ pub(super) const AMQP: Shape =
 pub(super) const EXCHANGE: Shape = record! {
     "type" Word("direct fanout topic headers x-delayed-message") => Fault;
     "durable" Flag => Means("true"); "autoDelete" Flag => Blank("false"); "internal" Flag => Blank("false");
-    "arguments" record! { "alternate-exchange" Text; "x-delayed-type" Word("direct fanout topic headers"); };
+    "arguments" EXCHANGE_ARGUMENTS;
 };
-pub(super) const QUEUE: Shape = record! {
-    "durable" Flag => Means("true"); "autoDelete" Flag => Blank("false");
-    "arguments" Open(&[keys! {
-        "x-expires" MILLIS; "x-message-ttl" MILLIS; "x-max-length-bytes" BYTES;
-        "x-dead-letter-exchange" Text; "x-dead-letter-routing-key" Text;
-    }]);
-};
+pub(super) const EXCHANGE_ARGUMENTS: Shape =
+    record! { "alternate-exchange" Text; "x-delayed-type" Word("direct fanout topic headers"); };
+pub(super) const QUEUE: Shape =
+    record! { "durable" Flag => Means("true"); "autoDelete" Flag => Blank("false"); "arguments" QUEUE_ARGUMENTS; };
+pub(super) const QUEUE_ARGUMENTS: Shape = Open(&[keys! {
+    "x-queue-type" Text; "x-overflow" Text; "x-single-active-consumer" Flag;
+    "x-expires" MILLIS; "x-message-ttl" MILLIS; "x-consumer-timeout" MILLIS;
+    "x-max-length" Number(Kind::Number, 0, i64::MAX); "x-max-length-bytes" BYTES; "x-max-priority" COUNT;
+    "x-delivery-limit" Number(Kind::Number, -1, i64::MAX);
+    "x-dead-letter-exchange" Text; "x-dead-letter-routing-key" Text; "x-dead-letter-strategy" Text;
+}]);
 pub(super) const BINDING: Shape = record! {
     "source" NAME => Fault; "destination" NAME => Fault; "destinationType" Word("queue exchange") => Blank("\"queue\"");
     "routingKey" Text => Blank("\"\""); "arguments" FREE_FORM;

@@ -177,7 +177,7 @@ fn every_duration_and_size_is_exact_or_refused_or_rounded_up_with_a_warning() {
 fn amqp_definitions_are_declared_once_and_never_changed() {
     let found = "amqp: {exchanges: {e: {type: topic}}, queues: {q: {arguments: {x-message-ttl: 60000}}}, \
         bindings: [{source: e, destination: q, arguments: {a: 1, b: x}}]}";
-    let same = "amqp: {queues: {q: {durable: true, arguments: {x-message-ttl: 1m, x-queue-type: classic}}}, \
+    let same = "amqp: {queues: {q: {durable: true, arguments: {x-message-ttl: 1m, x-queue-type: classic, x-queue-mode: lazy}}}, \
         bindings: [{source: e, destination: q, routingKey: '', arguments: {b: x, a: 1}}]}";
     assert_eq!(diff(found, same), [""; 0]); // I3
     let steps = between("{}", &format!("{found}\ntopics: {{q: {{}}}}")).steps;
