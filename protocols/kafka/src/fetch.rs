@@ -147,6 +147,9 @@ impl Fetcher {
                 && reader.next.cast_signed() == offset
             {
                 *used_at = now;
+                if let Some(check) = reader.check_start(now) {
+                    self.tasks.start(check.map(move |refreshed| Finished::Refreshed(id, refreshed.ok())), out);
+                }
                 return id;
             }
             self.remove(id, out);
@@ -238,6 +241,8 @@ impl Fetcher {
         for wanted in &self.session.wanted {
             match self.by_id.get(&wanted.reader).map(|partition| &partition.state) {
                 Some(State::Opening) => return None,
+                Some(State::Open(reader)) if reader.is_checking_start => return None,
+                Some(State::Open(reader)) if reader.is_out_of_range() => is_due = true,
                 Some(State::Open(reader))
                     if waiting.fill_deadline.is_some()
                         && reader.is_behind()

@@ -50,7 +50,7 @@ pub enum OffsetQuery {
 /// The offsets of a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogBounds {
-    /// No message has a lower offset, neither in the log nor in its compacted log.
+    /// The first offset that a consumer can read. Only compaction, aborted transactions and replication leave gaps after it.
     pub start: u64,
     /// The offset after the last durable message, or the first offset of the oldest open transaction.
     pub end: u64,
@@ -101,4 +101,7 @@ pub struct StoredDelivery {
     pub redeliveries: u32,
     /// Bitset of the batch's messages that compaction has kept, 64 per word; empty for all. The others must not be delivered.
     pub live: Vec<i64>,
+    /// [`LogBounds::start`] when the entry was sent: a consumer that expects a lower offset has missed records. A durable
+    /// subscription keeps its records, so its start rises only by [`OffsetQuery::DeleteBefore`].
+    pub log_start: u64,
 }

@@ -16,6 +16,7 @@ use super::filter::Filter;
 use super::meters::{Sent, SubscriptionMeters};
 use super::pending::RedeliveryCounts;
 use crate::env::{Env, SubId, cursor};
+use crate::log_start;
 use api::client::ConsumerSpec;
 use api::client::{ConsumerKey, SubType};
 use api::event::Delivery;
@@ -26,7 +27,7 @@ use base::lazy_box::LazyBox;
 use base::{Now, Position, RegionName};
 use cursors::IdMapping;
 use entry::{EntryFormat, EntryView, with_head};
-use managed::{AckSet, CursorId, CursorKind, Entry};
+use managed::{AckSet, Cursor, CursorId, CursorKind, Entry};
 use txn::participant::{Participant, intersect};
 use wire::stored::StoredHead;
 
@@ -201,7 +202,13 @@ impl DispatchCtx<'_> {
         // A wire protocol has no frame for an entry's head.
         if consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none() {
             let (Entry { position, data }, Unacked { messages: permits, left: live }) = (entry.clone(), unacked);
-            let delivery = StoredDelivery { consumer_id: key.consumer_id, position, data, permits, redeliveries, live };
+            let is_whole = env.ledger.chain().dropped_up_to() == Position::EARLIEST;
+            let log_start = match cursor(env, self.cursor).map(Cursor::kind) {
+                Some(CursorKind::Durable) => log_start::deleted_before(env.ledger),
+                _ => log_start::start_offset(env.ledger, env.compacted, is_whole),
+            };
+            let consumer_id = key.consumer_id;
+            let delivery = StoredDelivery { consumer_id, position, data, permits, redeliveries, live, log_start };
             if let Some(until) = env.limit.blocked_until(env.now.mono) {
                 env.out.emit(key.conn, api::event::ClientEvent::DispatchThrottled(until.since(env.now.mono)));
             }

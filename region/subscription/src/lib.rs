@@ -50,6 +50,7 @@ mod filter;
 mod holes;
 mod key_shared;
 mod limiter;
+pub mod log_start;
 mod merge;
 mod meters;
 mod moves;

@@ -9,10 +9,7 @@
 //!
 //! **Tests**  `region/broker/src/topic_tests/offsets.rs`.
 
-mod log_start;
 mod record_time;
-
-pub(crate) use log_start::release_deleted;
 
 use crate::TopicEnv;
 use crate::call::offsets::OffsetsCall;
@@ -27,14 +24,14 @@ use api::io::BrokerEffect;
 use api::job::Job;
 use api::offsets::{LogBounds, OffsetQuery, Offsets, ProducerInfo, TimedOffset};
 use base::lazy_box::LazyBox;
-use base::{Position, RegionId};
+use base::{Now, Position, RegionId};
 use compacted::{CompactedRead, LiveEntry};
 use context::BrokerContext;
-use log_start::LogStart;
 use managed::{Entry, IndexSearch, IndexStep, Read, ReadId};
 use record_time::{RecordSearch, TimeStep};
 use std::collections::BTreeMap;
 use subscription::env::SubId;
+use subscription::log_start::{self, LogStart};
 use wire::stored::{EntryFormat, StoredHead};
 
 const PENDING_MAX: usize = 256;
@@ -159,7 +156,7 @@ impl OffsetQueries {
             Some(Completion::Compacted { result, .. }) => result.map_or_else(failed, live_entries),
             Some(Completion::Cursor { result, .. }) => result.map_or_else(failed, |()| {
                 release_deleted(env.now, log);
-                Step::Done { start_after: LogStart::of(log).map(|start| start.after), found: None }
+                Step::Done { start_after: LogStart::of(&log.ledger).map(|start| start.after), found: None }
             }),
             Some(Completion::Job(job)) => match job.output.downcast::<RecordFound>().map(|found| *found) {
                 Ok(Ok(found)) => Step::Done { start_after: None, found: Some(found) },
@@ -226,8 +223,7 @@ impl OffsetQueries {
                 Step::Time(TimeStep::Read { from, entries }) => read_retained(from, entries, log, env),
                 Step::Time(TimeStep::Done(Some(entry))) => query.find_record(entry, log, env),
                 Step::Located(after) if matches!(query.call.query, OffsetQuery::DeleteBefore(_)) => {
-                    let stored = LogStart { offset: query.bounds.start, after }.store(env.now, log);
-                    stored.map_or_else(failed, |ctx| Step::Wait(Awaited::Ticket(ctx)))
+                    store_start(LogStart { offset: query.bounds.start, after }, env.now, log)
                 }
                 Step::Located(after) => Step::Done { start_after: Some(after), found: None },
                 Step::Entries(entries) => self.apply(&mut query, entries, log),
@@ -314,7 +310,7 @@ impl Query {
 
     fn scan(&mut self, from: Position, log: &TopicLog) -> Step {
         let Stage::Time(search) = &mut self.stage else { return BOUNDS_ONLY };
-        Step::Time(search.scan(LogStart::of(log).map_or(from, |start| from.max(start.after.next())), self.last))
+        Step::Time(search.scan(LogStart::of(&log.ledger).map_or(from, |start| from.max(start.after.next())), self.last))
     }
 
     /// Searches the entry's records in the thread pool, because they may be compressed.
@@ -374,24 +370,21 @@ pub(crate) fn translate(from: RegionId, offset: u64, log: &TopicLog, core: &Brok
 }
 
 fn start_offset(log: &TopicLog) -> u64 {
-    first_offset(log).max(LogStart::of(log).map_or(0, |start| start.offset))
+    // A replica may begin with a gap, and a consumer in that gap has missed nothing.
+    let is_whole_replica = log.state.offsets.is_some() && log.ledger.chain().dropped_up_to() == Position::EARLIEST;
+    log_start::start_offset(&log.ledger, &log.compacted, is_whole_replica)
 }
 
-/// A lower bound of the readable offsets; `u64::MAX` if there is none. Only Kafka's `cleanup.policy` records the
-/// first offset of a compacted log.
-fn first_offset(log: &TopicLog) -> u64 {
-    if let Some(kafka) = log.compacted_kafka_state() {
-        return kafka.start_offset;
-    }
-    let chain = log.ledger.chain();
-    // A replica may begin with a gap, and a consumer in that gap has missed nothing.
-    let is_whole_replica = log.state.offsets.is_some() && chain.dropped_up_to() == Position::EARLIEST;
-    if is_whole_replica || log.compacted.summary().is_some_and(|summary| summary.entries > 0) {
-        0
-    } else if chain.entries() == 0 {
-        u64::MAX
-    } else {
-        managed::first_index(chain, log.ledger.store().record()).unwrap_or(0)
+fn store_start(start: LogStart, now: Now, log: &mut TopicLog) -> Step {
+    let (change, ctx) = (start.change(&log.ledger), log.requests.context(SubId(0)));
+    let stored = log.ledger.write_owner_records(now, vec![change], ctx, &mut log.ledger_fx);
+    stored.map_or_else(failed, |()| Step::Wait(Awaited::Ticket(ctx)))
+}
+
+/// Lets the log trim the deleted entries.
+pub(crate) fn release_deleted(now: Now, log: &mut TopicLog) {
+    if let Some(start) = LogStart::of(&log.ledger) {
+        managed::end_retention(&mut log.ledger, now, start.after, &mut log.ledger_fx);
     }
 }
 
@@ -411,5 +404,5 @@ fn live_entries(entries: Vec<LiveEntry>) -> Step {
 }
 
 pub(crate) fn deleted_before(log: &TopicLog) -> u64 {
-    LogStart::of(log).map_or(0, |start| start.offset)
+    log_start::deleted_before(&log.ledger)
 }

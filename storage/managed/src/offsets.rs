@@ -81,9 +81,10 @@ pub fn entries_around_time(chain: &Chain, record: &ManagedRecord, time_ms: u64) 
     low.rank - chain.start_rank()..high.rank - chain.start_rank()
 }
 
-/// The index of the first readable message, without a read; `None` if the log is empty or an older version wrote its first ledger.
+/// The index of the first message after all trimmed and freed ledgers, without a read; `None` if there is none, or an older version
+/// wrote its ledger.
 pub fn first_index(chain: &Chain, record: &ManagedRecord) -> Option<u64> {
-    Some(record.ledger(chain.at(chain.start_rank())?.ledger)?.start?.index())
+    Some(record.ledger(chain.at(chain.rank_after(chain.dropped_up_to()))?.ledger)?.start?.index())
 }
 
 impl IndexSearch {

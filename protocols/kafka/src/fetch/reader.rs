@@ -4,6 +4,8 @@
 //! - I1  batches are returned in order from `next`, and no readable offset is left out.
 //! - I2  the client reaches the end of the log even if the last offsets are not readable, as after compaction or an aborted
 //!   transaction: it gets an empty batch for them, if it can read one.
+//! - I3  once the log starts after `next`, the fetch fails, as that of a new reader does. The start is at least as new as the
+//!   delivery or refresh that shows a gap, so records that retention has removed are never taken for a harmless gap.
 
 use super::response::Parts;
 use crate::epochs::stamp;
@@ -64,6 +66,8 @@ pub(crate) struct Reader {
     /// `None` while a refresh is in progress.
     refreshed_at: Option<Mono>,
     end_at_refresh: u64,
+    /// The response waits for the refresh in progress.
+    pub is_checking_start: bool,
     pub reads_empty_batches: bool,
 }
 
@@ -110,6 +114,7 @@ impl Reader {
             bytes_per_message: None,
             refreshed_at: Some(Mono::default()),
             end_at_refresh: bounds.end,
+            is_checking_start: false,
             reads_empty_batches: false,
         }
     }
@@ -124,6 +129,11 @@ impl Reader {
         self.next < self.delivered
     }
 
+    /// I3
+    pub(super) fn is_out_of_range(&self) -> bool {
+        self.next < self.bounds.start
+    }
+
     /// Whether the log has offsets that were not delivered yet.
     pub(super) fn is_behind(&self) -> bool {
         self.delivered < self.bounds.end
@@ -133,6 +143,7 @@ impl Reader {
         self.permits -= i64::from(delivery.permits);
         self.bytes_per_message = Some(bytes.div_ceil(delivery.permits.max(1).into()));
         self.position = self.position.max(delivery.position);
+        self.bounds.start = self.bounds.start.max(delivery.log_start);
         // An entry with a damaged head fails the fetch that reaches it.
         let end = StoredHead::decode(&delivery.data.head).map_or(self.delivered + 1, |head| head.index + 1);
         if end <= self.delivered {
@@ -156,6 +167,9 @@ impl Reader {
 
     /// Takes batches of up to `bytes_max` together. With `at_least_one`, the first may be larger.
     pub(super) fn take(&mut self, bytes_max: usize, at_least_one: bool, out: &mut Output) -> Result<Parts, Error> {
+        if self.is_out_of_range() {
+            return Err(Error::new(Code::OffsetOutOfRange, ""));
+        }
         let (mut records, mut consumed, mut last) = (Parts::default(), 0, None);
         while let Some(Buffered { delivery, end, bytes }) = self.buffer.front() {
             let before = records.len();
@@ -195,7 +209,7 @@ impl Reader {
     /// Reads the bounds again if they are old. They are the high watermark, from which clients compute their lag.
     pub(super) fn refresh(&mut self, now: Mono) -> Option<Fallible<Refreshed>> {
         let is_behind = self.is_behind();
-        let is_active = is_behind || self.bounds.end > self.end_at_refresh;
+        let is_active = is_behind || self.has_data() || self.bounds.end > self.end_at_refresh;
         self.refreshed_at.take_if(|at| now.since(*at) >= if is_active { ACTIVE_REFRESH } else { IDLE_REFRESH })?;
         let (consumer_id, may_have_gap) = (self.id, is_behind && self.buffer.is_empty() && self.reads_empty_batches);
         Some(scope::offsets(self.log.clone(), OffsetQuery::Bounds).and_then(move |offsets| {
@@ -211,11 +225,16 @@ impl Reader {
         }))
     }
 
+    /// Like [`Self::refresh`], before a fetch gets entries that have waited: they may have been deleted meanwhile (I3).
+    pub(super) fn check_start(&mut self, now: Mono) -> Option<Fallible<Refreshed>> {
+        self.has_data().then(|| self.refresh(now))?.inspect(|_| self.is_checking_start = true)
+    }
+
     pub(super) fn handle_refreshed(&mut self, now: Mono, refreshed: Option<Refreshed>) {
-        self.refreshed_at = Some(now);
+        (self.refreshed_at, self.is_checking_start) = (Some(now), false);
         let Some(Refreshed { bounds, epochs, last }) = refreshed else { return };
         self.epochs = epochs;
-        self.bounds = LogBounds { start: bounds.start, end: bounds.end.max(self.bounds.end) };
+        self.bounds = LogBounds { start: bounds.start.max(self.bounds.start), end: bounds.end.max(self.bounds.end) };
         self.end_at_refresh = self.bounds.end;
         if last.is_some_and(|last| last <= self.position) {
             self.delivered = self.delivered.max(bounds.end); // I2

@@ -1,5 +1,6 @@
 //! A session against scripted broker events.
 
+mod fetch;
 mod share;
 
 use super::*;

@@ -53,8 +53,6 @@ impl Room {
 pub(super) struct Consumer {
     pub id: u64,
     log: String,
-    /// The log's first offset when the consumer was opened. The records before it are deleted.
-    first_offset: u64,
     /// Deliveries, with their charges in the connection's window and their deadlines.
     buffer: VecDeque<(Box<StoredDelivery>, u64, Mono)>,
     pub locks: Locks,
@@ -109,8 +107,9 @@ impl Consumer {
             create_topic: false,
         };
         let reply = scope::call(|request_id| ClientRequest::Subscribe(Box::new(request(request_id))));
-        scope::offsets(log.clone(), OffsetQuery::DurableBounds).and_then(move |offsets| {
-            let opened = Self { id, log, first_offset: offsets.bounds.start, permits: Some(0), ..Self::default() };
+        // This query fails as a client expects if the partition has another owner.
+        scope::offsets(log.clone(), OffsetQuery::DurableBounds).and_then(move |_| {
+            let opened = Self { id, log, permits: Some(0), ..Self::default() };
             reply.map(|event| succeeded(event).map(|()| opened))
         })
     }
@@ -146,7 +145,7 @@ impl Consumer {
             let acked = AckedIds::Individual(vec![AckedId { position, ack_set }]);
             out.request(ClientRequest::Ack(AckRequest { consumer_id, request_id: None, acked, txn: None }));
         };
-        let undeleted = live_from(self.first_offset, &delivery);
+        let undeleted = live_from(delivery.log_start, &delivery);
         if delivery.redeliveries >= rules.delivery_limit
             || undeleted.as_ref().is_some_and(|live| live.iter().all(|word| *word == 0))
         {

@@ -326,3 +326,25 @@ fn deleted_records_stay_hidden_after_a_restart_and_their_ledgers_are_trimmed() {
     broker.release_storage();
     assert_eq!(outcome(&broker.events.remove(&API).unwrap()).unwrap().bounds.start, 7);
 }
+
+#[test]
+fn a_delivery_tells_a_running_consumer_where_the_log_starts() {
+    let by_retention = |broker: &mut TestBroker| {
+        broker.set_policies(|policies| policies.retention = Some(Retention::new(1, -1)));
+        broker.advance(1_200 * SECOND);
+    };
+    let by_request = |broker: &mut TestBroker| drop(find(broker, OffsetQuery::DeleteBefore(None)));
+    for remove in [by_retention, by_request] {
+        let mut broker = fixture(|_| ());
+        put(&mut broker, "a");
+        put(&mut broker, "bc");
+        restart(&mut broker);
+        subscribe(&mut broker, Position::EARLIEST);
+        assert_eq!(flow(&mut broker, 1)[0].log_start, 0);
+        remove(&mut broker);
+        broker.connect(2);
+        broker.produce(2, named(1, "q"));
+        broker.publish(2, 0, "d");
+        assert_eq!(flow(&mut broker, 10)[0].log_start, 3);
+    }
+}

@@ -57,6 +57,10 @@ fn call(session: &mut Session, frame: &[u8]) -> Vec<Effect> {
 }
 
 fn delivery(consumer_id: u64, index: u64) -> ClientEvent {
+    delivery_after(0, consumer_id, index)
+}
+
+pub(super) fn delivery_after(log_start: u64, consumer_id: u64, index: u64) -> ClientEvent {
     let (mut batch, mut head) = (Builder::default(), BytesMut::new());
     batch.push(&Record { offset_delta: 0, timestamp_ms: 1, key: None, value: Some(b"v"), headers: Vec::new() });
     StoredHead { format: EntryFormat::Kafka, broker_timestamp_ms: 1, index, messages: 1, origin: None }
@@ -70,6 +74,7 @@ fn delivery(consumer_id: u64, index: u64) -> ClientEvent {
         permits: 1,
         redeliveries: 0,
         live: Vec::new(),
+        log_start,
     }))
 }
 
@@ -111,6 +116,13 @@ fn an_acknowledgement_waits_for_storage_and_a_failed_one_returns_the_entry() {
     assert!(matches!(effects[0], Effect::Request(ClientRequest::Redeliver(_))), "{effects:?}");
     assert!(matches!(effects[1], Effect::Request(ClientRequest::CloseConsumer { .. })), "{effects:?}");
     assert_eq!(code_at(&effects, ACKNOWLEDGE_ERROR), Code::KafkaStorageError.code());
+}
+
+#[test]
+fn a_record_that_is_deleted_during_a_session_is_acknowledged_unread() {
+    let (mut session, consumer_id) = acquired();
+    let effects = event(&mut session, delivery_after(2, consumer_id, 1));
+    assert!(matches!(effects[..], [Effect::Request(ClientRequest::Ack(_)), ..]), "{effects:?}");
 }
 
 #[test]

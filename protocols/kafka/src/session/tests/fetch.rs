@@ -1,0 +1,144 @@
+//! Fetches of a running consumer while the start of its log moves.
+
+use super::share::delivery_after;
+use super::*;
+use api::admin_command::MessageIdView;
+use api::offsets::{LogBounds, Offsets, OffsetsResponse};
+use base::Position;
+use std::time::Duration;
+
+const OUT_OF_RANGE: (i16, Option<u64>) = (1, None);
+
+/// A consumer of a partition that ends at offset 10.
+struct Consumer {
+    session: Session,
+    now: Mono,
+    log_start: u64,
+    /// The last readable entry.
+    last: Position,
+    consumer_id: u64,
+    written: Vec<u8>,
+}
+
+impl Consumer {
+    /// It has fetched offset 0.
+    fn running() -> Self {
+        let mut consumer = Self {
+            session: active(),
+            now: NOW,
+            log_start: 0,
+            last: Position::LATEST,
+            consumer_id: 0,
+            written: Vec::new(),
+        };
+        consumer.fetch(0);
+        consumer.deliver(0);
+        consumer.wait();
+        assert_eq!(consumer.response(), (0, Some(0)));
+        consumer
+    }
+
+    /// Version 11, without a session.
+    fn fetch(&mut self, offset: i64) {
+        let mut body = Vec::new();
+        [-1, 0, 1, 1 << 20].into_iter().for_each(|field| body.put_i32(field));
+        body.put_slice(b"\0\0\0\0\0\xff\xff\xff\xff\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0\xff\xff\xff\xff");
+        [offset, -1].into_iter().for_each(|field| body.put_i64(field));
+        body.put_slice(&[0, 1, 0, 0, 0, 0, 0, 0, 0, 0]);
+        let frame = frame(ApiKey::Fetch, 11, &body);
+        self.session.input().0.put_u32(frame.len().try_into().unwrap());
+        self.session.input().0.put_slice(&frame);
+        self.run();
+    }
+
+    fn deliver(&mut self, offset: u64) {
+        self.session.handle_event(self.now, delivery_after(self.log_start, self.consumer_id, offset));
+        self.run();
+    }
+
+    /// Lets a second pass.
+    fn wait(&mut self) {
+        self.now = self.now + Duration::from_secs(1);
+        self.run();
+    }
+
+    fn run(&mut self) {
+        loop {
+            let (effects, has_more) = self.session.advance(self.now, true);
+            if effects.is_empty() && !has_more {
+                return;
+            }
+            for effect in effects {
+                match effect {
+                    Effect::Write(bytes) => self.written.extend(bytes),
+                    Effect::Request(request) => self.respond(request),
+                    _ => (),
+                }
+            }
+        }
+    }
+
+    fn respond(&mut self, request: ClientRequest) {
+        let event = match request {
+            ClientRequest::GetPartitions { request_id, .. } => ClientEvent::Partitions { request_id, outcome: Ok(1) },
+            ClientRequest::Offsets(call) => {
+                let (bounds, start_after) = (LogBounds { start: self.log_start, end: 10 }, Some(Position::EARLIEST));
+                let (producers, epochs) = Default::default();
+                let outcome = Ok(Offsets { bounds, producers, start_after, found: None, epochs });
+                ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
+            }
+            ClientRequest::Subscribe(call) => {
+                self.consumer_id = call.consumer_id;
+                ClientEvent::Success { request_id: call.request_id }
+            }
+            ClientRequest::GetLastMessageId { request_id, .. } => {
+                let last = MessageIdView { position: self.last, partition: 0, batch_index: -1 };
+                ClientEvent::LastMessage { request_id, last, acknowledged: Position::EARLIEST }
+            }
+            _ => return,
+        };
+        self.session.handle_event(self.now, event);
+    }
+
+    /// The partition's error code, and the offset of its first batch.
+    fn response(&mut self) -> (i16, Option<u64>) {
+        let written = std::mem::take(&mut self.written);
+        ((&written[33..]).get_i16(), (&written[71..]).try_get_u64().ok())
+    }
+}
+
+#[test]
+fn a_gap_is_an_error_only_if_the_log_starts_after_the_consumer() {
+    for (log_start, expected) in [(0, (0, Some(5))), (1, (0, Some(5))), (2, OUT_OF_RANGE), (5, OUT_OF_RANGE)] {
+        let mut consumer = Consumer::running();
+        consumer.log_start = log_start;
+        consumer.deliver(5);
+        consumer.fetch(1);
+        assert_eq!(consumer.response(), expected, "start {log_start}");
+    }
+}
+
+#[test]
+fn records_that_were_deleted_after_they_were_read_ahead_are_not_returned() {
+    for (log_start, expected) in [(1, (0, Some(1))), (2, OUT_OF_RANGE)] {
+        let mut consumer = Consumer::running();
+        consumer.deliver(1);
+        consumer.log_start = log_start;
+        consumer.wait();
+        consumer.fetch(1);
+        assert_eq!(consumer.response(), expected, "start {log_start}");
+    }
+}
+
+#[test]
+fn removed_records_at_the_end_are_skipped_only_if_retention_has_not_removed_them() {
+    for (log_start, expected) in [(0, (0, Some(9))), (10, OUT_OF_RANGE)] {
+        let mut consumer = Consumer::running();
+        (consumer.log_start, consumer.last) = (log_start, Position::EARLIEST);
+        consumer.wait();
+        consumer.fetch(1);
+        assert_eq!(consumer.response(), (0, None));
+        consumer.fetch(1);
+        assert_eq!(consumer.response(), expected, "start {log_start}");
+    }
+}
