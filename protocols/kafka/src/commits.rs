@@ -5,7 +5,7 @@ use crate::errors::group_code;
 use crate::groups::{item_codes, member};
 use crate::scope::{NAME_BYTES_MAX, Scope};
 use crate::task::Task;
-use api::group::{CommittedOffset, GroupError, GroupOp, GroupReply, Isolation, Partition};
+use api::group::{CommittedOffset, GroupError, GroupOp, GroupReply, Isolation, Member, Partition};
 use kafka_protocol::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 use kafka_protocol::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
@@ -27,13 +27,14 @@ pub(crate) fn partition(topic: &str, index: i32) -> Partition {
 }
 
 pub(crate) fn commit(scope: &Scope, request: OffsetCommitRequest) -> Task<OffsetCommitResponse> {
+    let retention_ms = u64::try_from(request.retention_time_ms).unwrap_or(0);
     let offsets = request.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|one| {
             let metadata = one.committed_metadata.as_deref().unwrap_or("").to_owned();
             let (offset, leader_epoch) = (one.committed_offset, Some(one.committed_leader_epoch));
             (
                 partition(&topic.name, one.partition_index),
-                CommittedOffset { offset, metadata, leader_epoch, region: None },
+                CommittedOffset { offset, metadata, leader_epoch, region: None, retention_ms },
             )
         })
     });
@@ -55,19 +56,21 @@ pub(crate) fn commit(scope: &Scope, request: OffsetCommitRequest) -> Task<Offset
     })
 }
 
-/// Since version 8, a request names several groups. A member's epoch is not checked, because any client of a group may read.
+/// Since version 8, a request names several groups.
 pub(crate) fn fetch_groups(scope: &Scope, request: OffsetFetchRequest, version: i16) -> Task<OffsetFetchResponse> {
     // Without duplicates, the response is no larger than the namespace's offsets.
-    let groups: BTreeMap<_, _> = request.groups.into_iter().map(|group| (group.group_id, group.topics)).collect();
-    let groups = groups.into_iter().map(|(id, topics)| {
-        let topics = topics.map(|topics| {
+    let groups: BTreeMap<_, _> = request.groups.into_iter().map(|group| (group.group_id.clone(), group)).collect();
+    let groups = groups.into_iter().map(|(id, group)| {
+        // A client without an epoch is no member, and may read.
+        let sender = group.member_id.filter(|_| group.member_epoch >= 0).map(|id| (member(&id, None), group.member_epoch));
+        let topics = group.topics.map(|topics| {
             let topics = topics.into_iter().map(|topic| {
                 OffsetFetchRequestTopic::default().with_name(topic.name).with_partition_indexes(topic.partition_indexes)
             });
             topics.collect()
         });
         let one = OffsetFetchRequest::default().with_group_id(id.clone()).with_topics(topics);
-        fetch(scope, &one.with_require_stable(request.require_stable), version)
+        fetch_as(sender, scope, &one.with_require_stable(request.require_stable), version)
             .map(|found| as_group(found).with_group_id(id))
     });
     Task::all(groups).map(|groups| OffsetFetchResponse::default().with_groups(groups))
@@ -89,11 +92,15 @@ fn as_group(response: OffsetFetchResponse) -> OffsetFetchResponseGroup {
 }
 
 pub(crate) fn fetch(scope: &Scope, request: &OffsetFetchRequest, version: i16) -> Task<OffsetFetchResponse> {
+    fetch_as(None, scope, request, version)
+}
+
+fn fetch_as(member: Option<(Member, i32)>, scope: &Scope, request: &OffsetFetchRequest, version: i16) -> Task<OffsetFetchResponse> {
     let wanted: Option<BTreeSet<Partition>> = request.topics.as_ref().map(|topics| {
         let named = topics.iter().flat_map(|topic| topic.partition_indexes.iter().map(move |index| (topic, *index)));
         named.map(|(topic, index)| partition(&topic.name, index)).collect()
     });
-    let op = GroupOp::FetchOffsets(wanted.clone().map(Vec::from_iter));
+    let op = GroupOp::FetchOffsets { partitions: wanted.clone().map(Vec::from_iter), member };
     let isolation = if request.require_stable { Isolation::Stable } else { Isolation::None };
     epochs::translated(scope, scope.group_with(isolation, &request.group_id, op)).map(move |outcome| {
         // Clients expect this error for partitions. If they name none, they get another one that they retry.

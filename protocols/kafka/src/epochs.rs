@@ -66,7 +66,7 @@ fn translate(scope: &Scope, partition: &Partition, committed: CommittedOffset) -
     let target =
         format!("/translatedOffset?partition={}&region={}&offset={}", partition.index, region.0, committed.offset);
     let call = |topic| scope.admin(AdminMethod::Get, (&topic, &target), &Value::Null, Code::InvalidRequest);
-    scope.topic(&partition.topic).map_or_else(|error| Task::Done(Err(error)), call).map(|reply| {
+    scope.topic(&partition.topic).map_or_else(|error| Task::Done(Err(error)), call).map(move |reply| {
         let reply = reply?;
         let offset = reply["offset"].as_i64().ok_or_else(|| scope::rejection(None))?;
         let leader_epoch = reply["leaderEpoch"].as_i64().and_then(|epoch| epoch.try_into().ok());

@@ -45,6 +45,7 @@ pub(crate) fn join(
     let join = Join {
         member: member(&request.member_id, request.group_instance_id.as_ref()),
         can_rejoin_with_id: version >= 4,
+        can_skip_assignment: version >= 9,
         client_id: String::from_utf8_lossy(client_id).into_owned(),
         client_host: format!("/{}", scope.peer_host),
         session_timeout_ms: request.session_timeout_ms,
@@ -70,6 +71,7 @@ pub(crate) fn join(
             .with_protocol_type(Some(joined.protocol_type.into()))
             .with_protocol_name(Some(joined.protocol.into()))
             .with_leader(joined.leader_id.into())
+            .with_skip_assignment(joined.skips_assignment)
             .with_member_id(joined.member_id.into())
             .with_members(members.collect())
     })
@@ -80,6 +82,7 @@ pub(crate) fn sync(scope: &Scope, request: &SyncGroupRequest) -> Task<SyncGroupR
         member: member(&request.member_id, request.group_instance_id.as_ref()),
         generation: request.generation_id,
         assignments: request.assignments.iter().map(|one| named(&one.member_id, &one.assignment)).collect(),
+        protocol: [&request.protocol_type, &request.protocol_name].map(|name| name.as_ref().map(ToString::to_string)),
     };
     scope.group(&request.group_id, op).map(|outcome| match outcome {
         Ok(GroupReply::Synced { protocol_type, protocol, assignment }) => SyncGroupResponse::default()

@@ -198,7 +198,7 @@ pub(crate) fn commit_offsets(
             let (offset, leader_epoch) = (one.committed_offset, Some(one.committed_leader_epoch));
             (
                 partition(&topic.name, one.partition_index),
-                CommittedOffset { offset, metadata, leader_epoch, region: None },
+                CommittedOffset { offset, metadata, leader_epoch, ..CommittedOffset::default() },
             )
         })
     });

@@ -51,6 +51,8 @@ pub enum GroupOp {
         member: Member,
         generation: i32,
         assignments: Vec<(String, Bytes)>,
+        /// The protocol type and the protocol that the member expects, if it names them.
+        protocol: [Option<String>; 2],
     },
     Heartbeat {
         member: Member,
@@ -64,8 +66,12 @@ pub enum GroupOp {
         generation: i32,
         offsets: Vec<(Partition, CommittedOffset)>,
     },
-    /// `None`: all of the group's offsets.
-    FetchOffsets(Option<Vec<Partition>>),
+    FetchOffsets {
+        /// `None`: all of the group's offsets.
+        partitions: Option<Vec<Partition>>,
+        /// The sender and its epoch, if it is a member with the consumer protocol.
+        member: Option<(Member, i32)>,
+    },
     DeleteOffsets(Vec<Partition>),
     /// For the admin API; the request's group is empty.
     Inspect(crate::group_admin::Selection),
@@ -83,7 +89,7 @@ impl GroupOp {
             Self::Leave(members) => members.len(),
             Self::Consumer(op) => op.items(),
             Self::Commit { offsets, .. } => offsets.len(),
-            Self::FetchOffsets(Some(partitions)) | Self::DeleteOffsets(partitions) => partitions.len(),
+            Self::FetchOffsets { partitions: Some(partitions), .. } | Self::DeleteOffsets(partitions) => partitions.len(),
             Self::Share(op) => op.items(),
             _ => 0,
         }
@@ -103,6 +109,8 @@ pub struct Join {
     pub member: Member,
     /// The client repeats a first join with the id from [`GroupError::MemberIdRequired`].
     pub can_rejoin_with_id: bool,
+    /// The client understands [`Joined::skips_assignment`].
+    pub can_skip_assignment: bool,
     pub client_id: String,
     pub client_host: String,
     pub session_timeout_ms: i32,
@@ -127,6 +135,8 @@ pub struct CommittedOffset {
     pub leader_epoch: Option<i32>,
     /// Set by the coordinator if the offset is one of another region's log. It must be translated before a consumer uses it.
     pub region: Option<base::RegionId>,
+    /// How long the client wants it kept at least; 0 for the default.
+    pub retention_ms: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -168,6 +178,8 @@ pub struct Joined {
     pub member_id: String,
     /// For the leader: every member with its metadata for `protocol`.
     pub members: Vec<(Member, Bytes)>,
+    /// The leader is a static member that has restarted, and the group keeps its assignments (KIP-814).
+    pub skips_assignment: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -20,7 +20,7 @@ use crate::consumer::store as consumer_rows;
 use crate::consumer_requests;
 use crate::group::{Group, Step};
 use crate::limits::{
-    EMPTY_RETENTION, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX, OFFSETS_RETENTION, WAITING_BYTES_MAX,
+    EMPTY_RETENTION, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX, OFFSETS_RETENTION, OFFSETS_RETENTION_MAX, WAITING_BYTES_MAX,
     WAITING_MAX,
 };
 use crate::member::MemberIds;
@@ -52,6 +52,8 @@ struct Slot {
     version: Version,
     row_bytes: usize,
     offset_bytes: usize,
+    /// The longest time that a commit has asked its offsets to be kept.
+    retention: Duration,
     /// Its part of the namespace's bytes.
     charged: usize,
     due: Option<Mono>,
@@ -60,7 +62,12 @@ struct Slot {
 
 impl Slot {
     fn new(group: Group, version: Version, row_bytes: usize) -> Box<Self> {
-        Box::new(Self { group, version, row_bytes, offset_bytes: 0, charged: 0, due: None, next_cleanup: Mono(0) })
+        let (retention, next_cleanup) = (OFFSETS_RETENTION, Mono(0));
+        Box::new(Self { group, version, row_bytes, offset_bytes: 0, retention, charged: 0, due: None, next_cleanup })
+    }
+
+    fn extend_retention(&mut self, retention_ms: u64) {
+        self.retention = Duration::from_millis(retention_ms).clamp(self.retention, OFFSETS_RETENTION_MAX);
     }
 
     fn exists(&self) -> bool {
@@ -69,7 +76,7 @@ impl Slot {
 
     /// The time until an idle group is deleted.
     fn time_left(&self, now: Now) -> Option<Duration> {
-        let retention = if self.offset_bytes == 0 { EMPTY_RETENTION } else { OFFSETS_RETENTION };
+        let retention = if self.offset_bytes == 0 { EMPTY_RETENTION } else { self.retention };
         let unused = Duration::from_millis(now.wall_ms.saturating_sub(self.group.used_ms));
         self.group.is_idle().then(|| retention.saturating_sub(unused))
     }
@@ -170,8 +177,8 @@ impl Coordinator {
                     consumer_requests::handle((&name, &mut slot.group), op, catalog, &mut self.ids, &mut step);
                 step.responses.push((to, outcome));
             }
-            GroupOp::Sync { member, generation, assignments } => {
-                let synced = slot.group.sync(to, (&member, generation), &assignments, &mut step);
+            GroupOp::Sync { member, generation, assignments, protocol } => {
+                let synced = slot.group.sync(to, (&member, generation), &protocol, &assignments, &mut step);
                 step.responses.extend(synced.err().map(|error| (to, Err(error))));
             }
             GroupOp::Leave(members) => {
@@ -199,7 +206,7 @@ impl Coordinator {
                 let list = shown.map(|(name, slot)| slot.group.summary(name)).chain(self.share.list(catalog)).collect();
                 self.responses.push((to, Ok(GroupReply::Listed(list))));
             }
-            op @ (GroupOp::Commit { .. } | GroupOp::FetchOffsets(_) | GroupOp::DeleteOffsets(_) | GroupOp::Delete) => {
+            op @ (GroupOp::Commit { .. } | GroupOp::FetchOffsets { .. } | GroupOp::DeleteOffsets(_) | GroupOp::Delete) => {
                 let mut traffic = op.items() * ITEM_BYTES;
                 let outcome = self.handle_offsets((&name, &mut slot), op, catalog, &step, &mut traffic);
                 let version = self.table.write(&[]); // I2, I3
@@ -230,7 +237,7 @@ impl Coordinator {
             _ if op.items() > ITEMS_MAX => Err(GroupError::Full),
             GroupOp::Join(_) if self.share.contains(name) => Err(GroupError::InconsistentProtocol),
             _ if self.share.contains(name)
-                && !matches!(op, GroupOp::Share(_) | GroupOp::Describe | GroupOp::FetchOffsets(_)) =>
+                && !matches!(op, GroupOp::Share(_) | GroupOp::Describe | GroupOp::FetchOffsets { .. }) =>
             {
                 Err(GroupError::NotFound)
             }
@@ -254,16 +261,23 @@ impl Coordinator {
         let mut stored =
             Offsets { group: name, table: &mut self.table, catalog, bytes: &mut slot.offset_bytes, traffic };
         match op {
-            GroupOp::FetchOffsets(partitions) => stored.fetch(partitions),
+            GroupOp::FetchOffsets { partitions, member } => {
+                if let Some((own, (member, epoch))) = slot.group.consumer.as_ref().zip(member) {
+                    own.check_commit(&member, epoch)?;
+                }
+                stored.fetch(partitions)
+            }
             GroupOp::Commit { member, generation, offsets } => {
                 slot.group.check_commit(&member, generation, now.mono)?;
                 if slot.next_cleanup <= now.mono {
                     slot.next_cleanup = now.mono + CLEANUP_INTERVAL;
                     stored.remove_obsolete(now.wall_ms);
                 }
+                let retention_ms = offsets.first().map_or(0, |(_, committed)| committed.retention_ms);
                 let outcomes = stored.commit(offsets, step);
                 if outcomes.iter().any(Result::is_ok) {
                     slot.group.used_ms = now.wall_ms;
+                    slot.extend_retention(retention_ms);
                 }
                 Ok(GroupReply::Each(outcomes))
             }
@@ -395,7 +409,9 @@ fn read_groups(table: &mut Table, version: Version, now: Now) -> Option<BTreeMap
     for (key, value) in table.rows(rows::OFFSETS) {
         let slot = groups.entry(rows::group_of(key)?.to_owned()).or_insert_with(|| Slot::new(Group::new(), version, 0));
         slot.offset_bytes += row_bytes(key, value);
-        slot.group.used_ms = slot.group.used_ms.max(OffsetRow::decode(value)?.committed_ms);
+        let row = OffsetRow::decode(value)?;
+        slot.group.used_ms = slot.group.used_ms.max(row.committed_ms);
+        slot.extend_retention(row.committed.retention_ms);
     }
     Some(groups)
 }

@@ -7,17 +7,17 @@
 //! - I1  at least one protocol is supported by all members.
 //! - I2  a request that waits gets a response when its member is removed or replaced, and when the state changes.
 
-use crate::consumer::{ConsumerGroup, report};
+mod report;
+
+use crate::consumer::ConsumerGroup;
 use crate::limits::{INITIAL_REBALANCE_DELAY, MEMBERS_MAX, MEMBERSHIP_BYTES_MAX};
 use crate::member::{MEMBER_OVERHEAD_BYTES, MemberIds, MemberState};
 use crate::{Outcome, Requester};
 use api::group::consumer::LEAVE_EPOCH;
-use api::group::{
-    GroupDescription, GroupError, GroupKind, GroupReply, GroupState, Join, Joined, Member, MemberDescription,
-};
+use api::group::{GroupError, GroupReply, GroupState, Join, Joined, Member};
 use base::{Mono, Now};
 use bytes::Bytes;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The context and the results of one request or deadline.
 #[derive(Debug)]
@@ -175,7 +175,7 @@ impl Group {
         let id = if id.is_empty() { ids.issue(instance_id.as_ref().unwrap_or(&join.client_id)) } else { id.clone() };
         match known {
             Some(known) if known == id => self.rejoin(to, id, member, is_unchanged, step),
-            Some(known) => self.replace_static(to, &known, id, member, step),
+            Some(known) => self.replace_static((to, join), &known, id, member, step),
             None if join.can_rejoin_with_id && !is_pending && instance_id.is_none() => {
                 self.pending.insert(id.clone(), member.expires);
                 return Err(GroupError::MemberIdRequired(id));
@@ -217,13 +217,16 @@ impl Group {
     }
 
     /// A static member has restarted: it takes over the assignment, and its previous process is fenced.
-    fn replace_static(&mut self, to: Requester, old_id: &str, id: String, member: MemberState, step: &mut Step) {
+    fn replace_static(&mut self, (to, join): (Requester, &Join), old_id: &str, id: String, member: MemberState, step: &mut Step) {
         self.remove(old_id, GroupError::FencedInstance, step);
         self.insert(id.clone(), member);
-        // It names the previous id as the leader, because a stable group would ignore new assignments.
-        let joined = self.joined(&id);
+        // A stable group would ignore new assignments, so a client that cannot skip them is told that its previous id leads.
+        let mut joined = self.joined(&id);
         if self.leader == old_id {
             self.leader.clone_from(&id);
+            if join.can_skip_assignment {
+                joined = Joined { skips_assignment: true, ..self.joined(&id) };
+            }
         }
         if self.state == GroupState::Stable && self.vote() == self.protocol {
             step.must_store = true;
@@ -327,6 +330,7 @@ impl Group {
             leader_id: self.leader.clone(),
             member_id: id.to_owned(),
             members: members.collect(),
+            skips_assignment: false,
         }
     }
 
@@ -337,11 +341,16 @@ impl Group {
         &mut self,
         to: Requester,
         (member, generation): (&Member, i32),
+        protocol: &[Option<String>; 2],
         assignments: &[(String, Bytes)],
         step: &mut Step,
     ) -> Result<(), GroupError> {
-        let state = self.state;
+        let is_other = |(named, own): (&Option<String>, &String)| named.as_ref().is_some_and(|name| name != own);
+        let (state, differs) = (self.state, protocol.iter().zip([&self.protocol_type, &self.protocol]).any(is_other));
         let found = self.touch(member, generation, step.now.mono)?;
+        if differs {
+            return Err(GroupError::InconsistentProtocol);
+        }
         found.owes_sync = false;
         match state {
             GroupState::CompletingRebalance => step.fail(found.waiting.replace(to), GroupError::RebalanceInProgress),
@@ -444,47 +453,5 @@ impl Group {
             self.prepare_rebalance(step);
         }
         if is_overdue && is_preparing { self.complete_join(step) } else { self.complete_join_if_ready(step) }
-    }
-
-    // ---- reports ----
-
-    /// The topics that the members read; `None` if their metadata does not tell.
-    pub(crate) fn subscribed_topics(&self) -> Option<BTreeSet<&[u8]>> {
-        let mut topics = self.consumer.as_ref().map(|own| own.subscribed_topics()).unwrap_or_default();
-        for member in self.members.values() {
-            // A client may name a topic with its namespace.
-            let names = member.subscribed_topics()?.into_iter();
-            topics.extend(names.filter_map(|name| name.rsplit(|byte| *byte == b'/').next()));
-        }
-        Some(topics)
-    }
-
-    /// Without members.
-    pub(crate) fn summary(&self, name: &str) -> GroupDescription {
-        GroupDescription {
-            name: name.to_owned(),
-            state: self.state,
-            protocol_type: self.protocol_type.clone(),
-            kind: if self.consumer.is_some() { GroupKind::Consumer } else { GroupKind::Classic },
-            protocol: match &self.consumer {
-                Some(own) => own.assignor().name().to_owned(),
-                None if self.state == GroupState::Stable => self.protocol.clone(),
-                None => String::new(),
-            },
-            members: Vec::new(),
-        }
-    }
-
-    pub(crate) fn describe(&self, name: &str) -> GroupDescription {
-        let if_stable = |bytes: Option<&Bytes>| bytes.filter(|_| self.state == GroupState::Stable).cloned();
-        let members = self.members.iter().map(|(id, member)| MemberDescription {
-            member: Member { id: id.clone(), instance_id: member.instance_id.clone() },
-            client_id: member.client_id.clone(),
-            client_host: member.client_host.clone(),
-            metadata: if_stable(member.metadata(&self.protocol)).unwrap_or_default(),
-            assignment: if_stable(Some(&member.assignment)).unwrap_or_default(),
-        });
-        let members = members.chain(self.consumer.iter().flat_map(|own| report::classic_members(own)));
-        GroupDescription { members: members.collect(), ..self.summary(name) }
     }
 }

@@ -11,6 +11,8 @@ pub const REBALANCE_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 pub const INITIAL_REBALANCE_DELAY: Duration = Duration::from_millis(300);
 /// A group is deleted when it has had neither a member nor a commit for this long.
 pub const OFFSETS_RETENTION: Duration = Duration::from_secs(7 * 24 * 3_600);
+/// The longest retention that a commit can ask for: a century.
+pub(crate) const OFFSETS_RETENTION_MAX: Duration = Duration::from_secs(36_525 * 86_400);
 /// The same for a group without offsets.
 pub const EMPTY_RETENTION: Duration = Duration::from_secs(600);
 

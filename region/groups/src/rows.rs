@@ -57,6 +57,9 @@ impl OffsetRow {
         out.put_u64(self.committed_ms);
         out.put_i32(self.committed.leader_epoch.unwrap_or(-1));
         out.put_u8(self.committed.region.unwrap_or_default().0);
+        if self.committed.retention_ms > 0 {
+            out.put_u64(self.committed.retention_ms);
+        }
         out
     }
 
@@ -70,6 +73,7 @@ impl OffsetRow {
                 metadata,
                 leader_epoch: input.try_get_i32().ok().filter(|epoch| *epoch >= 0),
                 region: input.try_get_u8().ok().filter(|region| *region > 0).map(base::RegionId),
+                retention_ms: input.try_get_u64().unwrap_or(0),
             },
         })
     }

@@ -65,7 +65,7 @@ impl GroupHost {
                         let txn = log.txns.check_producer(producer, Access::Acknowledge, role).ok();
                         txns.add(txn, (to, group, op), coordinator, &catalog, env.now);
                     }
-                    (Isolation::Stable, GroupOp::FetchOffsets(wanted))
+                    (Isolation::Stable, GroupOp::FetchOffsets { partitions: wanted, .. })
                         if !txns.are_stable(&group, wanted.as_deref()) =>
                     {
                         respond(to, Err(GroupError::UnstableOffsets), env.out);

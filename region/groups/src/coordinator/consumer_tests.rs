@@ -255,3 +255,18 @@ fn a_member_keeps_its_session_while_the_log_is_backlogged() {
     client.0.topics = None;
     assert_eq!(client.beat(fixture).err(), None);
 }
+
+#[test]
+fn a_member_fetches_offsets_only_in_its_epoch() {
+    let (mut fixture, mut client) = (Fixture::new(), Client::new("a", &["t"]));
+    client.beat(&mut fixture).unwrap();
+    let (own, epoch) = (client.0.member.clone(), client.0.epoch);
+    for (member, expected) in [
+        (None, None),
+        (Some((own.clone(), epoch)), None),
+        (Some((own, epoch + 1)), Some(GroupError::StaleEpoch)),
+        (Some((Member::default(), epoch)), Some(GroupError::UnknownMember)),
+    ] {
+        assert_eq!(fixture.call(GroupOp::FetchOffsets { partitions: None, member }).err(), expected);
+    }
+}

@@ -52,7 +52,7 @@ impl World {
         let (member, generation, next) = (member.clone(), *generation, self.fixture.requests + 1);
         let op = match phase.clone() {
             Phase::Join => GroupOp::Join(api::group::Join { can_rejoin_with_id: true, ..join(&member, &["range"]) }),
-            Phase::Sync(assignments) => GroupOp::Sync { member, generation, assignments },
+            Phase::Sync(assignments) => GroupOp::Sync { member, generation, assignments, protocol: [None, None] },
             Phase::Stable if self.rng.one_in(2) => GroupOp::Heartbeat { member, generation },
             Phase::Stable => {
                 self.commits.insert(next);

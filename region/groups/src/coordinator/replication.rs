@@ -216,6 +216,7 @@ impl GroupReplication {
             // The topic's record may still be on its way.
             row.incarnation = catalog.incarnation(&partition).unwrap_or(Incarnation { log: 0, ..row.incarnation });
             row.committed.region.take_if(|region| *region == self.own);
+            slot.extend_retention(row.committed.retention_ms);
             let value = row.encode();
             if old < Some(order(&row)) && row_bytes(key, &value) <= old_bytes + step.room {
                 slot.offset_bytes = slot.offset_bytes + row_bytes(key, &value) - old_bytes;

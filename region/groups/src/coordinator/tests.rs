@@ -141,7 +141,7 @@ impl Fixture {
         let members: Vec<Member> = self.joined(requests[0]).members.into_iter().map(|(member, _)| member).collect();
         let assignments: Vec<_> = members.iter().map(|one| (one.id.clone(), Bytes::from(one.id.clone()))).collect();
         for member in &members {
-            let op = GroupOp::Sync { member: member.clone(), generation: 1, assignments: assignments.clone() };
+            let op = GroupOp::Sync { member: member.clone(), generation: 1, assignments: assignments.clone(), protocol: [None, None] };
             assert_eq!(assignment(self.call(op)), member.id);
         }
         members
@@ -152,7 +152,7 @@ impl Fixture {
     }
 
     pub(super) fn offsets(&mut self) -> Vec<i64> {
-        let Ok(GroupReply::Offsets(found)) = self.call(GroupOp::FetchOffsets(None)) else { panic!() };
+        let Ok(GroupReply::Offsets(found)) = self.call(GroupOp::FetchOffsets { partitions: None, member: None }) else { panic!() };
         found.into_iter().map(|(_, committed)| committed.offset).collect()
     }
 
@@ -187,7 +187,7 @@ fn rejoin(member: &Member) -> GroupOp {
 }
 
 fn sync(member: &Member, generation: i32) -> GroupOp {
-    GroupOp::Sync { member: member.clone(), generation, assignments: Vec::new() }
+    GroupOp::Sync { member: member.clone(), generation, assignments: Vec::new(), protocol: [None, None] }
 }
 
 fn partition(topic: &str) -> Partition {
@@ -230,7 +230,7 @@ fn members_get_ids_vote_and_wait_for_a_durable_assignment() {
     assert_eq!(f.call(commit(&follower, 1, &["t"], 1)), Err(RebalanceInProgress));
     let waiting = f.send(sync(&follower, 1));
     f.is_stalled = true;
-    f.send(GroupOp::Sync { member: leader, generation: 1, assignments: vec![(follower.id, Bytes::from("p0"))] });
+    f.send(GroupOp::Sync { member: leader, generation: 1, assignments: vec![(follower.id, Bytes::from("p0"))], protocol: [None, None] });
     assert!(!f.responses.contains_key(&waiting), "I2");
     f.is_stalled = false;
     f.settle();
@@ -310,13 +310,49 @@ fn a_static_member_restarts_without_a_rebalance_and_fences_its_predecessor() {
 }
 
 #[test]
+fn a_restarted_static_leader_still_leads_and_skips_the_assignment() {
+    let mut f = Fixture::new();
+    f.form(vec![fixed("a"), fixed("b")]);
+    for (instance, leads, listed) in [("a", true, 2), ("b", false, 0)] {
+        let request = f.send(GroupOp::Join(Join { can_skip_assignment: true, ..fixed(instance) }));
+        let joined = f.joined(request);
+        let seen = (joined.leader_id == joined.member_id, joined.skips_assignment, joined.members.len());
+        assert_eq!((joined.generation, seen), (1, (leads, leads, listed)), "{instance}");
+    }
+}
+
+#[test]
+fn a_sync_that_names_another_protocol_is_refused() {
+    let mut f = Fixture::new();
+    let member = f.form(vec![dynamic()]).remove(0);
+    for (names, is_refused) in [(["consumer", "range"], false), (["connect", "range"], true), (["consumer", "x"], true)] {
+        let protocol = names.map(|name| Some(name.to_owned()));
+        let outcome = f.call(GroupOp::Sync { member: member.clone(), generation: 1, assignments: Vec::new(), protocol });
+        assert_eq!(outcome.err(), is_refused.then_some(GroupError::InconsistentProtocol), "{names:?}");
+    }
+}
+
+#[test]
+fn a_commit_can_extend_the_retention_of_its_offsets() {
+    let mut f = Fixture::new();
+    let retention_ms = 3 * u64::try_from(OFFSETS_RETENTION.as_millis()).unwrap();
+    let offsets = vec![(partition("t"), CommittedOffset { offset: 5, retention_ms, ..CommittedOffset::default() })];
+    f.call(GroupOp::Commit { member: Member::default(), generation: -1, offsets }).unwrap();
+    for expected in [&[5][..], &[5], &[]] {
+        f.advance(OFFSETS_RETENTION);
+        assert_eq!(f.offsets(), expected);
+        f.restart();
+    }
+}
+
+#[test]
 fn offsets_wait_for_the_log_and_belong_to_one_incarnation() {
     let (mut f, nobody) = (Fixture::new(), Member::default());
     assert_eq!(f.call(commit(&nobody, 3, &["t"], 5)), Err(UnknownMember));
     let outcomes = each(&[Ok(()), Err(GroupError::UnknownPartition), Err(GroupError::TopicUnauthorized)]);
     assert_eq!(f.call(commit(&nobody, -1, &["t", "missing", "secret"], 5)), outcomes);
     f.is_stalled = true;
-    let requests = [f.send(GroupOp::FetchOffsets(None)), f.send(commit(&nobody, -1, &["t"], 6))];
+    let requests = [f.send(GroupOp::FetchOffsets { partitions: None, member: None }), f.send(commit(&nobody, -1, &["t"], 6))];
     assert!(f.responses.is_empty(), "I2, I3");
     f.restart();
     assert!(requests.iter().all(|request| f.responses[request] == Err(GroupError::NotCoordinator)));
@@ -377,7 +413,7 @@ fn limits_refuse_growth() {
     }
     f.is_stalled = true;
     for _ in 0..WAITING_MAX {
-        f.send(GroupOp::FetchOffsets(None));
+        f.send(GroupOp::FetchOffsets { partitions: None, member: None });
     }
-    assert_eq!(f.call(GroupOp::FetchOffsets(None)), Err(Unavailable));
+    assert_eq!(f.call(GroupOp::FetchOffsets { partitions: None, member: None }), Err(Unavailable));
 }
