@@ -20,7 +20,7 @@ mod view;
 
 // How large a body may be follows from the frames that carry it.
 pub use crate::frame::body_bytes_max;
-pub use batch::{BATCH_MESSAGES_MAX, BatchBuilder, BatchMessage, BatchView, last_sequence_id};
+pub use batch::{BATCH_MESSAGES_MAX, BatchBuilder, BatchMessage, BatchView, PULSAR_BATCH_MESSAGES_MAX, last_sequence_id};
 pub use hints::{Chunk, PayloadHints};
 pub use key::{KeyFields, decode_key, key_hash, murmur3_32, sticky_key_slot};
 pub use labels::{BatchLabels, Labels};

@@ -13,7 +13,7 @@ use crate::view::EntryView;
 use base::EntryData;
 use bytes::Bytes;
 use std::borrow::Cow;
-use wire::payload::{BATCH_MESSAGES_MAX, BatchBuilder, PayloadError, body_bytes_max, build_body};
+use wire::payload::{PULSAR_BATCH_MESSAGES_MAX, BatchBuilder, PayloadError, body_bytes_max, build_body};
 use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
 use wire::stored::EntryFormat;
 
@@ -114,7 +114,7 @@ fn unreadable(data: &EntryData) -> Bytes {
         return build_body(&metadata, &data.body);
     }
     let mut messages = BatchBuilder::default();
-    for index in 0..view.num_messages.min(BATCH_MESSAGES_MAX) {
+    for index in 0..view.num_messages.min(PULSAR_BATCH_MESSAGES_MAX) {
         let single = SingleMessageMetadata { properties: metadata.properties.clone(), ..Default::default() };
         messages.push(single, if index == 0 { &data.body } else { &[] }); // I2
     }

@@ -9,7 +9,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::{Buf, BufMut, Bytes};
-use wire::payload::{BATCH_MESSAGES_MAX, PayloadError};
+use wire::payload::{PULSAR_BATCH_MESSAGES_MAX, PayloadError};
 use wire::pulsar::SingleMessageMetadata;
 
 /// The length of a null key or value.
@@ -51,7 +51,7 @@ impl Record<'_> {
 #[derive(Clone, Copy, Debug)]
 pub struct Batch<'a> {
     pub header: Header<'a>,
-    /// Number of records, 1 to [`BATCH_MESSAGES_MAX`].
+    /// Number of records, 1 to [`PULSAR_BATCH_MESSAGES_MAX`].
     pub count: u32,
     records: &'a [u8],
 }
@@ -93,8 +93,8 @@ impl<'a> Batch<'a> {
         let sequence_id = rest.try_get_u64().map_err(truncated)?;
         let publish_time_ms = rest.try_get_u64().map_err(truncated)?;
         let count = rest.try_get_u32().map_err(truncated)?;
-        if !(1..=BATCH_MESSAGES_MAX).contains(&count) {
-            return Err(PayloadError::BatchCount { messages: count.cast_signed(), max: BATCH_MESSAGES_MAX });
+        if !(1..=PULSAR_BATCH_MESSAGES_MAX).contains(&count) {
+            return Err(PayloadError::BatchCount { messages: count.cast_signed(), max: PULSAR_BATCH_MESSAGES_MAX });
         }
         let name = take_field(&mut rest, "producer name")?.and_then(|name| std::str::from_utf8(name).ok());
         let producer = name.ok_or(PayloadError::MissingField { field: "a producer name in UTF-8" })?;

@@ -26,8 +26,9 @@ use wire::payload::{BATCH_MESSAGES_MAX, PayloadError};
 
 /// Largest size of a batch's records after decompression. The node's thread converts a batch for Pulsar readers in one piece.
 pub const RECORDS_BYTES_MAX: usize = 16 << 20;
-/// Most headers in all records of a batch. A header takes two bytes, but far more time and memory to convert.
-pub const HEADERS_MAX: usize = 250_000;
+/// Most headers in all records of a batch: more than fit into 1 MiB. A header takes far more time and memory to convert
+/// than its two bytes.
+pub const HEADERS_MAX: usize = 1 << 19;
 
 pub(crate) const HEADER_BYTES: usize = 61;
 const LENGTH_AT: usize = 8;

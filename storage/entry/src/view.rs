@@ -101,7 +101,12 @@ impl EntryView {
             EntryFormat::Kafka => record_batch::Batch::parse(body)?.check_header()?,
             EntryFormat::Pulsar | EntryFormat::Unknown(_) => (),
         }
-        Self::scan(format, body)
+        let view = Self::scan(format, body)?;
+        let (messages, max) = (view.num_messages.cast_signed(), payload::PULSAR_BATCH_MESSAGES_MAX);
+        if format == EntryFormat::Pulsar && view.num_messages > max {
+            return Err(PayloadError::BatchCount { messages, max }.into());
+        }
+        Ok(view)
     }
 
     /// Whether the format is unknown, so that only the message count and the broker's timestamp are known.

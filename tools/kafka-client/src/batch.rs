@@ -158,8 +158,8 @@ mod tests {
     #[test]
     fn a_batch_may_have_more_records_than_the_broker_takes() {
         let mut offsets = Vec::new();
-        RecordBatch::parse(batch(5, 1, 0, 10_001).into()).unwrap().for_each(|offset, _| offsets.push(offset)).unwrap();
-        assert!(offsets.into_iter().eq(5..10_006));
+        RecordBatch::parse(batch(5, 1, 0, 524_289).into()).unwrap().for_each(|offset, _| offsets.push(offset)).unwrap();
+        assert!(offsets.into_iter().eq(5..524_294));
         assert!(RecordBatch::parse(batch(i64::MAX, 1, 0, 1).into()).is_err());
     }
 }

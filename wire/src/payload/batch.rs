@@ -11,8 +11,10 @@ use crate::pulsar::SingleMessageMetadata;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 
-/// Maximum messages per batch.
-pub const BATCH_MESSAGES_MAX: u32 = 10_000;
+/// Maximum messages of a stored or delivered batch. Only a Kafka batch can have so many, which is more than fit into 1 MiB.
+pub const BATCH_MESSAGES_MAX: u32 = 1 << 19;
+/// Maximum messages of a batch that is published in another format. The broker cannot always verify that count.
+pub const PULSAR_BATCH_MESSAGES_MAX: u32 = 10_000;
 
 /// One message of a batch.
 #[derive(Clone, Debug, PartialEq)]

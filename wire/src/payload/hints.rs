@@ -74,7 +74,7 @@ impl PayloadHints {
     ///
     /// # Errors
     /// A body that ends too early, fields that are no protobuf or have a wrong wire type, absent required fields, and
-    /// counts outside the limits: batches above 10,000 messages, more than 1,024 properties or 64 KiB of them, more than 255
+    /// counts outside the limits: batches above 524,288 messages, more than 1,024 properties or 64 KiB of them, more than 255
     /// regions.
     pub fn scan(body: &Bytes) -> Result<Self, PayloadError> {
         let (metadata, _) = split_body(body)?;

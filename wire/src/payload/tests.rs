@@ -105,9 +105,9 @@ fn a_batch_of_one_differs_from_a_single_message() {
 
 #[test]
 fn counts_outside_the_limits_are_refused() {
-    for messages in [0, -1, 10_001] {
+    for messages in [0, -1, 524_289] {
         let refused = scan(&MessageMetadata { num_messages_in_batch: Some(messages), ..metadata() });
-        assert_eq!(refused, Err(PayloadError::BatchCount { messages, max: 10_000 }), "hints I2");
+        assert_eq!(refused, Err(PayloadError::BatchCount { messages, max: 524_288 }), "hints I2");
     }
     let property = KeyValue { key: "k".to_owned(), value: String::new() };
     let with = |properties| scan(&MessageMetadata { properties, ..metadata() });

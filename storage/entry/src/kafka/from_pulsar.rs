@@ -6,7 +6,7 @@ use crate::compression::decompress;
 use crate::convert::UNREADABLE_FORMAT;
 use crate::record_batch::{Builder, Record};
 use bytes::Bytes;
-use wire::payload::{BATCH_MESSAGES_MAX, BatchView, PayloadView, decode_key};
+use wire::payload::{BatchView, PULSAR_BATCH_MESSAGES_MAX, PayloadView, decode_key};
 use wire::pulsar::{CompressionType, KeyValue, MessageMetadata, SingleMessageMetadata};
 use wire::stored::StoredHead;
 
@@ -79,7 +79,7 @@ impl Records<'_> {
         let properties = first.properties.last().cloned().into_iter().collect();
         let other = SingleMessageMetadata { properties, ..Default::default() };
         let is_live = self.is_live;
-        let mut live = (0..self.head.messages.min(BATCH_MESSAGES_MAX)).filter(|index| is_live(*index));
+        let mut live = (0..self.head.messages.min(PULSAR_BATCH_MESSAGES_MAX)).filter(|index| is_live(*index));
         live.next().into_iter().for_each(|index| self.push(index, first, body));
         live.for_each(|index| self.push(index, &other, &[]));
     }

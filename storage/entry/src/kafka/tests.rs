@@ -166,11 +166,27 @@ fn limits_are_reported_as_such() {
     for (name, batch) in [
         ("stored", large),
         ("converted", repeated(1, &Record { key: Some(&binary_key), ..Record::default() })),
-        ("records", repeated(10_001, &Record::default())),
+        ("records", snappy(&repeated(wire::payload::BATCH_MESSAGES_MAX + 1, &Record::default()))),
         ("headers", repeated(2, &Record { headers: vec![(b"", None); HEADERS_MAX / 2 + 1], ..Record::default() })),
         ("decompressed", with_records(&PLAIN, 4, &bomb)),
     ] {
         assert!(validate(&batch, LIMIT).is_err_and(|error| error.is_over_limit()), "{name}");
+    }
+}
+
+#[test]
+fn a_mebibyte_of_the_smallest_records_or_headers_is_accepted_and_converted() {
+    let binary = Record { key: Some(b"\xff"), timestamp_ms: 1_800_000_000_000, ..Record::default() };
+    for (name, messages, batch) in [
+        ("records", 105_000, repeated(105_000, &binary)),
+        ("headers", 1, repeated(1, &Record { headers: vec![(b"", None); 524_250], ..Record::default() })),
+        ("compressed", 200_000, snappy(&repeated(200_000, &binary))),
+    ] {
+        let accepted = validate(&batch, 5 << 20).unwrap();
+        let converted = crate::try_to_pulsar(&stored(EntryFormat::Kafka, messages, accepted)).unwrap().into_owned();
+        assert_eq!(crate::EntryView::scan(EntryFormat::Pulsar, &converted).unwrap().num_messages, messages, "{name}");
+        let republished = crate::EntryView::validate(EntryFormat::Pulsar, &converted);
+        assert_eq!(republished.is_ok(), messages == 1, "a Pulsar producer keeps its limit");
     }
 }
 

@@ -9,7 +9,7 @@ use entry::kafka::{Builder, Record};
 use exit::Failure;
 use kafka_client::{Error, Fetcher, RecordBatch};
 use std::ops::Range;
-use wire::payload::BATCH_MESSAGES_MAX;
+use wire::payload::PULSAR_BATCH_MESSAGES_MAX;
 
 const WAIT_MS: i32 = 500;
 /// Larger batches are split. It is above Kafka's default limit, and leaves room for the conversion to Pulsar's format.
@@ -59,7 +59,7 @@ impl Feed for KafkaFeed<'_> {
 
 /// The records from an offset on, in batches without gaps.
 fn split(batch: RecordBatch, from: i64) -> Result<Vec<RecordBatch>, EntryError> {
-    let fits = batch.count() <= BATCH_MESSAGES_MAX && batch.bytes().len() <= BATCH_BYTES_MAX;
+    let fits = batch.count() <= PULSAR_BATCH_MESSAGES_MAX && batch.bytes().len() <= BATCH_BYTES_MAX;
     if fits && batch.offsets.start >= from && !batch.is_compacted() {
         return Ok(vec![batch]);
     }
@@ -70,7 +70,7 @@ fn split(batch: RecordBatch, from: i64) -> Result<Vec<RecordBatch>, EntryError> 
             headers.chain([record.key, record.value]).map(|field| 16 + field.map_or(0, <[u8]>::len)).sum();
         bytes += size;
         let continues =
-            |(own, _): &(Range<i64>, Builder)| own.end == offset && offset - own.start < BATCH_MESSAGES_MAX.into();
+            |(own, _): &(Range<i64>, Builder)| own.end == offset && offset - own.start < PULSAR_BATCH_MESSAGES_MAX.into();
         if offset >= from && (bytes > BATCH_BYTES_MAX || !parts.last().is_some_and(continues)) {
             parts.push((offset..offset, Builder::default()));
             bytes = size;
