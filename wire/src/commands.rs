@@ -182,11 +182,12 @@ pub fn lookup_failed(request_id: u64, error: ServerError, message: &str) -> Base
 }
 
 /// `partitions` is 0 for a topic that is not partitioned.
-pub fn partition_metadata(request_id: u64, partitions: u32) -> BaseCommand {
+pub fn partition_metadata(request_id: u64, partitions: u32, is_kafka_topic: bool) -> BaseCommand {
     CommandPartitionedTopicMetadataResponse {
         partitions: Some(partitions),
         request_id,
         response: Some(PartitionsType::Success as i32),
+        is_kafka_topic: is_kafka_topic.then_some(true),
         error: None,
         message: None,
     }
@@ -198,6 +199,7 @@ pub fn partition_metadata_failed(request_id: u64, error: ServerError, message: &
         partitions: None,
         request_id,
         response: Some(PartitionsType::Failed as i32),
+        is_kafka_topic: None,
         error: Some(error as i32),
         message: Some(message.to_owned()),
     }

@@ -15,14 +15,18 @@ mod batch;
 mod hints;
 mod key;
 mod labels;
+mod partitioner;
 mod replicated;
 mod view;
 
 // How large a body may be follows from the frames that carry it.
 pub use crate::frame::body_bytes_max;
-pub use batch::{BATCH_MESSAGES_MAX, BatchBuilder, BatchMessage, BatchView, PULSAR_BATCH_MESSAGES_MAX, last_sequence_id};
+pub use batch::{
+    BATCH_MESSAGES_MAX, BatchBuilder, BatchMessage, BatchView, PULSAR_BATCH_MESSAGES_MAX, last_sequence_id,
+};
 pub use hints::{Chunk, PayloadHints};
 pub use key::{KeyFields, decode_key, key_hash, murmur3_32, sticky_key_slot};
 pub use labels::{BatchLabels, Labels};
+pub use partitioner::{Partitioner, java_string_hash, murmur2};
 pub use replicated::ReplicatedBody;
 pub use view::{Checksum, PayloadError, PayloadView, build_body, ensure_checksum, verified_entry, verify_checksum};

@@ -50,7 +50,7 @@ fn handshake_lookup_and_producers() -> Vec<(&'static str, BaseCommand)> {
         ("lookup_stay", commands::lookup_via_service_url(11, urls())),
         ("lookup_redirect", commands::lookup_redirect(11, both)),
         ("lookup_failed", commands::lookup_failed(11, ServerError::ServiceNotReady, "later")),
-        ("partition_metadata", commands::partition_metadata(11, 4)),
+        ("partition_metadata", commands::partition_metadata(11, 4, false)),
         ("partition_metadata_failed", commands::partition_metadata_failed(11, ServerError::TopicNotFound, "")),
         ("producer_success", commands::producer_success(11, "p-1", -1, Some(3), Some(2))),
         ("producer_queued", commands::producer_queued(11, "p-1")),

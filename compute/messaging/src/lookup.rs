@@ -10,6 +10,7 @@ use client::access::{Caller, Credentials, Security, ServiceUrl};
 use functions::message::Schema;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use wire::payload::Partitioner;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_lookup_topic_response::LookupType;
 use wire::pulsar::{
@@ -133,15 +134,24 @@ impl Client {
 
     /// The partitions of a topic, or the topic itself. It may be created, by the policy of its namespace.
     pub async fn partitions(&self, topic: &TopicName) -> Result<Vec<TopicName>, Error> {
+        Ok(self.find_partitions(topic, None).await?.0)
+    }
+
+    /// Like [`Self::partitions`], with the hash by which the topic's producers route keys.
+    pub(crate) async fn routing(&self, topic: &TopicName) -> Result<(Vec<TopicName>, Partitioner), Error> {
         self.find_partitions(topic, None).await
     }
 
     /// Like [`Self::partitions`], but creates no topic.
     pub async fn existing_partitions(&self, topic: &TopicName) -> Result<Vec<TopicName>, Error> {
-        self.find_partitions(topic, Some(false)).await
+        Ok(self.find_partitions(topic, Some(false)).await?.0)
     }
 
-    async fn find_partitions(&self, topic: &TopicName, may_create: Option<bool>) -> Result<Vec<TopicName>, Error> {
+    async fn find_partitions(
+        &self,
+        topic: &TopicName,
+        may_create: Option<bool>,
+    ) -> Result<(Vec<TopicName>, Partitioner), Error> {
         let request = |request_id| CommandPartitionedTopicMetadata {
             topic: topic.to_string(),
             request_id,
@@ -155,11 +165,12 @@ impl Client {
             }
             other => return other.and_then(|_| Err(Error::unexpected())),
         };
-        Ok(match response.partitions() {
+        let partitions = match response.partitions() {
             0 => vec![topic.clone()],
             count if count > PARTITIONS_MAX => return Err(Error::unexpected()),
             count => (0..count).map(|index| topic.with_partition(index)).collect(),
-        })
+        };
+        Ok((partitions, Partitioner::JavaString.unless_kafka(response.is_kafka_topic())))
     }
 
     /// The persistent topics and partitions of a namespace.

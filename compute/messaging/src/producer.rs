@@ -12,6 +12,7 @@ use functions::spec::Batching;
 use futures_util::future::try_join_all;
 use std::collections::BTreeMap;
 use tokio::sync::oneshot;
+use wire::payload::Partitioner;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{CommandCloseProducer, CommandProducer, CommandSend, CompressionType, MessageMetadata};
 
@@ -228,6 +229,7 @@ pub struct Publisher {
     queued: BTreeMap<usize, Vec<Output>>,
     /// The partition of messages without a key; it advances with each flush.
     round_robin: usize,
+    partitioner: Partitioner,
     topic: TopicName,
     delay_ms_max: u64,
 }
@@ -235,13 +237,21 @@ pub struct Publisher {
 impl Publisher {
     pub async fn open(client: &Client, topic: &TopicName, schema: Option<&Schema>) -> Result<Self, Error> {
         let mut producers = Vec::new();
-        for partitions in client.partitions(topic).await?.chunks(OPENED_AT_ONCE) {
+        let (topics, partitioner) = client.routing(topic).await?;
+        for partitions in topics.chunks(OPENED_AT_ONCE) {
             let opening =
                 partitions.iter().map(|partition| Producer::open(client, partition.to_string(), None, schema));
             producers.extend(try_join_all(opening).await?);
         }
         let round_robin = client::clock::wall_us() as usize % producers.len();
-        Ok(Self { producers, queued: BTreeMap::new(), round_robin, topic: topic.clone(), delay_ms_max: u64::MAX })
+        Ok(Self {
+            producers,
+            queued: BTreeMap::new(),
+            round_robin,
+            partitioner,
+            topic: topic.clone(),
+            delay_ms_max: u64::MAX,
+        })
     }
 
     pub async fn has_all_partitions(&self, client: &Client) -> Result<bool, Error> {
@@ -287,12 +297,11 @@ impl Publisher {
         Ok(())
     }
 
-    /// Keys are routed as the Java client does by default.
+    /// Keys are routed as Pulsar's Java client does by default, or as Kafka's if a Kafka client created the topic.
     pub fn queue(&mut self, message: Output) {
         let partition = match &message.key {
-            Some(key) if self.producers.len() > 1 => {
-                client::pulsar::java_string_hash(key) as usize % self.producers.len()
-            }
+            Some(key) if message.key_is_binary => self.partitioner.partition_of_base64(key, self.producers.len()),
+            Some(key) if self.producers.len() > 1 => self.partitioner.partition(key, self.producers.len()),
             _ => self.round_robin,
         };
         self.queued.entry(partition).or_default().push(message);

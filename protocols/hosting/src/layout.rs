@@ -20,6 +20,8 @@ pub(crate) struct Layout {
     pub wants_id: bool,
     /// 0 if it is not partitioned.
     partitions: Option<u32>,
+    /// A Kafka client created it.
+    pub is_kafka: bool,
     /// Handles may be opened. Opening a producer without this check could recreate a deleted topic.
     pub is_confirmed: bool,
     may_create: bool,
@@ -37,6 +39,7 @@ impl Layout {
             topic_id: None,
             wants_id: false,
             partitions: None,
+            is_kafka: false,
             is_confirmed: false,
             may_create,
             creation: None,
@@ -87,7 +90,7 @@ impl Layout {
         if let Reply::Event(ClientEvent::FoundTopic(found)) = &reply {
             self.topic_id = Some(found.info.id.0);
         }
-        let Reply::Event(ClientEvent::Partitions { outcome, .. }) = reply else { return Ok(()) };
+        let Reply::Event(ClientEvent::Partitions { outcome, is_kafka, .. }) = reply else { return Ok(()) };
         if self.request.take_if(|own| *own == id).is_none() {
             return Ok(());
         }
@@ -99,6 +102,7 @@ impl Layout {
             }
             Ok(count) => {
                 (self.partitions, self.is_confirmed, self.may_create) = (Some(count), true, false);
+                self.is_kafka = is_kafka;
                 (self.next_at, self.backoff) = (cx.now.mono + REFRESH_INTERVAL, Backoff::default());
             }
             Err(error) if error.kind == ErrorKind::NotFound && self.may_create => {

@@ -16,7 +16,7 @@ use entry::EntryFormat;
 use service::{ClientId, Error, ErrorKind, Event, Message, Ticket};
 use std::collections::VecDeque;
 use std::time::Duration;
-use wire::payload::{BatchBuilder, build_body, murmur3_32};
+use wire::payload::{BatchBuilder, Partitioner, build_body};
 use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
 
 const IN_FLIGHT_BYTES_MAX: usize = 4 << 20;
@@ -30,7 +30,7 @@ const PROPERTY_BYTES_MAX: usize = 60 << 10;
 pub(crate) struct Publish {
     ticket: Ticket,
     sender: Option<ClientId>,
-    key_hash: u32,
+    key: Option<String>,
     body: bytes::Bytes,
 }
 
@@ -43,7 +43,6 @@ impl Publish {
         is_local: bool,
         cx: &Context,
     ) -> Self {
-        let key_hash = message.key.as_ref().map_or(0, |key| murmur3_32(key.as_bytes()) & 0x7fff_ffff);
         let mut metadata = MessageMetadata {
             producer_name: cx.producer_name.clone(),
             sequence_id: ticket.0,
@@ -57,12 +56,12 @@ impl Publish {
         };
         let payload = batch_if_needed(&mut metadata, message.payload);
         metadata.uncompressed_size = u32::try_from(payload.len()).ok();
-        Self { ticket, sender, key_hash, body: build_body(&metadata, &payload) }
+        Self { ticket, sender, body: build_body(&metadata, &payload), key: metadata.partition_key }
     }
 
     /// Its memory here and in the broker.
     pub(crate) fn size(&self) -> usize {
-        self.body.len() + 256
+        self.body.len() + self.key.as_ref().map_or(0, String::len) + 256
     }
 
     pub(crate) fn complete(self, outcome: Result<(), Error>, cx: &mut Context) {
@@ -116,8 +115,10 @@ impl Writer {
     }
 
     pub(crate) fn push(&mut self, publish: Publish) {
-        match (publish.key_hash as usize).checked_rem(self.producers.len()) {
-            Some(index) => self.producers[index].unsent.push_back(publish),
+        let partitioner = Partitioner::Murmur3.unless_kafka(self.layout.is_kafka);
+        let index = publish.key.as_ref().map_or(0, |key| partitioner.partition(key, self.producers.len()));
+        match self.producers.get_mut(index) {
+            Some(producer) => producer.unsent.push_back(publish),
             None => self.unrouted.push(publish),
         }
     }

@@ -44,6 +44,8 @@ pub(crate) struct Placement {
     pub routes: Vec<Option<Route>>,
     /// Whether the client's credentials may be sent to an older node, in plaintext.
     pub may_log_in: bool,
+    /// A Kafka client created the topic.
+    pub is_kafka: bool,
 }
 
 impl Placement {
@@ -77,6 +79,7 @@ pub(crate) struct TopicLookup {
     is_socket: bool,
     /// See [`Placement::may_log_in`].
     may_log_in: bool,
+    is_kafka: bool,
     /// The partitions of each named topic whose response has come.
     counts: BTreeMap<u64, u32>,
     topics: Vec<TopicName>,
@@ -99,6 +102,7 @@ impl TopicLookup {
             has_credentials: !credentials.method.is_empty(),
             is_socket: params.is_socket(),
             may_log_in: credentials.method != "tls" && !(request.tls && has_secret),
+            is_kafka: false,
             topics: Vec::new(),
             owners: BTreeMap::new(),
             counts: BTreeMap::new(),
@@ -126,14 +130,15 @@ impl TopicLookup {
                     return self.find_owners(pattern.topics(&outcome?)?, fx);
                 }
             }
-            ClientEvent::Partitions { request_id, outcome: Err((ErrorCode::NotReady, _)) }
+            ClientEvent::Partitions { request_id, outcome: Err((ErrorCode::NotReady, _)), .. }
             | ClientEvent::Lookup { request_id, outcome: Err((ErrorCode::NotReady, _)) }
                 if self.retries_left > 0 =>
             {
                 self.throttled.push(request_id);
                 self.retry_at.get_or_insert(now + RETRY_EVERY);
             }
-            ClientEvent::Partitions { request_id, outcome } => {
+            ClientEvent::Partitions { request_id, outcome, is_kafka } => {
+                self.is_kafka = is_kafka;
                 let partitions = outcome.map_err(|(code, text)| (code, self.explain(request_id, text)))?;
                 self.counts.insert(request_id, partitions);
                 if self.counts.len() == self.wanted.named().len() {
@@ -240,6 +245,7 @@ impl TopicLookup {
             return Ok(LookupProgress::Resolved(Placement {
                 topics,
                 may_log_in: self.may_log_in,
+                is_kafka: self.is_kafka,
                 ..Placement::default()
             }));
         };
@@ -270,7 +276,8 @@ impl TopicLookup {
 
     /// Maps each partition to its node; `None` if requests cannot be relayed to one of them.
     fn placement(&self, topics: BTreeMap<u64, TopicName>) -> Option<Placement> {
-        let mut placement = Placement { topics, may_log_in: self.may_log_in, ..Placement::default() };
+        let mut placement =
+            Placement { topics, may_log_in: self.may_log_in, is_kafka: self.is_kafka, ..Placement::default() };
         for (id, owner) in self.owners.iter().filter(|(_, owner)| !owner.is_local) {
             let node = placement.index_of(owner)?;
             placement.owners.insert(*id, node);

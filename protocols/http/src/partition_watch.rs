@@ -50,7 +50,7 @@ impl PartitionWatch {
 
     /// A topic's partitions, if `event` responds to one of these requests. A failure gives none, until the next request.
     pub(crate) fn partitions_in(&self, event: &ClientEvent) -> Option<Vec<TopicName>> {
-        let ClientEvent::Partitions { request_id, outcome } = event else { return None };
+        let ClientEvent::Partitions { request_id, outcome, .. } = event else { return None };
         let topic = self.topics.get(usize::try_from(request_id.checked_sub(FIRST_REQUEST)?).ok()?)?;
         // One beyond the limit is enough for the client to be refused.
         let count = outcome.as_ref().map_or(0, |count| (*count).min(PARTITIONS_MAX + 1));

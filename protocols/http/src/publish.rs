@@ -15,7 +15,7 @@ use api::request::{ClientRequest, CreateProducer, PublishRequest};
 use base::{Effects, Now, Position, TopicName};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use wire::payload::murmur3_32;
+use wire::payload::{Partitioner, murmur3_32};
 use wire::pulsar::{EncryptionKeys, KeyValue, Schema};
 
 /// The routing of messages without a key.
@@ -28,15 +28,6 @@ pub(crate) enum Routing {
     RoundRobin,
 }
 
-/// The hash that maps a key to its partition: all producers of a topic must use the same.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Hashing {
-    /// Java's `String.hashCode()`.
-    #[default]
-    Java,
-    Murmur3,
-}
-
 /// A client's producer settings.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProducerSpec {
@@ -44,7 +35,8 @@ pub(crate) struct ProducerSpec {
     /// The sequence id before that of the first message.
     pub initial_sequence_id: Option<u64>,
     pub routing: Routing,
-    pub hashing: Hashing,
+    /// `None` for the default of the topic.
+    pub partitioner: Option<Partitioner>,
     pub schema: Option<Schema>,
     /// The client encrypts its payloads with these.
     pub keys: Vec<EncryptionKeys>,
@@ -59,7 +51,11 @@ impl ProducerSpec {
             ("RoundRobinPartition", Routing::RoundRobin),
             ("CustomPartition", routing),
         ];
-        let hashes = [("JavaStringHash", Hashing::Java), ("Murmur3_32Hash", Hashing::Murmur3)];
+        let hashes = [
+            ("JavaStringHash", Partitioner::JavaString),
+            ("Murmur3_32Hash", Partitioner::Murmur3),
+            ("Murmur2", Partitioner::Murmur2),
+        ];
         Ok(Self {
             name: query.text("producerName").map(str::to_owned),
             // -1 is the default of Pulsar's clients, and means none.
@@ -67,10 +63,15 @@ impl ProducerSpec {
                 .number("initialSequenceId", -1..=i64::MAX)?
                 .and_then(|id| u64::try_from(id).ok()),
             routing: query.choice("messageRoutingMode", &modes)?.unwrap_or(routing),
-            hashing: query.choice("hashingScheme", &hashes)?.unwrap_or_default(),
+            partitioner: query.choice("hashingScheme", &hashes)?,
             schema: None,
             keys: Vec::new(),
         })
+    }
+
+    /// Chooses the topic's partitioner, unless the client has named one.
+    pub(crate) fn adapt_to_topic(&mut self, is_kafka: bool) {
+        self.partitioner.get_or_insert(Partitioner::default().unless_kafka(is_kafka));
     }
 
     /// Adds the keys of a client that encrypts its payloads itself, if it names any.
@@ -250,11 +251,10 @@ impl<T> Publisher<T> {
     /// I1
     fn route(&mut self, key: Option<&str>) -> usize {
         let producers = self.producers.len();
-        match (key, self.spec.hashing, self.spec.routing) {
-            (Some(key), Hashing::Java, _) => java_hash(key) as usize % producers,
-            (Some(key), Hashing::Murmur3, _) => (murmur3_32(key.as_bytes()) & 0x7fff_ffff) as usize % producers,
-            (None, _, Routing::Single) => self.next_partition,
-            (None, _, Routing::RoundRobin) => {
+        match (key, self.spec.routing) {
+            (Some(key), _) => self.spec.partitioner.unwrap_or_default().partition(key, producers),
+            (None, Routing::Single) => self.next_partition,
+            (None, Routing::RoundRobin) => {
                 self.next_partition = (self.next_partition + 1) % producers;
                 self.next_partition
             }
@@ -290,23 +290,5 @@ impl<T> Publisher<T> {
     /// Whether no message is in flight.
     pub(crate) fn is_idle(&self) -> bool {
         self.producers.iter().all(|producer| producer.in_flight.is_empty())
-    }
-}
-
-/// `String.hashCode()` without its sign.
-fn java_hash(text: &str) -> u32 {
-    text.encode_utf16().fold(0u32, |hash, unit| hash.wrapping_mul(31).wrapping_add(u32::from(unit))) & 0x7fff_ffff
-}
-
-#[cfg(test)]
-mod tests {
-    use super::java_hash;
-
-    #[test]
-    fn a_key_goes_where_javas_clients_send_it() {
-        assert_eq!(java_hash(""), 0);
-        assert_eq!(java_hash("hello"), 99_162_322);
-        assert_eq!(java_hash("polygenelubricants"), 0, "the smallest of all numbers, without its sign");
-        assert_eq!(java_hash("ß→😀"), java_hash("ß→😀"));
     }
 }

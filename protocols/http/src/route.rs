@@ -271,6 +271,14 @@ impl RequestParams {
         }
     }
 
+    pub(crate) fn adapt_to_topic(&mut self, is_kafka: bool) {
+        match &mut self.operation {
+            Operation::Produce(spec) => spec.adapt_to_topic(is_kafka),
+            Operation::Post(params) => params.spec.adapt_to_topic(is_kafka),
+            Operation::Consume(_) | Operation::Stream(_) | Operation::Ack(_) => (),
+        }
+    }
+
     /// Starts the operation on the topic or its partitions.
     pub(crate) fn open_handler(
         self,

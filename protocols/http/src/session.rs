@@ -199,6 +199,7 @@ impl Session {
 
     /// Continues once the topics' owners are known.
     fn handle_resolved(&mut self, now: Now, placement: Placement, fx: &mut Effects<Effect>) -> HandlerResult {
+        self.params.iter_mut().for_each(|params| params.adapt_to_topic(placement.is_kafka));
         self.placement = placement;
         let topics: Vec<TopicName> = self.placement.topics.values().cloned().collect();
         if self.params.as_ref().is_some_and(RequestParams::has_body) {

@@ -62,7 +62,8 @@ pub(crate) fn fetch_groups(scope: &Scope, request: OffsetFetchRequest, version: 
     let groups: BTreeMap<_, _> = request.groups.into_iter().map(|group| (group.group_id.clone(), group)).collect();
     let groups = groups.into_iter().map(|(id, group)| {
         // A client without an epoch is no member, and may read.
-        let sender = group.member_id.filter(|_| group.member_epoch >= 0).map(|id| (member(&id, None), group.member_epoch));
+        let sender =
+            group.member_id.filter(|_| group.member_epoch >= 0).map(|id| (member(&id, None), group.member_epoch));
         let topics = group.topics.map(|topics| {
             let topics = topics.into_iter().map(|topic| {
                 OffsetFetchRequestTopic::default().with_name(topic.name).with_partition_indexes(topic.partition_indexes)
@@ -95,7 +96,12 @@ pub(crate) fn fetch(scope: &Scope, request: &OffsetFetchRequest, version: i16) -
     fetch_as(None, scope, request, version)
 }
 
-fn fetch_as(member: Option<(Member, i32)>, scope: &Scope, request: &OffsetFetchRequest, version: i16) -> Task<OffsetFetchResponse> {
+fn fetch_as(
+    member: Option<(Member, i32)>,
+    scope: &Scope,
+    request: &OffsetFetchRequest,
+    version: i16,
+) -> Task<OffsetFetchResponse> {
     let wanted: Option<BTreeSet<Partition>> = request.topics.as_ref().map(|topics| {
         let named = topics.iter().flat_map(|topic| topic.partition_indexes.iter().map(move |index| (topic, *index)));
         named.map(|(topic, index)| partition(&topic.name, index)).collect()

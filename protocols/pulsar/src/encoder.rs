@@ -98,8 +98,8 @@ pub(crate) fn encode(event: ClientEvent, client: ClientProfile, wall_ms: u64, mu
         ClientEvent::AuthChallenge { server_version, method } => {
             send(&commands::auth_challenge(&server_version, version, &method, Bytes::from_static(REFRESH)));
         }
-        ClientEvent::Partitions { request_id, outcome } => send(&match outcome {
-            Ok(partitions) => commands::partition_metadata(request_id, partitions),
+        ClientEvent::Partitions { request_id, outcome, is_kafka } => send(&match outcome {
+            Ok(partitions) => commands::partition_metadata(request_id, partitions, is_kafka),
             Err((code, text)) => commands::partition_metadata_failed(request_id, lookup_error(code), &text),
         }),
         ClientEvent::Lookup { request_id, outcome } => send(&lookup_response(request_id, outcome)),

@@ -42,6 +42,8 @@ pub enum ClientEvent {
     Partitions {
         request_id: u64,
         outcome: Result<u32, BrokerError>,
+        /// A Kafka client created the topic, so its producers route keys by Kafka's partitioner.
+        is_kafka: bool,
     },
     /// The node that owns a topic.
     Lookup {

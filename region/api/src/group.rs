@@ -89,7 +89,9 @@ impl GroupOp {
             Self::Leave(members) => members.len(),
             Self::Consumer(op) => op.items(),
             Self::Commit { offsets, .. } => offsets.len(),
-            Self::FetchOffsets { partitions: Some(partitions), .. } | Self::DeleteOffsets(partitions) => partitions.len(),
+            Self::FetchOffsets { partitions: Some(partitions), .. } | Self::DeleteOffsets(partitions) => {
+                partitions.len()
+            }
             Self::Share(op) => op.items(),
             _ => 0,
         }

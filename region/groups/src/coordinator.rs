@@ -20,8 +20,8 @@ use crate::consumer::store as consumer_rows;
 use crate::consumer_requests;
 use crate::group::{Group, Step};
 use crate::limits::{
-    EMPTY_RETENTION, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX, OFFSETS_RETENTION, OFFSETS_RETENTION_MAX, WAITING_BYTES_MAX,
-    WAITING_MAX,
+    EMPTY_RETENTION, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX, OFFSETS_RETENTION,
+    OFFSETS_RETENTION_MAX, WAITING_BYTES_MAX, WAITING_MAX,
 };
 use crate::member::MemberIds;
 use crate::offsets::{Offsets, row_bytes};
@@ -206,7 +206,10 @@ impl Coordinator {
                 let list = shown.map(|(name, slot)| slot.group.summary(name)).chain(self.share.list(catalog)).collect();
                 self.responses.push((to, Ok(GroupReply::Listed(list))));
             }
-            op @ (GroupOp::Commit { .. } | GroupOp::FetchOffsets { .. } | GroupOp::DeleteOffsets(_) | GroupOp::Delete) => {
+            op @ (GroupOp::Commit { .. }
+            | GroupOp::FetchOffsets { .. }
+            | GroupOp::DeleteOffsets(_)
+            | GroupOp::Delete) => {
                 let mut traffic = op.items() * ITEM_BYTES;
                 let outcome = self.handle_offsets((&name, &mut slot), op, catalog, &step, &mut traffic);
                 let version = self.table.write(&[]); // I2, I3

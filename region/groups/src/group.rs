@@ -217,7 +217,14 @@ impl Group {
     }
 
     /// A static member has restarted: it takes over the assignment, and its previous process is fenced.
-    fn replace_static(&mut self, (to, join): (Requester, &Join), old_id: &str, id: String, member: MemberState, step: &mut Step) {
+    fn replace_static(
+        &mut self,
+        (to, join): (Requester, &Join),
+        old_id: &str,
+        id: String,
+        member: MemberState,
+        step: &mut Step,
+    ) {
         self.remove(old_id, GroupError::FencedInstance, step);
         self.insert(id.clone(), member);
         // A stable group would ignore new assignments, so a client that cannot skip them is told that its previous id leads.

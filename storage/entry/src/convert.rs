@@ -13,7 +13,7 @@ use crate::view::EntryView;
 use base::EntryData;
 use bytes::Bytes;
 use std::borrow::Cow;
-use wire::payload::{PULSAR_BATCH_MESSAGES_MAX, BatchBuilder, PayloadError, body_bytes_max, build_body};
+use wire::payload::{BatchBuilder, PULSAR_BATCH_MESSAGES_MAX, PayloadError, body_bytes_max, build_body};
 use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
 use wire::stored::EntryFormat;
 

@@ -19,6 +19,7 @@ pub use crate::record_batch::{
     with_append_time,
 };
 pub use from_pulsar::{CHUNK, COMPRESSION, ENCRYPTED};
+pub use wire::payload::murmur2;
 
 use crate::error::EntryError;
 use crate::record_batch;

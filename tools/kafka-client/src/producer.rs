@@ -113,15 +113,5 @@ impl Producer {
 
 /// The partition that Kafka's Java producer chooses for a key, by MurmurHash2.
 pub fn partition_of(key: &[u8], partitions: usize) -> i32 {
-    const FACTOR: u32 = 0x5bd1_e995;
-    let ((words, tail), mut hash) = (key.as_chunks::<4>(), 0x9747_b28c ^ key.len() as u32);
-    for word in words {
-        let word = u32::from_le_bytes(*word).wrapping_mul(FACTOR);
-        hash = hash.wrapping_mul(FACTOR) ^ (word ^ (word >> 24)).wrapping_mul(FACTOR);
-    }
-    if !tail.is_empty() {
-        hash = (hash ^ tail.iter().rev().fold(0, |word, byte| (word << 8) | u32::from(*byte))).wrapping_mul(FACTOR);
-    }
-    hash = (hash ^ (hash >> 13)).wrapping_mul(FACTOR);
-    (((hash ^ (hash >> 15)) & 0x7fff_ffff) as usize % partitions.max(1)) as i32
+    (entry::kafka::murmur2(key) as usize % partitions.max(1)) as i32
 }

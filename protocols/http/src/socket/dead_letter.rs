@@ -166,9 +166,9 @@ impl DeadLetters {
         fx: &mut Effects<HandlerAction>,
     ) -> Result<Option<DeadLetterUpdate>, WebError> {
         Ok(Some(match event {
-            ClientEvent::Partitions { outcome, .. } => {
+            ClientEvent::Partitions { outcome, is_kafka, .. } => {
                 let partitions = outcome.clone().map_err(|(code, text)| self.explain((code, text).into()))?;
-                DeadLetterUpdate::Open((self.first_id..).zip(self.open(now, partitions)?).collect())
+                DeadLetterUpdate::Open((self.first_id..).zip(self.open(now, partitions, *is_kafka)?).collect())
             }
             ClientEvent::ProducerReady(ready) => {
                 if self.publisher.as_mut().is_some_and(|publisher| publisher.handle_ready(ready)) {
@@ -192,7 +192,7 @@ impl DeadLetters {
         WebError { reason, ..error }
     }
 
-    fn open(&mut self, now: Now, partitions: u32) -> Result<Vec<TopicName>, WebError> {
+    fn open(&mut self, now: Now, partitions: u32, is_kafka: bool) -> Result<Vec<TopicName>, WebError> {
         if partitions > PARTITIONS_MAX {
             let text = format!("it has {partitions} partitions, and {PARTITIONS_MAX} are served over a WebSocket");
             return Err(self.explain(WebError::new(412, text)));
@@ -201,7 +201,8 @@ impl DeadLetters {
         if topics.is_empty() {
             topics.push(self.policy.topic.clone());
         }
-        let spec = ProducerSpec { routing: Routing::RoundRobin, ..ProducerSpec::default() };
+        let mut spec = ProducerSpec { routing: Routing::RoundRobin, ..ProducerSpec::default() };
+        spec.adapt_to_topic(is_kafka);
         self.publisher = Some(Publisher::numbered_from(self.first_id, now, &topics, spec));
         Ok(topics)
     }

@@ -31,7 +31,7 @@ fn with_dead_letter() -> (Client, PublishRequest) {
     assert_eq!(client.text(), None);
     assert!(matches!(&client.requests.remove(0), ClientRequest::GetPartitions { topic, create: true, .. }
         if topic == "persistent://public/default/orders-audit-DLQ"));
-    client.handle_event(ClientEvent::Partitions { request_id: 1, outcome: Ok(0) });
+    client.handle_event(ClientEvent::Partitions { is_kafka: false, request_id: 1, outcome: Ok(0) });
     client.advance(Duration::from_secs(1));
     assert!(matches!(client.requests.remove(0), ClientRequest::Lookup { request_id: 1, .. }));
     client.handle_event(ClientEvent::Lookup { request_id: 1, outcome: Ok(local_owner()) });
@@ -113,6 +113,7 @@ fn the_dead_letter_topic_is_named_with_a_number_of_redeliveries() {
         matches!(&client.requests[..], [ClientRequest::GetPartitions { topic, .. }] if topic == "persistent://a/b/dead")
     );
     client.handle_event(ClientEvent::Partitions {
+        is_kafka: false,
         request_id: 1,
         outcome: Err((ErrorCode::TopicNotFound, String::new())),
     });

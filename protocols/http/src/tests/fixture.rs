@@ -97,10 +97,14 @@ impl Client {
 
     /// A client whose topic this node owns, with this many partitions.
     pub(super) fn resolved(request: &Request, body: &str, partitions: u32) -> Self {
+        Self::resolved_as(request, body, partitions, false)
+    }
+
+    pub(super) fn resolved_as(request: &Request, body: &str, partitions: u32, is_kafka: bool) -> Self {
         let mut client = Self::new(request, body);
         assert!(matches!(client.requests.remove(0), ClientRequest::Authenticate(_)));
         client.handle_event(ClientEvent::Connected);
-        client.handle_event(ClientEvent::Partitions { request_id: 0, outcome: Ok(partitions) });
+        client.handle_event(ClientEvent::Partitions { is_kafka, request_id: 0, outcome: Ok(partitions) });
         client.requests.remove(0);
         for request_id in 0..client.requests.len() as u64 {
             assert!(matches!(client.requests.remove(0), ClientRequest::Lookup { .. }));
@@ -111,7 +115,11 @@ impl Client {
 
     /// Like `resolved`, with its producers ready or its consumers subscribed.
     pub(super) fn serving(request: &Request, body: &str, partitions: u32) -> Self {
-        let mut client = Self::resolved(request, body, partitions);
+        Self::serving_as(request, body, partitions, false)
+    }
+
+    pub(super) fn serving_as(request: &Request, body: &str, partitions: u32, is_kafka: bool) -> Self {
+        let mut client = Self::resolved_as(request, body, partitions, is_kafka);
         for broker_request in std::mem::take(&mut client.requests) {
             match broker_request {
                 ClientRequest::CreateProducer(broker_request) => client.handle_event(ready(broker_request.request_id)),

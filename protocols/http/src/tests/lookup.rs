@@ -37,6 +37,7 @@ fn served(request: &Request, owners: &[LookupResult]) -> Client {
     client.handle_event(ClientEvent::Connected);
     let partitions = u32::try_from(owners.len()).unwrap();
     client.handle_event(ClientEvent::Partitions {
+        is_kafka: false,
         request_id: 0,
         outcome: Ok(if partitions == 1 { 0 } else { partitions }),
     });
@@ -119,7 +120,7 @@ fn a_message_for_a_partition_that_is_not_there_makes_none() {
         let mut client = Client::new(&request(Verb::Post, "/topics/persistent/a/b/c/partitions/3"), "hello");
         client.handle_event(ClientEvent::Connected);
         client.requests.clear();
-        client.handle_event(ClientEvent::Partitions { request_id: 0, outcome: Ok(partitions) });
+        client.handle_event(ClientEvent::Partitions { is_kafka: false, request_id: 0, outcome: Ok(partitions) });
         client
     };
     for partitions in [0, 3] {
@@ -224,11 +225,22 @@ fn a_broker_error_becomes_the_http_status() {
     for (event, status) in [
         (ClientEvent::ConnectionError { code: ErrorCode::Unauthenticated, text: "no token".to_owned() }, 401),
         (
-            ClientEvent::Partitions { request_id: 0, outcome: Err((ErrorCode::Unauthorized, "no right".to_owned())) },
+            ClientEvent::Partitions {
+                is_kafka: false,
+                request_id: 0,
+                outcome: Err((ErrorCode::Unauthorized, "no right".to_owned())),
+            },
             403,
         ),
-        (ClientEvent::Partitions { request_id: 0, outcome: Err((ErrorCode::TopicNotFound, String::new())) }, 404),
-        (ClientEvent::Partitions { request_id: 0, outcome: Ok(1001) }, 412),
+        (
+            ClientEvent::Partitions {
+                is_kafka: false,
+                request_id: 0,
+                outcome: Err((ErrorCode::TopicNotFound, String::new())),
+            },
+            404,
+        ),
+        (ClientEvent::Partitions { is_kafka: false, request_id: 0, outcome: Ok(1001) }, 412),
         (ClientEvent::Lookup { request_id: 0, outcome: Err((ErrorCode::NotReady, "later".to_owned())) }, 503),
     ] {
         let mut client = Client::new(&request(Verb::Get, CONSUMER), "");

@@ -120,6 +120,24 @@ fn keys_have_their_partition_and_other_messages_keep_their_order() {
 }
 
 #[test]
+fn the_default_hash_follows_the_topic_and_a_named_one_does_not() {
+    let (java, murmur2) = (96_354 % 7, 479_470_107 % 7);
+    for (is_kafka, query, expected) in [
+        (false, "", java),
+        (true, "", murmur2),
+        (true, "hashingScheme=JavaStringHash", java),
+        (false, "hashingScheme=Murmur2", murmur2),
+    ] {
+        let mut socket = Client::serving_as(&request(Verb::Get, &format!("{PRODUCER}?{query}")), "", 7, is_kafka);
+        socket.send(r#"{"payload":"","key":"abc"}"#);
+        assert_eq!(socket.published().producer_id, expected, "{is_kafka} {query}");
+        let path = format!("/topics/persistent/public/default/orders?key=abc&{query}");
+        let mut post = Client::serving_as(&request(Verb::Post, &path), "v", 7, is_kafka);
+        assert_eq!(post.published().producer_id, expected, "{is_kafka} {query}");
+    }
+}
+
+#[test]
 fn messages_without_a_key_keep_their_partition_when_it_moves() {
     let mut client = client("", 8);
     client.send(r#"{"payload":""}"#);

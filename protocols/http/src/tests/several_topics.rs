@@ -31,6 +31,7 @@ fn serve(client: &mut Client) -> Vec<String> {
         match client.requests.remove(0) {
             ClientRequest::GetPartitions { request_id, topic, .. } => {
                 client.handle_event(ClientEvent::Partitions {
+                    is_kafka: false,
                     request_id,
                     outcome: Ok(if topic == full("parts") { 2 } else { 0 }),
                 });
@@ -104,7 +105,7 @@ fn partitions_that_are_added_later_are_read_from_their_beginning() {
             let ClientRequest::GetPartitions { request_id, create: false, .. } = client.requests.remove(0) else {
                 panic!("{path}")
             };
-            client.handle_event(ClientEvent::Partitions { request_id, outcome });
+            client.handle_event(ClientEvent::Partitions { is_kafka: false, request_id, outcome });
         }
         client.advance(SECOND);
         assert_eq!((serve(&mut client), close_code(&client)), (vec!["2 parts-partition-2 Earliest".to_owned()], None));
@@ -114,7 +115,9 @@ fn partitions_that_are_added_later_are_read_from_their_beginning() {
 #[test]
 fn a_topic_of_another_node_is_read_there() {
     let mut client = authenticated("topics=a,b");
-    (0..2).for_each(|request_id| client.handle_event(ClientEvent::Partitions { request_id, outcome: Ok(0) }));
+    (0..2).for_each(|request_id| {
+        client.handle_event(ClientEvent::Partitions { is_kafka: false, request_id, outcome: Ok(0) })
+    });
     client.requests.clear();
     let urls = BrokerUrls { plain: Some("pulsar://node-2:6650".to_owned()), tls: None };
     client.handle_event(ClientEvent::Lookup {
@@ -204,11 +207,14 @@ fn a_dead_letter_names_its_own_topic_and_is_not_read_again_by_the_pattern() {
 
 #[test]
 fn lookups_over_the_tenants_rate_are_repeated_for_a_while() {
-    let throttled =
-        || ClientEvent::Partitions { request_id: 1, outcome: Err((ErrorCode::NotReady, "lookupRate".to_owned())) };
+    let throttled = || ClientEvent::Partitions {
+        is_kafka: false,
+        request_id: 1,
+        outcome: Err((ErrorCode::NotReady, "lookupRate".to_owned())),
+    };
     for refusals in [20, 21] {
         let mut client = authenticated("topics=a,b");
-        client.handle_event(ClientEvent::Partitions { request_id: 0, outcome: Ok(0) });
+        client.handle_event(ClientEvent::Partitions { is_kafka: false, request_id: 0, outcome: Ok(0) });
         for _ in 0..refusals {
             client.requests.clear();
             client.handle_event(throttled());
@@ -236,7 +242,9 @@ fn invalid_parameters_and_too_many_topics_are_refused() {
         assert_eq!(found.unwrap_err().status, status, "{query}");
     }
     let mut client = authenticated("topics=a,b");
-    (0..2).for_each(|request_id| client.handle_event(ClientEvent::Partitions { request_id, outcome: Ok(600) }));
+    (0..2).for_each(|request_id| {
+        client.handle_event(ClientEvent::Partitions { is_kafka: false, request_id, outcome: Ok(600) })
+    });
     assert_eq!(client.response().0, 412);
     let mut client = authenticated("topicsPattern=a.*");
     client.handle_event(ClientEvent::Topics(Ok((0..1001).map(|number| full(&format!("a{number}"))).collect())));

@@ -202,7 +202,7 @@ fn produce_as(partition: i32, sequence: Option<ProducerSequence>) -> Bytes {
 /// Answers the calls that open a producer, and returns its id.
 fn open_producer(session: &mut Session, effects: &[Effect]) -> u64 {
     let [Effect::Request(ClientRequest::GetPartitions { request_id, .. })] = effects else { panic!("{effects:?}") };
-    let effects = event(session, ClientEvent::Partitions { request_id: *request_id, outcome: Ok(2) });
+    let effects = event(session, ClientEvent::Partitions { is_kafka: false, request_id: *request_id, outcome: Ok(2) });
     let [Effect::Request(ClientRequest::CreateProducer(create))] = &effects[..] else { panic!("{effects:?}") };
     let (request_id, name) = (create.request_id, String::new());
     let ready = ProducerReady { request_id, name, last_sequence_id: None, schema_version: None, topic_epoch: None };

@@ -62,7 +62,9 @@ fn audit_topics(conn: ConnId, request: &GroupRequest, group: &SubscriptionName, 
     let subscribed: Vec<_>;
     let mut named: Vec<&Partition> = match &request.op {
         GroupOp::Commit { offsets, .. } => offsets.iter().map(|(partition, _)| partition).collect(),
-        GroupOp::FetchOffsets { partitions: Some(partitions), .. } | GroupOp::DeleteOffsets(partitions) => partitions.iter().collect(),
+        GroupOp::FetchOffsets { partitions: Some(partitions), .. } | GroupOp::DeleteOffsets(partitions) => {
+            partitions.iter().collect()
+        }
         GroupOp::Consumer(ConsumerOp::Heartbeat(heartbeat)) => {
             subscribed =
                 heartbeat.topics.iter().flatten().map(|topic| Partition { topic: topic.clone(), index: 0 }).collect();

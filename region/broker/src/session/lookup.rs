@@ -155,12 +155,16 @@ impl Lookups {
     ) {
         let name = env.authorize_topic(conn, topic, Operation::Lookup);
         if let Err(error) = env.take_lookup(conn, &name) {
-            return env.reject_paced(conn, ClientEvent::Partitions { request_id, outcome: Err(error) });
+            return env
+                .reject_paced(conn, ClientEvent::Partitions { request_id, outcome: Err(error), is_kafka: false });
         }
         let query = match name {
             Ok(topic) => PartitionsQuery { conn, request_id, topic, create },
             Err(error) => {
-                return env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome: Err(error) });
+                return env
+                    .router
+                    .out
+                    .emit(conn, ClientEvent::Partitions { request_id, outcome: Err(error), is_kafka: false });
             }
         };
         if query.needs_read(env) {
@@ -187,14 +191,17 @@ impl Lookups {
             }
             Err(error) => Err(error),
         };
-        env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome });
+        let is_kafka = env.router.core.directory.is_kafka_topic(&topic);
+        env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome, is_kafka });
     }
 
     pub(crate) fn create_if_missing(&mut self, conn: ConnId, request_id: u64, topic: &str, env: &mut SessionEnv<'_>) {
         let name = env.authorize_topic(conn, topic, Operation::Lookup);
         if let Err(error) = env.take_lookup(conn, &name) {
-            return env.reject_paced(conn, ClientEvent::Partitions { request_id, outcome: Err(error) });
+            return env
+                .reject_paced(conn, ClientEvent::Partitions { request_id, outcome: Err(error), is_kafka: false });
         }
+        let is_kafka = name.as_ref().is_ok_and(|name| env.router.core.directory.is_kafka_topic(name));
         let started = name.and_then(|name| {
             if let Ok(Partitions::Known(count)) = Self::partitions_of(&name, false, env) {
                 return Ok(Some(count));
@@ -206,7 +213,7 @@ impl Lookups {
             self.create_partitioned(conn, Requester::Kafka { request_id }, &name, count, env).map(|()| None)
         });
         if let Some(outcome) = started.transpose() {
-            env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome });
+            env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome, is_kafka });
         }
     }
 
@@ -325,7 +332,8 @@ impl Lookups {
         };
         match requester {
             Requester::PartitionMetadata { request_id } | Requester::Kafka { request_id } => {
-                env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome });
+                let is_kafka = env.router.core.directory.is_kafka_topic(&topic);
+                env.router.out.emit(conn, ClientEvent::Partitions { request_id, outcome, is_kafka });
                 None
             }
             Requester::ScalableLookup { session_id } => {

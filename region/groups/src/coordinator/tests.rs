@@ -141,7 +141,12 @@ impl Fixture {
         let members: Vec<Member> = self.joined(requests[0]).members.into_iter().map(|(member, _)| member).collect();
         let assignments: Vec<_> = members.iter().map(|one| (one.id.clone(), Bytes::from(one.id.clone()))).collect();
         for member in &members {
-            let op = GroupOp::Sync { member: member.clone(), generation: 1, assignments: assignments.clone(), protocol: [None, None] };
+            let op = GroupOp::Sync {
+                member: member.clone(),
+                generation: 1,
+                assignments: assignments.clone(),
+                protocol: [None, None],
+            };
             assert_eq!(assignment(self.call(op)), member.id);
         }
         members
@@ -152,7 +157,9 @@ impl Fixture {
     }
 
     pub(super) fn offsets(&mut self) -> Vec<i64> {
-        let Ok(GroupReply::Offsets(found)) = self.call(GroupOp::FetchOffsets { partitions: None, member: None }) else { panic!() };
+        let Ok(GroupReply::Offsets(found)) = self.call(GroupOp::FetchOffsets { partitions: None, member: None }) else {
+            panic!()
+        };
         found.into_iter().map(|(_, committed)| committed.offset).collect()
     }
 
@@ -230,7 +237,12 @@ fn members_get_ids_vote_and_wait_for_a_durable_assignment() {
     assert_eq!(f.call(commit(&follower, 1, &["t"], 1)), Err(RebalanceInProgress));
     let waiting = f.send(sync(&follower, 1));
     f.is_stalled = true;
-    f.send(GroupOp::Sync { member: leader, generation: 1, assignments: vec![(follower.id, Bytes::from("p0"))], protocol: [None, None] });
+    f.send(GroupOp::Sync {
+        member: leader,
+        generation: 1,
+        assignments: vec![(follower.id, Bytes::from("p0"))],
+        protocol: [None, None],
+    });
     assert!(!f.responses.contains_key(&waiting), "I2");
     f.is_stalled = false;
     f.settle();
@@ -325,9 +337,11 @@ fn a_restarted_static_leader_still_leads_and_skips_the_assignment() {
 fn a_sync_that_names_another_protocol_is_refused() {
     let mut f = Fixture::new();
     let member = f.form(vec![dynamic()]).remove(0);
-    for (names, is_refused) in [(["consumer", "range"], false), (["connect", "range"], true), (["consumer", "x"], true)] {
+    for (names, is_refused) in [(["consumer", "range"], false), (["connect", "range"], true), (["consumer", "x"], true)]
+    {
         let protocol = names.map(|name| Some(name.to_owned()));
-        let outcome = f.call(GroupOp::Sync { member: member.clone(), generation: 1, assignments: Vec::new(), protocol });
+        let outcome =
+            f.call(GroupOp::Sync { member: member.clone(), generation: 1, assignments: Vec::new(), protocol });
         assert_eq!(outcome.err(), is_refused.then_some(GroupError::InconsistentProtocol), "{names:?}");
     }
 }
@@ -352,7 +366,8 @@ fn offsets_wait_for_the_log_and_belong_to_one_incarnation() {
     let outcomes = each(&[Ok(()), Err(GroupError::UnknownPartition), Err(GroupError::TopicUnauthorized)]);
     assert_eq!(f.call(commit(&nobody, -1, &["t", "missing", "secret"], 5)), outcomes);
     f.is_stalled = true;
-    let requests = [f.send(GroupOp::FetchOffsets { partitions: None, member: None }), f.send(commit(&nobody, -1, &["t"], 6))];
+    let requests =
+        [f.send(GroupOp::FetchOffsets { partitions: None, member: None }), f.send(commit(&nobody, -1, &["t"], 6))];
     assert!(f.responses.is_empty(), "I2, I3");
     f.restart();
     assert!(requests.iter().all(|request| f.responses[request] == Err(GroupError::NotCoordinator)));

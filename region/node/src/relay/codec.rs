@@ -96,13 +96,14 @@ macro_rules! records {
 }
 
 /// Implements [`Field`] for enums, from the tags and fields of their variants. Variants that are not listed are unsupported.
+/// A field after `;` is not sent.
 macro_rules! variants {
-    ($($type:ty { $($tag:literal $name:ident $(($inner:ident))? $({ $($field:ident),* })?,)* })*) => {$(
+    ($($type:ty { $($tag:literal $name:ident $(($inner:ident))? $({ $($field:ident),* $(; $local:ident)? })?,)* })*) => {$(
         impl $crate::relay::codec::Field for $type {
             #[allow(unreachable_patterns, reason = "most enums list all of their variants")]
             fn encode(&self, out: &mut Vec<u8>) -> CodecResult<()> {
                 match self {
-                    $(Self::$name $(($inner))? $({ $($field),* })? => {
+                    $(Self::$name $(($inner))? $({ $($field,)* $($local: _)? })? => {
                         out.push($tag);
                         $crate::relay::codec::put_prefixed(out, |_out| {
                             $($inner.encode(_out)?;)?
@@ -121,7 +122,7 @@ macro_rules! variants {
                     $($tag => {
                         $(let $inner = Field::decode(_fields)?;)?
                         $($(let $field = Field::decode(_fields)?;)*)?
-                        Ok(Self::$name $(($inner))? $({ $($field),* })?)
+                        Ok(Self::$name $(($inner))? $({ $($field,)* $($local: Default::default())? })?)
                     })*
                     _ => Err(CodecError::Unsupported),
                 }

@@ -95,7 +95,7 @@ variants! {
         3 Success { request_id },
         4 Rejected { request_id, code, text },
         5 ConnectionError { code, text },
-        6 Partitions { request_id, outcome },
+        6 Partitions { request_id, outcome; is_kafka },
         7 Lookup { request_id, outcome },
         8 Topics(outcome),
         9 ProducerReady(ready),

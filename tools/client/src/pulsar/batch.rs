@@ -3,7 +3,7 @@
 use crate::clock;
 use bytes::Bytes;
 use std::collections::BTreeMap;
-use wire::payload::{BatchBuilder, build_body};
+use wire::payload::{BatchBuilder, Partitioner, build_body};
 use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
 
 /// Upper bound on the encoding overhead of a message or a property in a batch.
@@ -78,10 +78,11 @@ impl Batch {
     }
 }
 
-/// Routes messages as the Java client does by default, and collects them in one batch per partition.
+/// Routes messages as the Java client of Pulsar or Kafka does by default, and collects them in one batch per partition.
 #[derive(Debug)]
 pub struct Batcher {
     partitions: usize,
+    pub(super) partitioner: Partitioner,
     messages_max: usize,
     bytes_max: usize,
     /// The partition of messages without a key; it advances with each batch.
@@ -92,13 +93,21 @@ pub struct Batcher {
 
 impl Batcher {
     pub(super) fn new(partitions: usize, first: usize, messages_max: usize, bytes_max: usize) -> Self {
-        Self { partitions, messages_max, bytes_max, round_robin: first, unfinished: BTreeMap::new(), queued_bytes: 0 }
+        Self {
+            partitions,
+            partitioner: Partitioner::default(),
+            messages_max,
+            bytes_max,
+            round_robin: first,
+            unfinished: BTreeMap::new(),
+            queued_bytes: 0,
+        }
     }
 
     /// Adds a message, and returns the batches that are ready.
     pub fn push(&mut self, message: Outgoing) -> Vec<Batch> {
         let route = |batcher: &Self| match &message.key {
-            Some(key) => java_string_hash(key) as usize % batcher.partitions,
+            Some(key) => batcher.partitioner.partition(key, batcher.partitions),
             None => batcher.round_robin,
         };
         let (bytes, mut ready) = (message.bytes(), Vec::new());
@@ -134,11 +143,6 @@ impl Batcher {
     }
 }
 
-/// `String.hashCode()` without its sign.
-pub fn java_string_hash(text: &str) -> u32 {
-    text.encode_utf16().fold(0u32, |hash, unit| hash.wrapping_mul(31).wrapping_add(u32::from(unit))) & 0x7fff_ffff
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -156,9 +160,6 @@ mod tests {
 
     #[test]
     fn keys_hash_as_in_java_and_a_batch_has_one_partition() {
-        assert_eq!(java_string_hash("hello"), 99_162_322);
-        assert_eq!(java_string_hash("polygenelubricants"), 0, "Integer.MIN_VALUE");
-        assert_eq!(java_string_hash("😀"), 0xd83d * 31 + 0xde00, "two UTF-16 units");
         let keys = ["a", "b", "d", "c", "a"].map(Some);
         let expected = [(1, vec![1, 3]), (0, vec![4]), (1, vec![5]), (2, vec![2])];
         assert_eq!(batches(Batcher::new(3, 0, 2, 1000), &keys), expected);

@@ -18,13 +18,14 @@ mod producer;
 mod reconnect;
 mod subscriber;
 
-pub use batch::{Batch, Batcher, Outgoing, java_string_hash};
+pub use batch::{Batch, Batcher, Outgoing};
 pub use connection::{Connection, Incoming, producer_command, server_error};
 pub use consumer::{Consumer, ConsumerOptions};
 pub use message::{MessageId, Received};
 pub use producer::{Producer, Receipt};
 pub use reconnect::Reconnector;
 pub use subscriber::{Selection, Subscribed, Subscriber, TopicPattern};
+pub use wire::payload::java_string_hash;
 
 /// Expands a short topic name: `orders` is `persistent://public/default/orders`.
 pub fn full_topic(text: &str) -> String {

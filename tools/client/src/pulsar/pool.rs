@@ -37,6 +37,8 @@ pub(super) struct Layout {
     pub(super) topics: Vec<TopicName>,
     /// The topic is persistent and did not exist.
     pub(super) was_missing: bool,
+    /// A Kafka client created it.
+    pub(super) is_kafka: bool,
 }
 
 impl Pool {
@@ -97,19 +99,21 @@ impl Pool {
     /// Finds the partitions of `topic`. With `create`, a missing topic is partitioned if its namespace's policy says so.
     pub(super) async fn layout(&mut self, topic: &str, create: bool) -> Result<Layout, ClientError> {
         let found = self.partition_count(topic, false).await?;
-        let count = if found.is_none() && create { self.partition_count(topic, true).await? } else { found };
+        let metadata = if found.is_none() && create { self.partition_count(topic, true).await? } else { found };
         let name = TopicName::parse(topic)
             .map_err(|error| server_error(ServerError::InvalidTopicName as i32, error.to_string()))?;
         let was_missing = found.is_none() && name.is_persistent();
+        let (count, is_kafka) = metadata.unwrap_or_default();
         let topics = match count {
             // If the topic cannot be created, the next request fails with the reason.
-            None | Some(0) => vec![name],
-            Some(count) => (0..count).map(|index| name.with_partition(index)).collect(),
+            0 => vec![name],
+            count => (0..count).map(|index| name.with_partition(index)).collect(),
         };
-        Ok(Layout { topics, was_missing })
+        Ok(Layout { topics, was_missing, is_kafka })
     }
 
-    async fn partition_count(&mut self, topic: &str, create: bool) -> Result<Option<u32>, ClientError> {
+    /// The number of partitions, and whether a Kafka client created the topic.
+    async fn partition_count(&mut self, topic: &str, create: bool) -> Result<Option<(u32, bool)>, ClientError> {
         let connection = self.any();
         let request_id = connection.next_request();
         let request = CommandPartitionedTopicMetadata {
@@ -119,7 +123,9 @@ impl Pool {
             ..CommandPartitionedTopicMetadata::default()
         };
         match connection.call(&request.into(), request_id).await {
-            Ok(Command::PartitionMetadataResponse(response)) => Ok(Some(response.partitions())),
+            Ok(Command::PartitionMetadataResponse(response)) => {
+                Ok(Some((response.partitions(), response.is_kafka_topic())))
+            }
             Ok(_) => Err(unexpected("a partition query")),
             Err(error) if error.has_code(ServerError::TopicNotFound) => Ok(None),
             Err(error) => Err(error),

@@ -63,6 +63,7 @@ pub struct Producer {
     partitions: Vec<Partition>,
     /// Where round robin starts. Random, so that many short runs spread over the partitions too.
     first_partition: usize,
+    is_kafka_topic: bool,
     unconfirmed: u64,
     unconfirmed_bytes: usize,
     /// The largest payload that the server accepts.
@@ -91,6 +92,7 @@ impl Producer {
             unconfirmed: 0,
             unconfirmed_bytes: 0,
             created_topic: layout.was_missing,
+            is_kafka_topic: layout.is_kafka,
         };
         producer.attach(&[producer.first_partition]).await?;
         Ok(producer)
@@ -154,7 +156,10 @@ impl Producer {
 
     /// A batcher for this topic that puts up to `messages_max` messages into a batch.
     pub fn batcher(&self, messages_max: usize) -> Batcher {
-        Batcher::new(self.partitions.len(), self.first_partition, messages_max, self.message_bytes_max)
+        let mut batcher =
+            Batcher::new(self.partitions.len(), self.first_partition, messages_max, self.message_bytes_max);
+        batcher.partitioner = batcher.partitioner.unless_kafka(self.is_kafka_topic);
+        batcher
     }
 
     /// Creates the producer of the batch's partition, if there is none yet.

@@ -69,8 +69,9 @@ fn split(batch: RecordBatch, from: i64) -> Result<Vec<RecordBatch>, EntryError> 
         let size: usize =
             headers.chain([record.key, record.value]).map(|field| 16 + field.map_or(0, <[u8]>::len)).sum();
         bytes += size;
-        let continues =
-            |(own, _): &(Range<i64>, Builder)| own.end == offset && offset - own.start < PULSAR_BATCH_MESSAGES_MAX.into();
+        let continues = |(own, _): &(Range<i64>, Builder)| {
+            own.end == offset && offset - own.start < PULSAR_BATCH_MESSAGES_MAX.into()
+        };
         if offset >= from && (bytes > BATCH_BYTES_MAX || !parts.last().is_some_and(continues)) {
             parts.push((offset..offset, Builder::default()));
             bytes = size;

@@ -80,7 +80,9 @@ impl Consumer {
 
     fn respond(&mut self, request: ClientRequest) {
         let event = match request {
-            ClientRequest::GetPartitions { request_id, .. } => ClientEvent::Partitions { request_id, outcome: Ok(1) },
+            ClientRequest::GetPartitions { request_id, .. } => {
+                ClientEvent::Partitions { is_kafka: false, request_id, outcome: Ok(1) }
+            }
             ClientRequest::Offsets(call) => {
                 let (bounds, start_after) = (LogBounds { start: self.log_start, end: 10 }, Some(Position::EARLIEST));
                 let (producers, epochs) = Default::default();

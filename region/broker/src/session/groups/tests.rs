@@ -80,7 +80,11 @@ fn commit(partitions: &[(&str, i32)], offset: i64) -> GroupOp {
 }
 
 fn offsets(broker: &mut TestBroker, conn: u64) -> Vec<String> {
-    let Some(Ok(GroupReply::Offsets(found))) = call(broker, conn, GroupOp::FetchOffsets { partitions: None, member: None }) else { panic!() };
+    let Some(Ok(GroupReply::Offsets(found))) =
+        call(broker, conn, GroupOp::FetchOffsets { partitions: None, member: None })
+    else {
+        panic!()
+    };
     found.iter().map(|(partition, one)| format!("{}/{} {}", partition.topic, partition.index, one.offset)).collect()
 }
 
@@ -110,12 +114,19 @@ fn a_generation_and_its_offsets_survive_snapshots_message_policies_and_a_restart
     let Some(Ok(GroupReply::Joined(joined))) = outcome(broker.events.remove(&1).unwrap()) else { panic!() };
     let member = Member { id: joined.member_id, instance_id: None };
     let assignments = vec![(member.id.clone(), Bytes::from("t0"))];
-    let synced = call(&mut broker, 1, GroupOp::Sync { member: member.clone(), generation: 1, assignments, protocol: [None, None] });
+    let synced = call(
+        &mut broker,
+        1,
+        GroupOp::Sync { member: member.clone(), generation: 1, assignments, protocol: [None, None] },
+    );
     assert!(matches!(&synced, Some(Ok(GroupReply::Synced { assignment, .. })) if assignment == "t0"));
 
     broker.restart();
     open(&mut broker, 1, "alice");
-    assert_eq!(call(&mut broker, 1, GroupOp::Sync { member, generation: 1, assignments: Vec::new(), protocol: [None, None] }), synced);
+    assert_eq!(
+        call(&mut broker, 1, GroupOp::Sync { member, generation: 1, assignments: Vec::new(), protocol: [None, None] }),
+        synced
+    );
     assert_eq!(offsets(&mut broker, 1), ["t/0 599"]);
     let subscriptions = broker.command(AdminCommand::Topic { topic: system_topic(), op: TopicOp::Subscriptions });
     assert!(matches!(&subscriptions[..], [AdminReply::Names(names)] if names.is_empty()), "{subscriptions:?}");
@@ -130,7 +141,10 @@ fn a_commit_waits_for_the_bookies_and_a_replaced_coordinator_returns_no_offsets(
     broker.release_storage();
     assert_eq!(outcome(broker.events.remove(&1).unwrap()), Some(Ok(GroupReply::Each(vec![Ok(())]))));
     broker.fence();
-    assert_eq!(call(&mut broker, 1, GroupOp::FetchOffsets { partitions: None, member: None }), Some(Err(NotCoordinator)));
+    assert_eq!(
+        call(&mut broker, 1, GroupOp::FetchOffsets { partitions: None, member: None }),
+        Some(Err(NotCoordinator))
+    );
     assert_eq!(offsets(&mut broker, 1), ["t/0 5"]);
 }
 

@@ -95,7 +95,9 @@ fn an_offset_names_its_region_only_elsewhere_and_is_deleted_everywhere() {
     pair.regions[0].0.call(commit(&Member::default(), -1, &["t"], 7)).unwrap();
     pair.run([Serving, Serving]);
     for ((f, _), region) in pair.regions.iter_mut().zip([None, Some(IDS[0])]) {
-        let Ok(GroupReply::Offsets(found)) = f.call(GroupOp::FetchOffsets { partitions: None, member: None }) else { panic!() };
+        let Ok(GroupReply::Offsets(found)) = f.call(GroupOp::FetchOffsets { partitions: None, member: None }) else {
+            panic!()
+        };
         assert_eq!((found[0].1.offset, found[0].1.region), (7, region));
     }
     pair.regions[1].0.call(GroupOp::Delete).unwrap();

@@ -52,7 +52,7 @@ async fn consumer(owner: LookupResult) -> (Client, mpsc::Receiver<ShardInput>) {
     let mut client = Client::open(who, node, Clock::start(), limits, &request(), params).await.unwrap();
     for event in [
         ClientEvent::Connected,
-        ClientEvent::Partitions { request_id: 0, outcome: Ok(0) },
+        ClientEvent::Partitions { is_kafka: false, request_id: 0, outcome: Ok(0) },
         ClientEvent::Lookup { request_id: 0, outcome: Ok(owner.clone()) },
     ] {
         client.inbox.push(InboxItem::Event(http_protocol::LOCAL_NODE, event));
