@@ -8,6 +8,9 @@
 use base::{LedgerId, Position, RegionId};
 use sha2::{Digest, Sha256};
 
+/// The entry word has the entry in its low bits, and above them the part of a batch index that the info word has no room for.
+const ENTRY_BITS: u32 = 56;
+
 pub(crate) const WORDS: usize = 6;
 pub(crate) type Row = runs::Row<WORDS>;
 pub(crate) const ROW_BYTES: usize = size_of::<Row>();
@@ -53,7 +56,10 @@ pub(crate) struct KeyRow(pub Row);
 impl KeyRow {
     /// `index` is below `BATCH_MESSAGES_MAX`.
     pub(crate) fn message(hash: KeyHash, kind: Kind, index: Option<u32>, entry: EntryInfo) -> Self {
-        Self::new(hash, index.map_or(0, |index| u64::from(index) + 1) << 2 | kind as u64, entry)
+        let number = index.map_or(0, |index| u64::from(index) + 1);
+        let mut row = Self::new(hash, (number & 0x3fff) << 2 | kind as u64, entry);
+        row.0[4] |= number >> 14 << ENTRY_BITS;
+        row
     }
 
     pub(crate) fn chunk(hash: KeyHash, message: u64, is_last: bool, entry: EntryInfo) -> Self {
@@ -78,7 +84,7 @@ impl KeyRow {
     /// The batch index; `None` for a whole entry.
     pub(crate) fn index(self) -> Option<u32> {
         self.kind()?;
-        ((self.0[2] >> 2 & 0x3fff) as u32).checked_sub(1)
+        ((self.0[2] >> 2 & 0x3fff | self.0[4] >> ENTRY_BITS << 14) as u32).checked_sub(1)
     }
 
     pub(crate) fn origin(self) -> RegionId {
@@ -94,8 +100,12 @@ impl KeyRow {
         self.0[2] & (CHUNK | 1) == CHUNK | 1
     }
 
+    fn entry(self) -> u64 {
+        self.0[4] & ((1 << ENTRY_BITS) - 1)
+    }
+
     pub(crate) fn position(self) -> Position {
-        Position::new(LedgerId(self.0[3]), self.0[4].cast_signed())
+        Position::new(LedgerId(self.0[3]), self.entry().cast_signed())
     }
 
     /// Of a message: the highest publish time of its key and origin so far. Of a chunk: when the broker stored it.
@@ -131,7 +141,7 @@ impl KeyRow {
 
     /// Ledger, entry and batch index plus one: sorts in log order.
     pub(crate) fn location(self) -> Location {
-        [self.0[3], self.0[4], self.index().map_or(0, |index| u64::from(index) + 1)]
+        [self.0[3], self.entry(), self.index().map_or(0, |index| u64::from(index) + 1)]
     }
 }
 
@@ -143,4 +153,19 @@ pub(crate) struct EntryInfo {
     pub position: Position,
     pub origin: RegionId,
     pub time_ms: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_keeps_every_batch_index() {
+        let entry = EntryInfo { position: Position::new(LedgerId(3), 9), origin: RegionId(2), time_ms: 1 };
+        for index in [0, 16_382, 16_383, wire::payload::BATCH_MESSAGES_MAX - 1] {
+            let row = KeyRow::message([1, 2], Kind::Value, Some(index), entry);
+            assert_eq!((row.index(), row.position(), row.origin()), (Some(index), entry.position, entry.origin));
+            assert_eq!(row.location(), [3, 9, u64::from(index) + 1]);
+        }
+    }
 }
