@@ -36,6 +36,17 @@ pub enum KafkaOp {
     },
     #[serde(skip)]
     Migrate(Migration),
+    #[serde(skip)]
+    Hold(HoldMessage),
+}
+
+/// A log's request for the lowest offset that groups have committed for it, or the coordinator's response. It may be lost.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HoldMessage {
+    pub log: TopicName,
+    pub request_id: u64,
+    /// Set in the response: the lowest offset of each region whose log the offsets refer to. `None` is this region.
+    pub lowest: Option<Vec<(Option<base::RegionId>, u64)>>,
 }
 
 /// The messages that move groups from the [`legacy_topic`] to the coordinator's, which is on the same node.

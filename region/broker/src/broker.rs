@@ -307,6 +307,7 @@ impl Broker {
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
             TopicEvent::Txn(message) => self.txn_routing.route(*message, &mut router!(self, now)),
+            TopicEvent::GroupHold(message) => crate::group_holds::route(*message, &mut self.router(now)),
             TopicEvent::ReplicaIsNew { topic, region } => {
                 crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);
             }

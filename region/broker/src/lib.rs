@@ -30,6 +30,7 @@ mod broker;
 mod fixture;
 #[doc(hidden)]
 pub mod fuzz;
+mod group_holds;
 mod health;
 mod maintenance;
 mod memory;

@@ -67,8 +67,9 @@ fn frame_for(to: NodeId, messages: &[TxnMessage]) -> BrokerEffect {
 
 /// Delivers the messages of a frame from another node.
 pub(crate) fn receive(content: &[u8], router: &mut TopicRouter<'_>) {
-    for message in serde_json::from_slice::<Vec<TxnMessage>>(content).unwrap_or_default() {
-        deliver(message, router);
+    match serde_json::from_slice::<Vec<TxnMessage>>(content) {
+        Ok(messages) => messages.into_iter().for_each(|message| deliver(message, router)),
+        Err(_) => crate::group_holds::receive(content, router),
     }
 }
 

@@ -58,6 +58,8 @@ pub enum TopicEvent {
     ClaimedTopicDeleted { topic: base::TopicName, claim: cursors::IdClaim },
     /// For a transaction's coordinator or one of its topics, on any node.
     Txn(Box<api::txn::TxnMessage>),
+    /// For a namespace's group coordinator or one of its topics, on any node.
+    GroupHold(Box<api::group_admin::HoldMessage>),
 }
 
 /// How events are delivered to a client.

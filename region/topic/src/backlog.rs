@@ -1,6 +1,7 @@
 //! Enforcement of backlog quotas and message TTL.
 //!
-//! The backlog is everything that the slowest durable subscription has not acknowledged. Its size is always known. Its age is the
+//! The backlog is everything that the slowest durable subscription has not acknowledged, or the slowest Kafka group that keeps its
+//! records has not read (`log::group_hold`). Its size is always known. Its age is the
 //! broker timestamp of its oldest entry, which is read when that position changes. Producer clocks are not used. A topic with
 //! delayed messages is measured differently: `delayed`.
 //!
@@ -16,7 +17,7 @@ use crate::TopicEnv;
 use crate::backlog::delayed::DelayedBacklog;
 use crate::call::reply::respond_move;
 use crate::call::takeover::PendingTakeovers;
-use crate::log::TopicLog;
+use crate::log::{TopicLog, group_hold};
 use crate::publishing::Publishing;
 use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose, broker_ms};
 use crate::subscriptions::{Subscriptions, fail_if_deleted};
@@ -90,7 +91,10 @@ impl BacklogGuard {
         if self.state.if_used().and_then(|backlog| backlog.idle_at.take()).is_some() {
             self.state.due = self.state.due.filter(|due| *due < env.now.mono + CHECK_INTERVAL);
         }
-        if self.state.due.is_none() && has_backlog_limit(log) && !subs.by_id.is_empty() {
+        if self.state.due.is_none()
+            && has_backlog_limit(log)
+            && (!subs.by_id.is_empty() || group_hold::mark(log).is_some())
+        {
             self.state.due = Some(env.now.mono + CHECK_INTERVAL); // I1
         }
     }
@@ -147,8 +151,8 @@ impl BacklogGuard {
         {
             self.expire_older_than(u64::from(ttl), log, subs, env);
         }
-        let Some((mark_delete, _)) =
-            subs.slowest_mark(log).filter(|(position, _)| log.ledger.chain().entries_after(*position) > 0)
+        let Some(mark_delete) =
+            backlog_start(log, subs).filter(|position| log.ledger.chain().entries_after(*position) > 0)
         else {
             return;
         };
@@ -179,8 +183,11 @@ impl BacklogGuard {
             }
             BacklogAction::Evict { down_to_bytes, .. } => excess = down_to_bytes,
         }
+        if let Some(last) = excess.and_then(|bytes| last_to_evict(bytes, log)) {
+            group_hold::expire_up_to(last, log);
+        }
         let wait = self.state.delayed.get_or_insert_default().advance(excess, log, subs, env);
-        let slowest = subs.slowest_mark(log).map(|(position, _)| position);
+        let slowest = backlog_start(log, subs);
         if has_backlog_limit(log) && slowest.is_some_and(|position| log.ledger.chain().entries_after(position) > 0) {
             self.state.due = Some(env.now.mono + wait.min(IDLE_CHECK_INTERVAL));
             self.state.idle_at = slowest.filter(|_| wait > CHECK_INTERVAL);
@@ -215,22 +222,21 @@ impl BacklogGuard {
         if self.state.due.is_none()
             && has_backlog_limit(log)
             && log.is_ready()
-            && subs.slowest_mark(log).is_some_and(|(position, _)| log.ledger.chain().entries_after(position) > 0)
+            && backlog_start(log, subs).is_some_and(|position| log.ledger.chain().entries_after(position) > 0)
         {
             self.arm_backlog(log, subs, env);
         }
         if self.state.idle_at.is_some() && self.state.delayed.as_ref().is_some_and(|delayed| delayed.is_outdated(log)) {
             self.arm_backlog(log, subs, env);
         }
-        if self.state.idle_at.is_some_and(|still| subs.slowest_mark(log).is_none_or(|(position, _)| position != still))
-        {
+        if self.state.idle_at.is_some_and(|still| backlog_start(log, subs).is_none_or(|position| position != still)) {
             (self.state.due, self.state.idle_at) = (Some(env.now.mono + CHECK_INTERVAL), None);
         }
     }
 
     /// Reads the timestamp of the oldest unacknowledged entry if that entry changed.
     fn refresh_oldest(&mut self, log: &mut TopicLog, subs: &Subscriptions, env: &mut TopicEnv<'_>) {
-        let Some((mark_delete, _)) = subs.slowest_mark(log) else {
+        let Some(mark_delete) = backlog_start(log, subs) else {
             self.state.oldest = None;
             return;
         };
@@ -381,12 +387,18 @@ impl BacklogGuard {
     ) -> BacklogAction {
         let policies = &log.settings.policies;
         let bytes = if self.has_delayed(log) { delayed::backlog_bytes(log, subs) } else { subs.backlog_bytes(log) };
+        let bytes = bytes.max(group_hold::mark(log).map_or(0, |mark| log.ledger.chain().bytes_after(mark)));
         let backlog = Backlog { bytes, oldest_age_s: self.oldest_age_s(env.now.wall_ms) };
         tenancy::check_backlog(&policies.backlog_by_bytes, &policies.backlog_by_age, backlog)
     }
 }
 
-fn has_backlog_limit(log: &TopicLog) -> bool {
+/// The position after which the backlog begins; `None` without a subscription or group.
+fn backlog_start(log: &TopicLog, subs: &Subscriptions) -> Option<Position> {
+    subs.slowest_mark(log).map(|(position, _)| position).into_iter().chain(group_hold::mark(log)).min()
+}
+
+pub(crate) fn has_backlog_limit(log: &TopicLog) -> bool {
     let policies = &log.settings.policies;
     policies.backlog_by_bytes.limit_bytes.is_some()
         || policies.backlog_by_age.limit_s.is_some()
@@ -401,6 +413,13 @@ fn close_producers_over_quota(publishing: &mut Publishing, takeovers: &mut Pendi
 
 /// Advances lagging durable subscriptions until at most `bytes` of backlog remain.
 fn evict_to_bytes(bytes: u64, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
+    if let Some(position) = last_to_evict(bytes, log) {
+        expire_slowest_up_to(position, log, subs, env);
+    }
+}
+
+/// The first entry after which at most `bytes` remain.
+fn last_to_evict(bytes: u64, log: &TopicLog) -> Option<Position> {
     let first = log.ledger.chain().first();
     let (mut low, mut high) = (0, log.ledger.chain().entries());
     while low < high {
@@ -409,12 +428,11 @@ fn evict_to_bytes(bytes: u64, log: &mut TopicLog, subs: &mut Subscriptions, env:
             log.ledger.chain().position_at(first, middle).is_none_or(|p| log.ledger.chain().bytes_after(p) <= bytes);
         if fits { high = middle } else { low = middle + 1 }
     }
-    if let Some(position) = log.ledger.chain().position_at(first, low) {
-        expire_slowest_up_to(position, log, subs, env);
-    }
+    log.ledger.chain().position_at(first, low)
 }
 
 fn expire_slowest_up_to(position: Position, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
+    group_hold::expire_up_to(position, log);
     let behind = subs.slowest_limited(log).take_while(|(mark_delete, _)| *mark_delete < position);
     let ids: Vec<SubId> = behind.take(EXPIRED_AT_ONCE_MAX).map(|(_, id)| id).collect();
     for id in ids {

@@ -15,12 +15,14 @@ use crate::log::completion::Completion;
 use crate::table_log::TableWriter;
 use api::admin_command::TopicDrain;
 use api::group::{GroupError, GroupOp, GroupRequest, Isolation, Partition, coordinator_topic};
+use api::group_admin::HoldMessage;
 use api::io::BrokerEffect;
 use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 use api::txn::{Access, Outcome};
 use base::{Mono, NamespaceName, RegionId, SubscriptionName, TopicName, TxnId, earliest};
 use context::BrokerContext;
+use context::outbox::TopicEvent;
 use groups::{Catalog, Coordinator, GroupReplication, Incarnation, RegionRole, TxnOffsets};
 use table::CorruptEntry;
 use tenancy::{Authorization, Caller, Object, Operation, OwnedCaller};
@@ -77,6 +79,25 @@ impl GroupHost {
             Some(State::Loading { .. } | State::Corrupt) => call.fail(GroupError::Unavailable, env.out),
             None => call.fail(GroupError::NotCoordinator, env.out),
         }
+    }
+
+    /// Responds with the lowest offsets of a log. While the table loads the request is dropped, and its sender repeats it.
+    pub(crate) fn handle_hold(&self, request: HoldMessage, env: &mut TopicEnv<'_>) {
+        let Some(State::Running { coordinator, .. }) = self.0.as_deref() else { return };
+        let (log, core) = (&request.log, env.core);
+        // The view of this node may still lack a new topic.
+        if !core.directory.has_topic(log) {
+            return;
+        }
+        let (topic, index) = match log.partition().filter(|_| core.is_existing_partition(log)) {
+            Some(index) => (log.partitioned(), index.cast_signed()),
+            None => (log.clone(), 0),
+        };
+        let catalog = Namespace { name: log.namespace(), caller: None, core };
+        let (lowest, searched) =
+            coordinator.lowest_offsets(&Partition { topic: topic.local().to_owned(), index }, &catalog);
+        env.out.work.add(searched as u64);
+        env.out.notify(TopicEvent::GroupHold(Box::new(HoldMessage { lowest: Some(lowest), ..request })));
     }
 
     /// Applies a transaction's outcome to its offsets. While the table loads it is dropped, and its sender repeats it.

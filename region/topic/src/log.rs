@@ -8,6 +8,7 @@ mod cursor_replies;
 pub mod dedup;
 mod dispatch_rates;
 pub mod foreign_ids;
+pub(crate) mod group_hold;
 mod idempotence;
 pub mod meters;
 mod offload_meters;
@@ -64,6 +65,8 @@ pub struct TopicLog {
     pub compacted: LazyBox<::compacted::CompactedLog>,
     pub delays: LazyBox<delay::DelayIndex>,
     pub txns: LazyBox<txn::participant::Participant>,
+    /// Set while Kafka's groups keep their unread records.
+    pub(crate) group_hold: Option<Box<group_hold::GroupHold>>,
     pub(crate) requests: StorageRequests,
     pub(crate) cursor_replies: CursorReplies,
     pub meters: TopicMeters,
@@ -93,7 +96,7 @@ impl TopicLog {
         );
         ledger.context_mut().set_zones(env.core.zones_of(name.namespace()));
         ledger.hold_trim(env.now, managed::TrimHolder::Usage, Position::EARLIEST, &mut ledger_fx); // Trim nothing until the usage mark is known.
-        Self {
+        let mut log = Self {
             slot,
             phase: Phase::Opening(Opening::Record { create, is_partition: env.core.is_existing_partition(&name) }),
             record,
@@ -109,6 +112,7 @@ impl TopicLog {
             compacted: LazyBox::default(),
             delays: LazyBox::default(),
             txns: LazyBox::default(),
+            group_hold: None,
             requests: StorageRequests::default(),
             cursor_replies: CursorReplies::default(),
             meters: TopicMeters::default(),
@@ -117,7 +121,9 @@ impl TopicLog {
             settings,
             name,
             rng,
-        }
+        };
+        group_hold::begin_if_needed(&mut log, env);
+        log
     }
 
     pub(crate) fn last_message_id(&self) -> MessageIdView {
@@ -144,7 +150,9 @@ impl TopicLog {
     /// Called when the policies change and when [`Self::is_compacted`] does.
     pub(crate) fn apply_retention(&mut self, env: &TopicEnv<'_>) {
         let retention = log_retention(&self.settings, self.is_compacted());
+        group_hold::begin_if_needed(self, env);
         self.ledger.set_retention(env.now, retention, &mut self.ledger_fx);
+        group_hold::end_unless_needed(self, env);
     }
 
     /// Whether the topic is a table of latest values, which is never deleted as inactive.

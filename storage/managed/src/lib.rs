@@ -72,7 +72,7 @@ pub use effect::{
 pub use error::{AddRejected, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
 pub use machine::internal_stats::LedgerActivity;
-pub use machine::maintenance::end_retention;
+pub use machine::maintenance::{awaits_groups, end_retention};
 pub use machine::offload::{OffloadInput, offload_progress, read_at_time, released_end};
 pub use offloading::{OffloadProgress, OffloadRule};
 pub use offsets::{IndexSearch, IndexStep, entries_around_time, first_index};

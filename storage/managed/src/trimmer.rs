@@ -27,6 +27,8 @@ pub enum TrimHolder {
     Keys,
     Delay,
     Transactions,
+    /// Unlike the others, it is moved only on demand ([`crate::awaits_groups`]), and keeps nothing from a deletion on request.
+    Groups,
 }
 
 /// Decides when and how far a log is trimmed.
@@ -50,6 +52,8 @@ struct RareState {
     freeing: Option<Freeing>,
     /// Retention keeps only the entries after this position.
     retained_after: Option<Position>,
+    /// The end of the ledgers that the last plan and the last freeing would have removed without [`TrimHolder::Groups`].
+    removable: [Option<Position>; 2],
 }
 
 impl Trimmer {
@@ -77,8 +81,17 @@ impl Trimmer {
 
     /// The position after which entries may belong to an open transaction.
     pub(crate) fn stable(&self) -> Position {
+        self.hold_of(TrimHolder::Transactions)
+    }
+
+    fn hold_of(&self, wanted: TrimHolder) -> Position {
         let mut holds = self.rare.iter().flat_map(|rare| &rare.holds);
-        holds.find(|(holder, _)| *holder == TrimHolder::Transactions).map_or(Position::LATEST, |(_, held)| *held)
+        holds.find(|(holder, _)| *holder == wanted).map_or(Position::LATEST, |(_, held)| *held)
+    }
+
+    pub(crate) fn awaits_groups(&self) -> Option<Position> {
+        let last = self.rare.as_ref()?.removable.into_iter().max()?;
+        last.filter(|last| *last > self.hold_of(TrimHolder::Groups))
     }
 
     // ---- scheduling ----
@@ -146,6 +159,11 @@ impl Trimmer {
             if is_compacted || cursors.set().floor().is_some() { &retentions[..1] } else { &retentions[..] };
         let floor = self.floor(cursors, options);
         let mut planned = plan(chain, floor, applicable, options, now, opened);
+        self.rare.iter_mut().for_each(|rare| rare.removable[0] = planned.up_to);
+        let read_by_groups = self.hold_of(TrimHolder::Groups);
+        if planned.up_to > Some(read_by_groups) {
+            planned = plan(chain, floor.at_most(read_by_groups), applicable, options, now, opened);
+        }
         if let Some(last) = self.rare.as_ref().and_then(|rare| rare.retained_after) {
             planned = planned.merge(plan(chain, floor.at_most(last), &[], options, now, opened));
         }
@@ -187,7 +205,8 @@ impl Trimmer {
             CheckpointRule::Unused => None,
             CheckpointRule::Required => Some(cursors.log.checkpoint_floor()),
         };
-        let holds = self.rare.iter().flat_map(|rare| &rare.holds).map(|(_, held)| *held).chain([self.kept_after]);
+        let holds = self.rare.iter().flat_map(|rare| &rare.holds).filter(|(holder, _)| *holder != TrimHolder::Groups);
+        let holds = holds.map(|(_, held)| *held).chain([self.kept_after]);
         holds.filter(|held| *held != Position::LATEST).chain(checkpoint).min()
     }
 
@@ -221,7 +240,11 @@ impl Trimmer {
         if is_busy {
             return freeing.postpone(now); // I1
         }
-        let ledgers = freeing.advance(now, held, chain, cursors, cx);
+        let mut ledgers = freeing.advance(now, held, chain, cursors, cx);
+        if let Some((rare, ledger)) = self.rare.as_mut().zip(ledgers.last()) {
+            rare.removable[1] = chain.last_of(*ledger);
+        }
+        ledgers.retain(|ledger| chain.last_of(*ledger) <= Some(self.hold_of(TrimHolder::Groups)));
         let Some(last) = ledgers.last().and_then(|ledger| chain.last_of(*ledger)) else { return };
         let rows = ledgers.iter().filter_map(|ledger| store.record().ledger(*ledger));
         self.in_flight = Some(rows.map(|ledger| store.record().replicas(ledger)).collect());

@@ -134,7 +134,7 @@ impl Broker {
                 self.clients.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
             }
             DirectoryChange::Topic(topic) => {
-                if tenancy::FunctionTopic::of(topic) == Some(tenancy::FunctionTopic::Catalog) {
+                if affects_namespace(topic) {
                     self.maintenance.handle_policy_change(Scope::Namespace(topic.namespace().clone()), router);
                 }
                 self.clients.listings.watchers.record_topic(now, topic);
@@ -217,4 +217,9 @@ fn bundles_at(key: &str, core: &BrokerContext) -> Option<Bundles> {
 
 fn clusters_at(key: &str, core: &BrokerContext) -> Option<BTreeSet<RegionName>> {
     Some(core.directory.namespace(&namespace_at(key)?)?.replication_clusters.clone())
+}
+
+/// Whether the settings of other topics in its namespace depend on this topic's existence.
+fn affects_namespace(topic: &base::TopicName) -> bool {
+    tenancy::FunctionTopic::of(topic) == Some(tenancy::FunctionTopic::Catalog) || topic.is_group_coordinator()
 }

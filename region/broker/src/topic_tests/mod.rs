@@ -17,6 +17,7 @@ mod formats;
 mod full_disk;
 mod generations;
 mod geo_status;
+mod group_hold;
 mod held_messages;
 mod inactive;
 mod incoming;

@@ -28,8 +28,9 @@ fn request(broker: &mut TestBroker, request: ClientRequest) -> Vec<ClientEvent> 
     broker.events.remove(&API).unwrap_or_default()
 }
 
-fn open_as(broker: &mut TestBroker, credentials: Credentials) {
+pub(super) fn open_as(broker: &mut TestBroker, credentials: Credentials) {
     broker.close(API);
+    broker.events.remove(&API);
     let info = ConnInfo { peer: "10.0.0.1:1".to_owned(), tls_common_name: None, tls: false };
     broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn: ConnId(API), info }));
     assert_eq!(request(broker, ClientRequest::Authenticate(Box::new(credentials))), [ClientEvent::Connected]);
@@ -48,11 +49,11 @@ fn ask(broker: &mut TestBroker, topic: &str, query: OffsetQuery, create: bool) -
     outcome(&request(broker, offsets_request(topic, query, create)))
 }
 
-fn find(broker: &mut TestBroker, query: OffsetQuery) -> Offsets {
+pub(super) fn find(broker: &mut TestBroker, query: OffsetQuery) -> Offsets {
     ask(broker, TOPIC, query, false).unwrap()
 }
 
-fn bounds(broker: &mut TestBroker) -> (u64, u64) {
+pub(super) fn bounds(broker: &mut TestBroker) -> (u64, u64) {
     let bounds = find(broker, OffsetQuery::Bounds).bounds;
     (bounds.start, bounds.end)
 }

@@ -1,4 +1,4 @@
-//! The state of groups for operators. It is read without a write, so it may show a commit that is not durable yet.
+//! The state of groups for operators and for trimming. It is read without a write, so it may show a commit that is not durable yet.
 
 use super::Coordinator;
 use crate::Catalog;
@@ -9,6 +9,7 @@ use crate::rows::{self, OffsetRow};
 use api::group::{CommittedOffset, GroupDescription, GroupReply, GroupState, MemberDescription, Partition};
 use api::group_admin::{GroupOffset, GroupPage, GroupStatus, MemberStatus, Selection};
 use api::share_group::ShareGroup;
+use base::RegionId;
 use bytes::Buf;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +19,28 @@ const PAGE_BYTES: usize = 512 << 10;
 const GROUP_BYTES: usize = 512;
 /// What a share group counts for each partition, about as much as an offset.
 const PARTITION_BYTES: usize = 128;
+
+impl Coordinator {
+    /// The lowest committed offset of a partition, for each region whose log offsets refer to; and the number of groups searched.
+    pub fn lowest_offsets(
+        &self,
+        partition: &Partition,
+        catalog: &dyn Catalog,
+    ) -> (Vec<(Option<RegionId>, u64)>, usize) {
+        let (current, mut lowest) = (catalog.incarnation(partition), BTreeMap::new());
+        let rows = self
+            .groups
+            .keys()
+            .filter_map(|name| OffsetRow::decode(self.table.get(&rows::offset_key(name, partition))?));
+        for row in rows.filter(|row| current.is_some_and(|current| current.continues(row.incarnation))) {
+            if let Ok(offset) = u64::try_from(row.committed.offset) {
+                let known = lowest.entry(row.committed.region).or_insert(offset);
+                *known = offset.min(*known);
+            }
+        }
+        (lowest.into_iter().collect(), self.groups.len())
+    }
+}
 
 pub(super) fn page(coordinator: &mut Coordinator, selection: &Selection, catalog: &dyn Catalog) -> GroupPage {
     let sizes = coordinator.groups.iter().map(|(name, slot)| (name, slot.offset_bytes));

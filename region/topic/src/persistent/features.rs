@@ -2,6 +2,7 @@
 
 use crate::data_path::data_path;
 use crate::log::completion::Completion;
+use crate::log::group_hold;
 use crate::{Topic, TopicEnv};
 use api::job::JobDone;
 use api::stats::{CompactionMetrics, DelayMetrics, FeatureMetrics, OffloadMetrics, TransactionCounts};
@@ -73,6 +74,11 @@ pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     }
     topic.coordinator.settle(path, env);
     topic.offset_sync.settle(path.log, &path.replication.links, env);
+    if topic.log.group_hold.is_some() {
+        let is_watched =
+            crate::backlog::has_backlog_limit(&topic.log) || super::inactivity::is_unused_by_clients(topic);
+        group_hold::settle(is_watched, &mut topic.log, env);
+    }
 }
 
 /// Offers a completion to each component until one takes it.
@@ -83,6 +89,7 @@ pub(super) fn complete(topic: &mut Topic, done: Completion, env: &mut TopicEnv<'
     topic.transactions.complete(&mut done, path, env);
     topic.legacy_groups.complete(&mut done, env.now.mono);
     topic.locator.complete(&mut done, path.log, env);
+    group_hold::complete(&mut done, path.log, env);
     topic.delayed.complete(&mut done, path, env);
     topic.coordinator.complete(&mut done, path, env);
     topic.groups.complete(&mut done, path, env);
@@ -105,6 +112,7 @@ pub(super) fn end(topic: &mut Topic, reason: &str, env: &mut TopicEnv<'_>) {
 pub(super) fn next_deadline(topic: &Topic) -> Option<Mono> {
     let transactions = earliest(topic.transactions.next_deadline(), topic.coordinator.next_deadline());
     let groups = earliest(topic.groups.next_deadline(), topic.legacy_groups.next_deadline());
+    let groups = earliest(groups, group_hold::next_deadline(&topic.log));
     earliest(earliest(transactions, topic.offset_sync.next_deadline()), earliest(topic.delayed.next_deadline(), groups))
 }
 

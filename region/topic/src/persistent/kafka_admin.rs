@@ -3,9 +3,10 @@
 use crate::call::TopicCall;
 use crate::call::group::GroupCall;
 use crate::call::offsets::OffsetsCall;
+use crate::log::group_hold;
 use crate::{Topic, TopicEnv};
 use api::group::{CommittedOffset, GroupOp, GroupRequest, Isolation, Member, Partition};
-use api::group_admin::{GroupOffset, KafkaOp, Migration};
+use api::group_admin::{GroupOffset, HoldMessage, KafkaOp, Migration};
 use api::io::{AdminId, ConnId};
 use api::offsets::OffsetQuery;
 use api::share_group::ShareOp;
@@ -25,6 +26,10 @@ pub(super) fn handle(topic: &mut Topic, id: AdminId, op: KafkaOp, env: &mut Topi
         KafkaOp::Migrate(Migration::Request) => return topic.legacy_groups.handle_request(&topic.log, env),
         KafkaOp::Migrate(Migration::Rows(rows)) => return topic.groups.import(&rows, &topic.log.name, env),
         KafkaOp::Migrate(Migration::Stored) => return topic.legacy_groups.clean_up(&topic.log, env),
+        KafkaOp::Hold(HoldMessage { request_id, lowest: Some(lowest), .. }) => {
+            return group_hold::handle_response(request_id, &lowest, &mut topic.log, env);
+        }
+        KafkaOp::Hold(request) => return topic.groups.handle_hold(request, env),
         KafkaOp::Inspect(selection) => (String::new(), GroupOp::Inspect(selection)),
         KafkaOp::Delete { group, is_share: true } => (group, GroupOp::Share(ShareOp::Delete)),
         KafkaOp::Delete { group, is_share: false } => (group, GroupOp::Delete),

@@ -256,3 +256,8 @@ pub fn end_retention(log: &mut ManagedLedger, now: Now, last: Position, fx: &mut
     log.trimmer.end_retention(last);
     log.trim_now(now, fx);
 }
+
+/// The end of the ledgers that only [`crate::TrimHolder::Groups`] keeps, if there are any.
+pub fn awaits_groups(log: &ManagedLedger) -> Option<Position> {
+    log.trimmer.awaits_groups().filter(|last| !log.chain.is_dropped(*last))
+}
