@@ -38,7 +38,7 @@ pub enum OffsetQuery {
     Offset(u64),
     /// The first record with at least this timestamp, in Unix milliseconds.
     Time(u64),
-    /// The record with the largest timestamp, among the newest ones.
+    /// The first record with the largest timestamp.
     LargestTime,
     /// Durably raises the start to this offset, or to the end. `start_after` is `None` if the offset is beyond the end. Needs the
     /// permission to truncate the topic.

@@ -16,6 +16,7 @@ pub(crate) mod origin_offset;
 pub mod record;
 pub mod replay;
 pub mod state;
+pub(crate) mod time_index;
 mod tombstones;
 mod visibility;
 
@@ -67,6 +68,8 @@ pub struct TopicLog {
     pub txns: LazyBox<txn::participant::Participant>,
     /// Set while Kafka's groups keep their unread records.
     pub(crate) group_hold: Option<Box<group_hold::GroupHold>>,
+    /// The newest entries, which the time index does not have yet.
+    pub(crate) open_span: Option<Box<time_index::Span>>,
     pub(crate) requests: StorageRequests,
     pub(crate) cursor_replies: CursorReplies,
     pub meters: TopicMeters,
@@ -113,6 +116,7 @@ impl TopicLog {
             delays: LazyBox::default(),
             txns: LazyBox::default(),
             group_hold: None,
+            open_span: None,
             requests: StorageRequests::default(),
             cursor_replies: CursorReplies::default(),
             meters: TopicMeters::default(),

@@ -16,8 +16,6 @@ use crate::call::offsets::OffsetsCall;
 use crate::log::TopicLog;
 use crate::log::completion::Completion;
 use crate::offset_sync::{epoch_end, leader_epochs};
-use crate::subscriptions::Subscriptions;
-use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose};
 use api::admin_command::AdminReply;
 use api::event::ErrorCode;
 use api::io::BrokerEffect;
@@ -28,14 +26,16 @@ use base::{Now, Position, RegionId};
 use compacted::{CompactedRead, LiveEntry};
 use context::BrokerContext;
 use managed::{Entry, IndexSearch, IndexStep, Read, ReadId};
-use record_time::{RecordSearch, TimeStep};
+use record_time::{Found, RecordSearch, TimeStep};
 use std::collections::BTreeMap;
 use subscription::env::SubId;
 use subscription::log_start::{self, LogStart};
-use wire::stored::{EntryFormat, StoredHead};
+use wire::stored::StoredHead;
 
 const PENDING_MAX: usize = 256;
 const READ_BYTES: u64 = 1 << 20;
+/// Entries in one slice of a search by time.
+const SCAN_ENTRIES: u32 = 2_000;
 
 /// A topic's requests for offsets.
 #[derive(Debug, Default)]
@@ -55,7 +55,7 @@ base::untouched!(State);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Awaited {
     Read(ReadId),
-    /// A search by time, a read of the compacted log, a job, or a write of the start.
+    /// A read of the compacted log, a job, or a write of the start.
     Ticket(u64),
 }
 
@@ -75,7 +75,7 @@ enum Stage {
     /// The first entry of the oldest open transaction.
     End,
     Index(IndexSearch),
-    Time(RecordSearch),
+    Time(Box<RecordSearch>),
 }
 
 /// The next thing to do for a query.
@@ -84,8 +84,6 @@ enum Step {
         from: Position,
         entries: u32,
     },
-    Search(u64),
-    Found(SearchOutcome),
     Entries(Vec<Entry>),
     Time(TimeStep),
     /// The query's offset follows this position.
@@ -101,13 +99,7 @@ enum Step {
 const BOUNDS_ONLY: Step = Step::Done { start_after: None, found: None };
 
 impl OffsetQueries {
-    pub(crate) fn handle(
-        &mut self,
-        call: OffsetsCall,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn handle(&mut self, call: OffsetsCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         if matches!(call.query, OffsetQuery::DeleteBefore(_))
             && log.keeps_latest_values()
             && !log.expires_latest_values()
@@ -132,17 +124,11 @@ impl OffsetQueries {
             let text = format!("{PENDING_MAX} searches for offsets are under way in topic {}; try again", log.name);
             return call.respond(Err((ErrorCode::TooMany, text)), env.out); // I1
         }
-        self.run(query, step, log, subs, env);
+        self.run(query, step, log, env);
     }
 
     /// Handles a completion if it is this component's, and then takes it.
-    pub(crate) fn complete(
-        &mut self,
-        done: &mut Option<Completion>,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let awaited = match done {
             Some(Completion::Read { read, .. }) => Awaited::Read(*read),
             Some(Completion::Compacted { ticket, .. }) => Awaited::Ticket(*ticket),
@@ -158,28 +144,16 @@ impl OffsetQueries {
                 release_deleted(env.now, log);
                 Step::Done { start_after: LogStart::of(&log.ledger).map(|start| start.after), found: None }
             }),
-            Some(Completion::Job(job)) => match job.output.downcast::<RecordFound>().map(|found| *found) {
-                Ok(Ok(found)) => Step::Done { start_after: None, found: Some(found) },
-                Ok(Err(position)) => query.scan(position.next(), log),
-                Err(_) => BOUNDS_ONLY,
+            Some(Completion::Job(job)) => match (&mut query.stage, job.output.downcast::<Found>()) {
+                (Stage::Time(search), Ok(found)) => {
+                    search.handle_found(*found);
+                    Step::Time(search.next(log))
+                }
+                _ => failed("the search of a batch has failed"),
             },
             _ => BOUNDS_ONLY,
         };
-        self.run(query, step, log, subs, env);
-    }
-
-    /// Continues the query that has waited for a search by time.
-    pub(crate) fn handle_found(
-        &mut self,
-        ticket: u64,
-        outcome: SearchOutcome,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if let Some(query) = self.take(Awaited::Ticket(ticket)) {
-            self.run(query, Step::Found(outcome), log, subs, env);
-        }
+        self.run(query, step, log, env);
     }
 
     /// The topic is gone: fails the requests that wait (I1).
@@ -195,14 +169,7 @@ impl OffsetQueries {
     }
 
     /// Advances a query until it waits or has its response.
-    fn run(
-        &mut self,
-        mut query: Query,
-        mut step: Step,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
+    fn run(&mut self, mut query: Query, mut step: Step, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let outcome = loop {
             step = match step {
                 Step::Read { from, entries } => {
@@ -213,20 +180,12 @@ impl OffsetQueries {
                         Read::Busy => Step::Failed("the log is busy".to_owned()),
                     }
                 }
-                Step::Search(time_ms) => {
-                    let ticket = log.requests.context(SubId(0));
-                    let finished = subs.search_time(time_ms, SearchPurpose::Offsets(ticket), log, env);
-                    finished.map_or(Step::Wait(Awaited::Ticket(ticket)), |(outcome, _)| Step::Found(outcome))
-                }
-                Step::Found(Ok(None)) | Step::Time(TimeStep::Done(None)) => BOUNDS_ONLY,
-                Step::Found(Ok(Some(from))) => query.scan(from, log),
-                Step::Time(TimeStep::Read { from, entries }) => read_retained(from, entries, log, env),
-                Step::Time(TimeStep::Done(Some(entry))) => query.find_record(entry, log, env),
+                Step::Time(step) => continue_time_search(step, log, env),
                 Step::Located(after) if matches!(query.call.query, OffsetQuery::DeleteBefore(_)) => {
                     store_start(LogStart { offset: query.bounds.start, after }, env.now, log)
                 }
                 Step::Located(after) => Step::Done { start_after: Some(after), found: None },
-                Step::Entries(entries) => self.apply(&mut query, entries, log),
+                Step::Entries(entries) => self.apply(&mut query, entries, log, env),
                 Step::Wait(awaited) => {
                     self.state.pending.insert(awaited, query);
                     return;
@@ -241,7 +200,7 @@ impl OffsetQueries {
                     env.out.work.add(producers.len() as u64);
                     break Ok(Offsets { bounds, producers, start_after, found, epochs: leader_epochs(log, env.core) });
                 }
-                Step::Failed(reason) | Step::Found(Err(reason)) => {
+                Step::Failed(reason) => {
                     let text = format!("the offsets of topic {} cannot be read now; try again: {reason}", log.name);
                     break Err((ErrorCode::NotReady, text));
                 }
@@ -251,10 +210,14 @@ impl OffsetQueries {
     }
 
     /// Takes the entries that the query has read.
-    fn apply(&mut self, query: &mut Query, entries: Vec<Entry>, log: &TopicLog) -> Step {
+    fn apply(&mut self, query: &mut Query, entries: Vec<Entry>, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Step {
+        env.out.work.add(entries.len() as u64);
         let first = entries.first().and_then(|entry| Some((entry.position, first_offset_of(entry)?)));
         match (&mut query.stage, first) {
-            (Stage::Time(search), _) => Step::Time(search.step(entries, log.ledger.chain())),
+            (Stage::Time(search), _) => match search.handle_entries(entries, env.now, log) {
+                true => Step::Time(search.next(log)),
+                false => failed("a read has returned nothing"),
+            },
             (_, None) => failed("an entry is missing or damaged"),
             (Stage::End, Some((position, offset))) => {
                 self.state.unstable = first;
@@ -264,9 +227,6 @@ impl OffsetQueries {
         }
     }
 }
-
-/// The result of searching a batch: the record, or else the batch's position.
-type RecordFound = Result<TimedOffset, Position>;
 
 impl Query {
     /// Starts the search once the end is known. `last` is the position before the offset `end`.
@@ -300,37 +260,10 @@ impl Query {
     }
 
     fn search_time(&mut self, target_ms: Option<u64>, log: &TopicLog) -> Step {
-        self.stage = Stage::Time(RecordSearch::new(target_ms, self.last));
-        let tail = record_time::tail_start(log.ledger.chain(), self.last);
-        match target_ms {
-            Some(time_ms) if log.is_compacted() || tail > log.ledger.chain().first() => Step::Search(time_ms),
-            _ => self.scan(tail, log),
-        }
-    }
-
-    fn scan(&mut self, from: Position, log: &TopicLog) -> Step {
-        let Stage::Time(search) = &mut self.stage else { return BOUNDS_ONLY };
-        Step::Time(search.scan(LogStart::of(&log.ledger).map_or(from, |start| from.max(start.after.next())), self.last))
-    }
-
-    /// Searches the entry's records in the thread pool, because they may be compressed.
-    fn find_record(&self, entry: Entry, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Step {
-        let (Stage::Time(search), Some(first)) = (&self.stage, first_offset_of(&entry)) else { return BOUNDS_ONLY };
-        let (start, time_ms) = (self.bounds.start, record_time::time_ms(&entry));
-        let whole = TimedOffset { offset: first.max(start), time_ms };
-        if EntryFormat::of_head(&entry.data.head) != EntryFormat::Kafka {
-            return Step::Done { start_after: None, found: Some(whole) };
-        }
-        let (ctx, target_ms) = (log.requests.context(SubId(0)), search.target_ms.unwrap_or(time_ms));
-        let find = move || -> RecordFound {
-            match entry::kafka::first_at_time(&entry.data.body, whole.offset - first, target_ms) {
-                Some((delta, time_ms)) => Ok(TimedOffset { offset: first + delta, time_ms }),
-                None if first < start => Err(entry.position),
-                None => Ok(whole),
-            }
-        };
-        env.out.effect(BrokerEffect::Job(Job::new(log.slot, ctx, find)));
-        Step::Wait(Awaited::Ticket(ctx))
+        let mut search = Box::new(RecordSearch::new(target_ms, self.bounds.start, self.last, log));
+        let step = search.next(log);
+        self.stage = Stage::Time(search);
+        Step::Time(step)
     }
 }
 
@@ -350,15 +283,20 @@ fn first_offset_of(entry: &Entry) -> Option<u64> {
     StoredHead::decode(&entry.data.head).ok().map(|head| head.first_index())
 }
 
-/// Reads from the compacted log where the log itself is trimmed.
-fn read_retained(from: Position, entries: u32, log: &mut TopicLog, env: &TopicEnv<'_>) -> Step {
-    if log.compacted.horizon().is_none() || !log.ledger.chain().is_dropped(from) {
-        return Step::Read { from, entries };
-    }
-    match log.read_compacted(env.now, from) {
-        (_, CompactedRead::Ready(entries)) => live_entries(entries),
-        (ticket, CompactedRead::Pending) => Step::Wait(Awaited::Ticket(ticket)),
-        (_, CompactedRead::End) => Step::Read { from, entries },
+fn continue_time_search(step: TimeStep, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Step {
+    match step {
+        TimeStep::ReadLog(from) => Step::Read { from, entries: SCAN_ENTRIES },
+        TimeStep::ReadCompacted(from) => match log.read_compacted(env.now, from) {
+            (_, CompactedRead::Ready(entries)) => live_entries(entries),
+            (ticket, CompactedRead::Pending) => Step::Wait(Awaited::Ticket(ticket)),
+            (_, CompactedRead::End) => Step::Entries(Vec::new()),
+        },
+        TimeStep::Search(search) => {
+            let ctx = log.requests.context(SubId(0));
+            env.out.effect(BrokerEffect::Job(Job::new(log.slot, ctx, search)));
+            Step::Wait(Awaited::Ticket(ctx))
+        }
+        TimeStep::Done(found) => Step::Done { start_after: None, found },
     }
 }
 

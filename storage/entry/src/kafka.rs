@@ -139,13 +139,18 @@ pub fn append_shared(data: &EntryData, live: &[i64], out: &mut BytesMut) -> Resu
     append_live(data, live, out).map(|()| Bytes::new())
 }
 
-/// The offset delta and timestamp of a batch's first record from `delta_min` on whose timestamp is at least `time_ms`.
-pub fn first_at_time(body: &[u8], delta_min: u64, time_ms: u64) -> Option<(u64, u64)> {
+/// The offset delta and timestamp of a batch's first record from `delta_min` on whose timestamp is at least `time_ms`, or else the
+/// largest.
+pub fn find_by_time(body: &[u8], delta_min: u64, time_ms: Option<u64>) -> Option<(u64, u64)> {
     let (batch, mut found) = (Batch::parse(body).ok()?, None);
     let visited = batch.for_each(&batch.decompress().ok()?, |record| {
         let (delta, time) = (u64::from(record.offset_delta), u64::try_from(record.timestamp_ms).unwrap_or(0));
-        if delta >= delta_min && time >= time_ms {
-            found.get_or_insert((delta, time));
+        let is_better = match time_ms {
+            Some(time_ms) => found.is_none() && time >= time_ms,
+            None => found.is_none_or(|(_, best)| time > best),
+        };
+        if delta >= delta_min && is_better {
+            found = Some((delta, time));
         }
     });
     visited.ok().and(found)

@@ -38,6 +38,7 @@ mod policies;
 mod primary;
 mod publish;
 mod receipts;
+mod record_time;
 mod regions;
 mod replicated;
 mod restart;

@@ -23,7 +23,7 @@ const API: u64 = 50;
 const SECOND: Duration = Duration::from_secs(1);
 const DAY: Duration = Duration::from_secs(86_400);
 
-fn request(broker: &mut TestBroker, request: ClientRequest) -> Vec<ClientEvent> {
+pub(super) fn request(broker: &mut TestBroker, request: ClientRequest) -> Vec<ClientEvent> {
     broker.handle(BrokerInput::Client(ClientInput::Request { conn: ConnId(API), request }));
     broker.events.remove(&API).unwrap_or_default()
 }

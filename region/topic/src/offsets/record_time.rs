@@ -1,92 +1,158 @@
-//! Search by the timestamps that Kafka's producers give their records, which have no index and need not ascend.
+//! Search by the timestamps that Kafka's producers give their records, which need not ascend.
 //!
-//! A small log is scanned. In a larger one the scan starts at the first entry that was stored at the wanted time, since a record
-//! is normally older than its arrival. If that finds nothing nearby, as in imported history, the rest is bisected.
+//! It reads the log in order, one slice at a time, and skips the spans that the time index rules out. Up to the horizon it reads the
+//! compacted log, as a consumer does. The largest timestamp is searched in the spans with the highest bound first; a second pass
+//! follows if that record is no longer readable.
 
-use base::Position;
-use entry::{EntryFormat, EntryView};
-use managed::{Chain, Entry};
+use crate::log::TopicLog;
+use crate::log::time_index::{Span, spans, time_ms};
+use api::offsets::TimedOffset;
+use base::{Now, Position};
+use entry::EntryFormat;
+use managed::Entry;
+use std::cmp::Reverse;
+use std::collections::VecDeque;
+use subscription::log_start::LogStart;
+use wire::stored::StoredHead;
 
-/// A scan covers this much of the log.
-const SCAN_ENTRIES: u64 = 4_000;
-const SCAN_BYTES: u64 = 4 << 20;
-const READ_ENTRIES: u32 = 500;
+/// A record, and the position of its entry.
+pub(super) type Found = Option<(TimedOffset, Position)>;
 
 pub(super) enum TimeStep {
-    Read { from: Position, entries: u32 },
-    Done(Option<Entry>),
+    ReadLog(Position),
+    ReadCompacted(Position),
+    /// Searches the records of a batch. It is for the thread pool, because they may be compressed.
+    Search(Box<dyn FnOnce() -> Found + Send>),
+    Done(Option<TimedOffset>),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) struct RecordSearch {
     /// `None` finds the largest timestamp.
-    pub target_ms: Option<u64>,
-    /// The entries after `low` up to `high` are still to be searched.
-    low: Position,
-    high: Position,
-    best: Option<(u64, Entry)>,
-    entries_read: u64,
-    bytes_read: u64,
-}
-
-/// The first of the newest entries up to `last` that one scan covers, going by the mean entry size.
-pub(super) fn tail_start(chain: &Chain, last: Position) -> Position {
-    let covered = (SCAN_BYTES / (chain.bytes() / chain.entries().max(1)).max(1)).clamp(1, SCAN_ENTRIES);
-    let before = chain.entries().saturating_sub(chain.entries_after(last) + covered);
-    chain.position_at(chain.first(), before).unwrap_or_else(|| chain.first())
-}
-
-/// The largest timestamp of a Kafka batch. Other entries count as in a Pulsar seek.
-pub(super) fn time_ms(entry: &Entry) -> u64 {
-    let view = EntryView::of(&entry.data).ok().filter(|view| view.format == EntryFormat::Kafka);
-    view.map_or_else(|| entry::seek_time_ms(&entry.data), |view| view.publish_time_ms)
+    target_ms: Option<u64>,
+    start_offset: u64,
+    /// The entries after `first` up to `last` are readable.
+    first: Position,
+    last: Position,
+    /// Spans with a lower bound are skipped in this pass.
+    min_ms: u64,
+    /// The entries up to here have been read or skipped.
+    at: Position,
+    /// The end of the span, or of the gap between spans, that is being read.
+    until: Position,
+    /// The span that is being built in a gap.
+    gap: Option<Span>,
+    /// The horizon, while the compacted log is being read.
+    horizon: Option<Position>,
+    /// Entries that were read, whose records may have to be searched.
+    candidates: VecDeque<(u64, Entry)>,
+    best: Found,
 }
 
 impl RecordSearch {
-    pub(super) fn new(target_ms: Option<u64>, last: Position) -> Self {
-        Self { target_ms, low: Position::EARLIEST, high: last, best: None, entries_read: 0, bytes_read: 0 }
+    pub(super) fn new(target_ms: Option<u64>, start_offset: u64, last: Position, log: &TopicLog) -> Self {
+        let dropped = log.compacted.horizon().is_none().then(|| log.ledger.chain().dropped_up_to());
+        let first = dropped.max(LogStart::of(&log.ledger).map(|start| start.after)).unwrap_or(Position::EARLIEST);
+        let bounds = spans(log).filter(|span| span.last > first && span.after < last).map(|span| span.max_ms);
+        let min_ms = target_ms.or_else(|| bounds.max()).unwrap_or(0);
+        let (gap, horizon, best, candidates) = (None, None, None, VecDeque::new());
+        Self { target_ms, start_offset, first, last, min_ms, at: first, until: first, gap, horizon, candidates, best }
     }
 
-    /// Starts the scan, or continues it after a batch whose matching records are deleted.
-    pub(super) fn scan(&mut self, from: Position, last: Position) -> TimeStep {
-        self.high = last;
-        if from > last { TimeStep::Done(None) } else { TimeStep::Read { from, entries: READ_ENTRIES } }
-    }
-
-    /// Takes the result of the last read.
-    pub(super) fn step(&mut self, entries: Vec<Entry>, chain: &Chain) -> TimeStep {
-        let before = (self.low, self.high);
-        for entry in entries {
-            if entry.position > self.high {
-                break;
-            }
-            self.entries_read += 1;
-            self.bytes_read += entry.data.body.len() as u64;
-            let time = time_ms(&entry);
-            if self.target_ms.is_some_and(|target| time >= target) {
-                (self.high, self.best) = (entry.position.previous(), Some((time, entry)));
-                break;
-            }
-            self.low = entry.position;
-            if self.target_ms.is_none() && self.best.as_ref().is_none_or(|(best, _)| time > *best) {
-                self.best = Some((time, entry));
-            }
+    /// Whether a record of this time, at this position or later, would be a better result.
+    fn is_better(&self, time_ms: u64, position: Position) -> bool {
+        match (self.target_ms, self.best) {
+            (Some(target_ms), best) => best.is_none() && time_ms >= target_ms,
+            (None, best) => best.is_none_or(|(best, at)| (time_ms, Reverse(position)) > (best.time_ms, Reverse(at))),
         }
-        let left = chain.entries_after(self.low).saturating_sub(chain.entries_after(self.high));
-        // The compacted log cannot be bisected, so the scan continues to its end.
-        let is_compacted = chain.is_dropped(self.low);
-        let has_budget = is_compacted || self.entries_read < SCAN_ENTRIES && self.bytes_read < SCAN_BYTES;
-        let next = match (self.target_ms, &self.best) {
-            _ if before == (self.low, self.high) || self.low >= self.high => None,
-            (Some(_), Some(_)) if has_budget || self.low == Position::EARLIEST => None,
-            (Some(_), _) if !has_budget => {
-                chain.position_at(chain.next(self.low), left / 2).filter(|_| left > 0).map(|middle| (middle, 1))
+    }
+
+    pub(super) fn handle_found(&mut self, found: Found) {
+        self.best = found.filter(|(found, position)| self.is_better(found.time_ms, *position)).or(self.best);
+    }
+
+    pub(super) fn next(&mut self, log: &TopicLog) -> TimeStep {
+        if let Some(search) = self.search_candidates() {
+            return search;
+        }
+        let best = self.best.map(|(best, _)| best);
+        if self.target_ms.is_some() && best.is_some() {
+            return TimeStep::Done(best);
+        }
+        self.skip_spans(log);
+        if self.at >= self.last && self.target_ms.is_none() && best.map_or(0, |best| best.time_ms) < self.min_ms {
+            (self.at, self.min_ms) = (self.first, 0);
+            self.skip_spans(log);
+        }
+        self.horizon = log.compacted.horizon().filter(|horizon| *horizon > self.at);
+        match self.horizon {
+            _ if self.at >= self.last => TimeStep::Done(best),
+            Some(_) => TimeStep::ReadCompacted(self.at.next()),
+            None => TimeStep::ReadLog(self.at.next()),
+        }
+    }
+
+    fn search_candidates(&mut self) -> Option<TimeStep> {
+        while let Some((time_ms, Entry { position, data })) = self.candidates.pop_front() {
+            let head = StoredHead::decode(&data.head).ok().filter(|head| head.index >= self.start_offset);
+            let Some(head) = head.filter(|_| self.is_better(time_ms, position)) else { continue };
+            let (first, target_ms) = (head.first_index(), self.target_ms);
+            let offset = first.max(self.start_offset);
+            if head.format == EntryFormat::Kafka {
+                return Some(TimeStep::Search(Box::new(move || {
+                    let (delta, time_ms) = entry::kafka::find_by_time(&data.body, offset - first, target_ms)?;
+                    Some((TimedOffset { offset: first + delta, time_ms }, position))
+                })));
             }
-            _ => Some((self.low.next(), READ_ENTRIES)),
+            self.best = Some((TimedOffset { offset, time_ms }, position));
+        }
+        None
+    }
+
+    /// Moves to the next span or gap that has to be read. Other searches may have added spans since the last call.
+    fn skip_spans(&mut self, log: &TopicLog) {
+        let (mut until, mut is_gap) = (self.last, true);
+        for span in spans(log) {
+            if span.last <= self.at {
+                continue;
+            }
+            let is_compacted = log.compacted.horizon() > Some(self.at);
+            is_gap = span.after > self.at && (is_compacted || log.ledger.chain().next(self.at) <= span.after);
+            if is_gap || (span.max_ms >= self.min_ms && self.is_better(span.max_ms, self.at.next())) {
+                until = if is_gap { span.after } else { span.last };
+                break;
+            }
+            (self.at, is_gap) = (span.last, true);
+        }
+        self.until = until.min(self.last);
+        self.gap = is_gap.then(|| self.gap.filter(|gap| gap.last == self.at).unwrap_or(Span::after(self.at)));
+    }
+
+    /// Takes the result of a read; no entries mean that its log has none left. Returns false if the log does have some.
+    pub(super) fn handle_entries(&mut self, entries: Vec<Entry>, now: Now, log: &mut TopicLog) -> bool {
+        if self.horizon.is_none() && log.compacted.horizon() > Some(self.at) {
+            return true; // A compaction has ended meanwhile, so the read may have missed trimmed entries.
+        }
+        let end = match entries.last() {
+            Some(entry) => entry.position,
+            None if self.horizon.is_none() && log.ledger.chain().entries_after(self.at) > 0 => return false,
+            None => self.horizon.unwrap_or(self.until),
         };
-        match next {
-            Some((from, entries)) => TimeStep::Read { from, entries },
-            None => TimeStep::Done(self.best.take().map(|(_, entry)| entry)),
+        self.at = end.min(self.until);
+        for entry in entries.into_iter().take_while(|entry| entry.position <= self.at) {
+            let time_ms = time_ms(&entry.data);
+            self.gap.iter_mut().for_each(|gap| gap.extend(entry.position, time_ms, entry.data.body.len() as u64));
+            self.candidates.push_back((time_ms, entry));
         }
+        if self.target_ms.is_none() {
+            self.candidates.make_contiguous().sort_by_key(|(time_ms, _)| Reverse(*time_ms));
+        }
+        self.gap.iter_mut().for_each(|gap| gap.last = self.at);
+        // The end of the log still grows, so it is stored only in full spans.
+        let is_closed = self.at == self.until && self.until < self.last;
+        if let Some(span) = self.gap.take_if(|gap| gap.is_full() || is_closed) {
+            span.store(now, log);
+        }
+        true
     }
 }

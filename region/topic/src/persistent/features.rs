@@ -93,7 +93,7 @@ pub(super) fn complete(topic: &mut Topic, done: Completion, env: &mut TopicEnv<'
     topic.delayed.complete(&mut done, path, env);
     topic.coordinator.complete(&mut done, path, env);
     topic.groups.complete(&mut done, path, env);
-    topic.offsets.complete(&mut done, path.log, path.subs, env);
+    topic.offsets.complete(&mut done, path.log, env);
     topic.compaction.complete(&mut done, path.log, env);
     done
 }

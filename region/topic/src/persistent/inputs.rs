@@ -163,7 +163,7 @@ impl Topic {
             TopicCall::LastMessage { key, request_id, subscription } => {
                 self.subs.send_last_message(key, request_id, &subscription, &self.log, env);
             }
-            TopicCall::Offsets(call) => self.offsets.handle(call, &mut self.log, &mut self.subs, env),
+            TopicCall::Offsets(call) => self.offsets.handle(call, &mut self.log, env),
             TopicCall::Txn(message) if message.is_for_coordinator() => {
                 self.coordinator.handle(CoordinatorInput::Message(*message), env)
             }

@@ -211,9 +211,6 @@ impl Topic {
             SearchPurpose::Expire(expire) => {
                 self.backlog.handle_expire_found(outcome, expire, &mut self.log, &mut self.subs, env)
             }
-            SearchPurpose::Offsets(ticket) => {
-                self.offsets.handle_found(ticket, outcome, &mut self.log, &mut self.subs, env)
-            }
             SearchPurpose::Report(id) => respond_found(outcome, id, &self.log, env),
         }
     }

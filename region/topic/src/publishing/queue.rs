@@ -14,17 +14,20 @@
 
 mod admission;
 mod geo_durability;
+mod new_entry;
 mod overdue;
 mod validation;
 
 pub use validation::check;
+
+pub(crate) use new_entry::NewEntry;
 
 use crate::TopicEnv;
 use crate::accounting::account::Account;
 use crate::log::dedup::{Chunk, Sequence};
 use crate::log::state::batch_index;
 use crate::log::state::{LastEntry, StoredEntry, sequence_of};
-use crate::log::{TopicLog, origin_offset};
+use crate::log::{TopicLog, origin_offset, time_index};
 use crate::publishing::Publishing;
 use crate::publishing::queue::geo_durability::{ProducerResponse, ResponseKind};
 use crate::publishing::receipts::Receipts;
@@ -35,7 +38,6 @@ use api::event::{BrokerError, ClientEvent};
 use api::request::PublishRequest;
 use base::{EntryData, Mono, Position, RegionName, TxnId};
 use bytes::{Bytes, BytesMut};
-use context::BrokerContext;
 use entry::EntryView;
 use entry::kafka::{self, ProducerSequence};
 use std::collections::VecDeque;
@@ -91,40 +93,6 @@ impl Source {
     }
 }
 
-/// An entry that is about to be appended.
-pub(crate) struct NewEntry {
-    format: EntryFormat,
-    messages: u32,
-    body: Bytes,
-    batch_index: i32,
-    sequence: Option<OwnedSequence>,
-    traced: Option<Box<Traced>>,
-    txn: Option<TxnId>,
-    pub(super) origin_offset: Option<u64>,
-}
-
-impl NewEntry {
-    pub(super) fn new(
-        body: Bytes,
-        hints: &EntryView,
-        sequence: Option<OwnedSequence>,
-        txn: Option<TxnId>,
-        core: &BrokerContext,
-    ) -> Self {
-        let (batch_index, traced) = (batch_index(hints), Traced::find(core, hints, &body));
-        Self {
-            format: hints.format,
-            messages: hints.num_messages,
-            body,
-            batch_index,
-            sequence,
-            traced,
-            txn,
-            origin_offset: None,
-        }
-    }
-}
-
 /// An in-flight publish.
 #[derive(Debug)]
 struct PendingPublish {
@@ -139,6 +107,8 @@ struct PendingPublish {
 /// Data for the log state once the entry is durable; absent for a duplicate, which is not stored.
 #[derive(Debug)]
 pub struct PendingEntry {
+    /// For the time index.
+    latest_ms: u64,
     ctx: u64,
     head: StoredHead,
     batch_index: i32,
@@ -284,6 +254,7 @@ impl PublishQueue {
             Source::Kafka { .. } => kafka::verified_entry(encoded, body),
             _ => EntryData::new(encoded, body),
         };
+        let latest_ms = time_index::latest_ms(&data, &head);
         if let Some(txn) = txn {
             log.txns.begin_append(txn, log.ledger.chain().last_confirmed());
         }
@@ -294,7 +265,8 @@ impl PublishQueue {
             return Err(format!("the log rejected an entry: {refused}"));
         }
         (self.next_index, self.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
-        let stored = Some(PendingEntry { ctx, head, batch_index, sequence, idempotent, origin_offset, traced, txn });
+        let stored =
+            Some(PendingEntry { ctx, head, latest_ms, batch_index, sequence, idempotent, origin_offset, traced, txn });
         self.pending.push_back(PendingPublish { source, bytes, stored, since: env.now.mono, on_close: None });
         Ok(())
     }
@@ -420,6 +392,7 @@ impl Publishing {
                 txns.observe(position, pending.bytes, stored.txn, env.now.wall_ms);
             }
             account.count_stored(position, &stored.head, pending.bytes);
+            time_index::observe((position, stored.head.format), stored.latest_ms, pending.bytes, log, env);
             if let Some(traced) = &stored.traced {
                 traced.stored(&log.name, position, &stored.head, env.now.mono.since(pending.since), env);
             }

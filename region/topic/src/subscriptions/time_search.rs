@@ -45,8 +45,6 @@ pub enum SearchPurpose {
     Expire(ExpiryTarget),
     /// Return the message id to an admin request.
     Report(api::io::AdminId),
-    /// Continue the request for offsets that has this ticket.
-    Offsets(u64),
 }
 
 /// The position that a search found, or its error; `None` means after the last entry.
@@ -94,10 +92,7 @@ impl TimeSearches {
     pub(crate) fn forget(&mut self, key: ConsumerKey) {
         self.list.retain(|search| match &search.purpose {
             SearchPurpose::Start(StartTarget::Volatile(spec)) => spec.consumer.key != key,
-            SearchPurpose::Start(_)
-            | SearchPurpose::Expire(_)
-            | SearchPurpose::Report(_)
-            | SearchPurpose::Offsets(_) => true,
+            SearchPurpose::Start(_) | SearchPurpose::Expire(_) | SearchPurpose::Report(_) => true,
         });
     }
 }
@@ -167,7 +162,7 @@ impl Subscriptions {
                 }
             }
         }
-        let is_for_consumer = matches!(search.purpose, SearchPurpose::Start(_) | SearchPurpose::Offsets(_));
+        let is_for_consumer = matches!(search.purpose, SearchPurpose::Start(_));
         if search.low == 0 && log.compacted.horizon().is_some() && is_for_consumer {
             search.scans = SCANS_MAX;
             let earliest_ms = search.target_ms.saturating_sub(CLOCK_SKEW_MAX_MS);

@@ -1,0 +1,112 @@
+//! Searches by record time, compared with a list of all records.
+
+use super::offsets::{find, open_as, request};
+use crate::fixture::{TOPIC, TestBroker, options};
+use api::admin_command::TopicOp;
+use api::offsets::{OffsetQuery, OffsetsRequest, TimedOffset};
+use api::request::{ClientRequest, CreateProducer, Credentials, PublishRequest};
+use base::Rng;
+use entry::EntryFormat;
+use entry::kafka::{Builder, Record};
+use std::cmp::Reverse;
+use std::time::Duration;
+use tenancy::Retention;
+
+/// Batches have two records, and about 28 fill a span of the index.
+const VALUE_BYTES: usize = 150_000;
+const KEYS: u64 = 90;
+
+struct Log {
+    broker: TestBroker,
+    /// The readable records.
+    records: Vec<TimedOffset>,
+    next_offset: u64,
+}
+
+impl Log {
+    fn new() -> Self {
+        let forever = Some(Retention::new(-1, -1));
+        let broker = TestBroker::new(options(), |policies| policies.retention = forever);
+        let mut log = Self { broker, records: Vec::new(), next_offset: 0 };
+        log.restart();
+        log
+    }
+
+    fn restart(&mut self) {
+        self.broker.restart();
+        open_as(&mut self.broker, Credentials::default());
+        let create = CreateProducer { topic: TOPIC.to_owned(), ..Default::default() };
+        request(&mut self.broker, ClientRequest::CreateProducer(Box::new(create)));
+    }
+
+    fn append(&mut self, batches: usize, time_of: &mut dyn FnMut(u64) -> u64) {
+        let value = vec![7; VALUE_BYTES];
+        for _ in 0..batches {
+            let mut batch = Builder::default();
+            for offset_delta in 0..2 {
+                let (offset, time_ms) = (self.next_offset, time_of(self.next_offset));
+                let (key, timestamp_ms) = ((offset % KEYS).to_string(), time_ms.cast_signed());
+                let (key, value) = (Some(key.as_bytes()), Some(&value[..]));
+                batch.push(&Record { offset_delta, timestamp_ms, key, value, headers: Vec::new() });
+                self.records.push(TimedOffset { offset, time_ms });
+                self.next_offset += 1;
+            }
+            let (format, body) = (EntryFormat::Kafka, batch.finish(None));
+            let publish =
+                PublishRequest { producer_id: 0, sequence_id: 0, highest_sequence_id: None, format, body, txn: None };
+            request(&mut self.broker, ClientRequest::Publish(publish));
+        }
+    }
+
+    fn check(&mut self, case: &str) {
+        let largest = self.records.iter().copied().min_by_key(|record| Reverse(record.time_ms));
+        assert_eq!(find(&mut self.broker, OffsetQuery::LargestTime).found, largest, "{case}");
+        let times = self.records.iter().step_by(23).chain(&largest).flat_map(|one| [one.time_ms, one.time_ms + 1]);
+        for time_ms in times {
+            let expected = self.records.iter().copied().find(|record| record.time_ms >= time_ms);
+            assert_eq!(find(&mut self.broker, OffsetQuery::Time(time_ms)).found, expected, "{case} at {time_ms}");
+        }
+    }
+}
+
+#[test]
+fn every_order_of_timestamps_is_searched_exactly_also_after_restarts_deletions_and_compaction() {
+    let mut rng = Rng::new(7);
+    let orders: [(&str, &mut dyn FnMut(u64) -> u64); 5] = [
+        ("two sources", &mut |offset| 10_000 + 10 * offset - 5_000 * (offset / 20 % 2)),
+        ("descending", &mut |offset| 10_000 - offset),
+        ("equal", &mut |_| 10_000),
+        ("one in the future", &mut |offset| if offset == 8 { 1 << 50 } else { 1 + offset }),
+        ("random", &mut |offset| 10 * offset + rng.range(1, 500)),
+    ];
+    for (order, time_of) in orders {
+        let mut log = Log::new();
+        log.append(40, time_of);
+        log.restart();
+        log.append(40, time_of);
+        log.check(&format!("{order}, with a gap in the index"));
+        log.restart();
+        log.check(&format!("{order}, restarted"));
+        find(&mut log.broker, OffsetQuery::DeleteBefore(Some(9)));
+        log.records.retain(|record| record.offset >= 9);
+        log.check(&format!("{order}, after a deletion"));
+        log.broker.topic_op(TopicOp::Compact);
+        log.broker.advance(Duration::from_secs(60));
+        log.records.retain(|record| record.offset >= log.next_offset - KEYS);
+        log.append(2, time_of);
+        log.check(&format!("{order}, compacted"));
+    }
+}
+
+#[test]
+fn a_search_reads_no_span_that_the_index_rules_out() {
+    let mut log = Log::new();
+    log.append(58, &mut |offset| 1 + offset);
+    log.restart();
+    log.broker.hold_storage = true;
+    // Opening has cached the later spans, but not the first one.
+    let search = OffsetsRequest { request_id: 1, topic: TOPIC.to_owned(), query: OffsetQuery::Time(1), create: false };
+    assert_eq!(request(&mut log.broker, ClientRequest::Offsets(Box::new(search))), []);
+    assert_eq!(find(&mut log.broker, OffsetQuery::Time(65)).found, Some(TimedOffset { offset: 64, time_ms: 65 }));
+    assert_eq!(find(&mut log.broker, OffsetQuery::LargestTime).found, Some(TimedOffset { offset: 115, time_ms: 116 }));
+}
