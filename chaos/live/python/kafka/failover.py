@@ -108,6 +108,35 @@ def coordinator_port(node):
     return int.from_bytes(response[-4:], "big")
 
 
+def unread_records(nodes, clients):
+    """A topic without retention keeps the ledgers that a group has not read, on every node."""
+    path = "/admin/v2/persistent/public/default/unretained"
+
+    def commit(offset):
+        with clients.consumer("slow") as consumer:
+            consumer.commit(offsets=[TopicPartition("unretained", index, offset) for index in PARTITIONS], asynchronous=False)
+
+    def starts():
+        with clients.consumer() as consumer:
+            return {consumer.get_watermark_offsets(TopicPartition("unretained", index), TIMEOUT)[0] for index in PARTITIONS}
+
+    def post(target, method="POST"):
+        return any(node.ask(method, target)[0] == 204 for node in nodes)
+
+    until("every node is advertised", lambda: len(clients.admin.list_topics(timeout=TIMEOUT).brokers) == len(nodes))
+    until("the topic is created", lambda: any(node.ask("PUT", f"{path}/partitions", len(PARTITIONS))[0] == 204 for node in nodes))
+    until("the topic has its leaders", lambda: len(clients.leaders("unretained")) == len(PARTITIONS))
+    for _ in range(2):
+        clients.send("unretained", [{"value": b"v", "partition": index} for index in PARTITIONS])
+        until("the ledgers are closed", lambda: post(f"{path}/unload", "PUT"))
+    commit(1)
+    # Without a subscription, the topic would keep its records for ten minutes anyway.
+    until("a subscription is at the end", lambda: post(f"{path}/subscription/end", "PUT"))
+    until("only the records that the group has read are deleted", lambda: starts() == {1})
+    commit(2)
+    until("the others follow", lambda: starts() == {2})
+
+
 def kills(nodes, clients):
     by_port = {node.ports["kafka"]: node for node in nodes}
     until("every node is advertised", lambda: len(clients.admin.list_topics(timeout=TIMEOUT).brokers) == len(nodes))
@@ -173,4 +202,4 @@ if __name__ == "__main__":
     cluster = KafkaCluster(sys.argv[1])
     # Level 2 omits the refused connections.
     clients = Clients(*(node.ports["kafka"] for node in cluster.nodes), settings={"log_level": 2})
-    run_checks([kills, min_insync_replicas], cluster.nodes, cluster.nodes, clients)
+    run_checks([unread_records, kills, min_insync_replicas], cluster.nodes, cluster.nodes, clients)

@@ -1,12 +1,13 @@
-"""librdkafka against one node: offsets by record time, deleted records, and throttle times."""
+"""librdkafka against one node: offsets by record time, deleted records, large batches, partitions of keys, and throttle times."""
 
 import sys
 import time
 
+import pulsar
 from confluent_kafka import OFFSET_END, KafkaError, TopicPartition
 from confluent_kafka.admin import OffsetSpec
-from kafka_clients import Clients, KafkaServer, error_code, result, run_checks, take, values
-from region import until
+from kafka_clients import Clients, KafkaServer, error_code, poll, result, run_checks, take, values
+from region import run, until
 
 
 def search(clients, topic, spec):
@@ -31,7 +32,7 @@ def unordered_timestamps(_, clients):
 
 
 def imported_history(_, clients):
-    """Larger than one scan."""
+    """Larger than one span of the time index."""
     clients.create("history")
     records = [{"value": b"v" * 10_000, "timestamp": 10 * number + 10} for number in range(1500)]
     clients.send("history", records, {"batch.size": 50_000})
@@ -77,7 +78,57 @@ def deleted_records(server, clients):
     assert [record.offset() for record in clients.read("purged")] == [10]
 
 
+def overtaken_consumer(_, clients):
+    """The partition is larger than what the client and the node read ahead."""
+    clients.create("overtaken")
+    clients.send("overtaken", [{"value": b"v" * 100_000}] * 100)
+    with clients.consumer(settings={"auto.offset.reset": "error", "queued.min.messages": 1}) as consumer:
+        consumer.assign([TopicPartition("overtaken", 0, 0)])
+        offsets = [poll(consumer).offset()]
+        result(clients.admin.delete_records([TopicPartition("overtaken", 0, 99)]))
+        while len(offsets) < 99 and not (record := poll(consumer)).error():
+            offsets.append(record.offset())
+        assert offsets == list(range(len(offsets)))
+        assert record.error() and record.error().code() == KafkaError._AUTO_OFFSET_RESET
+
+
+def large_batch(server, clients):
+    count, path = 20_000, "/admin/v2/persistent/public/default/tiny-partition-0"
+    clients.create("tiny", 1, {"cleanup.policy": "compact"})
+    records = [{"key": b"%d" % (number % 3), "value": b"%d" % number} for number in range(count)]
+    clients.send("tiny", records, {"batch.num.messages": count, "linger.ms": 15_000})
+    assert server.http("GET", f"{path}/internalStats")["entriesAddedCounter"] == 1
+    client = server.client()
+    reader = client.create_reader("tiny-partition-0", pulsar.MessageId.earliest)
+    assert [reader.read_next(20_000).data() for _ in records] == [record["value"] for record in records]
+    client.close()
+    server.ask("PUT", f"{path}/compaction")
+    until("the topic is compacted", lambda: server.http("GET", f"{path}/compaction")["status"] == "SUCCESS")
+    assert [record.offset() for record in clients.read("tiny")] == [count - 3, count - 2, count - 1]
+
+
+def partitions_of_keys(server, clients):
+    clients.create("keyed", 3)
+    keys = [f"key-{number}" for number in range(12)]
+    clients.send("keyed", [{"key": key, "value": b"v"} for key in keys], {"partitioner": "murmur2_random"})
+    for key in keys:
+        server.http("POST", "/topics/persistent/public/default/keyed", {"messages": [{"key": key, "payload": "v"}]})
+    url = f"pulsar://127.0.0.1:{server.ports['pulsar']}"
+    code, _, error = run("produce", "keyed", "--key", "key-{{n}}", "-m", "v", "-n", "11", "--service-url", url)
+    assert code == 0, error
+    found = [(record.key(), index) for index in range(3) for record in clients.read("keyed", index)]
+    assert (len(found), len(set(found))) == (35, len(keys))
+
+
 if __name__ == "__main__":
     node = KafkaServer(sys.argv[1])
-    checks = [unordered_timestamps, imported_history, throttle_times, deleted_records]
+    checks = [
+        unordered_timestamps,
+        imported_history,
+        throttle_times,
+        overtaken_consumer,
+        large_batch,
+        partitions_of_keys,
+        deleted_records,
+    ]
     run_checks(checks, [node], node, Clients(node.ports["kafka"]))
