@@ -10,6 +10,7 @@ mod dispatch_rates;
 pub mod foreign_ids;
 pub(crate) mod group_hold;
 mod idempotence;
+mod kafka;
 pub mod meters;
 mod offload_meters;
 pub(crate) mod origin_offset;
@@ -66,10 +67,7 @@ pub struct TopicLog {
     pub compacted: LazyBox<::compacted::CompactedLog>,
     pub delays: LazyBox<delay::DelayIndex>,
     pub txns: LazyBox<txn::participant::Participant>,
-    /// Set while Kafka's groups keep their unread records.
-    pub(crate) group_hold: Option<Box<group_hold::GroupHold>>,
-    /// The newest entries, which the time index does not have yet.
-    pub(crate) open_span: Option<Box<time_index::Span>>,
+    pub(crate) kafka: kafka::KafkaReaders,
     pub(crate) requests: StorageRequests,
     pub(crate) cursor_replies: CursorReplies,
     pub meters: TopicMeters,
@@ -115,8 +113,7 @@ impl TopicLog {
             compacted: LazyBox::default(),
             delays: LazyBox::default(),
             txns: LazyBox::default(),
-            group_hold: None,
-            open_span: None,
+            kafka: kafka::KafkaReaders::default(),
             requests: StorageRequests::default(),
             cursor_replies: CursorReplies::default(),
             meters: TopicMeters::default(),

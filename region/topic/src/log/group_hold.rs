@@ -67,45 +67,45 @@ fn is_needed(log: &TopicLog, env: &TopicEnv<'_>) -> bool {
 
 /// Called before a retention applies.
 pub(super) fn begin_if_needed(log: &mut TopicLog, env: &TopicEnv<'_>) {
-    if log.group_hold.is_none() && is_needed(log, env) {
-        log.group_hold = Some(Box::default());
+    if log.kafka.hold().is_none() && is_needed(log, env) {
+        log.kafka.parts().hold = Some(GroupHold::default());
         log.ledger.hold_trim(env.now, TrimHolder::Groups, Position::EARLIEST, &mut log.ledger_fx); // I1
     }
 }
 
 /// Called after a retention applies.
 pub(super) fn end_unless_needed(log: &mut TopicLog, env: &TopicEnv<'_>) {
-    if log.group_hold.is_some() && !is_needed(log, env) {
-        log.group_hold = None;
+    if log.kafka.hold().is_some() && !is_needed(log, env) {
+        log.kafka.parts().hold = None;
         log.ledger.hold_trim(env.now, TrimHolder::Groups, Position::LATEST, &mut log.ledger_fx);
     }
 }
 
 /// The position after which the backlog of the slowest group begins.
 pub(crate) fn mark(log: &TopicLog) -> Option<Position> {
-    let hold = log.group_hold.as_ref()?;
+    let hold = log.kafka.hold()?;
     Some(hold.slowest??.mark).max(hold.expired)
 }
 
 /// Whether it is known that no group has unread records.
 pub(crate) fn is_caught_up(log: &TopicLog) -> bool {
     let chain = log.ledger.chain();
-    log.group_hold.as_ref().is_none_or(|hold| hold.slowest.is_some() || chain.entries() == 0)
+    log.kafka.hold().is_none_or(|hold| hold.slowest.is_some() || chain.entries() == 0)
         && mark(log).is_none_or(|mark| chain.entries_after(mark) == 0)
 }
 
 /// Ends the hold for the entries up to `last`, as expiry acknowledges them for a subscription.
 pub(crate) fn expire_up_to(last: Position, log: &mut TopicLog) {
-    log.group_hold.iter_mut().for_each(|hold| hold.expired = hold.expired.max(Some(last)));
+    log.kafka.hold_mut().into_iter().for_each(|hold| hold.expired = hold.expired.max(Some(last)));
 }
 
 pub(crate) fn next_deadline(log: &TopicLog) -> Option<Mono> {
-    log.group_hold.as_ref()?.due
+    log.kafka.hold()?.due
 }
 
 /// Sends a request if one is due. `is_watched`: a policy depends on the groups' backlog.
 pub(crate) fn settle(is_watched: bool, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-    let Some(hold) = log.group_hold.as_deref_mut() else { return };
+    let Some(hold) = log.kafka.hold_mut() else { return };
     let (chain, now) = (log.ledger.chain(), env.now.mono);
     let end = (is_watched && chain.entries() > 0).then(|| chain.last_confirmed());
     let demand = Demand { removable: managed::awaits_groups(&log.ledger), end };
@@ -131,7 +131,7 @@ pub(crate) fn handle_response(
     log: &mut TopicLog,
     env: &TopicEnv<'_>,
 ) {
-    let Some(hold) = log.group_hold.as_deref_mut().filter(|hold| hold.request_id == request_id) else { return };
+    let Some(hold) = log.kafka.hold_mut().filter(|hold| hold.request_id == request_id) else { return };
     hold.request_id = 0;
     let (known, end) = (hold.slowest.flatten(), log.state.next_index);
     let start = start_offset(&log.ledger, &log.compacted, false).min(end);
@@ -152,7 +152,7 @@ pub(crate) fn handle_response(
 
 /// Handles a completion if it is this component's, and then takes it.
 pub(crate) fn complete(done: &mut Option<Completion>, log: &mut TopicLog, env: &TopicEnv<'_>) {
-    let (Some(Completion::Read { read, .. }), Some(hold)) = (&*done, &mut log.group_hold) else { return };
+    let (Some(Completion::Read { read, .. }), Some(hold)) = (&*done, log.kafka.hold_mut()) else { return };
     let Some((_, search, offset)) = hold.search.take_if(|(own, ..)| own == read) else { return };
     // After a failure, the next response starts the search again.
     if let Some(Completion::Read { result: Ok(entries), .. }) = done.take()
@@ -173,7 +173,7 @@ fn locate(mut search: IndexSearch, offset: u64, mut entries: Vec<Entry>, log: &m
         match log.ledger.read_sparse(env.now, from, count, READ_BYTES, &mut log.ledger_fx) {
             Read::Ready(found) if !found.is_empty() => entries = found,
             Read::Pending(read) => {
-                return log.group_hold.iter_mut().for_each(|hold| hold.search = Some((read, search, offset)));
+                return log.kafka.hold_mut().into_iter().for_each(|hold| hold.search = Some((read, search, offset)));
             }
             Read::Ready(_) | Read::AtTail | Read::Busy => return,
         }
@@ -182,7 +182,7 @@ fn locate(mut search: IndexSearch, offset: u64, mut entries: Vec<Entry>, log: &m
 }
 
 fn apply(slowest: Option<Slowest>, log: &mut TopicLog, env: &TopicEnv<'_>) {
-    let Some(hold) = log.group_hold.as_deref_mut() else { return };
+    let Some(hold) = log.kafka.hold_mut() else { return };
     if hold.slowest.replace(slowest) != Some(slowest) {
         hold.pause = PAUSE_MIN;
     }

@@ -70,13 +70,13 @@ pub(crate) fn observe(
     env: &TopicEnv<'_>,
 ) {
     let uses_kafka = || position.entry.0 % CHECK_ENTRIES == 0 && env.core.directory.uses_kafka(log.name.namespace());
-    if log.open_span.is_none() && format != EntryFormat::Kafka && !uses_kafka() {
+    if !log.kafka.has_open_span() && format != EntryFormat::Kafka && !uses_kafka() {
         return;
     }
-    let span = log.open_span.get_or_insert_with(|| Box::new(Span::after(position.previous())));
+    let span = log.kafka.parts().open_span.get_or_insert(Span::after(position.previous()));
     span.extend(position, max_ms, bytes);
     if span.is_full() {
-        std::mem::replace(&mut **span, Span::after(position)).store(env.now, log);
+        std::mem::replace(span, Span::after(position)).store(env.now, log);
     }
 }
 

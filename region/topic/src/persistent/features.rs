@@ -74,7 +74,7 @@ pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     }
     topic.coordinator.settle(path, env);
     topic.offset_sync.settle(path.log, &path.replication.links, env);
-    if topic.log.group_hold.is_some() {
+    if topic.log.kafka.hold().is_some() {
         let is_watched =
             crate::backlog::has_backlog_limit(&topic.log) || super::inactivity::is_unused_by_clients(topic);
         group_hold::settle(is_watched, &mut topic.log, env);
