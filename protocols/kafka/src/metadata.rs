@@ -8,7 +8,7 @@ use crate::scope::{self, Fallible, Scope, log_of};
 use crate::task::{Call, Task};
 use api::event::LookupResult;
 use api::group::coordinator_topic;
-use api::nodes::{BundleOwners, NodeAddresses, NodeList};
+use api::nodes::{BundleOwners, NodeAddresses, NodeList, OwnerEpochs};
 use api::topic_id::Replicas;
 use base::{NodeId, RegionId, Rng, TopicName};
 use kafka_protocol::ResponseError as Code;
@@ -47,6 +47,8 @@ struct Cluster {
     /// looks for all brokers, and would wait for these.
     down: Vec<MetadataResponseBroker>,
     leader_epoch: i32,
+    /// From before the lookups, so that no former owner is named with its successor's epoch.
+    owner_epochs: OwnerEpochs,
     brokers: Vec<(NodeAddresses, MetadataResponseBroker)>,
 }
 
@@ -74,7 +76,8 @@ impl Cluster {
                 nodes.filter_map(|(region, node)| Self::broker(*region, node, &list, &scope)).collect()
             });
             let remote = is_standby.then_some(list.owners);
-            Arc::new(Self { id, own, remote, extra, down, leader_epoch: list.leader_epoch, brokers })
+            let (leader_epoch, owner_epochs) = (list.leader_epoch, list.owner_epochs);
+            Arc::new(Self { id, own, remote, extra, down, leader_epoch, owner_epochs, brokers })
         })
     }
 
@@ -222,8 +225,8 @@ fn partition(
     cluster: Arc<Cluster>,
 ) -> Task<MetadataResponsePartition> {
     Task::Done(log.clone()).and_then(scope::lookup).map(move |found| {
-        let response =
-            MetadataResponsePartition::default().with_partition_index(index).with_leader_epoch(cluster.leader_epoch);
+        let epoch = log.as_ref().map_or(-1, |log| cluster.owner_epochs.leader_epoch(cluster.leader_epoch, log));
+        let response = MetadataResponsePartition::default().with_partition_index(index).with_leader_epoch(epoch);
         let owner = found.and_then(|found| Ok(cluster.owner(&log?, &found)?.node_id));
         // Also without a leader, because tools take another number of replicas for a change of the topic.
         let brokers = cluster.brokers.iter().map(|(_, broker)| broker.node_id);
