@@ -46,22 +46,19 @@ def refusal(topic, **record):
     return error and error.code()
 
 
-def send_apart(topic, count, size):
-    return clients.send(topic, [{"value": bytes(size)}] * count, {"batch.num.messages": 1, "enable.idempotence": True})
-
-
 def first_offset(topic):
     query = {TopicPartition(topic, 0): OffsetSpec.earliest()}
     return result(clients.admin.list_offsets(query)).offset
 
 
 def all_records_expire(topic):
-    last = send_apart(topic, 2, 10)[-1]
+    last = clients.send(topic, [{"value": b"v"}] * 2, {"batch.num.messages": 1, "enable.idempotence": True})[-1]
     until(f"{topic} is empty", lambda: first_offset(topic) == last + 1, 50)
 
 
 def old_segments_are_deleted(topic):
-    last = send_apart(topic, 8, 400_000)[-1]
+    # Idempotent batches would stay until the next checkpoint.
+    last = clients.send(topic, [{"value": bytes(400_000)}] * 8, {"batch.num.messages": 1})[-1]
     until(f"{topic} has lost its first segment", lambda: first_offset(topic) > 0)
     assert (last + 1 - first_offset(topic)) * 400_000 >= 1_500_000
 
