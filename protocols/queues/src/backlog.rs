@@ -33,6 +33,8 @@ pub(crate) struct Backlog {
     writing: Amount,
     /// The expected messages that this run has published, which are not in batches.
     own: u64,
+    /// An operator has removed messages, so the bytes of the others are unknown until all are read.
+    has_lost_sizes: bool,
     /// The entries of other producers that were read lately, their messages, and the last entry.
     sampled_entries: u64,
     sampled_messages: u64,
@@ -53,6 +55,11 @@ impl Backlog {
         let stored = self.stored().messages;
         let batches = self.expected.messages.saturating_sub(self.own).min(stored);
         stored + batches * (self.sampled_messages - self.sampled_entries) / self.sampled_entries.max(1)
+    }
+
+    /// Whether the bytes leave out messages that only reading can measure.
+    pub(crate) fn has_unknown_sizes(&self) -> bool {
+        self.expected.messages > self.own || self.has_lost_sizes
     }
 
     pub(crate) fn on_write(&mut self, bytes: u64) {
@@ -97,6 +104,7 @@ impl Backlog {
         let Amount { messages, bytes } = self.expected;
         let corrected = messages.clamp(unread, unread.saturating_add(self.unsynced));
         // The sizes of messages that an operator has removed are unknown.
+        self.has_lost_sizes = corrected > 0 && (self.has_lost_sizes || corrected < messages);
         let bytes = if corrected < messages || corrected == 0 { 0 } else { bytes };
         self.expected = Amount { messages: corrected, bytes };
         self.own = self.own.min(corrected);

@@ -125,7 +125,8 @@ impl Queue {
 
     /// Whether it must index its whole backlog to choose or drop the right messages.
     pub(crate) fn needs_index(&self) -> bool {
-        self.has_priorities() || self.definition.settings.max_bytes.is_some() || self.rotation.has_starved()
+        let needs_sizes = self.definition.settings.max_bytes.is_some() && self.backlog.has_unknown_sizes();
+        self.has_priorities() || needs_sizes || self.rotation.has_starved()
     }
 
     /// The messages that wait for a consumer. It is an estimate if other producers send batches.

@@ -2,7 +2,7 @@
 
 use super::fixture::{Fixture, binding, durable, exchange, from, numbered, table};
 use crate::delivery_counts::DELIVERY_COUNT;
-use crate::limits::DELIVERY_COUNTS_MAX;
+use crate::limits::{CACHE_BYTES_MAX, DELIVERY_COUNTS_MAX};
 use crate::{ConsumeSpec, ErrorKind, Message, Outcome, QueueSpec, Request, Value, field};
 use service::State;
 
@@ -275,4 +275,16 @@ fn delivery_counts_are_bounded_and_end_with_their_messages() {
     f.crash();
     assert_eq!(rows(&f), DELIVERY_COUNTS_MAX);
     assert_eq!((f.take_all("q").len(), rows(&f)), (2 * DELIVERY_COUNTS_MAX, 0));
+}
+
+#[test]
+fn a_byte_limit_indexes_only_messages_of_unknown_size() {
+    let mut f = Fixture::with_queue(&[("x-max-length-bytes", Value::I32(8 * 2_000))]);
+    f.fill("q", 0..2_010);
+    assert_eq!(f.count("q"), Ok(2_000));
+    assert!(f.metric("cache_bytes") < CACHE_BYTES_MAX as u64 / 2);
+    f.host.settle();
+    f.crash();
+    f.fill("q", 2_010..2_020);
+    assert_eq!(f.take_all("q"), Vec::from_iter(20..2_020));
 }
