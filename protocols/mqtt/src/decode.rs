@@ -2,6 +2,7 @@
 
 use crate::failure::{Code, Failure};
 use crate::limits::{CONTROL_BYTES_MAX, PROPERTY_BYTES_MAX};
+use bytes::Bytes;
 use mqtt_proto::v5::{self, ErrorV5, Packet};
 use mqtt_proto::{Error, PollHeader, Protocol, QoS, v3};
 
@@ -71,25 +72,31 @@ fn parse<H: PollHeader<Error: Into<ErrorV5>>>(first_byte: u8, body: &[u8]) -> Re
 
 pub(crate) fn packet(protocol: Protocol, first_byte: u8, body: &[u8]) -> Result<Packet, Failure> {
     match protocol {
-        Protocol::V500 => {
-            check_property_length(first_byte, body)?;
-            parse::<v5::Header>(first_byte, body)
-        }
+        Protocol::V500 if first_byte >> 4 == PUBLISH => publish(first_byte, body),
+        Protocol::V500 => parse::<v5::Header>(first_byte, body),
         // MQTT 3.1 also sets DUP on a repeated PUBREL, SUBSCRIBE or UNSUBSCRIBE.
         Protocol::V310 if first_byte >> 4 != PUBLISH => upgrade(parse::<v3::Header>(first_byte & !0x08, body)?),
         _ => upgrade(parse::<v3::Header>(first_byte, body)?),
     }
 }
 
-/// The codec allocates for each user property, so their size is checked first.
-fn check_property_length(first_byte: u8, body: &[u8]) -> Result<(), Failure> {
-    let (PUBLISH, Some((topic_length, rest))) = (first_byte >> 4, body.split_first_chunk()) else { return Ok(()) };
-    let start = usize::from(u16::from_be_bytes(*topic_length)) + if first_byte & 0x06 == 0 { 0 } else { 2 };
-    match variable_integer(rest.get(start..).unwrap_or_default())? {
+/// The codec gets no payload, because it refuses one that is wrongly declared as UTF-8, which other brokers pass on.
+fn publish(first_byte: u8, body: &[u8]) -> Result<Packet, Failure> {
+    let (header, payload) = body.split_at_checked(payload_offset(first_byte, body)?).unwrap_or((body, &[]));
+    let Packet::Publish(packet) = parse::<v5::Header>(first_byte, header)? else { return Err(unexpected()) };
+    Ok(v5::Publish { payload: Bytes::copy_from_slice(payload), ..packet }.into())
+}
+
+/// Also limits the size of the properties, because the codec allocates for each. It lies beyond a truncated packet.
+fn payload_offset(first_byte: u8, body: &[u8]) -> Result<usize, Failure> {
+    let Some(topic_length) = body.first_chunk() else { return Ok(usize::MAX) };
+    let start = 2 + usize::from(u16::from_be_bytes(*topic_length)) + if first_byte & 0x06 == 0 { 0 } else { 2 };
+    match variable_integer(body.get(start..).unwrap_or_default())? {
         Some((length, _)) if length > PROPERTY_BYTES_MAX => Err(Code::TooLarge.because(format!(
             "properties of {length} bytes exceed the limit of {PROPERTY_BYTES_MAX}: move data to the payload"
         ))),
-        _ => Ok(()),
+        Some((length, length_bytes)) => Ok(start + length_bytes + length),
+        None => Ok(usize::MAX),
     }
 }
 

@@ -41,7 +41,7 @@ pub(crate) fn to_message(
     let mut properties = from_user_properties(&fields.user_properties);
     let mut add = |name: &str, value: Option<String>| properties.extend(value.map(|value| (name.to_owned(), value)));
     add(CONTENT_TYPE, fields.content_type.as_deref().map(str::to_owned));
-    add(REPLY_TO, fields.response_topic.as_deref().map(str::to_owned));
+    add(REPLY_TO, fields.response_topic.as_deref().filter(|topic| !topic.is_empty()).map(str::to_owned));
     add(TTL, fields.message_expiry_interval.map(|seconds| (u64::from(seconds) * 1000).to_string()));
     add(UTF8, fields.payload_is_utf8.map(|is_utf8| is_utf8.to_string()));
     add(QOS, (qos != 1).then(|| qos.to_string()));
@@ -190,8 +190,7 @@ fn encode_properties(message: &Message) -> (Vec<u8>, Option<u64>) {
         value.into_iter().for_each(|value| put_property(&mut out, id, &[value]));
     }
     if let Some(claim) = message.property(UTF8) {
-        let is_utf8 = claim == "true" && str::from_utf8(&message.payload).is_ok();
-        out.extend([PropertyId::PayloadFormatIndicator as u8, u8::from(is_utf8)]);
+        out.extend([PropertyId::PayloadFormatIndicator as u8, u8::from(claim == "true")]);
     }
     (out, ttl_ms)
 }

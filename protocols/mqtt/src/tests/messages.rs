@@ -38,18 +38,20 @@ fn messages_of_other_protocols_become_valid_packets_or_are_skipped() {
     let client = broker.subscriber(clean("a"), "#");
     ["", "a/#", "a\0", "a\u{FFFF}"].iter().for_each(|key| broker.produce(key, "x", &[]));
     let long = "x".repeat(70_000);
-    let forged = [
-        ("meridian.mqtt.qos", "9"),
-        ("meridian.mqtt.utf8", "true"),
-        ("reply-to", "#"),
-        ("a", "\0"),
-        ("c", "x\ny"),
-        ("b", &long),
-    ];
+    let forged = [("meridian.mqtt.qos", "9"), ("reply-to", "#"), ("a", "\0"), ("c", "x\ny"), ("b", &long)];
     broker.produce("t", vec![0xFF], &forged);
     let [got] = &broker.messages(client)[..] else { panic!("one message") };
     assert_eq!((got.qos_pid.qos(), &got.properties.user_properties), (QoS::Level1, &user(&[("reply-to", "#")])));
     assert_eq!(broker.get("")["skipped"], 4);
+}
+
+#[test]
+fn a_payload_is_not_checked_against_its_format_and_an_empty_response_topic_is_none() {
+    let mut broker = Broker::new();
+    let client = broker.subscriber(clean("a"), "t");
+    broker.host.send(client, b"\x30\x0a\0\x01t\x05\x01\x01\x08\0\0\xff");
+    broker.host.settle();
+    assert_eq!(broker.host.receive(client), b"\x30\x07\0\x01t\x02\x01\x01\xff");
 }
 
 #[test]
