@@ -18,7 +18,7 @@ use crate::log::completion::Completion;
 use crate::offset_sync::{epoch_end, leader_epochs};
 use api::admin_command::AdminReply;
 use api::event::ErrorCode;
-use api::io::BrokerEffect;
+use api::io::{BrokerEffect, ConnId};
 use api::job::Job;
 use api::offsets::{LogBounds, OffsetQuery, Offsets, ProducerInfo, TimedOffset};
 use base::lazy_box::LazyBox;
@@ -100,7 +100,9 @@ const BOUNDS_ONLY: Step = Step::Done { start_after: None, found: None };
 
 impl OffsetQueries {
     pub(crate) fn handle(&mut self, call: OffsetsCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        // A restore sets the first offset through the admin API, whatever the topic's policy has become since the deletion.
         if matches!(call.query, OffsetQuery::DeleteBefore(_))
+            && call.conn != ConnId::ADMIN
             && log.keeps_latest_values()
             && !log.expires_latest_values()
         {
