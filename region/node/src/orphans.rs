@@ -1,7 +1,7 @@
 //! Finds the ledgers on this node's disks whose deletion it has missed.
 //!
 //! The owner of a log sends a delete request a few times and then forgets the ledger. So a node compares its disks with the
-//! metadata soon after it starts, soon after a peer connects or disconnects, and at an interval.
+//! metadata soon after it starts, soon after a peer connects or any node is declared dead or alive, and at an interval.
 //!
 //! **States**  Idle → Counter → Listing (page by page) → Confirming (batch by batch) → Idle. A failure starts over.
 //!

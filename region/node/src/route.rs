@@ -202,6 +202,10 @@ impl Node {
                 }
             },
             Input::MetaEvents(events) => {
+                // This node may have been taken for dead, or another may have died before it sent its delete requests.
+                if events.iter().any(|event| event.key.starts_with(tenancy::keys::ALIVE)) {
+                    self.search_orphans_soon(now);
+                }
                 self.send_to_broker(now, BrokerInput::MetaEvents(events));
                 shards::refresh(self, now, out);
                 gateways::refresh(self, now);

@@ -46,7 +46,6 @@ impl Node {
                     self.route_bookie_response(now, node, response);
                 }
                 self.with_gateway(|gateway, effects| gateway.handle_node_down(node, effects));
-                self.search_orphans_soon(now); // It may have removed a ledger's metadata just before it stopped.
                 self.shards.connected.remove(&node);
                 shards::refresh(self, now, out);
                 self.with_relay(|relay, _, fx| relay.handle_peer_down(node, fx));
