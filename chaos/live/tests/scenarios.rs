@@ -311,6 +311,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("full_disk.py", 32),
     // A full disk of one node of three stops nobody and takes part again when freed.
     timed("full_disk_of_three.py", 93),
+    // A node that was stopped or cut off during a deletion frees the ledgers when it returns.
+    waiting("missed_deletion.py", 15),
     // Damaged files on one node of three cost no acknowledged message.
     busy("bitrot.py", 90),
     // A node that lost parts of its log gets them back from the others.
