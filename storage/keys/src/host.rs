@@ -175,10 +175,11 @@ impl Io<'_> {
         self.host.compacted().and_then(|summary| summary.kafka).map_or(Position::EARLIEST, |kafka| kafka.start)
     }
 
-    /// False if the entry was certainly trimmed, or has expired.
+    /// False if the entry was certainly trimmed, or has expired. Also if a later ledger was freed, which may have had a newer value.
     pub(crate) fn may_be_stored(&self, position: Position) -> bool {
+        let chain = self.host.log().chain();
         position >= self.compacted_start()
-            && (self.is_compacted(position) || self.host.log().chain().contains(position))
+            && (self.is_compacted(position) || (chain.contains(position) && position > chain.dropped_up_to()))
     }
 
     pub(crate) fn end(&mut self, task: Task) {

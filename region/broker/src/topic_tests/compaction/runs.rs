@@ -237,3 +237,17 @@ fn an_empty_topic_is_compacted_once_and_keeps_later_values() {
     broker.advance(HOUR);
     assert_eq!((loaded(&mut broker).compaction.totals().succeeded, read_compacted(&mut broker, 2)), (1, 5));
 }
+
+#[test]
+fn a_lookup_does_not_return_a_held_value_whose_successor_was_freed() {
+    use crate::topic_tests::delayed_backlog::{ack, received};
+    let mut broker = fixture(|_| ());
+    broker.connect(2);
+    broker.subscribe(2, earliest(2, SubType::Shared));
+    broker.flow(2, 100);
+    put(&mut broker, "k=old a=1 a=2 k=new a=3 a=4 a=5");
+    let ids = received(&mut broker);
+    ack(&mut broker, ids[1..].to_vec(), None);
+    broker.advance(70 * SECOND);
+    assert_eq!((get(&mut broker, "k"), get(&mut broker, "a")), (None, Some("5".to_owned())));
+}
