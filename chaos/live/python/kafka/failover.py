@@ -190,6 +190,8 @@ def min_insync_replicas(nodes, clients):
     clients.send("all", [{"value": b"second"}], {"enable.idempotence": True})
     leader = next(node for node in nodes if node.ports["kafka"] == clients.leaders("all")[0])
     leader.kill()
+    # The old client may queue a request for the dead node, and wait for it until its time-out.
+    clients = Clients(*(node.ports["kafka"] for node in nodes if node is not leader), settings={"log_level": 2})
     until("a replica is out of sync", lambda: (replicas("all"), replicas("one")) == ((3, 2), (1, 1)), 60)
     until("the topic has a new leader", lambda: clients.leaders("all").get(0) not in (None, leader.ports["kafka"]), 60)
     until("batches are refused", lambda: produce() == KafkaError.NOT_ENOUGH_REPLICAS)
