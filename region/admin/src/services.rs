@@ -32,7 +32,10 @@ pub(crate) fn declare(context: &Context<'_>, call: Call) -> Next {
     let (kind, namespace, mut path) = target(context, &call)?;
     let topic = ServiceTopic::state(kind, &namespace).ok_or_else(unexpected)?;
     path.insert(0, AdminRequest::DECLARE.to_owned());
-    let body = if call.body.is_empty() { json!({}) } else { call.json()? };
+    let body = call.json()?;
+    if !body.is_object() {
+        return Err(ApiError::new(400, "the body must be a JSON object; send {} for a durable queue"));
+    }
     let request = AdminRequest { path, body: Some(body), ..AdminRequest::default() };
     Declaration { topic, request, pause: Duration::ZERO }.send(None).map(Step::without_redirect)
 }
