@@ -16,6 +16,7 @@ use api::txn::Access;
 use context::BrokerContext;
 use context::limits::{Charge, Throttle};
 use entry::{EntryView, kafka};
+use wire::payload::PULSAR_BATCH_MESSAGES_MAX;
 
 impl Publishing {
     /// Continues [`Publishing::accept_publish`] for a valid batch.
@@ -65,7 +66,7 @@ impl Publishing {
     }
 }
 
-/// Checks a new batch against the topic's Kafka configs.
+/// Checks a new batch against the topic's Kafka configs, and the region's data format.
 fn check_configs(
     (request, hints): (&PublishRequest, &EntryView),
     log: &TopicLog,
@@ -79,6 +80,14 @@ fn check_configs(
              cleanup.policy=delete"
         );
         return Err((ErrorCode::Invalid, text));
+    }
+    if hints.num_messages > PULSAR_BATCH_MESSAGES_MAX && !env.core.is_format_11_enabled() {
+        let text = format!(
+            "a batch for {topic} has {} records, and some node of this region reads at most {PULSAR_BATCH_MESSAGES_MAX}; send \
+             smaller batches, or upgrade every node",
+            hints.num_messages
+        );
+        return Err((ErrorCode::TooLarge, text));
     }
     let Some(configs) = log.settings.kafka else { return Ok(()) };
     let (bytes, bytes_max) = (request.body.len(), log.settings.policies.limits.message_bytes);
