@@ -71,7 +71,7 @@ impl ProducerSpec {
 
     /// Chooses the topic's partitioner, unless the client has named one.
     pub(crate) fn adapt_to_topic(&mut self, is_kafka: bool) {
-        self.partitioner.get_or_insert(Partitioner::default().unless_kafka(is_kafka));
+        self.partitioner.get_or_insert_with(|| Partitioner::default().unless_kafka(is_kafka));
     }
 
     /// Adds the keys of a client that encrypts its payloads itself, if it names any.

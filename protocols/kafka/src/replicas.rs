@@ -79,7 +79,8 @@ mod tests {
 
     #[test]
     fn replicas_start_with_the_leader_and_are_in_sync_while_their_nodes_are_up() {
-        let cases: [(usize, usize, &[i32], &[i32], usize); 5] = [
+        type Brokers = &'static [i32];
+        let cases: [(usize, usize, Brokers, Brokers, usize); 5] = [
             (3, 1, &[2], &[2, 2, 2], 3),
             (1, 3, &[1, 2, 3], &[2], 1),
             (3, 3, &[1, 2, 3], &[2, 3, 1], 3),

@@ -153,7 +153,7 @@ pub(crate) fn send_dead_letter(parts: &mut Parts, id: QueueId, env: &mut dyn Env
         (&routed, parts.queues.get_mut(id))
     {
         queue.window.park(entry);
-        queue.unpark_at.get_or_insert(env.now().mono + PARKING_TIME);
+        queue.unpark_at.get_or_insert_with(|| env.now().mono + PARKING_TIME);
         (queue.stranded, queue.forward_error) = (queue.stranded + 1, Some(ErrorKind::NotFound.because(obstacle)));
         return;
     }

@@ -47,7 +47,7 @@ impl RunPlan {
             let head = StoredHead::decode(&entry.data.head).ok();
             // A batch without timestamps has the time at which it was stored.
             let published_ms = EntryView::of(&entry.data).ok().map(|view| view.publish_time_ms).filter(|ms| *ms > 0);
-            let time_ms = published_ms.or(head.map(|head| head.broker_timestamp_ms)).unwrap_or(0);
+            let time_ms = published_ms.or_else(|| head.map(|head| head.broker_timestamp_ms)).unwrap_or(0);
             if time_ms < self.expiry.before_ms || bytes <= self.expiry.bytes {
                 self.expiry.bytes = self.expiry.bytes.saturating_sub(bytes);
                 state.start = entry.position.next();

@@ -64,7 +64,7 @@ impl Pruning {
             return None;
         }
         let committed_ms = row.compacted_ms().filter(|_| row.position() <= self.old_horizon);
-        let since_ms = committed_ms.unwrap_or(self.now_ms.next_multiple_of(1_000));
+        let since_ms = committed_ms.unwrap_or_else(|| self.now_ms.next_multiple_of(1_000));
         (self.now_ms < since_ms.saturating_add(lifetime_ms)).then_some(since_ms)
     }
 

@@ -182,14 +182,15 @@ fn new_retention(
         None => limit(&or_kafka(applied), name),
     };
     let retention = Retention::exact(half(RETENTION_MS), half(RETENTION_BYTES));
-    let is_set = RETENTION.iter().any(|name| changes.0.get(name).map_or(properties.is_set(name), Option::is_some));
-    let default = inherited.or(properties.0.get(KAFKA_TOPIC).map(|_| KAFKA_RETENTION));
+    let is_set =
+        RETENTION.iter().any(|name| changes.0.get(name).map_or_else(|| properties.is_set(name), Option::is_some));
+    let default = inherited.or_else(|| properties.0.get(KAFKA_TOPIC).map(|_| KAFKA_RETENTION));
     (is_set || default != Some(retention)).then_some(retention)
 }
 
 /// One write, because other regions take all configs with their version. A config that is reset becomes empty.
 fn new_properties(changes: &Changes, before: &Properties) -> Map<String, Value> {
-    let is_listed = |name: &&str| changes.0.get(name).map_or(before.is_listed(name), Option::is_some);
+    let is_listed = |name: &&str| changes.0.get(name).map_or_else(|| before.is_listed(name), Option::is_some);
     let list = Vec::from_iter(IN_POLICIES.into_iter().filter(is_listed)).join(",");
     let values = changes.0.iter().map(|(name, value)| {
         let value = value.clone().filter(|_| !IN_POLICIES.contains(name));

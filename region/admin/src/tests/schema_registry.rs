@@ -44,7 +44,8 @@ fn work(count: usize, place: fn(usize) -> (usize, usize)) -> u64 {
 
 #[test]
 fn ten_times_as_many_schemas_take_ten_times_the_work() {
-    let shapes: [(&str, fn(usize) -> _); 3] =
+    type Shape<T> = fn(usize) -> T;
+    let shapes: [(&str, Shape<_>); 3] =
         [("subjects", |index| (index, index)), ("versions", |index| (0, index)), ("one schema", |index| (index, 0))];
     for (shape, place) in shapes {
         let [few, many] = [20, 200].map(|count| work(count, place));

@@ -73,7 +73,7 @@ pub(crate) fn observe(
     if !log.kafka.has_open_span() && format != EntryFormat::Kafka && !uses_kafka() {
         return;
     }
-    let span = log.kafka.parts().open_span.get_or_insert(Span::after(position.previous()));
+    let span = log.kafka.parts().open_span.get_or_insert_with(|| Span::after(position.previous()));
     span.extend(position, max_ms, bytes);
     if span.is_full() {
         std::mem::replace(span, Span::after(position)).store(env.now, log);

@@ -125,7 +125,7 @@ impl RecordSearch {
             (self.at, is_gap) = (span.last, true);
         }
         self.until = until.min(self.last);
-        self.gap = is_gap.then(|| self.gap.filter(|gap| gap.last == self.at).unwrap_or(Span::after(self.at)));
+        self.gap = is_gap.then(|| self.gap.filter(|gap| gap.last == self.at).unwrap_or_else(|| Span::after(self.at)));
     }
 
     /// Takes the result of a read; no entries mean that its log has none left. Returns false if the log does have some.

@@ -87,7 +87,8 @@ impl Partition {
     pub(super) fn configure(&mut self, pairs: &str) {
         let pairs = pairs.split_whitespace().map(|pair| pair.split_once('=').unwrap());
         self.configs.extend(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())));
-        let threshold = self.number("threshold").unwrap_or(if self.has_policy("compact") { 16 << 20 } else { 0 });
+        let threshold =
+            self.number("threshold").unwrap_or_else(|| if self.has_policy("compact") { 16 << 20 } else { 0 });
         let mut policies = json!({ "compactionThresholdBytes": threshold });
         if self.configs.keys().any(|name| name.starts_with("retention.")) {
             let limit = |name| self.number(name).and_then(|limit| u64::try_from(limit).ok());

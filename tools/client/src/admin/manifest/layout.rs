@@ -127,7 +127,7 @@ const OF_BOTH: &[Key] = keys! {
     "replication" NAMES;
     // Keys are applied in order, and this one keeps the latest values under a short retention.
     "compactionThreshold" Number(Kind::Bytes, 0, i64::MAX);
-    "retention" Checked(|value| typed::<Retention>(value).and_then(|own| to_validation(own.check().and(own.check_exact()))), &record! {
+    "retention" Checked(|value| typed::<Retention>(value).and_then(|own| to_validation(own.check().and_then(|()| own.check_exact()))), &record! {
         "retentionTimeInMinutes" Number(Kind::Minutes, -1, INT) => Fault;
         "retentionSizeInMB" Number(Kind::Mebibytes, -1, i64::MAX) => Fault;
         "retentionTimeInMillis" Number(Kind::Millis, 0, i64::MAX); "retentionSizeInBytes" Number(Kind::Bytes, 0, i64::MAX);
