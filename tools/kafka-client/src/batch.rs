@@ -20,7 +20,7 @@ const TRANSACTIONAL: u8 = 0x10;
 const CONTROL: u8 = 0x20;
 const DELETE_HORIZON: u8 = 0x40;
 /// A record can take seven bytes in a batch, and hundreds once it is decoded.
-const RECORDS_MAX: u32 = 250_000;
+const RECORDS_MAX: u32 = 1 << 19;
 
 /// A whole batch with a valid checksum.
 #[derive(Clone, Debug)]
@@ -156,10 +156,12 @@ mod tests {
     }
 
     #[test]
-    fn a_batch_may_have_more_records_than_the_broker_takes() {
+    fn a_batch_may_have_as_many_records_as_the_broker_takes() {
         let mut offsets = Vec::new();
-        RecordBatch::parse(batch(5, 1, 0, 524_289).into()).unwrap().for_each(|offset, _| offsets.push(offset)).unwrap();
-        assert!(offsets.into_iter().eq(5..524_294));
+        RecordBatch::parse(batch(5, 1, 0, 524_288).into()).unwrap().for_each(|offset, _| offsets.push(offset)).unwrap();
+        assert!(offsets.into_iter().eq(5..524_293));
+        let too_large = RecordBatch::parse(batch(5, 1, 0, 524_289).into()).unwrap().for_each(|_, _| ());
+        assert!(matches!(too_large, Err(EntryError::BatchTooLarge { .. })), "{too_large:?}");
         assert!(RecordBatch::parse(batch(i64::MAX, 1, 0, 1).into()).is_err());
     }
 }
