@@ -17,7 +17,17 @@ pub struct Schema {
 }
 /// Nested message and enum types in `Schema`.
 pub mod schema {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum Type {
         None = 0,
@@ -122,7 +132,9 @@ pub struct MessageIdData {
     #[prost(int32, optional, tag = "6")]
     pub batch_size: ::core::option::Option<i32>,
     #[prost(message, optional, boxed, tag = "7")]
-    pub first_chunk_message_id: ::core::option::Option<::prost::alloc::boxed::Box<MessageIdData>>,
+    pub first_chunk_message_id: ::core::option::Option<
+        ::prost::alloc::boxed::Box<MessageIdData>,
+    >,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct KeyValue {
@@ -287,7 +299,9 @@ pub struct FeatureFlags {
     #[prost(bool, optional, tag = "4", default = "false")]
     pub supports_topic_watchers: ::core::option::Option<bool>,
     #[prost(bool, optional, tag = "5", default = "false")]
-    pub supports_get_partitioned_metadata_without_auto_creation: ::core::option::Option<bool>,
+    pub supports_get_partitioned_metadata_without_auto_creation: ::core::option::Option<
+        bool,
+    >,
     #[prost(bool, optional, tag = "6", default = "false")]
     pub supports_repl_dedup_by_lid_and_eid: ::core::option::Option<bool>,
     #[prost(bool, optional, tag = "7", default = "false")]
@@ -371,7 +385,12 @@ pub struct CommandSubscribe {
     pub read_compacted: ::core::option::Option<bool>,
     #[prost(message, optional, tag = "12")]
     pub schema: ::core::option::Option<Schema>,
-    #[prost(enumeration = "command_subscribe::InitialPosition", optional, tag = "13", default = "Latest")]
+    #[prost(
+        enumeration = "command_subscribe::InitialPosition",
+        optional,
+        tag = "13",
+        default = "Latest"
+    )]
     pub initial_position: ::core::option::Option<i32>,
     #[prost(bool, optional, tag = "14")]
     pub replicate_subscription_state: ::core::option::Option<bool>,
@@ -388,7 +407,17 @@ pub struct CommandSubscribe {
 }
 /// Nested message and enum types in `CommandSubscribe`.
 pub mod command_subscribe {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum SubType {
         Exclusive = 0,
@@ -420,7 +449,17 @@ pub mod command_subscribe {
             }
         }
     }
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum InitialPosition {
         Latest = 0,
@@ -468,7 +507,11 @@ pub struct CommandPartitionedTopicMetadataResponse {
     pub partitions: ::core::option::Option<u32>,
     #[prost(uint64, required, tag = "2")]
     pub request_id: u64,
-    #[prost(enumeration = "command_partitioned_topic_metadata_response::LookupType", optional, tag = "3")]
+    #[prost(
+        enumeration = "command_partitioned_topic_metadata_response::LookupType",
+        optional,
+        tag = "3"
+    )]
     pub response: ::core::option::Option<i32>,
     #[prost(enumeration = "ServerError", optional, tag = "4")]
     pub error: ::core::option::Option<i32>,
@@ -480,7 +523,17 @@ pub struct CommandPartitionedTopicMetadataResponse {
 }
 /// Nested message and enum types in `CommandPartitionedTopicMetadataResponse`.
 pub mod command_partitioned_topic_metadata_response {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum LookupType {
         Success = 0,
@@ -532,7 +585,11 @@ pub struct CommandLookupTopicResponse {
     pub broker_service_url: ::core::option::Option<::prost::alloc::string::String>,
     #[prost(string, optional, tag = "2")]
     pub broker_service_url_tls: ::core::option::Option<::prost::alloc::string::String>,
-    #[prost(enumeration = "command_lookup_topic_response::LookupType", optional, tag = "3")]
+    #[prost(
+        enumeration = "command_lookup_topic_response::LookupType",
+        optional,
+        tag = "3"
+    )]
     pub response: ::core::option::Option<i32>,
     #[prost(uint64, required, tag = "4")]
     pub request_id: u64,
@@ -547,7 +604,17 @@ pub struct CommandLookupTopicResponse {
 }
 /// Nested message and enum types in `CommandLookupTopicResponse`.
 pub mod command_lookup_topic_response {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum LookupType {
         Redirect = 0,
@@ -597,14 +664,21 @@ pub struct CommandProducer {
     pub epoch: ::core::option::Option<u64>,
     #[prost(bool, optional, tag = "9", default = "true")]
     pub user_provided_producer_name: ::core::option::Option<bool>,
-    #[prost(enumeration = "ProducerAccessMode", optional, tag = "10", default = "Shared")]
+    #[prost(
+        enumeration = "ProducerAccessMode",
+        optional,
+        tag = "10",
+        default = "Shared"
+    )]
     pub producer_access_mode: ::core::option::Option<i32>,
     #[prost(uint64, optional, tag = "11")]
     pub topic_epoch: ::core::option::Option<u64>,
     #[prost(bool, optional, tag = "12", default = "false")]
     pub txn_enabled: ::core::option::Option<bool>,
     #[prost(string, optional, tag = "13")]
-    pub initial_subscription_name: ::core::option::Option<::prost::alloc::string::String>,
+    pub initial_subscription_name: ::core::option::Option<
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CommandSend {
@@ -685,7 +759,17 @@ pub struct CommandAck {
 }
 /// Nested message and enum types in `CommandAck`.
 pub mod command_ack {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum AckType {
         Individual = 0,
@@ -711,7 +795,17 @@ pub mod command_ack {
             }
         }
     }
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum ValidationError {
         UncompressedSizeCorruption = 0,
@@ -814,7 +908,17 @@ pub struct CommandTopicMigrated {
 }
 /// Nested message and enum types in `CommandTopicMigrated`.
 pub mod command_topic_migrated {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum ResourceType {
         Producer = 0,
@@ -848,9 +952,13 @@ pub struct CommandCloseProducer {
     #[prost(uint64, required, tag = "2")]
     pub request_id: u64,
     #[prost(string, optional, tag = "3")]
-    pub assigned_broker_service_url: ::core::option::Option<::prost::alloc::string::String>,
+    pub assigned_broker_service_url: ::core::option::Option<
+        ::prost::alloc::string::String,
+    >,
     #[prost(string, optional, tag = "4")]
-    pub assigned_broker_service_url_tls: ::core::option::Option<::prost::alloc::string::String>,
+    pub assigned_broker_service_url_tls: ::core::option::Option<
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CommandCloseConsumer {
@@ -859,9 +967,13 @@ pub struct CommandCloseConsumer {
     #[prost(uint64, required, tag = "2")]
     pub request_id: u64,
     #[prost(string, optional, tag = "3")]
-    pub assigned_broker_service_url: ::core::option::Option<::prost::alloc::string::String>,
+    pub assigned_broker_service_url: ::core::option::Option<
+        ::prost::alloc::string::String,
+    >,
     #[prost(string, optional, tag = "4")]
-    pub assigned_broker_service_url_tls: ::core::option::Option<::prost::alloc::string::String>,
+    pub assigned_broker_service_url_tls: ::core::option::Option<
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct CommandRedeliverUnacknowledgedMessages {
@@ -982,7 +1094,12 @@ pub struct CommandGetTopicsOfNamespace {
     pub request_id: u64,
     #[prost(string, required, tag = "2")]
     pub namespace: ::prost::alloc::string::String,
-    #[prost(enumeration = "command_get_topics_of_namespace::Mode", optional, tag = "3", default = "Persistent")]
+    #[prost(
+        enumeration = "command_get_topics_of_namespace::Mode",
+        optional,
+        tag = "3",
+        default = "Persistent"
+    )]
     pub mode: ::core::option::Option<i32>,
     #[prost(string, optional, tag = "4")]
     pub topics_pattern: ::core::option::Option<::prost::alloc::string::String>,
@@ -993,7 +1110,17 @@ pub struct CommandGetTopicsOfNamespace {
 }
 /// Nested message and enum types in `CommandGetTopicsOfNamespace`.
 pub mod command_get_topics_of_namespace {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum Mode {
         Persistent = 0,
@@ -1125,7 +1252,9 @@ pub struct ScalableTopicDag {
     #[prost(string, optional, tag = "4")]
     pub controller_broker_url: ::core::option::Option<::prost::alloc::string::String>,
     #[prost(string, optional, tag = "5")]
-    pub controller_broker_url_tls: ::core::option::Option<::prost::alloc::string::String>,
+    pub controller_broker_url_tls: ::core::option::Option<
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CommandScalableTopicLookup {
@@ -1540,7 +1669,17 @@ pub struct BaseCommand {
 }
 /// Nested message and enum types in `BaseCommand`.
 pub mod base_command {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum Type {
         Connect = 2,
@@ -1641,7 +1780,9 @@ pub mod base_command {
                 Self::ProducerSuccess => "PRODUCER_SUCCESS",
                 Self::Ping => "PING",
                 Self::Pong => "PONG",
-                Self::RedeliverUnacknowledgedMessages => "REDELIVER_UNACKNOWLEDGED_MESSAGES",
+                Self::RedeliverUnacknowledgedMessages => {
+                    "REDELIVER_UNACKNOWLEDGED_MESSAGES"
+                }
                 Self::PartitionedMetadata => "PARTITIONED_METADATA",
                 Self::PartitionedMetadataResponse => "PARTITIONED_METADATA_RESPONSE",
                 Self::Lookup => "LOOKUP",
@@ -1685,7 +1826,9 @@ pub mod base_command {
                 Self::ScalableTopicUpdate => "SCALABLE_TOPIC_UPDATE",
                 Self::ScalableTopicClose => "SCALABLE_TOPIC_CLOSE",
                 Self::ScalableTopicSubscribe => "SCALABLE_TOPIC_SUBSCRIBE",
-                Self::ScalableTopicSubscribeResponse => "SCALABLE_TOPIC_SUBSCRIBE_RESPONSE",
+                Self::ScalableTopicSubscribeResponse => {
+                    "SCALABLE_TOPIC_SUBSCRIBE_RESPONSE"
+                }
                 Self::ScalableTopicAssignmentUpdate => "SCALABLE_TOPIC_ASSIGNMENT_UPDATE",
                 Self::WatchScalableTopics => "WATCH_SCALABLE_TOPICS",
                 Self::WatchScalableTopicsUpdate => "WATCH_SCALABLE_TOPICS_UPDATE",
@@ -1718,9 +1861,13 @@ pub mod base_command {
                 "PRODUCER_SUCCESS" => Some(Self::ProducerSuccess),
                 "PING" => Some(Self::Ping),
                 "PONG" => Some(Self::Pong),
-                "REDELIVER_UNACKNOWLEDGED_MESSAGES" => Some(Self::RedeliverUnacknowledgedMessages),
+                "REDELIVER_UNACKNOWLEDGED_MESSAGES" => {
+                    Some(Self::RedeliverUnacknowledgedMessages)
+                }
                 "PARTITIONED_METADATA" => Some(Self::PartitionedMetadata),
-                "PARTITIONED_METADATA_RESPONSE" => Some(Self::PartitionedMetadataResponse),
+                "PARTITIONED_METADATA_RESPONSE" => {
+                    Some(Self::PartitionedMetadataResponse)
+                }
                 "LOOKUP" => Some(Self::Lookup),
                 "LOOKUP_RESPONSE" => Some(Self::LookupResponse),
                 "CONSUMER_STATS" => Some(Self::ConsumerStats),
@@ -1731,7 +1878,9 @@ pub mod base_command {
                 "GET_LAST_MESSAGE_ID_RESPONSE" => Some(Self::GetLastMessageIdResponse),
                 "ACTIVE_CONSUMER_CHANGE" => Some(Self::ActiveConsumerChange),
                 "GET_TOPICS_OF_NAMESPACE" => Some(Self::GetTopicsOfNamespace),
-                "GET_TOPICS_OF_NAMESPACE_RESPONSE" => Some(Self::GetTopicsOfNamespaceResponse),
+                "GET_TOPICS_OF_NAMESPACE_RESPONSE" => {
+                    Some(Self::GetTopicsOfNamespaceResponse)
+                }
                 "GET_SCHEMA" => Some(Self::GetSchema),
                 "GET_SCHEMA_RESPONSE" => Some(Self::GetSchemaResponse),
                 "AUTH_CHALLENGE" => Some(Self::AuthChallenge),
@@ -1744,13 +1893,17 @@ pub mod base_command {
                 "ADD_PARTITION_TO_TXN" => Some(Self::AddPartitionToTxn),
                 "ADD_PARTITION_TO_TXN_RESPONSE" => Some(Self::AddPartitionToTxnResponse),
                 "ADD_SUBSCRIPTION_TO_TXN" => Some(Self::AddSubscriptionToTxn),
-                "ADD_SUBSCRIPTION_TO_TXN_RESPONSE" => Some(Self::AddSubscriptionToTxnResponse),
+                "ADD_SUBSCRIPTION_TO_TXN_RESPONSE" => {
+                    Some(Self::AddSubscriptionToTxnResponse)
+                }
                 "END_TXN" => Some(Self::EndTxn),
                 "END_TXN_RESPONSE" => Some(Self::EndTxnResponse),
                 "END_TXN_ON_PARTITION" => Some(Self::EndTxnOnPartition),
                 "END_TXN_ON_PARTITION_RESPONSE" => Some(Self::EndTxnOnPartitionResponse),
                 "END_TXN_ON_SUBSCRIPTION" => Some(Self::EndTxnOnSubscription),
-                "END_TXN_ON_SUBSCRIPTION_RESPONSE" => Some(Self::EndTxnOnSubscriptionResponse),
+                "END_TXN_ON_SUBSCRIPTION_RESPONSE" => {
+                    Some(Self::EndTxnOnSubscriptionResponse)
+                }
                 "TC_CLIENT_CONNECT_REQUEST" => Some(Self::TcClientConnectRequest),
                 "TC_CLIENT_CONNECT_RESPONSE" => Some(Self::TcClientConnectResponse),
                 "WATCH_TOPIC_LIST" => Some(Self::WatchTopicList),
@@ -1762,8 +1915,12 @@ pub mod base_command {
                 "SCALABLE_TOPIC_UPDATE" => Some(Self::ScalableTopicUpdate),
                 "SCALABLE_TOPIC_CLOSE" => Some(Self::ScalableTopicClose),
                 "SCALABLE_TOPIC_SUBSCRIBE" => Some(Self::ScalableTopicSubscribe),
-                "SCALABLE_TOPIC_SUBSCRIBE_RESPONSE" => Some(Self::ScalableTopicSubscribeResponse),
-                "SCALABLE_TOPIC_ASSIGNMENT_UPDATE" => Some(Self::ScalableTopicAssignmentUpdate),
+                "SCALABLE_TOPIC_SUBSCRIBE_RESPONSE" => {
+                    Some(Self::ScalableTopicSubscribeResponse)
+                }
+                "SCALABLE_TOPIC_ASSIGNMENT_UPDATE" => {
+                    Some(Self::ScalableTopicAssignmentUpdate)
+                }
                 "WATCH_SCALABLE_TOPICS" => Some(Self::WatchScalableTopics),
                 "WATCH_SCALABLE_TOPICS_UPDATE" => Some(Self::WatchScalableTopicsUpdate),
                 "WATCH_SCALABLE_TOPICS_CLOSE" => Some(Self::WatchScalableTopicsClose),
@@ -1828,7 +1985,9 @@ pub mod base_command {
         #[prost(message, tag = "25")]
         ConsumerStats(super::CommandConsumerStats),
         #[prost(message, tag = "26")]
-        ConsumerStatsResponse(::prost::alloc::boxed::Box<super::CommandConsumerStatsResponse>),
+        ConsumerStatsResponse(
+            ::prost::alloc::boxed::Box<super::CommandConsumerStatsResponse>,
+        ),
         #[prost(message, tag = "27")]
         ReachedEndOfTopic(super::CommandReachedEndOfTopic),
         #[prost(message, tag = "28")]
@@ -2036,8 +2195,12 @@ impl ServerError {
             Self::AuthorizationError => "AuthorizationError",
             Self::ConsumerBusy => "ConsumerBusy",
             Self::ServiceNotReady => "ServiceNotReady",
-            Self::ProducerBlockedQuotaExceededError => "ProducerBlockedQuotaExceededError",
-            Self::ProducerBlockedQuotaExceededException => "ProducerBlockedQuotaExceededException",
+            Self::ProducerBlockedQuotaExceededError => {
+                "ProducerBlockedQuotaExceededError"
+            }
+            Self::ProducerBlockedQuotaExceededException => {
+                "ProducerBlockedQuotaExceededException"
+            }
             Self::ChecksumError => "ChecksumError",
             Self::UnsupportedVersionError => "UnsupportedVersionError",
             Self::TopicNotFound => "TopicNotFound",
@@ -2067,8 +2230,12 @@ impl ServerError {
             "AuthorizationError" => Some(Self::AuthorizationError),
             "ConsumerBusy" => Some(Self::ConsumerBusy),
             "ServiceNotReady" => Some(Self::ServiceNotReady),
-            "ProducerBlockedQuotaExceededError" => Some(Self::ProducerBlockedQuotaExceededError),
-            "ProducerBlockedQuotaExceededException" => Some(Self::ProducerBlockedQuotaExceededException),
+            "ProducerBlockedQuotaExceededError" => {
+                Some(Self::ProducerBlockedQuotaExceededError)
+            }
+            "ProducerBlockedQuotaExceededException" => {
+                Some(Self::ProducerBlockedQuotaExceededException)
+            }
             "ChecksumError" => Some(Self::ChecksumError),
             "UnsupportedVersionError" => Some(Self::UnsupportedVersionError),
             "TopicNotFound" => Some(Self::TopicNotFound),
@@ -2080,7 +2247,9 @@ impl ServerError {
             "InvalidTopicName" => Some(Self::InvalidTopicName),
             "IncompatibleSchema" => Some(Self::IncompatibleSchema),
             "ConsumerAssignError" => Some(Self::ConsumerAssignError),
-            "TransactionCoordinatorNotFound" => Some(Self::TransactionCoordinatorNotFound),
+            "TransactionCoordinatorNotFound" => {
+                Some(Self::TransactionCoordinatorNotFound)
+            }
             "InvalidTxnStatus" => Some(Self::InvalidTxnStatus),
             "NotAllowedError" => Some(Self::NotAllowedError),
             "TransactionConflict" => Some(Self::TransactionConflict),
@@ -2319,7 +2488,10 @@ impl From<CommandConnect> for BaseCommand {
 }
 impl From<CommandConnected> for BaseCommand {
     fn from(command: CommandConnected) -> Self {
-        Self { r#type: base_command::Type::Connected as i32, command: Some(base_command::Command::Connected(command)) }
+        Self {
+            r#type: base_command::Type::Connected as i32,
+            command: Some(base_command::Command::Connected(command)),
+        }
     }
 }
 impl From<CommandSubscribe> for BaseCommand {
@@ -2340,7 +2512,10 @@ impl From<CommandProducer> for BaseCommand {
 }
 impl From<CommandSend> for BaseCommand {
     fn from(command: CommandSend) -> Self {
-        Self { r#type: base_command::Type::Send as i32, command: Some(base_command::Command::Send(command)) }
+        Self {
+            r#type: base_command::Type::Send as i32,
+            command: Some(base_command::Command::Send(command)),
+        }
     }
 }
 impl From<CommandSendReceipt> for BaseCommand {
@@ -2353,22 +2528,34 @@ impl From<CommandSendReceipt> for BaseCommand {
 }
 impl From<CommandSendError> for BaseCommand {
     fn from(command: CommandSendError) -> Self {
-        Self { r#type: base_command::Type::SendError as i32, command: Some(base_command::Command::SendError(command)) }
+        Self {
+            r#type: base_command::Type::SendError as i32,
+            command: Some(base_command::Command::SendError(command)),
+        }
     }
 }
 impl From<CommandMessage> for BaseCommand {
     fn from(command: CommandMessage) -> Self {
-        Self { r#type: base_command::Type::Message as i32, command: Some(base_command::Command::Message(command)) }
+        Self {
+            r#type: base_command::Type::Message as i32,
+            command: Some(base_command::Command::Message(command)),
+        }
     }
 }
 impl From<CommandAck> for BaseCommand {
     fn from(command: CommandAck) -> Self {
-        Self { r#type: base_command::Type::Ack as i32, command: Some(base_command::Command::Ack(command)) }
+        Self {
+            r#type: base_command::Type::Ack as i32,
+            command: Some(base_command::Command::Ack(command)),
+        }
     }
 }
 impl From<CommandFlow> for BaseCommand {
     fn from(command: CommandFlow) -> Self {
-        Self { r#type: base_command::Type::Flow as i32, command: Some(base_command::Command::Flow(command)) }
+        Self {
+            r#type: base_command::Type::Flow as i32,
+            command: Some(base_command::Command::Flow(command)),
+        }
     }
 }
 impl From<CommandUnsubscribe> for BaseCommand {
@@ -2381,12 +2568,18 @@ impl From<CommandUnsubscribe> for BaseCommand {
 }
 impl From<CommandSuccess> for BaseCommand {
     fn from(command: CommandSuccess) -> Self {
-        Self { r#type: base_command::Type::Success as i32, command: Some(base_command::Command::Success(command)) }
+        Self {
+            r#type: base_command::Type::Success as i32,
+            command: Some(base_command::Command::Success(command)),
+        }
     }
 }
 impl From<CommandError> for BaseCommand {
     fn from(command: CommandError) -> Self {
-        Self { r#type: base_command::Type::Error as i32, command: Some(base_command::Command::Error(command)) }
+        Self {
+            r#type: base_command::Type::Error as i32,
+            command: Some(base_command::Command::Error(command)),
+        }
     }
 }
 impl From<CommandCloseProducer> for BaseCommand {
@@ -2415,12 +2608,18 @@ impl From<CommandProducerSuccess> for BaseCommand {
 }
 impl From<CommandPing> for BaseCommand {
     fn from(command: CommandPing) -> Self {
-        Self { r#type: base_command::Type::Ping as i32, command: Some(base_command::Command::Ping(command)) }
+        Self {
+            r#type: base_command::Type::Ping as i32,
+            command: Some(base_command::Command::Ping(command)),
+        }
     }
 }
 impl From<CommandPong> for BaseCommand {
     fn from(command: CommandPong) -> Self {
-        Self { r#type: base_command::Type::Pong as i32, command: Some(base_command::Command::Pong(command)) }
+        Self {
+            r#type: base_command::Type::Pong as i32,
+            command: Some(base_command::Command::Pong(command)),
+        }
     }
 }
 impl From<CommandRedeliverUnacknowledgedMessages> for BaseCommand {
@@ -2449,7 +2648,10 @@ impl From<CommandPartitionedTopicMetadataResponse> for BaseCommand {
 }
 impl From<CommandLookupTopic> for BaseCommand {
     fn from(command: CommandLookupTopic) -> Self {
-        Self { r#type: base_command::Type::Lookup as i32, command: Some(base_command::Command::LookupTopic(command)) }
+        Self {
+            r#type: base_command::Type::Lookup as i32,
+            command: Some(base_command::Command::LookupTopic(command)),
+        }
     }
 }
 impl From<CommandLookupTopicResponse> for BaseCommand {
@@ -2486,7 +2688,10 @@ impl From<CommandReachedEndOfTopic> for BaseCommand {
 }
 impl From<CommandSeek> for BaseCommand {
     fn from(command: CommandSeek) -> Self {
-        Self { r#type: base_command::Type::Seek as i32, command: Some(base_command::Command::Seek(command)) }
+        Self {
+            r#type: base_command::Type::Seek as i32,
+            command: Some(base_command::Command::Seek(command)),
+        }
     }
 }
 impl From<CommandGetLastMessageId> for BaseCommand {
@@ -2531,7 +2736,10 @@ impl From<CommandGetTopicsOfNamespaceResponse> for BaseCommand {
 }
 impl From<CommandGetSchema> for BaseCommand {
     fn from(command: CommandGetSchema) -> Self {
-        Self { r#type: base_command::Type::GetSchema as i32, command: Some(base_command::Command::GetSchema(command)) }
+        Self {
+            r#type: base_command::Type::GetSchema as i32,
+            command: Some(base_command::Command::GetSchema(command)),
+        }
     }
 }
 impl From<CommandGetSchemaResponse> for BaseCommand {
@@ -2584,7 +2792,10 @@ impl From<CommandGetOrCreateSchemaResponse> for BaseCommand {
 }
 impl From<CommandNewTxn> for BaseCommand {
     fn from(command: CommandNewTxn) -> Self {
-        Self { r#type: base_command::Type::NewTxn as i32, command: Some(base_command::Command::NewTxn(command)) }
+        Self {
+            r#type: base_command::Type::NewTxn as i32,
+            command: Some(base_command::Command::NewTxn(command)),
+        }
     }
 }
 impl From<CommandNewTxnResponse> for BaseCommand {
@@ -2629,7 +2840,10 @@ impl From<CommandAddSubscriptionToTxnResponse> for BaseCommand {
 }
 impl From<CommandEndTxn> for BaseCommand {
     fn from(command: CommandEndTxn) -> Self {
-        Self { r#type: base_command::Type::EndTxn as i32, command: Some(base_command::Command::EndTxn(command)) }
+        Self {
+            r#type: base_command::Type::EndTxn as i32,
+            command: Some(base_command::Command::EndTxn(command)),
+        }
     }
 }
 impl From<CommandEndTxnResponse> for BaseCommand {
