@@ -103,7 +103,8 @@ fn oversized_ack_sets_are_refused() {
     fixture.publish(1);
     fixture.consumer(1, SubType::Shared, 10);
     let id = message_id(fixture.published[0]);
-    let request = fixture.send_ack(1, AckType::Individual, vec![MessageIdData { ack_set: vec![-1; 1000], ..id }]);
+    let ack_set = vec![-1; wire::payload::BATCH_MESSAGES_MAX as usize / 64 + 1];
+    let request = fixture.send_ack(1, AckType::Individual, vec![MessageIdData { ack_set, ..id }]);
     assert_eq!(fixture.ack_response(request).unwrap().error, Some(ServerError::MetadataError as i32));
     fixture.settle();
     assert_eq!(fixture.backlog(), 1);

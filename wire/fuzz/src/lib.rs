@@ -84,7 +84,10 @@ pub fn payload_view(data: &[u8]) {
     if let Ok(hints) = &hints {
         let hash = key_hash(hints);
         assert!(hash < 1 << 31 && sticky_key_slot(hash) != 0, "keys fall into slots 1 to 65,535");
-        assert!((1..=10_000).contains(&hints.num_messages), "hints I2: the count of messages is bounded");
+        assert!(
+            (1..=wire::payload::BATCH_MESSAGES_MAX).contains(&hints.num_messages),
+            "hints I2: the count of messages is bounded"
+        );
     }
     if let Ok(view) = PayloadView::parse(&body) {
         assert!(checksum.is_ok());
