@@ -46,6 +46,8 @@ def check_driver(folder, name, store):
         region.restart()
         for topic in topics:
             topic.check()
+            # The restart has closed the last ledger. The object of an interrupted upload would stay for 15 minutes.
+            topic.await_tiers("rrro")
         fetched = 'meridian_offload_cache_reads_total{cluster="' + name + '",source="store"} '
         until("the reads are counted", lambda: int(region.http("GET", "/metrics").split(fetched)[1].split()[0]) >= 2)
         assert "tiered storage" not in region.logged(), region.logged()
