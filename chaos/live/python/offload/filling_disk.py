@@ -12,28 +12,31 @@ from cluster import Cluster
 from members import move
 from region import until
 
-DISK, PIECE, AT_ONCE = 448 * disks.MIB, 1 * disks.MIB, 8
+DISK, PIECE, AT_ONCE = 512 * disks.MIB, 1 * disks.MIB, 8
+# Files have 64 MiB, and 128 MiB are reserved: offloading starts with the fourth file, and the sixth fills the disk.
+EARLY_PERCENT, EARLY_FILES = 60, 4
 COUNT = DISK // PIECE + 32
 TOPIC = "persistent://public/default/large"
 FILLER = os.urandom(PIECE)
 
 
-def publish(cluster, client):
+def publish(client, small):
     """No faster than the store takes it, which early offloading cannot make up for."""
     producer, results = client.create_producer(TOPIC, batching_enabled=False), []
-    route = "/admin/v2/" + TOPIC.replace("://", "/") + "/offload"
+
+    def has_room():
+        if len(list(small.rglob("log-0*"))) < EARLY_FILES:
+            return True
+        producer.send(b"")  # The ledger with a topic's last entry is never released.
+        return False
+
     for number in range(COUNT):
         producer.send_async(number.to_bytes(8, "big") + FILLER, lambda result, _: results.append(result))
         if (number + 1) % AT_ONCE == 0:
             producer.flush()
-            until("the store keeps up", lambda: has_caught_up(cluster.http("GET", route)))
+            until("offloading makes room on the small disk", has_room)
     until("every message has a receipt", lambda: len(results) == COUNT)
     assert set(results) == {pulsar.Result.Ok}, set(results)
-
-
-def has_caught_up(status):
-    assert status["status"] != "ERROR", status
-    return status["pendingBytes"] + status["offloadedBytes"] - status["releasedBytes"] <= 32 * disks.MIB
 
 
 def main():
@@ -43,17 +46,19 @@ def main():
     for directory in (small, folder / "cold"):
         directory.mkdir(parents=True)
     subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK}", "tmpfs", small], check=True)
-    cluster = Cluster(str(folder), extra=f'[offload]\ndriver = "filesystem"\nbucket = "{folder}/cold"\n')
+    offload = f'[offload]\ndriver = "filesystem"\nbucket = "{folder}/cold"\nearly_percent = {EARLY_PERCENT}\n'
+    cluster = Cluster(str(folder), extra=offload)
     owner, filling, _ = cluster.nodes
     client = cluster.client()
     try:
         consumer = client.subscribe(TOPIC, "late", receiver_queue_size=8)
         move(cluster, TOPIC, owner)
-        publish(cluster, client)
+        publish(client, small)
         assert "has reached [offload] early_percent" in owner.logged()
         assert "nearly full" not in filling.logged(), "the small disk became full"
+        pieces = filter(None, iter(lambda: consumer.receive(30_000).data(), None))
         for number in range(COUNT):
-            assert consumer.receive(30_000).data() == number.to_bytes(8, "big") + FILLER, number
+            assert next(pieces) == number.to_bytes(8, "big") + FILLER, number
     finally:
         client.close()
         cluster.stop()
