@@ -1,13 +1,9 @@
 """Writes the test data of format 11 into OUT: what `kept.py` writes, a compacted Kafka topic, and released bundles."""
 
-import os
-import sys
-import tempfile
-
-from cluster import Cluster
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from kept import KAFKA_PORT_VARIABLE, PLANS, Loopback, alone_in, fill, pack
+from formats.with_kafka import write_test_data
+from kept import fill
 from region import until
 
 TOPIC, GROUP, TIMEOUT = "from-kafka", "readers", 30
@@ -37,21 +33,4 @@ def fill_all(server):
     return held
 
 
-def main(out, scratch):
-    os.environ[KAFKA_PORT_VARIABLE] = "0"
-    alone = alone_in(scratch)
-    held = fill_all(alone)
-    alone.stop()
-    pack(out, "alone", {"data": alone.folder}, held)
-    region = Cluster(scratch, net=Loopback(), plans=PLANS)
-    held = fill_all(region.nodes[0])
-    region.stop()
-    folders = {f"data-{node.index}": os.path.join(node.folder, "data") for node in region.nodes}
-    pack(out, "three", folders | {"identity": region.identity}, held)
-
-
-os.makedirs(sys.argv[1], exist_ok=True)
-with tempfile.TemporaryDirectory() as temporary:
-    main(os.path.abspath(sys.argv[1]), temporary)
-sys.stdout.flush()
-os._exit(0)
+write_test_data(fill_all)
