@@ -8,6 +8,7 @@ mod crash;
 mod cursors;
 mod fixture;
 mod freeing;
+mod guard;
 mod holes;
 mod keys;
 mod log;
