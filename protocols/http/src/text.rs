@@ -3,9 +3,8 @@
 use base64::Engine;
 use base64::alphabet;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
-use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
-use serde::{Deserialize, Serialize};
-use std::fmt;
+use serde::de::{Deserialize, Deserializer, Error};
+use serde_json::value::RawValue;
 
 /// Padding may be missing, as with Pulsar.
 const LENIENT: GeneralPurposeConfig =
@@ -43,103 +42,23 @@ pub(crate) enum Json {
 
 impl<'de> Deserialize<'de> for Json {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let mut written = String::new();
-        let text = from.deserialize_any(Writer { to: &mut written, is_outermost: true })?;
-        Ok(match text {
-            Some(text) => Self::Text(text),
-            None if written == "null" => Self::Null,
-            None => Self::Other(written),
-        })
-    }
-}
-
-/// Serializes the value that it visits. A top-level string is returned instead.
-struct Writer<'a> {
-    to: &'a mut String,
-    is_outermost: bool,
-}
-
-impl Writer<'_> {
-    fn write<E: Error>(self, value: &impl Serialize) -> Result<Option<String>, E> {
-        self.to.push_str(&serde_json::to_string(value).map_err(E::custom)?);
-        Ok(None)
-    }
-
-    fn inner(&mut self) -> Writer<'_> {
-        Writer { to: self.to, is_outermost: false }
-    }
-}
-
-impl<'de> DeserializeSeed<'de> for Writer<'_> {
-    type Value = Option<String>;
-
-    fn deserialize<D: Deserializer<'de>>(self, from: D) -> Result<Self::Value, D::Error> {
-        from.deserialize_any(self)
-    }
-}
-
-impl<'de> Visitor<'de> for Writer<'_> {
-    type Value = Option<String>;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("any JSON")
-    }
-
-    fn visit_unit<E: Error>(self) -> Result<Self::Value, E> {
-        self.write(&())
-    }
-
-    fn visit_bool<E: Error>(self, value: bool) -> Result<Self::Value, E> {
-        self.write(&value)
-    }
-
-    fn visit_u64<E: Error>(self, value: u64) -> Result<Self::Value, E> {
-        self.write(&value)
-    }
-
-    fn visit_i64<E: Error>(self, value: i64) -> Result<Self::Value, E> {
-        self.write(&value)
-    }
-
-    fn visit_f64<E: Error>(self, value: f64) -> Result<Self::Value, E> {
-        self.write(&value)
-    }
-
-    fn visit_str<E: Error>(self, value: &str) -> Result<Self::Value, E> {
-        if self.is_outermost { Ok(Some(value.to_owned())) } else { self.write(&value) }
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(mut self, mut values: A) -> Result<Self::Value, A::Error> {
-        let start = self.to.len();
-        self.to.push('[');
-        while values.next_element_seed(self.inner())?.is_some() {
-            self.to.push(',');
+        match <&RawValue>::deserialize(from)?.get() {
+            "null" => Ok(Self::Null),
+            text if text.starts_with('"') => serde_json::from_str(text).map(Self::Text).map_err(D::Error::custom),
+            text => Ok(Self::Other(without_whitespace(text))),
         }
-        self.close(start, ']')
-    }
-
-    fn visit_map<A: MapAccess<'de>>(mut self, mut fields: A) -> Result<Self::Value, A::Error> {
-        let start = self.to.len();
-        self.to.push('{');
-        while let Some(name) = fields.next_key::<String>()? {
-            self.inner().write::<A::Error>(&name)?;
-            self.to.push(':');
-            fields.next_value_seed(self.inner())?;
-            self.to.push(',');
-        }
-        self.close(start, '}')
     }
 }
 
-impl Writer<'_> {
-    /// Ends what began at `start`, in place of its last comma.
-    fn close<E>(self, start: usize, end: char) -> Result<Option<String>, E> {
-        if self.to.len() > start + 1 {
-            self.to.pop();
-        }
-        self.to.push(end);
-        Ok(None)
-    }
+/// Removes the whitespace between the tokens of valid JSON. Parsing it instead would round its numbers.
+fn without_whitespace(json: &str) -> String {
+    let (mut is_in_string, mut is_escaped) = (false, false);
+    let is_kept = |c: &char| {
+        is_in_string ^= *c == '"' && !is_escaped;
+        is_escaped = *c == '\\' && !is_escaped;
+        is_in_string || !c.is_ascii_whitespace()
+    };
+    json.chars().filter(is_kept).collect()
 }
 
 #[cfg(test)]
@@ -153,7 +72,17 @@ mod tests {
             assert_eq!(read(text), Json::Other(text.to_owned()));
         }
         assert_eq!((read("null"), read(r#""a\nb""#)), (Json::Null, Json::Text("a\nb".to_owned())));
-        assert!(serde_json::from_str::<Json>(&"[".repeat(100_000)).is_err(), "the depth is bounded");
+        assert!(serde_json::from_str::<Json>(&"[".repeat(100_000)).is_err(), "nesting does not overflow the stack");
+    }
+
+    #[test]
+    fn numbers_keep_every_digit() {
+        for number in ["123456789012345678901234567890", "0.12345678901234567890123", "19.90", "1e400", "-0"] {
+            let read = |text: &str| serde_json::from_str::<Json>(text).unwrap();
+            assert_eq!(read(number), Json::Other(number.to_owned()));
+            let spaced = format!(r#"{{ "a \" b\\" : [ {number} , " " ] }}"#);
+            assert_eq!(read(&spaced), Json::Other(format!(r#"{{"a \" b\\":[{number}," "]}}"#)));
+        }
     }
 
     #[test]
