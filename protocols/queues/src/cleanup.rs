@@ -8,6 +8,7 @@ use crate::definition::Location;
 use crate::error::Error;
 use crate::limits::{PUBLISH_WAIT, STEP_MESSAGES, TOMBSTONES_MAX};
 use crate::names;
+use crate::queue::Queue;
 use crate::schedule::Schedule;
 use crate::store::{self, Store, Waiter};
 use base::timers::Timers;
@@ -50,6 +51,8 @@ struct Task {
     reader: Option<ConsumerId>,
     is_subscribed: bool,
     is_recorded: bool,
+    /// The deleted queue still uses the subscription.
+    is_held: bool,
     /// Of publishes that could otherwise arrive in the next queue of this name.
     writing_bytes: usize,
     /// It subscribes a second time, to learn whether the topic is gone.
@@ -98,12 +101,24 @@ impl Cleanup {
         store.commit_for(Waiter::Cleanup(id), env);
     }
 
+    /// Suspends the task until [`Self::adopt`].
+    pub(crate) fn hold(&mut self, id: QueueId) {
+        self.tasks.entry(id).and_modify(|task| task.is_held = true);
+    }
+
+    /// Whether a new queue waits for the task.
+    pub(crate) fn has_successor(&self, id: QueueId) -> bool {
+        self.tasks.get(&id).is_some_and(|task| task.successor.is_some())
+    }
+
     /// Takes over what the queue had under way.
-    pub(crate) fn adopt(&mut self, id: QueueId, reader: Option<ConsumerId>, is_subscribed: bool, writing_bytes: usize) {
-        if let Some(task) = self.tasks.get_mut(&id) {
+    pub(crate) fn adopt(&mut self, queue: &Queue, is_subscribed: bool, env: &mut dyn Env) {
+        let Queue { id, reader, writing_bytes, .. } = *queue;
+        self.by_reader.extend(reader.filter(|_| self.tasks.contains_key(&id)).map(|reader| (reader, id)));
+        self.proceed(id, env, |task| {
             (task.reader, task.is_subscribed, task.writing_bytes) = (reader, is_subscribed, writing_bytes);
-            self.by_reader.extend(reader.map(|reader| (reader, id)));
-        }
+            task.is_held = false;
+        });
     }
 
     /// Whether a new queue may subscribe. If not, it is woken when that changes.
@@ -147,6 +162,9 @@ impl Cleanup {
     fn proceed(&mut self, id: QueueId, env: &mut dyn Env, change: impl FnOnce(&mut Task)) {
         let Some(task) = self.tasks.get_mut(&id) else { return };
         change(task);
+        if task.is_held {
+            return;
+        }
         if !task.is_recorded || task.writing_bytes > 0 {
             return self.retries.set(id, task.is_recorded.then(|| env.now().mono + PUBLISH_WAIT));
         }

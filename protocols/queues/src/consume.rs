@@ -6,7 +6,7 @@ use crate::barrier::Operation;
 use crate::channels::Unsettled;
 use crate::error::ErrorKind;
 use crate::parts::Parts;
-use crate::queue::Queue;
+use crate::queue::{Phase, Queue};
 use crate::{dispatch, lifecycle};
 use service::{Action, ClientId, Env, Permissions};
 use std::sync::Arc;
@@ -58,7 +58,8 @@ fn return_to_queue(parts: &mut Parts, unsettled: Unsettled, outcome: Outcome, en
 }
 
 pub(crate) fn time_out(parts: &mut Parts, env: &mut dyn Env) {
-    while let Some((channel, id)) = parts.channels.pop_timed_out(env.now().mono, |id| parts.queues.get(id).is_some()) {
+    let exists = |id| parts.queues.get(id).is_some_and(|queue| queue.phase != Phase::Deleted);
+    while let Some((channel, id)) = parts.channels.pop_timed_out(env.now().mono, exists) {
         let name = parts.queues.get(id).map_or("", Queue::name);
         let rule = format!("queue '{name}' allows only its x-consumer-timeout; acknowledge sooner, or raise that");
         let error = ErrorKind::PreconditionFailed.because(format!("delivery acknowledgement timed out: {rule}"));

@@ -1,12 +1,13 @@
 //! Loads the definitions, and takes a queue from its row to an open subscription, through failures, and to its deletion.
 
 use crate::api::{Destination, Notice, QueueId, Reply};
+use crate::backlog::Backlog;
 use crate::barrier::{Operation, Stage};
 use crate::cleanup::{self, Remains};
 use crate::definition::{Location, QueueDefinition};
 use crate::delivery_counts::DELIVERY_COUNT;
 use crate::error::{Error, ErrorKind};
-use crate::limits::{INDEXED_ENTRIES_MAX, READ_AHEAD_MESSAGES};
+use crate::limits::{INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_MESSAGES};
 use crate::parts::Parts;
 use crate::queue::{Inherited, Phase};
 use crate::store::{self, Waiter};
@@ -21,6 +22,9 @@ const COUNT_INTERVAL: Duration = Duration::from_secs(10);
 const LIMITED_COUNT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long an auto-delete queue waits for the consumers that a restart has disconnected.
 const RECONNECT_TIME: Duration = Duration::from_secs(600);
+/// How long a deleted queue waits for its dead letters' targets to take one, unless a new queue needs its name.
+const FORWARDING_TIME: Duration = Duration::from_secs(600);
+const FORWARDING_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const OPEN_WORK: usize = 50;
 
 pub(crate) fn load(parts: &mut Parts, env: &mut dyn Env) {
@@ -97,6 +101,7 @@ pub(crate) fn open(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> bool {
             parts.schedule.spend(OPEN_WORK);
         }
         Phase::Recording | Phase::Subscribing | Phase::Counting(_) => (),
+        Phase::Deleted => forward_remaining(parts, id, env),
     }
     false
 }
@@ -122,7 +127,9 @@ pub(crate) fn on_failed(parts: &mut Parts, reader: ConsumerId, error: Error, env
     let Some(queue) = parts.queues.by_reader.remove(&reader).and_then(|id| parts.queues.get_mut(id)) else { return };
     let (id, is_missing) = (queue.id, error.kind == ErrorKind::NotFound);
     queue.reader = None;
-    if is_missing && queue.phase != Phase::Subscribing && !queue.is_delay_queue() {
+    if queue.phase == Phase::Deleted {
+        release(parts, id, false, env);
+    } else if is_missing && queue.phase != Phase::Subscribing && !queue.is_delay_queue() {
         // A topic of this name may be someone else's by now.
         queue.definition.owns_topic = false;
         delete(parts, id, "with its topic or subscription", env);
@@ -173,20 +180,17 @@ fn refuse_waiting(parts: &mut Parts, id: QueueId, error: &Error, env: &mut dyn E
 
 /// `cause` completes the sentence "the queue was deleted".
 pub(crate) fn delete(parts: &mut Parts, id: QueueId, cause: &str, env: &mut dyn Env) {
-    // Such as those that the last consumer has just rejected.
+    // A later request for their targets then sees them, such as those that the last consumer has just rejected.
     for _ in 0..parts.queues.get(id).map_or(0, |queue| queue.window.dead_count().min(READ_AHEAD_MESSAGES)) {
         forward::send_dead_letter(parts, id, env);
     }
-    let Some(mut queue) = parts.queues.remove(id) else { return };
+    let Some(queue) = parts.queues.unlist(id) else { return };
     let QueueDefinition { name, location, owns_topic, .. } = queue.definition.clone();
-    let phase = std::mem::take(&mut queue.phase);
-    queue.window.clear(&mut parts.cache);
+    let phase = std::mem::replace(&mut queue.phase, Phase::Deleted);
+    (queue.backlog, queue.forwarded_at) = (Backlog::default(), env.now().mono);
+    queue.window.clear_ready(&mut parts.cache);
     queue.regulate(&mut parts.cache, env);
-    parts.schedule.forget(id);
     parts.schedule.spend(OPEN_WORK);
-    if let Some(reader) = queue.reader {
-        parts.queues.by_reader.remove(&reader);
-    }
     if let Some(owner) = queue.owner.and_then(|owner| parts.channels.clients.get_mut(&owner)) {
         owner.exclusive_queues.remove(&id);
     }
@@ -198,7 +202,7 @@ pub(crate) fn delete(parts: &mut Parts, id: QueueId, cause: &str, env: &mut dyn 
         parts.store.commit(env);
     } else {
         parts.cleanup.start(id, Remains { location, owns_topic }, &mut parts.store, env);
-        parts.cleanup.adopt(id, queue.reader, phase != Phase::Subscribing, queue.writing_bytes);
+        parts.cleanup.hold(id);
     }
     let error = ErrorKind::NotFound.because(format!("queue '{name}' was deleted {cause}"));
     for consumer in queue.rotation.members() {
@@ -222,9 +226,39 @@ pub(crate) fn delete(parts: &mut Parts, id: QueueId, cause: &str, env: &mut dyn 
         parts.store.commit_for(Waiter::Reply(caller, reply), env);
     }
     // The deletion may still be lost in a crash, so they are confirmed only after it.
-    for copy in queue.outgoing {
+    for copy in queue.outgoing.drain(..) {
         parts.store.commit_for(Waiter::Write(copy.job), env);
     }
+    if phase == Phase::Open && queue.has_dead_letters() {
+        parts.schedule.wake(id);
+    } else {
+        release(parts, id, phase != Phase::Subscribing, env);
+    }
+}
+
+/// Forwards the next dead letter of a deleted queue. Releases the queue after the last, or when its targets stay blocked.
+fn forward_remaining(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
+    forward::send_dead_letter(parts, id, env);
+    let (Some(queue), now) = (parts.queues.get(id), env.now().mono) else { return };
+    if queue.has_dead_letters() {
+        let timeout = if parts.cleanup.has_successor(id) { PUBLISH_WAIT } else { FORWARDING_TIME };
+        if now.since(queue.forwarded_at) < timeout {
+            return parts.schedule.wake_at(id, now + FORWARDING_CHECK_INTERVAL);
+        }
+        let cause = format!("their targets have taken none for {timeout:?}; check its dead-letter exchange");
+        parts.warnings.log(format!("the deleted queue '{}' drops its dead letters: {cause}", queue.name()), env);
+    }
+    release(parts, id, true, env);
+}
+
+/// Forgets a deleted queue, and leaves its subscription to the cleanup.
+fn release(parts: &mut Parts, id: QueueId, is_subscribed: bool, env: &mut dyn Env) {
+    let Some(mut queue) = parts.queues.remove(id) else { return };
+    parts.counters.dead_letters_dropped += queue.window.dead_count() as u64;
+    queue.window.clear(&mut parts.cache);
+    queue.regulate(&mut parts.cache, env);
+    parts.schedule.forget(id);
+    parts.cleanup.adopt(&queue, is_subscribed, env);
 }
 
 /// Sets the timers of a queue that has nothing more to do, or deletes it if it has been unused for too long.

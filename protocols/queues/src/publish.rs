@@ -267,7 +267,7 @@ fn delay_queue(parts: &mut Parts, env: &mut dyn Env) -> QueueId {
 }
 
 fn enqueue(parts: &mut Parts, id: QueueId, job: JobId, message: Arc<service::Message>, env: &mut dyn Env) {
-    let Some(queue) = parts.queues.get_mut(id) else { return finish_write(parts, job, Ok(()), env) };
+    let Some(queue) = parts.queues.existing(id) else { return finish_write(parts, job, Ok(()), env) };
     queue.outgoing.push_back(Outgoing { job, number: queue.barrier.on_publish(), message });
     parts.schedule.wake(id);
 }
@@ -346,8 +346,12 @@ pub(crate) fn finish_write(parts: &mut Parts, job_id: JobId, result: Result<()>,
         Purpose::Reply(caller, reply) => parts.notices.push_back(caller.reply(result.map(|()| *reply))),
         Purpose::Forward(id, entry) => {
             parts.due.remove(job_id);
-            let Some(source) = parts.queues.get_mut(id) else { return };
+            let Some(source) = parts.queues.get_mut(id) else {
+                parts.counters.dead_letters_dropped += u64::from(result.is_err());
+                return;
+            };
             source.forwarding_bytes -= job.bytes;
+            source.forwarded_at = env.now().mono;
             match result {
                 Ok(()) => source.ack(&entry, &mut parts.cache, env),
                 Err(error) => {

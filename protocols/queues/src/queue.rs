@@ -41,6 +41,8 @@ pub(crate) enum Phase {
         error: Error,
         retry_at: Mono,
     },
+    /// It has lost its name, and keeps its subscription only to forward its dead letters.
+    Deleted,
 }
 
 /// Which messages an earlier subscriber may have delivered: the first `count`, and those published up to `before_ms`. Neither is
@@ -86,6 +88,8 @@ pub(crate) struct Queue {
     pub unsettled: u64,
     /// Of its dead letters in the outbox.
     pub forwarding_bytes: usize,
+    /// When it last forwarded one, or was deleted.
+    pub forwarded_at: Mono,
     /// Dead letters that stay unacknowledged because they cannot be forwarded, and the last reason.
     pub stranded: u64,
     pub forward_error: Option<Error>,
@@ -134,11 +138,14 @@ impl Queue {
         self.window.ready_count() as u64 + self.backlog.estimate()
     }
 
+    pub(crate) fn has_dead_letters(&self) -> bool {
+        self.window.dead_count() > 0 || self.forwarding_bytes > 0
+    }
+
     /// Includes messages that may turn out to be expired when they are read.
     pub(crate) fn may_have_dead_letters(&self) -> bool {
         let is_head_unread = self.window.ready_count() == 0 && self.backlog.stored().messages > 0;
-        self.definition.settings.dead_letter_exchange.is_some()
-            && (is_head_unread || self.window.dead_count() > 0 || self.forwarding_bytes > 0)
+        self.definition.settings.dead_letter_exchange.is_some() && (is_head_unread || self.has_dead_letters())
     }
 
     /// A count that may be too high is not acted on while reading can still correct it.
@@ -189,6 +196,9 @@ impl Queue {
         let (Some(reader), Received { id, message, publish_time_ms, is_own, .. }) = (self.reader, received) else {
             return;
         };
+        if self.phase == Phase::Deleted {
+            return;
+        }
         let body_bytes = message.payload.len() as u64;
         if is_own {
             self.backlog.on_read_own(body_bytes);
@@ -303,6 +313,7 @@ impl Queue {
             Outcome::Ack => self.ack(&entry, cache, env),
             Outcome::Reject => self.discard(entry, Reason::Rejected, cache, env),
             _ if is_exhausted => self.discard(entry, Reason::DeliveryLimit, cache, env),
+            _ if self.phase == Phase::Deleted => cache.remove(entry.slot),
             Outcome::Requeue | Outcome::Release => self.window.requeue(entry),
         }
         is_exhausted
@@ -376,11 +387,26 @@ impl Queues {
         self.by_id.entry(id).or_insert(queue)
     }
 
-    pub(crate) fn remove(&mut self, id: QueueId) -> Option<Box<Queue>> {
-        let queue = self.by_id.remove(&id)?;
+    /// A queue that has not been deleted.
+    pub(crate) fn existing(&mut self, id: QueueId) -> Option<&mut Queue> {
+        self.get_mut(id).filter(|queue| queue.phase != Phase::Deleted)
+    }
+
+    /// Frees the name of an existing queue.
+    pub(crate) fn unlist(&mut self, id: QueueId) -> Option<&mut Queue> {
+        let queue = self.by_id.get_mut(&id).filter(|queue| queue.phase != Phase::Deleted)?;
         self.by_name.remove(queue.name());
         self.delay_queue.take_if(|own| *own == id);
         self.selector_bytes -= queue.selector().map_or(0, str::len);
+        Some(queue.as_mut())
+    }
+
+    /// Follows [`Self::unlist`].
+    pub(crate) fn remove(&mut self, id: QueueId) -> Option<Box<Queue>> {
+        let queue = self.by_id.remove(&id)?;
+        if let Some(reader) = queue.reader {
+            self.by_reader.remove(&reader);
+        }
         Some(queue)
     }
 }

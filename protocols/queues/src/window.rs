@@ -238,6 +238,13 @@ impl Window {
         }
     }
 
+    /// Forgets the messages that are no dead letters, without acknowledging them.
+    pub(crate) fn clear_ready(&mut self, cache: &mut Cache) {
+        std::mem::take(&mut self.ready).values().for_each(|entry| cache.remove(entry.slot));
+        self.requeued.clear();
+        self.bytes = 0;
+    }
+
     /// Forgets all messages without acknowledging them.
     pub(crate) fn clear(&mut self, cache: &mut Cache) {
         self.ready.values().chain(self.dead.values()).chain(&self.parked).for_each(|entry| cache.remove(entry.slot));

@@ -1,9 +1,9 @@
 //! TTL, maximum length, delays and dead letters.
 
-use super::fixture::{Fixture, binding, durable, exchange, from, numbered, table};
+use super::fixture::{Fixture, binding, deletion, durable, exchange, from, numbered, table, take_notices};
 use crate::delivery_counts::DELIVERY_COUNT;
 use crate::limits::{CACHE_BYTES_MAX, DELIVERY_COUNTS_MAX};
-use crate::{ConsumeSpec, ErrorKind, Message, Outcome, QueueSpec, Request, Value, field};
+use crate::{ConsumeSpec, ErrorKind, Message, Notice, Outcome, QueueSpec, Reply, Request, Value, field};
 use service::State;
 
 fn dead_lettering(name: &str, to: &str, arguments: &[(&str, Value)]) -> QueueSpec {
@@ -287,4 +287,61 @@ fn a_byte_limit_indexes_only_messages_of_unknown_size() {
     f.crash();
     f.fill("q", 2_010..2_020);
     assert_eq!(f.take_all("q"), Vec::from_iter(20..2_020));
+}
+
+/// Rejects many times the read-ahead, and deletes the queue before it has forwarded any.
+fn reject_and_delete(f: &mut Fixture, is_auto_delete: bool) {
+    f.fill("q", 0..500);
+    let consumer = f.consume(from("q"));
+    assert_eq!(f.received(consumer).len(), 500);
+    (1..=500).for_each(|tag| f.settle(tag, Outcome::Reject));
+    if is_auto_delete {
+        f.reconnect();
+    } else {
+        f.ok(deletion("q"));
+    }
+    assert_eq!(f.count("q"), Err(ErrorKind::NotFound));
+}
+
+#[test]
+fn a_deleted_queue_forwards_all_its_dead_letters() {
+    for (is_auto_delete, is_blocked, is_redeclared) in
+        [(false, false, false), (true, false, false), (true, false, true), (false, true, false), (true, true, false)]
+    {
+        let mut f = Fixture::new(1);
+        f.declare(durable("dead", &[]));
+        f.declare(QueueSpec { is_auto_delete, ..dead_lettering("q", "dead", &[]) });
+        f.host.env.topics.by_name.get_mut("dead").unwrap().refusal =
+            is_blocked.then_some(service::ErrorKind::QuotaExceeded);
+        reject_and_delete(&mut f, is_auto_delete);
+        if is_redeclared {
+            f.declare(durable("q", &[]));
+            assert_eq!(f.ok(deletion("q")), Reply::Removed { messages: 0 });
+        }
+        f.elapse(10_000);
+        f.host.env.topics.by_name.get_mut("dead").unwrap().refusal = None;
+        f.elapse(1_000);
+        let mut stored = f.take_all("dead");
+        stored.sort_unstable();
+        assert_eq!(stored, Vec::from_iter(0..500));
+        assert_eq!(f.topics(), ["dead"]);
+        assert_eq!(["cache_bytes", "pending_bytes", "dead_letters_dropped_total"].map(|name| f.metric(name)), [0; 3]);
+    }
+}
+
+#[test]
+fn a_deleted_queue_waits_for_a_missing_target_unless_its_name_is_needed() {
+    for (declared, waited_ms, dropped) in [("dead", 30_000, 0), ("q", 30_000, 500), ("dead", 600_000, 500)] {
+        let arguments = [("x-dead-letter-strategy", "at-least-once".into()), ("x-overflow", "reject-publish".into())];
+        let mut f = Fixture::new(1);
+        f.declare(dead_lettering("q", "dead", &arguments));
+        reject_and_delete(&mut f, false);
+        f.elapse(waited_ms);
+        f.with(|vhost, channel, env| vhost.request(channel, 0, Request::DeclareQueue(durable(declared, &[])), env));
+        f.elapse(6_000);
+        assert_eq!(take_notices(|notice| matches!(notice, Notice::Reply { .. })).len(), 1);
+        assert_eq!((f.count(declared), f.metric("dead_letters_dropped_total")), (Ok(500 - dropped), dropped));
+        assert_eq!(f.has_warned("the deleted queue 'q' drops"), dropped > 0);
+        assert_eq!(f.topics(), [declared]);
+    }
 }
