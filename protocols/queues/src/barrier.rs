@@ -69,7 +69,7 @@ pub(crate) struct Barrier {
     pub sync_deadline: Mono,
     /// Messages are discarded as they arrive.
     pub is_purging: bool,
-    /// The purge spares what the service publishes later: it takes long, and an operator's request returns at once.
+    /// The purge spares what is published later: it takes long, and an operator's request returns at once.
     pub purge_through_ms: u64,
     pub purged: u64,
     /// The entries that the sync has not brought.
@@ -109,6 +109,11 @@ impl Barrier {
         let only_gets =
             !self.round.is_empty() && self.round.iter().all(|operation| matches!(operation, Operation::Get { .. }));
         only_gets && self.synced_through == self.last_publish && now < self.sync_deadline
+    }
+
+    /// Whether a purge discards an arriving message. Other producers set the publish time, and one in the future proves nothing.
+    pub(crate) fn purges(&self, publish_time_ms: u64, is_own: bool, now_ms: u64) -> bool {
+        self.is_purging && (publish_time_ms <= self.purge_through_ms || (!is_own && publish_time_ms > now_ms))
     }
 
     pub(crate) fn pause_at(&self) -> Option<Mono> {

@@ -210,7 +210,7 @@ impl Queue {
             inherited.count -= u64::from(is_counted);
             is_counted || (!is_own && publish_time_ms <= inherited.before_ms)
         });
-        if self.barrier.is_purging && !(is_own && publish_time_ms > self.barrier.purge_through_ms) {
+        if self.barrier.purges(publish_time_ms, is_own, env.now().wall_ms) {
             self.barrier.purged += 1;
             return env.ack(reader, id);
         }

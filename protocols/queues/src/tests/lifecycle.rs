@@ -142,11 +142,15 @@ fn a_queue_expires_only_after_forwarding_its_dead_letters() {
 fn a_purge_spares_what_is_published_while_it_reads_the_backlog() {
     let mut f = Fixture::with_queue(&[]);
     f.fill("q", 0..2_000);
+    f.host.settle();
+    let start_ms = f.host.env.now.wall_ms;
+    f.host.env.topics.append("q", mapping::encode(&numbered("", -3)), start_ms + 60_000, false).unwrap();
     f.admin(true, "queues/q/messages", &[]);
     f.host.step();
     f.host.env.now.wall_ms += 1;
+    f.host.env.topics.append("q", mapping::encode(&numbered("", -2)), start_ms + 1, false).unwrap();
     assert_eq!(f.publish("", numbered("q", -1)), Ok(true));
-    assert_eq!(f.take_all("q"), [-1]);
+    assert_eq!(f.take_all("q"), [-2, -1]);
 }
 
 #[test]
