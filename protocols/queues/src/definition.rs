@@ -33,7 +33,7 @@ pub(crate) struct QueueDefinition {
     pub owns_topic: bool,
     /// After a restart, its messages count as redelivered.
     pub was_consumed: bool,
-    /// Rejected messages move to the default dead-letter queue: its creator had no way to name another.
+    /// Rejected messages, and persistent ones that expire, move to the default dead-letter queue: its creator had no way to name another.
     pub keeps_rejected: bool,
     /// Unlike `was_consumed`, it ignores `basic.get`, as auto-delete does.
     pub had_consumer: bool,

@@ -230,6 +230,7 @@ impl Queue {
         let entry = Entry {
             key: self.window.next_key(rank),
             ttl_ms: message.ttl_ms.into_iter().chain(settings.message_ttl_ms).min().unwrap_or(u64::MAX),
+            is_persistent: message.delivery_mode == Some(mapping::PERSISTENT),
             slot: cache.insert(message, size),
             reader,
             id,
@@ -289,12 +290,11 @@ impl Queue {
     }
 
     pub(crate) fn discard(&mut self, entry: Entry, reason: Reason, cache: &mut Cache, env: &mut dyn Env) {
-        match self.definition.settings.dead_letter_exchange {
-            Some(_) => self.window.push_dead(entry, reason),
-            None if self.definition.keeps_rejected && reason == Reason::Rejected => {
-                self.window.push_dead(entry, reason)
-            }
-            None => self.ack(&entry, cache, env),
+        let is_kept = self.definition.keeps_rejected && (reason == Reason::Rejected || entry.is_persistent);
+        if is_kept || self.definition.settings.dead_letter_exchange.is_some() {
+            self.window.push_dead(entry, reason);
+        } else {
+            self.ack(&entry, cache, env);
         }
     }
 

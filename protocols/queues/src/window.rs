@@ -44,6 +44,7 @@ pub(crate) struct Entry {
     pub requeued_as: u64,
     pub delivery_count: u32,
     pub is_redelivered: bool,
+    pub is_persistent: bool,
     /// Set when it becomes a dead letter.
     pub reason: Option<Reason>,
 }

@@ -9,6 +9,7 @@ use crate::codec::encode::{Binary, Composite, Described, Encode, Map, NULL};
 use crate::codec::performative::{Outcome, RECEIVER};
 use crate::error::condition;
 use crate::limits::LINK_CREDIT;
+use std::time::Duration;
 
 #[test]
 fn credit_counts_messages_in_flight_and_a_drain_uses_it_up() {
@@ -145,6 +146,20 @@ fn a_refused_message_moves_to_the_default_dead_letter_queue_and_ends_there() {
         fixture.exchange(&[settle(0, 1, &Outcome::Rejected)]);
         fixture.host.crash();
         assert_eq!(fixture.remaining("ActiveMQ.DLQ").messages(), []);
+    }
+}
+
+#[test]
+fn a_persistent_message_that_expires_moves_to_the_default_dead_letter_queue() {
+    for (address, durability, expected) in [("q", 0u32, 1), ("topic://t", 2, 1), ("topic://t", 0, 0)] {
+        let mut fixture = Fixture::new(1);
+        fixture.exchange(&[attach_source(1, &Composite(d::SOURCE, &[&address, &durability])), producer(0, address)]);
+        for (id, is_durable, body) in [(0, false, "transient"), (1, true, "persistent")] {
+            let header = Composite(d::HEADER, &[&is_durable, NULL, &100u32]).to_bytes();
+            fixture.exchange(&[transfer(0, id, NULL, &[header, text(body)].concat())]);
+        }
+        fixture.host.elapse(Duration::from_secs(1));
+        assert_eq!(fixture.remaining("ActiveMQ.DLQ").messages(), vec![("persistent", 0); expected], "{address}");
     }
 }
 
