@@ -94,6 +94,11 @@ impl Consumer {
         prefetch.saturating_sub(self.unsettled).min(self.credit.unwrap_or(u32::MAX))
     }
 
+    /// Empty without one.
+    pub(crate) fn selector(&self) -> &str {
+        self.spec.selector.as_deref().unwrap_or("")
+    }
+
     pub(crate) fn is_presettled(&self) -> bool {
         self.spec.is_auto_ack || self.spec.is_browser
     }

@@ -89,6 +89,9 @@ pub(crate) fn cancel(parts: &mut Parts, handle: ConsumerHandle, env: &mut dyn En
     let Some(queue) = consumer.queue.and_then(|id| parts.queues.get_mut(id)) else { return };
     let id = queue.id;
     queue.rotation.remove(handle);
+    if queue.groups.release(handle, consumer.selector()) {
+        queue.rotation.wake_starved();
+    }
     queue.used_at = env.now().mono;
     parts.schedule.wake(id);
     if queue.definition.settings.is_auto_delete && queue.rotation.consumers.is_empty() && !consumer.spec.is_browser {

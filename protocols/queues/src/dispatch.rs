@@ -73,11 +73,12 @@ fn expire(parts: &mut Parts, id: QueueId, key: Key, env: &mut dyn Env) -> Option
 /// Gives the next consumer its turn. `None` if there is no message or no such consumer.
 fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option<Progress> {
     let queue = parts.queues.get_mut(id)?;
-    let head = queue.window.head()?.key;
+    let (head, group) = queue.window.head().map(|head| (head.key, head.group))?;
     let handle = queue.rotation.next(queue.window.sequence)?;
     let consumer = parts.channels.consumers.get(&handle)?;
     let (channel, is_browser) = (consumer.channel, consumer.spec.is_browser);
-    let is_selective = is_browser || consumer.rule.is_some();
+    let is_others_group = group.is_some_and(|group| !queue.groups.allows(group, handle, consumer.selector()));
+    let is_selective = is_browser || consumer.rule.is_some() || is_others_group;
     let recipient = Recipient { channel, consumer: Some(handle), is_settled: consumer.is_presettled(), is_browser };
     let previous = queue.rotation.last_recipient.filter(|other| *other != handle);
     let awaits_handover = queue.definition.settings.is_single_active
@@ -96,14 +97,18 @@ fn offer(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option<Progress> 
         Ok(found) => found,
         Err(progress) => return Some(progress),
     };
-    parts.queues.get_mut(id)?.rotation.end_turn(handle);
+    let queue = parts.queues.get_mut(id)?;
+    queue.rotation.end_turn(handle);
+    if let Some(group) = queue.window.get(key)?.group.filter(|_| !is_browser) {
+        queue.groups.assign(group, handle, parts.channels.consumers.get(&handle)?.selector());
+    }
     let delivery = deliver(parts, id, key, message, &recipient, env)?;
     parts.notices.push_back(Notice::Deliver { channel, consumer: handle, delivery });
     end_drain_without_credit(parts, handle);
     Some(Progress::Made)
 }
 
-/// Shows a selector or a browser its next message, and returns that if it matches.
+/// Shows a consumer that skips messages its next one, and returns that if the consumer takes it.
 fn examine(
     parts: &mut Parts,
     id: QueueId,
@@ -111,9 +116,13 @@ fn examine(
     env: &mut dyn Env,
 ) -> Option<Result<(Key, Arc<Message>), Progress>> {
     let (queue, consumer) = (parts.queues.get_mut(id)?, parts.channels.consumers.get_mut(&handle)?);
-    let requeued = queue.window.next_requeued_for(&consumer.cursor).filter(|_| !consumer.spec.is_browser);
+    let is_browser = consumer.spec.is_browser;
+    if !is_browser {
+        consumer.cursor.set_epoch(queue.groups.epoch);
+    }
+    let requeued = queue.window.next_requeued_for(&consumer.cursor).filter(|_| !is_browser);
     let Some(entry) = requeued.or_else(|| queue.window.next_for(&consumer.cursor)) else {
-        queue.rotation.starve(handle);
+        queue.rotation.starve(handle, is_browser || consumer.rule.is_some());
         return Some(Err(Progress::Made));
     };
     let (key, is_requeued) = (entry.key, requeued.is_some());
@@ -125,13 +134,19 @@ fn examine(
     if queue.rule.is_some() && queue.filtered.beyond(key).is_none() {
         return Some(Err(Progress::Made));
     }
-    let Some(message) = queue.window.message(key, &parts.cache, env) else { return Some(Err(Progress::Reloading)) };
+    let is_allowed = is_browser || entry.group.is_none_or(|group| queue.groups.allows(group, handle, consumer.selector()));
+    let message = if is_allowed { queue.window.message(key, &parts.cache, env) } else { None };
+    if is_allowed && message.is_none() {
+        return Some(Err(Progress::Reloading));
+    }
     let entry = queue.window.get(key)?;
     if is_requeued {
         consumer.cursor.pass_requeued(entry);
     } else {
         consumer.cursor.pass(entry);
     }
+    // It keeps its turn, so that a new group goes to the consumer that has waited longest.
+    let Some(message) = message else { return Some(Err(Progress::Made)) };
     let (is_match, work) = consumer.rule.as_ref().map_or((true, 0), |rule| filter::evaluate(rule, &message));
     parts.schedule.spend(work);
     queue.rotation.end_turn(handle);

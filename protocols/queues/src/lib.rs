@@ -32,6 +32,7 @@ mod error;
 mod exchanges;
 mod filter;
 mod forward;
+mod groups;
 mod host;
 mod lifecycle;
 mod limits;

@@ -6,6 +6,7 @@ use crate::barrier::{Barrier, Operation, Stage};
 use crate::cache::Cache;
 use crate::definition::{Overflow, QueueDefinition};
 use crate::error::Error;
+use crate::groups::{Bucket, Groups};
 use crate::limits::{
     DEAD_LETTERS_MAX, INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX,
 };
@@ -85,6 +86,7 @@ pub(crate) struct Queue {
     pub rule: Option<Rule>,
     pub filtered: Cursor,
     pub rotation: Rotation,
+    pub groups: Groups,
     pub unsettled: u64,
     /// Of its dead letters in the outbox.
     pub forwarding_bytes: usize,
@@ -130,7 +132,7 @@ impl Queue {
     /// Whether it must index its whole backlog to choose or drop the right messages.
     pub(crate) fn needs_index(&self) -> bool {
         let needs_sizes = self.definition.settings.max_bytes.is_some() && self.backlog.has_unknown_sizes();
-        self.has_priorities() || needs_sizes || self.rotation.has_starved()
+        self.has_priorities() || needs_sizes || self.rotation.searches_backlog()
     }
 
     /// The messages that wait for a consumer. It is an estimate if other producers send batches.
@@ -231,6 +233,7 @@ impl Queue {
             key: self.window.next_key(rank),
             ttl_ms: message.ttl_ms.into_iter().chain(settings.message_ttl_ms).min().unwrap_or(u64::MAX),
             is_persistent: message.delivery_mode == Some(mapping::PERSISTENT),
+            group: message.group_id.as_deref().filter(|id| !id.is_empty() && !settings.is_single_active).map(Bucket::of),
             slot: cache.insert(message, size),
             reader,
             id,

@@ -20,9 +20,9 @@ pub(crate) struct Rotation {
     ranking: BTreeSet<(Reverse<i64>, ConsumerHandle)>,
     /// Of the last delivery. A single active consumer takes over only when this one has settled its messages, or has left.
     pub last_recipient: Option<ConsumerHandle>,
-    /// Selectors and browsers that have examined the whole window, as of `starved_at`.
-    starved: BTreeSet<ConsumerHandle>,
-    starved_at: u64,
+    /// Consumers that have examined the whole window, as of `starved_at`. Those with `true` search the whole backlog.
+    starved: BTreeSet<(bool, ConsumerHandle)>,
+    starved_at: Option<u64>,
     pub exclusive: Option<ConsumerHandle>,
 }
 
@@ -63,7 +63,8 @@ impl Rotation {
             self.ranking.remove(&(priority, handle));
         }
         self.consumers.remove(&handle);
-        self.starved.remove(&handle);
+        self.starved.remove(&(false, handle));
+        self.starved.remove(&(true, handle));
         self.exclusive.take_if(|own| *own == handle);
         // It may be the single active consumer now.
         self.enter_preferred();
@@ -87,19 +88,23 @@ impl Rotation {
         self.order.insert(*place, handle);
     }
 
-    pub(crate) fn starve(&mut self, handle: ConsumerHandle) {
+    pub(crate) fn starve(&mut self, handle: ConsumerHandle, searches_backlog: bool) {
         self.leave(handle);
-        self.starved.insert(handle);
+        self.starved.insert((searches_backlog, handle));
     }
 
-    pub(crate) fn has_starved(&self) -> bool {
-        !self.starved.is_empty()
+    pub(crate) fn wake_starved(&mut self) {
+        self.starved_at = None;
+    }
+
+    pub(crate) fn searches_backlog(&self) -> bool {
+        self.starved.last().is_some_and(|(searches_backlog, _)| *searches_backlog)
     }
 
     /// The next consumer, given the window's sequence.
     pub(crate) fn next(&mut self, sequence: u64) -> Option<ConsumerHandle> {
-        if std::mem::replace(&mut self.starved_at, sequence) != sequence {
-            std::mem::take(&mut self.starved).into_iter().for_each(|handle| self.enter(handle));
+        if self.starved_at.replace(sequence) != Some(sequence) {
+            std::mem::take(&mut self.starved).into_iter().for_each(|(_, handle)| self.enter(handle));
         }
         self.waiting().next()
     }

@@ -5,6 +5,7 @@ mod consumers;
 mod crashes;
 mod dead_letters;
 mod fixture;
+mod groups;
 mod lifecycle;
 mod mapping;
 mod permissions;

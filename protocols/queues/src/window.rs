@@ -1,6 +1,7 @@
 //! The index of the messages that a queue has read and not delivered, in delivery order.
 
 use crate::cache::{Cache, Slot};
+use crate::groups::Bucket;
 use crate::limits::CACHE_BYTES_MAX;
 use crate::mapping;
 use crate::message::Message;
@@ -45,18 +46,27 @@ pub(crate) struct Entry {
     pub delivery_count: u32,
     pub is_redelivered: bool,
     pub is_persistent: bool,
+    pub group: Option<Bucket>,
     /// Set when it becomes a dead letter.
     pub reason: Option<Reason>,
 }
 
-/// How far a selector or a browser has looked, so that it examines no message twice.
+/// How far a consumer that skips messages has looked, so that it examines no message twice.
 #[derive(Default)]
 pub(crate) struct Cursor {
     by_level: BTreeMap<u64, Key>,
     requeued: u64,
+    epoch: u64,
 }
 
 impl Cursor {
+    /// Starts again if the epoch of the queue's groups has changed.
+    pub(crate) fn set_epoch(&mut self, epoch: u64) {
+        if self.epoch != epoch {
+            *self = Self { epoch, ..Self::default() };
+        }
+    }
+
     pub(crate) fn pass(&mut self, entry: &Entry) {
         let next = self.by_level.entry(entry.key.level()).or_default();
         *next = Key(entry.key.0 + 1).max(*next);
