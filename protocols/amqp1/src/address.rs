@@ -68,14 +68,22 @@ impl Address {
         !matches!(self, Self::Exchange { .. }) && self.name().starts_with("amq.gen-")
     }
 
-    /// About a name that has a special meaning in ActiveMQ.
-    pub(crate) fn warning(&self) -> Option<String> {
+    /// The feature that ActiveMQ would see in the name, and what replaces it.
+    pub(crate) fn activemq_feature(&self, is_source: bool) -> Option<(&'static str, &'static str)> {
         let (Self::Queue(name) | Self::Topic(name)) = self else { return None };
-        let is_special = name.contains([',', '?'])
-            || name.split('.').any(|word| matches!(word, "*" | ">" | "#" | "VirtualTopic"))
-            || name.starts_with("ActiveMQ.Advisory.");
-        let rule = "wildcard, composite, virtual and advisory destinations and their options are not supported";
-        is_special.then(|| format!("address '{name:.255}' is taken as a plain name: {rule}; use an exchange"))
+        let is_queue = matches!(self, Self::Queue(_));
+        let has_wildcard = name.split('.').any(|word| matches!(word, "*" | ">" | "#"));
+        let has_options = name.split_once('?').is_some_and(|(_, options)| options.contains('='));
+        let is_virtual = is_queue && name.starts_with("Consumer.") && name.split('.').nth(2) == Some("VirtualTopic");
+        let is_advisory = !is_queue && name.starts_with("ActiveMQ.Advisory.");
+        let features = [
+            (name.contains(','), "composite destinations", "use a link for each, or a fanout exchange"),
+            (has_options, "destination options", "set them on the connection factory"),
+            (is_source && has_wildcard, "wildcards", "bind a queue to a topic exchange"),
+            (is_source && is_virtual, "virtual topics", "use a shared durable subscription of the topic"),
+            (is_source && is_advisory, "advisory topics", "use the admin API"),
+        ];
+        features.into_iter().find_map(|(applies, feature, remedy)| applies.then_some((feature, remedy)))
     }
 
     /// The request that creates it on first use.

@@ -57,6 +57,22 @@ impl Context<'_> {
         self.vhost.request(channel, LINK_TOKEN, request, self.env);
     }
 
+    /// Refuses a name that ActiveMQ would not take literally, because its link would silently miss messages. A path and the name of
+    /// an existing queue are literal.
+    pub(crate) fn parse_address(&mut self, text: &str, is_topic: bool, is_source: bool) -> Result<Address> {
+        let address = Address::parse(text, is_topic)?;
+        let Some((feature, remedy)) = address.activemq_feature(is_source).filter(|_| !text.starts_with('/')) else {
+            return Ok(address);
+        };
+        let rule = format!("{feature} are not supported; {remedy}");
+        if matches!(&address, Address::Queue(name) if self.vhost.queue_length(name).is_some()) {
+            self.vhost.warn(format!("address '{text:.255}' is taken as the name of a queue: {rule}"), self.env);
+            return Ok(address);
+        }
+        let text = format!("address '{text:.100}': {rule}. For a literal name, use /queues/NAME or /topics/NAME");
+        Err(Error::new(condition::NOT_IMPLEMENTED, text))
+    }
+
     /// Fails for a temporary queue or topic that has been deleted.
     pub(crate) fn check_temporary(&self, address: &Address) -> Result {
         if address.is_temporary() && self.vhost.queue_length(address.name()).is_none() {

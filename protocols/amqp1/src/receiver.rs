@@ -13,14 +13,12 @@ use crate::limits::{LINK_CREDIT, METADATA_BYTES_MAX};
 use crate::message::{self, Sections};
 use crate::transactions::Transactions;
 use crate::window::{LinkFlow, Window};
-use queues::{ChannelId, Message, field};
+use queues::{ChannelId, Message};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// How many prepared topics an anonymous link remembers.
 const RELAY_TOPICS_MAX: usize = 1_000;
-/// The properties with which ActiveMQ repeats a message.
-const REPEATING_SCHEDULE: [&str; 2] = ["AMQ_SCHEDULED_CRON", "AMQ_SCHEDULED_REPEAT"];
 
 pub(crate) enum Target {
     Fixed(Address),
@@ -153,17 +151,12 @@ impl Receiver {
             Target::Coordinator => return self.control(incoming, &sections, transactions, context),
             Target::Fixed(address) => (address.clone(), true),
             Target::Relay(topics) => {
-                let address = sections.address()?;
+                let address = sections.address(context)?;
                 let is_prepared = matches!(&address, Address::Topic(name) if topics.contains_key(name));
                 (address, is_prepared)
             }
         };
         let message = message::decode(&sections, &address, context)?;
-        if let Some(name) = REPEATING_SCHEDULE.into_iter().find(|name| field(&message.headers, name).is_some()) {
-            let text =
-                format!("property '{name}' of a message to '{:.255}' is ignored; it is delivered once", address.name());
-            context.vhost.warn(text, context.env);
-        }
         if !is_prepared && let Some(request) = context.prepare_target(&address)? {
             let memory = context.peer.budget.reserve(message.size())?;
             self.waiting = Some(Box::new((incoming, address, message, memory)));

@@ -40,6 +40,10 @@ impl Setup {
     ) -> Result<Progress> {
         let absent = Terminus::default();
         let terminus = attach.terminus.as_ref().unwrap_or(&absent);
+        if let Some(key) = terminus.unsupported_filter {
+            let text = format!("filter '{key:.100}' is not supported; use one apache.org:selector-filter:string");
+            return Err(Error::new(condition::NOT_IMPLEMENTED, text));
+        }
         let is_topic = terminus.has("topic") || terminus.has("temporary-topic");
         if terminus.is_dynamic && self.temporary.is_none() {
             match reply.take() {
@@ -49,11 +53,10 @@ impl Setup {
         }
         let address = match &self.temporary {
             Some(name) => Some(Address::named(name.clone(), is_topic)),
-            None => terminus.address.map(|text| Address::parse(text, is_topic)).transpose()?,
+            None => {
+                terminus.address.map(|text| context.parse_address(text, is_topic, attach.role == RECEIVER)).transpose()?
+            }
         };
-        if let Some(warning) = address.as_ref().and_then(Address::warning) {
-            context.vhost.warn(warning, context.env);
-        }
         if attach.role == RECEIVER {
             return self.advance_source(attach, channel, address, reply, context);
         }

@@ -122,6 +122,8 @@ pub(crate) struct Terminus<'a> {
     pub(crate) selector: Option<(&'a str, &'a str)>,
     /// The key of the filter.
     pub(crate) no_local: Option<&'a str>,
+    /// The key of a filter that would not be applied.
+    pub(crate) unsupported_filter: Option<&'a str>,
     pub(crate) default_outcome: Option<Outcome>,
     /// Only those that are supported.
     pub(crate) capabilities: Vec<&'static str>,
@@ -147,10 +149,14 @@ impl<'a> Terminus<'a> {
             ..Self::default()
         };
         for (key, filter) in fields.values[7].entries() {
-            match filter.described() {
-                Some((SELECTOR_FILTER, text)) => terminus.selector = key.get().zip(text.get()),
-                Some((NO_LOCAL_FILTER, _)) => terminus.no_local = key.get(),
-                _ => (),
+            let key: &str = key.get().unwrap_or_default();
+            match (filter.described(), filter.get::<&str>()) {
+                (Some((SELECTOR_FILTER, _)), Some(text)) if terminus.selector.is_none() => {
+                    terminus.selector = Some((key, text));
+                }
+                (Some((NO_LOCAL_FILTER, _)), _) => terminus.no_local = Some(key),
+                _ if filter.is_null() => (),
+                _ => terminus.unsupported_filter = Some(key),
             }
         }
         Ok(terminus)

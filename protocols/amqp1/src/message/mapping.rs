@@ -40,6 +40,7 @@ pub(crate) fn decode(sections: &Sections<'_>, to: &Address, context: &Context<'_
     check_size("body", payload.len(), context.env.message_bytes_max())?;
     let headers = to_table(sections.application_properties);
     let mut headers = headers.ok_or_else(|| Error::decode("an application property has an invalid name or value"))?;
+    check_schedule(sections, &headers)?;
     if matches!(to, Address::Exchange { .. }) {
         add_routing_annotations(sections, &mut headers);
     }
@@ -114,9 +115,27 @@ fn check_user<'a>(user_id: Option<&'a [u8]>, role: &str) -> Result<Option<&'a [u
     Ok(user_id)
 }
 
+/// Refuses the schedules of ActiveMQ that one delay cannot express.
+fn check_schedule(sections: &Sections<'_>, headers: &[(String, Value)]) -> Result {
+    let is_set = |value: &Value| {
+        *value != Value::Null && value.as_i64() != Some(0) && !matches!(value.as_str(), Some("" | "0"))
+    };
+    for (property, annotation) in
+        [("AMQ_SCHEDULED_CRON", "x-opt-delivery-cron"), ("AMQ_SCHEDULED_REPEAT", "x-opt-delivery-repeat")]
+    {
+        let annotated = sections.annotation(annotation).and_then(Encoded::get::<Value>);
+        if field(headers, property).into_iter().chain(&annotated).any(is_set) {
+            let text = format!("{property} and {annotation} are not supported; send a delayed message for each time");
+            return Err(Error::new(condition::NOT_IMPLEMENTED, text));
+        }
+    }
+    Ok(())
+}
+
 fn delivery_time(sections: &Sections<'_>, headers: &[(String, Value)], now_ms: u64) -> Option<u64> {
     let milliseconds = |value: &Value| match *value {
         Value::Timestamp(ms) => u64::try_from(ms).ok(),
+        Value::Text(ref text) => text.parse().ok(),
         _ => value.as_i64()?.try_into().ok(),
     };
     let annotation = |name| milliseconds(&sections.annotation(name)?.get()?);

@@ -6,6 +6,7 @@ use crate::codec::descriptor::{
     AMQP_SEQUENCE, AMQP_VALUE, APPLICATION_PROPERTIES, DATA, DELIVERY_ANNOTATIONS, FOOTER, HEADER, MESSAGE_ANNOTATIONS,
     PROPERTIES,
 };
+use crate::context::Context;
 use crate::error::{Error, Result, condition};
 use crate::limits::{BODY_SECTIONS_MAX, BODY_VALUES_MAX, METADATA_BYTES_MAX, METADATA_VALUES_MAX};
 use serde_amqp::Value;
@@ -107,11 +108,11 @@ impl<'a> Sections<'a> {
     }
 
     /// The destination of a message on an anonymous link.
-    pub(crate) fn address(&self) -> Result<Address> {
+    pub(crate) fn address(&self, context: &mut Context<'_>) -> Result<Address> {
         let missing = || Error::invalid_field("a message on a link without a target address needs the property 'to'");
         // JMS marks topics with 1, and temporary topics with 3.
         let is_topic = matches!(self.annotation("x-opt-jms-dest").and_then(Encoded::scalar), Some(Value::Byte(1 | 3)));
-        Address::parse(self.properties.optional(property::TO)?.ok_or_else(missing)?, is_topic)
+        context.parse_address(self.properties.optional(property::TO)?.ok_or_else(missing)?, is_topic, false)
     }
 
     /// The body of a message to the transaction coordinator.

@@ -5,7 +5,7 @@ use super::fixture::{
 };
 use crate::codec::decode::Fields;
 use crate::codec::descriptor as d;
-use crate::codec::encode::{Binary, Composite, Described, Encode, Map, NULL};
+use crate::codec::encode::{Binary, Composite, Described, Encode, Map, NULL, Raw};
 use crate::codec::performative::{Outcome, RECEIVER};
 use crate::error::condition;
 use crate::limits::LINK_CREDIT;
@@ -185,15 +185,64 @@ fn the_consumer_with_the_higher_priority_gets_the_messages() {
 }
 
 #[test]
-fn activemq_features_without_an_effect_are_logged() {
+fn an_address_that_activemq_would_not_take_literally_is_refused() {
+    let refused = Some(condition::NOT_IMPLEMENTED);
+    for (address, as_source, as_target) in [
+        ("a,b", refused, refused),
+        ("topic://a,b", refused, refused),
+        ("a?consumer.exclusive=true", refused, refused),
+        ("a.>", refused, None),
+        ("topic://a.*.c", refused, None),
+        ("Consumer.A.VirtualTopic.Orders", refused, None),
+        ("topic://ActiveMQ.Advisory.Queue", refused, None),
+        ("topic://VirtualTopic.Orders", None, None),
+        ("a*b?", None, None),
+        ("/queues/a,b", None, None),
+        ("/topics/a.>", None, None),
+    ] {
+        assert_eq!(Fixture::new(1).exchange(&[consumer(0, address)]).condition(d::DETACH), as_source, "{address}");
+        assert_eq!(Fixture::new(1).exchange(&[producer(0, address)]).condition(d::DETACH), as_target, "{address}");
+        let message = [Composite(d::PROPERTIES, &[NULL, NULL, &address]).to_bytes(), text("a")].concat();
+        let relayed = Fixture::new(1).exchange(&[producer(0, ""), transfer(0, 0, NULL, &message)]);
+        assert_eq!(relayed.condition(d::DISPOSITION), as_target, "{address}");
+    }
+}
+
+#[test]
+fn the_name_of_an_existing_queue_is_literal() {
     let mut fixture = Fixture::new(1);
-    let repeated = Described(d::APPLICATION_PROPERTIES, &{
-        let mut properties = Map::default();
-        properties.insert(&"AMQ_SCHEDULED_REPEAT", &3i32);
-        properties
-    })
-    .to_bytes();
-    fixture.exchange(&[producer(0, "a.b"), consumer(1, "a.>"), transfer(0, 0, NULL, &[repeated, text("a")].concat())]);
-    let [address, property] = &fixture.host.env.warnings[..] else { panic!("{:?}", fixture.host.env.warnings) };
-    assert!(address.contains("'a.>'") && property.contains("AMQ_SCHEDULED_REPEAT"));
+    fixture.fill("/queues/a,b", &["a"]);
+    assert_eq!(fixture.remaining("a,b").messages(), [("a", 0)]);
+    assert!(matches!(&fixture.host.env.warnings[..], [warning] if warning.contains("composite")));
+}
+
+#[test]
+fn a_filter_that_would_not_be_applied_is_refused() {
+    let (selector, refused) = (Described(d::SELECTOR_FILTER, &"n IS NULL"), Some(condition::NOT_IMPLEMENTED));
+    for (filters, expected) in [
+        (Map::of(&[("selector", &selector), ("unset", NULL)]), None),
+        (Map::of(&[("topic-binding", &Described(0x468c_0000_0001, &"a.*"))]), refused),
+        (Map::of(&[("not-described", &"n = 1")]), refused),
+        (Map::of(&[("not-text", &Described(d::SELECTOR_FILTER, &Binary(b"n = 1")))]), refused),
+        (Map::of(&[("first", &selector), ("second", &selector)]), refused),
+    ] {
+        let source = Composite(d::SOURCE, &[&"q", NULL, NULL, NULL, NULL, NULL, NULL, &filters]).to_bytes();
+        assert_eq!(Fixture::new(1).exchange(&[attach_source(0, &Raw(&source))]).condition(d::DETACH), expected);
+    }
+}
+
+#[test]
+fn a_repeating_schedule_is_refused() {
+    let refused = Some(condition::NOT_IMPLEMENTED);
+    for (section, entries, expected) in [
+        (d::APPLICATION_PROPERTIES, Map::of(&[("AMQ_SCHEDULED_REPEAT", &3i32)]), refused),
+        (d::APPLICATION_PROPERTIES, Map::of(&[("AMQ_SCHEDULED_CRON", &"0 * * * *")]), refused),
+        (d::MESSAGE_ANNOTATIONS, Map::of(&[("x-opt-delivery-repeat", &3i32)]), refused),
+        (d::APPLICATION_PROPERTIES, Map::of(&[("AMQ_SCHEDULED_REPEAT", &0i32)]), None),
+    ] {
+        let (mut fixture, message) = (Fixture::new(1), [Described(section, &entries).to_bytes(), text("a")].concat());
+        let sent = fixture.exchange(&[producer(0, "q"), transfer(0, 0, NULL, &message)]);
+        assert_eq!(sent.condition(d::DISPOSITION), expected);
+        assert_eq!(fixture.remaining("q").messages().len(), usize::from(expected.is_none()));
+    }
 }
