@@ -5,7 +5,7 @@ use crate::codec::descriptor::{BEGIN, CLOSE, END};
 use crate::codec::encode::Composite;
 use crate::codec::frame::{Frame, KEEP_ALIVE, Layer, write_frame};
 use crate::codec::performative::{Begin, Open, TransactionId};
-use crate::context::{Context, LINK_TOKEN, Peer, SETTLED_TOKEN};
+use crate::context::{Context, FLUSH_TOKEN, LINK_TOKEN, Peer, SETTLED_TOKEN};
 use crate::error::{Error, Result, condition};
 use crate::limits::{CHANNEL_MAX, IDLE_TIMEOUT};
 use crate::link::locate;
@@ -158,7 +158,7 @@ impl Connection {
         }
         let context = &mut Context { peer: &mut self.peer, vhost, env };
         match (notice, self.sessions.get_mut(&locate(channel).0)) {
-            (Notice::Reply { token, result, .. }, _) if token != LINK_TOKEN => {
+            (Notice::Reply { token, result, .. }, _) if token != LINK_TOKEN && token != FLUSH_TOKEN => {
                 self.transactions.on_stored(TransactionId(token), result.map(drop).map_err(Error::from));
             }
             (Notice::Confirm { token, result, .. }, _) if channel.label == COMMIT_LABEL => {

@@ -12,6 +12,9 @@ use service::{ClientId, Env};
 /// The token of a link's request. A transaction's token is its id.
 pub(crate) const LINK_TOKEN: u64 = 0;
 
+/// The token of a consumer's `FlushAcks`.
+pub(crate) const FLUSH_TOKEN: u64 = u64::MAX;
+
 /// The token of a pre-settled message. That of any other is its delivery id.
 pub(crate) const SETTLED_TOKEN: u64 = u64::MAX;
 

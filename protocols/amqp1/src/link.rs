@@ -5,7 +5,7 @@ use crate::codec::descriptor::DETACH;
 use crate::codec::encode::NULL;
 use crate::codec::frame::Frame;
 use crate::codec::performative::Attach;
-use crate::context::{Context, LINK_TOKEN};
+use crate::context::{Context, FLUSH_TOKEN, LINK_TOKEN};
 use crate::error::{Error, Result, condition};
 use crate::limits::ENDPOINT_BYTES;
 use crate::receiver::Receiver;
@@ -87,6 +87,11 @@ impl Link {
         context: &mut Context<'_>,
     ) -> Result {
         match (notice, &mut self.state) {
+            (Notice::Reply { token: FLUSH_TOKEN, result, .. }, State::Sender(sender)) => {
+                result?;
+                sender.on_flushed(window, context);
+            }
+            (Notice::Reply { token: FLUSH_TOKEN, .. }, _) => (),
             (Notice::Reply { result, .. }, State::Attaching(_)) => {
                 self.set_up(result.map(Some).map_err(Error::from), window, context)?;
             }

@@ -1,13 +1,14 @@
 //! The server's end of a link to a consumer: credit, and deliveries until they are settled.
 
 use crate::budget::Reservation;
+use crate::codec::descriptor::DISPOSITION;
 use crate::codec::encode::Binary;
-use crate::codec::performative::{Attach, Flow, Outcome};
-use crate::context::Context;
+use crate::codec::performative::{Attach, Flow, Outcome, SENDER, SETTLE_SECOND, State};
+use crate::context::{Context, FLUSH_TOKEN};
 use crate::error::{Error, Result, condition};
 use crate::message;
 use crate::window::{LinkFlow, Window};
-use queues::{ChannelId, ConsumerHandle, Delivery};
+use queues::{ChannelId, ConsumerHandle, Delivery, Request};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -42,6 +43,15 @@ pub(crate) struct Sender {
     unsent: VecDeque<Outgoing>,
     /// The tag for each delivery id.
     unsettled: BTreeMap<u32, u64>,
+    /// The consumer forgets a delivery only when the server has settled it.
+    settles_second: bool,
+    /// The deliveries whose outcomes the current `FlushAcks` covers, and those that came after it started.
+    flushing: Vec<(u32, State)>,
+    unflushed: Vec<(u32, State)>,
+}
+
+fn send_settlement(id: u32, state: State, window: &Window, context: &mut Context<'_>) {
+    context.send(window.session, DISPOSITION, &[&SENDER, &id, &id, &true, &state]);
 }
 
 impl Sender {
@@ -59,6 +69,9 @@ impl Sender {
             owes_flow: false,
             unsent: VecDeque::new(),
             unsettled: BTreeMap::new(),
+            settles_second: attach.receive_mode == Some(SETTLE_SECOND),
+            flushing: Vec::new(),
+            unflushed: Vec::new(),
         }
     }
 
@@ -148,6 +161,31 @@ impl Sender {
             Outcome::Released | Outcome::Modified { .. } => queues::Outcome::Release,
         };
         Some((self.unsettled.remove(&id)?, outcome))
+    }
+
+    /// Settles a delivery whose outcome has been applied. With `rcv-settle-mode` `second`, an acknowledgement must be durable first,
+    /// or a crash would deliver a message again that the consumer has forgotten.
+    pub(crate) fn confirm(&mut self, id: u32, state: State, window: &Window, context: &mut Context<'_>) {
+        if self.settles_second && state.transaction.is_none() {
+            self.unflushed.push((id, state));
+            self.flush(context);
+        } else {
+            send_settlement(id, state, window, context);
+        }
+    }
+
+    pub(crate) fn on_flushed(&mut self, window: &Window, context: &mut Context<'_>) {
+        for (id, state) in std::mem::take(&mut self.flushing) {
+            send_settlement(id, state, window, context);
+        }
+        self.flush(context);
+    }
+
+    fn flush(&mut self, context: &mut Context<'_>) {
+        if self.flushing.is_empty() && !self.unflushed.is_empty() {
+            self.flushing = std::mem::take(&mut self.unflushed);
+            context.vhost.request(self.channel, FLUSH_TOKEN, Request::FlushAcks, context.env);
+        }
     }
 
     /// Cancels the consumer, and releases its deliveries. They do not count as failed: JMS clients report those that the

@@ -182,23 +182,21 @@ impl Session {
         // Deliveries that start between two steps must stay unsettled.
         let Some(last) = self.window.last_delivered(first, last) else { return Ok(()) };
         for _ in 0..SETTLEMENTS_PER_STEP {
-            let Some((id, handle)) = self.window.pop_unsettled(first, last) else {
-                if !is_settled {
-                    context.send(self.window.session, DISPOSITION, &[&SENDER, &first, &last, &true, &state]);
-                }
-                return Ok(());
-            };
+            let Some((id, handle)) = self.window.pop_unsettled(first, last) else { return Ok(()) };
             let Link { state: State::Sender(sender), channel, .. } = attached(&mut self.links, handle)? else {
                 continue;
             };
             let Some((tag, outcome)) = sender.settle(id, state.outcome) else { continue };
-            let Some(transaction) = state.transaction else {
+            if let Some(transaction) = state.transaction {
+                transactions.add_settlement(transaction, *channel, tag, outcome).inspect_err(|_| {
+                    context.vhost.settle(*channel, tag, Outcome::Requeue, context.env);
+                })?;
+            } else {
                 context.vhost.settle(*channel, tag, outcome, context.env);
-                continue;
-            };
-            transactions.add_settlement(transaction, *channel, tag, outcome).inspect_err(|_| {
-                context.vhost.settle(*channel, tag, Outcome::Requeue, context.env);
-            })?;
+            }
+            if !is_settled {
+                sender.confirm(id, state, &self.window, context);
+            }
         }
         context.peer.unfinished = Some((self.window.session, Disposition { last, ..*disposition }));
         Ok(())

@@ -1,12 +1,12 @@
 //! Credit, windows, outcomes, and the lifetime of nodes and subscriptions.
 
 use super::fixture::{
-    Fixture, attach_source, begin, consumer, credit, detach, frame, frame_with, part, producer, settle, text, transfer,
+    Fixture, Responses, attach_source, begin, consumer, credit, detach, frame, frame_with, part, producer, settle, text, transfer,
 };
 use crate::codec::decode::Fields;
 use crate::codec::descriptor as d;
 use crate::codec::encode::{Binary, Composite, Described, Encode, Map, NULL, Raw};
-use crate::codec::performative::{Outcome, RECEIVER};
+use crate::codec::performative::{Outcome, RECEIVER, SETTLE_SECOND};
 use crate::error::condition;
 use crate::limits::LINK_CREDIT;
 use std::time::Duration;
@@ -244,5 +244,27 @@ fn a_repeating_schedule_is_refused() {
         let sent = fixture.exchange(&[producer(0, "q"), transfer(0, 0, NULL, &message)]);
         assert_eq!(sent.condition(d::DISPOSITION), expected);
         assert_eq!(fixture.remaining("q").messages().len(), usize::from(expected.is_none()));
+    }
+}
+
+#[test]
+fn a_delivery_that_the_server_has_settled_first_is_not_repeated_after_a_crash() {
+    for seed in 0..30 {
+        let mut fixture = Fixture::new(seed);
+        fixture.fill("q", &["a"; 10]);
+        let source = Composite(d::SOURCE, &[&"q"]);
+        let attach = frame(d::ATTACH, &[&"in", &1u32, &RECEIVER, NULL, &SETTLE_SECOND, &source]);
+        fixture.exchange(&[attach, credit(1, 0, 10)]);
+        let accept = frame(d::DISPOSITION, &[&RECEIVER, &0u32, &8u32, &false, &Outcome::Accepted]);
+        fixture.host.send(fixture.client, &accept);
+        let mut settled = Vec::new();
+        let is_complete = (0..1_000).any(|_| {
+            fixture.host.step();
+            settled.extend(Responses::parse(&fixture.host.receive(fixture.client)).fields::<u32>(d::DISPOSITION, 2));
+            settled.contains(&8)
+        });
+        fixture.host.crash();
+        assert_eq!((is_complete, fixture.remaining("q").messages().len()), (true, 1), "seed {seed}");
+        assert_eq!(settled, Vec::from_iter(0..9));
     }
 }
