@@ -88,11 +88,14 @@ pub(crate) fn encode(out: &mut Vec<u8>, message: &Message) {
 }
 
 fn encode_within(out: &mut Vec<u8>, message: &Message, headers_bytes_max: usize) {
-    let headers = message.headers_for(Dialect::V091);
+    let mut headers = message.headers_for(Dialect::V091);
+    for header in amqp1::annotation_headers(message) {
+        headers.to_mut().push(header);
+    }
     let mut long_ids = Vec::new();
     let correlation_id = short_id(message.correlation_id.as_ref(), "x-correlation-id", &mut long_ids);
     let message_id = short_id(message.message_id.as_ref(), "x-message-id", &mut long_ids);
-    let has_headers = !message.headers.is_empty() || !long_ids.is_empty() || message.extension(EMPTY_HEADERS).is_some();
+    let has_headers = !headers.is_empty() || !long_ids.is_empty() || message.extension(EMPTY_HEADERS).is_some();
     let headers = headers.iter().map(|(name, value)| (name.as_str(), value)).chain(long_ids);
     let put_id = |out: &mut Vec<u8>, id: Cow<'_, [u8]>| {
         out.push(id.len() as u8);

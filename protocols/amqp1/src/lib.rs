@@ -30,3 +30,4 @@ mod window;
 
 pub use connections::Connections;
 pub use handshake::{HELLO_TAG, handshake, handshake_with_certificate, is_header, namespace_of};
+pub use message::annotation_headers;

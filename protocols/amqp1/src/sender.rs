@@ -101,7 +101,7 @@ impl Sender {
     }
 
     pub(crate) fn deliver(&mut self, delivery: &Delivery, window: &mut Window, context: &mut Context<'_>) -> Result {
-        let (bytes, was_blocked) = (message::encode(delivery), !self.unsent.is_empty());
+        let (bytes, was_blocked) = (message::encode(delivery, context.env.now().wall_ms), !self.unsent.is_empty());
         let (size, limit) = (bytes.len(), self.message_bytes_max);
         let Delivery { tag, is_settled, .. } = *delivery;
         self.unsent.push_back(Outgoing { tag, is_settled, id: None, bytes, sent: 0, memory: None });

@@ -53,9 +53,10 @@ impl Setup {
         }
         let address = match &self.temporary {
             Some(name) => Some(Address::named(name.clone(), is_topic)),
-            None => {
-                terminus.address.map(|text| context.parse_address(text, is_topic, attach.role == RECEIVER)).transpose()?
-            }
+            None => terminus
+                .address
+                .map(|text| context.parse_address(text, is_topic, attach.role == RECEIVER))
+                .transpose()?,
         };
         if attach.role == RECEIVER {
             return self.advance_source(attach, channel, address, reply, context);

@@ -134,7 +134,8 @@ fn examine(
     if queue.rule.is_some() && queue.filtered.beyond(key).is_none() {
         return Some(Err(Progress::Made));
     }
-    let is_allowed = is_browser || entry.group.is_none_or(|group| queue.groups.allows(group, handle, consumer.selector()));
+    let is_allowed =
+        is_browser || entry.group.is_none_or(|group| queue.groups.allows(group, handle, consumer.selector()));
     let message = if is_allowed { queue.window.message(key, &parts.cache, env) } else { None };
     if is_allowed && message.is_none() {
         return Some(Err(Progress::Reloading));

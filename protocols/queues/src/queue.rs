@@ -233,7 +233,11 @@ impl Queue {
             key: self.window.next_key(rank),
             ttl_ms: message.ttl_ms.into_iter().chain(settings.message_ttl_ms).min().unwrap_or(u64::MAX),
             is_persistent: message.delivery_mode == Some(mapping::PERSISTENT),
-            group: message.group_id.as_deref().filter(|id| !id.is_empty() && !settings.is_single_active).map(Bucket::of),
+            group: message
+                .group_id
+                .as_deref()
+                .filter(|id| !id.is_empty() && !settings.is_single_active)
+                .map(Bucket::of),
             slot: cache.insert(message, size),
             reader,
             id,

@@ -32,6 +32,8 @@ def messages_keep_their_sections_and_types(server):
     with connect(server, sasl_enabled=False, max_frame_size=1024) as connection:
         send(connection, "types", *sent)
         for before, after in zip(sent, take_all(connection, "/queues/types"), strict=True):
+            assert 0 < after.ttl <= before.ttl, after.ttl
+            after.ttl = before.ttl
             assert before.encode() == after.encode(), f"{before!r:.900}\n{after!r:.900}"
 
 
@@ -66,6 +68,30 @@ def exchanges_and_priorities(server):
         assert received == [(None, "eu.d"), ("eu.c", "eu.c"), ("own", "eu.a/b")], received
         unroutable = connection.create_sender("/exchanges/amq.topic/us").send(Message(), error_states=[])
         assert unroutable.remote_state == Delivery.RELEASED
+
+
+def annotations_route_delay_and_become_headers(server):
+    channel = amqp_channel(server)
+    channel.exchange_declare("later", "x-delayed-message", arguments={"x-delayed-type": "direct"})
+    for queue in ("first", "copy"):
+        channel.queue_declare(queue)
+        channel.queue_bind(queue, "later", queue)
+    address = "/exchanges/later/first"
+
+    def annotated(body, keys, **more):
+        annotations = {"x-cc": keys} | {f"x-{name}": value for name, value in more.items()}
+        return Message(body, annotations={symbol(name): value for name, value in annotations.items()})
+
+    with connect(server) as connection:
+        array = proton.Array(proton.UNDESCRIBED, proton.Data.STRING, "copy")
+        messages = [annotated("tomorrow", ["copy"], delay=86_400_000), annotated("list", ["copy"], trace="t")]
+        send(connection, address, *messages, annotated("array", array), annotated("soon", ["copy"], delay=50))
+        receiver = connection.create_receiver("copy")
+        assert [receiver.receive().body for _ in range(3)] == ["list", "array", "soon"]
+        _, properties, body = channel.basic_get("first", auto_ack=True)
+        assert (body, properties.headers) == (b"list", {"x-cc": ["copy"], "x-trace": "t"}), properties
+        refused = connection.create_sender(address, name="invalid").send(annotated("text", "copy"), error_states=[])
+        assert refused.remote.condition.name == "amqp:invalid-field"
 
 
 def settled_links_selectors_and_browsers(server):
@@ -194,6 +220,7 @@ CHECKS = [
     messages_keep_their_sections_and_types,
     outcomes_and_dead_letters,
     exchanges_and_priorities,
+    annotations_route_delay_and_become_headers,
     settled_links_selectors_and_browsers,
     replies_reach_a_dynamic_queue,
     transactions,

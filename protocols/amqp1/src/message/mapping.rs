@@ -10,8 +10,9 @@ use crate::codec::encode::{Binary, Composite, Described, Encode, Map, Symbol};
 use crate::context::Context;
 use crate::error::{Error, Result, condition};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use queues::{Delivery, Dialect, Message, Value, field};
+use queues::{Delivery, Dialect, Message, Table, Value, field};
 use serde_amqp::primitives::Timestamp;
+use std::collections::BTreeSet;
 
 mod extension {
     pub(super) const BODY: &str = "body";
@@ -42,7 +43,7 @@ pub(crate) fn decode(sections: &Sections<'_>, to: &Address, context: &Context<'_
     let mut headers = headers.ok_or_else(|| Error::decode("an application property has an invalid name or value"))?;
     check_schedule(sections, &headers)?;
     if matches!(to, Address::Exchange { .. }) {
-        add_routing_annotations(sections, &mut headers);
+        add_routing_annotations(sections, &mut headers)?;
     }
     let user_id = check_user(properties.optional(property::USER_ID)?, &context.peer.role)?;
     let (key, subject) = match (to, text(property::SUBJECT)?) {
@@ -96,15 +97,35 @@ pub(crate) fn decode(sections: &Sections<'_>, to: &Address, context: &Context<'_
 
 /// Turns the annotations by which RabbitMQ routes into the headers that exchanges read. The keys of `x-cc` become `BCC`, because
 /// consumers get the annotation already.
-fn add_routing_annotations(sections: &Sections<'_>, headers: &mut Vec<(String, Value)>) {
-    for (annotation, header) in [("x-cc", "BCC"), ("x-delay", "x-delay")] {
-        let value = sections.annotation(annotation).and_then(|value| value.get::<Value>());
-        if let Some(value) = value.filter(|value| header != "BCC" || matches!(value, Value::Array(_)))
-            && field(headers, header).is_none()
-        {
+fn add_routing_annotations(sections: &Sections<'_>, headers: &mut Table) -> Result {
+    let keys = sections.annotation("x-cc").filter(|list| !list.is_null()).map(|list| {
+        let keys: Option<Vec<_>> = list.elements().map(|key| key.get::<&str>().map(Value::from)).collect();
+        let keys = keys.filter(|_| matches!(list.kind(), Kind::List | Kind::Array)).map(Value::Array);
+        keys.ok_or_else(|| Error::invalid_field("the annotation x-cc must be a list of routing keys"))
+    });
+    for (header, value) in
+        [("BCC", keys.transpose()?), ("x-delay", sections.annotation("x-delay").and_then(Encoded::get))]
+    {
+        if let Some(value) = value.filter(|_| field(headers, header).is_none()) {
             headers.push((header.to_owned(), value));
         }
     }
+    Ok(())
+}
+
+/// The annotations that a consumer of AMQP 0-9-1 gets as headers: those with the prefix `x-`, unless the server sets them or a
+/// header has the name.
+pub fn annotation_headers(message: &Message) -> Table {
+    let Some(bytes) = unpack(message, extension::ANNOTATIONS) else { return Table::new() };
+    let headers = message.headers.iter().map(|(name, _)| name.as_str());
+    let taken: BTreeSet<_> = headers.chain([DEATHS, "x-exchange", "x-routing-key"]).collect();
+    let entries = validated(&bytes).filter(|map| map.kind() == Kind::Map).into_iter().flat_map(Encoded::entries);
+    entries
+        .filter_map(|(key, value)| {
+            let name = key.get::<&str>().filter(|name| name.starts_with("x-") && !taken.contains(name))?;
+            Some((name.to_owned(), value.get::<Value>()?))
+        })
+        .collect()
 }
 
 fn check_user<'a>(user_id: Option<&'a [u8]>, role: &str) -> Result<Option<&'a [u8]>> {
@@ -117,9 +138,8 @@ fn check_user<'a>(user_id: Option<&'a [u8]>, role: &str) -> Result<Option<&'a [u
 
 /// Refuses the schedules of ActiveMQ that one delay cannot express.
 fn check_schedule(sections: &Sections<'_>, headers: &[(String, Value)]) -> Result {
-    let is_set = |value: &Value| {
-        *value != Value::Null && value.as_i64() != Some(0) && !matches!(value.as_str(), Some("" | "0"))
-    };
+    let is_set =
+        |value: &Value| *value != Value::Null && value.as_i64() != Some(0) && !matches!(value.as_str(), Some("" | "0"));
     for (property, annotation) in
         [("AMQ_SCHEDULED_CRON", "x-opt-delivery-cron"), ("AMQ_SCHEDULED_REPEAT", "x-opt-delivery-repeat")]
     {
@@ -143,11 +163,13 @@ fn delivery_time(sections: &Sections<'_>, headers: &[(String, Value)], now_ms: u
     annotation("x-opt-delivery-time").or_else(|| Some(now_ms.saturating_add(delay()?)))
 }
 
-pub(crate) fn encode(delivery: &Delivery) -> Vec<u8> {
+pub(crate) fn encode(delivery: &Delivery, now_ms: u64) -> Vec<u8> {
     let message = &*delivery.message;
     let mut output = Vec::with_capacity(message.body.len() + 256);
     let (is_durable, is_first) = (message.delivery_mode == Some(PERSISTENT), !delivery.is_redelivered);
-    let ttl = message.ttl_ms.and_then(|ms| u32::try_from(ms).ok());
+    // What is left of it, but not 0, which clients read as no limit.
+    let waited_ms = now_ms.saturating_sub(delivery.publish_time_ms);
+    let ttl = message.ttl_ms.and_then(|ms| u32::try_from(ms.saturating_sub(waited_ms).max(1)).ok());
     Composite(HEADER, &[&is_durable, &message.priority, &ttl, &is_first, &delivery.delivery_count]).encode(&mut output);
     let deaths = field(&message.headers, DEATHS).filter(|value| matches!(value, Value::Array(_)));
     let mut added: Vec<(&str, &dyn Encode)> = Vec::new();

@@ -1,7 +1,8 @@
 //! Credit, windows, outcomes, and the lifetime of nodes and subscriptions.
 
 use super::fixture::{
-    Fixture, Responses, attach_source, begin, consumer, credit, detach, frame, frame_with, part, producer, settle, text, transfer,
+    Fixture, Responses, attach_source, begin, consumer, credit, detach, frame, frame_with, part, producer, settle,
+    text, transfer,
 };
 use crate::codec::decode::Fields;
 use crate::codec::descriptor as d;

@@ -1,10 +1,12 @@
 //! Messages on their way through a topic.
 
 use super::fixture::{Fixture, producer, text, transfer};
+use crate::codec::decode::{Encoded, Fields};
 use crate::codec::descriptor as d;
 use crate::codec::encode::{Binary, Composite, Described, Encode, Map, NULL, Raw, Symbol, Symbols};
 use serde_amqp::primitives::{Timestamp, Uuid};
 use service::Message;
+use std::time::Duration;
 
 /// A message with every section, and many types.
 pub(super) fn with_all_sections(body: &[u8]) -> Vec<u8> {
@@ -69,4 +71,14 @@ fn forged_extensions_are_ignored() {
     let header = Composite(d::HEADER, &[&true, NULL, NULL, &true, &0u32]).to_bytes();
     let expected = [header, Composite(d::PROPERTIES, &[]).to_bytes(), data(&[0xff, 0])].concat();
     assert_eq!(fixture.remaining("q").payloads(), [&expected; 9]);
+}
+
+#[test]
+fn the_ttl_is_reduced_by_the_time_in_the_queue() {
+    let mut fixture = Fixture::new(1);
+    fixture.exchange(&[producer(0, "q"), transfer(0, 0, NULL, &with_all_sections(&text("a")))]);
+    fixture.host.elapse(Duration::from_secs(45));
+    let received = fixture.remaining("q");
+    let header: Fields<'_> = Encoded::read(&mut received.payloads()[0]).unwrap().get().unwrap();
+    assert_eq!(header.required::<u32>(2), Ok(15_000));
 }
