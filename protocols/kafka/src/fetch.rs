@@ -66,6 +66,7 @@ struct Waiting {
     header: Header,
     bytes_min: u64,
     bytes_max: usize,
+    reads_uncommitted: bool,
     /// Why the request does not continue the session.
     refusal: Option<Code>,
     /// `None` once it has passed.
@@ -127,8 +128,9 @@ impl Fetcher {
         let wait = Duration::from_millis(request.max_wait_ms.try_into().unwrap_or(0)).min(WAIT_MAX);
         let bytes_min = u64::try_from(request.min_bytes).unwrap_or(0).min(MIN_BYTES_MAX);
         let bytes_max = usize::try_from(request.max_bytes).unwrap_or(0).min(RESPONSE_BYTES_MAX);
+        let (reads_uncommitted, deadline) = (request.isolation_level == 0, Some(now + wait));
         self.waiting =
-            Some(Waiting { header, bytes_min, bytes_max, refusal, deadline: Some(now + wait), fill_deadline: None });
+            Some(Waiting { header, bytes_min, bytes_max, reads_uncommitted, refusal, deadline, fill_deadline: None });
         self.sweep_at.get_or_insert(now + IDLE_MAX);
         Ok(())
     }
@@ -275,7 +277,7 @@ impl Fetcher {
             if let Some(reader) = self.reader(wanted.reader) {
                 reader.reads_empty_batches = waiting.header.version >= EMPTY_BATCH_VERSION;
             }
-            let outcome = self.read(now, wanted.reader, (room, total == 0), out).map_err(|error| {
+            let outcome = self.read(now, wanted.reader, (room, total == 0), waiting, out).map_err(|error| {
                 self.remove(wanted.reader, out);
                 error.code()
             });
@@ -298,6 +300,7 @@ impl Fetcher {
         now: Mono,
         id: u64,
         (room, is_first): (usize, bool),
+        waiting: &Waiting,
         out: &mut Output,
     ) -> Result<(LogBounds, Parts), Error> {
         let share = self.share();
@@ -311,6 +314,6 @@ impl Fetcher {
         if let Some(refresh) = reader.refresh(now) {
             self.tasks.start(refresh.map(move |refreshed| Finished::Refreshed(id, refreshed.ok())), out);
         }
-        Ok((reader.bounds, records))
+        Ok((reader.watermarks(waiting.reads_uncommitted), records))
     }
 }

@@ -66,6 +66,8 @@ pub struct OffsetsResponse {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offsets {
     pub bounds: LogBounds,
+    /// The offset after the last durable message, also if a transaction is open.
+    pub durable_end: u64,
     /// For `Producers`.
     pub producers: Vec<ProducerInfo>,
     /// For `Offset` from `start` to `end`: a consumer that starts after this position gets every readable message from that offset

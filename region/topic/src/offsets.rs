@@ -200,7 +200,8 @@ impl OffsetQueries {
                     let producers =
                         if query.call.query == OffsetQuery::Producers { producers_of(log) } else { Vec::new() };
                     env.out.work.add(producers.len() as u64);
-                    break Ok(Offsets { bounds, producers, start_after, found, epochs: leader_epochs(log, env.core) });
+                    let (durable_end, epochs) = (log.state.next_index, leader_epochs(log, env.core));
+                    break Ok(Offsets { bounds, durable_end, producers, start_after, found, epochs });
                 }
                 Step::Failed(reason) => {
                     let text = format!("the offsets of topic {} cannot be read now; try again: {reason}", log.name);

@@ -16,7 +16,7 @@ use api::admin_command::StartAt;
 use api::client::{Durability, SubType};
 use api::event::ClientEvent;
 use api::leader_epoch::LeaderEpochs;
-use api::offsets::{BY_OFFSET, LogBounds, OffsetQuery, StoredDelivery};
+use api::offsets::{BY_OFFSET, LogBounds, OffsetQuery, Offsets, StoredDelivery};
 use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, SubscribeRequest};
 use base::{Mono, Position};
 use bytes::BufMut;
@@ -40,9 +40,8 @@ struct Buffered {
 
 /// The result of a refresh.
 pub(crate) struct Refreshed {
-    bounds: LogBounds,
-    epochs: LeaderEpochs,
-    /// The last readable entry, read after `bounds`.
+    offsets: Offsets,
+    /// The last readable entry, read after `offsets`.
     last: Option<Position>,
 }
 
@@ -51,7 +50,8 @@ pub(crate) struct Reader {
     log: String,
     /// The offset that the client is expected to fetch next.
     pub next: u64,
-    pub bounds: LogBounds,
+    bounds: LogBounds,
+    durable_end: u64,
     epochs: LeaderEpochs,
     buffer: VecDeque<Buffered>,
     pub buffered_bytes: u64,
@@ -90,21 +90,21 @@ impl Reader {
                 let subscribe =
                     move |request_id| ClientRequest::Subscribe(Box::new(SubscribeRequest { request_id, ..request }));
                 scope::call(subscribe).map(move |event| match event {
-                    Some(ClientEvent::Success { .. }) => {
-                        Ok(Self::new(id, log, next, (offsets.bounds, offsets.epochs), position))
-                    }
+                    Some(ClientEvent::Success { .. }) => Ok(Self::new(id, log, next, offsets, position)),
                     other => Err(scope::rejection(other)),
                 })
             })
         })
     }
 
-    fn new(id: u64, log: String, next: u64, (bounds, epochs): (LogBounds, LeaderEpochs), position: Position) -> Self {
+    fn new(id: u64, log: String, next: u64, offsets: Offsets, position: Position) -> Self {
+        let Offsets { bounds, durable_end, epochs, .. } = offsets;
         Self {
             id,
             log,
             next,
             bounds,
+            durable_end,
             epochs,
             buffer: VecDeque::new(),
             buffered_bytes: 0,
@@ -127,6 +127,16 @@ impl Reader {
 
     pub(super) fn has_data(&self) -> bool {
         self.next < self.delivered
+    }
+
+    /// The bounds for a response. With `read_uncommitted`, a client that waits behind an open transaction is not at the end.
+    pub(super) fn watermarks(&self, reads_uncommitted: bool) -> LogBounds {
+        // Older clients mishandle an empty response below the high watermark.
+        let shows_open = reads_uncommitted && self.reads_empty_batches;
+        LogBounds {
+            end: if shows_open { self.durable_end.max(self.bounds.end) } else { self.bounds.end },
+            ..self.bounds
+        }
     }
 
     /// I3
@@ -220,7 +230,7 @@ impl Reader {
             last.map(move |event| {
                 let last =
                     if let Some(ClientEvent::LastMessage { last, .. }) = event { Some(last.position) } else { None };
-                Ok(Refreshed { bounds: offsets.bounds, epochs: offsets.epochs, last })
+                Ok(Refreshed { offsets, last })
             })
         }))
     }
@@ -232,8 +242,8 @@ impl Reader {
 
     pub(super) fn handle_refreshed(&mut self, now: Mono, refreshed: Option<Refreshed>) {
         (self.refreshed_at, self.is_checking_start) = (Some(now), false);
-        let Some(Refreshed { bounds, epochs, last }) = refreshed else { return };
-        self.epochs = epochs;
+        let Some(Refreshed { offsets: Offsets { bounds, durable_end, epochs, .. }, last }) = refreshed else { return };
+        (self.epochs, self.durable_end) = (epochs, durable_end);
         self.bounds = LogBounds { start: bounds.start.max(self.bounds.start), end: bounds.end.max(self.bounds.end) };
         self.end_at_refresh = self.bounds.end;
         if last.is_some_and(|last| last <= self.position) {

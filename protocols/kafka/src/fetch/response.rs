@@ -107,7 +107,7 @@ impl Writer {
         };
         self.out.tail.put_i32(partition.index);
         self.out.tail.put_i16(code);
-        // Readers see committed records only: the high watermark is the last stable offset, and no aborted transaction is listed.
+        // Readers see committed records only: each isolation level gets its end in both fields, and no aborted transaction.
         self.out.tail.put_i64(end);
         self.out.tail.put_i64(end);
         if self.version >= 5 {

@@ -9,10 +9,11 @@ use std::time::Duration;
 
 const OUT_OF_RANGE: (i16, Option<u64>) = (1, None);
 
-/// A consumer of a partition that ends at offset 10.
+/// A consumer of a partition that ends at offset 10, where an open transaction has two records.
 struct Consumer {
     session: Session,
     now: Mono,
+    isolation_level: u8,
     log_start: u64,
     /// The last readable entry.
     last: Position,
@@ -26,6 +27,7 @@ impl Consumer {
         let mut consumer = Self {
             session: active(),
             now: NOW,
+            isolation_level: 0,
             log_start: 0,
             last: Position::LATEST,
             consumer_id: 0,
@@ -42,7 +44,8 @@ impl Consumer {
     fn fetch(&mut self, offset: i64) {
         let mut body = Vec::new();
         [-1, 0, 1, 1 << 20].into_iter().for_each(|field| body.put_i32(field));
-        body.put_slice(b"\0\0\0\0\0\xff\xff\xff\xff\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0\xff\xff\xff\xff");
+        body.put_u8(self.isolation_level);
+        body.put_slice(b"\0\0\0\0\xff\xff\xff\xff\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0\xff\xff\xff\xff");
         [offset, -1].into_iter().for_each(|field| body.put_i64(field));
         body.put_slice(&[0, 1, 0, 0, 0, 0, 0, 0, 0, 0]);
         let frame = frame(ApiKey::Fetch, 11, &body);
@@ -86,7 +89,7 @@ impl Consumer {
             ClientRequest::Offsets(call) => {
                 let (bounds, start_after) = (LogBounds { start: self.log_start, end: 10 }, Some(Position::EARLIEST));
                 let (producers, epochs) = Default::default();
-                let outcome = Ok(Offsets { bounds, producers, start_after, found: None, epochs });
+                let outcome = Ok(Offsets { bounds, durable_end: 12, producers, start_after, found: None, epochs });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
             }
             ClientRequest::Subscribe(call) => {
@@ -142,5 +145,14 @@ fn removed_records_at_the_end_are_skipped_only_if_retention_has_not_removed_them
         assert_eq!(consumer.response(), (0, None));
         consumer.fetch(1);
         assert_eq!(consumer.response(), expected, "start {log_start}");
+    }
+}
+
+#[test]
+fn the_high_watermark_covers_an_open_transaction_only_with_read_uncommitted() {
+    for (isolation_level, high_watermark) in [(0, 12), (1, 10)] {
+        let mut consumer = Consumer { isolation_level, ..Consumer::running() };
+        consumer.fetch(1);
+        assert_eq!((&consumer.written[35..]).get_i64(), high_watermark);
     }
 }
