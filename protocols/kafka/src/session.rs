@@ -220,6 +220,9 @@ impl Session {
 
     /// Closes the connection after the responses so far.
     pub fn close(&mut self, reason: String) {
+        if let Phase::Active(dispatcher) = &mut self.phase {
+            dispatcher.share.close(&mut self.out);
+        }
         if !matches!(std::mem::replace(&mut self.phase, Phase::Closed), Phase::Closed) {
             self.out.effects.push(Effect::Close(reason));
         }

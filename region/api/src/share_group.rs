@@ -8,8 +8,7 @@ use crate::topic_id::TopicInfo;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// Consumer metadata key: the consumer fetches on demand. `Flow` replaces its permits, and the entries that it holds when it
-/// leaves count as redelivered.
+/// Consumer metadata key: the consumer fetches on demand. `Flow` replaces its permits.
 pub const SHARE_CONSUMER: &str = "meridian.share-consumer";
 
 pub const OFFSET_RESET: &str = "share.auto.offset.reset";

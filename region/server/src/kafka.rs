@@ -157,7 +157,9 @@ impl Client {
                 return Ok(());
             }
             if self.transfer().await.is_err() {
-                return timeout(DRAIN_TIMEOUT, self.drain()).await.unwrap_or(Ok(()));
+                timeout(DRAIN_TIMEOUT, self.drain()).await.unwrap_or(Ok(()))?;
+                self.session.close("the client has disconnected".to_owned());
+                return self.advance().await.map(drop);
             }
         }
     }

@@ -280,9 +280,6 @@ impl Subscription {
     /// Removes a consumer that closed or disconnected; its pending entries go to the others.
     pub fn remove_consumer(&mut self, key: ConsumerKey, env: &mut Env<'_>) {
         let Some(consumer) = self.consumers.remove(key) else { return };
-        if let Some(shared) = self.dispatcher.shared().filter(|_| consumer.is_share_member()) {
-            shared.pending.entries_of(key).into_iter().for_each(|position| self.redeliveries.increment(position));
-        }
         match self.split() {
             (Dispatcher::Idle, _) => {}
             (Dispatcher::Single(single), mut members) => single.remove(&consumer, &mut members, env),

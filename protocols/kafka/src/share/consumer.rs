@@ -4,6 +4,8 @@
 //!
 //! **Invariants**
 //! - I1  an entry that the client does not fetch within [`BUFFER_TIME`] goes back without a higher delivery count.
+//! - I2  only this consumer raises a count, and only that of a locked entry. The subscription does not when a consumer leaves.
+//! - I3  a response ends with an entry's last delivery, so a record that crashes its member does not use up that of other entries.
 
 use super::locks::{AckBatch, Acknowledged, Lock, Locks};
 use crate::errors::Error;
@@ -114,9 +116,11 @@ impl Consumer {
         })
     }
 
-    /// The subscription takes the locked entries back.
+    /// Returns all entries to the subscription.
     pub(super) fn close(mut self, out: &mut Output) {
         self.return_buffer(out);
+        let locked = self.locks.expire(Mono(u64::MAX));
+        self.redeliver(locked, out); // I2
         let request_id = out.next_id();
         out.request(ClientRequest::CloseConsumer { request_id, consumer_id: self.id });
     }
@@ -183,11 +187,11 @@ impl Consumer {
                 }
                 return Err(Error::new(Code::CorruptMessage, format!("entry {position} of {} is damaged", self.log)));
             };
-            room.records = room.records.saturating_sub(permits);
-            room.bytes = room.bytes.saturating_sub(records.len() - before);
             let count = redeliveries + 1;
-            let lock =
-                Lock::new(position, head.messages.max(1), &live, count >= rules.delivery_limit, now + rules.duration);
+            let is_last_delivery = count >= rules.delivery_limit;
+            room.records = if is_last_delivery { 0 } else { room.records.saturating_sub(permits) }; // I3
+            room.bytes = room.bytes.saturating_sub(records.len() - before);
+            let lock = Lock::new(position, head.messages.max(1), &live, is_last_delivery, now + rules.duration);
             acquired.extend(self.locks.insert(head.first_index().cast_signed(), lock).into_iter().map(|range| {
                 let offsets = AcquiredRecords::default().with_first_offset(range.start).with_last_offset(range.end - 1);
                 offsets.with_delivery_count(count.try_into().unwrap_or(i16::MAX))

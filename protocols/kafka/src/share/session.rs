@@ -214,7 +214,7 @@ impl ShareSession {
         self.tasks.start(task.map(Finished), out);
     }
 
-    fn close(&mut self, out: &mut Output) {
+    pub(crate) fn close(&mut self, out: &mut Output) {
         std::mem::take(&mut self.consumers).into_values().for_each(|consumer| consumer.close(out));
         self.fetched.clear();
         self.keys.clear();

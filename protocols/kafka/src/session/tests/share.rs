@@ -46,7 +46,7 @@ fn call(session: &mut Session, frame: &[u8]) -> Vec<Effect> {
             }
             Some(Effect::Request(ClientRequest::Offsets(call))) => {
                 let (bounds, producers, epochs) = Default::default();
-                let outcome = Ok(Offsets { bounds, producers, start_after: None, found: None, epochs });
+                let outcome = Ok(Offsets { bounds, durable_end: 0, producers, start_after: None, found: None, epochs });
                 ClientEvent::Offsets(Box::new(OffsetsResponse { request_id: call.request_id, outcome }))
             }
             _ => return effects,
@@ -136,6 +136,36 @@ fn an_unfetched_entry_returns_uncounted_and_an_expired_lock_counted() {
     assert!(
         matches!(at_deadline(), Some(Effect::Request(ClientRequest::Redeliver(one))) if one.positions[0].entry.0 == 0)
     );
+}
+
+#[test]
+fn only_locked_entries_are_counted_when_the_connection_ends() {
+    let (mut session, consumer_id) = acquired();
+    event(&mut session, delivery(consumer_id, 1));
+    session.close(String::new());
+    let effects = run(&mut session);
+    let [Effect::Request(ClientRequest::OrderedNack(unread)), Effect::Request(ClientRequest::Redeliver(locked)), ..] =
+        &effects[..]
+    else {
+        panic!("{effects:?}")
+    };
+    let [first, second] = [0, 1].map(|entry| Position::new(LedgerId(1), entry));
+    assert_eq!((&locked.positions[..], &unread.returned[..]), (&[first][..], &[second][..]));
+}
+
+#[test]
+fn a_response_ends_with_a_last_delivery() {
+    for (earlier, locked) in [(3, 3), (4, 2)] {
+        let (mut session, consumer_id) = acquired();
+        for index in [1, 2] {
+            let ClientEvent::Stored(mut stored) = delivery(consumer_id, index) else { panic!() };
+            stored.redeliveries = earlier;
+            event(&mut session, ClientEvent::Stored(stored));
+        }
+        fetch(&mut session, 1, false);
+        let Phase::Active(dispatcher) = &session.phase else { panic!() };
+        assert_eq!(dispatcher.share.locked_records(), locked, "after {earlier} deliveries");
+    }
 }
 
 /// Accepts offset 0 on a second connection, and returns the request that it forwards.
