@@ -24,7 +24,7 @@ use crate::limits::{
     OFFSETS_RETENTION_MAX, WAITING_BYTES_MAX, WAITING_MAX,
 };
 use crate::member::MemberIds;
-use crate::offsets::{Offsets, row_bytes};
+use crate::offsets::{Offsets, PendingOffsets, row_bytes};
 use crate::rows::{self, OffsetRow};
 use crate::share::ShareGroups;
 use crate::{Catalog, Outcome, Requester};
@@ -94,6 +94,7 @@ struct Waiting {
 pub struct Coordinator {
     table: Table,
     groups: BTreeMap<String, Box<Slot>>,
+    pending: PendingOffsets,
     bytes: usize,
     timers: BTreeSet<(Mono, String)>,
     ids: MemberIds,
@@ -119,6 +120,7 @@ impl Coordinator {
         let stored = read_groups(&mut table, opened, now).ok_or(CorruptEntry)?;
         let mut coordinator = Self {
             share: ShareGroups::read(&table).ok_or(CorruptEntry)?,
+            pending: txn_offsets::read_pending(&table),
             table,
             groups: BTreeMap::new(),
             bytes: 0,
@@ -277,7 +279,7 @@ impl Coordinator {
                     stored.remove_obsolete(now.wall_ms);
                 }
                 let retention_ms = offsets.first().map_or(0, |(_, committed)| committed.retention_ms);
-                let outcomes = stored.commit(offsets, step);
+                let outcomes = stored.commit(offsets, &self.pending, step);
                 if outcomes.iter().any(Result::is_ok) {
                     slot.group.used_ms = now.wall_ms;
                     slot.extend_retention(retention_ms);

@@ -23,6 +23,16 @@ pub(crate) fn row_bytes(key: &[u8], value: &[u8]) -> usize {
 /// Encoded offsets, by key.
 pub(crate) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 
+/// An offset that open transactions have committed.
+#[derive(Debug, Default)]
+pub(crate) struct Pending {
+    pub transactions: usize,
+    pub committed_ms: u64,
+}
+
+/// By the key of the offset.
+pub(crate) type PendingOffsets = BTreeMap<Vec<u8>, Pending>;
+
 /// A group's offsets during one request.
 pub(crate) struct Offsets<'a> {
     pub group: &'a str,
@@ -38,9 +48,10 @@ impl Offsets<'_> {
     pub(crate) fn commit(
         &mut self,
         offsets: Vec<(Partition, CommittedOffset)>,
+        pending: &PendingOffsets,
         step: &Step,
     ) -> Vec<Result<(), GroupError>> {
-        let (outcomes, new) = self.check(offsets, step);
+        let (outcomes, new) = self.check(offsets, pending, step);
         self.store(&new);
         outcomes
     }
@@ -58,6 +69,7 @@ impl Offsets<'_> {
     pub(crate) fn check(
         &mut self,
         offsets: Vec<(Partition, CommittedOffset)>,
+        pending: &PendingOffsets,
         step: &Step,
     ) -> (Vec<Result<(), GroupError>>, Rows) {
         let bytes_max = OFFSETS_BYTES_MAX.min(*self.bytes + step.room).max(*self.bytes);
@@ -73,8 +85,9 @@ impl Offsets<'_> {
             // A member that has followed a switchover may still commit what it read before.
             let source = committed.leader_epoch.and_then(leader_epoch::source).map(|(region, _)| region);
             committed.region = source.filter(|source| self.catalog.epoch_region().is_some_and(|own| own != *source));
-            // Other regions keep the later commit, so it must be later on any clock.
-            let after_old = old.and_then(OffsetRow::decode).map_or(0, |old| old.committed_ms.saturating_add(1));
+            // Other regions and transactions keep the later commit, so it must be later on any clock.
+            let old_ms = old.and_then(OffsetRow::committed_ms).max(pending.get(&key).map(|own| own.committed_ms));
+            let after_old = old_ms.map_or(0, |old_ms| old_ms.saturating_add(1));
             let value = OffsetRow { committed, incarnation, committed_ms: step.now.wall_ms.max(after_old) }.encode();
             let bytes = total + row_bytes(&key, &value) - old.map_or(0, |old| row_bytes(&key, old));
             if bytes > bytes_max {

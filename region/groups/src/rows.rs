@@ -63,6 +63,10 @@ impl OffsetRow {
         out
     }
 
+    pub(crate) fn committed_ms(value: &[u8]) -> Option<u64> {
+        Some(Self::decode(value)?.committed_ms)
+    }
+
     pub(crate) fn decode(mut input: &[u8]) -> Option<Self> {
         let (offset, metadata) = (input.try_get_i64().ok()?, take_text(&mut input)?);
         Some(Self {

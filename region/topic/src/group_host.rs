@@ -68,7 +68,7 @@ impl GroupHost {
                         txns.add(txn, (to, group, op), coordinator, &catalog, env.now);
                     }
                     (Isolation::Stable, GroupOp::FetchOffsets { partitions: wanted, .. })
-                        if !txns.are_stable(&group, wanted.as_deref()) =>
+                        if !coordinator.are_stable(&group, wanted.as_deref()) =>
                     {
                         respond(to, Err(GroupError::UnstableOffsets), env.out);
                     }

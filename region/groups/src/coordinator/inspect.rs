@@ -1,6 +1,7 @@
 //! The state of groups for operators and for trimming. It is read without a write, so it may show a commit that is not durable yet.
 
 use super::Coordinator;
+use super::txn_offsets::pending_rows;
 use crate::Catalog;
 use crate::group::Group;
 use crate::limits::ITEMS_MAX;
@@ -21,24 +22,24 @@ const GROUP_BYTES: usize = 512;
 const PARTITION_BYTES: usize = 128;
 
 impl Coordinator {
-    /// The lowest committed offset of a partition, for each region whose log offsets refer to; and the number of groups searched.
+    /// The lowest committed or pending offset of a partition, for each region whose log offsets refer to; and the number of rows
+    /// searched.
     pub fn lowest_offsets(
         &self,
         partition: &Partition,
         catalog: &dyn Catalog,
     ) -> (Vec<(Option<RegionId>, u64)>, usize) {
         let (current, mut lowest) = (catalog.incarnation(partition), BTreeMap::new());
-        let rows = self
-            .groups
-            .keys()
-            .filter_map(|name| OffsetRow::decode(self.table.get(&rows::offset_key(name, partition))?));
+        let committed = self.groups.keys().filter_map(|name| self.table.get(&rows::offset_key(name, partition)));
+        let pending = pending_rows(&self.table).filter(|(key, _)| rows::partition_of(key).as_ref() == Some(partition));
+        let rows = committed.chain(pending.map(|(_, value)| value)).filter_map(OffsetRow::decode);
         for row in rows.filter(|row| current.is_some_and(|current| current.continues(row.incarnation))) {
             if let Ok(offset) = u64::try_from(row.committed.offset) {
                 let known = lowest.entry(row.committed.region).or_insert(offset);
                 *known = offset.min(*known);
             }
         }
-        (lowest.into_iter().collect(), self.groups.len())
+        (lowest.into_iter().collect(), self.groups.len() + self.pending.len())
     }
 }
 

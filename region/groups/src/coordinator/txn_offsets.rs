@@ -7,6 +7,7 @@
 //! - I2  a commit stores the offsets before it removes their pending rows. After a crash it is repeated.
 //! - I3  a transaction counts as ended only when that is durable, and takes no further offsets meanwhile.
 //! - I4  a request that was delayed on an older connection does not replace the offsets of a newer one.
+//! - I5  as in Kafka, the offset that was sent last wins, whenever its transaction ends.
 //!
 //! **Tests**  `txn_offsets/tests.rs`.
 
@@ -16,7 +17,8 @@ mod tests;
 use super::{Coordinator, ITEM_BYTES, Slot};
 use crate::group::Step;
 use crate::limits::{OFFSETS_BYTES_MAX, PENDING_BYTES_MAX};
-use crate::offsets::{Offsets, Rows, row_bytes};
+use crate::offsets::{Offsets, PendingOffsets, Rows, row_bytes};
+use crate::rows::OffsetRow;
 use crate::{Catalog, Outcome, Requester, rows};
 use api::group::{GroupError, GroupOp, GroupReply, Partition};
 use api::io::ConnId;
@@ -35,29 +37,39 @@ fn prefix(txn: TxnId) -> Vec<u8> {
 /// The pending offsets in a [`Coordinator`]'s table.
 #[derive(Debug, Default)]
 pub struct TxnOffsets {
-    /// By the key of an offset: the number of transactions in which it is pending.
-    unstable: BTreeMap<Vec<u8>, usize>,
     bytes: usize,
     newest_conn: BTreeMap<TxnId, ConnId>,
     ending: BTreeMap<TxnId, (Version, Decision)>,
 }
 
-impl TxnOffsets {
-    pub fn open(coordinator: &Coordinator) -> Self {
-        let mut own = Self::default();
-        for (key, value) in coordinator.table.rows(PENDING) {
-            *own.unstable.entry(key.get(PREFIX_BYTES..).unwrap_or_default().to_vec()).or_default() += 1;
-            own.bytes += row_bytes(key, value);
-        }
-        own
+pub(super) fn read_pending(table: &Table) -> PendingOffsets {
+    let mut all = PendingOffsets::new();
+    for (key, value) in pending_rows(table) {
+        let pending = all.entry(key.to_vec()).or_default();
+        pending.transactions += 1;
+        pending.committed_ms = pending.committed_ms.max(OffsetRow::committed_ms(value).unwrap_or(0));
     }
+    all
+}
 
+/// The key and value of each pending offset, as its commit would store them.
+pub(super) fn pending_rows(table: &Table) -> impl Iterator<Item = (&[u8], &[u8])> {
+    table.rows(PENDING).filter_map(|(key, value)| Some((key.get(PREFIX_BYTES..)?, value)))
+}
+
+impl Coordinator {
     /// Whether none of these offsets, or none of the group's, is pending.
     pub fn are_stable(&self, group: &str, partitions: Option<&[Partition]>) -> bool {
         let all = rows::key(rows::OFFSETS, group);
-        let has_any = self.unstable.range(all.clone()..).next().is_some_and(|(key, _)| key.starts_with(&all));
-        let is_stable = |partition| !self.unstable.contains_key(&rows::offset_key(group, partition));
+        let has_any = self.pending.range(all.clone()..).next().is_some_and(|(key, _)| key.starts_with(&all));
+        let is_stable = |partition| !self.pending.contains_key(&rows::offset_key(group, partition));
         !has_any || partitions.is_some_and(|partitions| partitions.iter().all(is_stable))
+    }
+}
+
+impl TxnOffsets {
+    pub fn open(coordinator: &Coordinator) -> Self {
+        Self { bytes: size_of_rows(&coordinator.table, PENDING), ..Self::default() }
     }
 
     /// Handles a [`GroupOp::Commit`] within a transaction; `None` if the producer has no open one.
@@ -82,16 +94,24 @@ impl TxnOffsets {
             }
             self.newest_conn.insert(txn, to.conn);
             let (table, bytes) = (&mut coordinator.table, &mut slot.offset_bytes);
-            self.write(txn, op, &mut Offsets { group: &name, table, catalog, bytes, traffic: &mut traffic }, &step)
+            let mut stored = Offsets { group: &name, table, catalog, bytes, traffic: &mut traffic };
+            self.write(txn, op, &mut stored, &mut coordinator.pending, &step)
         });
         let version = coordinator.table.write(&[]); // I1
         coordinator.defer(version, vec![(to, outcome)], traffic);
         coordinator.finish(name, slot, step);
     }
 
-    fn write(&mut self, txn: TxnId, op: GroupOp, stored: &mut Offsets<'_>, step: &Step) -> Outcome {
+    fn write(
+        &mut self,
+        txn: TxnId,
+        op: GroupOp,
+        stored: &mut Offsets<'_>,
+        pending: &mut PendingOffsets,
+        step: &Step,
+    ) -> Outcome {
         let GroupOp::Commit { offsets, .. } = op else { return Err(GroupError::Unavailable) };
-        let (outcomes, new) = stored.check(offsets, step);
+        let (outcomes, new) = stored.check(offsets, pending, step);
         let (prefix, bytes) = (prefix(txn), new.iter().map(|(key, value)| row_bytes(key, value)).sum::<usize>());
         if bytes + size_of_rows(stored.table, &prefix) > OFFSETS_BYTES_MAX {
             return Err(GroupError::Full);
@@ -101,9 +121,11 @@ impl TxnOffsets {
         }
         for (offset_key, value) in new {
             let key = [&prefix[..], &offset_key].concat();
+            let pending = pending.entry(offset_key).or_default();
+            pending.committed_ms = OffsetRow::committed_ms(&value).unwrap_or(0);
             match stored.table.get(&key) {
                 Some(old) => self.bytes -= row_bytes(&key, old),
-                None => *self.unstable.entry(offset_key).or_default() += 1,
+                None => pending.transactions += 1,
             }
             self.bytes += row_bytes(&key, &value);
             stored.table.write(&[Change::Put(&key, &value)]);
@@ -128,10 +150,13 @@ impl TxnOffsets {
         for (key, value) in coordinator.table.rows(&prefix) {
             self.bytes -= row_bytes(key, value);
             let key = &key[PREFIX_BYTES..];
-            if let Some((key, count @ 2..)) = self.unstable.remove_entry(key) {
-                self.unstable.insert(key, count - 1);
+            match coordinator.pending.get_mut(key) {
+                Some(pending) if pending.transactions > 1 => pending.transactions -= 1,
+                _ => _ = coordinator.pending.remove(key),
             }
-            if let Some(group) = rows::group_of(key).filter(|_| decision == Decision::Commit) {
+            let stored_ms = coordinator.table.get(key).and_then(OffsetRow::committed_ms);
+            let is_latest = stored_ms < OffsetRow::committed_ms(value); // I5
+            if let Some(group) = rows::group_of(key).filter(|_| decision == Decision::Commit && is_latest) {
                 by_group.entry(group.to_owned()).or_default().insert(key.to_vec(), value.to_vec());
             }
         }

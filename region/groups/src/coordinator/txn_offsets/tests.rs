@@ -10,12 +10,16 @@ fn partition(index: i32) -> Partition {
     Partition { topic: "t".to_owned(), index }
 }
 
+fn commit(generation: i32, offset: i64) -> GroupOp {
+    let offsets = [0, 1].map(|index| (partition(index), CommittedOffset { offset, ..CommittedOffset::default() }));
+    GroupOp::Commit { member: Member::default(), generation, offsets: offsets.into() }
+}
+
 /// Commits the offset for two partitions, on a connection of the same number; `None` while the response waits.
 fn add(fixture: &mut Fixture, txns: &mut TxnOffsets, txn: TxnId, generation: i32, offset: i64) -> Option<Outcome> {
     fixture.requests += 1;
     let to = Requester { conn: ConnId(offset.cast_unsigned()), request_id: fixture.requests };
-    let offsets = [0, 1].map(|index| (partition(index), CommittedOffset { offset, ..CommittedOffset::default() }));
-    let op = GroupOp::Commit { member: Member::default(), generation, offsets: offsets.into() };
+    let op = commit(generation, offset);
     txns.add(Some(txn), (to, "g".to_owned(), op), &mut fixture.coordinator, &fixture.topics, fixture.now);
     fixture.settle();
     fixture.responses.remove(&to.request_id)
@@ -25,7 +29,7 @@ fn add(fixture: &mut Fixture, txns: &mut TxnOffsets, txn: TxnId, generation: i32
 fn a_former_member_commits_nothing() {
     let (mut fixture, mut txns) = (Fixture::new(), TxnOffsets::default());
     assert_eq!(add(&mut fixture, &mut txns, TxnId::default(), 3, 1), Some(Err(GroupError::UnknownMember)));
-    assert!(txns.are_stable("g", None));
+    assert!(fixture.coordinator.are_stable("g", None));
 }
 
 #[test]
@@ -43,7 +47,10 @@ fn offsets_follow_the_outcome_through_crashes() {
         for offset in 0..200 {
             let (txn, is_lost) = (TxnId { coordinator: 1, sequence: rng.below(3) }, rng.one_in(4));
             fixture.is_stalled = is_lost;
-            if rng.one_in(2) {
+            if !is_lost && rng.one_in(6) {
+                fixture.call(commit(-1, offset)).unwrap();
+                committed = vec![offset; 2];
+            } else if rng.one_in(2) {
                 let response = add(&mut fixture, &mut txns, txn, -1, offset);
                 assert_eq!(response, (!is_lost).then(|| Ok(GroupReply::Each(vec![Ok(()); 2]))), "I1");
                 pending.extend(response.map(|_| (txn, offset)));
@@ -54,7 +61,7 @@ fn offsets_follow_the_outcome_through_crashes() {
                 assert_eq!(late, (!is_lost).then_some(Err(GroupError::FencedProducer)), "I3");
                 assert_eq!(txns.take_ended(&fixture.coordinator).is_empty(), is_lost, "I3");
                 if !is_lost && let (Some(offset), Decision::Commit) = (pending.remove(&txn), decision) {
-                    committed = vec![offset; 2];
+                    committed = committed.max(vec![offset; 2]); // I5
                 }
             }
             if is_lost || rng.one_in(5) {
@@ -62,9 +69,17 @@ fn offsets_follow_the_outcome_through_crashes() {
                 (txns, fixture.is_stalled) = (TxnOffsets::open(&fixture.coordinator), false);
             }
             assert_eq!(fixture.offsets(), committed, "seed {seed}");
-            let are_stable = [txns.are_stable("g", None), txns.are_stable("g", Some(&[partition(1)])), txns.bytes == 0];
+            let lowest = pending.values().chain(&committed).min().map(|offset| (None, offset.cast_unsigned()));
+            assert_eq!(fixture.coordinator.lowest_offsets(&partition(1), &fixture.topics).0, Vec::from_iter(lowest));
+            let are_stable = [
+                fixture.coordinator.are_stable("g", None),
+                fixture.coordinator.are_stable("g", Some(&[partition(1)])),
+                txns.bytes == 0,
+            ];
             assert_eq!(are_stable, [pending.is_empty(); 3], "seed {seed}");
-            assert!(txns.are_stable("g", Some(&[partition(2)])) && txns.are_stable("f", None));
+            assert!(
+                fixture.coordinator.are_stable("g", Some(&[partition(2)])) && fixture.coordinator.are_stable("f", None)
+            );
         }
     }
 }
