@@ -12,6 +12,9 @@ pub const KAFKA_CONFIG_PREFIX: &str = "kafka.";
 pub const KAFKA_REPLICATION_FACTOR: &str = "kafka.replication.factor";
 /// The property that lists, with commas, the configs that a Kafka client has set and whose values are in the topic's policies.
 pub const KAFKA_POLICY_CONFIGS: &str = "kafka.configs.in.policies";
+/// Before `retention.ms` or `retention.bytes`: the property with the value that was copied from the namespace into the topic's policy,
+/// when a client set only the other one.
+pub const KAFKA_INHERITED_PREFIX: &str = "kafka.inherited.";
 /// A larger replication factor counts as this one.
 pub const KAFKA_REPLICAS_MAX: u16 = 16;
 
@@ -33,6 +36,9 @@ pub struct KafkaLog {
     pub replicas: u16,
     /// `min.insync.replicas`. As in Kafka, it is at most the replication factor.
     pub min_insync: u16,
+    /// See [`KAFKA_INHERITED_PREFIX`].
+    pub inherited_ms: Option<u64>,
+    pub inherited_bytes: Option<u64>,
 }
 
 pub(super) type KafkaLogs = BTreeMap<(Box<str>, Record), KafkaLog>;
@@ -56,6 +62,8 @@ impl KafkaLog {
             limits_batches: text(KAFKA_POLICY_CONFIGS).split(',').any(|name| name == "max.message.bytes"),
             replicas,
             min_insync: min_insync.min(replicas),
+            inherited_ms: number("kafka.inherited.retention.ms"),
+            inherited_bytes: number("kafka.inherited.retention.bytes"),
         })
     }
 }

@@ -13,7 +13,7 @@ use crate::scope::{Fallible, Scope};
 use crate::task::AdminMethod::{Delete, Get, Post, Put};
 use crate::task::{AdminMethod, Task};
 use api::offsets::{KAFKA_CONFIG_PREFIX as PREFIX, KAFKA_CONFIG_VERSION, KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
-use api::topic_configs::{COMPACTION_THRESHOLD_BYTES, KAFKA_POLICY_CONFIGS, Retention};
+use api::topic_configs::{COMPACTION_THRESHOLD_BYTES, KAFKA_INHERITED_PREFIX, KAFKA_POLICY_CONFIGS, Retention};
 use base::TopicName;
 use kafka_protocol::ResponseError as Code;
 use serde_json::{Map, Value, json};
@@ -40,6 +40,10 @@ impl Properties {
 
     fn is_set(&self, name: &str) -> bool {
         self.value(name).is_some() || self.is_listed(name)
+    }
+
+    fn is_set_after(&self, changes: &Changes, name: &str) -> bool {
+        changes.0.get(name).map_or_else(|| self.is_set(name), Option::is_some)
     }
 }
 
@@ -153,15 +157,16 @@ fn calls(
     let size = changes.0.get(MAX_MESSAGE_BYTES).map(|bytes| bytes.as_ref().and_then(|bytes| bytes.parse().ok()));
     let cleanup = changes.0.get(CLEANUP_POLICY).map(Option::as_deref);
     let threshold = |cleanup: &str| json!(if cleanup.contains("compact") { COMPACTION_THRESHOLD_BYTES } else { 0 });
-    let retention = changes_retention(&changes)
-        .then(|| policy("/retention", new_retention(&changes, properties, applied, inherited).map(|own| json!(own))));
+    let own = changes_retention(&changes).then(|| new_retention(&changes, properties, applied, inherited));
+    let copies = own.map(|own| copied_limits(&changes, properties, own, inherited)).unwrap_or_default();
+    let retention = own.map(|own| policy("/retention", own.map(|own| json!(own))));
     // No state in between may delete more than the old or the new configs: a retention changes while it does not apply.
     let (early, late) = if cleanup == Some(Some("compact")) { (None, retention) } else { (retention, None) };
     let calls = [
         size.map(|size| policy("/maxMessageSize", size)),
         early,
         cleanup.map(|cleanup| policy("/compactionThreshold", cleanup.map(threshold))),
-        Some((Put, "/properties", new_properties(&changes, properties).into())),
+        Some((Put, "/properties", new_properties(&changes, copies, properties).into())),
         late,
     ];
     calls.into_iter().flatten().collect()
@@ -174,29 +179,47 @@ fn new_retention(
     applied: Option<Retention>,
     inherited: Option<Retention>,
 ) -> Option<Retention> {
-    let or_kafka =
-        |policy: Option<Retention>| policy.filter(|policy| !policy.keeps_nothing()).unwrap_or(KAFKA_RETENTION);
     let half = |name| match changes.0.get(name) {
         Some(Some(value)) => value.parse().ok(),
         Some(None) => limit(&or_kafka(inherited), name),
         None => limit(&or_kafka(applied), name),
     };
     let retention = Retention::exact(half(RETENTION_MS), half(RETENTION_BYTES));
-    let is_set =
-        RETENTION.iter().any(|name| changes.0.get(name).map_or_else(|| properties.is_set(name), Option::is_some));
+    let is_set = RETENTION.iter().any(|name| properties.is_set_after(changes, name));
     let default = inherited.or_else(|| properties.0.get(KAFKA_TOPIC).map(|_| KAFKA_RETENTION));
     (is_set || default != Some(retention)).then_some(retention)
 }
 
+fn or_kafka(policy: Option<Retention>) -> Retention {
+    policy.filter(|policy| !policy.keeps_nothing()).unwrap_or(KAFKA_RETENTION)
+}
+
+/// The properties that mark the limits of `own` which no client has set, so that they rise with the namespace's.
+fn copied_limits(
+    changes: &Changes,
+    properties: &Properties,
+    own: Option<Retention>,
+    inherited: Option<Retention>,
+) -> Vec<(String, String)> {
+    let mark = |name: &str| {
+        let key = format!("{KAFKA_INHERITED_PREFIX}{name}");
+        let marked = properties.0[&key].as_str().and_then(|text| text.parse().ok());
+        let value = own.and_then(|own| limit(&own, name)).filter(|_| !properties.is_set_after(changes, name));
+        let copied = value.filter(|_| value == marked || value == limit(&or_kafka(inherited), name));
+        (key, copied.map(|value| value.to_string()).unwrap_or_default())
+    };
+    RETENTION.map(mark).into()
+}
+
 /// One write, because other regions take all configs with their version. A config that is reset becomes empty.
-fn new_properties(changes: &Changes, before: &Properties) -> Map<String, Value> {
+fn new_properties(changes: &Changes, copies: Vec<(String, String)>, before: &Properties) -> Map<String, Value> {
     let is_listed = |name: &&str| changes.0.get(name).map_or_else(|| before.is_listed(name), Option::is_some);
     let list = Vec::from_iter(IN_POLICIES.into_iter().filter(is_listed)).join(",");
     let values = changes.0.iter().map(|(name, value)| {
         let value = value.clone().filter(|_| !IN_POLICIES.contains(name));
         (format!("{PREFIX}{name}"), value.unwrap_or_default())
     });
-    let all = values.chain([(KAFKA_POLICY_CONFIGS.to_owned(), list)]);
+    let all = values.chain(copies).chain([(KAFKA_POLICY_CONFIGS.to_owned(), list)]);
     let changed = all.filter(|(name, value)| !value.is_empty() || before.0.get(name).is_some());
     let version = before.0[KAFKA_CONFIG_VERSION].as_str().and_then(|text| text.parse().ok()).unwrap_or(0_u64);
     let version = (KAFKA_CONFIG_VERSION.to_owned(), version.saturating_add(1).to_string());
@@ -221,6 +244,16 @@ mod tests {
             let properties =
                 json!({ "kafka.retention.ms": "", KAFKA_POLICY_CONFIGS: "retention.ms", KAFKA_CONFIG_VERSION: "1" });
             assert_eq!(calls, [(Post, "/retention", policy), (Put, "/properties", properties)]);
+        }
+    }
+
+    #[test]
+    fn only_a_limit_that_is_copied_from_the_namespace_is_marked() {
+        let inherited = Some(Retention::new(1, -1));
+        for (applied, marked) in [(inherited, json!("60000")), (Some(Retention::new(5, -1)), Value::Null)] {
+            let calls = calls(changes(&[(RETENTION_BYTES, Some("9"))]), &Properties(Value::Null), applied, inherited);
+            let (.., properties) = calls.last().unwrap();
+            assert_eq!(properties["kafka.inherited.retention.ms"], marked);
         }
     }
 

@@ -102,7 +102,10 @@ pub(crate) fn requested<'a>(
     let (topic, scope, nothing) = (existing(context, call.topic()?)?, Scope::of(call)?, TopicPolicyRecord::default());
     let record = context.directory().topic_policies(&topic).unwrap_or(&nothing);
     if call.flag("applied") {
-        return Ok((scope.applied(record), Some(Inherited::of_topic(context, &topic)?)));
+        let mut own = scope.applied(record);
+        own.retention =
+            own.retention.map(|own| tenancy::raised_retention(context.directory(), &topic, own).unwrap_or(own));
+        return Ok((own, Some(Inherited::of_topic(context, &topic)?)));
     }
     Ok((scope.shown(record)?, None))
 }
