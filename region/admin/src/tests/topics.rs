@@ -328,6 +328,22 @@ fn properties_of_topics_are_kept() {
 }
 
 #[test]
+fn every_change_of_a_kafka_config_raises_its_version() {
+    let (mut fixture, topic) = (Fixture::seeded(), "/admin/v2/persistent/acme/orders/p");
+    fixture.ok(Put, &format!("{topic}/partitions"), r#"{"partitions":1,"properties":{"meridian.kafka":"true"}}"#);
+    for (method, query, body, version) in [
+        (Put, "", r#"{"kafka.segment.ms":"1"}"#, "1"),
+        (Put, "", r#"{"kafka.segment.ms":"1","owner":"shop"}"#, "1"),
+        (Put, "", r#"{"kafka.segment.ms":"2","meridian.kafka.version":"1"}"#, "2"),
+        (Put, "", r#"{"kafka.segment.ms":"3","meridian.kafka.version":"7"}"#, "7"),
+        (Delete, "?key=kafka.segment.ms", "", "8"),
+    ] {
+        fixture.ok(method, &format!("{topic}/properties{query}"), body);
+        assert_eq!(fixture.get(&format!("{topic}/properties"))["meridian.kafka.version"], version, "{query}{body}");
+    }
+}
+
+#[test]
 fn schemas_are_registered_read_and_deleted() {
     let mut fixture = with_topic();
     let base = "/admin/v2/schemas/acme/orders/t";
