@@ -7,6 +7,7 @@
 //! - I3  in a multi-node region it is due after [`TAKEOVER_ENTRIES`] entries, or one entry per byte of the last checkpoint if
 //!   that is
 //!   more: producers wait for the replay after a takeover, and saving costs at most about one byte per entry.
+//! - I4  in a topic with Kafka's configs or idempotent producers, a trim does not wait for these limits.
 
 mod dedup_policy;
 
@@ -195,6 +196,24 @@ impl Checkpointing {
         }
     }
 
+    /// Saves now if the ledger that a trim removes next is closed and not covered (I4).
+    pub(crate) fn checkpoint_oldest_ledger(
+        &mut self,
+        log: &mut TopicLog,
+        subs: &Subscriptions,
+        replication: &Replication,
+        env: &mut TopicEnv<'_>,
+    ) {
+        if !log.is_ready() || (log.settings.kafka.is_none() && !log.state.has_idempotent_producers()) {
+            return;
+        }
+        let chain = log.ledger.chain();
+        let end = chain.ledgers().next().and_then(|oldest| chain.end_of_closed(oldest.ledger));
+        if let Some(end) = end.filter(|end| *end > log.ledger.cursors().durable_checkpoint()) {
+            self.checkpoint_up_to(end, log, subs, replication, env);
+        }
+    }
+
     fn save_checkpoint(
         &mut self,
         log: &mut TopicLog,
@@ -221,14 +240,11 @@ impl Checkpointing {
 fn checkpoint_delay(log: &TopicLog) -> Option<Duration> {
     let policies = &log.settings.policies;
     let wanted = policies.deduplication_snapshot_interval_s.map(|seconds| Duration::from_secs(u64::from(seconds)));
-    let delay = match (policies.deduplication_enabled, log.settings.remote_regions.is_empty()) {
+    match (policies.deduplication_enabled, log.settings.remote_regions.is_empty()) {
         (true, true) => wanted,
         (true, false) => Some(wanted.unwrap_or(IDLE).min(IDLE)),
         (false, _) => Some(IDLE),
-    };
-    // Retention deletes nothing after the last checkpoint.
-    let segment_age = log.settings.segments().map(|limits| limits.age.clamp(Duration::from_secs(1), IDLE));
-    delay.into_iter().chain(segment_age).min()
+    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 mod confirmation;
 mod dedup_geo;
-mod kafka;
+pub(crate) mod kafka;
 pub mod producers;
 pub mod queue;
 mod receipts;

@@ -75,6 +75,11 @@ impl Cursors {
         self.log.checkpoint_floor() > Position::EARLIEST
     }
 
+    /// The position that a checkpoint covers even after a crash.
+    pub fn durable_checkpoint(&self) -> Position {
+        self.log.checkpoint_floor()
+    }
+
     /// Adopts the state that the open has recovered.
     pub(crate) fn restore(&mut self, set: CursorSet, log: CursorLog) {
         (self.set, self.log) = (set, log);

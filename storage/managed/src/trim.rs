@@ -129,6 +129,7 @@ fn retained_for(retention: Retention, left_bytes: u64, closed_ms: u64, now: Now)
         return None;
     }
     let Some(time) = retention.time else { return Some(None) };
+    let time = time.saturating_add(Duration::from_millis(closed_ms.saturating_sub(now.wall_ms)));
     let age = Duration::from_millis(now.wall_ms.saturating_sub(closed_ms));
     // At least a millisecond, so that a deadline lies in the future.
     (age < time).then(|| Some((time - age).max(Duration::from_millis(1))))

@@ -12,6 +12,7 @@ use crate::context::{Context, is_due};
 use crate::cursors::Cursors;
 use crate::deletion::LedgerReplicas;
 use crate::freeing::{Freeing, slowest_with_holes};
+use crate::future_times;
 use crate::pending_ops::CommitGroup;
 use crate::store::{Change, RecordStore};
 use crate::trim::{Floor, TrimPlan, plan};
@@ -52,6 +53,8 @@ struct RareState {
     freeing: Option<Freeing>,
     /// Retention keeps only the entries after this position.
     retained_after: Option<Position>,
+    /// The last plan has found that retention keeps the entries after this position for their own times.
+    future_after: Option<Position>,
     /// The end of the ledgers that the last plan and the last freeing would have removed without [`TrimHolder::Groups`].
     removable: [Option<Position>; 2],
 }
@@ -158,8 +161,13 @@ impl Trimmer {
         let applicable =
             if is_compacted || cursors.set().floor().is_some() { &retentions[..1] } else { &retentions[..] };
         let floor = self.floor(cursors, options);
-        let mut planned = plan(chain, floor, applicable, options, now, opened);
-        self.rare.iter_mut().for_each(|rare| rare.removable[0] = planned.up_to);
+        let (future_after, future_due) = future_times::kept_after(now, chain, cursors, options).unzip();
+        let retention_floor = future_after.map_or(floor, |after| floor.at_most(after));
+        let mut planned = plan(chain, retention_floor, applicable, options, now, opened);
+        if future_after.is_some() || self.rare.is_some() {
+            let rare = self.rare.get_or_insert_default();
+            (rare.removable[0], rare.future_after) = (planned.up_to, future_after);
+        }
         let read_by_groups = self.hold_of(TrimHolder::Groups);
         if planned.up_to > Some(read_by_groups) {
             planned = plan(chain, floor.at_most(read_by_groups), applicable, options, now, opened);
@@ -167,7 +175,7 @@ impl Trimmer {
         if let Some(last) = self.rare.as_ref().and_then(|rare| rare.retained_after) {
             planned = planned.merge(plan(chain, floor.at_most(last), &[], options, now, opened));
         }
-        (self.recheck, self.due) = (false, planned.due);
+        (self.recheck, self.due) = (false, earliest(planned.due, future_due.flatten()));
         planned
     }
 
@@ -236,7 +244,9 @@ impl Trimmer {
             return;
         }
         let (held, is_busy) = (self.held(cursors, &cx.options).unwrap_or(Position::LATEST), self.in_flight.is_some());
-        let freeing = self.rare.get_or_insert_default().freeing.get_or_insert_default();
+        let rare = self.rare.get_or_insert_default();
+        let (held, freeing) =
+            (rare.future_after.map_or(held, |after| after.min(held)), rare.freeing.get_or_insert_default());
         if is_busy {
             return freeing.postpone(now); // I1
         }

@@ -127,7 +127,7 @@ def unread_records(nodes, clients):
     until("the topic is created", lambda: any(node.ask("PUT", f"{path}/partitions", len(PARTITIONS))[0] == 204 for node in nodes))
     until("the topic has its leaders", lambda: len(clients.leaders("unretained")) == len(PARTITIONS))
     for _ in range(2):
-        clients.send("unretained", [{"value": b"v", "partition": index} for index in PARTITIONS])
+        clients.send("unretained", [{"value": b"v", "partition": index} for index in PARTITIONS], {"enable.idempotence": True})
         until("the ledgers are closed", lambda: post(f"{path}/unload", "PUT"))
     commit(1)
     # Without a subscription, the topic would keep its records for ten minutes anyway.

@@ -57,8 +57,7 @@ def all_records_expire(topic):
 
 
 def old_segments_are_deleted(topic):
-    # Idempotent batches would stay until the next checkpoint.
-    last = clients.send(topic, [{"value": bytes(400_000)}] * 8, {"batch.num.messages": 1})[-1]
+    last = clients.send(topic, [{"value": bytes(400_000)}] * 8, {"batch.num.messages": 1, "enable.idempotence": True})[-1]
     until(f"{topic} has lost its first segment", lambda: first_offset(topic) > 0)
     assert (last + 1 - first_offset(topic)) * 400_000 >= 1_500_000
 

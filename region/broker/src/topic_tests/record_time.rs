@@ -1,6 +1,7 @@
 //! Searches by record time, compared with a list of all records.
 
 use super::offsets::{find, open_as, request};
+use crate::fixture::clients::named;
 use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::TopicOp;
 use api::offsets::{OffsetQuery, OffsetsRequest, TimedOffset};
@@ -11,6 +12,8 @@ use entry::kafka::{Builder, Record};
 use std::cmp::Reverse;
 use std::time::Duration;
 use tenancy::Retention;
+use wire::payload::BatchBuilder;
+use wire::pulsar::{MessageMetadata, SingleMessageMetadata};
 
 /// Batches have two records, and about 28 fill a span of the index.
 const VALUE_BYTES: usize = 150_000;
@@ -95,6 +98,28 @@ fn every_order_of_timestamps_is_searched_exactly_also_after_restarts_deletions_a
         log.records.retain(|record| record.offset >= log.next_offset - KEYS);
         log.append(2, time_of);
         log.check(&format!("{order}, compacted"));
+    }
+}
+
+#[test]
+fn a_pulsar_message_counts_at_its_event_time_or_else_its_publish_time() {
+    let (mut log, publish_time) = (Log::new(), 3_000);
+    log.broker.connect(1);
+    log.broker.produce(1, named(1, "p"));
+    let single = |event_time| MessageMetadata { event_time, publish_time, ..Default::default() };
+    log.broker.send(1, 0, single(Some(1_000)), b"v");
+    log.broker.send(1, 1, single(None), b"v");
+    let mut batch = BatchBuilder::default();
+    for event_time in [Some(2_000), Some(5_000), None, Some(6_000)] {
+        batch.push(SingleMessageMetadata { event_time, ..Default::default() }, b"v");
+    }
+    log.broker.send(1, 2, MessageMetadata { num_messages_in_batch: Some(4), ..single(None) }, &batch.finish());
+    let future_ms = 2 * log.broker.now.wall_ms;
+    log.broker.send(1, 6, single(Some(future_ms)), b"v");
+    for (wanted, offset, time_ms) in
+        [(0, 0, 1_000), (1_001, 1, 3_000), (3_001, 3, 5_000), (5_001, 5, 6_000), (6_001, 6, future_ms)]
+    {
+        assert_eq!(find(&mut log.broker, OffsetQuery::Time(wanted)).found, Some(TimedOffset { offset, time_ms }));
     }
 }
 

@@ -12,7 +12,7 @@ use crate::TopicEnv;
 use crate::log::TopicLog;
 use base::{EntryData, LedgerId, Now, Position};
 use bytes::{Buf, BufMut, Bytes};
-use entry::{EntryFormat, EntryView};
+use entry::{CLOCK_SKEW_MAX_MS, EntryFormat, EntryView};
 use managed::RecordChange;
 use subscription::env::SubId;
 use wire::stored::StoredHead;
@@ -37,15 +37,25 @@ pub(crate) struct Span {
     bytes: u64,
 }
 
-/// The largest timestamp of a Kafka batch. Other entries count as in a Pulsar seek.
-pub(crate) fn time_ms(data: &EntryData) -> u64 {
-    let view = EntryView::of(data).ok().filter(|view| view.format == EntryFormat::Kafka);
-    view.map_or_else(|| entry::seek_time_ms(data), |view| view.publish_time_ms)
+/// The largest timestamp for a Kafka consumer that an entry shows without decoding its messages.
+pub(crate) fn own_ms(view: &EntryView) -> u64 {
+    match view.event_time_ms.filter(|time| *time > 0 && view.format != EntryFormat::Kafka) {
+        Some(event_ms) if !view.is_batch => event_ms,
+        event_ms => view.publish_time_ms.max(event_ms.unwrap_or(0)),
+    }
 }
 
-/// An upper bound of [`time_ms`] that parses no Pulsar metadata.
-pub(crate) fn latest_ms(data: &EntryData, head: &StoredHead) -> u64 {
-    if head.format == EntryFormat::Kafka { time_ms(data) } else { head.broker_timestamp_ms + entry::CLOCK_SKEW_MAX_MS }
+/// An upper bound of an entry's timestamps. The messages of a Pulsar batch may have event times of their own, which are assumed not
+/// to be in the future.
+pub(crate) fn latest_ms(own_ms: u64, is_batch: bool, head: &StoredHead) -> u64 {
+    let is_exact = head.format == EntryFormat::Kafka || !is_batch;
+    if is_exact { own_ms } else { own_ms.max(head.broker_timestamp_ms + CLOCK_SKEW_MAX_MS) }
+}
+
+/// [`latest_ms`] of a stored entry.
+pub(crate) fn time_ms(data: &EntryData) -> u64 {
+    let Ok(head) = StoredHead::decode(&data.head) else { return u64::MAX };
+    EntryView::of(data).map_or(head.broker_timestamp_ms, |view| latest_ms(own_ms(&view), view.is_batch, &head))
 }
 
 /// The stored spans, in log order.
@@ -69,6 +79,9 @@ pub(crate) fn observe(
     log: &mut TopicLog,
     env: &TopicEnv<'_>,
 ) {
+    if format == EntryFormat::Kafka && max_ms > env.now.wall_ms + CLOCK_SKEW_MAX_MS {
+        extend_retention((position.ledger, max_ms), env.now, log);
+    }
     let uses_kafka = || position.entry.0 % CHECK_ENTRIES == 0 && env.core.directory.uses_kafka(log.name.namespace());
     if !log.kafka.has_open_span() && format != EntryFormat::Kafka && !uses_kafka() {
         return;
@@ -77,6 +90,15 @@ pub(crate) fn observe(
     span.extend(position, max_ms, bytes);
     if span.is_full() {
         std::mem::replace(span, Span::after(position)).store(env.now, log);
+    }
+}
+
+/// Makes the ledger's retention count from a timestamp in the future.
+fn extend_retention(time: (LedgerId, u64), now: Now, log: &mut TopicLog) {
+    if let Some(changes) = managed::future_time_changes(time, now, log.ledger.chain(), log.ledger.cursors()) {
+        let ctx = log.requests.context(SubId(0));
+        // After a failure, the next such entry tries again.
+        _ = log.ledger.write_owner_records(now, changes, ctx, &mut log.ledger_fx);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Search by the timestamps that Kafka's producers give their records, which need not ascend.
+//! Search by the timestamps that Kafka's consumers see, which need not ascend.
 //!
 //! It reads the log in order, one slice at a time, and skips the spans that the time index rules out. Up to the horizon it reads the
 //! compacted log, as a consumer does. The largest timestamp is searched in the spans with the highest bound first; a second pass
@@ -7,8 +7,9 @@
 use crate::log::TopicLog;
 use crate::log::time_index::{Span, spans, time_ms};
 use api::offsets::TimedOffset;
-use base::{Now, Position};
-use entry::EntryFormat;
+use base::{EntryData, Now, Position};
+use bytes::{Bytes, BytesMut};
+use entry::{EntryFormat, EntryView};
 use managed::Entry;
 use std::cmp::Reverse;
 use std::collections::VecDeque;
@@ -47,6 +48,15 @@ pub(super) struct RecordSearch {
     /// Entries that were read, whose records may have to be searched.
     candidates: VecDeque<(u64, Entry)>,
     best: Found,
+}
+
+fn as_kafka_batch(data: &EntryData, head: &StoredHead) -> Option<Bytes> {
+    if head.format == EntryFormat::Kafka {
+        return Some(data.body.clone());
+    }
+    let mut converted = BytesMut::new();
+    entry::kafka::append_live(data, &[], &mut converted).ok()?;
+    Some(converted.freeze())
 }
 
 impl RecordSearch {
@@ -98,9 +108,10 @@ impl RecordSearch {
             let Some(head) = head.filter(|_| self.is_better(time_ms, position)) else { continue };
             let (first, target_ms) = (head.first_index(), self.target_ms);
             let offset = first.max(self.start_offset);
-            if head.format == EntryFormat::Kafka {
+            if EntryView::of(&data).is_ok_and(|view| view.is_batch) {
                 return Some(TimeStep::Search(Box::new(move || {
-                    let (delta, time_ms) = entry::kafka::find_by_time(&data.body, offset - first, target_ms)?;
+                    let batch = as_kafka_batch(&data, &head)?;
+                    let (delta, time_ms) = entry::kafka::find_by_time(&batch, offset - first, target_ms)?;
                     Some((TimedOffset { offset: first + delta, time_ms }, position))
                 })));
             }

@@ -3,6 +3,7 @@
 use crate::data_path::data_path;
 use crate::log::completion::Completion;
 use crate::log::group_hold;
+use crate::publishing::kafka::warn_of_missing_replicas;
 use crate::{Topic, TopicEnv};
 use api::job::JobDone;
 use api::stats::{CompactionMetrics, DelayMetrics, FeatureMetrics, OffloadMetrics, TransactionCounts};
@@ -53,6 +54,7 @@ impl Topic {
 pub(super) fn open(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     let path = &mut data_path!(topic);
     crate::offsets::release_deleted(env.now, path.log);
+    warn_of_missing_replicas(path.log, env);
     topic.legacy_groups.open(path.log, env);
     topic.delayed.open(path, env);
     topic.coordinator.open(path, env);
@@ -74,6 +76,7 @@ pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
     }
     topic.coordinator.settle(path, env);
     topic.offset_sync.settle(path.log, &path.replication.links, env);
+    topic.checkpointing.checkpoint_oldest_ledger(&mut topic.log, &topic.subs, &topic.replication, env);
     if topic.log.kafka.hold().is_some() {
         let is_watched =
             crate::backlog::has_backlog_limit(&topic.log) || super::inactivity::is_unused_by_clients(topic);

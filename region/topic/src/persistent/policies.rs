@@ -2,6 +2,8 @@
 
 use crate::data_path::data_path;
 use crate::log::{Phase, TopicLog};
+use crate::publishing::kafka::warn_of_missing_replicas;
+use crate::settings::TopicSettings;
 use crate::{Topic, TopicEnv};
 
 impl Topic {
@@ -28,6 +30,10 @@ impl Topic {
         }
         if !self.log.is_ready() {
             return;
+        }
+        let replicas = |settings: &TopicSettings| settings.kafka.map(|kafka| (kafka.replicas, kafka.min_insync));
+        if replicas(&before) != replicas(&self.log.settings) {
+            warn_of_missing_replicas(&self.log, env);
         }
         self.subs.apply_subscription_options(&mut self.log, env);
         self.replication.replicated.refresh_all_replicated(&self.log, &mut self.subs, env);

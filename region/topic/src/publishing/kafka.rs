@@ -10,6 +10,7 @@ use crate::publishing::{AcceptedPublish, Publishing};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ErrorCode};
+use api::io::BrokerEffect;
 use api::producer_txn::ProducerEpoch;
 use api::request::{HAS_KEYLESS_RECORD, PublishRequest};
 use api::txn::Access;
@@ -61,7 +62,8 @@ impl Publishing {
         // The same time as in the entry's head, so it never decreases.
         let append_ms = has_append_time.then(|| self.queue.broker_ms.max(env.now.wall_ms));
         let body = append_ms.map_or_else(|| request.body.clone(), |ms| kafka::with_append_time(&request.body, ms));
-        let entry = NewEntry::new(body, hints, None, txn, env.core);
+        let mut entry = NewEntry::new(body, hints, None, txn, env.core);
+        entry.time_ms = append_ms.unwrap_or(entry.time_ms);
         Ok(Some(AcceptedPublish { source, entry, is_conflict: false }))
     }
 }
@@ -126,6 +128,22 @@ fn check_replicas(log: &TopicLog, core: &BrokerContext) -> Result<(), BrokerErro
         return Err((ErrorCode::NotEnoughReplicas, text));
     }
     Ok(())
+}
+
+/// Warns if the region has too few nodes for a topic's replicas. Kafka refuses such a topic, but older versions accepted it.
+pub(crate) fn warn_of_missing_replicas(log: &TopicLog, env: &mut TopicEnv<'_>) {
+    let Some(configs) = log.settings.kafka.filter(|_| log.partition() <= 0) else { return };
+    let stored = log.settings.replication(env.core).write_quorum();
+    if u32::from(configs.replicas) > stored {
+        let text = format!(
+            "topic {} has replication factor {} and min.insync.replicas={}, but this region can store only {stored} of its \
+             replicas, and acknowledges records without the others; add nodes",
+            log.name.partitioned(),
+            configs.replicas,
+            configs.min_insync
+        );
+        env.out.effect(BrokerEffect::Alarm { text });
+    }
 }
 
 /// A producer that has moved here without a switchover may have left batches behind. librdkafka would not survive their rejection.

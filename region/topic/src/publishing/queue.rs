@@ -239,7 +239,7 @@ impl PublishQueue {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), String> {
-        let NewEntry { format, messages, body, batch_index, sequence, traced, txn, origin_offset } = entry;
+        let NewEntry { format, messages, body, batch_index, time_ms, sequence, traced, txn, origin_offset } = entry;
         let (bytes, idempotent) = (body.len() as u64, kafka::sequence_of(format, &body));
         let sent =
             sequence.as_ref().and_then(OwnedSequence::sent_as).or_else(|| origin_offset.map(origin_offset::as_key));
@@ -254,7 +254,7 @@ impl PublishQueue {
             Source::Kafka { .. } => kafka::verified_entry(encoded, body),
             _ => EntryData::new(encoded, body),
         };
-        let latest_ms = time_index::latest_ms(&data, &head);
+        let latest_ms = time_index::latest_ms(time_ms, batch_index >= 0, &head);
         if let Some(txn) = txn {
             log.txns.begin_append(txn, log.ledger.chain().last_confirmed());
         }

@@ -7,8 +7,10 @@ use api::event::{ClientEvent, ErrorCode};
 use api::log_command::{LogOp, PropertyChange};
 use api::offsets::{OffsetQuery, OffsetsRequest};
 use api::request::ClientRequest;
+use base::TopicName;
+use entry::kafka::{Builder, ProducerSequence, Record};
 use std::time::Duration;
-use tenancy::Retention;
+use tenancy::{Retention, TopicPolicies, TopicPolicyRecord, keys};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -55,11 +57,66 @@ fn retention_by_size_deletes_segments_of_the_configured_size() {
     for (configs, first) in [(&[][..], 0), (&[("segment.bytes", "1048576")], 8)] {
         let mut broker = fixture(false);
         configure(&mut broker, Retention::exact(None, Some(2_000_000)), configs);
-        for _ in 0..8 {
-            send(&mut broker, [batch(None, &vec![0; 300_000])]);
+        for number in 0..8 {
+            let sequence = ProducerSequence { producer_id: 7, epoch: 0, first: 2 * number, records: 2 };
+            send(&mut broker, [batch(Some(sequence), &vec![0; 300_000])]);
         }
         broker.advance(5 * SECOND);
         assert_eq!(first_offset(&mut broker), first);
+    }
+}
+
+/// Stores a batch whose timestamp is so many seconds in the future, and lets its ledger end.
+fn send_ahead(broker: &mut TestBroker, seconds: u64) {
+    let (mut batch, timestamp_ms) = (Builder::default(), (broker.now.wall_ms + 1_000 * seconds).cast_signed());
+    batch.push(&Record { timestamp_ms, value: Some(b"v"), ..Record::default() });
+    send(broker, [batch.finish(None)]);
+    broker.advance(20 * SECOND);
+}
+
+#[test]
+fn retention_by_time_counts_from_a_future_timestamp_also_after_a_restart() {
+    let (minute, by_size) = (Retention::exact(Some(60_000), None), Retention::exact(Some(60_000), Some(1)));
+    let append_time = [("message.timestamp.type", "LogAppendTime")];
+    for (retention, configs, first) in [(minute, &[][..], 1), (by_size, &[][..], 3), (minute, &append_time[..], 3)] {
+        let mut broker = fixture(false);
+        configure(&mut broker, retention, configs);
+        [0, 600, 0].into_iter().for_each(|seconds| send_ahead(&mut broker, seconds));
+        restart(&mut broker);
+        // The second batch expires 620 s from now.
+        broker.advance(619 * SECOND);
+        restart(&mut broker);
+        assert_eq!(first_offset(&mut broker), first, "{retention:?}, {configs:?}");
+        broker.advance(55 * SECOND);
+        assert_eq!(first_offset(&mut broker), 3, "{retention:?}, {configs:?}");
+    }
+}
+
+#[test]
+fn a_copied_limit_rises_with_the_namespace_unless_it_was_changed_since() {
+    for (copied_ms, first) in [("60000", 0), ("5000", 1)] {
+        let mut broker = fixture(false);
+        configure(&mut broker, Retention::new(60, -1), &[("inherited.retention.ms", copied_ms)]);
+        let policies = TopicPolicies { retention: Some(Retention::new(1, 100)), ..TopicPolicies::default() };
+        let key = keys::topic_policies_key(&TopicName::parse(TOPIC).unwrap());
+        broker.put(key, &TopicPolicyRecord { policies, ..TopicPolicyRecord::default() });
+        send_ahead(&mut broker, 0);
+        broker.advance(100 * SECOND);
+        assert_eq!(first_offset(&mut broker), first, "{copied_ms}");
+    }
+}
+
+#[test]
+fn more_replicas_than_nodes_cause_a_warning_when_they_are_set_and_when_the_topic_loads() {
+    for (config, value, warnings) in
+        [("min.insync.replicas", "2", 1), ("replication.factor", "3", 1), ("replication.factor", "1", 0)]
+    {
+        let mut broker = fixture(false);
+        configure(&mut broker, Retention::new(-1, -1), &[(config, value)]);
+        broker.advance(SECOND);
+        assert_eq!(std::mem::take(&mut broker.alarms).len(), warnings, "{config}={value}");
+        restart(&mut broker);
+        assert_eq!(broker.alarms.iter().filter(|text| text.contains("only 1 of its replicas")).count(), warnings);
     }
 }
 

@@ -1,6 +1,7 @@
 //! An entry between its acceptance and its append.
 
 use super::{OwnedSequence, Traced, batch_index};
+use crate::log::time_index;
 use base::TxnId;
 use bytes::Bytes;
 use context::BrokerContext;
@@ -12,6 +13,8 @@ pub(crate) struct NewEntry {
     pub messages: u32,
     pub body: Bytes,
     pub batch_index: i32,
+    /// [`time_index::own_ms`].
+    pub time_ms: u64,
     pub sequence: Option<OwnedSequence>,
     pub traced: Option<Box<Traced>>,
     pub txn: Option<TxnId>,
@@ -32,6 +35,7 @@ impl NewEntry {
             messages: hints.num_messages,
             body,
             batch_index,
+            time_ms: time_index::own_ms(hints),
             sequence,
             traced,
             txn,
