@@ -69,7 +69,10 @@ impl<'a> KafkaSource<'a> {
                 .await?;
         let reads = lists.iter().flatten().map(async |(group, protocol)| {
             if protocol == "share" {
-                self.context.warn(format!("the position of share group {group} is not copied"));
+                self.context.warn(format!(
+                    "the position of share group {group} is not copied; before its members start, reset its offsets in the \
+                     target, or it skips the copied records"
+                ));
                 return Ok((group, Vec::new()));
             }
             if let Err(error) = SubscriptionName::parse(group) {
