@@ -53,6 +53,7 @@ pub(crate) struct ProducerMessage {
 pub(crate) struct OutgoingMessage {
     pub payload: Bytes,
     pub key: Option<String>,
+    pub is_key_base64: bool,
     pub properties: BTreeMap<String, String>,
     pub replicate_to: Vec<String>,
     pub event_ms: Option<u64>,
@@ -92,6 +93,7 @@ impl ProducerMessage {
         Ok(OutgoingMessage {
             payload,
             key: self.key,
+            is_key_base64: false,
             properties: self.properties,
             replicate_to,
             event_ms,
@@ -166,6 +168,7 @@ impl OutgoingMessage {
             properties: self.properties.into_iter().map(pair).collect(),
             replicate_to: self.replicate_to,
             partition_key: self.key,
+            partition_key_b64_encoded: self.is_key_base64.then_some(true),
             event_time: self.event_ms,
             deliver_at_time: self.deliver_at_ms,
             schema_version: schema_version.map(|version| Bytes::copy_from_slice(&version.to_be_bytes())),

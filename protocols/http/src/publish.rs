@@ -153,7 +153,7 @@ impl<T> Publisher<T> {
     ) -> Self {
         let mut publisher = Self::new(now, topics, spec);
         let first = publisher.next_partition;
-        let used: BTreeSet<usize> = messages.iter().map(|message| publisher.route(message.key.as_deref())).collect();
+        let used: BTreeSet<usize> = messages.iter().map(|message| publisher.route(message)).collect();
         publisher.next_partition = first;
         for (index, producer) in publisher.producers.iter_mut().enumerate() {
             producer.is_used = used.contains(&index);
@@ -226,7 +226,7 @@ impl<T> Publisher<T> {
 
     /// Sends a message to its partition.
     pub(crate) fn publish(&mut self, now: Now, message: OutgoingMessage, ticket: T, fx: &mut Effects<HandlerAction>) {
-        let index = self.route(message.key.as_deref());
+        let index = self.route(&message);
         let producer = &mut self.producers[index];
         let sequence_id = message.sequence_id.unwrap_or(producer.next_sequence_id);
         producer.next_sequence_id = producer.next_sequence_id.max(sequence_id.saturating_add(1));
@@ -249,10 +249,12 @@ impl<T> Publisher<T> {
     }
 
     /// I1
-    fn route(&mut self, key: Option<&str>) -> usize {
+    fn route(&mut self, message: &OutgoingMessage) -> usize {
         let producers = self.producers.len();
-        match (key, self.spec.routing) {
-            (Some(key), _) => self.spec.partitioner.unwrap_or_default().partition(key, producers),
+        let partitioner = self.spec.partitioner.unwrap_or_default();
+        match (&message.key, self.spec.routing) {
+            (Some(key), _) if message.is_key_base64 => partitioner.partition_of_base64(key, producers),
+            (Some(key), _) => partitioner.partition(key, producers),
             (None, Routing::Single) => self.next_partition,
             (None, Routing::RoundRobin) => {
                 self.next_partition = (self.next_partition + 1) % producers;

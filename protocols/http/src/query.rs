@@ -1,6 +1,7 @@
 //! Query string parsing and validation.
 
 use crate::response::WebError;
+use percent_encoding::percent_decode_str;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
@@ -8,7 +9,11 @@ use std::str::FromStr;
 
 /// Names and values, decoded. An empty value counts as none.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Query(BTreeMap<String, String>);
+pub(crate) struct Query {
+    values: BTreeMap<String, String>,
+    /// The value of `key`, if it is not UTF-8.
+    pub binary_key: Option<Vec<u8>>,
+}
 
 impl Query {
     pub(crate) fn parse(text: &str) -> Self {
@@ -18,11 +23,13 @@ impl Query {
             // The first one counts, as in Pulsar.
             values.entry(name).or_insert(value);
         }
-        Self(values)
+        let key = text.split('&').find_map(|pair| pair.strip_prefix("key=").filter(|value| !value.is_empty()));
+        let key = key.map(|key| Vec::from_iter(percent_decode_str(&key.replace('+', " "))));
+        Self { values, binary_key: key.filter(|key| str::from_utf8(key).is_err()) }
     }
 
     pub(crate) fn text(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(String::as_str)
+        self.values.get(name).map(String::as_str)
     }
 
     /// A Base64 value. Spaces are restored to plus signs, which clients often fail to percent-encode.

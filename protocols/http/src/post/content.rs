@@ -29,6 +29,7 @@ pub(crate) struct PostParams {
     pub spec: ProducerSpec,
     /// The key for a body that is one message.
     key: Option<String>,
+    is_key_base64: bool,
     event_headers: Vec<(String, String)>,
     content: Content,
 }
@@ -99,7 +100,9 @@ impl PostParams {
     pub(crate) fn of(query: &Query, event_headers: &[(String, String)]) -> Result<Self, WebError> {
         let spec = ProducerSpec::of(query, Routing::RoundRobin)?;
         let content = Content::Plain(Bytes::new(), BTreeMap::new());
-        Ok(Self { spec, key: query.text("key").map(str::to_owned), event_headers: event_headers.to_vec(), content })
+        let binary_key = query.binary_key.as_ref().map(|key| STANDARD.encode(key));
+        let (is_key_base64, key) = (binary_key.is_some(), binary_key.or_else(|| query.text("key").map(str::to_owned)));
+        Ok(Self { spec, key, is_key_base64, event_headers: event_headers.to_vec(), content })
     }
 
     pub(crate) fn is_single(&self) -> bool {
@@ -156,6 +159,7 @@ impl PostParams {
                 return Ok(vec![OutgoingMessage {
                     payload: body.clone(),
                     key: self.key.take(),
+                    is_key_base64: self.is_key_base64,
                     properties: std::mem::take(properties),
                     ..OutgoingMessage::default()
                 }]);

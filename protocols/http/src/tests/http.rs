@@ -7,7 +7,7 @@ use api::event::{ClientEvent, ErrorCode};
 use api::request::ClientRequest;
 use serde_json::json;
 use std::time::Duration;
-use wire::payload::PayloadView;
+use wire::payload::{PayloadView, decode_key};
 
 const TOPIC: &str = "/topics/persistent/public/default/orders";
 
@@ -174,5 +174,16 @@ fn messages_are_acknowledged_by_their_ids_or_by_the_lines_that_were_read() {
         assert_eq!(publish.ids.iter().map(|id| id.position).collect::<Vec<_>>(), [at(1), at(2)], "{body}");
         client.handle_event(ClientEvent::Success { request_id: 0 });
         assert_eq!(client.response().0, 204);
+    }
+}
+
+#[test]
+fn a_key_in_the_query_keeps_its_bytes() {
+    for (query, key) in [("%00%FE", &b"\0\xfe"[..]), ("a+%FF&key=b", b"a \xff"), ("%C3%A9", "é".as_bytes())] {
+        let post = request(Verb::Post, &format!("{TOPIC}?key={query}"));
+        let body = Client::serving(&post, "v", 0).published().body;
+        let metadata = PayloadView::parse(&body).unwrap().metadata;
+        let stored = decode_key(metadata.partition_key().as_bytes(), metadata.partition_key_b64_encoded());
+        assert_eq!(&stored[..], key, "{query}");
     }
 }
