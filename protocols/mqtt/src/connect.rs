@@ -56,8 +56,9 @@ fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dy
         disconnected_at_ms: None,
     };
     let will = connect.last_will.map(mapping::will_to_message).transpose()?;
-    if let Some(name) = will.as_ref().and_then(|will| will.key.as_ref()) {
-        connection.identity.authorize(Action::Produce, name, client, env)?;
+    if let Some(will) = &will {
+        connection.identity.authorize(Action::Produce, will.key.as_deref().unwrap_or_default(), client, env)?;
+        check_will_size(will, connection.will_bytes_max)?;
     }
     let takeover = Code::TakenOver.because(format!("a connection from {} uses the same client id", connection.peer));
     check_session(ns, client, &record, will.as_ref(), env)?;
@@ -84,6 +85,19 @@ fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dy
     disconnect::check_keep_alive(ns, client, env);
     ns.connections.wake(client);
     Ok(())
+}
+
+/// A will that the topic refuses would be lost, because its client is gone by then.
+fn check_will_size(will: &Message, bytes_max: u32) -> Result<(), Failure> {
+    let bytes = will.payload.len();
+    if bytes <= bytes_max as usize {
+        return Ok(());
+    }
+    Err(Code::QuotaExceeded.because(format!(
+        "the will has {bytes} bytes, and maxMessageSize of the tenant or the topic {} is {bytes_max}: send a smaller will, \
+         or raise the limit",
+        log::TOPIC
+    )))
 }
 
 fn check_session(

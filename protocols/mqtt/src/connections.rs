@@ -143,6 +143,8 @@ pub(crate) struct Connection {
     pub(crate) encoder: Encoder,
     pub(crate) keep_alive_s: u16,
     pub(crate) receive_max: u16,
+    /// The largest payload that the topic took when the client connected.
+    pub(crate) will_bytes_max: u32,
     /// Its CONNECT, until that is processed.
     pub(crate) hello: Bytes,
     pub(crate) session: Option<u64>,
@@ -165,6 +167,7 @@ impl Connection {
             is_bridge: connect.username.is_some(),
             keep_alive_s: connect.keep_alive,
             receive_max: connect.properties.receive_max.unwrap_or(u16::MAX).min(RECEIVE_MAX),
+            will_bytes_max: info.message_bytes_max.unwrap_or(u32::MAX),
             hello: info.hello,
             session: None,
             input: Input::default(),

@@ -19,6 +19,8 @@ pub struct ClientInfo {
     pub permissions: Arc<Permissions>,
     /// From [`crate::Step::Attach`].
     pub hello: Bytes,
+    /// For MQTT, the limit for a payload in its topic when the client connected.
+    pub message_bytes_max: Option<u32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,5 +1,6 @@
 """A tenant's quotas, its usage and the deletion of its namespace, with MQTT and AMQP clients."""
 
+import socket
 import sys
 import time
 
@@ -89,6 +90,22 @@ def each_delivery_is_billed_and_throttled(server):
     assert any(line.startswith("meridian_mqtt_connections{") and line.endswith(" 10") for line in metrics), metrics
 
 
+def will_size(server):
+    tenant = Tenant(server, "wills", maxMessageSize=200)
+
+    def connect(size):
+        def prepare(paho):
+            paho.username_pw_set(tenant.namespace)
+            paho.will_set("t", b"x" * size, qos=1)
+
+        return Mqtt(server, prepare=prepare, check=False)
+
+    watcher = tenant.mqtt(subscribe=True)
+    assert connect(201).reason == "Quota exceeded"
+    connect(200).paho.socket().shutdown(socket.SHUT_RDWR)
+    assert len(watcher.take(1)[0].payload) == 200
+
+
 def a_full_tenant_can_be_drained(server):
     tenant, session = Tenant(server, "full"), {"client_id": "away", "clean": False, "SessionExpiryInterval": 600}
     tenant.mqtt(subscribe=True, **session).close()
@@ -127,4 +144,4 @@ def namespace_deletion(server):
 if __name__ == "__main__":
     node = Server(sys.argv[1])
     checks = [connections, publish_rate, each_delivery_is_billed_and_throttled, a_full_tenant_can_be_drained, namespace_deletion]
-    run_checks([refusals, *checks], [node], node)
+    run_checks([refusals, will_size, *checks], [node], node)

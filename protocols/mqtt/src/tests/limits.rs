@@ -4,7 +4,7 @@ use super::fixture::{Broker, bytes, clean, message, persistent, retained, with_w
 use crate::connections::Connection;
 use crate::sessions::Session;
 use bytes::Bytes;
-use service::{ErrorKind, Event};
+use service::{ClientInfo, ErrorKind, Event, Permissions};
 use std::time::Duration;
 
 fn fill(broker: &mut Broker, topic: &str, mebibytes: usize, properties: &[(&str, &str)]) {
@@ -150,6 +150,24 @@ fn every_other_loss_is_logged() {
     let log = broker.host.env.warnings.join("\n");
     assert!(["Maximum Packet Size", "were skipped", "were wills"].iter().all(|words| log.contains(words)), "{log}");
     assert_eq!(broker.get("")["rejected"], 1);
+}
+
+#[test]
+fn a_will_above_the_message_size_is_refused_at_connect() {
+    for (bytes_max, code, wills) in [(6, 0, &["device"][..]), (5, 0x97, &[])] {
+        let mut broker = Broker::new();
+        let watcher = broker.subscriber(clean("watcher"), "w");
+        let connect = bytes(with_will(clean("device"), "w", 0));
+        let device = broker.host.attach(ClientInfo {
+            permissions: Permissions { is_admin: true, ..Permissions::default() }.into(),
+            hello: crate::decode::frame(&connect, usize::MAX).unwrap().unwrap().body.to_vec().into(),
+            message_bytes_max: Some(bytes_max),
+            ..ClientInfo::default()
+        });
+        assert_eq!(broker.code(device), code);
+        broker.detach(device);
+        assert_eq!(broker.payloads(watcher), wills);
+    }
 }
 
 #[test]

@@ -110,6 +110,7 @@ impl Services {
             role: if env.router.core.authenticator.is_enabled() { principal.role.clone() } else { String::new() },
             permissions: Arc::clone(&permissions),
             hello,
+            message_bytes_max: message_bytes_max(service, env),
         };
         let expires_at_ms = principal.expires_at_ms;
         let session_key = client_id.and_then(|id| takeovers::session_key(host, &info.role, &id));
@@ -249,6 +250,15 @@ impl Services {
             env.reject_connection(conn, ErrorCode::Unauthorized, &reason); // I1
         }
     }
+}
+
+/// See [`ClientInfo::message_bytes_max`].
+fn message_bytes_max(service: &ServiceId, env: &SessionEnv<'_>) -> Option<u32> {
+    if service.kind != service::Kind::Mqtt {
+        return None;
+    }
+    let topic = TopicName::new(base::Domain::Persistent, service.namespace.clone(), service::MQTT_TOPIC).ok()?;
+    Some(env.router.core.directory.effective(&topic)?.limits.message_bytes)
 }
 
 /// Explains and audits the lack of any permission. Only a client that could use the namespace learns whether it exists.
