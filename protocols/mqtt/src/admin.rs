@@ -228,7 +228,7 @@ fn find_retained(
         (Cursor { after: after.to_owned(), ..ns.retained.cursor(u64::MAX) }, Budget::slice());
     let mut messages: Vec<Publication> = Vec::new();
     while budget.remains()
-        && let Some((_, message)) = ns.retained.next(filter, &mut cursor, &mut budget, env)
+        && let Some((_, message)) = ns.retained.next(filter, None, &mut cursor, &mut budget, env)
     {
         if let Some(last) = messages.get(limit - 1) {
             cursor.after.clone_from(&last.topic);

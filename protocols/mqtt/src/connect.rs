@@ -55,10 +55,11 @@ fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dy
         will_delay_s: connect.last_will.as_ref().and_then(|will| will.properties.delay_interval).unwrap_or(0),
         disconnected_at_ms: None,
     };
-    let will = connect.last_will.map(mapping::will_to_message).transpose()?;
-    if let Some(will) = &will {
+    let mut will = connect.last_will.map(mapping::will_to_message).transpose()?;
+    if let Some(will) = &mut will {
         connection.identity.authorize(Action::Produce, will.key.as_deref().unwrap_or_default(), client, env)?;
         check_will_size(will, connection.will_bytes_max)?;
+        mapping::set_publisher(will, &record.client_id);
     }
     let takeover = Code::TakenOver.because(format!("a connection from {} uses the same client id", connection.peer));
     check_session(ns, client, &record, will.as_ref(), env)?;

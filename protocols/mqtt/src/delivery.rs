@@ -6,6 +6,7 @@
 use crate::connections::{After, Connection, Response};
 use crate::encode::{self, PUBREL, PublishHeader};
 use crate::limits::{Budget, SHARED_WINDOW_MAX};
+use crate::mapping;
 use crate::namespace::Namespace;
 use crate::queues::{Body, Entry, Options};
 use crate::sessions::Discards;
@@ -28,8 +29,13 @@ pub(crate) enum Ack {
 
 /// Sends what the client has room for.
 pub(crate) fn deliver(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dyn Env) {
-    let Some(&Connection { session: Some(id), receive_max, .. }) = ns.connections.get(client) else { return };
-    while send_next(ns, client, id, budget, env).or_else(|| fill_window(ns, id, receive_max, budget, env)).is_some() {
+    let Some(&Connection { session: Some(id), receive_max, is_bridge, .. }) = ns.connections.get(client) else {
+        return;
+    };
+    while send_next(ns, client, id, budget, env)
+        .or_else(|| fill_window(ns, id, receive_max, is_bridge, budget, env))
+        .is_some()
+    {
         if !budget.remains() {
             ns.connections.wake(client);
             break;
@@ -45,11 +51,23 @@ pub(crate) fn deliver(ns: &mut Namespace, client: ClientId, budget: &mut Budget,
 }
 
 /// Moves the next queued or retained message into the window. `None` if there is nothing to do.
-fn fill_window(ns: &mut Namespace, id: u64, receive_max: u16, budget: &mut Budget, env: &dyn Env) -> Option<()> {
+fn fill_window(
+    ns: &mut Namespace,
+    id: u64,
+    receive_max: u16,
+    is_bridge: bool,
+    budget: &mut Budget,
+    env: &dyn Env,
+) -> Option<()> {
     let session = ns.sessions.get_mut(id).filter(|session| session.window.has_room(receive_max))?;
     let scan = session.scans.first().filter(|(_, cursor)| ns.queues.front(id).is_none_or(|front| cursor.place < front));
     let entry = if let Some((subscription, cursor)) = scan {
-        let (next, is_done) = (ns.retained.next(&subscription.name, cursor, budget, env), cursor.is_done);
+        // A bridge that restarts without persistence gets its retained messages back, as from mosquitto.
+        let excluded = (subscription.no_local && !is_bridge).then(|| {
+            budget.spend(session.record.client_id.len() / 256);
+            mapping::client_hash(&session.record.client_id)
+        });
+        let (next, is_done) = (ns.retained.next(&subscription.name, excluded, cursor, budget, env), cursor.is_done);
         if is_done {
             session.scans.remove(&subscription.name);
         }

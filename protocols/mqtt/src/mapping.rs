@@ -26,6 +26,8 @@ const LITERAL: &str = "meridian.mqtt.literal";
 const ESCAPE: &str = "meridian.mqtt.user.";
 /// `SESSION:PACKET_ID`, for QoS 2 and No Local.
 const ORIGIN: &str = "meridian.mqtt.origin";
+/// Of a retained message: a hash of its publisher's client id, for No Local.
+const PUBLISHER: &str = "meridian.mqtt.publisher";
 const FIELDS: [&str; 5] = [CONTENT_TYPE, REPLY_TO, CORRELATION_ID, CORRELATION_ID_BASE64, TTL];
 /// The time that a message with an expiry of 0 has to reach connected subscribers.
 const ZERO_TTL_MS: u64 = 1000;
@@ -100,6 +102,23 @@ pub(crate) fn set_origin(message: &mut Message, session: u64, packet_id: u16) {
 pub(crate) fn origin(message: &Message) -> Option<(u64, u16)> {
     let (session, packet_id) = message.property(ORIGIN)?.split_once(':')?;
     Some((u64::from_str_radix(session, 16).ok()?, packet_id.parse().ok()?))
+}
+
+/// FNV-1a. It is stored, so it must not change between releases.
+pub(crate) fn client_hash(client_id: &str) -> u64 {
+    client_id.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
+}
+
+/// A retained message outlives its session, so No Local needs the client id.
+pub(crate) fn set_publisher(message: &mut Message, client_id: &str) {
+    if message.property(RETAIN).is_some() {
+        message.properties.push((PUBLISHER.to_owned(), format!("{:x}", client_hash(client_id))));
+    }
+}
+
+/// The [`client_hash`] of the client that published a retained message.
+pub(crate) fn publisher(message: &Message) -> Option<u64> {
+    u64::from_str_radix(message.property(PUBLISHER)?, 16).ok()
 }
 
 /// A message as subscribers get it. It is part of stored rows.

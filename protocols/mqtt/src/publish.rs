@@ -30,6 +30,7 @@ pub(crate) fn on_publish(
     Code::ProtocolError.unless(!has_id, "a client's PUBLISH must not have a Subscription Identifier")?;
     let name = resolve_alias(&mut connection.input, packet.topic_name, packet.properties.topic_alias)?;
     let mut message = mapping::to_message(&name, packet.payload, qos, packet.retain, &packet.properties)?;
+    mapping::set_publisher(&mut message, &connection.identity.client_id);
     let first_byte = if qos == 2 { PUBREC } else { PUBACK };
     let is_repeated = qos == 2 && ns.receipts.contains((id, packet_id), &message);
 

@@ -17,7 +17,7 @@ const CURSOR_RUNS_MAX: usize = 16;
 /// Publishes are refused at the limit; this leaves room for those that were accepted just before.
 const STORED_BYTES_MAX: usize = NAMESPACE_RETAINED_BYTES_MAX / 4 * 5;
 
-/// The start of a row; the [`Publication`] and its [`Source`] follow.
+/// The start of a row; the [`Publication`], its [`Source`] and [`Provenance::publisher`] follow. Older rows lack the last.
 #[derive(Serialize, Deserialize)]
 struct Stamp {
     run: u64,
@@ -37,6 +37,19 @@ struct Source<'a> {
     publish_time_ms: u64,
     /// Empty for a replicated message.
     region: &'a str,
+}
+
+/// When, where and by which client a message was published.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Provenance {
+    pub(crate) publish_time_ms: u64,
+    pub(crate) is_replicated: bool,
+    /// See [`crate::mapping::client_hash`].
+    pub(crate) publisher: Option<u64>,
+}
+
+fn publisher_of(value: &[u8]) -> Option<u64> {
+    rows::decode(value).and_then(|(.., publisher): (Stamp, PublicationView<'_>, Source<'_>, Option<u64>)| publisher)
 }
 
 /// Whether a row takes precedence over a replicated message. Two regions that publish in the same millisecond compare payloads.
@@ -121,14 +134,8 @@ impl Retained {
         true
     }
 
-    pub(crate) fn set(
-        &mut self,
-        id: u64,
-        publication: &Publication,
-        publish_time_ms: u64,
-        is_replicated: bool,
-        env: &mut dyn Env,
-    ) {
+    pub(crate) fn set(&mut self, id: u64, publication: &Publication, provenance: Provenance, env: &mut dyn Env) {
+        let Provenance { publish_time_ms, is_replicated, publisher } = provenance;
         let (key, name) = (key(&publication.topic), publication.topic.as_bytes());
         if is_replicated
             && (deletions::time_of(name, env) > Some(publish_time_ms)
@@ -148,7 +155,7 @@ impl Retained {
         self.deletions.remove(name, env);
         let stamp = Stamp { run: self.run, id, expires_at_ms: publication.expires_at_ms };
         let source = Source { publish_time_ms, region: if is_replicated { "" } else { env.region() } };
-        let value = rows::encode(&(stamp, publication, source));
+        let value = rows::encode(&(stamp, publication, source, publisher));
         env.update(&[Change::Put(&key, &value)]);
         self.count_row(&key, &value);
     }
@@ -182,10 +189,12 @@ impl Retained {
         cursor.runs.insert(0, self.run);
     }
 
-    /// The next message that matches, or `None` at the end of the rows or of the budget.
+    /// The next message that matches, or `None` at the end of the rows or of the budget. Skips the messages of the `excluded`
+    /// publisher.
     pub(crate) fn next(
         &self,
         filter: &str,
+        excluded: Option<u64>,
         cursor: &mut Cursor,
         budget: &mut Budget,
         env: &dyn Env,
@@ -198,6 +207,7 @@ impl Retained {
             if topic::covers(filter, &cursor.after)
                 && let Some(value) = env.get(&key(&cursor.after))
                 && rows::decode::<Stamp>(value).is_some_and(|stamp| is_earlier(&stamp) && !stamp.is_expired(env))
+                && (excluded.is_none() || publisher_of(value) != excluded)
             {
                 let (stamp, publication): (Stamp, Publication) = rows::decode(value)?;
                 budget.spend_on_bytes(value.len());

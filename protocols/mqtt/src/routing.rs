@@ -6,6 +6,7 @@ use crate::mapping::{self, Publication};
 use crate::namespace::Namespace;
 use crate::queues::{Entry, Options};
 use crate::receipts::Origin;
+use crate::retained::Provenance;
 use crate::subscriptions::Subscription;
 use crate::topic;
 use crate::trie::Search;
@@ -92,6 +93,7 @@ impl Router {
             return None;
         }
         let Received { publish_time_ms, is_replicated, .. } = received;
+        let publisher = mapping::publisher(&received.message);
         let Some(publication) = Publication::new(received) else {
             ns.counters.skipped += 1;
             return None;
@@ -99,7 +101,8 @@ impl Router {
         if publication.retain {
             budget.spend(4 + topic::levels(&publication.topic));
             ns.log.keep_last();
-            ns.retained.set(ns.queues.new_id(), &publication, publish_time_ms, is_replicated, env);
+            let provenance = Provenance { publish_time_ms, is_replicated, publisher };
+            ns.retained.set(ns.queues.new_id(), &publication, provenance, env);
         }
         self.search.start();
         Some(Stage::Matching { publication, publisher: origin.map(|(session, _)| session) })

@@ -37,7 +37,9 @@ def a_publish_just_before_disconnect_arrives(server):
 
 def subscription_options(server):
     with Mqtt(server) as client, Mqtt(server) as other:
-        client.publish("options/a", "retained", qos=0, retain=True)
+        other.publish("options/a", "retained", qos=0, retain=True)
+        other.publish("elsewhere")  # Its PUBACK follows the message before it.
+        client.publish("options/0", "own", retain=True)
         client.subscribe("options/#", SubscribeOptions(1, noLocal=True), SubscriptionIdentifier=1)
         client.subscribe("options/#", SubscribeOptions(1, noLocal=True, retainHandling=1), SubscriptionIdentifier=1)
         options = SubscribeOptions(0, noLocal=True, retainAsPublished=True, retainHandling=2)

@@ -26,7 +26,7 @@ const INTERRUPTIONS: [(&str, Interruption); 3] = [
     }),
 ];
 
-const CHECKS: [(&str, Check); 19] = [
+const CHECKS: [(&str, Check); 20] = [
     ("Clean Start", clean_start),
     ("Session Expiry Interval", session_expiry),
     ("Session Expiry Interval of DISCONNECT", session_expiry_of_disconnect),
@@ -43,6 +43,7 @@ const CHECKS: [(&str, Check); 19] = [
     ("Message Expiry Interval", message_expiry),
     ("Maximum QoS", maximum_qos),
     ("No Local", no_local),
+    ("No Local for retained messages", no_local_retained),
     ("Retain As Published", retain_as_published),
     ("Retain Handling", retain_handling),
     ("Subscription Identifier", subscription_identifiers),
@@ -310,6 +311,17 @@ fn no_local(broker: &mut Broker, interrupt: Interruption) {
     assert_eq!(broker.request(client, message("t", "after", 1)), 0);
     broker.publish(message("t", "other", 1));
     assert_eq!(broker.payloads(client), ["other"]);
+}
+
+fn no_local_retained(broker: &mut Broker, interrupt: Interruption) {
+    let client = broker.connect(clean("a"));
+    assert_eq!(broker.request(client, retained("t", "own")), 0);
+    interrupt(broker);
+    for (client_id, is_set, expected) in [("a", true, &[][..]), ("a", false, &["own"]), ("b", true, &["own"])] {
+        let client = broker.connect(clean(client_id));
+        subscribe_with(broker, client, |options| options.no_local = is_set);
+        assert_eq!(broker.payloads(client), expected, "{client_id}");
+    }
 }
 
 fn retain_as_published(broker: &mut Broker, interrupt: Interruption) {

@@ -3,7 +3,7 @@
 use super::fixture::{Broker, NONE, bytes, persistent, retained, subscription};
 use crate::limits::Budget;
 use crate::mapping::Publication;
-use crate::retained::Retained;
+use crate::retained::{Provenance, Retained};
 use crate::topic;
 use base::Rng;
 use mqtt_proto::v5::{self, Packet};
@@ -13,7 +13,12 @@ use std::collections::BTreeSet;
 /// An empty payload deletes.
 fn set(store: &mut Retained, name: &str, payload: &'static str, env: &mut MemoryEnv) {
     let (topic, properties, payload) = (name.to_owned(), Default::default(), payload.into());
-    store.set(0, &Publication { expires_at_ms: None, qos: 1, retain: true, topic, properties, payload }, 0, false, env);
+    store.set(
+        0,
+        &Publication { expires_at_ms: None, qos: 1, retain: true, topic, properties, payload },
+        Provenance::default(),
+        env,
+    );
 }
 
 /// The names that match, and the steps of the search.
@@ -21,7 +26,7 @@ fn search(store: &Retained, filter: &str, env: &MemoryEnv) -> (Vec<String>, usiz
     let (mut cursor, mut names, mut steps) = (store.cursor(1), Vec::new(), 0);
     while !cursor.is_done {
         let mut budget = Budget::slice();
-        names.extend(store.next(filter, &mut cursor, &mut budget, env).map(|(_, found)| found.topic));
+        names.extend(store.next(filter, None, &mut cursor, &mut budget, env).map(|(_, found)| found.topic));
         steps += budget.spent();
     }
     (names, steps)
