@@ -2,7 +2,8 @@
 //!
 //! With a selector in [`selector::RULE_PROPERTY`], a subscription gets only entries with a matching message. Other entries cost no permits
 //! and are acknowledged when read. A batch is delivered whole or not at all, because clients count its messages to acknowledge
-//! it. The filter fails open: compressed or encrypted batches are delivered, as is everything if the selector cannot be parsed.
+//! it. The filter fails open: encrypted batches and those above [`DECOMPRESSED_BYTES_MAX`] are delivered, as is
+//! everything if the selector cannot be parsed.
 //! An Exclusive consumer with key hash ranges gets only those keys; the others stay in the backlog.
 //!
 //! **Invariants**
@@ -17,11 +18,12 @@ use api::stats::FilterStats;
 use bytes::Bytes;
 use context::work::WorkMeter;
 use entry::EntryView;
+use entry::compression::decompress_within;
 use managed::Entry;
 use selector::{Rule, active_selector};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use wire::payload::{BatchLabels, Labels, key_hash, sticky_key_slot};
+use wire::payload::{BatchLabels, Labels, PayloadView, build_body, key_hash, sticky_key_slot};
 
 /// Work budget of one call. One unit is about a nanosecond.
 const WORK_MAX: u64 = 256 << 10;
@@ -31,6 +33,10 @@ const ENTRY_WORK_MAX: u64 = 24 << 20;
 const MESSAGE_WORK: u64 = 64;
 /// Cost of converting one byte of an expanded Kafka batch.
 const CONVERTED_BYTE_WORK: u64 = 2;
+/// Cost of decompressing one byte of a Pulsar batch.
+const DECOMPRESSED_BYTE_WORK: u64 = 4;
+/// The largest batch that is decompressed for a selector (I2).
+const DECOMPRESSED_BYTES_MAX: usize = 5 << 20;
 
 /// A subscription's filter and its counters.
 #[derive(Debug, Default)]
@@ -134,11 +140,27 @@ impl Filter {
             return true;
         };
         self.work += MESSAGE_WORK;
-        if hints.is_batch && (hints.is_compressed || hints.has_encryption_keys) {
+        if hints.is_batch && hints.has_encryption_keys {
             return true;
         }
         let body = self.convert(entry);
+        if hints.is_batch && hints.is_compressed {
+            return self.decompress(&body).is_none_or(|body| self.passes(&body, &hints));
+        }
         self.passes(&body, &hints)
+    }
+
+    /// A batch with its payload decompressed; `None` if it is corrupt or too large.
+    fn decompress(&mut self, body: &Bytes) -> Option<Bytes> {
+        let PayloadView { metadata, payload, .. } = PayloadView::parse(body).ok()?;
+        let (codec, size) = (metadata.compression(), metadata.uncompressed_size());
+        let plain = decompress_within(codec, &payload, size, DECOMPRESSED_BYTES_MAX).ok();
+        // A decoder may fail only after it has reached the limit.
+        let bytes = plain.as_ref().map_or(DECOMPRESSED_BYTES_MAX, Bytes::len);
+        let work = body.len() as u64 + bytes as u64 * DECOMPRESSED_BYTE_WORK;
+        self.work += work;
+        self.unmetered += work;
+        Some(build_body(&metadata, &plain?))
     }
 
     /// An entry's body in Pulsar's format. The conversion counts towards the budgets of the call (I1) and of the step.

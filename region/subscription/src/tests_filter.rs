@@ -17,13 +17,15 @@ fn batch(colors: &[&str], compression: CompressionType) -> Bytes {
         let properties = vec![pair(&("color", color))];
         builder.push(SingleMessageMetadata { properties, ..SingleMessageMetadata::default() }, b"x");
     }
+    let plain = builder.finish();
     let metadata = MessageMetadata {
         producer_name: "p".into(),
         num_messages_in_batch: Some(i32::try_from(colors.len()).unwrap()),
         compression: Some(compression as i32),
+        uncompressed_size: u32::try_from(plain.len()).ok(),
         ..MessageMetadata::default()
     };
-    build_body(&metadata, &builder.finish())
+    build_body(&metadata, &entry::compression::compress(compression, plain).unwrap())
 }
 
 #[test]
@@ -55,17 +57,31 @@ fn filtered_entries_cost_no_permits_and_are_acknowledged() {
 }
 
 #[test]
-fn a_batch_is_delivered_if_any_message_matches_or_it_is_opaque() {
+fn a_batch_is_delivered_only_if_a_message_matches_whatever_its_compression() {
+    for compression in (0..5).map(|number| CompressionType::try_from(number).unwrap()) {
+        let mut fixture = Fixture::new();
+        fixture.set_rule("color = 'red'");
+        fixture.add_body(&batch(&["blue", "green"], compression), 2);
+        fixture.add_body(&batch(&["blue", "red", "blue"], compression), 3);
+        fixture.settle();
+        fixture.consumer(1, SubType::Shared, 100);
+        assert_eq!(fixture.got(1), fixture.published[1..], "{compression:?}");
+        assert_eq!((fixture.delivered[0].permits, fixture.backlog()), (Some(3), 1), "{compression:?}");
+    }
+}
+
+#[test]
+fn a_batch_that_is_too_large_to_decompress_is_delivered_and_ends_the_call() {
     let mut fixture = Fixture::new();
     fixture.set_rule("color = 'red'");
-    fixture.add_body(&batch(&["blue", "green"], CompressionType::None), 2);
-    fixture.add_body(&batch(&["blue", "red", "blue"], CompressionType::None), 3);
-    fixture.add_body(&batch(&["blue"], CompressionType::Zstd), 1);
+    let large = batch(&[&"x".repeat(6 << 20)], CompressionType::Lz4);
+    (0..2).for_each(|_| fixture.add_body(&large, 1));
     fixture.settle();
-    fixture.consumer(1, SubType::Shared, 100);
-    assert_eq!(fixture.got(1), fixture.published[1..]);
-    assert_eq!(fixture.delivered[0].permits, Some(3));
-    assert_eq!(fixture.backlog(), 2);
+    fixture.join(Fixture::spec(1, SubType::Shared)).unwrap();
+    fixture.act(|sub, env| sub.handle_flow(super::tests_fixture::key(1), 100, env)).unwrap();
+    assert_eq!(fixture.got(1), fixture.published[..1], "filter I1");
+    (0..5).for_each(|_| fixture.advance(1));
+    assert_eq!(fixture.got(1), fixture.published);
 }
 
 #[test]
