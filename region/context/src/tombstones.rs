@@ -80,6 +80,14 @@ impl BrokerContext {
             && !self.is_replicated(topic)
     }
 
+    /// Whether clients must not auto-create this partition because its topic has no partitions: consumers of the topic would
+    /// not receive its messages.
+    pub fn is_partition_of_plain_topic(&self, topic: &TopicName) -> bool {
+        topic.partition().is_some()
+            && self.directory.has_topic(&topic.partitioned())
+            && !self.directory.has_topic(topic)
+    }
+
     /// The reason for rejecting replication of this topic, if it was deleted here and not recreated.
     pub fn deletion_reason(&self, topic: &TopicName) -> Option<String> {
         let (directory, own) = (&self.directory, self.directory.cluster_name());

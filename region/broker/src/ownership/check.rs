@@ -83,7 +83,7 @@ fn keys_to_check(core: &BrokerContext, topic: &TopicName) -> Vec<String> {
         // Any read will do: its response follows all earlier changes.
         to_check.push(keys::alive_key(view.me().node()));
     }
-    if core.is_surplus_partition(topic) || core.is_deleted_partition(topic) {
+    if core.is_surplus_partition(topic) || core.is_deleted_partition(topic) || core.is_partition_of_plain_topic(topic) {
         to_check.push(keys::partitioned_key(&topic.partitioned()));
     }
     to_check

@@ -112,11 +112,16 @@ impl SessionEnv<'_> {
         if self.router.core.is_surplus_partition(name) {
             return Err(self.surplus_partition_error(name, check));
         }
-        if self.router.core.is_deleted_partition(name) {
+        let missing = |reason: &str| {
             // Clients give up on `TopicNotFound`, so it needs a view that was checked against the store.
             let code = if check == OwnershipCheck::Done { ErrorCode::TopicNotFound } else { ErrorCode::NotReady };
-            let topic = name.partitioned();
-            return Err((code, format!("Topic {name} does not exist: {topic} was deleted; create it again first")));
+            Err((code, format!("Topic {name} does not exist: {} {reason}", name.partitioned())))
+        };
+        if self.router.core.is_deleted_partition(name) {
+            return missing("was deleted; create it again first");
+        }
+        if self.router.core.is_partition_of_plain_topic(name) {
+            return missing("has no partitions; restart the client, or create a separate topic with the admin API");
         }
         self.router.check_topic_limits(name, 1)?;
         Ok(fresh)

@@ -5,8 +5,8 @@ use api::io::BrokerInput;
 use base::TopicName;
 use context::BrokerOptions;
 use meta_api::Write;
-use tenancy::keys::partitioned_key;
-use tenancy::{AutoTopicCreation, PartitionedRecord, Policies};
+use tenancy::keys::{partitioned_key, topic_key};
+use tenancy::{AutoTopicCreation, PartitionedRecord, Policies, TopicRecord};
 use wire::commands::BrokerUrls;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::{CommandLookupTopic, CommandPartitionedTopicMetadata, CommandProducer, CommandSubscribe};
@@ -206,6 +206,22 @@ fn a_partition_of_a_deleted_topic_is_not_recreated_until_the_topic_is() {
     assert!(fixture.lines(1)[0].starts_with("producer 7"), "it never was a partition");
     let record = PartitionedRecord { partitions: 4, ..Default::default() };
     fixture.write_unnotified(Write::Put { key, value: serde_json::to_vec(&record).unwrap().into() });
+    fixture.send_command(1, to_produce(3));
+    assert!(fixture.lines(1)[0].starts_with("producer 7"), "recreated, though the watch has not delivered it");
+}
+
+#[test]
+fn a_partition_of_a_topic_without_partitions_is_not_created() {
+    let mut fixture = setup(|_| ());
+    let topic = TopicName::parse(TOPIC).unwrap();
+    fixture.put(topic_key(&topic), &TopicRecord::default());
+    fixture.send_command(1, to_produce(3));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "has no partitions"]), "error 7 TopicNotFound");
+    fixture.send_command(1, to_read(3));
+    assert_eq!(fixture.error_line(1, &[TOPIC, "has no partitions"]), "error 8 TopicNotFound");
+    let record = serde_json::to_vec(&PartitionedRecord { partitions: 4, ..Default::default() }).unwrap();
+    fixture.write_unnotified(Write::Delete { key: topic_key(&topic) });
+    fixture.write_unnotified(Write::Put { key: partitioned_key(&topic), value: record.into() });
     fixture.send_command(1, to_produce(3));
     assert!(fixture.lines(1)[0].starts_with("producer 7"), "recreated, though the watch has not delivered it");
 }
