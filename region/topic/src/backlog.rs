@@ -2,8 +2,8 @@
 //!
 //! The backlog is everything that the slowest durable subscription has not acknowledged, or the slowest Kafka group that keeps its
 //! records has not read (`log::group_hold`). Its size is always known. Its age is the
-//! broker timestamp of its oldest entry, which is read when that position changes. Producer clocks are not used. A topic with
-//! delayed messages is measured differently: `delayed`.
+//! broker timestamp of its oldest entry, which is read when that position changes. Producer clocks are not used, and an entry
+//! that was restored or migrated is no older than its topic. A topic with delayed messages is measured differently: `delayed`.
 //!
 //! **Invariants**
 //! - I1  while the log grows and a quota or TTL is set, the backlog is checked every [`CHECK_INTERVAL`], so it exceeds its
@@ -245,7 +245,7 @@ impl BacklogGuard {
             self.state.oldest = None;
         } else if self.state.oldest.is_none_or(|(known, _)| known != next) {
             match log.ledger.read(env.now, next, 1, 1, &mut log.ledger_fx) {
-                Read::Ready(entries) => self.record_oldest(&entries),
+                Read::Ready(entries) => self.record_oldest(&entries, log),
                 Read::Pending(read) => self.state.reading = Some(read),
                 Read::AtTail | Read::Busy => (),
             }
@@ -257,6 +257,7 @@ impl BacklogGuard {
         &mut self,
         read: ReadId,
         result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        log: &TopicLog,
     ) -> bool {
         if let Some(BacklogState { delayed: Some(delayed), due, idle_at, .. }) = self.state.if_used()
             && delayed.handle_read(read, result)
@@ -271,14 +272,14 @@ impl BacklogGuard {
         }
         self.state.reading = None;
         if let Some(Ok(entries)) = result.take() {
-            self.record_oldest(&entries);
+            self.record_oldest(&entries, log);
         }
         true
     }
 
-    fn record_oldest(&mut self, entries: &[Entry]) {
+    fn record_oldest(&mut self, entries: &[Entry], log: &TopicLog) {
         if let Some(entry) = entries.first()
-            && let Some(taken_ms) = broker_ms(entry)
+            && let Some(taken_ms) = arrival_ms(entry, log)
         {
             self.state.oldest = Some((entry.position, taken_ms));
             if EntryView::of(&entry.data).is_ok_and(|view| view.deliver_at_ms.is_some()) {
@@ -438,4 +439,9 @@ fn expire_slowest_up_to(position: Position, log: &mut TopicLog, subs: &mut Subsc
     for id in ids {
         subs.with_sub(id, log, env, |sub, sub_env| sub.acks.expire_up_to(position, MoveReply::Ignore, sub_env));
     }
+}
+
+/// When this topic got the entry, at the earliest. So a restore does not expire the messages that it has just brought back.
+fn arrival_ms(entry: &Entry, log: &TopicLog) -> Option<u64> {
+    broker_ms(entry).map(|stored_ms| stored_ms.max(log.record.value.created_ms))
 }

@@ -24,7 +24,7 @@ use api::client::ProducerKey;
 use api::client_library::ClientLibrary;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::producer_txn::TXN_OF_PRODUCER;
-use api::request::PublishRequest;
+use api::request::{IMPORTER, PublishRequest};
 use api::txn::Access;
 use base::EntryData;
 use base::lazy_box::LazyBox;
@@ -147,7 +147,9 @@ impl Publishing {
         let (sequence_id, highest_sequence_id) = (request.sequence_id, request.highest_sequence_id);
         let (only, is_transactional) = (self.queue.named_regions(&hints, log), request.txn.is_some());
         let source = Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional };
-        let producer = self.producers.get(key).filter(|_| log.is_dedup_enabled() && has_pulsar_sequence(&hints));
+        let producer = self.producers.get(key);
+        let is_import = producer.as_ref().is_some_and(|producer| producer.spec.metadata.contains_key(IMPORTER));
+        let producer = producer.filter(|_| log.is_dedup_enabled() && has_pulsar_sequence(&hints));
         let has_reconnected = producer.as_ref().is_some_and(|producer| producer.spec.epoch > 0);
         let sequence = producer.map(|producer| sequence_of_send(&producer.spec.name, request, &hints));
         if let Some(sequence) = sequence.filter(|_| has_reconnected && !links.out.is_empty()) {
@@ -170,8 +172,10 @@ impl Publishing {
             }
             return Ok(None);
         }
+        start_idle_time(sequence.filter(|_| is_import), log, env);
         let sequence = sequence.map(|sequence| OwnedSequence::of_send(sequence, &hints));
-        let entry = NewEntry::new(request.body.clone(), &hints, sequence, request.txn, env.core);
+        let mut entry = NewEntry::new(request.body.clone(), &hints, sequence, request.txn, env.core);
+        entry.imported_ms = is_import.then_some(hints.publish_time_ms);
         Ok(Some(AcceptedPublish { source, entry, is_conflict }))
     }
 
@@ -245,6 +249,13 @@ impl Publishing {
                 producer.chunked.get_or_insert_default().record(env.now.mono, u64::from(chunk.id == 0));
             }
         }
+    }
+}
+
+/// The name in an imported message is idle from now on, and not from the old time under which the message is stored.
+fn start_idle_time(imported: Option<Sequence<'_>>, log: &mut TopicLog, env: &TopicEnv<'_>) {
+    if let Some(sequence) = imported {
+        log.state.dedup.record_disconnect(sequence.producer, env.now.wall_ms);
     }
 }
 

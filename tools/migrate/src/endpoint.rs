@@ -1,5 +1,6 @@
 //! The admin API and the binary protocol of the target, or of a Pulsar source.
 
+use api::request::IMPORTER;
 use backup::shared::{classify_error, join, path_of};
 use base::{Position, TopicName};
 use client::access::ClientConfig;
@@ -14,7 +15,7 @@ use std::time::Duration;
 use wire::commands::message_id;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
-use wire::pulsar::{CommandAck, CommandCloseConsumer, CommandProducer, CommandSubscribe};
+use wire::pulsar::{CommandAck, CommandCloseConsumer, CommandProducer, CommandSubscribe, KeyValue};
 
 /// The name of the migration's producers and subscriptions.
 pub(crate) const CLIENT_NAME: &str = "meridian-migrate";
@@ -115,6 +116,7 @@ impl Endpoint {
             producer_name: Some(CLIENT_NAME.to_owned()),
             // If encryption is required, the server still checks each message.
             encrypted: Some(true),
+            metadata: vec![KeyValue { key: IMPORTER.to_owned(), value: "true".to_owned() }],
             ..CommandProducer::default()
         };
         match connection.call(&command.into(), request_id).await {

@@ -5,7 +5,7 @@ use api::admin_command::{AdminReply, StartAt, TopicOp};
 use base::{EntryId, SubscriptionName};
 use std::time::Duration;
 use tenancy::Policies;
-use wire::pulsar::{CommandProducer, CommandSubscribe, MessageMetadata};
+use wire::pulsar::{CommandProducer, CommandSubscribe, KeyValue, MessageMetadata};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -50,6 +50,25 @@ fn a_slow_producer_clock_does_not_expire_fresh_messages() {
     broker.advance(15 * SECOND);
     assert_eq!(backlog(&mut broker), 1, "what was stored a minute ago is gone, whatever its producer said");
     broker.advance(60 * SECOND);
+    assert_eq!(backlog(&mut broker), 0);
+}
+
+#[test]
+fn imported_messages_are_found_by_their_publish_times_and_their_ttl_starts_over() {
+    let mut broker = fixture(|policies| policies.message_ttl_s = Some(60));
+    let metadata = vec![KeyValue { key: api::request::IMPORTER.to_owned(), value: "true".to_owned() }];
+    broker.connect(2);
+    broker.produce(2, CommandProducer { metadata, ..CommandProducer::default() });
+    let (now, start) = (broker.now.wall_ms, broker.now.wall_ms - 3_600_000);
+    // The third clock is slow, and the last one is ahead of the broker's.
+    for (sequence, publish_time) in (0..).zip([start, start + 20_000, 0, start + 40_000, now + 3_600_000]) {
+        broker.send(2, sequence, MessageMetadata { publish_time, ..MessageMetadata::default() }, b"x");
+    }
+    let found = [0, 10_000, 20_000, 30_000, 50_000].map(|after_ms| first_at(&mut broker, start + after_ms).0);
+    assert_eq!(found, [0, 1, 1, 3, 4]);
+    broker.advance(50 * SECOND);
+    assert_eq!(backlog(&mut broker), 5);
+    broker.advance(20 * SECOND);
     assert_eq!(backlog(&mut broker), 0);
 }
 

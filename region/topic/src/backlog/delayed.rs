@@ -10,9 +10,9 @@
 //! **Tests**  `region/broker/src/topic_tests/delayed_backlog.rs`.
 
 use crate::TopicEnv;
+use crate::backlog::arrival_ms;
 use crate::log::TopicLog;
 use crate::subscriptions::Subscriptions;
-use crate::subscriptions::time_search::broker_ms;
 use base::{Mono, Position};
 use entry::EntryView;
 use managed::{Cursor, Entry, LedgerInfo, Read, ReadError, ReadId};
@@ -206,7 +206,7 @@ impl Sweep {
         }
         let Some(last) = entries.last().filter(|_| !is_congested) else { return Progress::Waits };
         self.next = last.position.next();
-        let stored_ms = broker_ms(last).unwrap_or(0);
+        let stored_ms = arrival_ms(last, log).unwrap_or(0);
         let is_over_quota = limits.expiry_s.is_none() && exceeds_at_ms(self.oldest_ms, limits.lowest_s) <= now_ms;
         let has_ages = is_over_quota || exceeds_at_ms(stored_ms, limits.lowest_s) > now_ms;
         let has_evicted = self.eviction.is_none_or(|eviction| self.next > eviction.up_to);
@@ -218,7 +218,7 @@ impl Sweep {
 fn start_ms(entry: &Entry, log: &TopicLog) -> u64 {
     let deliver_at_ms = EntryView::of(&entry.data).ok().and_then(|view| view.deliver_at_ms);
     let deliver_at_ms = deliver_at_ms.filter(|_| log.settings.policies.delayed_delivery.active);
-    broker_ms(entry).unwrap_or(0).max(log.delays.due_ms(entry.position, deliver_at_ms))
+    arrival_ms(entry, log).unwrap_or(0).max(log.delays.due_ms(entry.position, deliver_at_ms))
 }
 
 /// The durable subscriptions with their cursors.

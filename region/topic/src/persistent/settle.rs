@@ -179,7 +179,7 @@ impl Topic {
         if let Some((outcome, purpose)) = self.subs.handle_search_read(read, &mut result, &mut self.log, env) {
             return self.handle_found(outcome, purpose, env);
         }
-        if result.is_none() || self.backlog.handle_oldest_read(read, &mut result) {
+        if result.is_none() || self.backlog.handle_oldest_read(read, &mut result, &self.log) {
             return;
         }
         if self.replication.handle_link_read(read, &mut result, &mut self.log, &mut self.subs, env)

@@ -239,13 +239,25 @@ impl PublishQueue {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), String> {
-        let NewEntry { format, messages, body, batch_index, time_ms, sequence, traced, txn, origin_offset } = entry;
+        let NewEntry {
+            format,
+            messages,
+            body,
+            batch_index,
+            time_ms,
+            sequence,
+            traced,
+            txn,
+            origin_offset,
+            imported_ms,
+        } = entry;
         let (bytes, idempotent) = (body.len() as u64, kafka::sequence_of(format, &body));
         let sent =
             sequence.as_ref().and_then(OwnedSequence::sent_as).or_else(|| origin_offset.map(origin_offset::as_key));
         self.next_index =
             self.next_index.max(origin_offset.unwrap_or_else(|| origin_offset::lowest_own(log, env.core)));
-        let (head, encoded) = self.head(env.now.wall_ms, (format, messages), origin, sent, txn);
+        let stored_ms = imported_ms.unwrap_or(u64::MAX).max(1).min(env.now.wall_ms);
+        let (head, encoded) = self.head(stored_ms, (format, messages), origin, sent, txn);
         self.next_ctx += 1;
         let ctx = self.next_ctx;
 

@@ -2,7 +2,8 @@
 //!
 //! An entry's time is its broker timestamp in this region (`StoredHead`), as in Pulsar with broker entry metadata. The publish
 //! time is not used, because one producer with a wrong clock would shift every seek and expire other producers' fresh messages.
-//! Replicated entries count from their arrival here. Each probe reads one entry.
+//! Replicated entries count from their arrival here, and imported ones from the highest publish time so far. Each probe reads one
+//! entry.
 //!
 //! Clients know only publish times, and a producer's clock may be slightly ahead of ours. So for seeks an entry counts from its
 //! publish time if that is later, by at most [`CLOCK_SKEW_MAX_MS`]. These times are not ordered: the binary search ends at the

@@ -9,6 +9,7 @@
 
 use super::ordinals::PositionMap;
 use crate::region::{Region, classify_error};
+use api::request::IMPORTER;
 use base::{Position, TopicName};
 use bytes::{Bytes, BytesMut};
 use client::clock;
@@ -20,7 +21,7 @@ use std::collections::{BTreeMap, VecDeque};
 use wire::commands;
 use wire::frame::encode_send_start;
 use wire::pulsar::base_command::Command;
-use wire::pulsar::{CommandProducer, CommandSend};
+use wire::pulsar::{CommandProducer, CommandSend, KeyValue};
 
 const PLAIN: u64 = 1;
 const REPLICATOR: u64 = 2;
@@ -68,6 +69,7 @@ impl Writer {
                 user_provided_producer_name: Some(true),
                 // If encryption is required, the server still checks each message.
                 encrypted: Some(true),
+                metadata: vec![KeyValue { key: IMPORTER.to_owned(), value: "true".to_owned() }],
                 ..CommandProducer::default()
             };
             if let Command::ProducerSuccess(created) =

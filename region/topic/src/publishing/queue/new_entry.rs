@@ -19,6 +19,8 @@ pub(crate) struct NewEntry {
     pub traced: Option<Box<Traced>>,
     pub txn: Option<TxnId>,
     pub origin_offset: Option<u64>,
+    /// The publish time of an imported entry.
+    pub imported_ms: Option<u64>,
 }
 
 impl NewEntry {
@@ -40,6 +42,7 @@ impl NewEntry {
             traced,
             txn,
             origin_offset: None,
+            imported_ms: None,
         }
     }
 }
