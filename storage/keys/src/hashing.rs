@@ -48,8 +48,7 @@ impl Hashing {
         let (head, position) = (StoredHead::decode(&entry.data.head).ok(), entry.position);
         let origin = head.and_then(|head| head.origin).map_or(self.region, |origin| origin.region);
         let stored = EntryInfo { position, origin, time_ms: head.map_or(0, |head| head.broker_timestamp_ms) };
-        let (lowest, highest) = self.coverage.origins.unwrap_or((origin, origin));
-        self.coverage.origins = Some((lowest.min(origin), highest.max(origin)));
+        self.add_origin(origin);
         self.coverage.messages += u64::from(entry.messages());
         self.bytes += entry.data.len();
         let before = rows.len();
@@ -63,9 +62,23 @@ impl Hashing {
         }
     }
 
-    fn add_messages(&mut self, entry: &LiveEntry, stored: EntryInfo, rows: &mut Vec<Row>) -> Result<(), Unreadable> {
+    fn add_origin(&mut self, origin: RegionId) {
+        let (lowest, highest) = self.coverage.origins.unwrap_or((origin, origin));
+        self.coverage.origins = Some((lowest.min(origin), highest.max(origin)));
+    }
+
+    fn add_messages(
+        &mut self,
+        entry: &LiveEntry,
+        mut stored: EntryInfo,
+        rows: &mut Vec<Row>,
+    ) -> Result<(), Unreadable> {
         let decoded = Decoded::of(&entry.data, &mut self.bytes)?;
         let metadata = &decoded.metadata;
+        if let Some(name) = &metadata.replicated_from {
+            stored.origin = named_origin(name, stored.origin);
+            self.add_origin(stored.origin);
+        }
         let published = EntryInfo { time_ms: metadata.publish_time, ..stored };
         let kind = |is_tombstone| if is_tombstone { Kind::Tombstone } else { Kind::Value };
         if metadata.marker_type.is_some() {
@@ -105,4 +118,11 @@ impl Hashing {
         let decoded = if is_binary && self.coverage.has_byte_keys { STANDARD.decode(key).ok() } else { None };
         hash(self.seed, Domain::Key, decoded.as_deref().unwrap_or(key.as_bytes()))
     }
+}
+
+/// A number for the region that a message itself names as its origin, as a restored one does. It differs from `publisher`, the
+/// region to which the message was published again.
+fn named_origin(name: &str, publisher: RegionId) -> RegionId {
+    let number = name.bytes().fold(0_u8, |number, byte| number.wrapping_mul(31).wrapping_add(byte));
+    RegionId(number.wrapping_add(u8::from(number == publisher.0)))
 }

@@ -42,6 +42,20 @@ fn batches_of_every_codec_are_reduced_to_their_live_messages() {
 }
 
 #[test]
+fn a_restored_message_counts_for_the_region_that_it_names() {
+    let at = |publish_time, from: Option<&str>, pair| {
+        let replicated_from = from.map(str::to_owned);
+        single(1, MessageMetadata { publish_time, replicated_from, ..Default::default() }, pair)
+    };
+    let local = [at(20, None, "a=new"), at(20, None, "b="), at(20, None, "c=old")];
+    let late = [at(10, Some("west"), "a=old"), at(10, Some("west"), "b=deleted"), at(30, Some("west"), "c=new")];
+    let mut world = world_of(local.into_iter().chain(late));
+    assert_eq!(["a", "b", "c"].map(|key| world.get(key)), [Some("new".into()), None, Some("new".into())]);
+    world.compact().unwrap();
+    assert_eq!(world.compacted_messages(), ["a=new", "c=new"]);
+}
+
+#[test]
 fn a_value_has_the_properties_and_times_of_its_message() {
     let (mut builder, properties) = (BatchBuilder::default(), vec![KeyValue { key: "p".into(), value: "q".into() }]);
     let partition_key = Some("k".to_owned());
