@@ -74,6 +74,8 @@ pub enum AdminCommand {
         topic: TopicName,
         schema: Box<wire::pulsar::Schema>,
         is_dry_run: bool,
+        /// The lowest number of a new version, unless the topic is replicated.
+        version_min: u64,
     },
     /// Stats of the next page of loaded topics. Pages are small to avoid stalling the node.
     LoadedTopics {

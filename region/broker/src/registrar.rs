@@ -64,6 +64,7 @@ pub(crate) enum SchemaWait {
     Admin {
         id: AdminId,
         is_dry_run: bool,
+        version_min: u64,
     },
     /// The producer or consumer was closed meanwhile.
     Cancelled,
@@ -271,7 +272,11 @@ impl Registrar {
         // Frees the parsed definition. After a conflict the check starts over.
         request.check = SchemaCheck::new(request.new.then.is_consumer());
         let new = &request.new;
-        let version = core.schemas.next_version(&new.topic, core.region_if_replicated(&new.topic));
+        let shared = core.region_if_replicated(&new.topic);
+        let version = core.schemas.next_version(&new.topic, shared).max(match new.then {
+            SchemaWait::Admin { version_min, .. } if shared.is_none() => version_min,
+            _ => 0,
+        });
         let (key, value) = (keys::schema_version_key(&new.topic, version), schema::encode(&new.schema, now.wall_ms));
         self.budget.spend(value.len() / 16);
         let bytes = schema::stored_bytes(&key, &value);

@@ -25,6 +25,18 @@ fn with_quota(quota: &str, limit: u64) -> Fixture {
 }
 
 #[test]
+fn a_restore_chooses_the_number_of_a_new_version() {
+    let mut fixture = Fixture::seeded();
+    for (field, query, version) in
+        [("a", "?minVersion=3", 3), ("b", "?minVersion=1", 4), ("c", "?minVersion=1001", 1001)]
+    {
+        fixture.ok(Post, &format!("{}{query}", path("t")), &upload(field, 0));
+        assert_eq!(fixture.get(&path("t"))["version"], version);
+    }
+    assert!(fixture.rejected(Post, &format!("{}?minVersion=-1", path("t")), &upload("d", 0)).1.contains("minVersion"));
+}
+
+#[test]
 fn schemas_count_as_stored_bytes_until_they_are_erased() {
     let mut fixture = with_quota("maxStoredBytes", 25_000);
     let uploads = ["a", "b", "c"].map(|topic| (path(topic), upload("f", 10_000)));

@@ -188,15 +188,21 @@ fn submit(
     let schema = Box::new(posted(call, &topic)?);
     let policies = context.directory().effective(&topic).ok_or_else(|| no_namespace(context, topic.namespace()))?;
     let strategy = policies.schema_compatibility;
-    Step::command(AdminCommand::RegisterSchema { topic, schema, is_dry_run }, move |_, reply| match reply {
-        AdminReply::Schema { verdict: SchemaVerdict::Invalid(reason), .. } => Err(ApiError::new(422, reason)),
-        AdminReply::Schema { verdict: outcome, warning } => {
-            let mut response = respond(strategy, outcome)?;
-            response.headers.extend(warning.as_deref().map(crate::http::warnings::header));
-            Ok(Step::Reply(response))
-        }
-        _ => Err(ApiError::new(500, "the broker returned no result for the schema")),
-    })
+    let version_min = call.query_param("minVersion").map_or(Ok(0), str::parse::<u32>);
+    let version_min =
+        version_min.map_err(|_| ApiError::new(400, "minVersion must be a whole number below 2^32"))?.into();
+    Step::command(
+        AdminCommand::RegisterSchema { topic, schema, is_dry_run, version_min },
+        move |_, reply| match reply {
+            AdminReply::Schema { verdict: SchemaVerdict::Invalid(reason), .. } => Err(ApiError::new(422, reason)),
+            AdminReply::Schema { verdict: outcome, warning } => {
+                let mut response = respond(strategy, outcome)?;
+                response.headers.extend(warning.as_deref().map(crate::http::warnings::header));
+                Ok(Step::Reply(response))
+            }
+            _ => Err(ApiError::new(500, "the broker returned no result for the schema")),
+        },
+    )
 }
 
 pub(crate) fn post(context: &Context<'_>, call: Call) -> Next {

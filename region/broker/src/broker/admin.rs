@@ -56,8 +56,8 @@ impl Broker {
             AdminCommand::FetchKeys { issuer } => {
                 self.with_clients(now, |clients, env| clients.auth.fetch_keys_for_admin(id, issuer, env))
             }
-            AdminCommand::RegisterSchema { topic, schema, is_dry_run } => {
-                let then = SchemaWait::Admin { id, is_dry_run };
+            AdminCommand::RegisterSchema { topic, schema, is_dry_run, version_min } => {
+                let then = SchemaWait::Admin { id, is_dry_run, version_min };
                 let submission = SchemaSubmission { topic, schema: *schema, permission: Ok(()), then };
                 self.with_clients(now, |_, env| env.register_schema(submission));
             }

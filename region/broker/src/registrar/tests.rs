@@ -217,8 +217,10 @@ fn drain(fixture: &mut Fixture) -> (Vec<Result<SchemaVerdict, BrokerError>>, usi
 }
 
 fn dry_run(fixture: &mut Fixture, topic: TopicName, schema: Schema) -> Option<Result<SchemaVerdict, BrokerError>> {
-    let new =
-        SchemaSubmission { then: SchemaWait::Admin { id: AdminId(1), is_dry_run: true }, ..submission(topic, schema) };
+    let new = SchemaSubmission {
+        then: SchemaWait::Admin { id: AdminId(1), is_dry_run: true, version_min: 0 },
+        ..submission(topic, schema)
+    };
     fixture.registrar.register(NOW, new, &fixture.core, &mut Outbox::new()).map(|registered| registered.outcome)
 }
 

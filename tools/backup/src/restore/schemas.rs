@@ -1,4 +1,4 @@
-//! Schema restore for one topic. The region assigns new version numbers, so messages may need renumbering.
+//! Schema restore for one topic. Versions keep their numbers where the region allows it; otherwise messages are renumbered.
 
 use crate::manifest::Schema;
 use crate::region::{Region, schemas_of};
@@ -20,6 +20,9 @@ pub(super) async fn find(region: &Region, topic: &TopicName, wanted: &[Schema]) 
             known.push(schema);
             version += 1;
         }
+        for schema in wanted.iter().filter(|schema| !schema.in_force && schema.version > version) {
+            known.extend(region.schema(topic, schema.version).await?);
+        }
     }
     let version_of = |schema: &Schema| {
         let mut matching = known.iter().filter(|known| (known.in_force || !schema.in_force) && is_same(known, schema));
@@ -33,7 +36,11 @@ pub(super) async fn register(region: &Region, topic: &TopicName, wanted: &[Schem
     let path = format!("{}/schema", schemas_of(topic));
     let post = async |schema: &Schema| {
         let version = region
-            .change("POST", &path, Some(&schema.definition))
+            .change(
+                "POST",
+                &format!("{path}?minVersion={}", u32::try_from(schema.version).unwrap_or(0)),
+                Some(&schema.definition),
+            )
             .await?
             .and_then(|response| response["version"]["version"].as_u64());
         version.ok_or_else(|| Failure::refused("the server did not return the version of a schema"))
