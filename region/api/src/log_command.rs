@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 /// Limits on the number and total size of a topic's properties.
 const PROPERTIES_MAX: usize = 1024;
 const PROPERTIES_BYTES_MAX: usize = 64 << 10;
+/// The producer names of one [`LogOp::RaiseSequenceIds`].
+pub const SEQUENCE_IDS_MAX: usize = 500;
 
 /// An operation on one persistent topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,6 +71,8 @@ pub enum LogOp {
         position: Position,
         offset: u64,
     },
+    /// Makes deduplication treat these sequence ids as stored, by producer name.
+    RaiseSequenceIds(BTreeMap<String, u64>),
 }
 
 /// One end of a log.
@@ -114,6 +118,9 @@ pub struct LogLayout {
     /// The delayed messages in this page that were rescheduled, with their new times, or else cancelled.
     #[serde(default)]
     pub delay_edits: Vec<(Position, Option<u64>)>,
+    /// In the first page: the highest stored sequence id of each producer name that deduplication knows.
+    #[serde(default)]
+    pub sequence_ids: BTreeMap<String, u64>,
 }
 
 /// A topic's compacted log.

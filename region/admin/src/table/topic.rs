@@ -68,6 +68,7 @@ pub(super) const TOPICS: &[Route] = rows! { "admin/v2/:domain/:tenant/:namespace
     Get "/:topic/offload" (Topic OffloadTopic) offload::status;
     Put "/:topic/offload" (Topic OffloadTopic) offload::trigger;
     Post "/:topic/restore" (Broker WriteBroker) topics::restore::attach;
+    Post "/:topic/sequenceIds" (Topic UpdateTopic) log::raise_sequence_ids;
     Post "/:topic/trim" (Topic TruncateTopic) log::trim;
     Delete "/:topic/truncate" (Topic TruncateTopic) log::truncate;
     Get "/:topic/shadowTopics" (Topic ReadTopicPolicies) unsupported::shadows;

@@ -8,7 +8,7 @@ use crate::http::response::{ApiError, json, unset};
 use crate::topics::message_id::{position, start_after, start_at};
 use crate::topics::subscriptions::{check_all, on_parts, parts};
 use api::admin_command::{AdminReply, StartAt, TopicOp};
-use api::log_command::{BacklogAnalysis, LedgerLayout, LogLayout, LogOp};
+use api::log_command::{BacklogAnalysis, LedgerLayout, LogLayout, LogOp, SEQUENCE_IDS_MAX};
 use api::stats::iso_time;
 use base::{LedgerId, Mono, Position, SubscriptionName, TopicName};
 use serde_json::{Map, Value, json as object};
@@ -27,6 +27,18 @@ pub(crate) fn truncate(context: &Context<'_>, call: Call) -> Next {
 pub(crate) fn trim(context: &Context<'_>, call: Call) -> Next {
     let commands = parts(context, &call)?.into_iter().map(|topic| command(topic, TopicOp::Log(LogOp::Trim)));
     Step::commands(commands.collect(), |_, replies| check_all(replies, None).map(|()| Step::Reply(unset())))
+}
+
+pub(crate) fn raise_sequence_ids(context: &Context<'_>, call: Call) -> Next {
+    let (topic, ids): (_, BTreeMap<String, u64>) =
+        (single(context, &call)?, call.required("sequence ids by producer")?);
+    if ids.len() > SEQUENCE_IDS_MAX {
+        return Err(ApiError::bad_value(format!(
+            "a request has at most {SEQUENCE_IDS_MAX} producer names: send several"
+        )));
+    }
+    let commands = vec![command(topic, TopicOp::Log(LogOp::RaiseSequenceIds(ids)))];
+    Step::commands(commands, |_, replies| check_all(replies, None).map(|()| Step::Reply(unset())))
 }
 
 // ── Ledgers and cursors
@@ -105,6 +117,9 @@ fn whole_info(shape: &LogLayout) -> Value {
     if !shape.delay_edits.is_empty() {
         info["delayEdits"] =
             shape.delay_edits.iter().map(|(at, due_ms)| object!([at.ledger, at.entry, due_ms])).collect();
+    }
+    if !shape.sequence_ids.is_empty() {
+        info["sequenceIds"] = object!(shape.sequence_ids);
     }
     if let Some(next) = shape.next_page {
         info["nextPage"] = format!("{}:{}", next.ledger.0, next.entry.0).into();

@@ -3,7 +3,8 @@
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{SMALL_LEDGERS, TOPIC, TestBroker, options};
 use api::admin_command::{AdminReply, TopicOp};
-use base::TopicName;
+use api::log_command::LogOp;
+use base::{LedgerId, Position, TopicName};
 use context::BrokerOptions;
 use std::time::Duration;
 use tenancy::{TopicPolicies, TopicPolicyRecord, keys};
@@ -53,6 +54,24 @@ fn it_can_be_toggled_with_producers_connected_and_the_topic_policy_wins() {
     assert!(!is_duplicate(&mut broker, 3) && is_duplicate(&mut broker, 3));
     switch_topic(&mut broker, None);
     assert!(!is_duplicate(&mut broker, 3));
+}
+
+#[test]
+fn sequence_ids_are_carried_to_an_empty_topic_and_survive_its_restart() {
+    let replies = fixture(Some(true)).topic_op(TopicOp::Log(LogOp::ShapePage(Position::new(LedgerId(0), 0))));
+    let [AdminReply::Shape(shape)] = &replies[..] else { panic!("{replies:?}") };
+    let mut broker = TestBroker::new(options(), |policies| policies.deduplication_enabled = Some(true));
+    broker.connect(1);
+    broker.subscribe(1, earliest(1, SubType::Exclusive));
+    for ids in [shape.sequence_ids.clone(), [("p".to_owned(), 1)].into()] {
+        let replies = broker.topic_op(TopicOp::Log(LogOp::RaiseSequenceIds(ids)));
+        assert!(matches!(replies[..], [AdminReply::Done]), "{replies:?}");
+    }
+    broker.restart();
+    broker.connect(1);
+    broker.produce(1, named(2, "p"));
+    broker.take_commands(1);
+    assert!(is_duplicate(&mut broker, 2) && !is_duplicate(&mut broker, 3));
 }
 
 #[test]

@@ -11,13 +11,15 @@ use crate::call::reply::{fail, reply};
 use crate::checkpoint::Checkpointing;
 use crate::compaction::Compaction;
 use crate::log::TopicLog;
+use crate::log::dedup::Sequence;
 use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind, StartAt};
 use api::io::{AdminId, BrokerEffect};
 use api::log_command::{CompactedLayout, CursorLayout, LedgerLayout, LogEnd, LogLayout, LogOp, PropertyChange};
-use base::{Position, SubscriptionName};
+use base::{LedgerId, Position, SubscriptionName};
 use managed::{Cursor, CursorKind};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use subscription::FreedAcks;
 use txn::participant::Run;
@@ -86,6 +88,7 @@ impl Admin {
                 reply(env.out, id, AdminReply::Done);
             }
             LogOp::Truncate => self.truncate(id, (log, subs, compaction, account, replication, checkpointing), env),
+            LogOp::RaiseSequenceIds(ids) => raise_sequence_ids(id, &ids, (log, subs, replication, checkpointing), env),
             LogOp::ChangeProperties(change) => self.change_properties(id, &change, log, env),
             LogOp::Dispatching(name) => respond_dispatch_state(id, &name, log, subs, env),
             LogOp::Follow { id: asked, index } => self.trace_message(id, asked, index, (log, subs, replication), env),
@@ -131,6 +134,22 @@ impl Admin {
     }
 }
 
+fn raise_sequence_ids(
+    id: AdminId,
+    ids: &BTreeMap<String, u64>,
+    (log, subs, replication, checkpointing): (&mut TopicLog, &Subscriptions, &Replication, &mut Checkpointing),
+    env: &mut TopicEnv<'_>,
+) {
+    if log.is_dedup_enabled() {
+        for (producer, &highest) in ids {
+            log.state.dedup.observe(Sequence { producer, highest, published_ms: 0, chunk: None }, env.now.wall_ms);
+        }
+        log.schedule_dedup_expiry(env);
+        checkpointing.checkpoint_now(log, subs, replication, env);
+    }
+    reply(env.out, id, AdminReply::Done);
+}
+
 fn aborted_from(from: Position, log: &TopicLog) -> impl Iterator<Item = Run> {
     log.txns.aborted().runs_from(from).filter(move |run| run.start() >= from)
 }
@@ -152,7 +171,10 @@ fn respond_page(id: AdminId, from: Position, log: &TopicLog, env: &mut TopicEnv<
     let rescheduled = log.delays.rescheduled_from(from).take_while(|(position, _)| *position < page.end);
     let cancelled = log.delays.cancelled_from(from).take_while(|position| *position < page.end);
     let edits = rescheduled.map(|(position, due_ms)| (position, Some(due_ms))).chain(cancelled.map(|at| (at, None)));
-    let shape = LogLayout { delay_edits: edits.collect(), ..log_shape(page.clone(), usize::MAX, usize::MAX, log) };
+    let mut shape = LogLayout { delay_edits: edits.collect(), ..log_shape(page.clone(), usize::MAX, usize::MAX, log) };
+    if from == Position::new(LedgerId(0), 0) {
+        shape.sequence_ids = log.state.dedup.all_persisted();
+    }
     reply(env.out, id, AdminReply::Shape(Box::new(shape)));
 }
 
@@ -197,6 +219,7 @@ fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: 
         aborted: aborted.map(|run| (run.ledger, run.first, run.last)).collect(),
         deleted_before: crate::offsets::deleted_before(log),
         delay_edits: Vec::new(),
+        sequence_ids: BTreeMap::new(),
         created_ms: log.record.value.created_ms,
         properties: log.record.value.properties.clone(),
         terminated: log.terminated.as_deref().copied(),

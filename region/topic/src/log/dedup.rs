@@ -254,6 +254,11 @@ impl Dedup {
         self.producers.get(producer).and_then(|state| state.persisted)
     }
 
+    /// [`Self::last_persisted`] of all names.
+    pub(crate) fn all_persisted(&self) -> BTreeMap<String, u64> {
+        self.producers.iter().filter_map(|(name, state)| Some((name.clone(), state.persisted?))).collect()
+    }
+
     pub fn is_empty(&self) -> bool {
         self.producers.is_empty()
     }
