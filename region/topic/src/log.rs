@@ -255,6 +255,7 @@ impl TopicLog {
             created_ms: self.record.value.created_ms,
             partitions: partitions.unwrap_or(0),
             aborted: aborted.map(|run| (run.first, run.last)).collect(),
+            compacted: self.keeps_latest_values(),
         };
     }
 

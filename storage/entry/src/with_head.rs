@@ -1,8 +1,9 @@
 //! Bodies with their stored head, for consumers that need offsets and origin positions, which Pulsar's MESSAGE command lacks.
 //!
-//! Layout: [`MAGIC`], u8 size of the head, u8 size of the origin region's name, the head in version 1, the name, the body.
-//! Like a tagged body, it cannot be read as one of Pulsar's.
+//! Layout: [`MAGIC`], u8 size of the head, u8 size of the origin region's name, the head without its deduplication key, the name,
+//! the body. Like a tagged body, it cannot be read as one of Pulsar's.
 
+use base::TxnId;
 use bytes::{Bytes, BytesMut};
 use wire::stored::StoredHead;
 
@@ -13,7 +14,7 @@ const MAGIC: [u8; 3] = [0xff, b'M', b'H'];
 /// `None` if the entry has no readable head. `origin` is empty for an entry that was published here.
 pub fn join(head: &[u8], origin: &str, body: &[u8]) -> Option<Bytes> {
     let mut plain = BytesMut::new();
-    StoredHead::decode(head).ok()?.encode(&mut plain);
+    StoredHead::decode(head).ok()?.encode_with(StoredHead::txn_of(head), None, &mut plain);
     let sizes = [u8::try_from(plain.len()).ok()?, u8::try_from(origin.len()).ok()?];
     Some([&MAGIC[..], &sizes, &plain, origin.as_bytes(), body].concat().into())
 }
@@ -24,4 +25,10 @@ pub fn split(joined: &Bytes) -> Option<(StoredHead, &str, Bytes)> {
     let (head, rest) = rest.split_at_checked(head_bytes.into())?;
     let (origin, body) = rest.split_at_checked(origin_bytes.into())?;
     Some((StoredHead::decode(head).ok()?, str::from_utf8(origin).ok()?, joined.slice_ref(body)))
+}
+
+/// The transaction of the entry in [`join`]'s result.
+pub fn txn_of(joined: &[u8]) -> Option<TxnId> {
+    let (&[head_bytes, _], rest) = joined.strip_prefix(&MAGIC)?.split_first_chunk()?;
+    StoredHead::txn_of(rest.get(..head_bytes.into())?)
 }

@@ -165,6 +165,9 @@ pub struct TopicDescription {
     pub partitions: u32,
     /// The first and last entry of each run of the ledger that belongs to aborted transactions.
     pub aborted: Vec<(i64, i64)>,
+    /// The topic keeps the latest value of each key, also after the ledger of that value is deleted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub compacted: bool,
 }
 
 #[cfg(test)]
