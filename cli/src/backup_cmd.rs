@@ -11,6 +11,7 @@ use backup::{
     BackupId, BackupList, BackupState, PruneReport, RestoreOutcome, RestoreReport, Summary, first_lines, format_ms,
 };
 use client::clock;
+use client::notice::Notice;
 use client::runtime::block_on;
 use exit::Failure;
 use serde_json::{Value, json};
@@ -37,7 +38,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     let report = with_progress("restore", |report| {
         block_on(Box::pin(backup::restore(&args.s3.repository(from), &args.region.options(), &args.options(), report)))
     });
-    let RestoreReport { flags, namespaces, topics, subscriptions, outcome } =
+    let RestoreReport { flags, namespaces, topics, subscriptions, outcome, notes, missing } =
         report.map_err(|failure| failure.map_reason(escape_controls))?;
     let seconds = (clock::now() - began).as_secs_f64();
     let counts = [(namespaces, "namespace"), (topics, "topic"), (subscriptions, "subscription")];
@@ -64,7 +65,26 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     };
     counts.into_iter().for_each(|(count, noun)| value[format!("{noun}s")] = json!(count));
     (value["flags"], value["seconds"]) = (json!(flags), json!(seconds));
-    args.output.print(&value, &text)
+    (value["notes"], value["missing"]) = (json!(notes), json!(missing));
+    args.output.print(&value, &text)?;
+    check_complete("the restore", &missing, args.fail_on_missing)
+}
+
+/// Ends with what is missing, as an error or as a warning.
+fn check_complete(what: &str, missing: &[String], is_error: bool) -> Result<(), Failure> {
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let text = format!("{what} is incomplete:\n{}", first_lines(missing).trim_end());
+    if is_error {
+        return Err(Failure::refused(escape_controls(&text)));
+    }
+    let count = pluralize(missing.len(), "note");
+    Notice::InputWarning(&format!(
+        "{what} is incomplete: see {count} on missing data; --fail-on-missing makes this an error"
+    ))
+    .emit();
+    Ok(())
 }
 
 fn with_progress<T>(label: &str, run: impl FnOnce(backup::OnProgress<'_>) -> T) -> T {
@@ -74,17 +94,21 @@ fn with_progress<T>(label: &str, run: impl FnOnce(backup::OnProgress<'_>) -> T) 
 
 fn create(args: &CreateArgs) -> Result<(), Failure> {
     let (began, repository) = (clock::now(), args.s3.repository(args.to.as_deref().unwrap_or_default()));
-    let Summary { id, scope, begun_ms, topics, size, added, .. } = with_progress("backup", |report| {
+    let Summary { id, scope, begun_ms, topics, size, added, notes, missing, .. } = with_progress("backup", |report| {
         block_on(Box::pin(backup::create(&repository, &args.region.options(), &args.options(), report)))
     })?;
     let seconds = (clock::now() - began).as_secs_f64();
     term::output(&match args.output.is_json() {
-        true => json!({ "id": id, "topics": topics, "size": size, "added": added, "seconds": seconds }).to_string(),
+        true => json!({
+            "id": id, "topics": topics, "size": size, "added": added, "seconds": seconds, "notes": notes, "missing": missing,
+        })
+        .to_string(),
         false => {
             let (moment, topics) = (format_ms(begun_ms), pluralize(topics, "topic"));
             format!("backup {id} of {scope} as of {moment}: {topics}, {size}; copied {added} in {seconds:.1} s")
         }
-    })
+    })?;
+    check_complete("the backup", &missing, args.fail_on_missing)
 }
 
 fn list(args: &ListArgs) -> Result<(), Failure> {
@@ -101,11 +125,11 @@ fn list(args: &ListArgs) -> Result<(), Failure> {
 fn row(id: &BackupId, state: &BackupState) -> (Value, String) {
     match state {
         BackupState::Finished(summary) => {
-            let Summary { id, region, tenant, scope, begun_ms, topics, size, added, notes } = &**summary;
+            let Summary { id, region, tenant, scope, begun_ms, topics, size, added, notes, missing } = &**summary;
             let moment = format_ms(*begun_ms);
             let value = json!({
                 "id": id, "state": "finished", "region": region, "tenant": tenant, "moment": moment, "topics": topics,
-                "size": size, "added": added, "notes": notes,
+                "size": size, "added": added, "notes": notes, "missing": missing,
             });
             let topics = pluralize(*topics, "topic");
             let line = format!("{id}  {moment}  {scope}  {topics}, {size}; added {added}\n{}", first_lines(notes));

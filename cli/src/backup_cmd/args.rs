@@ -52,6 +52,9 @@ pub(super) struct CreateArgs {
     /// Copy every message, including those already in the last backup
     #[arg(long)]
     pub(super) full: bool,
+    /// Exit with code 1 if the backup lacks messages or state; it is kept all the same
+    #[arg(long)]
+    pub(super) fail_on_missing: bool,
     #[command(flatten)]
     pub(super) output: OutputArgs,
     #[command(flatten)]
@@ -136,6 +139,9 @@ pub(crate) struct RestoreArgs {
     /// Change nothing, and compare the region with what these flags restore
     #[arg(long, conflicts_with = "dry_run")]
     pub(super) verify: bool,
+    /// Exit with code 1 if messages or state cannot be restored; the rest is restored all the same
+    #[arg(long)]
+    pub(super) fail_on_missing: bool,
     #[command(flatten)]
     pub(super) output: OutputArgs,
     /// Backup repository: a directory, or s3://BUCKET/PREFIX

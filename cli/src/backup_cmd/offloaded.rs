@@ -16,7 +16,7 @@ pub(super) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
         let update = |done, total| progress.update(done, total);
         block_on(Box::pin(backup::restore_offloaded(&stores, &region, &options, &update)))?
     };
-    let OffloadRestoreReport { source, topics, notes, problems } = &report;
+    let OffloadRestoreReport { source, topics, notes, missing, problems } = &report;
     let lines = topics.iter().map(|topic| line(topic, options.keep_retention));
     let text: String = lines.chain(notes.iter().map(|note| format!("note: {note}\n"))).collect();
     let (state, verb) = if options.dry_run { ("planned", "would attach") } else { ("restored", "attached") };
@@ -26,7 +26,7 @@ pub(super) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     value["state"] = json!(state);
     args.output.print(&value, &escape_controls(&format!("{text}{verb} {ledgers} of {source} to {changed}")))?;
     match problems.len() {
-        0 => Ok(()),
+        0 => super::check_complete("the restore", missing, args.fail_on_missing),
         count => {
             Err(Failure::refused(format!("{}:\n{}", pluralize(count, "problem"), first_lines(problems).trim_end())))
         }

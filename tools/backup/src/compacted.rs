@@ -12,7 +12,7 @@
 
 use super::cut::{Compaction, LogSnapshot};
 use super::manifest::{Acks, Log, Segment};
-use super::reader::{Entry, subscribe};
+use super::reader::{Entry, View, subscribe};
 use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region};
 use super::segment::EntrySummary;
 use base::{EntryData, LedgerId, Position, TopicName};
@@ -89,7 +89,7 @@ impl<'a> CompactedReader<'a> {
                         let body = live_part(body, &live)
                             .map_err(|how| Failure::refused(format!("entry {position}: {how}")))?;
                         self.live = live;
-                        return Ok(Some(Entry { position, summary: EntrySummary::of(&body), body }));
+                        return Ok(Some(Entry { position, summary: EntrySummary::of(&body), body, txn: None }));
                     }
                     Ok(_) => Some(Failure::unreachable(format!("entry {last} of the compacted log was not delivered"))),
                     Err(failure) => Some(failure),
@@ -121,9 +121,9 @@ impl<'a> CompactedReader<'a> {
     async fn receive(&mut self) -> Result<Option<(Position, Bytes, Vec<i64>)>, Failure> {
         let (connection, spent) = match &mut self.connection {
             Some(connection) => connection,
-            None => {
-                self.connection.insert((Box::pin(subscribe(self.region, self.topic, self.next, true)).await?, PERMITS))
-            }
+            None => self
+                .connection
+                .insert((Box::pin(subscribe(self.region, self.topic, self.next, View::Compacted)).await?, PERMITS)),
         };
         if *spent >= PERMITS / 2 {
             connection.send(&CommandFlow { consumer_id: 1, message_permits: std::mem::take(spent) }.into()).await?;

@@ -4,19 +4,21 @@
 //! backup's subscriptions still needed, another round follows, with newer acknowledgements and less to copy. Stored segments are
 //! recorded in a checkpoint (`progress`), from which the next backup resumes if this one fails.
 
+mod left_out;
 mod log;
 
 use super::catalog::{Catalog, tier};
 use super::cut::{Cut, LogSnapshot};
 use super::manifest::{Contents, Log, Manifest, Schema};
 use super::meter::{Meter, OnProgress};
+use super::missing::{self, Omission};
 use super::names::BackupId;
 use super::note;
 use super::progress::Progress;
 use super::region::{REQUESTS_MAX, Region, in_topic};
 use super::settings::topic_of;
-use super::store::ObjectStore;
-use super::transactions::await_outcomes;
+use super::store::{Listing, ObjectStore};
+use super::transactions::{self, Committed, Snapshots, WAIT, await_outcomes};
 use super::{groups, system_topics};
 use crate::manifest::Summary;
 use crate::options::CreateOptions;
@@ -164,15 +166,15 @@ impl BackupJob<'_> {
         loop {
             let (mut manifest, trimmed_early) = self.round(&before).await?;
             if trimmed_early.is_empty() || round == ROUNDS_MAX {
-                manifest.notes.extend(trimmed_early.iter().map(|topic| {
-                    format!(
-                        "{topic} trimmed messages before they were copied: by then they were acknowledged, expired \
-                         or deleted"
-                    )
+                let mut missing = manifest.missing.take().unwrap_or_default();
+                missing.extend(trimmed_early.iter().map(|topic| {
+                    let cause = "by then they were acknowledged, expired or deleted";
+                    Omission::of(topic, format!("{topic} trimmed messages before they were copied: {cause}"))
                 }));
-                if self.options.tenant.is_none() {
-                    manifest.notes.extend(self.region.omissions().await?);
-                }
+                missing.extend(Box::pin(self.add_logs_without_messages(&mut manifest.contents)).await?);
+                manifest.notes.extend(missing::texts(&missing));
+                manifest.notes.extend(Box::pin(self.region_notes(&manifest.contents.settings)).await?);
+                manifest.missing = Some(missing);
                 self.catalog.check_presence(&manifest.contents, |_| false).await?;
                 return Ok(manifest);
             }
@@ -217,14 +219,7 @@ impl BackupJob<'_> {
     /// Also returns the topics that were trimmed before they were copied.
     async fn round(&self, before: &BTreeMap<TopicName, Log>) -> Result<(Manifest, Vec<TopicName>), Failure> {
         let stored = self.catalog.store.list("pieces").await?;
-        let archived =
-            before.values().flat_map(|log| &log.pieces).filter(|segment| tier(segment, &stored) == Tier::Archive);
-        if let count @ 1.. = archived.count() {
-            note(&format!(
-                "the last backup has {} in an archive storage class: those messages are copied again",
-                parity::pluralize(count, "segment")
-            ));
-        }
+        note_archived(before, &stored);
         let begun_ms = clock::wall_ms();
         let mut first = self.snapshots(self.logs().await?.0).await?;
         // Before the ends of the logs, so that the backup has whatever a group wrote for the records that it has passed.
@@ -233,9 +228,9 @@ impl BackupJob<'_> {
         // Before the other logs are listed and cut, so that a source's positions are not ahead of its messages.
         let states = self.logs().await?.0.into_iter().filter(system_topics::is_state).collect();
         let mut states = self.snapshots(states).await?;
-        let state_notes = Box::pin(await_outcomes(&self.region, &mut states)).await.map_err(unreadable)?;
+        let mut missing = Box::pin(await_outcomes(&self.region, &mut states, WAIT)).await.map_err(unreadable)?;
         // Listed before the settings are read, so that each log has its topic in them.
-        let (mut names, mut notes, without_catalog) = self.logs().await?;
+        let (mut names, denied, without_catalog) = self.logs().await?;
         let (settings, file) = self.region.settings(self.options.tenant.as_ref().map(|tenant| vec![tenant])).await?;
         if let Some(tenant) = self.options.tenant.as_ref().filter(|tenant| !settings.tenants.contains_key(tenant)) {
             return Err(Failure::refused(format!("Tenant does not exist: {tenant}")));
@@ -245,17 +240,10 @@ impl BackupJob<'_> {
         let mut second = self.snapshots(others).await?;
         let cut_ms = clock::wall_ms();
 
-        notes.extend(Box::pin(await_outcomes(&self.region, &mut second)).await.map_err(unreadable)?);
-        notes.extend(state_notes);
+        missing.extend(Box::pin(await_outcomes(&self.region, &mut second, WAIT)).await.map_err(unreadable)?);
         second.extend(of_states.iter().filter_map(|name| states.remove_entry(name)));
-        notes.extend(self.options.without.iter().map(|part| format!("of {part} only the settings are kept")));
-        if second.values().any(|snapshot| !snapshot.has_all_acks) {
-            notes.push(
-                "a server of an earlier version reported no acknowledgements after a hole: those messages are \
-                 redelivered"
-                    .to_owned(),
-            );
-        }
+        let partial = Box::pin(self.partial_transactions(&first, &second, &mut missing)).await?;
+        let notes = self.notes(&second);
         let cuts: Vec<(TopicName, Cut)> =
             second.into_iter().map(|(name, snapshot)| (name.clone(), Cut::of(first.remove(&name), snapshot))).collect();
         self.meter.start(cuts.iter().map(|(_, cut)| cut.shape.entries()).sum());
@@ -271,6 +259,8 @@ impl BackupJob<'_> {
         let trimmed_early = cuts.iter().filter(is_overtaken).map(|(name, _)| name.clone()).collect();
 
         let mut contents = Contents { settings, logs, ..Contents::default() };
+        missing.extend(transactions::exclude(&partial, &mut contents.logs));
+        missing.extend(Box::pin(self.add_amqp_definitions(denied, &mut contents)).await);
         for (_, log) in contents.logs.iter_mut().filter(|(topic, _)| without_catalog.contains(topic.namespace())) {
             log.subscriptions.retain(|name, _| !tenancy::is_table_subscription(name.as_str()));
         }
@@ -282,24 +272,57 @@ impl BackupJob<'_> {
             }
         }
         let (id, region, tenant) = (self.id.clone(), self.region.name.clone(), self.options.tenant.clone());
-        Ok((Manifest { id, region, tenant, begun_ms, cut_ms, notes, contents }, trimmed_early))
+        Ok((Manifest { id, region, tenant, begun_ms, cut_ms, notes, missing: Some(missing), contents }, trimmed_early))
     }
 
-    /// Also returns notes on logs that the caller may not read, and the namespaces whose worker catalog is left out.
-    async fn logs(&self) -> Result<(Vec<TopicName>, Vec<String>, BTreeSet<NamespaceName>), Failure> {
+    fn notes(&self, snapshots: &Snapshots) -> Vec<String> {
+        let without =
+            |part| format!("of {part} only the settings are kept, and the subscriptions without their positions");
+        let mut notes: Vec<String> = self.options.without.iter().map(without).collect();
+        if snapshots.values().any(|snapshot| !snapshot.has_all_acks) {
+            let cause = "a server of an earlier version reported no acknowledgements after a hole";
+            notes.push(format!("{cause}: those messages are redelivered"));
+        }
+        notes
+    }
+
+    /// The entries in `second` of the transactions that have further entries after it. `missing` has the waits that timed out.
+    async fn partial_transactions(
+        &self,
+        first: &Snapshots,
+        second: &Snapshots,
+        missing: &mut Vec<Omission>,
+    ) -> Result<Committed, Failure> {
+        let inside = transactions::committed_between(&self.region, first, second).await.map_err(unreadable)?;
+        if inside.is_empty() {
+            return Ok(inside);
+        }
+        // These transactions have ended, so this pass has all of their entries.
+        let mut third = self.snapshots(self.logs().await?.0).await?;
+        let wait = if missing.is_empty() { WAIT } else { Duration::ZERO };
+        if let Some(held) = await_outcomes(&self.region, &mut third, wait).await.map_err(unreadable)?.pop() {
+            let topic = held.topic.map(|topic| topic.to_string()).unwrap_or_default();
+            missing.push(transactions::may_be_partial(&format!("another one stays open on {topic}")));
+        }
+        let tail = transactions::committed_between(&self.region, second, &third).await.map_err(unreadable)?;
+        Ok(transactions::continued_in(inside, &tail))
+    }
+
+    /// Also returns the logs that the caller may not read, and the namespaces whose worker catalog is left out.
+    async fn logs(&self) -> Result<(Vec<TopicName>, Vec<Omission>, BTreeSet<NamespaceName>), Failure> {
         let mut names = self.region.logs(self.options.tenant.as_ref()).await?;
         let with_catalog = system_topics::with_catalog(&names);
         names.retain(|name| !self.options.without.iter().any(|part| part.covers(name)));
-        let mut notes = Vec::new();
+        let mut denied = Vec::new();
         if self.region.denies_system_topics(&names).await? {
-            notes = system_topics::notes(&names, "only a super user can back them up");
+            denied = system_topics::omissions(&names, "only a super user can back them up");
             names.retain(|name| !system_topics::contains(name));
         }
         let without_catalog = &with_catalog - &system_topics::with_catalog(&names);
-        Ok((names, notes, without_catalog))
+        Ok((names, denied, without_catalog))
     }
 
-    async fn snapshots(&self, names: Vec<TopicName>) -> Result<BTreeMap<TopicName, LogSnapshot>, Failure> {
+    async fn snapshots(&self, names: Vec<TopicName>) -> Result<Snapshots, Failure> {
         let shapes = stream::iter(&names).map(|name| self.region.snapshot(name)).buffered(REQUESTS_MAX);
         let shapes: Vec<Option<LogSnapshot>> = shapes.try_collect().await.map_err(unreadable)?;
         Ok(names.into_iter().zip(shapes).filter_map(|(name, snapshot)| Some((name, snapshot?))).collect())
@@ -328,6 +351,16 @@ impl BackupJob<'_> {
             Ok((topic, schemas))
         });
         read.buffer_unordered(REQUESTS_MAX).try_collect().await
+    }
+}
+
+fn note_archived(before: &BTreeMap<TopicName, Log>, stored: &Listing) {
+    let archived = before.values().flat_map(|log| &log.pieces).filter(|segment| tier(segment, stored) == Tier::Archive);
+    if let count @ 1.. = archived.count() {
+        note(&format!(
+            "the last backup has {} in an archive storage class: those messages are copied again",
+            parity::pluralize(count, "segment")
+        ));
     }
 }
 

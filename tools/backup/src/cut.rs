@@ -37,6 +37,8 @@ pub(super) struct LogSnapshot {
     pub(super) deleted_before: u64,
     /// The new time of each rescheduled message; `None` for a cancelled one.
     pub(super) delay_edits: BTreeMap<Position, Option<u64>>,
+    /// The highest sequence id of each producer name that deduplication knows.
+    pub(super) sequence_ids: BTreeMap<String, u64>,
 }
 
 /// A topic's compacted log.
@@ -83,6 +85,11 @@ impl LogSnapshot {
         range.is_some_and(|(start, last)| start.ledger == position.ledger && position.entry.0 <= *last)
     }
 
+    /// The producers of `wanted` for which deduplication knows no id as high.
+    pub(super) fn forgotten<'a>(&self, wanted: &'a BTreeMap<String, u64>) -> Vec<(&'a String, &'a u64)> {
+        wanted.iter().filter(|(name, id)| self.sequence_ids.get(*name) < Some(*id)).collect()
+    }
+
     /// Whether a transaction with an entry in this snapshot is still open.
     pub(super) fn has_open_transaction(&self) -> bool {
         self.stable.is_some_and(|stable| !self.spans_after(Some(stable)).is_empty())
@@ -118,6 +125,8 @@ impl Cut {
             let new = || Acks { up_to: acks.up_to.min(seen), ..Acks::default() };
             *acks = first.cursors.get(name).cloned().unwrap_or_else(new);
         }
+        // An id without its message would make deduplication drop a resend, and an open transaction may be left out.
+        shape.sequence_ids = if first.stable.is_none() { first.sequence_ids } else { BTreeMap::new() };
         for (ledger, entries) in first.ledgers {
             shape.ledgers.entry(ledger).or_insert(entries);
         }

@@ -7,7 +7,6 @@
 //! **Tests**  `chaos/live/python/kafka/group_backup.py`.
 
 use crate::manifest::{GroupPosition, Segment};
-use crate::note;
 use crate::region::Region;
 use api::group_admin::{GroupReport, RecordPosition};
 use base::{Domain, NamespaceName, Position, TopicName};
@@ -118,9 +117,9 @@ impl<'a> Translator<'a> {
     }
 }
 
-/// Commits in a restored log. A group that is in use on other topics does not fail the restore.
-pub(super) async fn commit(region: &Region, log: &TopicName, commits: Commits) -> Result<(), Failure> {
-    let (topic, partition) = (log.partitioned(), log.partition().unwrap_or(0));
+/// Commits in a restored log, and describes the commits that were refused because their group has members.
+pub(super) async fn commit(region: &Region, log: &TopicName, commits: Commits) -> Result<Vec<String>, Failure> {
+    let (topic, partition, mut refused) = (log.partitioned(), log.partition().unwrap_or(0), Vec::new());
     for (group, (offset, metadata)) in commits {
         let body = json!({ "offsets": [{ "topic": topic.local(), "partition": partition, "offset": offset, "metadata": metadata }] });
         let path = format!("{}/groups/{}/offsets", path_of(log.namespace()), encode(&group));
@@ -128,10 +127,10 @@ pub(super) async fn commit(region: &Region, log: &TopicName, commits: Commits) -
         let problem = || format!("group {group} was not set to offset {offset} of {log}: {}", response.reason());
         match response.status {
             200..300 => (),
-            412 => note(&format!("{}. Set it with `meridian admin kafka-groups reset-offsets`", problem())),
+            412 => refused.push(problem()),
             404 | 503 => return Err(Failure::unreachable(problem())),
             _ => return Err(Failure::refused(problem())),
         }
     }
-    Ok(())
+    Ok(refused)
 }

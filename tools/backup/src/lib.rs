@@ -19,6 +19,7 @@ mod groups;
 mod maintenance;
 mod manifest;
 mod meter;
+mod missing;
 mod names;
 mod offloaded;
 mod options;

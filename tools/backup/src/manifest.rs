@@ -3,6 +3,7 @@
 //! A header line with the format version and a checksum, then JSON. Each manifest is self-contained: it lists every segment that
 //! its backup needs, including those written by earlier backups.
 
+use super::missing::{self, Omission};
 use super::names::BackupId;
 use super::settings::Settings;
 use base::{LedgerId, Position, SubscriptionName, TenantName, TopicName};
@@ -30,6 +31,9 @@ pub(super) struct Manifest {
     pub(super) cut_ms: u64,
     /// Warnings for the user.
     pub(super) notes: Vec<String>,
+    /// The notes about missing data. Earlier versions do not tell them from the others.
+    #[serde(default)]
+    pub(super) missing: Option<Vec<Omission>>,
     #[serde(flatten)]
     pub(super) contents: Contents,
 }
@@ -45,6 +49,12 @@ pub(super) struct Contents {
     pub(super) registries: std::collections::BTreeMap<base::NamespaceName, Vec<String>>,
     /// By non-partitioned topic or partition.
     pub(super) logs: BTreeMap<TopicName, Log>,
+    /// The logs that `--without` names, with their subscriptions and groups at the start.
+    #[serde(default, rename = "withoutMessages", skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) without_messages: BTreeMap<TopicName, Log>,
+    /// AMQP definitions as in `export`, where the service's state topic is not among the logs.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) amqp: BTreeMap<base::NamespaceName, Value>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -84,7 +94,19 @@ pub(super) struct Log {
     /// Where Kafka's groups continue, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) groups: BTreeMap<String, GroupPosition>,
+    /// The entries of transactions that have further entries after the end of the backup, in order. They are not restored.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) excluded: Vec<Run>,
+    /// The highest sequence id of each producer name that deduplication knew.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) sequence_ids: BTreeMap<String, u64>,
+    /// In a restore: it is from [`Contents::without_messages`].
+    #[serde(skip)]
+    pub(super) lacks_messages: bool,
 }
+
+/// A ledger, and the first and last of consecutive entries.
+pub(super) type Run = (LedgerId, i64, i64);
 
 /// A committed offset as a place in the backup, because a restored log has other offsets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -189,6 +211,11 @@ pub(super) fn unseal<T: DeserializeOwned>(magic: &str, file: &[u8]) -> Result<T,
 }
 
 impl Log {
+    pub(super) fn excludes(&self, position: Position) -> bool {
+        let passed = self.excluded.partition_point(|&(ledger, _, last)| Position::new(ledger, last) < position);
+        self.excluded.get(passed).is_some_and(|&(ledger, first, _)| Position::new(ledger, first) <= position)
+    }
+
     /// Checks that the segments are in order.
     pub(super) fn check(&self, topic: &TopicName) -> Result<(), String> {
         let is_valid = |segment: &Segment| {
@@ -216,13 +243,21 @@ pub struct Summary {
     /// The part of `size` that this backup copied itself.
     pub added: Size,
     pub notes: Vec<String>,
+    /// The notes about messages or state that the backup lacks.
+    pub missing: Vec<String>,
 }
 
 impl Manifest {
+    /// Any note of an earlier version may be one.
+    pub(super) fn omissions(&self) -> Vec<Omission> {
+        self.missing.clone().unwrap_or_else(|| self.notes.iter().cloned().map(Omission::general).collect())
+    }
+
     pub(super) fn into_summary(self) -> Summary {
         let (scope, size, added) = (self.scope(), self.contents.size(), self.added());
-        let Self { id, region, tenant, begun_ms, notes, contents, .. } = self;
-        Summary { id, region, tenant, scope, begun_ms, topics: contents.settings.topics.len(), size, added, notes }
+        let (missing, topics) = (missing::texts(&self.omissions()), self.contents.settings.topics.len());
+        let Self { id, region, tenant, begun_ms, notes, .. } = self;
+        Summary { id, region, tenant, scope, begun_ms, topics, size, added, notes, missing }
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
@@ -247,6 +282,9 @@ impl Manifest {
         }
         if let Some(name) = self.contents.registries.keys().find(|name| !settings.namespaces.contains_key(name)) {
             return Err(format!("has the schema registry of {name} without that namespace"));
+        }
+        if let Some(name) = self.contents.amqp.keys().find(|name| !settings.namespaces.contains_key(name)) {
+            return Err(format!("has the AMQP definitions of {name} without that namespace"));
         }
         let mut topics = settings.topics.keys().chain(schemas.keys()).chain(logs.keys());
         if let Some(topic) = topics.find(|topic| !settings.namespaces.contains_key(topic.namespace())) {

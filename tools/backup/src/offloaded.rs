@@ -30,6 +30,8 @@ pub struct OffloadRestoreReport {
     pub topics: Vec<RestoredTopic>,
     /// What is left out or missing for an ordinary reason.
     pub notes: Vec<String>,
+    /// The notes about messages that the source had, and that are not restored.
+    pub missing: Vec<String>,
     /// Damaged objects, and topics that the region refuses.
     pub problems: Vec<String>,
 }
@@ -68,7 +70,7 @@ pub async fn restore_offloaded(
     for bucket in &buckets {
         sources.push(bucket.scan(&mut planner, options, &Meter::new(report)).await?);
     }
-    let (source, Plan { topics, notes, problems }) = (sources.join(", "), planner.finish(options));
+    let (source, Plan { topics, notes, missing, problems }) = (sources.join(", "), planner.finish(options));
     if topics.is_empty() && problems.is_empty() {
         return Err(Failure::refused(format!("{source} has no ledgers that match the flags")));
     }
@@ -76,7 +78,7 @@ pub async fn restore_offloaded(
         "tiered storage lacks the newest ledgers, subscriptions, policies, permissions, schemas, compacted logs, deletions of \
          records, and changes to delayed messages: they are not restored",
     );
-    let mut report = OffloadRestoreReport { source, topics: Vec::new(), notes, problems };
+    let mut report = OffloadRestoreReport { source, topics: Vec::new(), notes, missing, problems };
     let restore = Restore { region, options };
     report.topics = restore.send_all(topics.iter(), true, &mut report.problems).await?;
     if options.take_ownership && report.topics.iter().any(|topic| topic.new_ledgers < topic.ledgers as u64) {

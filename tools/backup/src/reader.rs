@@ -9,11 +9,12 @@ use super::cut::{LogSnapshot, Span};
 use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region, classify_error};
 use super::segment::EntrySummary;
 use api::request::{BACKUP_READER, STORED_FORMAT};
-use base::{Position, TopicName};
+use base::{Position, TopicName, TxnId};
 use bytes::Bytes;
 use client::clock;
 use client::error::ClientError;
 use client::pulsar::{Connection, Incoming};
+use entry::with_head;
 use exit::Failure;
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -35,6 +36,16 @@ pub(super) struct Reader<'a> {
     connection: Option<Connection>,
     /// Permits used since the last flow command.
     spent: u32,
+    view: View,
+}
+
+/// What a subscription gets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum View {
+    Log,
+    /// The log, with the transaction of each entry.
+    Transactions,
+    Compacted,
 }
 
 #[derive(Debug)]
@@ -42,6 +53,8 @@ pub(super) struct Entry {
     pub(super) position: Position,
     pub(super) body: Bytes,
     pub(super) summary: EntrySummary,
+    /// Only with [`View::Transactions`].
+    pub(super) txn: Option<TxnId>,
 }
 
 impl<'a> Reader<'a> {
@@ -52,14 +65,24 @@ impl<'a> Reader<'a> {
         snapshot: &'a LogSnapshot,
         wanted: VecDeque<Span>,
     ) -> Self {
-        Self { region, topic, snapshot, wanted, connection: None, spent: 0 }
+        Self { region, topic, snapshot, wanted, connection: None, spent: 0, view: View::Log }
+    }
+
+    pub(super) fn with_transactions(self) -> Self {
+        Self { view: View::Transactions, ..self }
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<Entry>, Failure> {
         let mut stuck_since = None;
         while let Some(span) = self.wanted.front().copied() {
             let received = match self.snapshot.is_aborted(span.next) {
-                true => Ok(Some(Entry { position: span.next, body: Bytes::new(), summary: EntrySummary::default() })), // I3
+                // I3
+                true => Ok(Some(Entry {
+                    position: span.next,
+                    body: Bytes::new(),
+                    summary: EntrySummary::default(),
+                    txn: None,
+                })),
                 false => self.receive(span.next).await,
             };
             let problem = match received {
@@ -105,7 +128,7 @@ impl<'a> Reader<'a> {
             Some(connection) => connection,
             None => {
                 self.spent = PERMITS;
-                self.connection.insert(Box::pin(subscribe(self.region, self.topic, next, false)).await?)
+                self.connection.insert(Box::pin(subscribe(self.region, self.topic, next, self.view)).await?)
             }
         };
         if self.spent >= PERMITS / 2 {
@@ -116,9 +139,11 @@ impl<'a> Reader<'a> {
             let Ok(incoming) = tokio::time::timeout(IDLE_TIMEOUT, connection.next()).await else { return Ok(None) };
             match incoming? {
                 Incoming::Message { id, body, .. } => {
+                    let (txn, rest) = (with_head::txn_of(&body), with_head::split(&body).map(|(_, _, rest)| rest));
+                    let body = rest.unwrap_or(body);
                     let summary = EntrySummary::of(&body);
                     self.spent += summary.messages();
-                    return Ok(Some(Entry { position: commands::position(&id), body, summary }));
+                    return Ok(Some(Entry { position: commands::position(&id), body, summary, txn }));
                 }
                 Incoming::Closed(_) => return Err(ClientError::Closed.into()),
                 Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
@@ -140,16 +165,17 @@ pub(super) async fn subscribe(
     region: &Region,
     topic: &TopicName,
     from: Position,
-    compacted: bool,
+    view: View,
 ) -> Result<Connection, Failure> {
     let mut connection = region.connect(topic).await?;
     let keys = [STORED_FORMAT].into_iter().chain((!region.apply_tenant_limits).then_some(BACKUP_READER));
+    let keys = keys.chain((view == View::Transactions).then_some(with_head::CONSUMER_KEY));
     let command = CommandSubscribe {
         metadata: keys.map(|key| KeyValue { key: key.to_owned(), value: "true".to_owned() }).collect(),
         topic: topic.to_string(),
         subscription: format!("meridian-backup-{}-{}", std::process::id(), clock::wall_us()),
         durable: Some(false),
-        read_compacted: Some(compacted),
+        read_compacted: Some(view == View::Compacted),
         start_message_id: Some(commands::message_id(from)),
         ..CommandSubscribe::default()
     };

@@ -30,6 +30,8 @@ pub(super) const REQUESTS_MAX: usize = 16;
 pub(super) struct Region {
     pub(super) name: String,
     pub(super) api: Api,
+    /// Without retries, for data whose absence only causes a note.
+    pub(super) api_once: Api,
     /// Topics copied concurrently.
     pub(super) jobs: usize,
     /// Readers do not request the super user's backup exemption from tenant limits.
@@ -44,6 +46,7 @@ impl Region {
     pub(super) async fn discover(options: &RegionOptions, tenant: Option<&TenantName>) -> Result<Self, Failure> {
         let access = options.connection.resolve()?;
         let (security, caller) = (access.web.security, access.caller.clone().with_timeout(RETRY_TIMEOUT / 2));
+        let api_once = Api::new(HttpClient::new(access.web.clone(), access.caller.clone()));
         let api = Api::new(HttpClient::new(access.web, access.caller));
         let path = |scope: &str| format!("/admin/v2/meridian/geo/status{scope}?topics=0");
         let scope = tenant.map(|tenant| format!("/{}", encode(tenant.as_str()))).unwrap_or_default();
@@ -57,7 +60,16 @@ impl Region {
         };
         let proxy = options.proxy_url.as_deref().map(ServiceUrl::parse).transpose()?;
         let (jobs, apply_tenant_limits) = (options.jobs.into(), options.apply_tenant_limits);
-        Ok(Self { name, api: api.with_retries(RETRY_TIMEOUT), jobs, apply_tenant_limits, proxy, security, caller })
+        Ok(Self {
+            name,
+            api: api.with_retries(RETRY_TIMEOUT),
+            api_once,
+            jobs,
+            apply_tenant_limits,
+            proxy,
+            security,
+            caller,
+        })
     }
 
     /// Settings of all tenants and groups, or of those given tenants that exist and the groups that they use.
@@ -140,42 +152,9 @@ impl Region {
         }
     }
 
-    /// Whether the topic was ever compacted, or is being compacted. Independent of [`Self::snapshot`].
-    pub(super) async fn has_compaction(&self, topic: &TopicName) -> Result<bool, Failure> {
-        let response = self.api.find(&format!("{}/compaction", path_of(topic))).await?;
-        Ok(response["status"].as_str().is_some_and(|status| status != "NOT_RUN"))
-    }
-
-    /// Notes on what protects the region's data and is not in a backup. Only a super user sees it.
-    pub(super) async fn omissions(&self) -> Result<Vec<String>, Failure> {
-        let settings = self.api.find("/admin/v2/brokers/configuration/values").await?;
-        let names: Vec<_> = entries(&settings).map(|(name, _)| name.as_str()).collect();
-        let revoked = self.api.find("/admin/v2/meridian/revoked-tokens").await?;
-        let notes = [
-            (!names.is_empty())
-                .then(|| format!("dynamic settings are left out; set them before a restore: {}", names.join(", "))),
-            revoked
-                .as_array()
-                .filter(|all| !all.is_empty())
-                .map(|_| "revoked tokens are left out: revoke them again in a restored region".to_owned()),
-        ];
-        Ok(notes.into_iter().flatten().collect())
-    }
-
-    /// The properties of each durable subscription, and whether it is replicated.
-    pub(super) async fn subscriptions(
-        &self,
-        topic: &TopicName,
-    ) -> Result<BTreeMap<SubscriptionName, SubscriptionInfo>, Failure> {
-        let stats =
-            self.api.find(&format!("{}/stats?excludePublishers=true&excludeConsumers=true", path_of(topic))).await?;
-        let durable =
-            entries(&stats["subscriptions"]).filter(|(name, one)| one["isDurable"] == true && *name != COMPACTION);
-        let info = |(name, one): (&String, &Value)| {
-            let properties: Option<_> = read(&one["subscriptionProperties"], "stats")?;
-            Ok((read(&json!(name), "stats")?, (properties.unwrap_or_default(), one["isReplicated"] == true)))
-        };
-        durable.map(info).collect()
+    pub(super) async fn deduplicates(&self, topic: &TopicName) -> Result<bool, Failure> {
+        let path = format!("{}/deduplicationEnabled?applied=true", path_of(&topic.partitioned()));
+        Ok(self.api.find(&path).await? == true)
     }
 
     /// The active schema versions, oldest first.
@@ -236,6 +215,27 @@ impl Region {
 }
 
 pub(super) type SubscriptionInfo = (BTreeMap<String, String>, bool);
+
+/// Whether the topic was ever compacted, or is being compacted. Independent of [`Region::snapshot`].
+pub(super) async fn has_compaction(api: &Api, topic: &TopicName) -> Result<bool, Failure> {
+    let response = api.find(&format!("{}/compaction", path_of(topic))).await?;
+    Ok(response["status"].as_str().is_some_and(|status| status != "NOT_RUN"))
+}
+
+/// The properties of each durable subscription, and whether it is replicated.
+pub(super) async fn subscriptions(
+    api: &Api,
+    topic: &TopicName,
+) -> Result<BTreeMap<SubscriptionName, SubscriptionInfo>, Failure> {
+    let stats = api.find(&format!("{}/stats?excludePublishers=true&excludeConsumers=true", path_of(topic))).await?;
+    let durable =
+        entries(&stats["subscriptions"]).filter(|(name, one)| one["isDurable"] == true && *name != COMPACTION);
+    let info = |(name, one): (&String, &Value)| {
+        let properties: Option<_> = read(&one["subscriptionProperties"], "stats")?;
+        Ok((read(&json!(name), "stats")?, (properties.unwrap_or_default(), one["isReplicated"] == true)))
+    };
+    durable.map(info).collect()
+}
 
 /// Retries while the region is unreachable or not ready.
 pub(super) async fn with_retry<T>(mut work: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {

@@ -29,7 +29,7 @@ use super::manifest::{Contents, Schema};
 use super::meter::{Meter, OnProgress};
 use super::region::{REQUESTS_MAX, Region, in_topic, with_retry};
 use super::settings::Settings;
-use super::{first_lines, maintenance, note, system_topics};
+use super::{first_lines, maintenance, missing, note, system_topics};
 use crate::manifest::Size;
 use crate::options::{Existing, RestoreOptions};
 use crate::options::{RegionOptions, Repository};
@@ -41,6 +41,8 @@ use exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use image::Image;
 use schemas::Versions;
+use serde_json::{Value, json};
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// State shared by all steps.
@@ -50,6 +52,10 @@ struct Restorer<'a> {
     region: Region,
     catalog: Catalog,
     contents: Contents,
+    /// What is not restored although the region had it.
+    missing: RefCell<BTreeSet<String>>,
+    /// The offsets of Kafka's groups that were refused.
+    unset_offsets: RefCell<BTreeSet<String>>,
 }
 
 /// The result of [`restore`].
@@ -61,6 +67,10 @@ pub struct RestoreReport {
     pub topics: usize,
     pub subscriptions: usize,
     pub outcome: RestoreOutcome,
+    /// The notes of the backup, and those about the selection.
+    pub notes: Vec<String>,
+    /// Messages or state that the region had, and that these flags do not restore.
+    pub missing: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -93,17 +103,22 @@ pub async fn restore(
     image.adapt_to_region(&region.name, &strings(&known).collect(), &found);
     if region.denies_system_topics(image.contents.logs.keys()).await? {
         let reason = "only a super user can restore them";
-        image.notes.extend(system_topics::leave_out(&mut image.contents.logs, system_topics::contains, reason));
+        let omitted = system_topics::leave_out(&mut image.contents.logs, system_topics::contains, reason);
+        image.report(omitted);
     }
     image.drop_unused_table_subscriptions();
     image.notes.iter().for_each(|text| note(text));
-    let Image { contents, flags, .. } = image;
-    let restoring = Restorer { meter: Meter::new(on_progress), region, catalog, contents };
+    let Image { contents, flags, notes, missing, .. } = image;
+    let (missing, unset_offsets) = (RefCell::new(missing::texts(&missing).into_iter().collect()), RefCell::default());
+    let restoring = Restorer { meter: Meter::new(on_progress), region, catalog, contents, missing, unset_offsets };
     restoring.meter.start(restoring.contents.size().messages);
     let Contents { settings, logs, .. } = &restoring.contents;
     let subscriptions: usize = logs.values().map(|log| log.subscriptions.len()).sum();
     let (namespaces, topics) = (settings.namespaces.len(), settings.topics.len());
-    let report = |outcome| RestoreReport { flags: flags.clone(), namespaces, topics, subscriptions, outcome };
+    let report = |outcome| {
+        let (flags, notes, missing) = (flags.clone(), notes.clone(), restoring.missing.take().into_iter().collect());
+        RestoreReport { flags, namespaces, topics, subscriptions, outcome, notes, missing }
+    };
     if options.verify {
         let messages = compare::all(&restoring, &found, options.existing).await?;
         return Ok(report(RestoreOutcome::Verified { messages }));
@@ -115,6 +130,14 @@ pub async fn restore(
     }
     let unfinished = format!("The restore is not finished: run it again, with {flags}");
     let messages = restoring.execute(&claim, options).await.map_err(|failure| failure.hint(&unfinished))?;
+    let unset = Vec::from_iter(restoring.unset_offsets.take());
+    if !unset.is_empty() {
+        let remedy = "Stop those consumers, and set the offsets with `meridian admin kafka-groups reset-offsets`";
+        let lines = first_lines(&unset);
+        return Err(Failure::refused(format!(
+            "everything is restored except offsets of Kafka groups:\n{lines}{remedy}"
+        )));
+    }
     Ok(report(RestoreOutcome::Restored { messages, is_resumed: claim.stage != Stage::Unmarked }))
 }
 
@@ -204,16 +227,34 @@ impl Restorer<'_> {
         for settings in claim::thresholds_first(&finished).into_iter().chain([claim.topics_first(wanted), finished]) {
             self.set(settings).await?;
         }
+        for file in self.amqp_files() {
+            if let Err(failure) = with_retry(async || setup::apply(&self.region.api, &file).await).await {
+                self.report(format!("AMQP definitions are not restored: {}", failure.reason()));
+            }
+        }
         self.set(claim.marked(wanted, Stage::Unmarked)).await?;
         Ok(sent)
     }
 
+    fn report(&self, missing: String) {
+        note(&missing);
+        self.missing.borrow_mut().insert(missing);
+    }
+
+    /// The AMQP definitions of each namespace, as a file for `apply`.
+    fn amqp_files(&self) -> impl Iterator<Item = Value> {
+        self.contents.amqp.iter().map(|(name, definitions)| {
+            json!({ "tenants": { name.tenant().as_str(): { "namespaces": { name.local(): { "amqp": definitions } } } } })
+        })
+    }
+
     /// A restore renumbers only the messages that it publishes.
     fn report_renumbering(&self, versions: &BTreeMap<&TopicName, Versions>) {
-        let with_logs: BTreeSet<_> = self.contents.logs.keys().map(TopicName::partitioned).collect();
+        let with_logs = self.contents.logs.iter().filter(|(_, log)| !log.lacks_messages);
+        let with_logs: BTreeSet<_> = with_logs.map(|(topic, _)| topic.partitioned()).collect();
         for (topic, versions) in versions.iter().filter(|(topic, _)| !with_logs.contains(topic)) {
             if let Some((old, new)) = versions.iter().find(|(old, new)| old != new) {
-                note(&format!(
+                self.report(format!(
                     "schema version {old} of {topic} is now {new}: messages from tiered storage would refer to the wrong schema"
                 ));
             }

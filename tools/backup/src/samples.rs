@@ -45,5 +45,14 @@ pub(super) fn manifest(begun_ms: u64, logs: impl IntoIterator<Item = (&'static s
         contents.logs.insert(topic(local), log);
     }
     let (id, tenant) = (BackupId::new(begun_ms, 0), Some(namespace().tenant().clone()));
-    Manifest { id, region: "east".to_owned(), tenant, begun_ms, cut_ms: begun_ms + 10, notes: Vec::new(), contents }
+    Manifest {
+        id,
+        region: "east".to_owned(),
+        tenant,
+        begun_ms,
+        cut_ms: begun_ms + 10,
+        notes: Vec::new(),
+        missing: None,
+        contents,
+    }
 }

@@ -29,6 +29,8 @@ struct Info {
     deleted_before: u64,
     #[serde(default)]
     delay_edits: Vec<(LedgerId, i64, Option<u64>)>,
+    #[serde(default)]
+    sequence_ids: BTreeMap<String, u64>,
 }
 
 #[derive(Deserialize)]
@@ -110,6 +112,7 @@ pub(super) fn parse(info: &Value) -> Option<LogSnapshot> {
         stable: info.stable_position.map(Id::position),
         aborted: info.aborted_ranges.into_iter().map(|(id, first, last)| (Position::new(id, first), last)).collect(),
         deleted_before: info.deleted_before,
+        sequence_ids: info.sequence_ids,
         delay_edits: info.delay_edits.into_iter().map(|(id, entry, due)| (Position::new(id, entry), due)).collect(),
     })
 }

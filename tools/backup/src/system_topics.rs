@@ -1,5 +1,6 @@
 //! The system topics of functions and of the MQTT and AMQP services, which only a super user can back up and restore.
 
+use crate::missing::Omission;
 use base::{NamespaceName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{FunctionTopic, RESTORING_FUNCTIONS, RESTORING_SERVICES, ServiceTopic};
@@ -35,27 +36,32 @@ pub(super) fn contains(topic: &TopicName) -> bool {
     restore_property(topic).is_some()
 }
 
-/// Notes on the data that is left out with the system topics among `topics`.
-pub(super) fn notes<'a>(topics: impl IntoIterator<Item = &'a TopicName>, reason: &str) -> Vec<String> {
+pub(super) fn is_amqp_state(topic: &TopicName) -> bool {
+    matches!(ServiceTopic::of(topic), Some(ServiceTopic::State(kind)) if kind.name() != "mqtt")
+}
+
+/// The data that is left out with the system topics among `topics`.
+pub(super) fn omissions<'a>(topics: impl IntoIterator<Item = &'a TopicName>, reason: &str) -> Vec<Omission> {
     let note = |topic: &TopicName| {
         let data = match ServiceTopic::of(topic) {
-            Some(ServiceTopic::State(kind)) if kind.name() == "mqtt" => "MQTT sessions and retained messages",
-            Some(ServiceTopic::State(_)) => "AMQP exchanges, bindings and queue declarations",
+            _ if is_amqp_state(topic) => "AMQP exchanges, bindings and queue declarations",
+            Some(ServiceTopic::State(_)) => "MQTT sessions and retained messages",
+            Some(ServiceTopic::Data(_)) => &format!("messages in {}", topic.local()),
             _ if is_catalog(topic) => "connectors, table settings, functions and packages",
             _ => return None,
         };
-        Some(format!("the {data} of {} are left out: {reason}", topic.namespace()))
+        Some(Omission::of(topic, format!("the {data} of {} are left out: {reason}", topic.namespace())))
     };
     topics.into_iter().filter_map(note).collect()
 }
 
-/// Removes the selected topics, and returns the notes.
+/// Removes the selected topics, and returns what they had.
 pub(super) fn leave_out<L>(
     logs: &mut BTreeMap<TopicName, L>,
     select: fn(&TopicName) -> bool,
     reason: &str,
-) -> Vec<String> {
-    let notes = notes(logs.keys().filter(|topic| select(topic)), reason);
+) -> Vec<Omission> {
+    let omitted = omissions(logs.keys().filter(|topic| select(topic)), reason);
     logs.retain(|topic, _| !select(topic));
-    notes
+    omitted
 }

@@ -9,7 +9,7 @@ pub enum Notice<'a> {
     TlsWarning(&'a str),
     /// A `Warning` header of the admin API.
     ServerWarning(&'a str),
-    /// A flag or a file is read in a way that the user may not expect.
+    /// A flag or a file is read, or a command ends, in a way that the user may not expect.
     InputWarning(&'a str),
     /// A remark about a running operation.
     Note(&'a str),

@@ -7,6 +7,7 @@ use crate::cut::{Cut, LogSnapshot, Span};
 use crate::groups;
 use crate::manifest::{Log, Segment, Subscription};
 use crate::reader::{Entry, Reader};
+use crate::region::{has_compaction, subscriptions};
 use crate::segment::SegmentBuilder;
 use crate::store::Listing;
 use base::{Position, TopicName};
@@ -25,7 +26,8 @@ impl BackupJob<'_> {
         stored: &Listing,
     ) -> Result<Log, Failure> {
         let snapshot = &cut.shape;
-        let infos = if snapshot.cursors.is_empty() { BTreeMap::new() } else { self.region.subscriptions(name).await? };
+        let infos =
+            if snapshot.cursors.is_empty() { BTreeMap::new() } else { subscriptions(&self.region.api, name).await? };
         let is_usable = |segment: &Segment| is_present(segment, stored) && tier(segment, stored) != Tier::Archive;
         let mut segments = cut.reusable(before, is_usable);
         let reused = segments.len();
@@ -53,7 +55,8 @@ impl BackupJob<'_> {
         });
         let is_known = horizon.is_some() || snapshot.is_compacted();
         // A first run has no horizon until it ends.
-        let horizon = horizon.or((!is_known && self.region.has_compaction(name).await?).then_some(Position::EARLIEST));
+        let horizon =
+            horizon.or((!is_known && has_compaction(&self.region.api, name).await?).then_some(Position::EARLIEST));
         Ok(Log {
             created_ms: snapshot.created_ms,
             properties: snapshot.properties.clone(),
@@ -65,7 +68,8 @@ impl BackupJob<'_> {
             delay_edits: snapshot.delay_edits.clone().into_iter().collect(),
             pieces: segments,
             subscriptions: subscriptions.collect(),
-            groups: BTreeMap::new(),
+            sequence_ids: snapshot.sequence_ids.clone(),
+            ..Log::default()
         })
     }
 

@@ -55,6 +55,8 @@ pub(super) struct Plan {
     pub(super) topics: BTreeMap<TopicName, Vec<Ledger>>,
     /// What is left out or missing for an ordinary reason.
     pub(super) notes: Vec<String>,
+    /// The notes about messages that the source had.
+    pub(super) missing: Vec<String>,
     /// What is left out because it is damaged.
     pub(super) problems: Vec<String>,
 }
@@ -77,6 +79,10 @@ pub(super) struct Planner {
 impl Planner {
     pub(super) fn note(&mut self, note: String) {
         self.plan.notes.push(note);
+    }
+
+    pub(super) fn report_missing(&mut self, note: String) {
+        self.plan.report_missing(note);
     }
 
     pub(super) fn add(&mut self, bucket: &str, key: &str, content: Content) {
@@ -121,7 +127,7 @@ impl Planner {
         }
         for (topic, id) in incomplete {
             if !found.get(&topic).is_some_and(|ledgers| ledgers.contains_key(&id)) {
-                plan.notes.push(format!("{topic}: ledger {id} is skipped, because a part of it is missing"));
+                plan.report_missing(format!("{topic}: ledger {id} is skipped, because a part of it is missing"));
             }
         }
         for (topic, ledgers) in found {
@@ -132,6 +138,7 @@ impl Planner {
             let first = ledgers.iter().position(|one| Some(one.description.closed_ms) >= options.since);
             first.map(|first| ledgers.drain(..first)).is_some()
         });
+        plan.report_lost_values();
         plan
     }
 }
@@ -170,6 +177,27 @@ fn topic_of(description: &LedgerDescription, upload: &str) -> Option<TopicName> 
 }
 
 impl Plan {
+    fn report_missing(&mut self, note: String) {
+        self.notes.push(note.clone());
+        self.missing.push(note);
+    }
+
+    /// Only the compacted log had the values of a topic's deleted ledgers, and it is not offloaded.
+    fn report_lost_values(&mut self) {
+        let has_lost = |ledgers: &[Ledger]| {
+            ledgers.iter().any(|one| one.description.topic.compacted)
+                && ledgers.first().is_some_and(|first| first.description.first_index != Some(0))
+        };
+        let topics: Vec<_> =
+            self.topics.iter().filter(|(_, ledgers)| has_lost(ledgers)).map(|(name, _)| name.clone()).collect();
+        for topic in topics {
+            self.report_missing(format!(
+                "{topic} is compacted, and lacks the keys that were last written before its first ledger: restore it from \
+                 a backup instead"
+            ));
+        }
+    }
+
     /// Keeps the newest incarnation, and checks its chain (I2).
     fn add_topic(&mut self, topic: TopicName, mut ledgers: Vec<Ledger>) {
         let (all, newest) = (ledgers.len(), ledgers.iter().map(|one| one.description.topic.created_ms).max());
@@ -189,7 +217,9 @@ impl Plan {
                 ));
             }
             if after.previous.is_some_and(|previous| previous > first) {
-                self.notes.push(format!("{topic}: gap between ledgers {first} and {second}; its messages are missing"));
+                self.report_missing(format!(
+                    "{topic}: gap between ledgers {first} and {second}; its messages are missing"
+                ));
             }
         }
         self.topics.insert(topic, ledgers);

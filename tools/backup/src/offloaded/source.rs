@@ -77,7 +77,7 @@ impl Source {
             meter.advance(1);
         }
         if let Some(first) = deleted.first() {
-            planner.note(format!(
+            planner.report_missing(format!(
                 "skipping objects that were deleted since the listing ({}), such as {first}",
                 deleted.len()
             ));

@@ -13,7 +13,7 @@ use crate::groups::{self, Commits};
 use crate::manifest::Log;
 use crate::options::Existing;
 use crate::reader::Reader;
-use crate::region::{Region, in_topic, path_of};
+use crate::region::{Region, has_compaction, in_topic, path_of, subscriptions};
 use crate::settings::Settings;
 use crate::{first_lines, note};
 use base::TopicName;
@@ -52,6 +52,9 @@ pub(super) async fn all(
         wanted = Settings { topics: wanted.topics, ..Settings::default() };
     }
     let mut differences = setup::differences(&region.api, &wanted.file()).await?;
+    for file in restoring.amqp_files() {
+        differences.extend(setup::differences(&region.api, &file).await?);
+    }
     for tenant in &contents.encrypted {
         if !region.is_encrypted(tenant).await? {
             differences.push(format!("tenant {tenant} is not encrypted at rest"));
@@ -103,8 +106,8 @@ async fn log(
         let Some(snapshot) = region.snapshot(topic).await? else {
             return Ok(LogComparison { differences: vec!["it does not exist".to_owned()], ..LogComparison::default() });
         };
-        // A service writes and acknowledges as soon as the restore has finished.
-        if tenancy::ServiceTopic::of(topic).is_some() {
+        // A service writes and acknowledges as soon as the restore has finished. Tiered storage may have filled an empty log.
+        if tenancy::ServiceTopic::of(topic).is_some() || log.lacks_messages {
             return Ok(LogComparison::default());
         }
         let walk = EntryStream::new(restoring, topic, log, versions);
@@ -139,7 +142,7 @@ async fn compare_log(
         ));
     }
     comparison.trimmed = positions.ordinals.start;
-    let mut infos = region.subscriptions(topic).await?;
+    let mut infos = subscriptions(&region.api, topic).await?;
     let stats =
         region.api.find(&format!("{}/stats?excludePublishers=true&excludeConsumers=true", path_of(topic))).await?;
     for (name, wanted) in &log.subscriptions {
@@ -164,8 +167,13 @@ async fn compare_log(
     {
         comparison.differences.push("it has other properties".to_owned());
     }
-    if log.compacted && !region.has_compaction(topic).await? {
+    if log.compacted && !has_compaction(&region.api, topic).await? {
         comparison.differences.push("it is not compacted".to_owned());
+    }
+    if let Some((producer, id)) = snapshot.forgotten(&log.sequence_ids).first()
+        && region.deduplicates(topic).await?
+    {
+        comparison.differences.push(format!("deduplication does not know sequence ID {id} of producer {producer}"));
     }
     let cancelled = log.delay_edits.iter().filter(|(_, due_ms)| due_ms.is_none());
     let cancelled = cancelled.filter_map(|(at, _)| positions.position(walk.positions.ordinal(*at)?));

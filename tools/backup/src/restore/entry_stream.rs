@@ -76,7 +76,7 @@ impl<'a> EntryStream<'a> {
             let summary = EntrySummary::of(&body);
             let is_wanted = !body.is_empty() && self.until_ms.is_none_or(|until_ms| summary.publish_ms <= until_ms);
             // Segments of two backups may overlap.
-            if is_wanted && self.positions.is_before(position) {
+            if is_wanted && !self.log.excludes(position) && self.positions.is_before(position) {
                 self.positions.push(position);
                 self.messages = summary.messages();
                 self.groups.push(position, self.messages);

@@ -12,12 +12,14 @@ use crate::cut::LogSnapshot;
 use crate::manifest::{Log, Subscription};
 use crate::reader::join;
 use crate::region::{REQUESTS_MAX, RETRY_DELAY, Region, classify_error, path_of};
+use api::log_command::SEQUENCE_IDS_MAX;
 use base::{Position, SubscriptionName, TopicName};
 use client::admin::request::argument;
 use client::pulsar::{Connection, server_error};
 use exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
+use std::collections::BTreeMap;
 use wire::commands;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
@@ -53,6 +55,9 @@ pub(super) async fn log(
     }
     let cancelled = log.delay_edits.iter().filter(|(_, due_ms)| due_ms.is_none());
     cancel(region, topic, cancelled.filter_map(|(at, _)| positions.position(walk.positions.ordinal(*at)?))).await?;
+    if let Some(reason) = raise_sequence_ids(region, topic, &filled.forgotten(&log.sequence_ids)).await? {
+        restoring.report(format!("deduplication lacks the producers of {topic} whose messages were trimmed: {reason}"));
+    }
     for (name, subscription) in &log.subscriptions {
         let marks = walk.positions.marks(&subscription.acknowledged, 0);
         if marks != OrdinalAcks::default()
@@ -65,7 +70,10 @@ pub(super) async fn log(
             .await
             .map_err(|failure| failure.map_reason(|message| format!("{name}: {message}")))?;
     }
-    crate::groups::commit(region, topic, walk.groups.finish()).await?;
+    for problem in crate::groups::commit(region, topic, walk.groups.finish()).await? {
+        crate::note(&problem);
+        restoring.unset_offsets.borrow_mut().insert(problem);
+    }
     if log.compacted && !filled.is_compacted() {
         compact(region, topic).await?;
     }
@@ -86,6 +94,23 @@ pub(super) async fn start(restoring: &Restorer<'_>, topic: &TopicName, log: &Log
     crate::groups::delete_before(&restoring.region, topic, walk.start_offset).await
 }
 
+/// Returns the reason if the server is of an earlier version, or refuses.
+async fn raise_sequence_ids(
+    region: &Region,
+    topic: &TopicName,
+    ids: &[(&String, &u64)],
+) -> Result<Option<String>, Failure> {
+    for batch in ids.chunks(SEQUENCE_IDS_MAX) {
+        let body = json!(batch.iter().copied().collect::<BTreeMap<_, _>>());
+        match region.api.request("POST", &format!("{}/sequenceIds", path_of(topic)), Some(&body)).await? {
+            response if response.is_success() => (),
+            response if response.status == 503 => return Err(Failure::unreachable(response.reason())),
+            response => return Ok(Some(response.reason())),
+        }
+    }
+    Ok(None)
+}
+
 async fn cancel(region: &Region, topic: &TopicName, ids: impl Iterator<Item = Position>) -> Result<(), Failure> {
     let cancel =
         async |id| region.change("DELETE", &format!("{}/delayedMessages/{id}", path_of(topic)), None).await.map(drop);
@@ -101,9 +126,7 @@ fn foreign(how: &str) -> Failure {
 }
 
 async fn writer(region: &Region, topic: &TopicName) -> Result<Writer, Failure> {
-    let deduplicates =
-        region.api.find(&format!("{}/deduplicationEnabled?applied=true", path_of(&topic.partitioned()))).await?;
-    let writer = Writer::open(region, topic, deduplicates == true).await?;
+    let writer = Writer::open(region, topic, region.deduplicates(topic).await?).await?;
     // Messages from an interrupted run may still be in flight to the disk.
     let stats = region.api.find(&format!("{}/internalStats", path_of(topic))).await?;
     if stats["pendingAddEntriesCount"].as_u64().is_some_and(|pending| pending > 0) {

@@ -1,7 +1,8 @@
 //! Desired state of a restore: part of a backup, with its target names and regions.
 
 use super::claim::MARK;
-use crate::manifest::{Contents, Manifest};
+use crate::manifest::{Contents, Log, Manifest};
+use crate::missing::{self, Omission};
 use crate::names::Selector;
 use crate::settings::{Settings, topic_of};
 use crate::system_topics::{is_function_topic, leave_out, with_catalog};
@@ -24,14 +25,45 @@ pub(super) struct Image {
     /// Flags that select the same image at any later time.
     pub(super) flags: String,
     pub(super) notes: Vec<String>,
+    /// The notes about missing data that concern the selected parts.
+    pub(super) missing: Vec<Omission>,
     /// The subscriptions of tables. Each name has its table's random ID.
     pub(super) tables: BTreeSet<String>,
 }
 
 impl Image {
     pub(super) fn of(manifest: Manifest) -> Self {
+        let missing = manifest.omissions();
         let Manifest { id, region, notes, contents, .. } = manifest;
-        Self { contents, region, replicates: false, flags: format!("--backup {id}"), notes, tables: BTreeSet::new() }
+        let flags = format!("--backup {id}");
+        Self { contents, region, replicates: false, flags, notes, missing, tables: BTreeSet::new() }
+    }
+
+    pub(super) fn report(&mut self, omissions: Vec<Omission>) {
+        self.notes.extend(missing::texts(&omissions));
+        self.missing.extend(omissions);
+    }
+
+    /// Turns the logs of `--without` into empty ones.
+    pub(super) fn add_logs_without_messages(&mut self) {
+        let Contents { settings, logs, without_messages, .. } = &mut self.contents;
+        for (name, log) in std::mem::take(without_messages) {
+            if settings.topics.contains_key(&name.partitioned()) {
+                logs.entry(name).or_insert(Log { lacks_messages: true, ..log });
+            }
+        }
+    }
+
+    /// Call it when the selection is complete.
+    pub(super) fn report_logs_without_messages(&mut self) {
+        let mut names = self.contents.logs.iter().filter(|(_, log)| log.lacks_messages).map(|(name, _)| name);
+        if let Some(first) = names.next() {
+            let count = parity::pluralize(names.count() + 1, "topic");
+            let text = format!(
+                "the backup has no messages of {count}, such as {first}: --from-offload attaches offloaded ones"
+            );
+            self.report(vec![Omission::general(text)]);
+        }
     }
 
     /// Call it before any topic is left out.
@@ -44,7 +76,7 @@ impl Image {
 
     /// Keeps only the selected parts and their parents.
     pub(super) fn narrow(&mut self, parts: &[Selector]) -> Result<(), Failure> {
-        let Contents { settings, encrypted, registries, schemas, logs } = &mut self.contents;
+        let Contents { settings, encrypted, registries, schemas, logs, amqp, .. } = &mut self.contents;
         let is_present = |part: &&Selector| match part {
             Selector::Tenant(tenant) => settings.tenants.contains_key(tenant),
             Selector::Namespace(namespace) => settings.namespaces.contains_key(namespace),
@@ -66,6 +98,8 @@ impl Image {
         registries.retain(|name, _| settings.namespaces.contains_key(name));
         schemas.retain(|name, _| is_wanted(name));
         logs.retain(|name, _| is_wanted(name));
+        amqp.retain(|name, _| parts.iter().any(|part| !matches!(part, Selector::Topic(_)) && part.overlaps(name)));
+        self.missing.retain(|omission| omission.topic.as_ref().is_none_or(is_wanted));
         let used = settings.groups_in_use();
         settings.resource_groups.retain(|name, _| used.contains_key(name));
         Ok(())
@@ -73,13 +107,15 @@ impl Image {
 
     /// Renames the only tenant.
     pub(super) fn rename(&mut self, tenant: &TenantName) -> Result<(), Failure> {
-        let Contents { settings, encrypted, registries, schemas, logs } = &mut self.contents;
+        let Contents { settings, encrypted, registries, schemas, logs, amqp, .. } = &mut self.contents;
         if settings.tenants.len() != 1 {
             let count = settings.tenants.len();
             return Err(Failure::usage(format!("--into takes one tenant, and these are {count}: add --tenant")));
         }
         if !settings.tenants.contains_key(tenant) {
-            self.notes.extend(leave_out(logs, is_function_topic, "they would use the original tenant's topics"));
+            let omitted = leave_out(logs, is_function_topic, "they would use the original tenant's topics");
+            self.notes.extend(missing::texts(&omitted));
+            self.missing.extend(omitted);
         }
         let namespace = |name: &NamespaceName| NamespaceName::new(tenant.as_str(), name.local());
         let topic = |name: &TopicName| {
@@ -90,6 +126,7 @@ impl Image {
         rekey(&mut settings.namespaces, namespace)?;
         rekey(&mut settings.topics, topic)?;
         rekey(registries, namespace)?;
+        rekey(amqp, namespace)?;
         rekey(schemas, topic)?;
         rekey(logs, topic)
     }
@@ -153,7 +190,7 @@ fn rekey<K: Ord, V>(map: &mut BTreeMap<K, V>, name: impl Fn(&K) -> Result<K, bas
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::samples::{log, manifest, namespace};
+    use crate::samples::{log, manifest, namespace, topic};
     use crate::settings::keys;
 
     fn image() -> Image {
@@ -173,6 +210,20 @@ mod tests {
         let text = json!(image.contents).to_string();
         assert!(!text.contains("acme") && !text.contains("consume") && !text.contains("orders/a"), "{text}");
         assert!(text.contains("persistent://copy/orders/b-partition-0") && text.contains("produce"), "{text}");
+    }
+
+    #[test]
+    fn an_omission_counts_if_its_topic_is_restored_and_so_does_any_note_of_an_earlier_version() {
+        let count = |missing, part| {
+            let notes = vec!["a note".to_owned()];
+            let mut image =
+                Image::of(Manifest { notes, missing, ..manifest(1, [("a", log(5, [])), ("b", log(5, []))]) });
+            image.narrow(&[Selector::parse(part).unwrap()]).unwrap();
+            image.missing.len()
+        };
+        let of_a = Some(vec![Omission::of(&topic("a"), "a note".to_owned())]);
+        assert_eq!(["acme", "acme/orders/a", "acme/orders/b"].map(|part| count(of_a.clone(), part)), [1, 1, 0]);
+        assert_eq!([count(Some(Vec::new()), "acme"), count(None, "acme")], [0, 1]);
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 use super::image::Image;
 use crate::manifest::{Acks, Contents, Log, Manifest, Schema, Segment, Subscription};
+use crate::missing::Omission;
 use crate::time;
 use base::{Position, TopicName};
 use std::collections::BTreeSet;
@@ -15,7 +16,7 @@ pub(super) fn image(base: Option<Manifest>, later: Vec<Manifest>, at_ms: u64) ->
     let Some(next) = later.first() else {
         let ends = time::format_ms(base.as_ref()?.begun_ms);
         let mut image = Image::of(base?);
-        image.notes.push(format!("no backup reaches {moment}: the newest is as of {ends}"));
+        image.report(vec![Omission::general(format!("no backup reaches {moment}: the newest is as of {ends}"))]);
         return Some(image);
     };
     let (has_base, first) = (base.is_some(), base.unwrap_or_else(|| without_logs(next)));
@@ -31,14 +32,18 @@ pub(super) fn image(base: Option<Manifest>, later: Vec<Manifest>, at_ms: u64) ->
     let mut image = Image { flags: format!("--at {moment}"), ..Image::of(first) };
     image.notes.push(acknowledged);
     for manifest in later {
+        image.missing.extend(manifest.omissions());
         image.notes.extend(manifest.notes);
         let has_gap =
             |(name, log): &(&TopicName, &Log)| log.created_ms <= at_ms && has_gap(image.contents.logs.get(name), log);
-        image.notes.extend(manifest.contents.logs.iter().filter(has_gap).map(|(name, log)| {
+        let gaps = manifest.contents.logs.iter().filter(has_gap).map(|(name, log)| {
             let values =
                 if log.compacted { ", so keys can have older values, and deleted keys can be back" } else { "" };
-            format!("{name} lacks the messages that were published and trimmed between two backups{values}")
-        }));
+            let text = format!("{name} lacks the messages that were published and trimmed between two backups{values}");
+            Omission::of(name, text)
+        });
+        let gaps = gaps.collect();
+        image.report(gaps);
         add(&mut image.contents, manifest.contents, at_ms);
     }
     Some(image).filter(|image| has_base || !image.contents.logs.is_empty())
@@ -54,7 +59,7 @@ fn has_gap(earlier: Option<&Log>, later: &Log) -> bool {
 
 /// The manifest's settings, without the topics whose creation time is known.
 fn without_logs(manifest: &Manifest) -> Manifest {
-    let mut bare = Manifest { notes: Vec::new(), ..manifest.clone() };
+    let mut bare = Manifest { notes: Vec::new(), missing: None, ..manifest.clone() };
     for (name, _) in std::mem::take(&mut bare.contents.logs) {
         bare.contents.settings.topics.remove(&name.partitioned());
         bare.contents.schemas.remove(&name.partitioned());
@@ -124,6 +129,8 @@ fn continue_log(own: &mut Log, later: Log, at_ms: u64) {
     if later.compacted && !own.compacted {
         (own.compacted, own.horizon) = (true, Some(Position::EARLIEST));
     }
+    // The later backup has the rest of the transactions that the earlier one excludes.
+    own.excluded = later.excluded;
     let end = own.pieces.last().map(Segment::end);
     let new = later.pieces.into_iter().filter(|segment| Some(segment.end()) > end && segment.earliest_ms <= at_ms);
     own.pieces.extend(new.map(|segment| Segment { until_ms: Some(at_ms), ..segment }));

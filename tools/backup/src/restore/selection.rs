@@ -26,6 +26,7 @@ pub(super) async fn image(catalog: &Catalog, options: &RestoreOptions) -> Result
         (Some(id), _) => Image::of(choice.read(id).await?),
         (None, at) => choice.at(at).await?,
     };
+    image.add_logs_without_messages();
     image.find_table_subscriptions();
     if let Some(tenant) = &options.tenant {
         image.narrow(&[Selector::Tenant(tenant.clone())])?;
@@ -41,6 +42,7 @@ pub(super) async fn image(catalog: &Catalog, options: &RestoreOptions) -> Result
         image.rename(tenant)?;
         image.flags += &format!(" --into {tenant}");
     }
+    image.report_logs_without_messages();
     if options.unencrypted {
         image.contents.encrypted.clear();
     }

@@ -83,7 +83,18 @@ fn a_ledger_with_a_missing_or_damaged_part_leaves_a_gap() {
     let plan = planner.finish(&OffloadRestoreOptions::default());
     assert_eq!(ledgers(&plan), ["t:1@a", "t:3@c"]);
     assert!(plan.notes[0].contains("ledger 2 is skipped") && plan.notes[1].contains("gap between ledgers 1 and 3"));
+    assert_eq!(plan.missing, plan.notes);
     assert_eq!(plan.problems, ["object cold/east/acme/orders/b.0001 has a malformed footer"]);
+}
+
+#[test]
+fn a_compacted_topic_without_its_first_ledger_lacks_values() {
+    for (compacted, first_index, missing) in [(true, 10, 1), (true, 0, 0), (false, 10, 0)] {
+        let only =
+            changed(whole("t", 1), |own| (own.topic.compacted, own.first_index) = (compacted, Some(first_index)));
+        let plan = planner(vec![("a.0000", vec![only])]).finish(&OffloadRestoreOptions::default());
+        assert_eq!(plan.missing.len(), missing, "{plan:?}");
+    }
 }
 
 #[test]

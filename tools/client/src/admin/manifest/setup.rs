@@ -16,6 +16,11 @@ pub async fn read(api: &Api, groups: &Value, tenants: &Value) -> Result<Value, F
     Ok(layout::FILE.normalize(&fetch::region(api, groups, tenants).await?))
 }
 
+/// The AMQP definitions of a namespace, and the durable queues that they cannot declare.
+pub async fn read_amqp(api: &Api, namespace: &str) -> Result<(Value, Vec<String>), Failure> {
+    super::amqp::fetch(api, namespace).await
+}
+
 /// The changes needed to reach the desired state, one per line.
 pub async fn differences(api: &Api, wanted: &Value) -> Result<Vec<String>, Failure> {
     Ok(plan_steps(api, SOURCE, wanted).await?.iter().map(Step::to_string).collect())

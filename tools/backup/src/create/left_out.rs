@@ -1,0 +1,120 @@
+//! What a backup keeps of the logs that it does not copy, and its notes on the settings that it lacks.
+
+use super::BackupJob;
+use crate::groups;
+use crate::manifest::{Acks, Contents, GroupPosition, Log, Subscription};
+use crate::missing::Omission;
+use crate::region::{REQUESTS_MAX, has_compaction, subscriptions};
+use crate::settings::Settings;
+use crate::system_topics;
+use base::{Position, TopicName};
+use client::admin::api::{entries, strings};
+use client::admin::manifest::setup;
+use client::http::encode;
+use exit::Failure;
+use futures_util::{StreamExt, stream};
+
+impl BackupJob<'_> {
+    /// Records the subscriptions and groups of the logs that `--without` names. After a restore they get every message that is
+    /// attached from tiered storage. An unreadable topic does not fail the backup.
+    pub(super) async fn add_logs_without_messages(&self, contents: &mut Contents) -> Result<Vec<Omission>, Failure> {
+        let mut missing = Vec::new();
+        if self.options.without.is_empty() {
+            return Ok(missing);
+        }
+        let mut names = self.region.logs(self.options.tenant.as_ref()).await?;
+        names.retain(|name| self.options.without.iter().any(|part| part.covers(name)));
+        missing.extend(system_topics::omissions(&names, "--without names them"));
+        names.retain(|name| !name.is_system() && contents.settings.topics.contains_key(&name.partitioned()));
+        let mut commits = groups::read(&self.region, names.iter().collect()).await.unwrap_or_else(|failure| {
+            missing
+                .push(Omission::general(format!("the Kafka groups of --without are left out: {}", failure.reason())));
+            [].into()
+        });
+        let reads = stream::iter(&names).map(|name| self.log_without_messages(name)).buffered(REQUESTS_MAX);
+        for (name, (mut log, omission)) in names.iter().zip(reads.collect::<Vec<_>>().await) {
+            let start = || GroupPosition { entry: Position::EARLIEST, skip: 0, metadata: String::new() };
+            log.groups = commits.remove(name).unwrap_or_default().into_keys().map(|group| (group, start())).collect();
+            contents.without_messages.insert(name.clone(), log);
+            missing.extend(omission.map(|text| Omission::of(name, text)));
+        }
+        Ok(missing)
+    }
+
+    async fn log_without_messages(&self, name: &TopicName) -> (Log, Option<String>) {
+        let api = &self.region.api_once;
+        let (infos, is_compacted) = match tokio::try_join!(subscriptions(api, name), has_compaction(api, name)) {
+            Ok(found) => found,
+            Err(failure) => {
+                return (
+                    Log::default(),
+                    Some(format!("the subscriptions of {name} are left out: {}", failure.reason())),
+                );
+            }
+        };
+        let infos = infos.into_iter().filter(|(name, _)| !tenancy::is_table_subscription(name.as_str()));
+        let at_start = |(name, (properties, replicated))| {
+            (name, Subscription { properties, replicated, acknowledged: Acks::default() })
+        };
+        let lost =
+            format!("{name} is compacted, and tiered storage does not keep its values: leave it out of --without");
+        (Log { subscriptions: infos.map(at_start).collect(), ..Log::default() }, is_compacted.then_some(lost))
+    }
+
+    /// Reads the AMQP definitions of the state topics in `denied` through the admin API. Returns what is still missing.
+    pub(super) async fn add_amqp_definitions(&self, denied: Vec<Omission>, contents: &mut Contents) -> Vec<Omission> {
+        let mut missing = Vec::new();
+        for omission in denied {
+            let state = omission.topic.as_ref().filter(|topic| system_topics::is_amqp_state(topic));
+            if let Some(state) = state.filter(|state| contents.settings.namespaces.contains_key(state.namespace()))
+                && let namespace = state.namespace()
+                && let Ok((definitions, others)) = setup::read_amqp(&self.region.api_once, &namespace.to_string()).await
+                && !definitions.is_null()
+            {
+                contents.amqp.insert(namespace.clone(), definitions);
+                let text = format!(
+                    "the JMS subscriptions and server-named AMQP queues of {namespace} ({}) are left out: only a super \
+                     user can back them up",
+                    others.len()
+                );
+                missing.extend((!others.is_empty()).then(|| Omission::of(state, text)));
+            } else {
+                missing.push(omission);
+            }
+        }
+        missing
+    }
+
+    /// Notes on the settings that belong to this region and its nodes, as far as the caller may read them.
+    pub(super) async fn region_notes(&self, settings: &Settings) -> Result<Vec<String>, Failure> {
+        let (api, is_whole, mut notes) = (&self.region.api, self.options.tenant.is_none(), Vec::new());
+        if is_whole {
+            let dynamic = api.find("/admin/v2/brokers/configuration/values").await?;
+            let names = entries(&dynamic).map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ");
+            if !names.is_empty() {
+                notes.push(format!("dynamic settings are left out; set them before a restore: {names}"));
+            }
+            if api.find("/admin/v2/meridian/revoked-tokens").await?.as_array().is_some_and(|all| !all.is_empty()) {
+                notes.push("revoked tokens are left out: revoke them again in a restored region".to_owned());
+            }
+        }
+        let path = format!("/admin/v2/clusters/{}/namespaceIsolationPolicies", encode(&self.region.name));
+        let response = api.request("GET", &path, None).await?;
+        let policies = response.json();
+        if response.is_success() && entries(&policies).next().is_some() {
+            let shown = if is_whole { format!(": {policies}") } else { String::new() };
+            notes.push(format!("isolation policies name nodes and are left out; set them before a restore{shown}"));
+        }
+        for (name, namespace) in &settings.namespaces {
+            if namespace.policies.get("replication").is_some_and(|regions| strings(regions).count() > 1) {
+                let path =
+                    format!("/admin/v2/meridian/geo/homes/{}/{}", encode(name.tenant().as_str()), encode(name.local()));
+                let record = api.request("GET", &path, None).await?.json();
+                notes.extend(record["home"].as_str().map(|primary| {
+                    format!("the primary region of {name}, {primary}, is left out: a restored namespace has none")
+                }));
+            }
+        }
+        Ok(notes)
+    }
+}
