@@ -145,7 +145,10 @@ impl CompactedLog {
 
     /// The lower and upper bound of the number of entries up to and including `position`.
     fn rank(&self, position: Position) -> (u64, u64) {
-        let Some(Summary { entries, last: Some((last, _)), .. }) = self.summary else { return (0, 0) };
+        let Some(Summary { entries, first, last: Some((last, _)), .. }) = self.summary else { return (0, 0) };
+        if Some(position) < first {
+            return (0, 0);
+        }
         if position >= last {
             return (entries, entries);
         }

@@ -1,7 +1,7 @@
 //! The summary of a compacted log, which the log's metadata record stores, so that it is known without a read.
 //!
 //! Layout, big-endian: u8 version, the horizon, four u64 counts, then the last message if there is one, then the [`KafkaState`] if
-//! there is one. Further bytes are ignored.
+//! there is one, then the first position if there is one. Further bytes are ignored.
 
 use crate::index::{put_position, take_position};
 use base::Position;
@@ -20,6 +20,8 @@ pub struct Summary {
     /// Stored bytes of the blocks.
     pub bytes: u64,
     pub blocks: u64,
+    /// The position of the first entry, unless an older version has written the log.
+    pub first: Option<Position>,
     /// The position and batch index of the last live message.
     pub last: Option<(Position, i32)>,
     /// Present if Kafka's `cleanup.policy` has caused the compaction, so that a later change of that config applies to this log.
@@ -56,23 +58,27 @@ impl KafkaState {
         }
     }
 
-    fn take(rest: &mut &[u8]) -> Option<Self> {
-        let start = take_position(rest)?;
+    /// Takes nothing unless the whole state is there.
+    fn take(bytes: &mut &[u8]) -> Option<Self> {
+        let mut rest = *bytes;
+        let start = take_position(&mut rest)?;
         let mut number = || rest.try_get_u64().ok();
-        Some(Self {
+        let state = Self {
             start,
             start_offset: number()?,
             bytes: number()?,
             first_bytes: number()?,
             first_ms: number()?,
             tombstone_ms: number()?,
-        })
+        };
+        *bytes = rest;
+        Some(state)
     }
 }
 
 impl Summary {
     pub(crate) const EMPTY: Self =
-        Self { horizon: Position::EARLIEST, entries: 0, messages: 0, bytes: 0, blocks: 0, last: None, kafka: None };
+        Self { horizon: Position::EARLIEST, entries: 0, messages: 0, bytes: 0, blocks: 0, first: None, last: None, kafka: None };
 
     pub(crate) fn encode(&self) -> Bytes {
         let mut out = vec![VERSION];
@@ -85,6 +91,9 @@ impl Summary {
         if let Some(kafka) = self.kafka {
             kafka.put(&mut out);
         }
+        if let Some(first) = self.first {
+            put_position(&mut out, first);
+        }
         out.into()
     }
 
@@ -94,6 +103,7 @@ impl Summary {
         let mut count = || bytes.try_get_u64().ok();
         let (entries, messages, stored, blocks) = (count()?, count()?, count()?, count()?);
         let last = if blocks > 0 { Some((take_position(&mut bytes)?, bytes.try_get_i32().ok()?)) } else { None };
-        Some(Self { horizon, entries, messages, bytes: stored, blocks, last, kafka: KafkaState::take(&mut bytes) })
+        let (kafka, first) = (KafkaState::take(&mut bytes), take_position(&mut bytes));
+        Some(Self { horizon, entries, messages, bytes: stored, blocks, first, last, kafka })
     }
 }

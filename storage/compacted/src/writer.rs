@@ -73,6 +73,7 @@ impl Writer {
             summary.messages += block.messages;
             summary.bytes += size(&block.data) as u64;
             summary.blocks += 1;
+            summary.first.get_or_insert(block.first);
             summary.last = Some(block.last);
             let last_ms = before.map_or(0, |row| row.last_ms).max(block.last_ms);
             self.rows.push(Row { last: block.last.0, last_ms, entries: summary.entries });
