@@ -125,6 +125,9 @@ pub struct DigestPage {
     /// The messages of its compacted log, which have no digests.
     #[serde(default)]
     pub compacted: u64,
+    /// The compared regions that have not received some of those messages.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lacking_compacted: Vec<RegionName>,
     /// Entries of this page that were restricted to some regions.
     pub left_out: u64,
     /// The delay that the region asks for before the next request, milliseconds.

@@ -21,6 +21,8 @@ pub enum Divergence<'a> {
     Deleted { deleted: &'a RegionName, kept: &'a RegionName },
     /// One region deleted the topic and created it again, and the other still has messages published before that.
     Recreated { recreated: &'a RegionName, kept: &'a RegionName },
+    /// One region got the topic after the other had deleted the ledgers of values that its compacted log still has.
+    CompactedValues { lacking: &'a RegionName, kept: &'a RegionName },
     /// A standby region deleted a replicated subscription that the primary region has.
     SubscriptionDeleted { subscription: &'a str, deleted: &'a RegionName, kept: &'a RegionName },
     /// The topic's own replication policy leaves out a region of its namespace.
@@ -50,6 +52,10 @@ impl Divergence<'_> {
             Self::Recreated { kept, .. } => format!(
                 "consume them in region {kept} or save them with `meridian backup`; if retention keeps them, delete the topic in \
                  region {kept} afterwards and create it again"
+            ),
+            Self::CompactedValues { kept, .. } => format!(
+                "in region {kept}, read the topic with readCompacted or a Kafka consumer, publish each value again while its key is \
+                 not being written, and run `meridian admin topics compact {topic}`"
             ),
             Self::SubscriptionDeleted { deleted, kept, .. } => format!(
                 "create it in region {deleted} again with `meridian admin topics create-subscription {topic} --subscription NAME \
@@ -87,6 +93,10 @@ impl fmt::Display for Divergence<'_> {
                 f,
                 "it was deleted and created again in region {recreated}, and region {kept} still has messages that {recreated} \
                  published before"
+            ),
+            Self::CompactedValues { lacking, kept } => write!(
+                f,
+                "region {lacking} has not received the values that region {kept} had compacted before it began to replicate there"
             ),
             Self::SubscriptionDeleted { subscription, deleted, kept } => {
                 write!(

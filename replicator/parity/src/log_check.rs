@@ -51,6 +51,8 @@ pub struct LogCheckResult {
     pub excluded: u64,
     /// The messages in each region's compacted log, which are not compared; empty if no region has trimmed a compacted topic.
     pub compacted: BTreeMap<RegionId, u64>,
+    /// A region that lacks compacted values, and the region that has them.
+    pub lacking_compacted: Option<(RegionName, RegionName)>,
     /// The first difference; the check stops there.
     pub difference: Option<Difference>,
 }
@@ -69,6 +71,7 @@ struct RegionLog {
     trimmed: Option<Position>,
     excluded: u64,
     compacted: u64,
+    lacking_compacted: Option<RegionName>,
     is_read: bool,
 }
 
@@ -277,6 +280,8 @@ impl LogCheck {
         if self.logs.iter().any(|log| log.compacted > 0 && log.trimmed.is_some()) {
             result.compacted = self.logs.iter().filter_map(|log| Some((log.number?, log.compacted))).collect();
         }
+        let mut named = self.logs.iter().zip(&self.regions);
+        result.lacking_compacted = named.find_map(|(log, name)| Some((log.lacking_compacted.clone()?, name.clone())));
         for origin in self.origins() {
             let views = self.views(origin);
             let found = self.found.remove(&origin).unwrap_or_default();
@@ -317,6 +322,7 @@ impl RegionLog {
             return;
         };
         (self.number, self.compacted) = (Some(page.region), page.compacted);
+        self.lacking_compacted = page.lacking_compacted.first().cloned();
         // If retention advanced meanwhile, there may be a hole after the blocks read earlier.
         let is_kept = |block: &Block| Some(block.at) > page.trimmed;
         let own_lost = page.blocks.iter().chain(&page.open).chain(&self.blocks);

@@ -191,23 +191,72 @@ fn a_topic_deleted_in_one_region_is_reported_while_the_other_has_messages_in_it(
     assert_converged(&mut regions);
 }
 
-#[test]
-fn a_topic_deleted_in_one_region_is_reported_while_the_other_has_only_compacted_values() {
-    let mut regions = Regions::new();
+/// Publishes a value of a key in the east, and compacts the topic there until only its compacted log has the value.
+fn compact_value(regions: &mut Regions, conn: u64, key: &str) {
     let east = &mut regions.brokers[EAST];
-    east.connect(5);
-    east.produce(5, named(1, "keys"));
-    east.send(5, 0, wire::pulsar::MessageMetadata { partition_key: Some("k".to_owned()), ..Default::default() }, b"v");
-    east.close(5);
+    east.connect(conn);
+    east.produce(conn, named(1, "keys"));
+    east.send(conn, 0, wire::pulsar::MessageMetadata { partition_key: Some(key.to_owned()), ..Default::default() }, b"v");
+    east.close(conn);
     east.topic_op(TopicOp::Compact);
     (0..80).for_each(|_| regions.settle());
     regions.brokers[EAST].topic_op(TopicOp::Unload);
     for _ in 0..3 {
-        retry(&mut regions);
+        retry(regions);
         regions.brokers[EAST].topic_op(TopicOp::Log(api::log_command::LogOp::Trim));
     }
     let replies = regions.brokers[EAST].topic_op(TopicOp::InternalStats);
-    assert!(matches!(&replies[..], [AdminReply::Internal(stats)] if stats.number_of_entries == 0), "{replies:?}");
+    let is_freed = matches!(&replies[..], [AdminReply::Internal(stats)] if stats.number_of_entries == 0);
+    assert!(is_freed, "{replies:?} {:?} {:?}", status(regions, EAST), regions.brokers[EAST].alarms);
+}
+
+/// The regions that the east names to `geo verify` as lacking its compacted values.
+fn lacking_compacted(regions: &mut Regions) -> Vec<base::RegionName> {
+    let mut check = parity::LogCheck::new(vec![region(EAST), region(WEST)]);
+    while check.result().is_none() {
+        for query in check.requests() {
+            let replies = regions.brokers[query.region].topic_op(TopicOp::Digest(Box::new(query.request)));
+            let [AdminReply::Digest(page)] = &replies[..] else { panic!("{replies:?}") };
+            check.handle_response(query.region, Some((**page).clone()));
+        }
+        regions.settle();
+    }
+    check.result().unwrap().lacking_compacted.iter().map(|(lacking, _)| lacking.clone()).collect()
+}
+
+#[test]
+fn a_region_that_lacks_compacted_values_is_reported_until_they_are_published_again() {
+    for is_added in [true, false] {
+        let mut regions = Regions::new();
+        if is_added {
+            regions.brokers.iter_mut().for_each(|broker| replicate_topic(broker, "t", &["east"]));
+            regions.settle();
+        }
+        compact_value(&mut regions, 5, "k");
+        if is_added {
+            regions.brokers.iter_mut().for_each(|broker| replicate_topic(broker, "t", &["east", "west"]));
+        } else {
+            assert_converged(&mut regions);
+            regions.cut();
+            delete(&mut regions.brokers[WEST], "t");
+            regions.brokers[WEST].topic_op(TopicOp::Create { properties: [].into() });
+            regions.connect();
+        }
+        retry(&mut regions);
+        compact_value(&mut regions, 6, "other");
+        assert_reported(&mut regions, EAST, "t", "region west has not received the values that region east had compacted");
+        assert_eq!(lacking_compacted(&mut regions), [region(WEST)]);
+
+        compact_value(&mut regions, 7, "k");
+        assert_converged(&mut regions);
+        assert!(lacking_compacted(&mut regions).is_empty());
+    }
+}
+
+#[test]
+fn a_topic_deleted_in_one_region_is_reported_while_the_other_has_only_compacted_values() {
+    let mut regions = Regions::new();
+    compact_value(&mut regions, 5, "k");
     delete(&mut regions.brokers[WEST], "t");
     retry(&mut regions);
     assert_reported(&mut regions, EAST, "t", "deleted in region west and still has messages in region east");

@@ -13,6 +13,7 @@ use crate::TopicEnv;
 use crate::admin::Admin;
 use crate::call::reply::{fail, reply};
 use crate::log::TopicLog;
+use crate::replication::links::unsent;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{EntryId, FixedMap, Position};
@@ -118,5 +119,7 @@ fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> Di
     let trimmed = Some(log.ledger.chain().dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
     let end = Some(log.stable_position()).filter(|end| end.entry > EntryId::NONE);
     let compacted = log.compacted.summary().map_or(0, |summary| summary.messages);
-    DigestPage { numbers, region: env.core.options.region, compacted, trimmed, end, ..DigestPage::default() }
+    let lacking_compacted = unsent::regions(log).filter(|region| request.among.contains(region)).collect();
+    let region = env.core.options.region;
+    DigestPage { numbers, region, compacted, lacking_compacted, trimmed, end, ..DigestPage::default() }
 }

@@ -18,6 +18,7 @@ pub(crate) mod rates;
 pub mod replicas;
 mod restored;
 mod suspend;
+pub(crate) mod unsent;
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
@@ -145,7 +146,7 @@ impl Links {
         let start = log.ledger.chain().previous(log.ledger.chain().first());
         let name = format!("{CURSOR_PREFIX}{region}");
         let is_catching_up = log.ledger.chain().entries() > 0;
-        let properties = catching_up_property(is_catching_up).into_iter().collect();
+        let properties = catching_up_property(is_catching_up).into_iter().chain(unsent::new_property(log)).collect();
         let cursor = log.ledger.create_cursor(env.now, &name, start, properties, ctx, &mut log.ledger_fx);
         self.out.insert(region, OutLink { is_catching_up, ..OutLink::new(cursor, Some(ctx)) });
     }
@@ -165,8 +166,9 @@ impl Links {
         let reports = link.reports_positions.then(|| (REPORTS_POSITIONS.to_owned(), "1".to_owned()));
         let awaited =
             Some(link.awaited.to_text()).filter(|text| !text.is_empty()).map(|text| (AWAITED.to_owned(), text));
-        let properties =
-            properties.chain(catching_up_property(link.is_catching_up)).chain(reports).chain(awaited).collect();
+        let unsent = log.ledger.cursor(cursor).and_then(unsent::property);
+        let optional = [catching_up_property(link.is_catching_up), reports, awaited, unsent];
+        let properties = properties.chain(optional.into_iter().flatten()).collect();
         let ctx = log.requests.context(SubId(0));
         log.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut log.ledger_fx);
         let ctx = log.requests.context(SubId(0));

@@ -7,7 +7,7 @@ use crate::log::TopicLog;
 use crate::replication::Replication;
 use crate::replication::links::filter::to_link_entries;
 use crate::replication::links::rates::charge_link;
-use crate::replication::links::{AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in};
+use crate::replication::links::{AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent};
 use crate::subscriptions::Subscriptions;
 use api::io::BrokerEffect;
 use base::{Effects, Mono, Now, Position, RegionName, RequestId};
@@ -174,6 +174,9 @@ impl Replication {
                         return self.handle_declined(region, reason, log, subs, env);
                     }
                     LinkEffect::Alarm(alarm) => {
+                        if let (LinkAlarm::RemoteReplaced { .. }, Some(link)) = (&alarm, self.links.out.get(region)) {
+                            unsent::record(link.cursor, env.now, log);
+                        }
                         let text = format!("link of {} to region {region}: {alarm}", log.name);
                         env.out.effect(BrokerEffect::Alarm { text });
                     }

@@ -8,6 +8,7 @@ use crate::log::TopicLog;
 use crate::publishing::queue::PublishQueue;
 use crate::replication::Replication;
 use crate::replication::links::replicas::{CONFLICT, Replica};
+use crate::replication::links::unsent;
 use crate::stats::lags::lags;
 use crate::subscriptions::Subscriptions;
 use api::client::Durability;
@@ -30,7 +31,8 @@ pub(crate) fn link_statuses(
 ) -> Vec<TopicLink> {
     let mut links = lags(now, log, &replication.links, queue);
     for link in &mut links {
-        if let Some((explanation, only_here)) = find_divergence(link, core, log, subs, replication) {
+        let found = find_divergence(link, core, log, subs, replication);
+        if let Some((explanation, only_here)) = found.or_else(|| find_unsent_values(link, core, log, replication)) {
             (link.error, link.is_diverged) = (Some(explanation), true);
             link.lag.add(only_here);
         }
@@ -109,6 +111,19 @@ fn find_divergence(
         (false, true) => found(Divergence::Termination { terminated: remote, open: own }, Lag::default()),
         (true, true) | (false, false) => None,
     }
+}
+
+/// Like [`find_divergence`], for compacted values that the link has not sent.
+fn find_unsent_values(
+    link: &TopicLink,
+    core: &BrokerContext,
+    log: &TopicLog,
+    replication: &Replication,
+) -> Option<(String, Lag)> {
+    let cursor = log.ledger.cursor(replication.links.out.get(&link.region)?.cursor)?;
+    let messages = Some(unsent::entries(cursor, log)).filter(|entries| *entries > 0)?;
+    let divergence = Divergence::CompactedValues { lacking: &link.region, kept: &core.options.region_name };
+    Some((divergence.explain(&log.name), Lag { messages, ..Lag::default() }))
 }
 
 /// The entries up to `last`, or all, that a subscription, retention or compaction keeps. A batch counts as one message.

@@ -1,7 +1,7 @@
 //! Results of comparing topics: their count, and each difference with its remedy.
 
 use base::{RegionId, RegionName, TopicName};
-use parity::{AckCheckResult, AckDifference, AckMismatch, Difference, LogCheckResult, Mismatch};
+use parity::{AckCheckResult, AckDifference, AckMismatch, Difference, Divergence, LogCheckResult, Mismatch};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -33,7 +33,11 @@ impl VerifyTally {
                 let names = RegionNames::of_verdict(verdict);
                 let of_log = verdict.difference.map(|found| explain(&found, topic, &names));
                 let of_acked = acked.as_ref().and_then(|acked| acked.difference.as_ref());
-                of_log.or_else(|| Some(explain_acked(of_acked?, topic, &names)))
+                let of_compacted = verdict.lacking_compacted.as_ref().map(|(lacking, kept)| {
+                    let divergence = Divergence::CompactedValues { lacking, kept };
+                    (format!("{topic}: {divergence}"), divergence.remedy(topic))
+                });
+                of_log.or(of_compacted).or_else(|| Some(explain_acked(of_acked?, topic, &names)))
             }
             TopicOutcome::Diverged(what, advice) => Some((what.clone(), advice.clone())),
         };
