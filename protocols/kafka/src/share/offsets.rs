@@ -157,10 +157,15 @@ fn reset(scope: &Scope, group: &str, log: &TopicName, offset: i64) -> Fallible<V
         return Task::Done(Err(Error::new(Code::InvalidRequest, format!("start offset {offset} is negative"))));
     }
     let create = scope.admin(Put, (log, &path(group, "?replicated=true")), &json!("earliest"), Code::InvalidRequest);
-    let reset =
-        scope.admin(Post, (log, &path(group, &format!("/offset/{offset}"))), &Value::Null, Code::InvalidRequest);
-    // The creation is refused if the subscription exists.
-    create.map(|created| tolerate(created, Code::InvalidRequest)).and_then(|_| reset)
+    let target = path(group, &format!("/offset/{offset}"));
+    let [reset, again] = [(); 2].map(|()| scope.admin(Post, (log, &target), &Value::Null, Code::InvalidRequest));
+    // An offset that is refused must leave no subscription behind. The creation is refused if another request was faster.
+    reset.then(|result| match result {
+        Err(error) if error.kind == Code::UnknownTopicOrPartition => {
+            create.map(|created| tolerate(created, Code::InvalidRequest)).and_then(|_| again)
+        }
+        other => Task::Done(other),
+    })
 }
 
 /// The topics of a group that has no members.

@@ -4,7 +4,7 @@ mod model;
 mod partition;
 
 use crate::fixture::clients::earliest;
-use api::admin_command::{StartAt, TopicOp};
+use api::admin_command::{AdminReply, StartAt, TopicOp};
 use api::event::ErrorCode;
 use api::log_command::LogOp;
 use api::offsets::OffsetQuery;
@@ -342,6 +342,17 @@ fn a_share_group_cannot_start_before_values_that_it_would_miss() {
     partition.broker.topic_op(TopicOp::SkipAll { name: SubscriptionName::parse("early").unwrap() });
     partition.wait(duration("1h"));
     assert_eq!(partition.join_share_group("late", StartAt::Earliest), Err(ErrorCode::NotAllowed));
+    assert_eq!(partition.join_share_group("late", StartAt::Time(1)), Err(ErrorCode::NotAllowed));
+    let (now_ms, mut refused) = (partition.broker.now.wall_ms, Vec::new());
+    for later in ["b=1", "c=1"] {
+        for offset in [0, 1] {
+            let replies = partition.broker.topic_op(TopicOp::Log(LogOp::FindOffset(offset)));
+            refused.push(matches!(replies[..], [AdminReply::Failed(_)]));
+        }
+        put(&mut partition, later);
+    }
+    assert_eq!(refused, [true, false, true, false], "a reset, without and with uncompacted records");
+    assert_eq!(partition.join_share_group("recent", StartAt::Time(now_ms)), Ok(()));
     assert_eq!(partition.join_share_group("late", StartAt::Latest), Ok(()));
     assert_eq!(partition.join_share_group("early", StartAt::Earliest), Ok(()), "it exists already");
 }

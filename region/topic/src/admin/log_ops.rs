@@ -67,12 +67,13 @@ impl Admin {
                 self.reset_in_batch(id, name, cursors::decode_id(position).1, passed, (log, subs, replication), env)
             }
             LogOp::StartOffset(name) => self.find_start_offset(id, name, (log, subs, replication), env),
-            LogOp::FindOffset(_) if log.ledger.chain().entries() == 0 => {
-                respond_position(id, Position::EARLIEST, log, env)
-            }
-            LogOp::FindOffset(offset) => {
-                self.find_index(id, offset.min(log.state.next_index.saturating_sub(1)), log, subs, replication, env)
-            }
+            LogOp::FindOffset(offset) => match log.check_share_offset(offset) {
+                Err(reason) => fail(env.out, id, FailureKind::Precondition, reason),
+                Ok(()) if log.ledger.chain().entries() == 0 => respond_position(id, Position::EARLIEST, log, env),
+                Ok(()) => {
+                    self.find_index(id, offset.min(log.state.next_index.saturating_sub(1)), log, subs, replication, env)
+                }
+            },
             LogOp::ResetToOffset { name, position, offset } => self.start_query(
                 id,
                 EntryQuery::ResetToOffset { name, offset },

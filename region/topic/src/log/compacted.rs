@@ -30,9 +30,8 @@ impl TopicLog {
     /// A share group does not read the compacted log, so it cannot start with values that only that log has.
     pub(crate) fn check_share_start(&self, start: StartAt) -> Result<(), BrokerError> {
         let dropped = self.ledger.chain().dropped_up_to();
-        let has_values =
-            dropped > Position::EARLIEST && self.compacted.entries_between(Position::EARLIEST, dropped) > 0;
-        if start != StartAt::Earliest || !has_values {
+        let after = self.compacted_mark_for(start, false).filter(|after| *after < dropped);
+        if after.is_none_or(|after| self.compacted.entries_between(after, dropped) == 0) {
             return Ok(());
         }
         let text = format!(
@@ -41,6 +40,23 @@ impl TopicLog {
             self.name
         );
         Err((ErrorCode::NotAllowed, text))
+    }
+
+    /// The same for a reset to an offset.
+    pub(crate) fn check_share_offset(&self, offset: u64) -> Result<(), String> {
+        let chain = self.ledger.chain();
+        let first = match chain.entries_after(chain.dropped_up_to()) {
+            0 => self.state.next_index,
+            _ => managed::first_index(chain, self.ledger.store().record()).unwrap_or(0),
+        };
+        if offset >= first || self.check_share_start(StartAt::Earliest).is_ok() {
+            return Ok(());
+        }
+        Err(format!(
+            "a share group cannot read the compacted records of topic {} before offset {first}; use a consumer group, or reset it \
+             to that offset or a later one",
+            self.name
+        ))
     }
 
     pub(crate) fn compacted_kafka_state(&self) -> Option<KafkaState> {

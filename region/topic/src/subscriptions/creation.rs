@@ -15,6 +15,7 @@ use api::client::{ConsumerKey, Durability};
 use api::event::{BrokerError, ErrorCode};
 use api::io::{AdminId, BrokerEffect};
 use api::properties::{COMPACTED_POSITION, EPOCH_START, REPLICATED, UNCONFIRMED, is_internal_property};
+use api::share_group::SHARE_CONSUMER;
 use base::{Position, RegionName, SubscriptionName, untouched};
 use context::outbox::Outbox;
 use cursors::{Epoch, EpochState};
@@ -87,6 +88,10 @@ pub(crate) enum CreationWaiter {
 }
 
 impl PendingSubscription {
+    fn is_share_group(&self) -> bool {
+        matches!(self.waiting.first(), Some(CreationWaiter::Consumer(spec)) if spec.consumer.metadata.contains_key(SHARE_CONSUMER))
+    }
+
     pub(crate) fn reject(mut self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         self.reject_waiting(code, reason, out);
     }
@@ -267,11 +272,16 @@ impl Subscriptions {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        match outcome {
+        let is_share_group = self.creating.by_id.get(&id).is_some_and(PendingSubscription::is_share_group);
+        let checked = outcome.map_err(|text| (ErrorCode::Storage, text)).and_then(|found| match found {
+            Some(first) if is_share_group => log.check_share_start(StartAt::Position(first)).map(|()| found),
+            _ => Ok(found),
+        });
+        match checked {
             Ok(found) => self.create_cursor(id, log.mark_delete_for_found(found), log, env),
-            Err(text) => {
+            Err((code, text)) => {
                 if let Some(creating) = self.creating.remove(id) {
-                    creating.reject(ErrorCode::Storage, &text, env.out);
+                    creating.reject(code, &text, env.out);
                 }
             }
         }
