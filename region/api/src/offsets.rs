@@ -106,4 +106,6 @@ pub struct StoredDelivery {
     /// [`LogBounds::start`] when the entry was sent: a consumer that expects a lower offset has missed records. A durable
     /// subscription keeps its records, so its start rises only by [`OffsetQuery::DeleteBefore`].
     pub log_start: u64,
+    /// Kafka's `cleanup.policy` compacts the topic, so an empty value that another protocol has published deletes its key.
+    pub is_compacted: bool,
 }

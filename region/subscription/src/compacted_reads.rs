@@ -3,6 +3,9 @@
 //! A consumer that has been sent something keeps its horizon when a later run moves the topic's, for as long as the topic's log has
 //! everything after it. Otherwise a table view that lags would miss tombstones and keep the deleted keys for ever.
 //!
+//! Kafka's consumers all have `read_compacted`. Unless `cleanup.policy` compacts the topic, they read the compacted log only in place of
+//! deleted ledgers, and so get every record that is retained, with or without a key.
+//!
 //! A topic that an older version has compacted has no compacted log until its next run. A cursor hides its superseded messages.
 //!
 //! **Tests**  `region/broker/src/topic_tests/compacted_reads.rs`.
@@ -74,7 +77,11 @@ impl CompactedReader {
             (self.ahead, self.reading) = (VecDeque::new(), None);
         }
         let stays = self.log_needed_after(from, before, env.ledger.chain()).is_some();
-        let view = if stays { before.min(horizon) } else { horizon };
+        let view = match stays {
+            true => before.min(horizon),
+            false if members.prefers_log() => horizon.min(Some(env.ledger.chain().dropped_up_to())),
+            false => horizon,
+        };
         members.ops.compacted.set_view(view);
         if view != before {
             members.submit_acks(env); // Starts the sweep.
@@ -88,9 +95,10 @@ impl CompactedReader {
         (self.has_sent && chain.dropped_up_to() <= after).then_some(after)
     }
 
-    /// Whether a run has replaced the compacted log since the last call of [`Self::next`].
-    pub(crate) fn is_outdated(&self, env: &Env<'_>) -> bool {
+    /// Whether a run has replaced the compacted log since the last call of [`Self::next`], or only that log still has `from`.
+    pub(crate) fn is_outdated(&self, from: Position, env: &Env<'_>) -> bool {
         self.horizon != env.compacted.horizon()
+            || self.horizon.min(Some(env.ledger.chain().dropped_up_to())) >= Some(from)
     }
 
     pub(crate) fn record_sent(&mut self, env: &Env<'_>) {
@@ -111,6 +119,10 @@ impl CompactedReader {
 }
 
 impl DispatchCtx<'_> {
+    fn prefers_log(&self) -> bool {
+        !self.options.is_kafka_compacted && self.consumers.read_by_offset()
+    }
+
     /// The live and unacknowledged part of an entry of the compacted log, unless the filter rejects it.
     pub(crate) fn unacked_live(&mut self, env: &mut Env<'_>, live: LiveEntry) -> Option<(Entry, Unacked)> {
         let all =

@@ -208,7 +208,9 @@ impl DispatchCtx<'_> {
                 _ => log_start::start_offset(env.ledger, env.compacted, is_whole),
             };
             let consumer_id = key.consumer_id;
-            let delivery = StoredDelivery { consumer_id, position, data, permits, redeliveries, live, log_start };
+            let is_compacted = self.options.is_kafka_compacted;
+            let delivery =
+                StoredDelivery { consumer_id, position, data, permits, redeliveries, live, log_start, is_compacted };
             if let Some(until) = env.limit.blocked_until(env.now.mono) {
                 env.out.emit(key.conn, api::event::ClientEvent::DispatchThrottled(until.since(env.now.mono)));
             }

@@ -150,6 +150,8 @@ pub struct SubscriptionOptions {
     pub unacked_max_of_host: u32,
     /// Whether delayed delivery is enabled.
     pub delayed_delivery: bool,
+    /// Whether Kafka's `cleanup.policy` compacts the topic.
+    pub is_kafka_compacted: bool,
 }
 
 impl SubscriptionOptions {

@@ -240,7 +240,7 @@ impl SingleActive {
         }
         self.reading = None;
         match result {
-            Ok(_) if self.compacted.as_ref().is_some_and(|reader| reader.is_outdated(env)) => (),
+            Ok(_) if self.compacted.as_ref().is_some_and(|reader| reader.is_outdated(self.read_from, env)) => (),
             Ok(entries) => self.send_all(&entries, members, env),
             Err(error) => self.pace.wait_after(&error, env.now.mono),
         }

@@ -92,6 +92,7 @@ pub(super) const OPTIONS: SubscriptionOptions = SubscriptionOptions {
     unacked_max_per_subscription: 200_000,
     unacked_max_of_host: 0,
     delayed_delivery: true,
+    is_kafka_compacted: false,
 };
 
 fn ledger_options(cache: Cache) -> ManagedOptions {

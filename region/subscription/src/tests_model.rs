@@ -80,6 +80,7 @@ impl World {
             unacked_max_per_subscription: setup.unacked_max * 3,
             unacked_max_of_host: 0,
             delayed_delivery: true,
+            is_kafka_compacted: false,
         };
         let mut fixture = Fixture::with(options, setup.cache);
         fixture.out.open_window(OPERATOR, Protocol::plaintext(&pulsar_protocol::Pulsar, 21));

@@ -93,6 +93,12 @@ impl TopicSettings {
         self.kafka.map(|kafka| kafka.cleanup)
     }
 
+    /// Whether a Kafka client has set a `cleanup.policy` with `compact`, and the topic has the threshold that goes with it.
+    pub(crate) fn is_kafka_compacted(&self) -> bool {
+        self.policies.storage.compaction_threshold_bytes.is_some()
+            && self.kafka.is_some_and(|kafka| kafka.cleanup.policy != CleanupPolicy::Delete)
+    }
+
     /// Whether the topic derives state from its log that a restart must rebuild.
     pub(crate) fn derives_state(&self) -> bool {
         self.policies.deduplication_enabled || !self.remote_regions.is_empty()
@@ -132,6 +138,7 @@ impl TopicSettings {
             unacked_max_per_subscription: limits.unacked_messages_per_subscription.unwrap_or(0),
             unacked_max_of_host: limits.unacked_messages_quota.unwrap_or(0),
             delayed_delivery: self.policies.delayed_delivery.active,
+            is_kafka_compacted: self.is_kafka_compacted(),
         }
     }
 
@@ -235,10 +242,9 @@ pub fn replication_of(persistence: &Persistence, core: &BrokerContext) -> Replic
 /// The retention of a topic's log. With a threshold, everything is kept for the first run (`compaction` I3). After that, a topic
 /// with Kafka's `cleanup.policy=compact` retains nothing that is compacted.
 pub(crate) fn log_retention(settings: &TopicSettings, is_compacted: bool) -> Retention {
-    let is_kafka_compacted = settings.kafka_cleanup().is_some_and(|cleanup| cleanup.policy != CleanupPolicy::Delete);
     match settings.policies.storage.compaction_threshold_bytes {
         Some(_) if !is_compacted => Retention::FOREVER,
-        Some(_) if is_kafka_compacted => Retention::NONE,
+        Some(_) if settings.is_kafka_compacted() => Retention::NONE,
         Some(_) | None => settings.retention(),
     }
 }

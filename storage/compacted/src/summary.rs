@@ -77,8 +77,16 @@ impl KafkaState {
 }
 
 impl Summary {
-    pub(crate) const EMPTY: Self =
-        Self { horizon: Position::EARLIEST, entries: 0, messages: 0, bytes: 0, blocks: 0, first: None, last: None, kafka: None };
+    pub(crate) const EMPTY: Self = Self {
+        horizon: Position::EARLIEST,
+        entries: 0,
+        messages: 0,
+        bytes: 0,
+        blocks: 0,
+        first: None,
+        last: None,
+        kafka: None,
+    };
 
     pub(crate) fn encode(&self) -> Bytes {
         let mut out = vec![VERSION];

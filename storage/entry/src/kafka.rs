@@ -108,6 +108,10 @@ pub fn append_batch(data: &EntryData, out: &mut BytesMut) -> Result<(), EntryErr
 /// # Errors
 /// As [`append_batch`].
 pub fn append_live(data: &EntryData, live: &[i64], out: &mut BytesMut) -> Result<(), EntryError> {
+    append_converted(data, live, false, out)
+}
+
+fn append_converted(data: &EntryData, live: &[i64], is_compacted: bool, out: &mut BytesMut) -> Result<(), EntryError> {
     let head = StoredHead::decode(&data.head).map_err(|_| EntryError::InvalidBatch("its stored head is damaged"))?;
     let is_live =
         |index: u32| live.is_empty() || live.get(index as usize / 64).is_some_and(|word| word >> (index % 64) & 1 == 1);
@@ -119,16 +123,23 @@ pub fn append_live(data: &EntryData, live: &[i64], out: &mut BytesMut) -> Result
         }
         Some(batch.filter(is_live).ok()?.finish(None))
     });
-    let body = body.unwrap_or_else(|| from_pulsar::convert(&crate::convert::to_pulsar(data), &head, &is_live));
+    let body =
+        body.unwrap_or_else(|| from_pulsar::convert(&crate::convert::to_pulsar(data), &head, &is_live, is_compacted));
     record_batch::append_at(&body, head.first_index(), head.messages, out); // I2
     Ok(())
 }
 
 /// Like [`append_live`], but appends only the start of a Kafka batch that needs no other change, and returns its rest uncopied.
+/// With `is_compacted`, a message of another format with a key and an empty value becomes a tombstone, as it is for compaction.
 ///
 /// # Errors
 /// As [`append_batch`].
-pub fn append_shared(data: &EntryData, live: &[i64], out: &mut BytesMut) -> Result<Bytes, EntryError> {
+pub fn append_shared(
+    data: &EntryData,
+    live: &[i64],
+    is_compacted: bool,
+    out: &mut BytesMut,
+) -> Result<Bytes, EntryError> {
     if let Ok(head @ StoredHead { format: EntryFormat::Kafka, .. }) = StoredHead::decode(&data.head)
         && live.is_empty()
         && Batch::parse(&data.body).is_ok_and(|batch| batch.offsets == head.messages)
@@ -136,7 +147,7 @@ pub fn append_shared(data: &EntryData, live: &[i64], out: &mut BytesMut) -> Resu
         record_batch::append_at(&data.body[..record_batch::HEADER_BYTES], head.first_index(), head.messages, out);
         return Ok(data.body.slice(record_batch::HEADER_BYTES..));
     }
-    append_live(data, live, out).map(|()| Bytes::new())
+    append_converted(data, live, is_compacted, out).map(|()| Bytes::new())
 }
 
 /// The offset delta and timestamp of a batch's first record from `delta_min` on whose timestamp is at least `time_ms`, or else the

@@ -22,6 +22,8 @@ const MESSAGE_COST: usize = 64;
 pub(crate) struct Hashing {
     pub seed: Seed,
     pub region: RegionId,
+    /// [`crate::KeyRules::keeps_keyless`].
+    pub keeps_keyless: bool,
     pub memtable: Memtable,
     pub coverage: Coverage,
     /// Bytes read or decompressed.
@@ -84,6 +86,7 @@ impl Hashing {
         if metadata.marker_type.is_some() {
             return Ok(());
         }
+        let keeps_keyless = self.keeps_keyless && !decoded.is_kafka;
         if decoded.is_batch() {
             for (message, index) in decoded.batch(&mut self.bytes)?.zip(0..) {
                 let message = message?;
@@ -96,11 +99,18 @@ impl Hashing {
                     let row =
                         if decoded.is_kafka && kind == Kind::Tombstone { row.into_kafka_tombstone() } else { row };
                     rows.push(row.0);
+                } else if is_live && keeps_keyless {
+                    rows.push(KeyRow::message(self.hash_keyless(stored, index), Kind::Value, Some(index), published).0);
                 }
             }
             return Ok(());
         }
-        let Some(key) = &metadata.partition_key else { return Ok(()) };
+        let Some(key) = &metadata.partition_key else {
+            rows.extend(
+                keeps_keyless.then(|| KeyRow::message(self.hash_keyless(stored, 0), Kind::Value, None, published).0),
+            );
+            return Ok(());
+        };
         let key = self.hash_key(key, metadata.partition_key_b64_encoded());
         if decoded.is_chunk() {
             let [message, _] = hash(self.seed, Domain::ChunkedMessage, metadata.uuid().as_bytes());
@@ -111,6 +121,11 @@ impl Hashing {
             rows.push(KeyRow::message(key, kind(decoded.is_tombstone()), None, published).0);
         }
         Ok(())
+    }
+
+    /// Nothing supersedes a message with this hash.
+    fn hash_keyless(&self, entry: EntryInfo, index: u32) -> KeyHash {
+        hash(self.seed, Domain::Position, format!("{}:{index}", entry.position).as_bytes())
     }
 
     fn hash_key(&mut self, key: &str, is_binary: bool) -> KeyHash {

@@ -29,6 +29,8 @@ pub struct KeyRules {
     pub kafka_tombstone_ms: u64,
     /// A binary key is identified by its bytes, as in Kafka, and not by its Base64 text.
     pub has_byte_keys: bool,
+    /// Messages without a key stay, unless they are Kafka records.
+    pub keeps_keyless: bool,
 }
 
 /// What a full merge drops.

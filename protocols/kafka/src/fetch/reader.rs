@@ -188,7 +188,7 @@ impl Reader {
                 break;
             }
             let start = records.tail.len();
-            match append_shared(&delivery.data, &delivery.live, &mut records.tail) {
+            match append_shared(&delivery.data, &delivery.live, delivery.is_compacted, &mut records.tail) {
                 Ok(rest) => {
                     stamp(&mut records.tail[start..], self.epochs.at(end - 1));
                     records.push(rest);

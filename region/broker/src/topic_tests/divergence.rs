@@ -196,7 +196,12 @@ fn compact_value(regions: &mut Regions, conn: u64, key: &str) {
     let east = &mut regions.brokers[EAST];
     east.connect(conn);
     east.produce(conn, named(1, "keys"));
-    east.send(conn, 0, wire::pulsar::MessageMetadata { partition_key: Some(key.to_owned()), ..Default::default() }, b"v");
+    east.send(
+        conn,
+        0,
+        wire::pulsar::MessageMetadata { partition_key: Some(key.to_owned()), ..Default::default() },
+        b"v",
+    );
     east.close(conn);
     east.topic_op(TopicOp::Compact);
     (0..80).for_each(|_| regions.settle());
@@ -244,7 +249,12 @@ fn a_region_that_lacks_compacted_values_is_reported_until_they_are_published_aga
         }
         retry(&mut regions);
         compact_value(&mut regions, 6, "other");
-        assert_reported(&mut regions, EAST, "t", "region west has not received the values that region east had compacted");
+        assert_reported(
+            &mut regions,
+            EAST,
+            "t",
+            "region west has not received the values that region east had compacted",
+        );
         assert_eq!(lacking_compacted(&mut regions), [region(WEST)]);
 
         compact_value(&mut regions, 7, "k");

@@ -3,7 +3,7 @@
 mod model;
 mod partition;
 
-use crate::fixture::clients::earliest;
+use crate::fixture::clients::{earliest, named};
 use api::admin_command::{AdminReply, StartAt, TopicOp};
 use api::event::ErrorCode;
 use api::log_command::LogOp;
@@ -12,6 +12,7 @@ use base::SubscriptionName;
 use entry::kafka::Record;
 use partition::Partition;
 use std::time::Duration;
+use wire::pulsar::MessageMetadata;
 use wire::pulsar::command_subscribe::SubType;
 
 /// Each case has its name, the topic's first configs, and steps for [`run_step`].
@@ -64,7 +65,7 @@ const TRIGGERS: &[Case] = &[
     (
         "min.compaction.lag.ms with Pulsar's threshold",
         "threshold=1 min.compaction.lag.ms=60000",
-        "put a=1 a=2; wait 50s; read a=1 a=2; wait 20s; read a=2",
+        "put a=1 a=2; wait 50s; kept 0; wait 20s; kept 1",
     ),
 ];
 
@@ -87,7 +88,7 @@ const TOMBSTONES: &[Case] = &[
     (
         "with only Pulsar's threshold",
         "threshold=1",
-        "put a=1 a=@2d; wait 23h; put b=1; wait 9s; read a= b=1; wait 2h; put b=2; wait 9s; read b=2",
+        "put a=1 a=@2d; wait 23h; put b=1; wait 9s; kept 2; wait 2h; put b=2; wait 9s; kept 1",
     ),
 ];
 
@@ -110,7 +111,17 @@ const STORAGE: &[Case] = &[
     (
         "Pulsar's threshold leaves retention alone",
         "threshold=1 retention.ms=-1",
-        "fill a a a; wait 1h; read a=*; stored 3",
+        "fill a a a; wait 1h; kept 1; stored 3; read a=* a=* a=*",
+    ),
+    (
+        "with Pulsar's threshold, retention decides about records without a key",
+        "threshold=1 retention.ms=3600000 segment.ms=60000",
+        "put a=1 a=2 =x; wait 50m; kept 1; read a=1 a=2 =x; put b=1 =y; wait 30m; restart; read a=2 b=1 =y; wait 2h; read a=2 b=1",
+    ),
+    (
+        "other protocols may publish without a key, and delete with an empty value",
+        "cleanup.policy=compact segment.ms=100",
+        "put a=1; publish =x a= b=1 b=2; wait 1h; stored 0; read =x a= b=2; tombstones 1",
     ),
 ];
 
@@ -224,8 +235,19 @@ fn put(partition: &mut Partition, text: &str) {
     let now = Duration::from_millis(partition.broker.now.wall_ms);
     let timestamp_ms = if age == "none" { -1 } else { now.saturating_sub(duration(age)).as_millis() as i64 };
     let (key, value) = pair.split_once('=').unwrap();
-    let (key, value) = (Some(key.as_bytes()), Some(value.as_bytes()).filter(|value| !value.is_empty()));
+    let [key, value] = [key, value].map(|text| Some(text.as_bytes()).filter(|text| !text.is_empty()));
     partition.produce(&Record { timestamp_ms, key, value, ..Record::default() }).unwrap();
+}
+
+/// Publishes `key=value` pairs as a Pulsar producer.
+fn publish(partition: &mut Partition, pairs: &str) {
+    partition.broker.connect(3);
+    partition.broker.produce(3, named(1, "pulsar"));
+    for (sequence, (key, value)) in (0..).zip(pairs.split(' ').map(|pair| pair.split_once('=').unwrap())) {
+        let partition_key = Some(key.to_owned()).filter(|key| !key.is_empty());
+        partition.broker.send(3, sequence, MessageMetadata { partition_key, ..Default::default() }, value.as_bytes());
+    }
+    partition.broker.close(3);
 }
 
 /// The records as `key=value`. Large values are shortened to their first byte.
@@ -242,6 +264,7 @@ fn run_step(partition: &mut Partition, verb: &str, argument: &str) -> Option<Str
         "set" => partition.configure(argument),
         "put" => argument.split(' ').for_each(|pair| put(partition, pair)),
         "fill" => argument.split(' ').for_each(|key| put(partition, &format!("{key}={}", "*".repeat(300 << 10)))),
+        "publish" => publish(partition, argument),
         "wait" => partition.wait(duration(argument)),
         "restart" => partition.restart(),
         "compact" | "truncate" => {
@@ -259,6 +282,11 @@ fn run_step(partition: &mut Partition, verb: &str, argument: &str) -> Option<Str
         "start" => return Some(partition.start_offset().to_string()),
         // The entries in the ledgers, without the compacted log.
         "stored" => return Some(partition.topic().log.ledger.chain().entries().to_string()),
+        // The messages in the compacted log.
+        "kept" => return Some(partition.topic().log.compacted.summary().map_or(0, |log| log.messages).to_string()),
+        "tombstones" => {
+            return Some(partition.fetch_all().iter().filter(|(.., value)| value.is_none()).count().to_string());
+        }
         "runs" => return Some(partition.topic().compaction.totals().succeeded.to_string()),
         "get" => {
             let value = partition.look_up(&argument.as_bytes()[..1]).unwrap_or_default();
@@ -318,20 +346,21 @@ fn a_changed_policy_applies_to_existing_records() {
 }
 
 #[test]
-fn a_record_without_a_key_is_refused_while_compaction_would_remove_it() {
+fn a_record_without_a_key_is_refused_only_under_kafkas_compact_policy() {
     let mut partition = Partition::new(false, "");
     let changes = [
         ("", Ok(0)),
         ("cleanup.policy=compact", Err(ErrorCode::Invalid)),
         ("cleanup.policy=compact,delete", Err(ErrorCode::Invalid)),
         ("cleanup.policy=delete", Ok(1)),
-        ("threshold=1", Err(ErrorCode::Invalid)),
+        ("threshold=1", Ok(2)),
+        ("cleanup.policy=compact", Err(ErrorCode::Invalid)),
     ];
     for (change, expected) in changes {
         partition.configure(change);
         assert_eq!(partition.produce(&Record { value: Some(b"v"), ..Record::default() }), expected, "{change}");
     }
-    assert_eq!(partition.produce(&Record { key: Some(b""), ..Record::default() }), Ok(2), "an empty key is a key");
+    assert_eq!(partition.produce(&Record { key: Some(b""), ..Record::default() }), Ok(3), "an empty key is a key");
 }
 
 #[test]

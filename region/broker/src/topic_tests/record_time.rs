@@ -95,6 +95,9 @@ fn every_order_of_timestamps_is_searched_exactly_also_after_restarts_deletions_a
         log.check(&format!("{order}, after a deletion"));
         log.broker.topic_op(TopicOp::Compact);
         log.broker.advance(Duration::from_secs(60));
+        log.check(&format!("{order}, compacted and retained"));
+        log.broker.set_policies(|policies| policies.retention = Some(Retention::new(0, 0)));
+        log.broker.advance(Duration::from_secs(120));
         log.records.retain(|record| record.offset >= log.next_offset - KEYS);
         log.append(2, time_of);
         log.check(&format!("{order}, compacted"));

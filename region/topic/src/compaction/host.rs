@@ -11,6 +11,7 @@ use compacted::{CompactedRead, Summary};
 use keys::{Engine, Ticket};
 use managed::{AttachmentRequest, ManagedLedger, Read};
 use subscription::env::SubId;
+use tenancy::CleanupPolicy;
 
 pub(super) struct TopicHost<'a, 'b> {
     pub log: &'a mut TopicLog,
@@ -37,6 +38,8 @@ impl keys::Host for TopicHost<'_, '_> {
             tombstone_ms: tombstone_ms.unwrap_or(0),
             kafka_tombstone_ms: tombstone_ms.unwrap_or(tenancy::KAFKA_TOMBSTONE_MS),
             has_byte_keys: self.log.settings.kafka_cleanup().is_some(),
+            // Not `is_kafka_compacted`, because a restore compacts without a threshold.
+            keeps_keyless: self.log.settings.kafka_cleanup().is_some_and(|own| own.policy != CleanupPolicy::Delete),
         }
     }
 

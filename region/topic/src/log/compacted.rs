@@ -27,6 +27,16 @@ impl TopicLog {
         self.cleanup_policy().is_some_and(|policy| policy != CleanupPolicy::Compact)
     }
 
+    /// The position up to which Kafka's consumers read the compacted log (`subscription::compacted_reads`).
+    pub(crate) fn kafka_horizon(&self) -> Option<Position> {
+        let horizon = self.compacted.horizon()?;
+        Some(if self.settings.is_kafka_compacted() {
+            horizon
+        } else {
+            horizon.min(self.ledger.chain().dropped_up_to())
+        })
+    }
+
     /// A share group does not read the compacted log, so it cannot start with values that only that log has.
     pub(crate) fn check_share_start(&self, start: StartAt) -> Result<(), BrokerError> {
         let dropped = self.ledger.chain().dropped_up_to();

@@ -94,7 +94,7 @@ impl RecordSearch {
             (self.at, self.min_ms) = (self.first, 0);
             self.skip_spans(log);
         }
-        self.horizon = log.compacted.horizon().filter(|horizon| *horizon > self.at);
+        self.horizon = log.kafka_horizon().filter(|horizon| *horizon > self.at);
         match self.horizon {
             _ if self.at >= self.last => TimeStep::Done(best),
             Some(_) => TimeStep::ReadCompacted(self.at.next()),
@@ -127,7 +127,7 @@ impl RecordSearch {
             if span.last <= self.at {
                 continue;
             }
-            let is_compacted = log.compacted.horizon() > Some(self.at);
+            let is_compacted = log.kafka_horizon() > Some(self.at);
             is_gap = span.after > self.at && (is_compacted || log.ledger.chain().next(self.at) <= span.after);
             if is_gap || (span.max_ms >= self.min_ms && self.is_better(span.max_ms, self.at.next())) {
                 until = if is_gap { span.after } else { span.last };
@@ -141,11 +141,11 @@ impl RecordSearch {
 
     /// Takes the result of a read; no entries mean that its log has none left. Returns false if the log does have some.
     pub(super) fn handle_entries(&mut self, entries: Vec<Entry>, now: Now, log: &mut TopicLog) -> bool {
-        if self.horizon.is_none() && log.compacted.horizon() > Some(self.at) {
+        if self.horizon.is_none() && log.kafka_horizon() > Some(self.at) {
             return true; // A compaction has ended meanwhile, so the read may have missed trimmed entries.
         }
         let end = match entries.last() {
-            Some(entry) => entry.position,
+            Some(entry) => entry.position.min(self.horizon.unwrap_or(Position::LATEST)),
             None if self.horizon.is_none() && log.ledger.chain().entries_after(self.at) > 0 => return false,
             None => self.horizon.unwrap_or(self.until),
         };

@@ -75,8 +75,7 @@ fn check_configs(
     env: &TopicEnv<'_>,
 ) -> Result<(), BrokerError> {
     let topic = &log.name;
-    let is_compacted = log.settings.policies.storage.compaction_threshold_bytes.is_some();
-    if is_compacted && request.highest_sequence_id == Some(HAS_KEYLESS_RECORD) {
+    if log.settings.is_kafka_compacted() && request.highest_sequence_id == Some(HAS_KEYLESS_RECORD) {
         let text = format!(
             "{topic} is compacted, and compaction removes records without a key; give every record a key, or set \
              cleanup.policy=delete"

@@ -7,7 +7,9 @@ use crate::log::TopicLog;
 use crate::replication::Replication;
 use crate::replication::links::filter::to_link_entries;
 use crate::replication::links::rates::charge_link;
-use crate::replication::links::{AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent};
+use crate::replication::links::{
+    AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent,
+};
 use crate::subscriptions::Subscriptions;
 use api::io::BrokerEffect;
 use base::{Effects, Mono, Now, Position, RegionName, RequestId};

@@ -33,8 +33,11 @@ impl Subscriptions {
         // A reader that was connected before a run gets the log's last message, or has it queued, also if that was removed.
         let newest = log.last_message_id();
         let reads_log = reader.is_some_and(|sub| {
-            sub.acks.compacted_view() < Some(newest.position)
-                && subscription::log_needed_after(sub, log.ledger.chain()).is_some()
+            let stays = subscription::log_needed_after(sub, log.ledger.chain()).is_some();
+            (stays && sub.acks.compacted_view() < Some(newest.position))
+                || (sub.consumers.read_by_offset()
+                    && log.ledger.chain().contains(newest.position)
+                    && log.kafka_horizon() < Some(newest.position))
         });
         let mut last = if reads_log { newest } else { last_message(reader.is_some(), log) };
         let acknowledged = reader.map(|sub| sub.acks.compacted_mark(&log.ledger));

@@ -23,11 +23,13 @@ struct Records<'a> {
     batch: Builder,
     head: &'a StoredHead,
     is_live: &'a dyn Fn(u32) -> bool,
+    is_compacted: bool,
     publish_time_ms: u64,
 }
 
-pub(super) fn convert(body: &Bytes, head: &StoredHead, is_live: &dyn Fn(u32) -> bool) -> Bytes {
-    let mut records = Records { batch: Builder::default(), head, is_live, publish_time_ms: head.broker_timestamp_ms };
+pub(super) fn convert(body: &Bytes, head: &StoredHead, is_live: &dyn Fn(u32) -> bool, is_compacted: bool) -> Bytes {
+    let mut records =
+        Records { batch: Builder::default(), head, is_live, is_compacted, publish_time_ms: head.broker_timestamp_ms };
     if records.push_entry(body).is_none() {
         records.batch = Builder::default();
         let properties = vec![property(UNREADABLE_FORMAT, head.format.number())];
@@ -91,11 +93,12 @@ impl Records<'_> {
         let key = message.partition_key.as_ref().filter(|_| !message.null_partition_key());
         let key = key.map(|key| decode_key(key.as_bytes(), message.partition_key_b64_encoded()));
         let time_ms = message.event_time.filter(|time| *time > 0).unwrap_or(self.publish_time_ms);
+        let is_tombstone = message.null_value() || (self.is_compacted && key.is_some() && payload.is_empty());
         self.batch.push(&Record {
             offset_delta: index,
             timestamp_ms: i64::try_from(time_ms).unwrap_or(i64::MAX),
             key: key.as_deref(),
-            value: (!message.null_value()).then_some(payload),
+            value: (!is_tombstone).then_some(payload),
             headers: message.properties.iter().map(|pair| (pair.key.as_bytes(), Some(pair.value.as_bytes()))).collect(),
         });
     }

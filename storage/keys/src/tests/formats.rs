@@ -56,6 +56,19 @@ fn a_restored_message_counts_for_the_region_that_it_names() {
 }
 
 #[test]
+fn messages_without_a_key_stay_if_the_topic_keeps_them() {
+    let mut world =
+        world_of([batch(1, MessageMetadata::default(), &["=x", "a=1", "=y"]), message("=z"), message("a=2")]);
+    world.topic.rules.keeps_keyless = true;
+    for has_byte_keys in [false, true] {
+        world.topic.rules.has_byte_keys = has_byte_keys;
+        world.compact().unwrap();
+        assert_eq!(world.compacted_messages(), ["=x", "=y", "=z", "a=2"]);
+        world.crash();
+    }
+}
+
+#[test]
 fn a_value_has_the_properties_and_times_of_its_message() {
     let (mut builder, properties) = (BatchBuilder::default(), vec![KeyValue { key: "p".into(), value: "q".into() }]);
     let partition_key = Some("k".to_owned());

@@ -75,6 +75,7 @@ pub(super) fn delivery_after(log_start: u64, consumer_id: u64, index: u64) -> Cl
         redeliveries: 0,
         live: Vec::new(),
         log_start,
+        is_compacted: false,
     }))
 }
 

@@ -11,7 +11,7 @@ use api::share_group::SHARE_CONSUMER;
 use base::TopicName;
 use bytes::BytesMut;
 use entry::EntryFormat;
-use entry::kafka::{Batch, Builder, Record, append_live};
+use entry::kafka::{Batch, Builder, Record, append_shared};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -138,7 +138,8 @@ impl Partition {
         for event in self.request(ClientRequest::Flow { consumer_id: 9, messages: 1_000 }) {
             let ClientEvent::Stored(stored) = event else { panic!("{event:?}") };
             let (offset, mut bytes) = (StoredHead::decode(&stored.data.head).unwrap().first_index(), BytesMut::new());
-            append_live(&stored.data, &stored.live, &mut bytes).unwrap();
+            let rest = append_shared(&stored.data, &stored.live, stored.is_compacted, &mut bytes).unwrap();
+            bytes.extend_from_slice(&rest);
             let batch = Batch::parse(&bytes).unwrap();
             let keep = |record: Record<'_>| {
                 fetched.push((offset, record.key.unwrap_or_default().to_vec(), record.value.map(<[u8]>::to_vec)));
