@@ -398,7 +398,8 @@ fn new_engine(log: &mut TopicLog, env: &TopicEnv<'_>) -> Box<Engine> {
 
 /// Creates the cursor before the first entry, and replies once it is durable.
 fn create_cursor(requester: AdminId, log: &mut TopicLog, env: &TopicEnv<'_>) {
-    let (ctx, properties) = (log.requests.context(SubId(0)), std::collections::BTreeMap::new());
+    let (ctx, properties) =
+        (log.requests.context(SubId(0)), [(host::REQUEST_PROPERTY.to_owned(), "1".to_owned())].into());
     log.cursor_replies.expect(ctx, MoveReply::Admin(requester));
     let start = Position::EARLIEST;
     log.compaction_cursor =

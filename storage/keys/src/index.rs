@@ -245,7 +245,7 @@ impl Index {
             } else {
                 return;
             };
-        let first = if io.horizon().is_some() { io.compacted_start() } else { io.host.log().chain().first() };
+        let first = first_kept(io);
         self.coverage.opaque.take_if(|(_, last)| *last < first);
         self.coverage.last_sealed.take_if(|last| *last < first);
         let pruning = Pruning {
@@ -286,6 +286,14 @@ impl Index {
             }
         }
     }
+}
+
+/// The position before which no value is kept. A first compaction starts after any freed ledger, which may have had newer values.
+fn first_kept(io: &Io<'_>) -> Position {
+    let (chain, summary) = (io.host.log().chain(), io.host.compacted());
+    let stored = if summary.is_some() { io.compacted_start() } else { chain.first() };
+    let has_values = summary.is_some_and(|summary| summary.entries > 0) || io.host.key_rules().has_hiding_cursor;
+    if has_values { stored } else { stored.max(chain.dropped_up_to().next()) }
 }
 
 /// The approximate size of the logs after a position.

@@ -31,6 +31,8 @@ pub struct KeyRules {
     pub has_byte_keys: bool,
     /// Messages without a key stay, unless they are Kafka records.
     pub keeps_keyless: bool,
+    /// An earlier version has compacted the log by acknowledging superseded messages, so a freed ledger had no latest value.
+    pub has_hiding_cursor: bool,
 }
 
 /// What a full merge drops.

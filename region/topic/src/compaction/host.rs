@@ -13,6 +13,9 @@ use managed::{AttachmentRequest, ManagedLedger, Read};
 use subscription::env::SubId;
 use tenancy::CleanupPolicy;
 
+/// Marks a cursor `__compaction` that only records a request for the first run.
+pub(super) const REQUEST_PROPERTY: &str = "requested";
+
 pub(super) struct TopicHost<'a, 'b> {
     pub log: &'a mut TopicLog,
     pub env: &'a mut TopicEnv<'b>,
@@ -34,12 +37,14 @@ impl keys::Host for TopicHost<'_, '_> {
 
     fn key_rules(&self) -> keys::KeyRules {
         let tombstone_ms = self.log.settings.kafka_cleanup().map(|cleanup| cleanup.tombstone_ms);
+        let cursor = self.log.compaction_cursor.and_then(|id| self.log.ledger.cursor(id));
         keys::KeyRules {
             tombstone_ms: tombstone_ms.unwrap_or(0),
             kafka_tombstone_ms: tombstone_ms.unwrap_or(tenancy::KAFKA_TOMBSTONE_MS),
             has_byte_keys: self.log.settings.kafka_cleanup().is_some(),
             // Not `is_kafka_compacted`, because a restore compacts without a threshold.
             keeps_keyless: self.log.settings.kafka_cleanup().is_some_and(|own| own.policy != CleanupPolicy::Delete),
+            has_hiding_cursor: cursor.is_some_and(|cursor| !cursor.properties().contains_key(REQUEST_PROPERTY)),
         }
     }
 

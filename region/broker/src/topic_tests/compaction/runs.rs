@@ -239,7 +239,7 @@ fn an_empty_topic_is_compacted_once_and_keeps_later_values() {
 }
 
 #[test]
-fn a_lookup_does_not_return_a_held_value_whose_successor_was_freed() {
+fn neither_a_lookup_nor_a_run_returns_a_held_value_whose_successor_was_freed() {
     use crate::topic_tests::delayed_backlog::{ack, received};
     let mut broker = fixture(|_| ());
     broker.connect(2);
@@ -250,4 +250,10 @@ fn a_lookup_does_not_return_a_held_value_whose_successor_was_freed() {
     ack(&mut broker, ids[1..].to_vec(), None);
     broker.advance(70 * SECOND);
     assert_eq!((get(&mut broker, "k"), get(&mut broker, "a")), (None, Some("5".to_owned())));
+    for _ in 0..2 {
+        broker.topic_op(TopicOp::Compact);
+        broker.advance(5 * SECOND);
+        assert_eq!(loaded(&mut broker).log.compacted.summary().unwrap().messages, 1);
+        assert_eq!((get(&mut broker, "k"), get(&mut broker, "a")), (None, Some("5".to_owned())));
+    }
 }
