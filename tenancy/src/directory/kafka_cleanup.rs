@@ -19,6 +19,8 @@ pub enum CleanupPolicy {
 pub struct KafkaCleanup {
     /// What a client has set. The compaction threshold decides whether the topic is compacted.
     pub policy: CleanupPolicy,
+    /// The policy is not just the default.
+    pub is_policy_set: bool,
     /// `delete.retention.ms`.
     pub tombstone_ms: u64,
     /// `min.compaction.lag.ms`.
@@ -51,6 +53,7 @@ impl KafkaCleanup {
             config("min.cleanable.dirty.ratio").parse().ok().filter(|ratio| (0.0..=1.0).contains(ratio));
         Self {
             policy,
+            is_policy_set: !config("cleanup.policy").is_empty(),
             tombstone_ms: number("delete.retention.ms", KAFKA_TOMBSTONE_MS),
             min_lag_ms: number("min.compaction.lag.ms", 0),
             max_lag_ms: number("max.compaction.lag.ms", u64::MAX),

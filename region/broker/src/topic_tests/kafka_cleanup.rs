@@ -217,9 +217,14 @@ const CHANGES: &[Case] = &[
         "put a=1; wait 2h; set cleanup.policy=compact retention.ms=60000; wait 30d; read a=1",
     ),
     (
-        "an admin's compaction is not undone",
+        "the default policy does not undo an admin's compaction",
+        "retention.ms=3600000",
+        "put a=1 a=2; compact; wait 30d; read a=2; set cleanup.policy=delete; wait 1m; read",
+    ),
+    (
+        "delete applies to a compacted log that it has not written, as after an upgrade or a restore",
         "cleanup.policy=delete retention.ms=3600000",
-        "put a=1 a=2; compact; wait 30d; read a=2",
+        "put a=1 a=2 =x; compact; restart; wait 50m; read a=1 a=2 =x; put b=1; wait 30m; read b=1; wait 1h; read; stored 0",
     ),
 ];
 

@@ -78,6 +78,9 @@ impl<'a> Cleanup<'a> {
         if policy == Some(CleanupPolicy::Delete) && summary.is_some_and(|summary| summary.entries == 0) {
             return Next::RemoveCompactedLog;
         }
+        if policy == Some(CleanupPolicy::Delete) && self.log.compacted_kafka_state().is_none() {
+            return Next::Run(Cause::Retention); // It finds the times that retention needs.
+        }
         let cleanable = self.cleanable();
         if self.is_retention_due(cleanable) {
             Next::Run(Cause::Retention)

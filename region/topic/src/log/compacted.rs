@@ -7,16 +7,18 @@ use base::{Now, Position};
 use compacted::{CompactedLog, CompactedRead, KafkaState, Submit};
 use managed::SetName;
 use subscription::env::SubId;
-use tenancy::CleanupPolicy;
+use tenancy::{CleanupPolicy, KafkaCleanup};
 
 impl TopicLog {
     /// Kafka's `cleanup.policy`, if it decides what the compacted log keeps. That is `Delete` only while a compacted log remains
-    /// from an earlier policy.
+    /// from an earlier policy or an admin's request. As a mere default, it does not apply to what an admin has compacted.
     pub(crate) fn cleanup_policy(&self) -> Option<CleanupPolicy> {
-        let policy = self.settings.kafka_cleanup()?.policy;
+        let KafkaCleanup { policy, is_policy_set, .. } = self.settings.kafka_cleanup()?;
         let has_threshold = self.settings.policies.storage.compaction_threshold_bytes.is_some();
         let applies = match policy {
-            CleanupPolicy::Delete => !has_threshold && self.compacted_kafka_state().is_some(),
+            CleanupPolicy::Delete => {
+                !has_threshold && self.compacted.summary().is_some_and(|log| is_policy_set || log.kafka.is_some())
+            }
             CleanupPolicy::Compact | CleanupPolicy::CompactAndDelete => has_threshold,
         };
         applies.then_some(policy)
