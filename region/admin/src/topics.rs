@@ -173,9 +173,12 @@ pub(crate) fn grow_partitions(context: &Context<'_>, call: Call) -> Next {
     let wanted = partitions_of(&call)?.partitions;
     crate::cluster::settings::check_partitions(context, wanted)?;
     crate::topics::subscriptions::of_first_partition(context, &topic.clone(), move |_, found| {
-        let added = (before..wanted).map(|index| topic.with_partition(index)).collect();
+        let added: Vec<_> = (before..wanted).map(|index| topic.with_partition(index)).collect();
+        let first = topic.with_partition(0);
         write_growth(topic, wanted, move |_, response| {
-            crate::topics::subscriptions::copy_to_partitions(added, found, response)
+            crate::topics::subscriptions::copy_to_partitions(added.clone(), found, move |context| {
+                state::compact_like(context, first, added, response)
+            })
         })
     })
 }

@@ -149,6 +149,19 @@ fn new_partitions_have_the_subscriptions_of_the_first_one() {
 }
 
 #[test]
+fn new_partitions_are_compacted_if_the_first_one_is() {
+    let mut fixture = Fixture::seeded();
+    let path = format!("{TP}/partitions");
+    fixture.ok(Put, &path, "1");
+    fixture.ok(Put, &format!("{TP}/subscription/s"), "");
+    fixture.ok(Post, &path, "2");
+    assert_eq!(fixture.get(&format!("{TP}-partition-1/compaction"))["status"], "NOT_RUN");
+    fixture.ok(Put, &format!("{TP}/compaction"), "");
+    fixture.ok(Post, &path, "3");
+    assert_ne!(fixture.get(&format!("{TP}-partition-2/compaction"))["status"], "NOT_RUN");
+}
+
+#[test]
 fn a_subscription_is_replicated_when_an_operator_says_so() {
     let mut fixture = with_topic();
     fixture.ok(Put, &format!("{TP}/subscription/s"), "");

@@ -121,6 +121,29 @@ pub(crate) fn compact(context: &Context<'_>, call: Call) -> Next {
     query_each(topics, TopicOp::Compact, |_| Ok(no_content()))
 }
 
+/// Compacts new partitions if only an admin's request has compacted the first one, so that they keep their values too.
+pub(crate) fn compact_like(
+    context: &Context<'_>,
+    first: TopicName,
+    added: Vec<TopicName>,
+    response: HttpResponse,
+) -> Next {
+    let directory = context.directory();
+    let has_threshold = directory.effective(&first).is_some_and(|own| own.storage.compaction_threshold_bytes.is_some());
+    if has_threshold || added.is_empty() || !first.is_persistent() || !directory.has_topic(&first) {
+        return Ok(Step::Reply(response));
+    }
+    Step::command(command(first, TopicOp::Compaction), move |_, reply| {
+        if matches!(reply, AdminReply::Compaction(CompactionStatus::NotRun)) {
+            return Ok(Step::Reply(response));
+        }
+        Step::commands(added.into_iter().map(|topic| command(topic, TopicOp::Compact)).collect(), |_, replies| {
+            crate::topics::subscriptions::check_all(replies, Some(FailureKind::AlreadyExists))?;
+            Ok(Step::Reply(response))
+        })
+    })
+}
+
 pub(crate) fn compaction(context: &Context<'_>, call: Call) -> Next {
     Step::command(command(unpartitioned(context, &call)?, TopicOp::Compaction), |_, reply| {
         let AdminReply::Compaction(status) = reply else { return Err(unexpected()) };

@@ -1,6 +1,5 @@
 //! Subscription endpoints: list, create, seek, delete. On a partitioned topic most apply to every partition.
 
-use crate::HttpResponse;
 use crate::handler::call::{Call, integer, read};
 use crate::handler::commands::{command, unexpected};
 use crate::handler::step::{Context, Next, Step};
@@ -107,8 +106,12 @@ pub(crate) fn of_first_partition(
     })
 }
 
-/// Creates subscriptions at the earliest position of new partitions, then responds.
-pub(crate) fn copy_to_partitions(topics: Vec<TopicName>, inherited: Vec<InheritedSub>, response: HttpResponse) -> Next {
+/// Creates subscriptions at the earliest position of new partitions, then continues.
+pub(crate) fn copy_to_partitions(
+    topics: Vec<TopicName>,
+    inherited: Vec<InheritedSub>,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
     let on_all = |op: &dyn Fn(&InheritedSub) -> Option<TopicOp>| -> Vec<AdminCommand> {
         let ops: Vec<TopicOp> = inherited.iter().filter_map(op).collect();
         topics.iter().flat_map(|topic| ops.iter().map(|op| command(topic.clone(), op.clone()))).collect()
@@ -121,9 +124,9 @@ pub(crate) fn copy_to_partitions(topics: Vec<TopicName>, inherited: Vec<Inherite
     let step = Step::commands(creations, move |_, replies| {
         // Consumers may have created them already.
         check_all(replies, Some(FailureKind::AlreadyExists))?;
-        Step::commands(marks, move |_, replies| {
+        Step::commands(marks, move |context, replies| {
             check_all(replies, None)?;
-            Ok(Step::Reply(response))
+            then(context)
         })
     })?;
     // The number of partitions is already stored: a redirected request would find none to add.
