@@ -243,6 +243,9 @@ pub struct PublishRequest {
 /// to and from older nodes, has no field for this.
 pub const ONLY_EXISTING: &str = "meridian.only-existing";
 
+/// Consumer metadata key: on an Exclusive subscription, read the compacted log in place of deleted ledgers.
+pub const WITH_COMPACTED: &str = "meridian.with-compacted";
+
 /// Consumer metadata key: deliver entries of other formats than Pulsar's as they are stored (`entry::tagged`), not converted.
 pub const STORED_FORMAT: &str = "meridian.stored-format";
 

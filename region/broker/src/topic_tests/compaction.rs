@@ -9,7 +9,7 @@ use base::SubscriptionName;
 use std::time::Duration;
 use wire::payload::BatchBuilder;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandGetLastMessageId, CommandSubscribe, MessageMetadata, SingleMessageMetadata};
+use wire::pulsar::{CommandGetLastMessageId, CommandSubscribe, KeyValue, MessageMetadata, SingleMessageMetadata};
 
 fn fixture() -> TestBroker {
     let mut broker = TestBroker::new(options(), |_| ());
@@ -72,6 +72,23 @@ fn read_compacted_gets_the_latest_value_of_each_key_and_later_messages() {
     broker.restart();
     assert_eq!(read(&mut broker, 6, read_compacted(6)), ["2 2", "6 2"]);
     assert_eq!(status(&mut broker), CompactionStatus::Done);
+}
+
+#[test]
+fn the_command_line_gets_retained_messages_and_compacted_values_in_place_of_deleted_ones() {
+    let mut broker = fixture();
+    put(&mut broker, 0, "a=1");
+    put(&mut broker, 1, "a=2");
+    compact(&mut broker);
+    let command = |conn| {
+        let metadata = vec![KeyValue { key: api::request::WITH_COMPACTED.to_owned(), value: String::new() }];
+        CommandSubscribe { metadata, durable: Some(false), read_compacted: None, ..read_compacted(conn) }
+    };
+    assert_eq!(read(&mut broker, 2, command(2)), ["0 1", "1 2"]);
+    broker.restart();
+    broker.topic_op(TopicOp::Stats);
+    broker.advance(Duration::from_secs(3_600));
+    assert_eq!(read(&mut broker, 3, command(3)), ["1 2"]);
 }
 
 #[test]

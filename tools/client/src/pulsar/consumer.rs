@@ -6,6 +6,7 @@ use super::pool::Pool;
 use super::{Incoming, MessageId, Received, server_error};
 use crate::access::{Caller, ServiceUrl};
 use crate::error::ClientError;
+use api::request::{ONLY_EXISTING, WITH_COMPACTED};
 use base::TopicName;
 use std::collections::{BTreeMap, VecDeque};
 use wire::payload::PayloadView;
@@ -302,7 +303,11 @@ fn subscribe_command(
     create: Create,
     request_id: u64,
 ) -> BaseCommand {
-    let only_existing = KeyValue { key: api::request::ONLY_EXISTING.to_owned(), value: "true".to_owned() };
+    let flags = [(ONLY_EXISTING, create == Create::Nothing), (WITH_COMPACTED, options.kind == SubType::Exclusive)];
+    let metadata = flags
+        .iter()
+        .filter(|(_, is_set)| *is_set)
+        .map(|(key, _)| KeyValue { key: (*key).to_owned(), value: "true".to_owned() });
     // A non-durable subscription has lost its position if the server closed its consumer.
     let resume_at = partition.last_received.filter(|_| !options.durable && partition.topic.is_persistent());
     let subscribe = CommandSubscribe {
@@ -315,7 +320,7 @@ fn subscribe_command(
         initial_position: Some(partition.from as i32),
         start_message_id: resume_at.map(|last| ack_id(MessageId { entry: last.entry.wrapping_add(1), ..last }, 0)),
         force_topic_creation: Some(create == Create::TopicAndSubscription),
-        metadata: if create == Create::Nothing { vec![only_existing] } else { Vec::new() },
+        metadata: metadata.collect(),
         ..CommandSubscribe::default()
     };
     subscribe.into()

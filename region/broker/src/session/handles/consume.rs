@@ -188,6 +188,9 @@ impl Consumers {
         if request.read_compacted {
             check_compacted(&name, request.sub_type)?;
         }
+        request.read_compacted |= request.sub_type == SubType::Exclusive
+            && name.is_persistent()
+            && request.metadata.contains_key(api::request::WITH_COMPACTED);
         let create = env.creation_rule(&name, request.create_topic, check)?;
         let schema = request.schema.take().filter(|schema| schema.r#type != schema::Type::AutoConsume as i32);
         let spec = Self::subscribe_spec(conn, request, &name, subscription, is_backup, env)?;
