@@ -191,7 +191,8 @@ pub fn retain(body: &[u8], keep: impl Fn(u32) -> bool) -> Result<Bytes, EntryErr
 /// # Errors
 /// As [`unpack`].
 pub fn extract(body: &[u8], keep: impl Fn(u32) -> bool) -> Result<(Bytes, u32), EntryError> {
-    let (batch, mut kept, mut count) = (Batch::parse(body)?, record_batch::Builder::default(), 0);
+    let batch = Batch::parse(body)?;
+    let (mut kept, mut count) = (batch.builder(), 0);
     batch.for_each(&batch.decompress()?, |mut record| {
         if keep(record.offset_delta) {
             (record.offset_delta, count) = (count, count + 1);

@@ -237,10 +237,14 @@ impl<'a> Batch<'a> {
         if records.is_empty() { Ok(()) } else { Err(PayloadError::BatchMismatch { messages: self.count }.into()) }
     }
 
+    /// An empty builder with the batch's timestamp type.
+    pub(crate) fn builder(&self) -> Builder {
+        Builder { timestamp_type: self.attributes & LOG_APPEND_TIME, ..Builder::default() }
+    }
+
     /// A builder with the records whose offset deltas pass `keep`. The batch's time stays, because compaction compares it.
     pub(crate) fn filter(&self, keep: impl Fn(u32) -> bool) -> Result<Builder, EntryError> {
-        let mut kept = Builder { max_timestamp_ms: Some(self.time_ms().cast_signed()), ..Builder::default() };
-        kept.timestamp_type = self.attributes & LOG_APPEND_TIME;
+        let mut kept = Builder { max_timestamp_ms: Some(self.time_ms().cast_signed()), ..self.builder() };
         self.for_each(&self.decompress()?, |record| {
             if keep(record.offset_delta) {
                 kept.push(&record);

@@ -271,6 +271,17 @@ mod tests {
     }
 
     #[test]
+    fn a_kafka_batch_keeps_its_append_time() {
+        let body = |count: u32| {
+            let mut batch = entry::kafka::Builder::default();
+            (0..count)
+                .for_each(|offset_delta| batch.push(&entry::kafka::Record { offset_delta, ..Default::default() }));
+            tagged::tag(EntryFormat::Kafka, count, &entry::kafka::with_append_time(&batch.finish(None), 1_000))
+        };
+        assert_eq!(live_part(body(3), &[0b110]), Ok(body(2)));
+    }
+
+    #[test]
     fn acknowledgements_in_a_batch_follow_its_live_messages() {
         let (ledger, live) = (LedgerId(3), vec![0b1_0110, 1]);
         let batches = [vec![0b1_1001], vec![0b1001], vec![-1, 1], vec![0b100]];
