@@ -22,11 +22,12 @@ mod tests;
 
 pub use steps::{Outcome, Step};
 
-use super::api::{Api, REQUESTS_MAX, entries};
+use super::api::{Api, REQUESTS_MAX, entries, strings};
 use super::pipeline::plan::{Change, Options};
 use super::{pipeline, yaml};
 use crate::admin::request::Request;
 use crate::http::encode;
+use crate::notice::Notice;
 use exit::Failure;
 use futures_util::{StreamExt, stream};
 use serde_json::json;
@@ -143,6 +144,7 @@ pub async fn plan_steps(api: &Api, file: &str, wanted: &Value) -> Result<Vec<Ste
 pub async fn plan_with_pipelines(api: &Api, file: &str, wanted: &Value, prune: bool) -> Result<Vec<Step>, Failure> {
     let pipelines = pipeline::chain::expand(&wanted["pipelines"]).map_err(|error| invalid_file(file, &[error]))?;
     let mut steps = Box::pin(plan_steps(api, file, wanted)).await?;
+    warn_of_local_retention(wanted, &steps);
     let directory = Path::new(file).parent().unwrap_or_else(|| Path::new(""));
     for pipeline in &pipelines {
         let creation = format!("namespace {}", pipeline.namespace);
@@ -154,6 +156,22 @@ pub async fn plan_with_pipelines(api: &Api, file: &str, wanted: &Value, prune: b
         }
     }
     Ok(steps)
+}
+
+/// Kafka's `retention.ms` reaches all regions, but an export shows it as a policy of this one.
+fn warn_of_local_retention(wanted: &Value, steps: &[Step]) {
+    for step in steps.iter().filter(|step| !step.from.is_null()) {
+        let name = step.description.strip_prefix("topic ").and_then(|rest| rest.strip_suffix(" retention"));
+        let Some(Ok(topic)) = name.filter(|name| !name.ends_with(" global")).map(base::TopicName::parse) else {
+            continue;
+        };
+        let namespace = &wanted["tenants"][topic.tenant().as_str()]["namespaces"][topic.namespace().local()];
+        if strings(&namespace["policies"]["replication"]).count() > 1 {
+            let text =
+                format!("the retention of {topic} changes only in this region: apply the file in the others too");
+            Notice::InputWarning(&text).emit();
+        }
+    }
 }
 
 fn invalid_file(file: &str, errors: &[String]) -> Failure {

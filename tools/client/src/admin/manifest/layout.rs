@@ -90,7 +90,7 @@ pub(super) const BINDING: Shape = record! {
 };
 const TOPIC: Shape = record! {
     "partitions" COUNT => Blank("0");
-    "properties" PROPERTIES;
+    "properties" Checked(kafka_configs_are_numbers, &PROPERTIES);
     "policies" Checked(retention_covers_quotas, &TOPIC_POLICIES);
     "globalPolicies" Checked(retention_covers_quotas, &Record(&[OF_BOTH, OF_TOPIC]));
     "schemas" List(&Checked(|given| schema(given).map(drop), &SCHEMA));
@@ -263,6 +263,17 @@ fn topic_filter(filter: &str) -> Validation {
     let mut grants = FilterGrants::default();
     grants.grant(FilterGrants::ANY_ROLE, filter, [].into());
     to_validation(grants.validate())
+}
+
+/// The server reads these properties as Kafka's configs, and would ignore a value with a unit.
+fn kafka_configs_are_numbers(properties: &Value) -> Validation {
+    let texts = properties.as_object().into_iter().flatten().filter_map(|(key, value)| Some((key, value.as_str()?)));
+    for (key, text) in texts.filter(|(key, _)| key.starts_with("kafka.")) {
+        if matches!(key.rsplit('.').next(), Some("ms" | "bytes")) && text.trim().parse::<i64>().is_err() {
+            return Err(format!("{key} is '{text}': write a whole number without a unit, as in Kafka"));
+        }
+    }
+    Ok(())
 }
 
 fn non_empty(name: &str) -> Validation {

@@ -61,6 +61,14 @@ fn equivalent_spellings_produce_no_steps() {
 }
 
 #[test]
+fn a_kafka_config_with_a_unit_is_an_error() {
+    let errors =
+        |value| read(&FILE, &file(&format!("topics: {{t: {{properties: {{kafka.segment.ms: {value}}}}}}}"))).err();
+    assert!(errors("7d").unwrap()[0].contains("without a unit"));
+    assert_eq!([errors("3600000"), errors("null")], [None, None]);
+}
+
+#[test]
 fn credentials_in_offload_policies_are_neither_printed_nor_a_difference() {
     let wanted =
         "policies: {offloadPolicies: {managedLedgerOffloadBucket: a, s3ManagedLedgerOffloadCredentialSecret: hidden}}";
