@@ -174,7 +174,7 @@ impl BackupJob<'_> {
                 missing.extend(Box::pin(self.add_logs_without_messages(&mut manifest.contents)).await?);
                 manifest.notes.extend(missing::texts(&missing));
                 manifest.notes.extend(Box::pin(self.region_notes(&manifest.contents.settings)).await?);
-                manifest.missing = Some(missing);
+                (manifest.missing, manifest.contents.defaults) = (Some(missing), self.region.defaults().await?);
                 self.catalog.check_presence(&manifest.contents, |_| false).await?;
                 return Ok(manifest);
             }

@@ -41,6 +41,9 @@ pub(super) struct Manifest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Contents {
     pub(super) settings: Settings,
+    /// The region's settings that decide which messages a topic without policies keeps. Only a super user can read them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) defaults: BTreeMap<String, String>,
     /// The tenants that the region encrypts at rest.
     pub(super) encrypted: BTreeSet<TenantName>,
     /// By topic (not by partition), in version order.

@@ -25,6 +25,14 @@ pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// Maximum concurrent small requests.
 pub(super) const REQUESTS_MAX: usize = 16;
+/// The settings that decide which messages are kept where no policy does.
+const DEFAULTS: [&str; 5] = [
+    "defaultRetentionTimeInMinutes",
+    "defaultRetentionSizeInMB",
+    "ttlDurationDefaultInSeconds",
+    "brokerServiceCompactionThresholdInBytes",
+    "brokerDeduplicationEnabled",
+];
 
 #[derive(Debug)]
 pub(super) struct Region {
@@ -150,6 +158,13 @@ impl Region {
             let Some(next) = info["nextPage"].as_str() else { return Ok(shape) };
             page = encode(next);
         }
+    }
+
+    /// The values of [`DEFAULTS`]; none if the caller is no super user.
+    pub(super) async fn defaults(&self) -> Result<BTreeMap<String, String>, Failure> {
+        let all = self.api.request("GET", "/admin/v2/brokers/configuration/runtime", None).await?.json();
+        let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        Ok(DEFAULTS.iter().filter_map(|name| Some(((*name).to_owned(), text(all.get(name)?)))).collect())
     }
 
     pub(super) async fn deduplicates(&self, topic: &TopicName) -> Result<bool, Failure> {

@@ -107,6 +107,7 @@ pub async fn restore(
         image.report(omitted);
     }
     image.drop_unused_table_subscriptions();
+    image.compare_defaults(&region.defaults().await?);
     image.notes.iter().for_each(|text| note(text));
     let Image { contents, flags, notes, missing, .. } = image;
     let (missing, unset_offsets) = (RefCell::new(missing::texts(&missing).into_iter().collect()), RefCell::default());

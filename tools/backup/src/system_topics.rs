@@ -46,7 +46,7 @@ pub(super) fn omissions<'a>(topics: impl IntoIterator<Item = &'a TopicName>, rea
         let data = match ServiceTopic::of(topic) {
             _ if is_amqp_state(topic) => "AMQP exchanges, bindings and queue declarations",
             Some(ServiceTopic::State(_)) => "MQTT sessions and retained messages",
-            Some(ServiceTopic::Data(_)) => &format!("messages in {}", topic.local()),
+            Some(ServiceTopic::Data(_)) => "messages of delayed AMQP exchanges",
             _ if is_catalog(topic) => "connectors, table settings, functions and packages",
             _ => return None,
         };

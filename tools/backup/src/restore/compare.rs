@@ -10,7 +10,7 @@ use super::surplus::unset_surplus;
 use super::{Restorer, schemas};
 use crate::cut::LogSnapshot;
 use crate::groups::{self, Commits};
-use crate::manifest::Log;
+use crate::manifest::{Log, Segment};
 use crate::options::Existing;
 use crate::reader::Reader;
 use crate::region::{Region, has_compaction, in_topic, path_of, subscriptions};
@@ -169,6 +169,11 @@ async fn compare_log(
     }
     if log.compacted && !has_compaction(&region.api, topic).await? {
         comparison.differences.push("it is not compacted".to_owned());
+    }
+    // Tombstones after the horizon could have removed all values.
+    let has_values = log.pieces.iter().any(Segment::is_sparse) && log.pieces.last().map(Segment::end) <= log.horizon;
+    if has_values && snapshot.compaction.is_some_and(|compaction| compaction.entries == 0) {
+        comparison.differences.push("its compacted log has no values".to_owned());
     }
     if let Some((producer, id)) = snapshot.forgotten(&log.sequence_ids).first()
         && region.deduplicates(topic).await?

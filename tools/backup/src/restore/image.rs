@@ -140,6 +140,19 @@ impl Image {
         }
     }
 
+    /// Reports the defaults of the source that differ from those of the target.
+    pub(super) fn compare_defaults(&mut self, target: &BTreeMap<String, String>) {
+        let differences = self.contents.defaults.iter().filter_map(|(name, was)| {
+            target.get(name).filter(|is| *is != was).map(|is| format!("{name} was {was} and is {is}"))
+        });
+        let differences = differences.collect::<Vec<_>>().join(", ");
+        if !differences.is_empty() {
+            let effect =
+                "topics without their own retention, TTL, compaction or deduplication policy can lose messages";
+            self.report(vec![Omission::general(format!("this region has other defaults ({differences}): {effect}"))]);
+        }
+    }
+
     /// Adapts the image to region `own`, which knows the regions `known` and has the settings `found`.
     pub(super) fn adapt_to_region(&mut self, own: &str, known: &BTreeSet<&str>, found: &Settings) {
         let settings = &mut self.contents.settings;
@@ -224,6 +237,18 @@ mod tests {
         let of_a = Some(vec![Omission::of(&topic("a"), "a note".to_owned())]);
         assert_eq!(["acme", "acme/orders/a", "acme/orders/b"].map(|part| count(of_a.clone(), part)), [1, 1, 0]);
         assert_eq!([count(Some(Vec::new()), "acme"), count(None, "acme")], [0, 1]);
+    }
+
+    #[test]
+    fn other_defaults_in_the_target_are_reported() {
+        let defaults =
+            |minutes: &str| BTreeMap::from([("defaultRetentionTimeInMinutes".to_owned(), minutes.to_owned())]);
+        for (target, missing) in [(defaults("0"), 1), (defaults("-1"), 0), (BTreeMap::new(), 0)] {
+            let mut image = image();
+            image.contents.defaults = defaults("-1");
+            image.compare_defaults(&target);
+            assert_eq!(image.missing.len(), missing, "{target:?}");
+        }
     }
 
     #[test]

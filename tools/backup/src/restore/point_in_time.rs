@@ -31,22 +31,47 @@ pub(super) fn image(base: Option<Manifest>, later: Vec<Manifest>, at_ms: u64) ->
     };
     let mut image = Image { flags: format!("--at {moment}"), ..Image::of(first) };
     image.notes.push(acknowledged);
+    image.notes.push(format!("a transaction that was open at {moment} and committed later is restored in part"));
     for manifest in later {
+        image.report(omissions(&image.contents, &manifest.contents, at_ms));
         image.missing.extend(manifest.omissions());
         image.notes.extend(manifest.notes);
-        let has_gap =
-            |(name, log): &(&TopicName, &Log)| log.created_ms <= at_ms && has_gap(image.contents.logs.get(name), log);
-        let gaps = manifest.contents.logs.iter().filter(has_gap).map(|(name, log)| {
-            let values =
-                if log.compacted { ", so keys can have older values, and deleted keys can be back" } else { "" };
-            let text = format!("{name} lacks the messages that were published and trimmed between two backups{values}");
-            Omission::of(name, text)
-        });
-        let gaps = gaps.collect();
-        image.report(gaps);
         add(&mut image.contents, manifest.contents, at_ms);
     }
     Some(image).filter(|image| has_base || !image.contents.logs.is_empty())
+}
+
+/// What happened between two backups and cannot be restored as of that time.
+fn omissions(earlier: &Contents, later: &Contents, at_ms: u64) -> Vec<Omission> {
+    let mut missing = Vec::new();
+    let existed = |log: &&Log| log.created_ms <= at_ms;
+    for (name, log) in later.logs.iter().filter(|(_, log)| existed(log)) {
+        let before = earlier.logs.get(name).filter(|before| before.created_ms == log.created_ms);
+        if has_gap(before, log) {
+            let values =
+                if log.compacted { ", so keys can have older values, and deleted keys can be back" } else { "" };
+            let text = format!("{name} lacks the messages that were published and trimmed between two backups{values}");
+            missing.push(Omission::of(name, text));
+        }
+        if log.start.is_some() && log.start.as_ref() != before.and_then(|before| before.start.as_ref()) {
+            let text = format!("records of {name} were deleted between two backups, at an unknown time: they are back");
+            missing.push(Omission::of(name, text));
+        }
+        let known = before.map(|before| before.delay_edits.as_slice()).unwrap_or_default();
+        if log.delay_edits.iter().any(|edit| known.binary_search(edit).is_err()) {
+            let text = format!(
+                "delayed messages of {name} were cancelled or rescheduled between two backups, at unknown times"
+            );
+            missing.push(Omission::of(name, text));
+        }
+    }
+    for name in earlier.logs.keys().filter(|name| later.logs.get(*name).filter(existed).is_none()) {
+        let text = format!(
+            "{name} is not in the next backup: it lacks the messages that were published after the earlier one"
+        );
+        missing.push(Omission::of(name, text));
+    }
+    missing
 }
 
 /// Whether entries after the end of `earlier` were trimmed before `later` was copied.
@@ -132,6 +157,9 @@ fn continue_log(own: &mut Log, later: Log, at_ms: u64) {
     // The later backup has the rest of the transactions that the earlier one excludes.
     own.excluded = later.excluded;
     let end = own.pieces.last().map(Segment::end);
+    // Like the settings of a new topic, the state of a new delayed message is that of the later backup.
+    own.delay_edits.extend(later.delay_edits.into_iter().filter(|(at, _)| Some(*at) > end));
+    own.delay_edits.sort_by_key(|(at, _)| *at);
     let new = later.pieces.into_iter().filter(|segment| Some(segment.end()) > end && segment.earliest_ms <= at_ms);
     own.pieces.extend(new.map(|segment| Segment { until_ms: Some(at_ms), ..segment }));
     for (name, subscription) in later.subscriptions {
@@ -182,6 +210,17 @@ mod tests {
             assert!(found.contents.logs[&topic("t")].compacted);
             assert_eq!(found.notes.concat().contains("deleted keys can be back"), has_gap, "{:?}", found.notes);
         }
+    }
+
+    #[test]
+    fn a_new_message_stays_cancelled_and_changes_at_unknown_times_are_reported() {
+        let (old, new) = (segment(7, 0, 1), segment(7, 1, 1));
+        let base = manifest(1_000, [("deleted", log(5, [])), ("same", log(5, [])), ("t", log(5, [old.clone()]))]);
+        let edited = Log { delay_edits: vec![(old.end(), None), (new.end(), None)], ..log(5, [old, new.clone()]) };
+        let found = image(Some(base), vec![manifest(2_000, [("same", log(5, [])), ("t", edited)])], 1_500).unwrap();
+        assert_eq!(found.contents.logs[&topic("t")].delay_edits, [(new.end(), None)]);
+        let reported: Vec<_> = found.missing.into_iter().map(|omission| omission.topic.unwrap()).collect();
+        assert_eq!(reported, [topic("t"), topic("deleted")]);
     }
 
     #[test]
