@@ -18,6 +18,8 @@ pub(crate) const SCHEMA_BYTES_MAX: usize = 512 << 10;
 const HEAD_BYTES_MAX: usize = 32 << 10;
 /// All comparisons of one request; one unit is about one byte parsed.
 const CHECK_WORK_MAX: usize = 128 << 20;
+/// The property of a schema's metadata that has the number of its version.
+const VERSION_PROPERTY: &str = "confluent:version";
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -55,6 +57,25 @@ impl Submission {
             Ok(Reference { name: name.clone(), subject: subject.clone(), id: found.id })
         };
         given.iter().map(resolve).collect()
+    }
+
+    /// Takes the metadata and the rules that it omits from the previous version. Returns whether there were any.
+    fn inherit(&mut self, previous: &Definition) -> bool {
+        let mut has_inherited = false;
+        for (key, own) in [("metadata", &mut self.metadata), ("ruleSet", &mut self.rule_set)] {
+            if own.is_none() {
+                *own = previous.contract.get(key).and_then(|text| serde_json::from_str(text).ok());
+                has_inherited |= own.is_some();
+            }
+        }
+        has_inherited
+    }
+
+    /// Updates the version number in its metadata. Returns whether that has one.
+    fn renumber(&mut self, number: u32) -> bool {
+        let properties = self.metadata.as_mut().and_then(|metadata| metadata.get_mut("properties"));
+        let version = properties.and_then(|properties| properties.get_mut(VERSION_PROPERTY));
+        version.map(|version| *version = number.to_string().into()).is_some()
     }
 
     /// Validates the schema, and converts it to the form that is stored.
@@ -143,12 +164,26 @@ pub(crate) fn lookup(registry: &Registry, request: &Request) -> Result<Value, Er
 
 pub(crate) fn register(registry: &mut Registry, request: &Request) -> Result<Value, Error> {
     request.check_subject()?;
-    let (subject, given, normalize) = (&request.subject, request.json::<Submission>()?, normalizes(registry, request));
-    let (definition, parsed) = given.define(registry, normalize)?;
+    let (subject, mut given, normalize) =
+        (&request.subject, request.json::<Submission>()?, normalizes(registry, request));
+    let (mut definition, parsed) = given.define(registry, normalize)?;
     let [id, number] = [given.id, given.version].map(|given| given.filter(|given| *given > 0).map(i32::unsigned_abs));
-    if let Some(known) =
-        find_same(registry, request, &definition, false).filter(|known| id.is_none_or(|id| id == known.id))
+    let find = |definition: &Definition| {
+        find_same(registry, request, definition, false).filter(|known| id.is_none_or(|id| id == known.id))
+    };
+    let (mut known, inherits_metadata) = (find(&definition), given.metadata.is_none());
+    // An import has an id, and is stored as it is.
+    if known.is_none()
+        && id.is_none()
+        && registry.latest(subject).is_some_and(|latest| given.inherit(&latest.definition))
     {
+        (definition, _) = given.define(registry, normalize)?;
+        known = find(&definition);
+        if inherits_metadata && given.renumber(registry.subjects.next_number(subject)) {
+            (definition, _) = given.define(registry, normalize)?;
+        }
+    }
+    if let Some(known) = known {
         return read::show(registry, request, known);
     }
     let mut new = registry.next_version(subject, definition);

@@ -180,6 +180,28 @@ fn metadata_is_returned_and_not_needed_for_a_lookup() {
     assert_eq!(region.call(Endpoint::Lookup, "s", &json!({ "schema": "\"int\"" })).unwrap()["metadata"], metadata);
 }
 
+#[test]
+fn a_version_inherits_the_metadata_and_the_rules_that_it_omits() {
+    let metadata = |version: &str| json!({ "properties": { "confluent:version": version, "owner": "ann" } });
+    let [old, new] = ["old", "new"].map(|name| json!({ "domainRules": [{ "name": name }] }));
+    let mut region = Region::default();
+    region.call(Endpoint::SetConfig, "s", &json!({ "compatibility": "NONE" })).unwrap();
+    let cases = [
+        (json!({ "schema": "\"int\"", "metadata": metadata("1"), "ruleSet": old }), metadata("1"), &old),
+        (json!({ "schema": "\"long\"" }), metadata("2"), &old),
+        (json!({ "schema": "\"long\"", "ruleSet": new }), metadata("3"), &new),
+        (json!({ "schema": "\"float\"", "metadata": {} }), json!({}), &new),
+    ];
+    for (number, (body, metadata, rules)) in (1..).zip(cases) {
+        let shown = region.call(Endpoint::Register, "s", &body).unwrap();
+        assert_eq!((&shown["version"], &shown["metadata"], &shown["ruleSet"]), (&json!(number), &metadata, rules));
+        assert_eq!(region.call(Endpoint::Register, "s", &body), Ok(shown), "a repetition adds no version");
+    }
+    region.call(Endpoint::SetMode, "s?force", &json!({ "mode": "IMPORT" })).unwrap();
+    let imported = region.call(Endpoint::Register, "s", &json!({ "schema": "\"double\"", "id": 7 })).unwrap();
+    assert_eq!(imported.get("ruleSet"), None);
+}
+
 /// What a successful request about `t-value` does to a topic with this schema from a Pulsar client.
 fn topic_change(existing: &Value, endpoint: Endpoint, schema: &Value) -> Option<Schema> {
     let (schema_data, kind) = (Bytes::from(existing.to_string()), wire::pulsar::schema::Type::Avro);
