@@ -81,6 +81,37 @@ fn json_schema_verdicts() {
 }
 
 #[test]
+fn keywords_beside_a_reference_count_unless_the_draft_ignores_them() {
+    let template = "{'$defs':{'s':{'type':'string'},'t':{'type':'string','minLength':1}},%}";
+    let cases = [
+        ("'$ref':'#/$defs/s'", "'$ref':'#/$defs/s','title':'t'", true, true),
+        ("'$ref':'#/$defs/s'", "'$ref':'#/$defs/s','maxLength':3", false, true),
+        ("'$ref':'#/$defs/s','maxLength':3", "'$ref':'#/$defs/s','maxLength':4", true, false),
+        ("'$ref':'#/$defs/s','maxLength':3", "'$ref':'#/$defs/t','maxLength':3", false, true),
+        ("'$ref':'#/$defs/t'", "'$ref':'#/$defs/s','minLength':1,'type':'string'", true, true),
+        ("'$ref':'unknown'", "'$ref':'other'", false, false),
+    ];
+    assert_verdicts(Format::Json, template, &cases);
+    let draft_7 = template.replace('%', "'$schema':'http://json-schema.org/draft-07/schema#','$ref':'#/$defs/s'%");
+    assert_verdicts(Format::Json, &draft_7, &[("", ",'maxLength':3", true, true)]);
+}
+
+#[test]
+fn a_property_is_compared_with_the_patterns_that_match_its_name() {
+    let (named, pattern) = ("'properties':{'a1':{'type':'integer'}}", "'patternProperties':{'^a':{'type':'number'}}");
+    let both = format!("{named},{pattern}");
+    let cases = [
+        (named, pattern, true, false),
+        (named, &pattern.replace("^a", "^b"), false, false),
+        (named, &both.replace("number", "string"), false, false),
+        (pattern, &both, false, true),
+        (pattern, &both.replace("a1", "b1"), true, false),
+        (&both.replace("^a", "^(?!b)"), &both.replace("^a", "^(?!b)"), true, true),
+    ];
+    assert_verdicts(Format::Json, "{'additionalProperties':false,%}", &cases);
+}
+
+#[test]
 fn protobuf_verdicts() {
     let cases = [
         ("int32 a = 1;", "int64 b = 1; string c = 2;", true, true),

@@ -4,6 +4,7 @@
 
 use super::{JsonSchema, LOWER_BOUNDS, Node, TYPES, UPPER_BOUNDS, one_or_many};
 use crate::format::items;
+use regex::bytes::{Regex, RegexBuilder};
 use schemas::Budget;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -26,8 +27,37 @@ const FIXED: [&str; 12] = [
     "unevaluatedItems",
     "$dynamicRef",
 ];
+/// The other keywords that restrict values, besides the bounds.
+const RESTRICTING: [&str; 19] = [
+    "type",
+    "const",
+    "enum",
+    "allOf",
+    "anyOf",
+    "oneOf",
+    "required",
+    "properties",
+    "patternProperties",
+    "additionalProperties",
+    "dependencies",
+    "dependentRequired",
+    "dependentSchemas",
+    "items",
+    "prefixItems",
+    "uniqueItems",
+    "multipleOf",
+    "exclusiveMinimum",
+    "exclusiveMaximum",
+];
+const REST: &str = "additionalProperties";
+/// The size of a compiled pattern, and the cost of compiling one.
+const PATTERN_BYTES_MAX: usize = 32 << 10;
+/// The cost of matching one byte of a name against the largest pattern.
+const MATCH_WORK: usize = 256;
 
 type Pair = (*const Value, *const Value, Option<&'static str>);
+/// With its compiled `patternProperties`.
+type Object<'a, 'p> = (Node<'a>, &'p [(Regex, Node<'a>)]);
 type Verdict = Result<(), String>;
 
 pub(super) fn check(reader: &JsonSchema, writer: &JsonSchema, budget: &mut Budget) -> Verdict {
@@ -63,6 +93,14 @@ impl<'a> Node<'a> {
             Value::Array(_) => (self.list("items"), self.get("additionalItems")),
             _ => (self.list("prefixItems"), self.get("items")),
         }
+    }
+
+    /// Whether keywords beside its `$ref` restrict it further. Drafts 4 to 7 ignore them.
+    fn extends_reference(self, schema: &JsonSchema) -> bool {
+        let draft = schema.documents.get(self.document).and_then(|(_, root)| root["$schema"].as_str());
+        let mut keywords = RESTRICTING.iter().chain(&FIXED).chain(&LOWER_BOUNDS).chain(&UPPER_BOUNDS);
+        !draft.is_some_and(|uri| uri.starts_with("http://json-schema.org/draft-0"))
+            && keywords.any(|key| self.value.get(key).is_some())
     }
 
     fn has_type(self, name: &str) -> bool {
@@ -120,14 +158,22 @@ impl<'a> Checker<'a> {
             self.budget.spend(target.len() * schema.documents.len());
             schema.resolve(node.document, target)
         };
-        match (follow(self.reader, reader), follow(self.writer, writer)) {
+        let (read, written) = (follow(self.reader, reader), follow(self.writer, writer));
+        match (
+            read.filter(|_| !reader.extends_reference(self.reader)),
+            written.filter(|_| !writer.extends_reference(self.writer)),
+        ) {
             (None, None) => (),
             (read, written) => return self.accepts(read.unwrap_or(reader), written.unwrap_or(writer), only),
         }
-        let (options, cases, parts) = (reader.alternatives(), writer.alternatives(), writer.list("allOf"));
-        let conditions = reader.list("allOf");
+        // A reference with other keywords counts as a member of `allOf`.
+        let members = |node: Node<'a>, target: Option<Node<'a>>| [node.list("allOf"), Vec::from_iter(target)].concat();
+        let (conditions, parts) = (members(reader, read), members(writer, written));
+        let (options, cases) = (reader.alternatives(), writer.alternatives());
         self.budget.spend(options.len() + cases.len() + parts.len() + conditions.len());
         let own = self.keywords(reader, writer, only).and_then(|()| {
+            let reference = &reader.value["$ref"];
+            require(reference.is_null() || read.is_some() || *reference == writer.value["$ref"], "$ref")?;
             conditions.iter().try_for_each(|condition| self.accepts(*condition, writer, only))?;
             let is_covered = options.is_empty()
                 || (!cases.is_empty() && cases.iter().all(|case| self.covers(&options, *case, only)))
@@ -156,7 +202,7 @@ impl<'a> Checker<'a> {
         require(TYPES.iter().all(|name| !writes(name) || reader.has_type(name)), "type")?;
         let (read, written) = (reader.value, writer.value);
         bounds(read, written)?;
-        for key in FIXED.into_iter().chain(["$ref"]).filter(|key| !read[key].is_null()) {
+        for key in FIXED.into_iter().filter(|key| !read[key].is_null()) {
             self.budget.spend(read[key].to_string().len());
             require(read[key] == written[key], key)?;
         }
@@ -181,28 +227,17 @@ impl<'a> Checker<'a> {
     }
 
     fn object(&mut self, reader: Node<'a>, writer: Node<'a>) -> Verdict {
-        const REST: &str = "additionalProperties";
         let needed = items(&reader.value["required"]).iter().filter(|name| {
             self.budget.spend(16 + name.as_str().map_or(0, str::len));
             reader.value["properties"][name.as_str().unwrap_or_default()].get("default").is_none()
         });
         let needed: Vec<Value> = needed.cloned().collect();
         require(self.is_subset(&needed, items(&writer.value["required"])), "required")?;
-        for key in ["properties", "patternProperties"] {
-            let removed = writer.keys(key).filter(|name| reader.value[key].get(name).is_none());
-            for name in reader.keys(key).chain(removed) {
-                self.budget.spend(name.len());
-                let of = |node: Node<'a>| {
-                    if node.value[key][name].is_null() { node.get(REST) } else { node.get(key).get(name) }
-                };
-                self.accepts(of(reader), of(writer), None).map_err(|reason| match of(writer).value {
-                    Value::Null => format!(
-                        "/{key}/{name:.100}: the writer allows any value here, as it does not set \"{REST}\" to false"
-                    ),
-                    _ => format!("/{key}/{name:.100}{reason}"),
-                })?;
-            }
+        if reader.keys("properties").chain(writer.keys("properties")).next().is_some() {
+            let (read, written) = (self.patterns(reader), self.patterns(writer));
+            self.members("properties", (reader, &read), (writer, &written))?;
         }
+        self.members("patternProperties", (reader, &[]), (writer, &[]))?;
         for key in ["dependencies", "dependentRequired", "dependentSchemas"] {
             for name in reader.keys(key) {
                 self.budget.spend(PAIR_WORK + name.len());
@@ -217,12 +252,62 @@ impl<'a> Checker<'a> {
         self.accepts(reader.get(REST), writer.get(REST), None).map_err(|reason| format!("/{REST}{reason}"))
     }
 
+    /// Compares each name under `key` that either object has.
+    fn members(&mut self, key: &'static str, reader: Object<'a, '_>, writer: Object<'a, '_>) -> Verdict {
+        let ((reader, read_patterns), (writer, written_patterns)) = (reader, writer);
+        let removed = writer.keys(key).filter(|name| reader.value[key].get(name).is_none());
+        for name in reader.keys(key).chain(removed) {
+            let patterns = read_patterns.len() + written_patterns.len();
+            self.budget.spend((1 + name.len()) * (1 + patterns * MATCH_WORK));
+            require(!self.budget.is_spent(), key)?;
+            let guarantees = schemas_of(writer, key, name, written_patterns);
+            for condition in schemas_of(reader, key, name, read_patterns) {
+                let mut verdict = Ok(());
+                for guarantee in &guarantees {
+                    verdict = self.accepts(condition, *guarantee, None).map_err(|reason| match guarantee.value {
+                        Value::Null => {
+                            format!(": the writer allows any value here, as it does not set \"{REST}\" to false")
+                        }
+                        _ => reason,
+                    });
+                    if verdict.is_ok() || self.budget.is_spent() {
+                        break;
+                    }
+                }
+                verdict.map_err(|reason| format!("/{key}/{name:.100}{reason}"))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The `patternProperties` of an object, without those that `regex` cannot compile.
+    fn patterns(&mut self, object: Node<'a>) -> Vec<(Regex, Node<'a>)> {
+        let compile = |pattern: &String| {
+            self.budget.spend(PATTERN_BYTES_MAX + pattern.len() * MATCH_WORK);
+            if self.budget.is_spent() {
+                return None;
+            }
+            let mut builder = RegexBuilder::new(pattern);
+            let regex = builder.unicode(false).size_limit(PATTERN_BYTES_MAX).dfa_size_limit(PATTERN_BYTES_MAX).build();
+            Some((regex.ok()?, object.get("patternProperties").get(pattern)))
+        };
+        object.keys("patternProperties").filter_map(compile).collect()
+    }
+
     fn is_subset(&mut self, some: &[Value], all: &[Value]) -> bool {
         let mut texts = |values: &[Value]| -> BTreeSet<String> {
             values.iter().map(Value::to_string).inspect(|text| self.budget.spend(16 + text.len())).collect()
         };
         texts(some).is_subset(&texts(all))
     }
+}
+
+/// The schemas that apply to a member: its own and those of matching patterns, or else that of additional properties.
+fn schemas_of<'a>(object: Node<'a>, key: &str, name: &str, patterns: &[(Regex, Node<'a>)]) -> Vec<Node<'a>> {
+    let own = Some(object.get(key).get(name)).filter(|own| !own.value.is_null());
+    let matching = patterns.iter().filter(|(regex, _)| regex.is_match(name.as_bytes())).map(|(_, schema)| *schema);
+    let schemas: Vec<_> = own.into_iter().chain(matching).collect();
+    if schemas.is_empty() { vec![object.get(REST)] } else { schemas }
 }
 
 fn bounds(reader: &Value, writer: &Value) -> Verdict {
