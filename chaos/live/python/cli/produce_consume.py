@@ -117,6 +117,12 @@ def check_partitions(client):
     cli("produce", "parts")
     waiting.finish()
 
+    waiting = Terminal("consume", "parts", "-n", 1)
+    waiting.expect("waiting for new messages")
+    cli("admin", "topics", "update-partitioned-topic", "parts", "--partitions", 13, server=ADMIN_URL)
+    cli("produce", "parts-partition-12", "-m", "in the added partition")
+    assert "in the added partition" in waiting.finish()
+
 
 def check_several_topics():
     for topic in ("eu-1", "eu-2", "not-eu-1"):

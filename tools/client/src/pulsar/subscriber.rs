@@ -1,13 +1,15 @@
-//! A consumer of several topics and topic patterns, which also subscribes to topics that are created later.
+//! A consumer of several topics and topic patterns, which also subscribes to topics and partitions that are created later.
 
 use super::connection::unexpected;
 use super::consumer::Create;
+use super::pool::{Layout, is_throttled};
 use super::{Consumer, ConsumerOptions, Received};
 use crate::access::{Caller, ServiceUrl};
 use crate::clock;
 use crate::error::ClientError;
 use base::{Domain, NamespaceName, TopicName};
 use regex::Regex;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use wire::pulsar::CommandGetTopicsOfNamespace;
 use wire::pulsar::base_command::Command;
@@ -106,6 +108,8 @@ pub struct Subscriber {
     patterns: Vec<TopicPattern>,
     /// Named topics that do not exist yet.
     awaited: Vec<String>,
+    /// Named topics that have partitions, with their number.
+    partitioned: BTreeMap<String, usize>,
     next_discovery: Instant,
 }
 
@@ -124,7 +128,7 @@ impl Subscriber {
         let mut consumer = Consumer::connect(url, caller, options).await?;
         // A matching topic may be deleted at any time.
         consumer.survives_close = !patterns.is_empty();
-        let (mut found, mut awaited) = (Subscribed::default(), Vec::new());
+        let (mut found, mut awaited, mut partitioned) = (Subscribed::default(), Vec::new(), BTreeMap::new());
         for topic in topics {
             let layout = consumer.pool.layout(&topic, !waits_for_missing).await?;
             found.missing.extend(layout.was_missing.then(|| topic.clone()));
@@ -133,6 +137,7 @@ impl Subscriber {
                 consumer.pool.any().server_of(&topic).await?;
                 awaited.push(topic);
             } else {
+                partitioned.extend(partition_count(&topic, &layout));
                 found.topics.extend(layout.topics);
             }
         }
@@ -148,7 +153,10 @@ impl Subscriber {
         consumer.subscribe(named, options.from, Create::TopicAndSubscription).await?;
         consumer.subscribe(matched, options.from, Create::Subscription).await?;
         consumer.record_start().await?;
-        Ok((Self { consumer, patterns, awaited, next_discovery: clock::now() + DISCOVERY_INTERVAL }, found))
+        Ok((
+            Self { consumer, patterns, awaited, partitioned, next_discovery: clock::now() + DISCOVERY_INTERVAL },
+            found,
+        ))
     }
 
     /// Connects and subscribes again, and follows a redirect to another region.
@@ -167,7 +175,8 @@ impl Subscriber {
     pub async fn next(&mut self, limit: Option<Duration>) -> Result<Option<Received>, ClientError> {
         let mut deadline = limit.and_then(|limit| clock::now().checked_add(limit));
         loop {
-            let (now, is_watching) = (clock::now(), !(self.patterns.is_empty() && self.awaited.is_empty()));
+            let is_watching = !(self.patterns.is_empty() && self.awaited.is_empty() && self.partitioned.is_empty());
+            let now = clock::now();
             if is_watching && now >= self.next_discovery {
                 Box::pin(self.discover()).await?;
                 // Subscribing is not time spent waiting for a message.
@@ -184,17 +193,32 @@ impl Subscriber {
         }
     }
 
-    /// Subscribes to new topics. They are read from the start, since all their messages are newer than this consumer.
+    /// Subscribes to new topics and partitions. They are read from the start, since all their messages are newer than this consumer.
     async fn discover(&mut self) -> Result<(), ClientError> {
         let (mut topics, mut awaited) = (Vec::new(), Vec::new());
         for topic in &self.awaited {
             match self.consumer.pool.layout(topic, false).await? {
                 layout if layout.was_missing => awaited.push(topic.clone()),
-                layout => topics.extend(layout.topics),
+                layout => {
+                    self.partitioned.extend(partition_count(topic, &layout));
+                    topics.extend(layout.topics);
+                }
             }
         }
         self.consumer.subscribe(&topics, InitialPosition::Earliest, Create::TopicAndSubscription).await?;
         self.awaited = awaited;
+        for (topic, count) in &mut self.partitioned {
+            let added = match self.consumer.pool.layout(topic, false).await {
+                Ok(layout) => layout.topics.into_iter().skip(*count).collect::<Vec<_>>(),
+                // The next round asks again.
+                Err(error) if is_throttled(&error) => continue,
+                Err(error) => return Err(error),
+            };
+            if !added.is_empty() {
+                self.consumer.subscribe(&added, InitialPosition::Earliest, Create::TopicAndSubscription).await?;
+                *count += added.len();
+            }
+        }
         for pattern in &self.patterns {
             let topics = pattern.list(&mut self.consumer).await?;
             self.consumer.subscribe(&topics, InitialPosition::Earliest, Create::Subscription).await?;
@@ -202,6 +226,12 @@ impl Subscriber {
         self.next_discovery = clock::now() + DISCOVERY_INTERVAL;
         Ok(())
     }
+}
+
+/// `None` unless `topic` names a partitioned topic as a whole.
+fn partition_count(topic: &str, layout: &Layout) -> Option<(String, usize)> {
+    let is_partitioned = layout.topics.first().is_some_and(|first| first.to_string() != topic);
+    is_partitioned.then(|| (topic.to_owned(), layout.topics.len()))
 }
 
 #[cfg(test)]
