@@ -5,7 +5,7 @@
 
 mod render;
 
-use base::Rng;
+use base::{Rng, TopicName};
 use client::clock;
 use client::notice::Notice;
 use client::pulsar::{ConsumerOptions, Reconnector, Selection, Subscribed, Subscriber, TopicPattern, full_topic};
@@ -90,6 +90,11 @@ impl ConsumeArgs {
         self.subscription.is_none() && term::is_terminal()
     }
 
+    /// Whether it uses the durable subscription `meridian-cli` without having named it.
+    fn subscribes_implicitly(&self) -> bool {
+        self.subscription.is_none() && !self.is_quick_look() && !self.non_durable
+    }
+
     fn options(&self) -> ConsumerOptions {
         let subscription = match (&self.subscription, self.is_quick_look(), self.kind) {
             (Some(name), ..) => name.clone(),
@@ -112,7 +117,7 @@ impl ConsumeArgs {
     fn selection(&self) -> Result<Selection, Failure> {
         let mut selection = Selection {
             waits_for_missing: self.is_quick_look(),
-            detects_existing: self.from.is_some() && term::has_terminal_notes(),
+            detects_existing: self.subscribes_implicitly() || (self.from.is_some() && term::has_terminal_notes()),
             ..Selection::default()
         };
         for topic in &self.topics {
@@ -205,7 +210,14 @@ fn explain_start(args: &ConsumeArgs, options: &ConsumerOptions, found: &Subscrib
     if args.pattern && found.topics.is_empty() {
         terminal_note("no topic matches yet; a pattern must match the whole name, as in 'orders-.*'");
     }
-    if found.existed {
+    if args.subscribes_implicitly() && !found.existed && found.topics.iter().any(TopicName::is_persistent) {
+        Notice::Note(&format!(
+            "created the durable subscription {DEFAULT_SUBSCRIPTION}: messages that it acknowledges can be deleted, and it keeps \
+             all others until `meridian admin topics unsubscribe`; to only look at a topic, pass --non-durable"
+        ))
+        .emit();
+    }
+    if found.existed && args.from.is_some() {
         terminal_note(&format!(
             "subscription {} already exists and continues where it stopped, so --from has no effect on it; use another name \
              with -s, or move it with `meridian admin topics reset-cursor`",

@@ -238,7 +238,8 @@ def check_scripts():
         assert [message["payload"] for run in runs for message in run] == list(range(1, 11)), runs
         assert stats(kind)["subscriptions"]["s"]["msgBacklog"] == 0
 
-    assert b"no message within 200ms" in cli("consume", "script", "--timeout", "200ms", code=1).stderr
+    creating = cli("consume", "script", "--timeout", "200ms", code=1).stderr
+    assert b"no message within 200ms" in creating and b"created the durable subscription meridian-cli" in creating, creating
     cli("produce", "script", "-n", 2, "-m", "kept")
     first = cli("consume", "script", "-n", 1, "-o", "long")
     assert re.fullmatch(rb"\S+ \d+:0:-1 key=- from=\S+ kept\n", first.stdout) and not first.stderr, first
