@@ -130,7 +130,7 @@ def is_the_same(source, old, target, new, tenant):
     assert payloads(new, f"{tenant}/orders/once") == numbered(0, 8)
     versions = [message._message.int_schema_version() for message in read(new, f"{tenant}/orders/typed")]
     named = [target.http("GET", f"/admin/v2/schemas/{tenant}/orders/typed/schema/{version}")["data"] for version in versions]
-    assert versions == [0, 2] and [json.loads(text)["name"] for text in named] == ["Old", "New"], (versions, named)
+    assert versions == [2, 4] and [json.loads(text)["name"] for text in named] == ["Old", "New"], (versions, named)
     for name, schema in OTHER_SCHEMAS.items():
         shown = target.http("GET", f"/admin/v2/schemas/{tenant}/orders/{name}/schema")
         assert {"type": shown["type"], "schema": shown["data"]} == schema, shown

@@ -84,7 +84,29 @@ def changed_delays(source, target):
     )
 
 
+def times_and_sequence_ids(source, target):
+    """Deduplication knows a producer whose messages are trimmed, and a seek finds a message by its publish time."""
+    furnish(source, "once/jobs")
+    source.http("POST", "/admin/v2/namespaces/once/jobs/deduplication", True)
+    client, admin = source.client(), path("once/jobs/t")
+    client.create_producer("once/jobs/t", producer_name="gone").send(b"trimmed", sequence_id=4)
+    source.http("DELETE", f"{admin}/truncate")
+    source.http("PUT", f"{admin}/subscription/s")
+    producer = client.create_producer("once/jobs/t")
+    producer.send(b"before")
+    between_ms = int(time.time() * 1000) + 1
+    until("the clock has advanced", lambda: time.time() * 1000 > between_ms + 1)
+    producer.send(b"after")
+    Operator([source], f"{FOLDER}/backups").backup()
+    Operator([target], f"{FOLDER}/backups").restore("--tenant", "once")
+    target.http("PUT", f"{admin}/unload")
+    client = target.client()
+    assert client.create_producer("once/jobs/t", producer_name="gone").last_sequence_id() == 4
+    target.http("POST", f"{admin}/subscription/s/resetcursor/{between_ms}")
+    assert client.subscribe("once/jobs/t", "s").receive(30_000).data() == b"after"
+
+
 if __name__ == "__main__":
     os.environ["MERIDIAN_TOPICS__LEDGER_MAX_ENTRIES"] = "4"
     servers = [KafkaServer(f"{FOLDER}/{name}") for name in ("source", "target")]
-    run_checks([pulsar_topics, kafka_topics, changed_delays, policies], servers, *servers)
+    run_checks([pulsar_topics, kafka_topics, changed_delays, times_and_sequence_ids, policies], servers, *servers)

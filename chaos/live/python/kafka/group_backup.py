@@ -3,7 +3,7 @@
 import random
 import sys
 
-from backups import Operator
+from backups import Operator, ended, payloads
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import ConfigResource
 from kafka_clients import TIMEOUT, Clients, KafkaServer, result, run_checks, values
@@ -79,6 +79,49 @@ def aborted(source, target, clients):
     check_restore(source, target, "payments", [5, 10, 15, 23])
 
 
+def half_a_transaction(source, target, clients):
+    """The backup waits for a transaction, which then writes after the end of the backup and commits."""
+    for topic in ("debits", "credits"):
+        clients.create(topic)
+    producer = clients.producer({"transactional.id": "transfer"})
+    producer.init_transactions(TIMEOUT)
+    producer.begin_transaction()
+    producer.produce("debits", b"debit")
+    assert producer.flush(TIMEOUT) == 0
+    clients.send("debits", [{"value": b"plain"}])
+    place = f"{sys.argv[1]}/transfers"
+    running = Operator([source], place).start("backup", "--fail-on-missing")
+    assert "waiting" in running.stderr.readline()
+    producer.produce("credits", b"credit")
+    producer.commit_transaction(TIMEOUT)
+    ended(running)
+    for tenant, expected in (("during", [b"plain"]), ("after", [b"debit", b"plain", b"credit"])):
+        only = ["--only", "public/default/debits", "--only", "public/default/credits"]
+        Operator([target], place).restore("--into", tenant, *only)
+        client = target.client()
+        restored = [payloads(client, f"{tenant}/default/{topic}-partition-0") for topic in ("debits", "credits")]
+        assert restored[0] + restored[1] == expected, (tenant, restored)
+        client.close()
+        Operator([source], place).backup()
+
+
+def group_with_members(source, target, clients):
+    clients.create("busy")
+    clients.send("busy", values(3))
+    with clients.consumer("running") as consumer:
+        consumer.commit(offsets=[TopicPartition("busy", 0, 2)], asynchronous=False)
+    place, new = f"{sys.argv[1]}/backups", Clients(target.ports["kafka"])
+    Operator([source], place).backup()
+    new.create("other")
+    with new.consumer("running") as member:
+        member.subscribe(["other"])
+        until("the group has a member", lambda: member.poll(0.1) or member.assignment(), TIMEOUT)
+        flags = ["--only", "public/default/busy", "--existing", "keep"]
+        Operator([target], place).refused("group running was not set to offset 2", "restore", *flags)
+    assert len(new.read("busy")) == 3
+
+
 if __name__ == "__main__":
     servers = [KafkaServer(sys.argv[1], name) for name in ("east", "north")]
-    run_checks([trimmed, compacted, aborted], servers, *servers, Clients(servers[0].ports["kafka"]))
+    checks = [trimmed, compacted, aborted, half_a_transaction, group_with_members]
+    run_checks(checks, servers, *servers, Clients(servers[0].ports["kafka"]))

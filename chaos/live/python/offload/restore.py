@@ -99,6 +99,7 @@ def lose_a_region():
             publish(client, topic, numbered(first, first + 10, size), batching_enabled=False)
             east.http("PUT", f"{path(topic)}/unload")
         admin(east, "tenants", "rotate-key", "bank")
+    east.http("PUT", f"{path(TOPICS[1])}/subscription/billing")
     Operator([east], str(FOLDER / "backups")).backup("--tenant", "acme", "--without", "acme/orders")
     offload(east, [*TOPICS, SECRET, TYPED])
     history = {topic: described(read(client, topic)) for topic in (*TOPICS, SECRET)}
@@ -128,6 +129,7 @@ def borrow_with_the_same_ids(history):
     report = restore(east)
     assert all(one["keepsIds"] and one["newLedgers"] for one in report["topics"]) and len(report["topics"]) == 6, report
     assert [waiting.receive(30_000).data() for _ in range(30)] == numbered(0, 30)
+    assert report["missing"] == [] and east.stats(f"persistent://{TOPICS[1]}")["subscriptions"]["billing"]["msgBacklog"] == 30
     assert east.http("GET", f"{path(TOPICS[3])}/retention") == FOREVER
     assert east.http("GET", f"{path('acme/orders/split')}/partitions")["partitions"] == 3
     assert read(client, TYPED, schema=AvroSchema(Order))[0].value().number == 7
@@ -165,6 +167,8 @@ def own_with_new_ids(history):
     damaged.write_bytes(whole[:-1])
     plan = restore(north, "--dry-run", "--only", TOPICS[0], code=1)
     assert new_ledgers(plan) == {TOPICS[0]: 2} and damaged.name in plan["problems"][0] and "gap" in plan["notes"][1], plan
+    damaged.unlink()
+    assert restore(north, "--dry-run", "--only", TOPICS[0], "--fail-on-missing", code=1)["missing"]
     damaged.write_bytes(whole)
     assert "whole namespaces" in restore(north, "--take-ownership", "--only", TOPICS[0], code=2)
 

@@ -1,5 +1,6 @@
 """A restore brings back MQTT sessions, retained messages and permissions, and AMQP bindings and queue contents."""
 
+import json
 import sys
 
 from backups import Operator
@@ -54,8 +55,9 @@ def back_up(source, _target):
         until("the acknowledgement is stored", lambda: backlog(source, "invoices", "amqp") == 2)
         publisher.publish("to/d1", b"recent")
         operator(source).backup("--tenant", "acme")
-    notes = operator(source, "boss").start("backup", "--tenant", "acme").communicate(timeout=120)[1]
-    assert f"retained messages of {SOURCE} are left out" in notes and "AMQP exchanges" in notes, notes
+        boss = operator(source, "boss")
+        said = boss.refused(f"retained messages of {SOURCE} are left out", "backup", "--tenant", "acme", "--fail-on-missing")
+    assert "AMQP" not in said, said
 
 
 def check_contents(server, namespace):
@@ -69,6 +71,10 @@ def check_contents(server, namespace):
         assert payloads in ([b"in the state", *[b"recent"] * copies, b"new"] for copies in (1, 2)), payloads
         other.subscribe("config")
         assert [(message.payload, message.retain) for message in other.take(1)] == [(b"kept", True)]
+    check_queue(server, namespace)
+
+
+def check_queue(server, namespace):
     channel = amqp(server, namespace)
     channel.basic_publish("orders", "paid.us", "new", mandatory=True)
     assert [body for _, _, body in amqp_take(channel, "invoices", 3)] == [b"held", b"ready", b"new"]
@@ -84,6 +90,13 @@ def into_another_tenant(source, _target):
     check_contents(source, "copy/iot")
 
 
+def by_a_tenant_admin(source, _target):
+    source.http("PUT", "/admin/v2/tenants/own", {"allowedClusters": [source.name], "adminRoles": ["boss"]})
+    report = json.loads(operator(source, "boss").do("restore", "--into", "own", "--existing", "keep", "--json"))
+    assert len(report["missing"]) == 1 and "MQTT sessions" in report["missing"][0], report
+    check_queue(source, "own/iot")
+
+
 def verified_with_running_services(source, target):
     until("the state has the messages", lambda: backlog(source, "mqtt", "mqtt") == 0)
     operator(source).backup("--tenant", "acme")
@@ -96,4 +109,5 @@ if __name__ == "__main__":
     servers = [Server(FOLDER, name, "--config", KEYS.config(f"{FOLDER}/auth.toml")) for name in ("east", "north")]
     for one in servers:
         one.token = KEYS.token("admin")
-    run_checks([back_up, into_another_region, into_another_tenant, verified_with_running_services], servers, *servers)
+    checks = [back_up, into_another_region, into_another_tenant, by_a_tenant_admin, verified_with_running_services]
+    run_checks(checks, servers, *servers)
