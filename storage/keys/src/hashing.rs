@@ -4,6 +4,7 @@
 
 use crate::memtable::Memtable;
 use crate::message::{Decoded, Unreadable};
+use crate::resolve::KeyRules;
 use crate::row::{Domain, EntryInfo, KeyHash, KeyRow, Kind, Row, Seed, hash};
 use crate::stored::Coverage;
 use base::{Position, RegionId};
@@ -22,8 +23,7 @@ const MESSAGE_COST: usize = 64;
 pub(crate) struct Hashing {
     pub seed: Seed,
     pub region: RegionId,
-    /// [`crate::KeyRules::keeps_keyless`].
-    pub keeps_keyless: bool,
+    pub rules: KeyRules,
     pub memtable: Memtable,
     pub coverage: Coverage,
     /// Bytes read or decompressed.
@@ -86,7 +86,8 @@ impl Hashing {
         if metadata.marker_type.is_some() {
             return Ok(());
         }
-        let keeps_keyless = self.keeps_keyless && !decoded.is_kafka;
+        let keeps_keyless = self.rules.keeps_keyless && !decoded.is_kafka;
+        let is_in_order = self.rules.has_one_writer && decoded.is_kafka && has_origin_offset(&entry.data.head);
         if decoded.is_batch() {
             for (message, index) in decoded.batch(&mut self.bytes)?.zip(0..) {
                 let message = message?;
@@ -95,7 +96,7 @@ impl Hashing {
                 if let Some(key) = single.partition_key.as_deref().filter(|_| is_live) {
                     let hash = self.hash_key(key, single.partition_key_b64_encoded());
                     let kind = kind(decoded.deletes_key(&message));
-                    let row = KeyRow::message(hash, kind, Some(index), published);
+                    let row = KeyRow::message(hash, kind, Some(index), published).with_in_order(is_in_order);
                     let row =
                         if decoded.is_kafka && kind == Kind::Tombstone { row.into_kafka_tombstone() } else { row };
                     rows.push(row.0);
@@ -133,6 +134,13 @@ impl Hashing {
         let decoded = if is_binary && self.coverage.has_byte_keys { STANDARD.decode(key).ok() } else { None };
         hash(self.seed, Domain::Key, decoded.as_deref().unwrap_or(key.as_bytes()))
     }
+}
+
+/// Whether an entry has the same offset here as in its origin, which the head of a replicated Kafka batch has in place of a sequence id.
+fn has_origin_offset(head: &[u8]) -> bool {
+    StoredHead::decode_with_dedup_key(head).is_ok_and(|(head, key)| {
+        head.origin.is_none() || key.is_some_and(|key| key.highest_sequence_id == head.first_index())
+    })
 }
 
 /// A number for the region that a message itself names as its origin, as a restored one does. It differs from `publisher`, the

@@ -211,8 +211,8 @@ impl Index {
         let last = entries.last().map_or(limit, |entry| entry.position.min(limit));
         entries.retain(|entry| entry.position <= last && !io.host.is_aborted(entry.position));
         let (seed, region, coverage) = (self.seed, io.host.region(), self.coverage);
-        let keeps_keyless = io.host.key_rules().keeps_keyless;
-        let hashing = Hashing { seed, region, keeps_keyless, memtable: self.active.clone(), coverage, bytes: 0 };
+        let rules = io.host.key_rules();
+        let hashing = Hashing { seed, region, rules, memtable: self.active.clone(), coverage, bytes: 0 };
         self.scan = Scan::Hashing(io.spawn(Task::Scan, move || hashing.run(&entries, last)));
         Ok(())
     }

@@ -3,8 +3,12 @@
 //! Within one origin region, log order decides. Between origins, the later publish time wins, and then the higher region number.
 //! The time of an origin is the maximum over its messages of that key, so a clock that steps back cannot reorder them.
 //!
+//! The timestamps of Kafka records are often event times, which say nothing about the order of writes. So while one region at a time
+//! publishes, a record is *in order* if it has the same offset here as in its origin, and then supersedes all earlier ones in the
+//! log. Only records that a failover has displaced are left to their times.
+//!
 //! **Invariants**
-//! - I1  the result does not depend on how the messages of different origins interleave, or on which rows were merged first.
+//! - I1  the result does not depend on which rows were merged first, nor on how concurrent messages of different origins interleave.
 //! - I2  a partial merge keeps a row per origin, because older rows of that origin may raise its time. Only a full merge, which
 //!   sees every row, drops losers, tombstones and chunks.
 //! - I3  every chunk of the winner is kept, and so are recent chunks of a message that is not complete yet.
@@ -31,6 +35,8 @@ pub struct KeyRules {
     pub has_byte_keys: bool,
     /// Messages without a key stay, unless they are Kafka records.
     pub keeps_keyless: bool,
+    /// Only the namespace's primary region accepts producers.
+    pub has_one_writer: bool,
     /// An earlier version has compacted the log by acknowledging superseded messages, so a freed ledger had no latest value.
     pub has_hiding_cursor: bool,
 }
@@ -144,10 +150,11 @@ impl Resolver {
             self.latest.sort_unstable_by_key(|row| row.0);
             return self.latest.drain(..).for_each(keep); // I2
         };
-        if let Some(winner) = winner_of(self.latest.drain(..)).filter(|winner| pruning.keeps(*winner)) {
+        if let Some(winner) = winner_of(&self.latest).filter(|winner| pruning.keeps(*winner)) {
             self.winner = Some(winner.position());
             keep(pruning.stamp(winner));
         }
+        self.latest.clear();
     }
 
     /// I3
@@ -168,7 +175,7 @@ impl Resolver {
 pub(crate) fn latest_of(rows: &[KeyRow]) -> Option<KeyRow> {
     let mut latest = Vec::new();
     rows.iter().filter(|row| row.kind().is_some()).for_each(|row| add_message(&mut latest, *row));
-    winner_of(latest.into_iter())
+    winner_of(&latest)
 }
 
 /// I1
@@ -182,6 +189,11 @@ fn add_message(latest: &mut Vec<KeyRow>, row: KeyRow) {
     }
 }
 
-fn winner_of(latest: impl Iterator<Item = KeyRow>) -> Option<KeyRow> {
-    latest.max_by_key(|row| (row.time_ms(), row.origin()))
+fn winner_of(latest: &[KeyRow]) -> Option<KeyRow> {
+    let in_order = latest.iter().filter(|row| row.is_in_order()).map(|row| row.location()).max();
+    latest
+        .iter()
+        .copied()
+        .filter(|row| Some(row.location()) >= in_order)
+        .max_by_key(|row| (row.time_ms(), row.origin()))
 }

@@ -2,7 +2,7 @@
 //!
 //! A row is `[hash, hash, info, ledger, entry, time]`. The info word of a message has its kind in bits 0–1, its batch index plus
 //! one in bits 2–15 and its origin region in bits 16–23. A tombstone has bit 24 set if it is a Kafka record, and the time of its
-//! first compaction in bits 25–62, in Unix seconds. The info word of a chunk has bit 63 set, so the chunks of a key follow its
+//! first compaction in bits 25–61, in Unix seconds. Bit 62 marks a message that is in order (`resolve`). The info word of a chunk has bit 63 set, so the chunks of a key follow its
 //! messages; bit 0 marks a last chunk, and bits 24–62 identify the chunked message.
 
 use base::{LedgerId, Position, RegionId};
@@ -17,6 +17,7 @@ pub(crate) const ROW_BYTES: usize = size_of::<Row>();
 pub(crate) type KeyHash = [u64; 2];
 
 const CHUNK: u64 = 1 << 63;
+const IN_ORDER: u64 = 1 << 62;
 const KAFKA_TOMBSTONE: u64 = 1 << 24;
 const COMPACTED_SHIFT: u32 = 25;
 
@@ -118,6 +119,16 @@ impl KeyRow {
         self
     }
 
+    pub(crate) fn with_in_order(mut self, is_in_order: bool) -> Self {
+        self.0[2] |= if is_in_order { IN_ORDER } else { 0 };
+        self
+    }
+
+    /// For a message: whether it supersedes all earlier ones in the log, whatever their origins and times.
+    pub(crate) fn is_in_order(self) -> bool {
+        self.0[2] & IN_ORDER != 0
+    }
+
     pub(crate) fn into_kafka_tombstone(mut self) -> Self {
         self.0[2] |= KAFKA_TOMBSTONE;
         self
@@ -130,12 +141,12 @@ impl KeyRow {
 
     /// When a tombstone was first compacted, rounded up to a second.
     pub(crate) fn compacted_ms(self) -> Option<u64> {
-        Some((self.0[2] >> COMPACTED_SHIFT) * 1_000).filter(|time_ms| *time_ms > 0)
+        Some(((self.0[2] & !IN_ORDER) >> COMPACTED_SHIFT) * 1_000).filter(|time_ms| *time_ms > 0)
     }
 
     pub(crate) fn with_compacted_ms(mut self, time_ms: u64) -> Self {
-        let other_bits = self.0[2] & ((1 << COMPACTED_SHIFT) - 1);
-        self.0[2] = other_bits | (time_ms.div_ceil(1_000) << COMPACTED_SHIFT & !CHUNK);
+        let other_bits = self.0[2] & (IN_ORDER | ((1 << COMPACTED_SHIFT) - 1));
+        self.0[2] = other_bits | (time_ms.div_ceil(1_000) << COMPACTED_SHIFT & !(CHUNK | IN_ORDER));
         self
     }
 

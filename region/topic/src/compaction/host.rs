@@ -2,8 +2,8 @@
 
 use crate::TopicEnv;
 use crate::compaction::trigger::Trigger;
-use crate::log::TopicLog;
 use crate::log::completion::Completion;
+use crate::log::{TopicLog, origin_offset};
 use api::io::BrokerEffect;
 use api::job::Job;
 use base::{Mono, Now, Position, RegionId};
@@ -44,6 +44,7 @@ impl keys::Host for TopicHost<'_, '_> {
             has_byte_keys: self.log.settings.kafka_cleanup().is_some(),
             // Not `is_kafka_compacted`, because a restore compacts without a threshold.
             keeps_keyless: self.log.settings.kafka_cleanup().is_some_and(|own| own.policy != CleanupPolicy::Delete),
+            has_one_writer: origin_offset::has_one_writer(self.log, self.env.core),
             has_hiding_cursor: cursor.is_some_and(|cursor| !cursor.properties().contains_key(REQUEST_PROPERTY)),
         }
     }

@@ -29,7 +29,10 @@ pub(crate) fn of_head(head: &[u8]) -> Option<u64> {
 /// The lowest offset for a message that is published here. The only writer skips the offsets that a former one has used up.
 pub(crate) fn lowest_own(log: &TopicLog, core: &BrokerContext) -> u64 {
     let end = log.state.offsets.as_ref().map_or(0, |map| map.remote_end());
-    let is_only_writer =
-        || core.primary_record(log.name.namespace()).is_some_and(|record| record.publishers == Publishers::Home);
-    if end > log.state.next_index && is_only_writer() { end } else { 0 }
+    if end > log.state.next_index && has_one_writer(log, core) { end } else { 0 }
+}
+
+/// Whether only the primary region of the topic's namespace accepts producers.
+pub(crate) fn has_one_writer(log: &TopicLog, core: &BrokerContext) -> bool {
+    core.primary_record(log.name.namespace()).is_some_and(|record| record.publishers == Publishers::Home)
 }

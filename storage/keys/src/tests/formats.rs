@@ -2,12 +2,13 @@
 
 use super::world::{World, batch, compressed, message, single, stored, text_of};
 use crate::{GRACE_MS, LookupError, Unreadable};
-use base::EntryData;
+use base::{EntryData, Position, RegionId};
 use bytes::Bytes;
 use entry::{EntryFormat, kafka, plain};
 use std::time::Duration;
 use wire::payload::{BatchBuilder, build_body};
 use wire::pulsar::{CompressionType, EncryptionKeys, KeyValue, MessageMetadata, SingleMessageMetadata};
+use wire::stored::{DedupKey, Origin, StoredHead};
 
 fn world_of(entries: impl IntoIterator<Item = EntryData>) -> World {
     let mut world = World::new(1, 1 << 20);
@@ -179,6 +180,35 @@ fn a_kafka_batch_keeps_its_format_and_only_null_deletes() {
     let bytes = batch.decompress().unwrap();
     batch.for_each(&bytes, |record| kept.push(record)).unwrap();
     assert_eq!((&data.head, &kept[..]), (&original.head, &records[2..3]));
+}
+
+/// A Kafka record at `offset`. One of region 2 has the offset that it has there, too.
+fn kafka_at(offset: u64, origin_offset: Option<u64>, timestamp_ms: i64, value: &[u8]) -> EntryData {
+    let mut batch = kafka::Builder::default();
+    batch.push(&kafka::Record { timestamp_ms, key: Some(b"k"), value: Some(value), ..Default::default() });
+    let origin = origin_offset.map(|_| Origin { region: RegionId(2), position: Position::EARLIEST });
+    let key = origin_offset.map(|highest_sequence_id| DedupKey { highest_sequence_id, producer: "" });
+    let (format, mut head) = (EntryFormat::Kafka, bytes::BytesMut::new());
+    StoredHead { format, broker_timestamp_ms: 1, index: offset, messages: 1, origin }.encode_with(None, key, &mut head);
+    EntryData::new(head.freeze(), batch.finish(None))
+}
+
+#[test]
+fn with_one_writer_the_later_kafka_record_wins_unless_a_failover_has_displaced_it() {
+    // The second record has the older timestamp.
+    let cases = [
+        ("the new primary after a switchover", true, [Some(0), None], "second"),
+        ("the former primary", true, [None, Some(1)], "second"),
+        ("a lost region's record arrives late", true, [None, Some(0)], "first"),
+        ("every region publishes", false, [Some(0), None], "first"),
+    ];
+    for (case, has_one_writer, [first, second], expected) in cases {
+        let mut world = world_of([kafka_at(0, first, 2_000, b"first"), kafka_at(1, second, 1_000, b"second")]);
+        world.topic.rules.has_one_writer = has_one_writer;
+        assert_eq!(world.get("k").as_deref(), Some(expected), "{case}");
+        world.compact().unwrap();
+        assert_eq!(world.compacted_messages(), [format!("k={expected}")], "{case}");
+    }
 }
 
 fn published_now(world: &World) -> MessageMetadata {
