@@ -1,8 +1,8 @@
 //! Counts the messages of a queue that are not in its window yet.
 //!
 //! The service's own publishes are counted as they happen. Those of other producers and of earlier runs are added by each sync, so
-//! between two syncs the count errs on the low side, and a maximum length drops nothing early. A batch counts as one
-//! message, except in [`Backlog::estimate`].
+//! between two syncs the count errs on the low side. A sync also counts entries that are aborted or not due. A batch counts
+//! as one message, except in [`Backlog::estimate`].
 
 use service::MessageId;
 
@@ -41,13 +41,16 @@ pub(crate) struct Backlog {
     last_entry: Option<MessageId>,
     /// The publishes that the current sync may miss.
     unsynced: u64,
-    /// The last sync found the queue paused, and so has counted messages that are not due.
-    pub may_include_delayed: bool,
 }
 
 impl Backlog {
     pub(crate) fn stored(&self) -> Amount {
         self.expected.minus(self.writing.messages, self.writing.bytes)
+    }
+
+    /// The stored messages that this run has published.
+    pub(crate) fn own_stored(&self) -> u64 {
+        self.own.saturating_sub(self.writing.messages)
     }
 
     /// The stored messages, if unread batches are as large as recent ones.
@@ -99,8 +102,7 @@ impl Backlog {
         self.unsynced = self.writing.messages;
     }
 
-    pub(crate) fn on_synced(&mut self, unread: u64, was_paused: bool) {
-        self.may_include_delayed = was_paused && unread > 0;
+    pub(crate) fn on_synced(&mut self, unread: u64) {
         let Amount { messages, bytes } = self.expected;
         let corrected = messages.clamp(unread, unread.saturating_add(self.unsynced));
         // The sizes of messages that an operator has removed are unknown.

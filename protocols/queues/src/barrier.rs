@@ -65,6 +65,8 @@ pub(crate) struct Barrier {
     pub needs_count: bool,
     /// The queue did not read throughout the sync, so the window may lack messages.
     pub was_paused: bool,
+    /// The window's sequence when the sync began, if the queue was reading.
+    pub reading_from: Option<u64>,
     /// When the queue pauses to end the sync, which would last for a whole backlog if consumers kept the window short.
     pub sync_deadline: Mono,
     /// Messages are discarded as they arrive.

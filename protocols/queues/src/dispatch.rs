@@ -208,7 +208,7 @@ fn trim(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> Option<Progress> {
     if let Some(key) = expired.map(|head| head.key) {
         return expire(parts, id, key, env);
     }
-    let entry = queue.must_drop_head().then(|| queue.window.take_head())??;
+    let entry = queue.must_drop_head(&parts.cache).then(|| queue.window.take_head())??;
     queue.discard(entry, Reason::MaxLength, &mut parts.cache, env);
     parts.counters.overflowed += 1;
     Some(Progress::Made)

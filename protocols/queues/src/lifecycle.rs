@@ -282,7 +282,7 @@ pub(crate) fn rest(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
     if queue.needs_index() && !queue.is_reading && parts.cache.window_entries >= INDEXED_ENTRIES_MAX {
         let rule = format!("the virtual host indexes {INDEXED_ENTRIES_MAX} waiting messages; consume or purge some");
         let text = format!(
-            "the priorities, selectors and byte limit of queue '{}' miss its newest messages: {rule}",
+            "the priorities, selectors and length limits of queue '{}' miss its newest messages: {rule}",
             queue.name()
         );
         parts.warnings.log(text, env);

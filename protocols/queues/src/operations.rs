@@ -98,6 +98,7 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
     }
     barrier.was_paused = false;
     queue.regulate(&mut parts.cache, env);
+    queue.barrier.reading_from = queue.is_reading.then_some(queue.window.sequence);
     queue.backlog.on_sync();
     let ticket = env.sync(reader);
     queue.barrier.stage = Stage::Syncing(ticket);
@@ -116,7 +117,7 @@ pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64) {
         return;
     }
     queue.window.drop_removed(&mut parts.cache);
-    queue.backlog.on_synced(unread, queue.barrier.was_paused || !queue.is_reading);
+    queue.backlog.on_synced(unread);
     parts.schedule.wake(queue.id);
 }
 
@@ -156,11 +157,15 @@ fn is_behind(queue: &Queue) -> bool {
     queue.barrier.was_paused && queue.is_reading
 }
 
+/// Whether messages beyond the window are about to be dropped. Not if reading has brought none, as behind an open transaction.
+fn is_trimming(queue: &Queue) -> bool {
+    is_behind(queue) && queue.may_be_too_long() && queue.barrier.reading_from != Some(queue.window.sequence)
+}
+
 fn execute(parts: &mut Parts, id: QueueId, operation: &Operation, is_idle: bool, env: &mut dyn Env) -> Result<Verdict> {
     let Some(queue) = parts.queues.get_mut(id) else { return Ok(Verdict::Finished) };
     match *operation {
-        // Messages beyond the window are about to be dropped.
-        Operation::Declare(_) | Operation::Consume(..) if is_idle && is_behind(queue) && queue.is_too_long() => {
+        Operation::Declare(_) | Operation::Consume(..) if is_idle && is_trimming(queue) => {
             return Ok(Verdict::NextRound);
         }
         Operation::Declare(caller) => {

@@ -132,7 +132,8 @@ impl Queue {
     /// Whether it must index its whole backlog to choose or drop the right messages.
     pub(crate) fn needs_index(&self) -> bool {
         let needs_sizes = self.definition.settings.max_bytes.is_some() && self.backlog.has_unknown_sizes();
-        self.has_priorities() || needs_sizes || self.rotation.searches_backlog()
+        let needs_count = self.may_be_too_long() && !self.is_too_long_with(self.backlog.own_stored());
+        self.has_priorities() || needs_sizes || needs_count || self.rotation.searches_backlog()
     }
 
     /// The messages that wait for a consumer. It is an estimate if other producers send batches.
@@ -150,19 +151,21 @@ impl Queue {
         self.definition.settings.dead_letter_exchange.is_some() && (is_head_unread || self.has_dead_letters())
     }
 
-    /// A count that may be too high is not acted on while reading can still correct it.
-    pub(crate) fn must_drop_head(&self) -> bool {
-        let is_certain = !(self.is_reading && self.backlog.may_include_delayed)
-            || self.definition.settings.is_exceeded_by(self.window.ready_count() as u64, self.window.bytes);
-        is_certain && self.is_too_long()
+    /// Other producers' unread entries may be aborted or not due, so the queue reads them before it drops anything for them. Only
+    /// when the index is full do they count unread.
+    pub(crate) fn must_drop_head(&self, cache: &Cache) -> bool {
+        let is_index_full = !self.is_reading && cache.window_entries >= INDEXED_ENTRIES_MAX;
+        self.is_too_long_with(self.backlog.own_stored()) || (is_index_full && self.may_be_too_long())
     }
 
-    /// An unread batch counts as one message, so that nothing is dropped on an estimate.
-    pub(crate) fn is_too_long(&self) -> bool {
-        let (settings, stored) = (&self.definition.settings, self.backlog.stored());
+    pub(crate) fn may_be_too_long(&self) -> bool {
+        self.is_too_long_with(self.backlog.stored().messages)
+    }
+
+    fn is_too_long_with(&self, unread: u64) -> bool {
+        let (settings, bytes) = (&self.definition.settings, self.window.bytes + self.backlog.stored().bytes);
         settings.overflow == Overflow::DropHead
-            && settings
-                .is_exceeded_by(self.window.ready_count() as u64 + stored.messages, self.window.bytes + stored.bytes)
+            && settings.is_exceeded_by(self.window.ready_count() as u64 + unread, bytes)
     }
 
     /// When its requests stop waiting for earlier publishes. At a backlog quota, those wait for a consumer or a purge in turn.

@@ -55,6 +55,20 @@ def a_deep_backlog_is_counted_limited_and_purged(node):
     assert consume(channel, "deep", 2) == [100, 1]
 
 
+def messages_that_are_not_due_displace_none(node):
+    channel, client = amqp_channel(node, confirms=False), node.client()
+    declare(channel, "nearly-full", max_length=4_000)
+    fill(channel, "nearly-full", range(3_900))
+    assert count(channel, "nearly-full") == 3_900
+    producer = client.create_producer("nearly-full", block_if_queue_full=True)
+    for _ in range(200):
+        producer.send_async(b"0", lambda *_: None, deliver_after=timedelta(hours=1))
+    producer.flush()
+    client.close()
+    declare(channel, "nearly-full", max_length=4_000)
+    assert channel.basic_get("nearly-full", auto_ack=True)[2] == b"0"
+
+
 def batches_are_counted_by_their_messages(node):
     channel, client = amqp_channel(node), node.client()
     producer = client.create_producer("batched", batching_enabled=True, batching_max_publish_delay_ms=60_000)
@@ -235,6 +249,7 @@ def an_unload_keeps_a_queue_and_deleting_its_topic_ends_it(node):
 
 CHECKS = [
     a_deep_backlog_is_counted_limited_and_purged,
+    messages_that_are_not_due_displace_none,
     batches_are_counted_by_their_messages,
     priorities_order_more_messages_than_fit_in_memory,
     limits_of_unacknowledged_messages_stop_no_other_consumer,

@@ -345,3 +345,14 @@ fn a_deleted_queue_waits_for_a_missing_target_unless_its_name_is_needed() {
         assert_eq!(f.topics(), [declared]);
     }
 }
+
+#[test]
+fn a_maximum_length_counts_the_backlog_of_an_earlier_run() {
+    let mut f = fixture(&[("x-max-length", Value::I32(500))]);
+    f.fill("q", 0..490);
+    f.host.settle();
+    f.crash();
+    f.fill("q", 490..520);
+    assert_eq!(f.count("q"), Ok(500));
+    assert_eq!(contents(&mut f), [20..520, 0..20].map(Vec::from_iter));
+}
