@@ -43,6 +43,10 @@ impl Env for HostEnv {
         self.cx.config.replication.regions.len() > 1
     }
 
+    fn has_primary(&self) -> bool {
+        self.cx.config.replication.primary.is_some()
+    }
+
     fn primary_term(&self) -> u64 {
         self.cx.config.replication.term()
     }

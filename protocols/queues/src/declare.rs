@@ -8,7 +8,7 @@ use crate::exchanges::Binding;
 use crate::limits::{EXCHANGES_MAX, EXCLUSIVE_QUEUES_PER_CLIENT_MAX, QUEUES_MAX, SELECTOR_BYTES_MAX};
 use crate::parts::Parts;
 use crate::queue::Queue;
-use crate::{filter, lifecycle, names, store};
+use crate::{filter, lifecycle, names, regions, store};
 use service::{Action, ClientId, Env};
 
 fn check_not_default(exchange: &str) -> Result<()> {
@@ -218,6 +218,12 @@ fn create(parts: &mut Parts, client: ClientId, definition: QueueDefinition, env:
     let owner = parts.channels.clients.get_mut(&client).filter(|_| definition.is_exclusive);
     let owned = owner.as_ref().map_or(0, |owner| owner.exclusive_queues.len());
     check_limit(owned, EXCLUSIVE_QUEUES_PER_CLIENT_MAX, "exclusive queues per connection")?;
+    if regions::are_all_active(env) {
+        let risk = "a queue that is used in several regions delivers and dead-letters messages in each";
+        parts
+            .warnings
+            .log(format!("the namespace has no primary region, so {risk}; run 'meridian geo set-primary'"), env);
+    }
     let queue = parts.queues.insert(definition, env.now().mono);
     if let Some(owner) = owner {
         owner.exclusive_queues.insert(queue.id);

@@ -17,7 +17,7 @@ use crate::publish::{self, DELAYED_BY, POSTPONED_FOR, Targets};
 use crate::queue::Queue;
 use crate::reason::Reason;
 use crate::value::{Value, set_field};
-use crate::{mapping, names, routing};
+use crate::{mapping, names, regions, routing};
 use service::Env;
 use std::sync::Arc;
 use std::time::Duration;
@@ -70,6 +70,7 @@ pub(crate) fn write_copies(parts: &mut Parts, id: QueueId, env: &mut dyn Env) {
                 QueueWrite { queue: id, number, size, body_bytes, message: sender.is_none().then(|| message.clone()) };
             let mut message = Arc::unwrap_or_clone(message);
             queue.mark_scheduled(&mut message, env.now().wall_ms);
+            regions::mark(&queue.definition, &mut message, env);
             let ticket = env.publish(&queue.definition.location.topic, message, sender);
             parts.outbox.track(ticket, job, Some(write));
         }

@@ -46,6 +46,7 @@ mod parts;
 mod publish;
 mod queue;
 mod reason;
+mod regions;
 mod requests;
 mod rotation;
 mod routing;

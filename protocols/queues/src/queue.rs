@@ -15,7 +15,7 @@ use crate::reason::Reason;
 use crate::rotation::Rotation;
 use crate::store::{self, Store, Waiter};
 use crate::window::{Cursor, Entry, Window};
-use crate::{filter, mapping, names};
+use crate::{filter, mapping, names, regions};
 use base::{FixedMap, Mono, earliest};
 use selector::Rule;
 use service::{ClientId, ConsumerId, Env, Received, Ticket, Version};
@@ -198,6 +198,7 @@ impl Queue {
     }
 
     pub(crate) fn receive(&mut self, received: Received, cache: &mut Cache, env: &mut dyn Env) {
+        let is_discarded_elsewhere = regions::is_discarded_elsewhere(&received, env);
         let (Some(reader), Received { id, message, publish_time_ms, is_own, .. }) = (self.reader, received) else {
             return;
         };
@@ -248,12 +249,13 @@ impl Queue {
             body_bytes,
             publish_time_ms,
             is_redelivered,
+            is_discarded_elsewhere,
             requeued_as: 0,
             delivery_count: stored_count.unwrap_or(0),
             reason: None,
         };
         if self.is_delay_queue() {
-            self.window.push_dead(entry, Reason::Expired);
+            self.discard(entry, Reason::Expired, cache, env);
         } else {
             self.window.insert(entry);
         }
@@ -301,7 +303,11 @@ impl Queue {
 
     pub(crate) fn discard(&mut self, entry: Entry, reason: Reason, cache: &mut Cache, env: &mut dyn Env) {
         let is_kept = self.definition.keeps_rejected && (reason == Reason::Rejected || entry.is_persistent);
-        if is_kept || self.definition.settings.dead_letter_exchange.is_some() {
+        if entry.is_discarded_elsewhere && matches!(reason, Reason::Expired | Reason::MaxLength) {
+            cache.remove(entry.slot);
+            // A sync lets the host forget it, once its own region has acknowledged it.
+            self.count_at.get_or_insert_with(|| env.now().mono + PUBLISH_WAIT);
+        } else if is_kept || self.is_delay_queue() || self.definition.settings.dead_letter_exchange.is_some() {
             self.window.push_dead(entry, reason);
         } else {
             self.ack(&entry, cache, env);

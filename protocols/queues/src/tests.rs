@@ -9,5 +9,6 @@ mod groups;
 mod lifecycle;
 mod mapping;
 mod permissions;
+mod regions;
 mod restarts;
 mod routing;

@@ -46,6 +46,8 @@ pub(crate) struct Entry {
     pub delivery_count: u32,
     pub is_redelivered: bool,
     pub is_persistent: bool,
+    /// See `regions`.
+    pub is_discarded_elsewhere: bool,
     pub group: Option<Bucket>,
     /// Set when it becomes a dead letter.
     pub reason: Option<Reason>,

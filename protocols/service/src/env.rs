@@ -112,6 +112,8 @@ pub trait Env: Clients + Topics + State {
     fn region(&self) -> &str;
     /// Whether the namespace has several regions.
     fn is_replicated(&self) -> bool;
+    /// Without a primary region, each region of the namespace runs its own service.
+    fn has_primary(&self) -> bool;
     /// Grows with each failover of the namespace. It is 0 without a primary region.
     fn primary_term(&self) -> u64;
     /// The node's limit for a payload.

@@ -17,6 +17,7 @@ pub struct MemoryEnv {
     pub now: Now,
     pub region: String,
     pub is_replicated: bool,
+    pub has_primary: bool,
     pub primary_term: u64,
     pub clients: BTreeMap<ClientId, TestClient>,
     pub topics: MemoryTopics,
@@ -45,6 +46,7 @@ impl TestHost {
             now: Now { mono: Mono(0), wall_ms: 1_800_000_000_000 },
             region: "east".to_owned(),
             is_replicated: false,
+            has_primary: false,
             primary_term: 0,
             clients: BTreeMap::new(),
             topics: MemoryTopics::default(),
@@ -183,6 +185,10 @@ impl Env for MemoryEnv {
 
     fn is_replicated(&self) -> bool {
         self.is_replicated
+    }
+
+    fn has_primary(&self) -> bool {
+        self.has_primary
     }
 
     fn primary_term(&self) -> u64 {

@@ -1,0 +1,33 @@
+//! Queues that several regions serve at once, in a replicated namespace without a primary region.
+//!
+//! Acknowledgements and dead letters are replicated. If every region expired or dropped its replica of a message, an idle one would
+//! remove what another has delivered, and each dead letter would multiply. So only the region that stored a message does that.
+
+use crate::definition::QueueDefinition;
+use crate::names;
+use service::{Env, Message, Received, property};
+
+/// On a message whose own region applies the TTL, length limit or delay. That of another protocol's message may have no queue.
+const ORIGIN_DISCARDS: &str = "meridian.amqp.origin-discards";
+
+pub(crate) fn are_all_active(env: &dyn Env) -> bool {
+    env.is_replicated() && !env.has_primary()
+}
+
+/// Prepares a message for the queue's topic.
+pub(crate) fn mark(queue: &QueueDefinition, message: &mut Message, env: &dyn Env) {
+    if !are_all_active(env) {
+        return;
+    }
+    // A dead letter has the mark of its previous queue.
+    message.properties.retain(|(name, _)| name != ORIGIN_DISCARDS);
+    let settings = &queue.settings;
+    let has_limit = settings.message_ttl_ms.or(settings.max_length).or(settings.max_bytes).is_some();
+    if has_limit || queue.name == names::DELAY_QUEUE || message.property(property::TTL).is_some() {
+        message.properties.push((ORIGIN_DISCARDS.to_owned(), String::new()));
+    }
+}
+
+pub(crate) fn is_discarded_elsewhere(received: &Received, env: &dyn Env) -> bool {
+    received.is_replicated && are_all_active(env) && received.message.property(ORIGIN_DISCARDS).is_some()
+}
