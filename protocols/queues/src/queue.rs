@@ -199,6 +199,7 @@ impl Queue {
 
     pub(crate) fn receive(&mut self, received: Received, cache: &mut Cache, env: &mut dyn Env) {
         let is_discarded_elsewhere = regions::is_discarded_elsewhere(&received, env);
+        let is_delivered_elsewhere = regions::is_delivered_elsewhere(&received, env);
         let (Some(reader), Received { id, message, publish_time_ms, is_own, .. }) = (self.reader, received) else {
             return;
         };
@@ -216,6 +217,9 @@ impl Queue {
             inherited.count -= u64::from(is_counted);
             is_counted || (!is_own && publish_time_ms <= inherited.before_ms)
         });
+        if is_delivered_elsewhere {
+            return self.leave_to_its_region(env);
+        }
         if self.barrier.purges(publish_time_ms, is_own, env.now().wall_ms) {
             self.barrier.purged += 1;
             return env.ack(reader, id);
@@ -305,13 +309,17 @@ impl Queue {
         let is_kept = self.definition.keeps_rejected && (reason == Reason::Rejected || entry.is_persistent);
         if entry.is_discarded_elsewhere && matches!(reason, Reason::Expired | Reason::MaxLength) {
             cache.remove(entry.slot);
-            // A sync lets the host forget it, once its own region has acknowledged it.
-            self.count_at.get_or_insert_with(|| env.now().mono + PUBLISH_WAIT);
+            self.leave_to_its_region(env);
         } else if is_kept || self.is_delay_queue() || self.definition.settings.dead_letter_exchange.is_some() {
             self.window.push_dead(entry, reason);
         } else {
             self.ack(&entry, cache, env);
         }
+    }
+
+    /// For a replica that stays unacknowledged. A sync lets the host forget it, once its own region has acknowledged it.
+    fn leave_to_its_region(&mut self, env: &dyn Env) {
+        self.count_at.get_or_insert_with(|| env.now().mono + PUBLISH_WAIT);
     }
 
     /// Returns whether the message has exceeded the delivery limit.

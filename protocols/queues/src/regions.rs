@@ -9,6 +9,8 @@ use service::{Env, Message, Received, property};
 
 /// On a message whose own region applies the TTL, length limit or delay. That of another protocol's message may have no queue.
 const ORIGIN_DISCARDS: &str = "meridian.amqp.origin-discards";
+/// On a message for an exclusive queue, which only that queue's connection may get.
+const EXCLUSIVE: &str = "meridian.amqp.exclusive";
 
 pub(crate) fn are_all_active(env: &dyn Env) -> bool {
     env.is_replicated() && !env.has_primary()
@@ -20,7 +22,10 @@ pub(crate) fn mark(queue: &QueueDefinition, message: &mut Message, env: &dyn Env
         return;
     }
     // A dead letter has the mark of its previous queue.
-    message.properties.retain(|(name, _)| name != ORIGIN_DISCARDS);
+    message.properties.retain(|(name, _)| name != ORIGIN_DISCARDS && name != EXCLUSIVE);
+    if queue.is_exclusive && !queue.name.starts_with(names::GENERATED_PREFIX) {
+        message.properties.push((EXCLUSIVE.to_owned(), String::new()));
+    }
     let settings = &queue.settings;
     let has_limit = settings.message_ttl_ms.or(settings.max_length).or(settings.max_bytes).is_some();
     if has_limit || queue.name == names::DELAY_QUEUE || message.property(property::TTL).is_some() {
@@ -29,5 +34,13 @@ pub(crate) fn mark(queue: &QueueDefinition, message: &mut Message, env: &dyn Env
 }
 
 pub(crate) fn is_discarded_elsewhere(received: &Received, env: &dyn Env) -> bool {
-    received.is_replicated && are_all_active(env) && received.message.property(ORIGIN_DISCARDS).is_some()
+    is_replica_with(ORIGIN_DISCARDS, received, env)
+}
+
+pub(crate) fn is_delivered_elsewhere(received: &Received, env: &dyn Env) -> bool {
+    is_replica_with(EXCLUSIVE, received, env)
+}
+
+fn is_replica_with(mark: &str, received: &Received, env: &dyn Env) -> bool {
+    received.is_replicated && are_all_active(env) && received.message.property(mark).is_some()
 }

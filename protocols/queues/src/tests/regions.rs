@@ -1,7 +1,15 @@
 //! Replicas of other regions' messages.
 
 use super::fixture::{Fixture, binding, durable, exchange, numbered, table};
-use crate::{Message, Request, Value, names};
+use crate::{Message, QueueSpec, Request, Value, names};
+
+/// Appends the first message of a topic again, as if another region had stored it.
+fn replicate_first(f: &mut Fixture, topic: &str) {
+    let topics = &mut f.host.env.topics;
+    let stored = topics.by_name[topic].log.values().next().unwrap().clone();
+    topics.append(topic, stored.message, stored.publish_time_ms, false).unwrap();
+    topics.by_name.get_mut(topic).unwrap().log.values_mut().for_each(|stored| stored.is_replicated = true);
+}
 
 /// Each way in which a message leaves `q` or the delay queue by itself, and reaches `target`.
 #[test]
@@ -24,10 +32,7 @@ fn only_the_region_of_a_message_discards_it_until_there_is_a_primary() {
         f.elapse(1_000);
         assert_eq!(f.take_all("target"), [7], "its own message");
 
-        let topics = &mut f.host.env.topics;
-        let stored = topics.by_name[topic].log.values().next().unwrap().clone();
-        topics.append(topic, stored.message, stored.publish_time_ms, false).unwrap();
-        topics.by_name.get_mut(topic).unwrap().log.values_mut().for_each(|stored| stored.is_replicated = true);
+        replicate_first(&mut f, topic);
         f.elapse(10_000);
         assert_eq!([f.count("q"), f.count("target")], [Ok(0); 2]);
         assert_eq!(f.host.env.topics.by_name[topic].subscriptions["amqp"].len(), 1, "the replica is not acknowledged");
@@ -48,4 +53,16 @@ fn a_replica_from_another_protocol_expires() {
     topics.by_name.get_mut("q").unwrap().log.values_mut().for_each(|stored| stored.is_replicated = true);
     f.elapse(1_000);
     assert!(f.host.env.topics.by_name["q"].subscriptions["amqp"].is_empty());
+}
+
+#[test]
+fn the_message_of_an_exclusive_queue_is_not_delivered_in_another_region() {
+    let mut f = Fixture::new(1);
+    f.host.env.is_replicated = true;
+    f.declare(QueueSpec { is_exclusive: true, ..durable("q", &[]) });
+    f.fill("q", 0..1);
+    assert_eq!(f.take_all("q"), [0]);
+    replicate_first(&mut f, "q");
+    assert!(f.take_all("q").is_empty());
+    assert_eq!(f.host.env.topics.by_name["q"].subscriptions["amqp"].len(), 1);
 }
