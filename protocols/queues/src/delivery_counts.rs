@@ -1,8 +1,11 @@
-//! Stores the failed deliveries of messages in queues with a delivery limit, so that the limit holds through restarts.
+//! Stores the failed deliveries of messages in queues with a delivery limit, so that the limit holds through restarts. With
+//! `at-least-once`, the row of a message that consumers have refused has the reason instead, so that it stays a dead letter.
 //!
 //! A row goes when its message is acknowledged. Those that a crash or a deleted queue leaves behind are evicted at the limit.
 
 use crate::limits::DELIVERY_COUNTS_MAX;
+use crate::reason::Reason;
+use serde_json::Value as Json;
 use service::{Change, Env, MessageId};
 
 /// The first byte of their keys, beside those of `store`.
@@ -28,10 +31,17 @@ impl DeliveryCounts {
         row.and_then(|row| serde_json::from_slice(row).ok()).unwrap_or(0)
     }
 
-    pub(crate) fn set(&mut self, id: MessageId, publish_time_ms: u64, count: u32, env: &mut dyn Env) {
+    pub(crate) fn reason(&self, id: MessageId, publish_time_ms: u64, env: &dyn Env) -> Option<Reason> {
+        let row = (self.rows > 0).then(|| env.get(&key(id, publish_time_ms)))??;
+        let name: &str = serde_json::from_slice(row).ok()?;
+        [Reason::Rejected, Reason::DeliveryLimit].into_iter().find(|reason| reason.name() == name)
+    }
+
+    /// The value is a count, or the name of a reason.
+    pub(crate) fn set(&mut self, id: MessageId, publish_time_ms: u64, value: &Json, env: &mut dyn Env) {
         let key = key(id, publish_time_ms);
         self.rows += usize::from(env.get(&key).is_none());
-        env.update(&[Change::Put(&key, count.to_string().as_bytes())]);
+        env.update(&[Change::Put(&key, value.to_string().as_bytes())]);
         if self.rows > DELIVERY_COUNTS_MAX {
             let oldest = env.rows(&[DELIVERY_COUNT], &[DELIVERY_COUNT]).next().map(|(key, _)| key.to_vec());
             oldest.into_iter().for_each(|key| self.remove_row(&key, env));

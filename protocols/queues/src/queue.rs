@@ -237,6 +237,7 @@ impl Queue {
         self.definition.has_priorities |= rank > 0 && settings.has_two_priorities();
         let stored_count =
             settings.effective_delivery_limit().map(|_| cache.delivery_counts.get(id, publish_time_ms, env));
+        let reason = settings.keeps_dead_letters().then(|| cache.delivery_counts.reason(id, publish_time_ms, env));
         let entry = Entry {
             key: self.window.next_key(rank),
             ttl_ms: message.ttl_ms.into_iter().chain(settings.message_ttl_ms).min().unwrap_or(u64::MAX),
@@ -260,6 +261,8 @@ impl Queue {
         };
         if self.is_delay_queue() {
             self.discard(entry, Reason::Expired, cache, env);
+        } else if let Some(reason) = reason.flatten() {
+            self.window.push_dead(entry, reason);
         } else {
             self.window.insert(entry);
         }
@@ -299,7 +302,9 @@ impl Queue {
         cache.remove(entry.slot);
         if self.reader == Some(entry.reader) {
             env.ack(entry.reader, entry.id);
-            if entry.delivery_count > 0 && self.definition.settings.effective_delivery_limit().is_some() {
+            let settings = &self.definition.settings;
+            let has_count = entry.delivery_count > 0 && settings.effective_delivery_limit().is_some();
+            if has_count || (entry.reason.is_some() && settings.keeps_dead_letters()) {
                 cache.delivery_counts.remove(entry.id, entry.publish_time_ms, env);
             }
         }
@@ -311,6 +316,11 @@ impl Queue {
             cache.remove(entry.slot);
             self.leave_to_its_region(env);
         } else if is_kept || self.is_delay_queue() || self.definition.settings.dead_letter_exchange.is_some() {
+            if self.definition.settings.keeps_dead_letters()
+                && matches!(reason, Reason::Rejected | Reason::DeliveryLimit)
+            {
+                cache.delivery_counts.set(entry.id, entry.publish_time_ms, &reason.name().into(), env);
+            }
             self.window.push_dead(entry, reason);
         } else {
             self.ack(&entry, cache, env);
@@ -329,7 +339,7 @@ impl Queue {
         let limit = self.definition.settings.effective_delivery_limit().filter(|_| outcome == Outcome::Requeue);
         let is_exhausted = limit.is_some_and(|limit| u64::from(entry.delivery_count) > limit);
         if limit.is_some() && !is_exhausted {
-            cache.delivery_counts.set(entry.id, entry.publish_time_ms, entry.delivery_count, env);
+            cache.delivery_counts.set(entry.id, entry.publish_time_ms, &entry.delivery_count.into(), env);
         }
         match outcome {
             // The queue has subscribed again, and reads the message anew.

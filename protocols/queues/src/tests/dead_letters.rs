@@ -356,3 +356,21 @@ fn a_maximum_length_counts_the_backlog_of_an_earlier_run() {
     assert_eq!(f.count("q"), Ok(500));
     assert_eq!(contents(&mut f), [20..520, 0..20].map(Vec::from_iter));
 }
+
+#[test]
+fn a_dead_letter_that_waits_for_its_target_is_not_delivered_again_after_a_restart() {
+    let mut f = Fixture::new(1);
+    let strategy = [("x-dead-letter-strategy", "at-least-once".into()), ("x-overflow", "reject-publish".into())];
+    f.declare(dead_lettering("q", "dead", &[&strategy[..], &[("x-delivery-limit", Value::I32(0))]].concat()));
+    f.fill("q", 0..3);
+    f.refuse("q", Outcome::Reject);
+    f.refuse("q", Outcome::Requeue);
+    f.crash();
+    assert_eq!(f.take_all("q"), [2]);
+    f.declare(durable("dead", &[]));
+    f.elapse(5_000);
+    for reason in ["rejected", "delivery_limit"] {
+        assert_eq!(field(&f.get("dead", true).unwrap().message.headers, "x-last-death-reason"), Some(&reason.into()));
+    }
+    assert_eq!(f.host.env.rows(&[DELIVERY_COUNT], &[DELIVERY_COUNT]).count(), 0);
+}
