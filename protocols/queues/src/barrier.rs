@@ -71,6 +71,8 @@ pub(crate) struct Barrier {
     pub sync_deadline: Mono,
     /// Messages are discarded as they arrive.
     pub is_purging: bool,
+    /// An operator's purge was interrupted. It goes on until a later message arrives, or none is left.
+    pub is_resuming_purge: bool,
     /// The purge spares what is published later: it takes long, and an operator's request returns at once.
     pub purge_through_ms: u64,
     pub purged: u64,
@@ -116,6 +118,14 @@ impl Barrier {
     /// Whether a purge discards an arriving message. Other producers set the publish time, and one in the future proves nothing.
     pub(crate) fn purges(&self, publish_time_ms: u64, is_own: bool, now_ms: u64) -> bool {
         self.is_purging && (publish_time_ms <= self.purge_through_ms || (!is_own && publish_time_ms > now_ms))
+    }
+
+    /// The same for an interrupted purge, which the first later message ends.
+    pub(crate) fn resumes_purge(&mut self, publish_time_ms: u64) -> bool {
+        if self.is_resuming_purge && publish_time_ms > self.purge_through_ms {
+            (self.is_resuming_purge, self.needs_count) = (false, true);
+        }
+        self.is_resuming_purge
     }
 
     pub(crate) fn pause_at(&self) -> Option<Mono> {

@@ -39,6 +39,8 @@ pub(crate) struct QueueDefinition {
     pub had_consumer: bool,
     /// Unix milliseconds; it grows with each purge.
     pub purged_at_ms: u64,
+    /// The time of an operator's purge that has not ended. The operator has the response already, so a restart resumes it.
+    pub pending_purge_ms: Option<u64>,
     /// A client that may publish to the whole namespace has declared it; see [`QueueSettings::dead_letters_follow_keys`].
     pub may_dead_letter_anywhere: bool,
     /// A quorum queue has had a message of high priority. Until then, it need not index its backlog.

@@ -36,7 +36,7 @@ impl VirtualHost {
             Event::Done(ticket, result) => publish::on_done(parts, ticket, result.map_err(Error::from), env),
             Event::Subscribed(reader) => lifecycle::on_subscribed(parts, reader, env),
             Event::ConsumerFailed(reader, error) => lifecycle::on_failed(parts, reader, error.into(), env),
-            Event::Synced { ticket, unread } => operations::on_synced(parts, ticket, unread),
+            Event::Synced { ticket, unread } => operations::on_synced(parts, ticket, unread, env),
             Event::Message(reader, received) => {
                 if let Some(queue) = parts.queues.reading_with(reader) {
                     queue.receive(received, &mut parts.cache, env);

@@ -44,6 +44,7 @@ mod operations;
 mod outbox;
 mod parts;
 mod publish;
+mod purge;
 mod queue;
 mod reason;
 mod regions;

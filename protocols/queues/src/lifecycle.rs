@@ -11,7 +11,7 @@ use crate::limits::{INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_MESSAGES};
 use crate::parts::Parts;
 use crate::queue::{Inherited, Phase};
 use crate::store::{self, Waiter};
-use crate::{forward, publish};
+use crate::{forward, publish, purge};
 use base::earliest;
 use service::{ConsumerId, ConsumerSpec, Env, Mode, Start};
 use std::time::Duration;
@@ -52,6 +52,7 @@ fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], env: &mut dyn Env) -> O
         (&store::QUEUE, _) => {
             let queue = parts.queues.insert(serde_json::from_slice(value).ok()?, env.now().mono);
             let id = queue.id;
+            purge::resume(queue);
             parts.schedule.wake(id);
             if !queue.definition.survives_restart() {
                 delete(parts, id, "at a restart", env);

@@ -6,11 +6,11 @@ use crate::barrier::{Operation, Stage};
 use crate::definition::QueueKind;
 use crate::dispatch::{self, Recipient};
 use crate::error::{ErrorKind, Result, check_limit, invalid, not_found};
-use crate::lifecycle;
 use crate::limits::{REQUESTS_PER_QUEUE_MAX, STEP_MESSAGES};
 use crate::parts::Parts;
 use crate::queue::{Phase, Queue};
 use crate::store::Waiter;
+use crate::{lifecycle, purge};
 use base::earliest;
 use service::{Env, Ticket};
 use std::time::Duration;
@@ -39,6 +39,9 @@ pub(crate) fn submit(parts: &mut Parts, id: QueueId, operation: Operation, env: 
     definition.was_consumed |= definition.had_consumer || matches!(operation, Operation::Get { .. });
     if before != (definition.had_consumer, definition.was_consumed) && definition.survives_restart() {
         queue.record(&mut parts.store, env);
+    }
+    if matches!(operation, Operation::Purge(None)) {
+        purge::record_request(queue, &mut parts.store, env);
     }
     match operation {
         // A queue that cannot be read can still be deleted.
@@ -70,22 +73,11 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
             (barrier.stage, barrier.was_paused) = (Stage::Settling(SETTLING_STEPS), true);
             return;
         }
-        barrier.synced_through = through;
-        barrier.is_purging = barrier.round.iter().any(|operation| matches!(operation, Operation::Purge(_)));
-        (barrier.stage, barrier.purge_through_ms) = (Stage::Purging, env.now().wall_ms);
-        if barrier.is_purging {
-            queue.definition.purged_at_ms = env.now().wall_ms.max(queue.definition.purged_at_ms + 1);
-            queue.record(&mut parts.store, env);
-        }
+        (barrier.stage, barrier.synced_through) = (Stage::Purging, through);
+        purge::start(queue, &mut parts.store, env);
     }
-    let barrier = &mut queue.barrier;
-    let (Stage::Purging, Some(reader)) = (barrier.stage, queue.reader) else { return };
-    if barrier.is_purging && queue.window.ready_count() > 0 {
-        for _ in 0..STEP_MESSAGES {
-            let Some(entry) = queue.window.take_head() else { break };
-            queue.ack(&entry, &mut parts.cache, env);
-            queue.barrier.purged += 1;
-        }
+    let (Stage::Purging, Some(reader)) = (queue.barrier.stage, queue.reader) else { return };
+    if queue.barrier.is_purging && purge::discard_window(queue, &mut parts.cache, env) {
         parts.schedule.spend(STEP_MESSAGES);
         return parts.schedule.wake(id);
     }
@@ -105,14 +97,14 @@ pub(crate) fn advance_barrier(parts: &mut Parts, id: QueueId, env: &mut dyn Env)
     parts.queues.by_sync.insert(ticket, id);
 }
 
-pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64) {
+pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64, env: &mut dyn Env) {
     let Some(queue) = parts.queues.by_sync.remove(&ticket).and_then(|id| parts.queues.get_mut(id)) else { return };
     if queue.phase == Phase::Counting(ticket) {
         queue.phase = Phase::Open;
         queue.inherited.iter_mut().for_each(|inherited| inherited.count = unread);
     } else if queue.barrier.stage == Stage::Syncing(ticket) {
-        (queue.barrier.stage, queue.barrier.is_purging) = (Stage::Settling(SETTLING_STEPS), false);
-        queue.barrier.unread = unread;
+        (queue.barrier.stage, queue.barrier.unread) = (Stage::Settling(SETTLING_STEPS), unread);
+        purge::on_synced(queue, unread, &mut parts.outbox, env);
     } else {
         return;
     }

@@ -20,13 +20,15 @@ pub(crate) enum Purpose {
     /// A dead letter or delayed message, which is then acknowledged in this queue.
     Forward(QueueId, Box<Entry>),
     Reply(Caller, Box<Reply>),
+    /// The acknowledgements of an operator's purge at this time.
+    Purge(QueueId, u64),
 }
 
 impl Purpose {
     pub(crate) fn client(&self) -> Option<ClientId> {
         match self {
             Self::Publish(client, _) | Self::Overflow(client) => Some(*client),
-            Self::Forward(..) | Self::Reply(..) => None,
+            Self::Forward(..) | Self::Reply(..) | Self::Purge(..) => None,
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::outbox::{JobId, Outgoing, Purpose, Retry};
 use crate::parts::Parts;
 use crate::routing::{self, BCC, CC, Route};
 use crate::value::Value;
-use crate::{dead_letter, mapping, names};
+use crate::{dead_letter, mapping, names, purge};
 use base::Mono;
 use service::{Action, ClientId, Env, Ticket};
 use std::sync::Arc;
@@ -344,6 +344,7 @@ pub(crate) fn finish_write(parts: &mut Parts, job_id: JobId, result: Result<()>,
             }
         }
         Purpose::Reply(caller, reply) => parts.notices.push_back(caller.reply(result.map(|()| *reply))),
+        Purpose::Purge(id, time_ms) => purge::on_flushed(&mut parts.queues, id, time_ms, &mut parts.store, env),
         Purpose::Forward(id, entry) => {
             parts.due.remove(job_id);
             let Some(source) = parts.queues.get_mut(id) else {

@@ -224,7 +224,7 @@ impl Queue {
             self.barrier.purged += 1;
             return env.ack(reader, id);
         }
-        if self.was_purged(&message, publish_time_ms) {
+        if self.barrier.resumes_purge(publish_time_ms) || self.was_purged(&message, publish_time_ms) {
             return env.ack(reader, id);
         }
         let (message, settings) = (mapping::decode(message), &self.definition.settings);
@@ -281,7 +281,8 @@ impl Queue {
         let has_room =
             dead < DEAD_LETTERS_MAX >> shift && (ready + dead == 0 || cache.window_entries < WINDOW_ENTRIES_MAX);
         let wants_more = (is_short || is_indexing) && self.barrier.pause_at().is_none_or(|at| env.now().mono < at);
-        let is_reading = self.phase == Phase::Open && (self.barrier.is_purging || (has_room && wants_more));
+        let is_purging = self.barrier.is_purging || self.barrier.is_resuming_purge;
+        let is_reading = self.phase == Phase::Open && (is_purging || (has_room && wants_more));
         self.barrier.was_paused |= !is_reading;
         if let Some(reader) = self.reader.filter(|_| is_reading != self.is_reading) {
             env.set_reading(reader, is_reading);

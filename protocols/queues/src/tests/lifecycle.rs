@@ -259,3 +259,27 @@ fn the_definitions_of_a_lost_primary_are_added_once() {
         assert_eq!((f.publish(name, numbered("k", 7)), f.take_all(name)), (Ok(true), vec![7]));
     }
 }
+
+#[test]
+fn an_operators_purge_ends_wherever_a_crash_interrupts_it() {
+    for seed in 0..24 {
+        let mut f = Fixture::new(seed);
+        f.declare(durable("q", &[]));
+        f.fill("q", 0..600);
+        f.admin(true, "queues/q/messages", &[]);
+        f.host.env.now.wall_ms += 1;
+        let later = Vec::from_iter((seed % 2 == 0).then_some(-1));
+        for n in &later {
+            f.host.env.topics.append("q", mapping::encode(&numbered("", *n)), f.host.env.now.wall_ms, false).unwrap();
+        }
+        // The operator gets the response when the state is durable.
+        f.ok(Request::DeclareExchange(exchange("e", "direct", &[])));
+        (0..seed).for_each(|_| _ = f.host.step());
+        f.crash();
+        assert_eq!(f.take_all("q"), later, "seed {seed}");
+        f.host.settle();
+        f.crash();
+        f.host.env.topics.append("q", mapping::encode(&numbered("", 7)), 0, false).unwrap();
+        assert_eq!(f.take_all("q"), [7], "seed {seed}: a message with an old timestamp is no longer purged");
+    }
+}
