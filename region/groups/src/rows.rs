@@ -23,9 +23,15 @@ pub(crate) const EPOCH: &[u8] = b"e";
 pub(crate) const GROUPS: &[u8] = b"g";
 pub(crate) const OFFSETS: &[u8] = b"o";
 
-pub(crate) fn offset_key(group: &str, partition: &Partition) -> Vec<u8> {
+/// The prefix of the keys of a group's offsets in one topic.
+pub(crate) fn topic_prefix(group: &str, topic: &str) -> Vec<u8> {
     let mut key = key(OFFSETS, group);
-    put(&mut key, &partition.topic);
+    put(&mut key, topic);
+    key
+}
+
+pub(crate) fn offset_key(group: &str, partition: &Partition) -> Vec<u8> {
+    let mut key = topic_prefix(group, &partition.topic);
     key.put_i32(partition.index);
     key
 }

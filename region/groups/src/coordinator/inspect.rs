@@ -39,7 +39,26 @@ impl Coordinator {
                 *known = offset.min(*known);
             }
         }
+        if self.groups.iter().any(|(name, slot)| self.has_yet_to_commit((name, &slot.group), partition, catalog)) {
+            lowest.insert(None, 0);
+        }
         (lowest.into_iter().collect(), self.groups.len() + self.pending.len())
+    }
+
+    /// Whether the group subscribes to the partition's topic, and has offsets only in its other partitions. Clients commit nothing
+    /// for an empty partition. Consumers that choose their partitions do not count, because they may never read this one.
+    fn has_yet_to_commit(&self, (name, group): (&str, &Group), partition: &Partition, catalog: &dyn Catalog) -> bool {
+        let is_current = |partition: &Partition, value: &[u8]| {
+            let incarnations = catalog.incarnation(partition).zip(OffsetRow::decode(value));
+            incarnations.is_some_and(|(current, row)| current.continues(row.incarnation))
+        };
+        let prefix = rows::topic_prefix(name, &partition.topic);
+        group.protocol_type == "consumer"
+            && self
+                .table
+                .rows(&prefix)
+                .any(|(key, value)| rows::partition_of(key).is_some_and(|other| is_current(&other, value)))
+            && !self.table.get(&rows::offset_key(name, partition)).is_some_and(|value| is_current(partition, value))
     }
 }
 

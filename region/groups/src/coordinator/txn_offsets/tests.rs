@@ -33,6 +33,22 @@ fn a_former_member_commits_nothing() {
 }
 
 #[test]
+fn only_a_subscribed_group_keeps_the_partitions_in_which_it_has_no_offset() {
+    for is_subscribed in [true, false] {
+        let mut fixture = Fixture::new();
+        fixture.call(commit(-1, 5)).unwrap();
+        if is_subscribed {
+            fixture.form(vec![crate::coordinator::tests::join(&Member::default(), &["range"])]);
+        }
+        fixture.restart();
+        let lowest = |partition| fixture.coordinator.lowest_offsets(&partition, &fixture.topics).0;
+        assert_eq!(lowest(partition(1)), [(None, 5)]);
+        assert_eq!(lowest(partition(2)), Vec::from_iter(is_subscribed.then_some((None, 0))));
+        assert_eq!(lowest(Partition { topic: "other".to_owned(), index: 2 }), []);
+    }
+}
+
+#[test]
 fn i4_an_older_connection_is_refused() {
     let (mut fixture, mut txns) = (Fixture::new(), TxnOffsets::default());
     add(&mut fixture, &mut txns, TxnId::default(), -1, 2).unwrap().unwrap();
