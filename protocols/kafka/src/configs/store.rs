@@ -128,13 +128,22 @@ pub(crate) fn apply(scope: &Scope, topic: &TopicName, changes: Changes) -> Falli
         ["/properties", "/retention?applied=true"].map(|target| call(&scope, &topic, (Get, target, Value::Null)));
     let calls = inherited.and_then(|inherited| {
         applied.and_then(move |applied| {
-            properties.map(move |properties| Ok(calls(changes, &Properties(properties?), parsed(applied), inherited)))
+            properties.map(move |properties| {
+                let properties = Properties(properties?);
+                let changed = IN_POLICIES
+                    .into_iter()
+                    .filter(|name| changes.0.get(name).is_some_and(|value| value.is_some() || properties.is_set(name)));
+                let changed = Vec::from_iter(changed).join(",");
+                Ok((calls(changes, &properties, parsed(applied), inherited), changed))
+            })
         })
     });
     // One at a time, because their order matters and they change the same records.
-    calls.and_then(move |calls| {
-        calls.into_iter().fold(Task::Done(Ok(())), |before, next| {
-            let next = call(&scope, &topic, next);
+    calls.and_then(move |(calls, changed)| {
+        calls.into_iter().fold(Task::Done(Ok(())), |before, (method, target, body)| {
+            // With their names, the admin API keeps what another client has changed in the other configs meanwhile.
+            let target = format!("{target}?kafkaConfigs={changed}");
+            let next = scope.admin(method, (&topic, &target), &body, Code::InvalidConfig);
             before.and_then(|()| next.map(|reply| reply.map(drop)))
         })
     })

@@ -8,6 +8,7 @@ use crate::handler::topic::{exists, when_visible};
 use crate::http::response::{ApiError, fields, json, no_content, unset};
 use crate::policies::applied::{Inherited, Source};
 use crate::policies::backlog_quota::check_retention;
+use crate::policies::kafka_configs::ChangedConfigs;
 use crate::policies::namespace_policies::at_least;
 use crate::policies::policy::{Location, Policy, Setter, Shape, unknown};
 use crate::policies::replication::check_replication;
@@ -103,11 +104,14 @@ pub(crate) fn requested<'a>(
     let record = context.directory().topic_policies(&topic).unwrap_or(&nothing);
     if call.flag("applied") {
         let mut own = scope.applied(record);
-        own.retention =
-            own.retention.map(|own| tenancy::raised_retention(context.directory(), &topic, own).unwrap_or(own));
+        own.retention = applied_retention(context, &topic, &own);
         return Ok((own, Some(Inherited::of_topic(context, &topic)?)));
     }
     Ok((scope.shown(record)?, None))
+}
+
+fn applied_retention(context: &Context<'_>, topic: &TopicName, own: &TopicPolicies) -> Option<tenancy::Retention> {
+    own.retention.map(|own| tenancy::raised_retention(context.directory(), topic, own).unwrap_or(own))
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
@@ -221,9 +225,14 @@ pub(crate) fn remove_all(context: &Context<'_>, call: Call) -> Next {
 fn change(context: &Context<'_>, call: &Call, policy: &'static Policy, value: Option<Value>) -> Next {
     let (topic, scope) = (call.topic()?, Scope::of(call)?);
     let scope = if value.is_some() { scope } else { scope.for_removal() };
+    let configs = ChangedConfigs::of(call);
     edit(context, call, move |context, record| {
+        let retention = applied_retention(context, &topic, &scope.applied(record));
         for part in scope.parts(record) {
             *part = policy.replaced(part, "", value.as_ref())?;
+            if policy.path == "retention" {
+                part.retention = part.retention.map(|new| configs.merge_retention(retention, new));
+            }
         }
         let changed = TopicPolicies { geo_durability: record.policies.geo_durability, ..scope.applied(record) };
         check(context, &topic, policy, &changed)

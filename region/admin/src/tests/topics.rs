@@ -344,16 +344,37 @@ fn properties_of_topics_are_kept() {
 fn every_change_of_a_kafka_config_raises_its_version() {
     let (mut fixture, topic) = (Fixture::seeded(), "/admin/v2/persistent/acme/orders/p");
     fixture.ok(Put, &format!("{topic}/partitions"), r#"{"partitions":1,"properties":{"meridian.kafka":"true"}}"#);
-    for (method, query, body, version) in [
-        (Put, "", r#"{"kafka.segment.ms":"1"}"#, "1"),
-        (Put, "", r#"{"kafka.segment.ms":"1","owner":"shop"}"#, "1"),
-        (Put, "", r#"{"kafka.segment.ms":"2","meridian.kafka.version":"1"}"#, "2"),
-        (Put, "", r#"{"kafka.segment.ms":"3","meridian.kafka.version":"7"}"#, "7"),
-        (Delete, "?key=kafka.segment.ms", "", "8"),
+    let mut last = 0;
+    for (method, query, body, is_raised) in [
+        (Put, "", r#"{"kafka.segment.ms":"1"}"#, true),
+        (Put, "", r#"{"kafka.segment.ms":"1","owner":"shop"}"#, false),
+        (Put, "", r#"{"kafka.segment.ms":"2","meridian.kafka.version":"1"}"#, true),
+        (Put, "?kafkaConfigs=", r#"{"meridian.kafka.version":"1"}"#, true),
+        (Delete, "?key=kafka.segment.ms", "", true),
     ] {
         fixture.ok(method, &format!("{topic}/properties{query}"), body);
-        assert_eq!(fixture.get(&format!("{topic}/properties"))["meridian.kafka.version"], version, "{query}{body}");
+        let properties = fixture.get(&format!("{topic}/properties"));
+        let version: u64 = properties["meridian.kafka.version"].as_str().unwrap().parse().unwrap();
+        assert_eq!(version > std::mem::replace(&mut last, version), is_raised, "{query}{body}");
     }
+}
+
+#[test]
+fn concurrent_changes_of_kafkas_two_retention_configs_both_apply() {
+    let (mut fixture, topic) = (Fixture::seeded(), "/admin/v2/persistent/acme/orders/p");
+    fixture.ok(Put, &format!("{topic}/partitions"), "1");
+    let retention = |minutes, size| json!({ "retentionTimeInMinutes": minutes, "retentionSizeInMB": size });
+    // Both clients have read a retention of five minutes without a size.
+    for (name, policy) in [("retention.ms", retention(-1, -1)), ("retention.bytes", retention(5, 9))] {
+        fixture.ok(Post, &format!("{topic}/retention?kafkaConfigs={name}"), &policy.to_string());
+        let list = json!({ "kafka.configs.in.policies": name }).to_string();
+        fixture.ok(Put, &format!("{topic}/properties?kafkaConfigs={name}"), &list);
+    }
+    assert_eq!(fixture.get(&format!("{topic}/retention")), retention(-1, 9));
+    assert_eq!(
+        fixture.get(&format!("{topic}/properties"))["kafka.configs.in.policies"],
+        "retention.bytes,retention.ms"
+    );
 }
 
 #[test]

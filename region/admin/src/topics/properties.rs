@@ -6,11 +6,11 @@ use crate::handler::record::{Edit, decode, edit_record, meta_error, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::existing;
 use crate::http::response::{ApiError, json, no_content};
+use crate::policies::kafka_configs::ChangedConfigs;
 use crate::topics::not_partitioned;
 use crate::topics::unsupported::warn_of_shadow;
 use api::admin_command::TopicOp;
 use api::log_command::{LogOp, PropertyChange};
-use api::offsets::{KAFKA_CONFIG_PREFIX, KAFKA_CONFIG_VERSION, KAFKA_TOPIC};
 use meta_api::{MetaRequest, MetaResponse};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -75,23 +75,12 @@ fn change(context: &Context<'_>, call: &Call, change: PropertyChange) -> Next {
         let op = TopicOp::Log(LogOp::ChangeProperties(change));
         return Step::command(command(topic, op), |_, _| Ok(Step::Reply(no_content())));
     }
-    let key = keys::partitioned_key(&topic);
-    edit_record(key.clone(), move |_, found| {
+    let (key, configs) = (keys::partitioned_key(&topic), ChangedConfigs::of(call));
+    edit_record(key.clone(), move |context, found| {
         let mut record: PartitionedRecord = decode(found.ok_or_else(|| not_partitioned(&topic))?, &key)?;
         let mut changed = change.applied_to(record.properties.clone()).map_err(ApiError::bad_value)?;
-        raise_kafka_version(&record.properties, &mut changed);
+        configs.merge_properties(&record.properties, &mut changed, context.now.wall_ms);
         record.properties = changed;
         Ok(Edit { compare: Vec::new(), writes: vec![put_json(key.clone(), &record)?], response: no_content() })
     })
-}
-
-/// Regions keep the Kafka configs with the highest version, so every change of them must raise it.
-fn raise_kafka_version(before: &BTreeMap<String, String>, after: &mut BTreeMap<String, String>) {
-    let is_config = |(name, _): &(&String, &String)| name.starts_with(KAFKA_CONFIG_PREFIX);
-    let is_versioned = [KAFKA_CONFIG_VERSION, KAFKA_TOPIC].iter().any(|name| before.contains_key(*name));
-    if is_versioned && before.iter().filter(is_config).ne(after.iter().filter(is_config)) {
-        let [old, new] = [before, &*after]
-            .map(|properties| properties.get(KAFKA_CONFIG_VERSION).and_then(|text| text.parse().ok()).unwrap_or(0_u64));
-        after.insert(KAFKA_CONFIG_VERSION.to_owned(), new.max(old.saturating_add(1)).to_string());
-    }
 }
