@@ -18,6 +18,7 @@ from collections.abc import Callable
 import pulsar
 from cluster import Cluster
 from region import BINARY, Region, joined, until
+from services.fixtures import Mqtt, Server
 
 OUT = os.path.abspath(sys.argv[1])
 os.makedirs(OUT, exist_ok=True)
@@ -271,6 +272,69 @@ def catch_up(east, west):
         thread.join()
     note("geo_catch_up_mb_per_s", round((1 << 30) / 1e6 / took, 1))
     note("live_publish_during_catch_up_ms", {"p50": round(1000 * middle(waits), 2), "max": round(1000 * max(waits), 2)})
+
+
+def cpu_s(region, act):
+    """The CPU time of all threads of a server while `act` runs."""
+    clock = ~region.process.pid << 3 | 2  # What clock_getcpuclockid(3) returns.
+    before = time.clock_gettime(clock)
+    act()
+    return time.clock_gettime(clock) - before
+
+
+def register(region, subjects):
+    """Registers a new Avro schema under each of these subjects. Each is compatible with the one before."""
+    for number, subject in enumerate(subjects):
+        schema = {"type": "record", "name": "R", "fields": [{"name": f"f{number}", "type": "int", "default": 0}]}
+        region.http("POST", f"/schema-registry/subjects/{subject}-value/versions", {"schema": json.dumps(schema)})
+
+
+def registry():
+    """Registers 100 and 1,000 schemas, each time on a new server. The goal is at most 15 times the CPU time."""
+    for shape, pattern in (("subjects", "t{}"), ("versions", "t")):
+        costs = {100: [], 1000: []}
+        for number in range(3):
+            for count, rounds in costs.items():
+                with server(f"registry-{shape}-{count}-{number}") as region:
+                    register(region, ["warm-up"] * 5)
+                    rounds.append(cpu_s(region, lambda: register(region, map(pattern.format, range(count)))))
+        for count, rounds in costs.items():
+            note(f"registry_{count}_{shape}_cpu_s", middle(rounds))
+        note(f"registry_{shape}_cpu_ratio", middle(large / small for small, large in zip(*costs.values(), strict=True)))
+
+
+def retained():
+    """500 wildcard subscriptions that match one retained MQTT message each. Ten times as many messages should cost no more."""
+    region = Server(FOLDER, "retained", protocols=("mqtt",))
+
+    def subscribe(device):
+        for number in range(500):
+            device.subscribe(f"+/device{number}/config", qos=0)
+            assert device.take(1)[0].topic.endswith(f"/device{number}/config")
+
+    def is_idle():
+        return cpu_s(region, lambda: time.sleep(1)) < 0.05
+
+    with contextlib.ExitStack() as after:
+        after.callback(region.stop)
+        publisher, costs = after.enter_context(Mqtt(region, "publisher")), []
+        for numbers in (range(10_000), range(10_000, 100_000)):
+            for number in numbers:
+                topic = f"site{number % 10}/device{number}/config"
+                if number % 500 < 499:
+                    publisher.paho.publish(topic, b"x" * 100, qos=0, retain=True)
+                else:
+                    publisher.responses.clear()  # Packet identifiers recur.
+                    publisher.publish(topic, b"x" * 100, retain=True)
+            until("the messages are stored", is_idle, 120)
+            assert region.http("GET", "/admin/v2/meridian/mqtt/public/default")["retainedMessages"] == numbers.stop
+            rounds = []
+            for _ in range(5):
+                with Mqtt(region) as device:
+                    rounds.append(cpu_s(region, lambda: subscribe(device)))
+            costs.append(middle(rounds))
+            note(f"mqtt_500_subscriptions_with_{numbers.stop}_retained_cpu_s", costs[-1])
+    note("mqtt_retained_cpu_ratio", round(costs[1] / costs[0], 2))
 
 
 def main():
