@@ -24,7 +24,7 @@ use std::ops::Bound;
 
 /// An entry takes no further write or row once it has this size.
 pub const ENTRY_BYTES: usize = 256 << 10;
-/// A snapshot starts when the log has grown by this much and by the size of the rows.
+/// A snapshot starts when the log has grown, or the rows have shrunk, by this much and by the size of the rows.
 pub const SNAPSHOT_BYTES_MIN: u64 = 1 << 20;
 
 /// The number of an entry among those that this instance has produced, from 1.
@@ -60,6 +60,8 @@ pub struct Table {
     durable: Version,
     /// Bytes of writes since the last snapshot started.
     log_bytes: u64,
+    /// The size of the rows when the last snapshot started.
+    snapshot_row_bytes: u64,
     snapshot_bytes_min: u64,
     snapshot: Option<Snapshot>,
     /// A prefix, and the keys with it that have changed.
@@ -76,6 +78,7 @@ impl Table {
             taken: Version(0),
             durable: Version(0),
             log_bytes: 0,
+            snapshot_row_bytes: 0,
             snapshot_bytes_min,
             snapshot: None,
             watched: None,
@@ -179,11 +182,12 @@ impl Table {
     /// The next rows of a snapshot. All writes are in earlier entries, so the rows are those that a replay has here (I2).
     fn snapshot_entry(&mut self, version: Version) -> Option<LogEntry> {
         let starts_snapshot = self.snapshot.is_none();
-        if starts_snapshot && self.log_bytes < self.snapshot_bytes_min.max(self.row_bytes) {
+        let removed_bytes = self.snapshot_row_bytes.saturating_sub(self.row_bytes);
+        if starts_snapshot && self.log_bytes.max(removed_bytes) < self.snapshot_bytes_min.max(self.row_bytes) {
             return None;
         }
         if starts_snapshot {
-            self.log_bytes = 0;
+            (self.log_bytes, self.snapshot_row_bytes) = (0, self.row_bytes);
         }
         let snapshot = self.snapshot.get_or_insert(Snapshot { after: Bound::Unbounded, in_flight: Version(0) });
         if snapshot.in_flight > self.durable {

@@ -84,3 +84,20 @@ fn a_damaged_entry_is_refused() {
         assert_eq!(Table::new(40).replay(entry), Err(CorruptEntry));
     }
 }
+
+#[test]
+fn removing_most_rows_starts_a_snapshot() {
+    let mut table = Table::new(1000);
+    let mut snapshots_after = |change: Change<'_>| {
+        table.write(&[change]);
+        let mut snapshots = 0;
+        while let Some(entry) = table.take_entry() {
+            table.confirm(entry.version);
+            snapshots += usize::from(entry.ends_snapshot);
+        }
+        snapshots
+    };
+    let changes = [Change::Put(b"large", &[0; 10_000]), Change::Put(b"small", &[0; 10]), Change::Remove(b"large")];
+    assert_eq!(changes.map(&mut snapshots_after), [1, 0, 1]);
+    assert_eq!(snapshots_after(Change::Remove(b"small")), 0);
+}
