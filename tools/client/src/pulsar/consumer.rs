@@ -55,8 +55,6 @@ struct Partition {
     last_acked: Option<(MessageId, u32)>,
     /// Cleared by the first chunk, since a cumulative acknowledgement could cover the chunks of an incomplete message.
     acks_cumulatively: bool,
-    /// Set for a topic that a Kafka client created, whose older records may be only in its compacted log.
-    reads_compacted: bool,
 }
 
 #[derive(Debug)]
@@ -112,24 +110,19 @@ impl Consumer {
         from: InitialPosition,
         create: Create,
     ) -> Result<usize, ClientError> {
-        let has_one_consumer = matches!(self.options.kind, SubType::Exclusive | SubType::Failover);
-        let is_new =
-            |topic: &&TopicName| has_one_consumer && topic.partition().is_some() && !self.indexes.contains_key(topic);
-        let partitioned = topics.iter().filter(is_new).map(TopicName::partitioned).collect();
-        let kafka_topics = self.pool.kafka_topics(partitioned).await?;
         let mut wanted = BTreeMap::new();
         for topic in topics {
             let index = *self.indexes.entry(topic.clone()).or_insert(self.partitions.len());
             if index == self.partitions.len() {
+                let topic = topic.clone();
                 self.partitions.push(Partition {
-                    topic: topic.clone(),
+                    topic,
                     from,
                     node: None,
                     taken: 0,
                     last_received: None,
                     last_acked: None,
-                    acks_cumulatively: has_one_consumer,
-                    reads_compacted: kafka_topics.contains(&topic.partitioned()),
+                    acks_cumulatively: matches!(self.options.kind, SubType::Exclusive | SubType::Failover),
                 });
             }
             if self.partitions[index].node.is_none() {
@@ -324,7 +317,6 @@ fn subscribe_command(
         consumer_id: index as u64,
         request_id,
         durable: Some(options.durable),
-        read_compacted: partition.reads_compacted.then_some(true),
         initial_position: Some(partition.from as i32),
         start_message_id: resume_at.map(|last| ack_id(MessageId { entry: last.entry.wrapping_add(1), ..last }, 0)),
         force_topic_creation: Some(create == Create::TopicAndSubscription),

@@ -7,7 +7,6 @@ use crate::clock;
 use crate::error::ClientError;
 use base::TopicName;
 use futures_util::future::select_all;
-use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_lookup_topic_response::LookupType;
@@ -117,7 +116,13 @@ impl Pool {
     async fn partition_count(&mut self, topic: &str, create: bool) -> Result<Option<(u32, bool)>, ClientError> {
         let connection = self.any();
         let request_id = connection.next_request();
-        match connection.call(&partitions_command(topic.to_owned(), create, request_id), request_id).await {
+        let request = CommandPartitionedTopicMetadata {
+            topic: topic.to_owned(),
+            request_id,
+            metadata_auto_creation_enabled: Some(create),
+            ..CommandPartitionedTopicMetadata::default()
+        };
+        match connection.call(&request.into(), request_id).await {
             Ok(Command::PartitionMetadataResponse(response)) => {
                 Ok(Some((response.partitions(), response.is_kafka_topic())))
             }
@@ -125,24 +130,6 @@ impl Pool {
             Err(error) if error.has_code(ServerError::TopicNotFound) => Ok(None),
             Err(error) => Err(error),
         }
-    }
-
-    /// Those of `topics` that a Kafka client created.
-    pub(super) async fn kafka_topics(
-        &mut self,
-        topics: BTreeSet<TopicName>,
-    ) -> Result<BTreeSet<TopicName>, ClientError> {
-        let node = self.any().url.clone();
-        let requests: Vec<_> = topics.into_iter().map(|topic| (node.clone(), topic)).collect();
-        let responses = self.call_all(&requests, |topic, id| partitions_command(topic.to_string(), false, id)).await?;
-        // A subscribe request reports why a topic is refused.
-        let is_kafka = |response: &Result<Command, ClientError>| matches!(response, Ok(Command::PartitionMetadataResponse(found)) if found.is_kafka_topic());
-        Ok(requests
-            .into_iter()
-            .zip(responses)
-            .filter(|(_, response)| is_kafka(response))
-            .map(|((_, topic), _)| topic)
-            .collect())
     }
 
     /// The owner of each topic. Afterwards only owners stay connected, so that the loss of another node has no effect.
@@ -210,11 +197,6 @@ impl Pool {
         }
         Ok(responses)
     }
-}
-
-fn partitions_command(topic: String, create: bool, request_id: u64) -> BaseCommand {
-    let metadata_auto_creation_enabled = Some(create);
-    CommandPartitionedTopicMetadata { topic, request_id, metadata_auto_creation_enabled, ..Default::default() }.into()
 }
 
 pub(super) fn is_throttled(error: &ClientError) -> bool {
