@@ -96,6 +96,8 @@ pub(crate) struct Queues {
     /// Durable entries below this id are stored, unless they are in `changed`.
     saved_below: u64,
     changed: BTreeSet<u64>,
+    /// Holders whose entries from this id on become durable with the next checkpoint.
+    becoming_durable: BTreeMap<u64, u64>,
     obsolete_rows: VecDeque<[u8; 9]>,
     pub(crate) dropped: u64,
     /// The holder of the last entry that was dropped.
@@ -256,6 +258,22 @@ impl Queues {
         }
     }
 
+    /// Has the next checkpoint store the QoS 1 and 2 entries that a holder has already.
+    pub(crate) fn make_durable(&mut self, holder: u64) {
+        self.becoming_durable.insert(holder, 0);
+    }
+
+    /// One step of [`Self::make_durable`].
+    fn make_next_durable(&mut self, holder: u64, from: u64) -> Option<()> {
+        let queue = self.holders.get(holder)?;
+        let id = *[&queue.waiting, &queue.taken].into_iter().filter_map(|ids| ids.range(from..).next()).min()?;
+        self.becoming_durable.insert(holder, id + 1);
+        let entry = self.entries.get_mut(&id).filter(|entry| !entry.is_durable && entry.options.qos > 0)?;
+        entry.is_durable = true;
+        self.changed.extend((id < self.saved_below).then_some(id));
+        Some(())
+    }
+
     /// Removes an entry that is not waiting.
     pub(crate) fn remove(&mut self, id: u64, is_delivered: bool) {
         let Some(entry) = self.extract(id, is_delivered) else { return };
@@ -331,6 +349,10 @@ impl Queues {
             budget.spend(1);
             if let Some(key) = self.obsolete_rows.pop_front() {
                 rows::remove(&key, env);
+                continue;
+            }
+            if let Some((holder, from)) = self.becoming_durable.pop_first() {
+                self.make_next_durable(holder, from);
                 continue;
             }
             let from = self.changed.pop_first().unwrap_or(self.saved_below);

@@ -107,6 +107,14 @@ fn subscribe(
     }
     let subscription = Arc::new(subscription);
     let is_new = add(ns, id, &subscription);
+    let has_one_persistent_member =
+        |group: &u64| ns.groups.get(*group).is_some_and(|group| group.persistent.len() == 1);
+    if is_new
+        && ns.is_persistent(id)
+        && let Some(group) = subscription.group.filter(has_one_persistent_member)
+    {
+        ns.queues.make_durable(group);
+    }
     let sends_retained = match handling {
         RetainHandling::SendAtSubscribe => true,
         RetainHandling::SendAtSubscribeIfNotExist => is_new,

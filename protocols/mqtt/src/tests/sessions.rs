@@ -82,6 +82,23 @@ fn shared_messages_stay_in_a_takeover_and_move_when_a_member_disconnects() {
 }
 
 #[test]
+fn the_first_persistent_member_makes_the_backlog_of_a_group_durable() {
+    let mut broker = Broker::new();
+    let with_one_in_flight = |mut connect: v5::Connect| {
+        connect.properties.receive_max = Some(1);
+        connect
+    };
+    broker.subscriber(with_one_in_flight(clean("a")), "$share/g/t");
+    ["0", "1"].into_iter().for_each(|payload| broker.publish(message("t", payload, 1)));
+    broker.elapse(5);
+    ["2", "3"].into_iter().for_each(|payload| broker.publish(message("t", payload, 1)));
+    broker.subscriber(with_one_in_flight(persistent("b")), "$share/g/t");
+    broker.host.crash();
+    let member = broker.connect(persistent("b"));
+    assert_eq!(broker.payloads(member), ["0", "1", "2", "3"]);
+}
+
+#[test]
 fn a_group_without_connected_members_keeps_its_messages_for_any_member() {
     let mut broker = Broker::new();
     let member = broker.subscriber(persistent("a"), "$share/g/t");
