@@ -172,9 +172,25 @@ fn unsubscribe(ns: &mut Namespace, id: u64, name: &str, env: &mut dyn Env) -> u8
         session.skipped_by.remove(&group);
         ns.groups.set_connected(group, id, session.packet_bytes_max, false);
         ns.queues.holders.count_subscriber(group, false);
+        keep_borrowed(ns, id, group);
         leave_group(ns, id, group, &subscription);
     }
     0
+}
+
+/// Moves the messages in flight of a group's last member to its session, because their delivery must complete.
+fn keep_borrowed(ns: &mut Namespace, id: u64, group: u64) {
+    let is_last = ns.groups.get(group).is_some_and(|group| group.members == 1);
+    let has_lent = ns.queues.queue(group).is_some_and(|queue| !queue.taken.is_empty());
+    let Some(session) = ns.sessions.get_mut(id).filter(|_| is_last && has_lent) else { return };
+    let is_persistent = session.is_persistent();
+    for flight in session.window.borrowed() {
+        if ns.queues.get(flight.entry).is_some_and(|(entry, _)| entry.holder == group) {
+            flight.is_borrowed = false;
+            ns.queues.transfer(flight.entry, id, flight.options.clone(), is_persistent && flight.options.qos > 0);
+            ns.queues.set_slot(flight.entry, flight.slot);
+        }
+    }
 }
 
 pub(crate) fn leave_group(ns: &mut Namespace, id: u64, group: u64, subscription: &Subscription) {

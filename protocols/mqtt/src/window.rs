@@ -109,6 +109,11 @@ impl Window {
         self.unsent = slots.iter().map(|slot| slot.packet_id).collect();
     }
 
+    /// The messages of shared groups.
+    pub(crate) fn borrowed(&mut self) -> impl Iterator<Item = &mut Flight> {
+        self.flights.values_mut().filter(|flight| flight.is_borrowed)
+    }
+
     /// Removes the messages of shared groups, and returns their entries.
     pub(crate) fn take_borrowed(&mut self) -> Vec<u64> {
         let borrowed = self.flights.extract_if(.., |_, flight| flight.is_borrowed).map(|(_, flight)| flight);

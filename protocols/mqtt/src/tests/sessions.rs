@@ -99,6 +99,28 @@ fn the_first_persistent_member_makes_the_backlog_of_a_group_durable() {
 }
 
 #[test]
+fn the_last_member_keeps_its_messages_in_flight_when_it_unsubscribes() {
+    for crashes in [false, true] {
+        let mut broker = Broker::new();
+        let member = broker.subscriber(persistent("a"), "$share/g/t");
+        broker.publish(message("t", "x", 1));
+        assert!(matches!(broker.next(member), v5::Packet::Publish(_)));
+        broker.elapse(5);
+        let filters = vec!["$share/g/t".try_into().unwrap()];
+        assert_eq!(broker.request(member, v5::Unsubscribe::new(mqtt_proto::Pid::default(), filters)), 0);
+        if crashes {
+            broker.host.crash();
+        } else {
+            broker.detach(member);
+        }
+        let member = broker.connect(persistent("a"));
+        assert_eq!(broker.payloads(member), ["x"]);
+        broker.elapse(5);
+        assert_eq!(broker.rows(), "cs");
+    }
+}
+
+#[test]
 fn a_group_without_connected_members_keeps_its_messages_for_any_member() {
     let mut broker = Broker::new();
     let member = broker.subscriber(persistent("a"), "$share/g/t");
