@@ -29,12 +29,7 @@ pub(crate) fn set_credit(parts: &mut Parts, handle: ConsumerHandle, credit: u32,
 
 pub(crate) fn settle(parts: &mut Parts, id: ChannelId, tag: u64, outcome: Outcome, env: &mut dyn Env) -> bool {
     let Some(unsettled) = parts.channels.settle(id, tag, env) else { return false };
-    if let Some(channel) = parts.channels.by_id.get_mut(&id)
-        && channel.settled_in.insert(unsettled.queue)
-        && channel.settled_in.len().is_power_of_two()
-    {
-        channel.settled_in.retain(|queue| parts.queues.get(*queue).is_some());
-    }
+    parts.note_settlement(id, unsettled.queue);
     return_to_queue(parts, unsettled, outcome, env);
     true
 }

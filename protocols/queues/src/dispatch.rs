@@ -183,6 +183,9 @@ pub(crate) fn deliver(
     queue.rotation.last_recipient = to.consumer.filter(|_| !to.is_browser).or(queue.rotation.last_recipient);
     let deadline = queue.definition.settings.consumer_timeout_ms.map(|ms| env.now().mono + Duration::from_millis(ms));
     let kept = kept.map(|entry| Unsettled { queue: id, consumer: to.consumer, entry, deadline });
+    if to.is_settled && !to.is_browser {
+        parts.note_settlement(to.channel, id);
+    }
     let tag = parts.channels.deliver(to.channel, to.consumer, kept)?;
     Some(Delivery { tag, message, is_settled: to.is_settled, is_redelivered, delivery_count, publish_time_ms })
 }

@@ -1,6 +1,6 @@
 //! The components of a virtual host.
 
-use crate::api::Notice;
+use crate::api::{ChannelId, Notice, QueueId};
 use crate::cache::Cache;
 use crate::channels::Channels;
 use crate::cleanup::Cleanup;
@@ -32,6 +32,16 @@ pub(crate) struct Parts {
 impl Parts {
     pub(crate) fn is_ready(&self) -> bool {
         self.store.is_loaded() && !self.exchanges.is_tearing_down()
+    }
+
+    /// Makes the channel's next `FlushAcks` cover the queue.
+    pub(crate) fn note_settlement(&mut self, channel: ChannelId, queue: QueueId) {
+        if let Some(channel) = self.channels.by_id.get_mut(&channel)
+            && channel.settled_in.insert(queue)
+            && channel.settled_in.len().is_power_of_two()
+        {
+            channel.settled_in.retain(|queue| self.queues.get(*queue).is_some());
+        }
     }
 }
 

@@ -133,3 +133,17 @@ fn confirmed_messages_survive_crashes_in_order() {
         run(seed);
     }
 }
+
+#[test]
+fn a_flush_covers_deliveries_that_need_no_acknowledgement() {
+    for seed in 0..30 {
+        let mut f = Fixture::new(seed);
+        f.declare(durable("q", &[]));
+        f.fill("q", 0..15);
+        f.host.settle();
+        f.consume(ConsumeSpec { is_auto_ack: true, ..from("q") });
+        assert_eq!(take_notices(|_| true).len(), 15);
+        f.ok(Request::FlushAcks);
+        assert!(f.host.env.topics.by_name["q"].subscriptions["amqp"].is_empty(), "seed {seed}");
+    }
+}
