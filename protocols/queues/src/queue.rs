@@ -10,6 +10,7 @@ use crate::groups::{Bucket, Groups};
 use crate::limits::{
     DEAD_LETTERS_MAX, INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX,
 };
+use crate::message::Message;
 use crate::outbox::{JobId, Outgoing};
 use crate::reason::Reason;
 use crate::rotation::Rotation;
@@ -52,6 +53,15 @@ pub(crate) enum Phase {
 pub(crate) struct Inherited {
     pub count: u64,
     pub before_ms: u64,
+}
+
+impl Inherited {
+    /// Counts the next message, and returns whether it is one of them.
+    fn takes(&mut self, publish_time_ms: u64, is_own: bool) -> bool {
+        let is_counted = self.count > 0;
+        self.count -= u64::from(is_counted);
+        is_counted || (!is_own && publish_time_ms <= self.before_ms)
+    }
 }
 
 #[derive(Default)]
@@ -105,6 +115,13 @@ pub(crate) struct Queue {
     pub used_at: Mono,
     /// After a restart, it is deleted then unless a consumer has returned.
     pub auto_delete_at: Option<Mono>,
+}
+
+/// The start and length of the TTL that ends first. A message's own counts from its publish, and the queue's from when it is due.
+fn earliest_ttl(message: &Message, publish_time_ms: u64, queue_ttl_ms: Option<u64>) -> (u64, u64) {
+    let due_ms = publish_time_ms.max(message.deliver_at_ms.unwrap_or(0));
+    let ttls = [message.ttl_ms.map(|ms| (publish_time_ms, ms)), queue_ttl_ms.map(|ms| (due_ms, ms))];
+    ttls.into_iter().flatten().min_by_key(|(start_ms, ms)| start_ms.saturating_add(*ms)).unwrap_or((0, u64::MAX))
 }
 
 impl Queue {
@@ -212,11 +229,7 @@ impl Queue {
         } else {
             self.backlog.on_read_other(id);
         }
-        let is_redelivered = self.inherited.as_mut().is_some_and(|inherited| {
-            let is_counted = inherited.count > 0;
-            inherited.count -= u64::from(is_counted);
-            is_counted || (!is_own && publish_time_ms <= inherited.before_ms)
-        });
+        let is_redelivered = self.inherited.as_mut().is_some_and(|inherited| inherited.takes(publish_time_ms, is_own));
         if is_delivered_elsewhere {
             return self.leave_to_its_region(env);
         }
@@ -238,9 +251,11 @@ impl Queue {
         let stored_count =
             settings.effective_delivery_limit().map(|_| cache.delivery_counts.get(id, publish_time_ms, env));
         let reason = settings.keeps_dead_letters().then(|| cache.delivery_counts.reason(id, publish_time_ms, env));
+        let (ttl_start_ms, ttl_ms) = earliest_ttl(&message, publish_time_ms, settings.message_ttl_ms);
         let entry = Entry {
             key: self.window.next_key(rank),
-            ttl_ms: message.ttl_ms.into_iter().chain(settings.message_ttl_ms).min().unwrap_or(u64::MAX),
+            ttl_ms,
+            ttl_start_ms,
             is_persistent: message.delivery_mode == Some(mapping::PERSISTENT),
             group: message
                 .group_id
@@ -294,8 +309,8 @@ impl Queue {
     pub(crate) fn expiry_of(&self, entry: &Entry) -> u64 {
         match entry.ttl_ms {
             0 if entry.is_redelivered || entry.key.sequence() <= self.offered => 0,
-            0 => entry.publish_time_ms.saturating_add(IMMEDIATE_MS),
-            ttl_ms => entry.publish_time_ms.saturating_add(ttl_ms),
+            0 => entry.ttl_start_ms.saturating_add(IMMEDIATE_MS),
+            ttl_ms => entry.ttl_start_ms.saturating_add(ttl_ms),
         }
     }
 

@@ -41,6 +41,8 @@ pub(crate) struct Entry {
     pub publish_time_ms: u64,
     /// `u64::MAX` without one.
     pub ttl_ms: u64,
+    /// Unix milliseconds, from which it counts.
+    pub ttl_start_ms: u64,
     /// Its key in `Window::requeued`, or 0.
     pub requeued_as: u64,
     pub delivery_count: u32,

@@ -374,3 +374,14 @@ fn a_dead_letter_that_waits_for_its_target_is_not_delivered_again_after_a_restar
     }
     assert_eq!(f.host.env.rows(&[DELIVERY_COUNT], &[DELIVERY_COUNT]).count(), 0);
 }
+
+#[test]
+fn the_ttl_of_a_queue_counts_from_when_a_message_is_due() {
+    let mut f = fixture(&[("x-message-ttl", Value::I32(1_000))]);
+    let deliver_at_ms = Some(f.host.env.now.wall_ms + 5_000);
+    f.publish("", Message { deliver_at_ms, ..numbered("q", 0) }).unwrap();
+    f.elapse(5_999);
+    assert_eq!(f.count("q"), Ok(1));
+    f.elapse(1);
+    assert_eq!(contents(&mut f), [vec![], vec![0]]);
+}
