@@ -67,6 +67,8 @@ pub(crate) struct Barrier {
     pub was_paused: bool,
     /// The window's sequence when the sync began, if the queue was reading.
     pub reading_from: Option<u64>,
+    /// The syncs in a row that have brought none of the unread entries, as behind an open transaction or at a quota.
+    pub stalled_syncs: u32,
     /// When the queue pauses to end the sync, which would last for a whole backlog if consumers kept the window short.
     pub sync_deadline: Mono,
     /// Messages are discarded as they arrive.

@@ -19,6 +19,8 @@ const SETTLING_STEPS: usize = 10_000;
 const SYNC_TIME: Duration = Duration::from_secs(1);
 /// A priority queue reads its backlog before the first delivery.
 const SORTING_TIME: Duration = Duration::from_secs(10);
+/// After this many syncs without a message, requests stop waiting for the unread entries.
+const STALLED_SYNCS_MAX: u32 = 5;
 const DRAIN_RETRY: Duration = Duration::from_millis(50);
 
 /// What becomes of an operation whose turn has come.
@@ -104,6 +106,13 @@ pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64, env: &mu
         queue.inherited.iter_mut().for_each(|inherited| inherited.count = unread);
     } else if queue.barrier.stage == Stage::Syncing(ticket) {
         (queue.barrier.stage, queue.barrier.unread) = (Stage::Settling(SETTLING_STEPS), unread);
+        let (barrier, now) = (&mut queue.barrier, env.now().mono);
+        let is_stalled = unread > 0 && barrier.reading_from == Some(queue.window.sequence);
+        barrier.stalled_syncs = if is_stalled { barrier.stalled_syncs.saturating_add(1) } else { 0 };
+        // Otherwise no `Get` could reuse a sync that has used up its time.
+        if barrier.sync_deadline <= now {
+            barrier.sync_deadline = now + SYNC_TIME;
+        }
         purge::on_synced(queue, unread, &mut parts.outbox, env);
     } else {
         return;
@@ -146,18 +155,16 @@ pub(crate) fn finish_next(parts: &mut Parts, id: QueueId, is_idle: bool, env: &m
 
 /// Whether another round would bring messages into the window that this one should have seen.
 fn is_behind(queue: &Queue) -> bool {
-    queue.barrier.was_paused && queue.is_reading
-}
-
-/// Whether messages beyond the window are about to be dropped. Not if reading has brought none, as behind an open transaction.
-fn is_trimming(queue: &Queue) -> bool {
-    is_behind(queue) && queue.may_be_too_long() && queue.barrier.reading_from != Some(queue.window.sequence)
+    let barrier = &queue.barrier;
+    let is_blocked = barrier.stalled_syncs >= STALLED_SYNCS_MAX && barrier.reading_from == Some(queue.window.sequence);
+    barrier.was_paused && queue.is_reading && !is_blocked
 }
 
 fn execute(parts: &mut Parts, id: QueueId, operation: &Operation, is_idle: bool, env: &mut dyn Env) -> Result<Verdict> {
     let Some(queue) = parts.queues.get_mut(id) else { return Ok(Verdict::Finished) };
     match *operation {
-        Operation::Declare(_) | Operation::Consume(..) if is_idle && is_trimming(queue) => {
+        // Messages beyond the window are about to be dropped.
+        Operation::Declare(_) | Operation::Consume(..) if is_idle && is_behind(queue) && queue.may_be_too_long() => {
             return Ok(Verdict::NextRound);
         }
         Operation::Declare(caller) => {
