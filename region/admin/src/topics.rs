@@ -299,7 +299,7 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
         return Ok(Step::Reply(no_content()));
     }
     let is_plain = topic.is_persistent() && !topic.is_system() && topic.partition().is_none() && !is_partitioned;
-    if call.flag("retire") && is_plain && context.core.is_replicated(&topic) {
+    if call.flag("retire") && is_plain && may_outlive_queue(context, &topic) {
         return crate::policies::topic_policies::edit(context, &call, |_, record| {
             record.policies.is_retired = Some(true);
             Ok(())
@@ -317,6 +317,14 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
             },
         )
     })
+}
+
+/// Whether another region, a retention policy or a Kafka group may still need the topic of a deleted queue.
+fn may_outlive_queue(context: &Context<'_>, topic: &TopicName) -> bool {
+    let directory = context.directory();
+    let has_retention = directory.effective(topic).is_some_and(|policies| !policies.storage.retention.keeps_nothing());
+    let may_have_readers = has_retention || directory.uses_kafka(topic.namespace());
+    context.core.is_replicated(topic) || (may_have_readers && !tenancy::is_temporary_topic(topic))
 }
 
 /// Partitions that exist as topics already.

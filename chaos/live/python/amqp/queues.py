@@ -219,6 +219,19 @@ def a_queue_deletes_only_a_topic_of_its_own(node):
     assert node.stats("persistent://public/default/fed")["subscriptions"]["audit"]["msgBacklog"] == 3
 
 
+def a_retention_keeps_the_topic_of_a_deleted_queue(node):
+    channel = amqp_channel(node)
+    declare(channel, "retained")
+    node.http("POST", f"{TOPICS}/retained/retention", {"retentionTimeInMinutes": -1, "retentionSizeInMB": -1})
+    fill(channel, "retained", range(3))
+    channel.queue_delete("retained")
+    assert declare(channel, "retained") == 0
+    assert node.http("GET", f"{TOPICS}/retained/internalStats")["numberOfEntries"] == 3
+    channel.queue_delete("retained")
+    node.http("DELETE", f"{TOPICS}/retained/retention")
+    until("the topic is deleted without its retention", lambda: not has_topic(node, "retained"))
+
+
 def a_queue_starts_with_the_messages_of_a_recreated_topic(node):
     channel, topic = amqp_channel(node), "persistent://public/default/reused"
     for _ in range(2):
@@ -258,6 +271,7 @@ CHECKS = [
     reaching_a_backlog_quota_doubles_no_publish_in_flight,
     skipped_messages_leave_a_queue_and_delayed_ones_keep_it,
     a_queue_deletes_only_a_topic_of_its_own,
+    a_retention_keeps_the_topic_of_a_deleted_queue,
     a_queue_starts_with_the_messages_of_a_recreated_topic,
     an_unload_keeps_a_queue_and_deleting_its_topic_ends_it,
 ]
