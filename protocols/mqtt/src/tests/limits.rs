@@ -194,6 +194,10 @@ fn at_the_limit_retained_messages_can_only_be_replaced_or_deleted() {
     let client = broker.connect(clean("a"));
     fill(&mut broker, "t", 256, &[("meridian.mqtt.retain", "true")]);
     assert_eq!(["new", "t/0", "new"].map(|topic| broker.request(client, retained(topic, "x"))), [0x97, 0, 0]);
+    fill(&mut broker, "u", 70, &[("meridian.mqtt.retain", "true")]);
+    broker.produce("t/0", vec![0; 2 << 20], &[("meridian.mqtt.retain", "true")]);
+    let late = broker.subscriber(clean("late"), "t/0");
+    assert!(broker.payloads(late).is_empty(), "a value that cannot be retained deletes the previous one");
 }
 
 #[test]
