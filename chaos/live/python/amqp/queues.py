@@ -107,6 +107,19 @@ def limits_of_unacknowledged_messages_stop_no_other_consumer(node):
     assert channel.queue_purge("narrow").method.message_count == 299
 
 
+def a_get_is_answered_at_the_quota_of_unacknowledged_messages(node):
+    tenant = node.http("GET", "/admin/v2/tenants/public")
+    node.http("PUT", "/admin/v2/tenants/held", tenant | {"maxUnackedMessagesPerSubscription": 5})
+    node.http("PUT", "/admin/v2/namespaces/held/queues")
+    channel = amqp_channel(node, "held/queues")
+    declare(channel, "held")
+    fill(channel, "held", range(20))
+    held = [method for method, _, _ in iter(lambda: channel.basic_get("held"), (None, None, None))]
+    assert 5 <= len(held) < 20, len(held)
+    channel.basic_ack(0, multiple=True)
+    assert int(channel.basic_get("held")[2]) == len(held)
+
+
 def retries_delays_and_limits_survive_a_crash(node):
     channel = amqp_channel(node)
     declare(channel, "work", dead_letter_exchange="", dead_letter_routing_key="wait")
@@ -266,6 +279,7 @@ CHECKS = [
     batches_are_counted_by_their_messages,
     priorities_order_more_messages_than_fit_in_memory,
     limits_of_unacknowledged_messages_stop_no_other_consumer,
+    a_get_is_answered_at_the_quota_of_unacknowledged_messages,
     retries_delays_and_limits_survive_a_crash,
     requests_overtake_publishes_that_a_backlog_quota_holds,
     reaching_a_backlog_quota_doubles_no_publish_in_flight,
