@@ -239,7 +239,9 @@ impl TopicLog {
         if std::mem::take(&mut self.is_offload_stale) {
             let rule =
                 env.core.options.offload.as_ref().and_then(|_| self.settings.offload_rule(&self.name, env.core).ok());
-            self.ledger.context_mut().set_rolls_early(rule.is_some() && env.core.offloads_early);
+            // The last snapshot of a service's state is never acknowledged, and keeps its whole ledger.
+            let is_state = tenancy::ServiceTopic::is_state(&self.name);
+            self.ledger.context_mut().set_rolls_early(is_state || (rule.is_some() && env.core.offloads_early));
             self.ledger.handle_offload(env.now, managed::OffloadInput::Rule(rule), &mut self.ledger_fx);
         }
     }
