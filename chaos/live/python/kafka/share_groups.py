@@ -13,6 +13,14 @@ from kafka_clients import Clients, KafkaServer, error_code, poll, result, run_ch
 from region import until
 
 ONE_BATCH = {"linger.ms": 5000}
+CRASHING_MEMBER = """
+import os, confluent_kafka
+consumer = confluent_kafka.ShareConsumer({settings})
+consumer.subscribe(["poison"])
+while len(consumer.poll(0.2)) == 0:
+    pass
+os._exit(0)
+"""
 
 
 def java_command(name, *nodes):
@@ -94,6 +102,19 @@ def starts_at_the_end_and_survives_a_kill(server, _):
         client.close()
 
 
+def a_crash_counts_as_one_delivery(server, _):
+    clients = Clients(server.ports["kafka"])
+    clients.create("poison")
+    clients.send("poison", values(1))
+    assert start_at_earliest(clients, "crashing") is None
+    settings = {"bootstrap.servers": clients.settings["bootstrap.servers"], "group.id": "crashing"}
+    subprocess.run([sys.executable, "-c", CRASHING_MEMBER.format(settings=settings)], check=True, timeout=60)
+    counts = []
+    with member(clients, "crashing", "poison") as consumer:
+        until("the record comes again", lambda: counts.extend(one.delivery_count() for one in consumer.poll(0.2)) or counts, 60)
+    assert counts == [2], counts
+
+
 def deleted_records(server, _):
     clients = Clients(server.ports["kafka"])
     clients.create("purged")
@@ -123,4 +144,5 @@ def permissions(_, server):
 if __name__ == "__main__":
     os.makedirs(secured := os.path.join(sys.argv[1], "secured"))
     servers = [KafkaServer(sys.argv[1]), SecuredServer(secured)]
-    run_checks([*if_java(java_clients), starts_at_the_end_and_survives_a_kill, deleted_records, permissions], servers, *servers)
+    checks = [starts_at_the_end_and_survives_a_kill, a_crash_counts_as_one_delivery, deleted_records, permissions]
+    run_checks([*if_java(java_clients), *checks], servers, *servers)
