@@ -152,7 +152,7 @@ fn replicator_stats(now: Now, log: &TopicLog, links: &Links) -> Vec<(String, Rep
     all.reserve_exact(links.out.len());
     for (region, link) in &links.out {
         if all.iter().all(|(unwanted, _)| unwanted != region.as_str()) {
-            let state = link.sender.as_ref().map(|sender| replicator(sender, now)).unwrap_or_default();
+            let state = link.sender.as_ref().map(|sender| replicator(sender, now, log)).unwrap_or_default();
             all.push((region.to_string(), log.meters.with_traffic(now.mono, region, state)));
         }
     }

@@ -5,7 +5,7 @@ use super::offload_policies::{add_clusters, counts, set_namespace, with_store};
 use super::txn_fixture::{Txn, consume, enable, received, restart};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{SMALL_LEDGERS, TestBroker};
-use api::admin_command::TopicOp;
+use api::admin_command::{AdminReply, TopicOp};
 use api::io::BrokerInput;
 use context::BrokerOptions;
 use serde_json::{Value, json};
@@ -245,4 +245,25 @@ fn a_chunk_does_not_pass_an_earlier_chunk_in_a_released_ledger() {
     assert_eq!(consume(&mut broker, 2, SubType::Shared), ["whole"]);
     Outage::end(&mut broker);
     assert_eq!(received(&mut broker, 2), ["first", "second"]);
+}
+
+#[test]
+fn a_replication_backlog_that_cannot_be_read_has_an_age() {
+    let mut broker = fixture();
+    add_clusters(&mut broker);
+    set_policies(&mut broker, json!({ "replication_clusters": ["east", "west"] }));
+    broker.advance(SECOND);
+    broker.close(1);
+    broker.connect(1);
+    broker.produce(1, named(1, "p"));
+    publish_history(&mut broker);
+    broker.advance(120 * SECOND);
+    Outage::Fails.begin(&mut broker);
+    restart(&mut broker);
+    broker.topic_op(TopicOp::Stats);
+    broker.advance(10 * SECOND);
+    let replies = broker.topic_op(TopicOp::Stats);
+    let [AdminReply::Stats(stats)] = &replies[..] else { panic!("{replies:?}") };
+    let west = &stats.replication["west"];
+    assert_eq!((west.replication_backlog, west.replication_delay_in_seconds), (10, 130));
 }

@@ -7,7 +7,7 @@ use crate::publishing::queue::PublishQueue;
 use crate::replication::links::{Links, OutLink};
 use api::stats::{ReplicatorHealth, ReplicatorStats, ReplicatorWatch};
 use base::{Now, RegionName};
-use link::{LinkHealth, LinkPhase, LinkSender};
+use link::{LinkHealth, LinkLag, LinkPhase, LinkSender};
 use parity::{Lag, TopicLink};
 
 /// The replication lag of each remote region.
@@ -32,7 +32,7 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
             blocks_publishing,
         };
     };
-    let (mut behind, done) = (sender.lag(now), sender.resume().mark_delete);
+    let (mut behind, done) = (lag_with_age(sender, now, log), sender.resume().mark_delete);
     // The sender does not see what an open transaction holds back, but the region lacks that too.
     if let Some(txns) = log.txns.as_used().filter(|txns| txns.oldest_entry().is_some()) {
         behind.messages = log.state.next_index.saturating_sub(sender.resume().messages_done);
@@ -57,9 +57,21 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
     }
 }
 
+/// A sender that cannot read its next entry, as during an outage of the object store, knows no age. The entry is at least as old
+/// as the end of its ledger.
+fn lag_with_age(sender: &LinkSender, now: Now, log: &TopicLog) -> LinkLag {
+    let mut lag = sender.lag(now);
+    if lag.messages > 0 && sender.waiting_since_ms().is_none() {
+        let chain = log.ledger.chain();
+        let ledger = chain.ledgers_from(chain.next(sender.resume().mark_delete).ledger).next();
+        lag.oldest_ms = ledger.and_then(|ledger| ledger.closed_ms).map_or(0, |ms| now.wall_ms.saturating_sub(ms));
+    }
+    lag
+}
+
 /// A link's state in the format of Pulsar's replicator stats.
-pub fn replicator(sender: &LinkSender, now: Now) -> ReplicatorStats {
-    let lag = sender.lag(now);
+pub(crate) fn replicator(sender: &LinkSender, now: Now, log: &TopicLog) -> ReplicatorStats {
+    let lag = lag_with_age(sender, now, log);
     let times = sender.times();
     let (replicator, producer) = match sender.phase() {
         LinkPhase::Offline => ("DISCONNECTED", "CLOSED"),
