@@ -220,6 +220,16 @@ def policies_are_the_only_copy():
     assert node.http("GET", f"{TOPICS}/once/retention") == {"retentionTimeInMinutes": 60, "retentionSizeInMB": 1}
 
 
+def policies_of_other_topics_are_copied():
+    """MirrorMaker copies only a topic's own configs."""
+    path = f"{TOPICS}/pulsar"
+    node.http("PUT", path)
+    assert own_configs("pulsar") == {}
+    node.http("POST", f"{path}/retention", {"retentionTimeInMinutes": -1, "retentionSizeInMB": -1})
+    node.http("POST", f"{path}/compactionThreshold", 1000)
+    assert own_configs("pulsar") == {"retention.ms": "-1", "cleanup.policy": "compact"}
+
+
 def replicas(topic):
     """The number of replicas and of in-sync replicas of each partition."""
     metadata = clients.admin.list_topics(topic, TIMEOUT)
@@ -243,4 +253,5 @@ def replication_factor():
 if __name__ == "__main__":
     node = KafkaServer(sys.argv[1])
     clients = Clients(node.ports["kafka"])
-    run_checks([every_config, unset_and_unknown_configs, policies_are_the_only_copy, replication_factor], [node])
+    policies = [policies_are_the_only_copy, policies_of_other_topics_are_copied]
+    run_checks([every_config, unset_and_unknown_configs, *policies, replication_factor], [node])

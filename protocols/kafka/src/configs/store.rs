@@ -42,6 +42,11 @@ impl Properties {
         self.value(name).is_some() || self.is_listed(name)
     }
 
+    /// Whether a Kafka client has created or configured the topic. It expects to read back just what it has set.
+    fn is_managed_by_kafka(&self) -> bool {
+        [KAFKA_TOPIC, KAFKA_CONFIG_VERSION].iter().any(|key| self.0.get(key).is_some())
+    }
+
     fn is_set_after(&self, changes: &Changes, name: &str) -> bool {
         changes.0.get(name).map_or_else(|| self.is_set(name), Option::is_some)
     }
@@ -68,6 +73,12 @@ fn parsed(retention: Value) -> Option<Retention> {
 
 fn described(properties: &Properties, retention: Retention, is_compacted: bool, size: &Value) -> Vec<Config> {
     let mut configs = with_defaults(|name| properties.value(name).map(str::to_owned));
+    // MirrorMaker copies only a topic's own configs, so without these its copy would delete what the topic keeps.
+    let keeps_more_than_default = |name: &str| match name {
+        CLEANUP_POLICY => is_compacted,
+        RETENTION_MS => retention.ms().is_none_or(|ms| Some(ms) > KAFKA_RETENTION.ms()),
+        _ => false,
+    };
     for Config { name, value, is_own } in &mut configs {
         match *name {
             RETENTION_MS | RETENTION_BYTES => {
@@ -84,7 +95,7 @@ fn described(properties: &Properties, retention: Retention, is_compacted: bool, 
             }
             _ => (),
         }
-        *is_own |= properties.is_listed(name);
+        *is_own |= properties.is_listed(name) || (keeps_more_than_default(name) && !properties.is_managed_by_kafka());
     }
     configs
 }
