@@ -129,7 +129,7 @@ def recreated_topic(regions):
     result(east.admin.delete_topics(["again"]))
     regions.west.http("DELETE", f"{partitions}?force=true")
     east.create("again")
-    regions.west.http("PUT", partitions, 1)
+    assert regions.west.ask("PUT", partitions, 1)[0] in (204, 409)  # Replication may have created it first.
     offsets = east.send("again", values(3, 100))
     commit(east, "again", "again", offsets[1])
     until("west has the new records", lambda: has_offset(regions.west, "again", offsets[-1]), 60)
