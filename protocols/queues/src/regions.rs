@@ -5,7 +5,7 @@
 
 use crate::definition::QueueDefinition;
 use crate::names;
-use service::{Env, Message, Received, property};
+use service::{Env, Message, Received};
 
 /// On a message whose own region applies the TTL, length limit or delay. That of another protocol's message may have no queue.
 const ORIGIN_DISCARDS: &str = "meridian.amqp.origin-discards";
@@ -26,11 +26,8 @@ pub(crate) fn mark(queue: &QueueDefinition, message: &mut Message, env: &dyn Env
     if queue.is_exclusive && !queue.name.starts_with(names::GENERATED_PREFIX) {
         message.properties.push((EXCLUSIVE.to_owned(), String::new()));
     }
-    let settings = &queue.settings;
-    let has_limit = settings.message_ttl_ms.or(settings.max_length).or(settings.max_bytes).is_some();
-    if has_limit || queue.name == names::DELAY_QUEUE || message.property(property::TTL).is_some() {
-        message.properties.push((ORIGIN_DISCARDS.to_owned(), String::new()));
-    }
+    // Also without a limit here: another region may have declared the queue with one.
+    message.properties.push((ORIGIN_DISCARDS.to_owned(), String::new()));
 }
 
 pub(crate) fn is_discarded_elsewhere(received: &Received, env: &dyn Env) -> bool {

@@ -45,6 +45,21 @@ fn only_the_region_of_a_message_discards_it_until_there_is_a_primary() {
 }
 
 #[test]
+fn a_limit_of_this_region_spares_a_replica_whose_own_region_has_none() {
+    let mut f = Fixture::with_queue(&[("x-message-ttl", Value::I32(100))]);
+    f.host.env.is_replicated = true;
+    f.declare(durable("unlimited", &[]));
+    f.publish("", numbered("unlimited", 7)).unwrap();
+    f.elapse(1_000);
+    let topics = &mut f.host.env.topics;
+    let stored = topics.by_name["unlimited"].log.values().next().unwrap().clone();
+    topics.append("q", stored.message, stored.publish_time_ms, false).unwrap();
+    topics.by_name.get_mut("q").unwrap().log.values_mut().for_each(|stored| stored.is_replicated = true);
+    f.elapse(1_000);
+    assert_eq!(f.host.env.topics.by_name["q"].subscriptions["amqp"].len(), 1, "the replica is not acknowledged");
+}
+
+#[test]
 fn a_replica_from_another_protocol_expires() {
     let mut f = Fixture::with_queue(&[("x-message-ttl", Value::I32(100))]);
     f.host.env.is_replicated = true;
