@@ -377,6 +377,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("backup/histories.py", 15),
     // No limit of a tenant binds a backup and every quota comes back.
     waiting("backup/tenant_limits.py", 3),
+    // A backup and its restore name the isolation policies and primary regions that they leave out.
+    waiting("backup/left_out.py", 4),
     // Many holes in the acknowledgements survive a crash reach another region and are backed up.
     busy("cursors/many_holes.py", 24),
     // Catching up on many partitions reads and holds little more than the backlog.
