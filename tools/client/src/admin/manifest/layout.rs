@@ -265,11 +265,11 @@ fn topic_filter(filter: &str) -> Validation {
     to_validation(grants.validate())
 }
 
-/// The server reads these properties as Kafka's configs, and would ignore a value with a unit.
+/// The server reads these properties as Kafka's configs, and would ignore a value with a unit. A config that was reset is empty.
 fn kafka_configs_are_numbers(properties: &Value) -> Validation {
     let texts = properties.as_object().into_iter().flatten().filter_map(|(key, value)| Some((key, value.as_str()?)));
-    for (key, text) in texts.filter(|(key, _)| key.starts_with("kafka.")) {
-        if matches!(key.rsplit('.').next(), Some("ms" | "bytes")) && text.trim().parse::<i64>().is_err() {
+    for (key, text) in texts.filter(|(key, text)| key.starts_with("kafka.") && !text.is_empty()) {
+        if matches!(key.rsplit('.').next(), Some("ms" | "bytes")) && text.parse::<i64>().is_err() {
             return Err(format!("{key} is '{text}': write a whole number without a unit, as in Kafka"));
         }
     }

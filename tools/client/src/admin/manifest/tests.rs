@@ -66,6 +66,8 @@ fn a_kafka_config_with_a_unit_is_an_error() {
         |value| read(&FILE, &file(&format!("topics: {{t: {{properties: {{kafka.segment.ms: {value}}}}}}}"))).err();
     assert!(errors("7d").unwrap()[0].contains("without a unit"));
     assert_eq!([errors("3600000"), errors("null")], [None, None]);
+    assert_eq!(errors("''"), None, "an export has a config that was reset as empty text");
+    assert!(errors("' 5'").is_some(), "the server would ignore it");
 }
 
 #[test]
