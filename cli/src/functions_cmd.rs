@@ -33,7 +33,7 @@ pub(crate) fn run(args: &FunctionsArgs) -> Result<(), Failure> {
     Err(match error.kind() {
         ErrorKind::NotFound if binary.is_relative() => Failure::config(format!(
             "{WORKER} is neither beside meridian nor in PATH: copy it there from the release archive, or build it with \
-             `cargo build --release` in the source's compute directory"
+             `cargo build --release` in the source's worker directory"
         )),
         _ => Failure::io(format!("cannot run {}", binary.display()), error),
     })

@@ -1,8 +1,8 @@
 //! The checks that run no test: formatting, tidy, the Python linters, the console's checks and clippy.
 
-use crate::metadata::{COMPUTE, Metadata, Package};
+use crate::metadata::{Metadata, Package, WORKER};
 use crate::steps::{self, Outcome, Steps};
-use crate::{compute, python, tidy};
+use crate::{python, tidy, worker};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::thread;
@@ -16,7 +16,7 @@ pub(crate) fn run(root: &Path, metadata: &Metadata, steps: &Steps) -> Outcome {
             steps.run("ruff and mypy", || environment.clone().and_then(|| python_linters(root)));
             environment
         });
-        steps.run("format", || format(root).and_then(|| format(&root.join(COMPUTE))));
+        steps.run("format", || format(root).and_then(|| format(&root.join(WORKER))));
         steps.run("tidy", || match tidy::run(root) {
             Ok(code) if code == ExitCode::SUCCESS => Outcome::Passed,
             Ok(_) => Outcome::Failed(1),
@@ -29,7 +29,7 @@ pub(crate) fn run(root: &Path, metadata: &Metadata, steps: &Steps) -> Outcome {
             clippy(root, &["--workspace", "--all-targets"])
                 .and_then(|| clippy(root, &["--workspace", "--test", "scenarios"]))
         });
-        steps.run("clippy, worker", || compute::lint(root));
+        steps.run("clippy, worker", || worker::lint(root));
         python.join().unwrap_or(Outcome::Failed(1))
     })
 }
@@ -48,7 +48,7 @@ fn python_linters(root: &Path) -> Outcome {
     let run = |tool, arguments: &[&str]| {
         steps::execute(Command::new(python::tool(root, tool)).args(arguments).current_dir(root))
     };
-    let ruff = |verb: &[&str]| run("ruff", &[verb, &["chaos/live", "examples", "compute/process/python"]].concat());
+    let ruff = |verb: &[&str]| run("ruff", &[verb, &["chaos/live", "examples", "worker/process/python"]].concat());
     ruff(&["check"])
         .and_then(|| ruff(&["format", "--check"]))
         .and_then(|| run("mypy", &["--config-file", "chaos/live/mypy.ini"]))

@@ -5,7 +5,6 @@
 
 mod bugs;
 mod clients;
-mod compute;
 mod lint;
 mod metadata;
 mod oldest;
@@ -15,6 +14,7 @@ mod source;
 mod steps;
 mod test_suite;
 mod tidy;
+mod worker;
 
 use anyhow::{Context, Result};
 use clap::{Parser, Subcommand};

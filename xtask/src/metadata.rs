@@ -6,7 +6,7 @@ use serde::Deserialize;
 use std::path::{Path, PathBuf};
 
 /// The directory of the worker's workspace.
-pub(crate) const COMPUTE: &str = "compute";
+pub(crate) const WORKER: &str = "worker";
 
 /// The parts of the `cargo metadata` output that xtask reads.
 #[derive(Debug, Deserialize)]
@@ -61,9 +61,9 @@ impl Metadata {
     ///
     /// # Errors
     /// If either workspace cannot be read.
-    pub(crate) fn read_with_compute(root: &Path, scope: Scope) -> Result<Self> {
+    pub(crate) fn read_with_worker(root: &Path, scope: Scope) -> Result<Self> {
         let mut all = Self::read(root, scope)?;
-        all.packages.extend(Self::read(&root.join(COMPUTE), scope)?.packages);
+        all.packages.extend(Self::read(&root.join(WORKER), scope)?.packages);
         Ok(all)
     }
 

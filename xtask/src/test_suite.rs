@@ -7,7 +7,7 @@
 
 use crate::metadata::{Metadata, Scope};
 use crate::steps::{self, Outcome, PROFILE, Steps};
-use crate::{clients, compute, lint, oldest, python, skips};
+use crate::{clients, lint, oldest, python, skips, worker};
 use anyhow::Result;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
@@ -43,7 +43,7 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
 /// When cargo cannot describe the workspace.
 pub(crate) fn lint(root: &Path) -> Result<ExitCode> {
     let steps = Steps::default();
-    lint::run(root, &Metadata::read_with_compute(root, Scope::Workspace)?, &steps);
+    lint::run(root, &Metadata::read_with_worker(root, Scope::Workspace)?, &steps);
     Ok(steps.finish())
 }
 
@@ -54,7 +54,7 @@ pub(crate) fn lint(root: &Path) -> Result<ExitCode> {
 pub(crate) fn ci(root: &Path) -> Result<ExitCode> {
     let metadata = Metadata::read(root, Scope::Workspace)?;
     let steps = Steps::default();
-    let python = lint::run(root, &Metadata::read_with_compute(root, Scope::Workspace)?, &steps);
+    let python = lint::run(root, &Metadata::read_with_worker(root, Scope::Workspace)?, &steps);
     if steps.first_failure() == 0 {
         test(root, &metadata, &steps, || {
             for tool in TOOLS {
@@ -65,8 +65,7 @@ pub(crate) fn ci(root: &Path) -> Result<ExitCode> {
                     || if fetch() == Outcome::Passed { Outcome::Passed } else { fetch() },
                 );
             }
-            steps
-                .run("lint of the function SDKs", || steps::execute(&mut Command::new(root.join("compute/sdk/check"))));
+            steps.run("lint of the function SDKs", || steps::execute(&mut Command::new(root.join("worker/sdk/check"))));
             python
         });
     }
@@ -82,7 +81,7 @@ fn test(root: &Path, metadata: &Metadata, steps: &Steps, prepare: impl FnOnce() 
         scope.spawn(|| steps.run("Java and Go clients", || clients::prepare(root, &built_clients, &mut skipped)));
         let built = steps.run("build", || steps::execute(cargo_test(root).arg("--no-run")));
         let built =
-            built.and_then(|| steps.run("build of the worker", || compute::build(root, &binary(metadata, PROFILE))));
+            built.and_then(|| steps.run("build of the worker", || worker::build(root, &binary(metadata, PROFILE))));
         (built, python.join().unwrap_or(Outcome::Failed(1)))
     });
     let not_run = metadata.target_directory.join(NOT_RUN);
@@ -95,7 +94,7 @@ fn test(root: &Path, metadata: &Metadata, steps: &Steps, prepare: impl FnOnce() 
                 scope.spawn(|| steps.run("the oldest version", || oldest::build(root, metadata)));
                 steps.run("unit and property tests", || steps::execute(cargo_test(root).arg("--no-fail-fast")));
             });
-            steps.run("unit tests of the worker", || compute::test(root));
+            steps.run("unit tests of the worker", || worker::test(root));
             steps.run("live tests", || live(root, metadata, &not_run, &python));
         });
     }

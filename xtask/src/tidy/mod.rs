@@ -51,8 +51,8 @@ struct SourceFile {
 /// # Errors
 /// When cargo or the file system fails; findings are the exit code.
 pub(crate) fn run(root: &Path) -> Result<ExitCode> {
-    let workspace = Metadata::read_with_compute(root, Scope::Workspace)?;
-    let everything = Metadata::read_with_compute(root, Scope::Everything)?;
+    let workspace = Metadata::read_with_worker(root, Scope::Workspace)?;
+    let everything = Metadata::read_with_worker(root, Scope::Everything)?;
     let Tree { sources, pages, paths } = Tree::read(root)?;
     let mut findings = levels::check(&workspace.packages);
     findings.extend(levels::check_sources(&crate_dirs(root, &workspace), &sources));

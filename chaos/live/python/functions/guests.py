@@ -10,7 +10,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[4]
 HOME = ROOT / "target/wasm"
-SDK = ROOT / "compute/sdk/rust/src"
+SDK = ROOT / "worker/sdk/rust/src"
 TARGET = "wasm32-unknown-unknown"
 PATH = os.pathsep.join([*(str(HOME / tools) for tools in ("rust/bin", "python/bin", "node_modules/.bin")), os.environ["PATH"]])
 

@@ -180,7 +180,7 @@ fn only_the_coordinators_of_this_node_have_series() {
 fn documented_alert_metrics_exist() {
     const GUIDE: &str = include_str!("../../../../docs/guides/monitoring.md");
     const OTHER_EXPORTERS: &str = concat!(
-        include_str!("../../../../compute/worker/src/api/metrics.rs"),
+        include_str!("../../../../worker/worker/src/api/metrics.rs"),
         include_str!("../../../../protocols/mqtt/src/metrics.rs"),
         include_str!("../../../../protocols/queues/src/admin.rs")
     );

@@ -1,8 +1,8 @@
-//! Build and tests of `compute`, the workspace of `meridian-worker`.
+//! Build and tests of `worker`, the workspace of `meridian-worker`.
 //!
 //! Every command selects all packages and their tests: another selection would enable other features, and compile wasmtime again.
 
-use crate::metadata::{COMPUTE, Metadata, Scope};
+use crate::metadata::{Metadata, Scope, WORKER};
 use crate::skips;
 use crate::steps::{self, Outcome, PROFILE};
 use anyhow::{Context, Result};
@@ -14,7 +14,7 @@ const BINARY: &str = "meridian-worker";
 const CLIPPY: [(&str, &str); 2] = [("RUSTC_WORKSPACE_WRAPPER", "clippy-driver"), ("CLIPPY_ARGS", "-Dwarnings")];
 
 fn cargo(root: &Path, verb: &str) -> Command {
-    let mut command = steps::cargo(&root.join(COMPUTE));
+    let mut command = steps::cargo(&root.join(WORKER));
     command.args([verb, "--locked", "--profile", PROFILE, "--workspace"]);
     // In CI, the tests reuse the build of `lint`.
     command.envs(CLIPPY.into_iter().filter(|_| skips::is_ci()));
@@ -29,7 +29,7 @@ pub(crate) fn lint(root: &Path) -> Outcome {
 /// Builds the worker and its tests, and puts the worker beside the binary `server`, which looks for it there.
 pub(crate) fn build(root: &Path, server: &Path) -> Outcome {
     steps::execute(cargo(root, "build").arg("--all-targets")).and_then(|| {
-        Metadata::read(&root.join(COMPUTE), Scope::Workspace)
+        Metadata::read(&root.join(WORKER), Scope::Workspace)
             .and_then(|metadata| install(&metadata.target_directory.join(PROFILE).join(BINARY), server))
             .map_or_else(|error| Outcome::Missing(format!("{error:#}")), |()| Outcome::Passed)
     })
