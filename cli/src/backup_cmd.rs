@@ -11,9 +11,9 @@ use backup::{
     BackupId, BackupList, BackupState, PruneReport, RestoreOutcome, RestoreReport, Summary, first_lines, format_ms,
 };
 use client::clock;
+use client::exit::Failure;
 use client::notice::Notice;
 use client::runtime::block_on;
-use exit::Failure;
 use serde_json::{Value, json};
 use term::progress::Progress;
 use term::{escape_controls, format_bytes, pluralize};

@@ -20,16 +20,16 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use base::{NamespaceName, RegionName};
 use client::access::{Caller, ClientConfig, Credentials};
+use client::exit::Failure;
 use client::http::HttpClient;
-use exit::Failure;
 use futures_util::future::BoxFuture;
+use net::tls::ClientTlsOptions;
 use parity::{MoveKind, MovePlan};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use server::{PageRequest, Pages, ServerConfig};
 use std::path::PathBuf;
 use std::time::Duration;
-use tls::ClientTlsOptions;
 
 const API: &str = "/admin/v2/meridian/console";
 /// Path prefixes that may be forwarded to other nodes.

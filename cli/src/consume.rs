@@ -7,10 +7,10 @@ mod render;
 
 use base::{Rng, TopicName};
 use client::clock;
+use client::exit::Failure;
 use client::notice::Notice;
 use client::pulsar::{ConsumerOptions, Reconnector, Selection, Subscribed, Subscriber, TopicPattern, full_topic};
 use client::runtime::block_on;
-use exit::Failure;
 use render::{Format, Printer};
 use std::time::Duration;
 use term::flags::ServiceArgs;

@@ -1,7 +1,7 @@
 //! `meridian context`: named connection settings for regions.
 
 use client::access::{AuthSettings, ClientConfig, ClientSettings, Contexts};
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 use std::path::Path;
 use term::flags::AuthArgs;

@@ -13,8 +13,8 @@ pub(crate) use health::evaluate as judge_region;
 use crate::finding::{Finding, Level, print_json};
 use crate::server_cmd::ServerArgs;
 use client::clock;
+use client::exit::Failure;
 use client::runtime::block_on;
-use exit::Failure;
 use parity::pluralize;
 use serde_json::{Value, json};
 use server::preflight::StoreReport;
@@ -90,7 +90,7 @@ fn certificate(name: &str, location: &str, ends_s: u64, now_s: u64) -> Finding {
         }
         _ => ("the certificate of the TLS listeners", "replace it: it is used without a restart"),
     };
-    let date = tls::date(ends_s);
+    let date = net::tls::date(ends_s);
     match ends_s.checked_sub(now_s).map(|left_s| left_s / DAY_S) {
         None => Level::Problem.of("certificate", format!("{what}{location} expired on {date}")).remedy(remedy),
         Some(days) if days < WARN_BEFORE_DAYS => Level::Warning

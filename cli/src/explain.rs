@@ -7,9 +7,9 @@ mod subscription;
 
 use crate::template;
 use client::access::WebUrl;
+use client::exit::Failure;
 use client::http::{HttpClient, encode};
 use client::runtime::block_on;
-use exit::Failure;
 use serde_json::{Value, json};
 use std::time::Duration;
 use term::flags::{AdminApiArgs, HEADING, request_timeout};

@@ -1,6 +1,6 @@
 //! Findings of the diagnostic commands: severity, cause, remedy, and their display.
 
-use exit::Failure;
+use client::exit::Failure;
 use serde::Serialize;
 use serde_json::Value;
 use term::escape_controls;

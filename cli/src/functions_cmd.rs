@@ -1,6 +1,6 @@
 //! `meridian functions`: hands over to `meridian-worker`, which has the SDKs and the runtime.
 
-use exit::Failure;
+use client::exit::Failure;
 use std::ffi::OsString;
 use std::io::ErrorKind;
 use std::os::unix::process::CommandExt;

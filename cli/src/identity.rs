@@ -1,7 +1,7 @@
 //! `meridian identity`: the certificates that authenticate a region's nodes to each other and to other regions.
 
 use base::RegionName;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::json;
 use std::path::PathBuf;
 use term::format::OutputArgs;

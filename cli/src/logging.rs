@@ -5,7 +5,7 @@
 
 mod lines;
 
-use exit::Failure;
+use client::exit::Failure;
 use lines::LogWriter;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::fs::File;

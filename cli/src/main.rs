@@ -38,7 +38,7 @@ mod trace;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
-use exit::Failure;
+use client::exit::Failure;
 use std::process::ExitCode;
 
 /// Entries are allocated by one thread and freed by another, at disk speed. The system allocator releases and reacquires such

@@ -1,6 +1,6 @@
 //! `meridian master-key`: the key that wraps the keys of tenants whose messages are encrypted at rest.
 
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::json;
 use std::io::ErrorKind;
 use std::path::PathBuf;

@@ -5,7 +5,7 @@ mod output;
 use base::{NamespaceName, TenantName};
 use client::access::{AuthSettings, ClientConfig, ClientSettings, Credentials};
 use client::admin::yaml::read_text;
-use exit::Failure;
+use client::exit::Failure;
 use migrate::{Filter, KafkaOptions, Login, Mechanism, Options, Origin};
 use regex::Regex;
 use term::flags::{AdminApiArgs, HEADING};

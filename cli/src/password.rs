@@ -1,8 +1,8 @@
 //! `meridian password`: a line for the password file that also serves SCRAM logins.
 
 use auth::BasicUsers;
+use client::exit::Failure;
 use client::secret::entropy;
-use exit::Failure;
 use serde_json::json;
 use term::format::OutputArgs;
 

@@ -3,7 +3,7 @@
 mod remote;
 
 use crate::logging;
-use exit::Failure;
+use client::exit::Failure;
 use playground::Options;
 use std::path::PathBuf;
 use std::time::Duration;

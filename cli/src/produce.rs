@@ -4,10 +4,10 @@ mod job;
 mod source;
 
 use crate::template::Template;
+use client::exit::Failure;
 use client::notice::Notice;
 use client::pulsar::{Producer, full_topic};
 use client::runtime::block_on;
-use exit::Failure;
 use job::{Fields, Job};
 use serde_json::json;
 use source::Stream;

@@ -4,7 +4,7 @@ use crate::console::Console;
 use crate::logging;
 use base::RegionName;
 use client::admin::value::{self, Kind};
-use exit::Failure;
+use client::exit::Failure;
 use server::config::{ConfigError, Settings};
 use server::signals::Signals;
 use server::{Ports, Server, ServerConfig, huge_pages, init, limits, notify, stop};

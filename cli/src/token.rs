@@ -7,8 +7,8 @@ mod inspect;
 
 use auth::{PublicAlg, SigningKey, TokenClaims, create_token, key_to_data_url};
 use client::clock;
+use client::exit::Failure;
 use client::secret::{entropy, new_secret, write_secret};
-use exit::Failure;
 use p256::pkcs8::{EncodePrivateKey, EncodePublicKey};
 use serde_json::json;
 use server::config::read_key;

@@ -7,6 +7,7 @@
 //! **Out of scope**  Authentication (`auth`), storing metadata (`meta`), acting on the decisions (`broker`, `admin`).
 
 pub mod keys;
+pub mod service;
 
 mod authorize;
 mod backlog;

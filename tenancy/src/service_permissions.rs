@@ -12,11 +12,11 @@ use crate::directory::Directory;
 use crate::filter_grants::FilterGrants;
 use crate::operation::{Object, Operation};
 use crate::policies::Policies;
+use crate::service::{Access, FilterRule, Permissions};
 use crate::tenant::TenantInfo;
 use crate::values::SubscriptionAuthMode;
 use auth::{Action, AuthMethod, Principal};
 use base::{NamespaceName, TopicName};
-use service::{Access, FilterRule, Permissions};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// No subscription name has a control character.

@@ -6,7 +6,7 @@ use auth::{Action, AuthMethod, Principal};
 use base::{NamespaceName, RegionName, SubscriptionName, TopicName};
 use proptest::prelude::{any, prop_assert, proptest};
 use serde_json::{Value, json};
-use service::{Kind, Permissions};
+use tenancy::service::{Kind, Permissions};
 use tenancy::{
     Authorization, BrokerDefaults, Directory, FilterGrants, Object, Operation, Policies, PolicyRecord, ServiceTopic,
     SubscriptionAuthMode, authorize, keys, service_permissions,
@@ -73,7 +73,7 @@ proptest! {
         let allows = |operation, on: Object<'_>| authorize(&directory, caller, &rules(), operation, on).is_ok();
         for topic in ["t", "u", "other"].map(topic) {
             let may_produce = allows(Operation::Produce, Object::Topic(&topic));
-            prop_assert!(own.allows(service::Action::Produce, topic.local()) == may_produce);
+            prop_assert!(own.allows(tenancy::service::Action::Produce, topic.local()) == may_produce);
             for name in ["a1", "b1", "c1"].map(|name| SubscriptionName::parse(name).unwrap()) {
                 let expected = allows(Operation::Consume, Object::Subscription(&topic, &name));
                 let found = own.allows_subscription(topic.local(), name.as_str());

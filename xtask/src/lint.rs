@@ -48,7 +48,7 @@ fn python_linters(root: &Path) -> Outcome {
     let run = |tool, arguments: &[&str]| {
         steps::execute(Command::new(python::tool(root, tool)).args(arguments).current_dir(root))
     };
-    let ruff = |verb: &[&str]| run("ruff", &[verb, &["chaos/live", "examples", "worker/process/python"]].concat());
+    let ruff = |verb: &[&str]| run("ruff", &[verb, &["chaos/live", "examples", "worker/runtimes/python"]].concat());
     ruff(&["check"])
         .and_then(|| ruff(&["format", "--check"]))
         .and_then(|| run("mypy", &["--config-file", "chaos/live/mypy.ini"]))

@@ -11,9 +11,9 @@ use client::admin::request::{Request, argument};
 use client::admin::value::scalar;
 use client::admin::{schema, yaml};
 use client::clock::wall_ms;
+use client::exit::Failure;
 use client::http::encode;
 use client::pulsar::full_topic;
-use exit::Failure;
 use serde_json::{Value, json};
 use std::time::Duration;
 

@@ -5,7 +5,7 @@ use super::show::OutputFormat;
 use super::verbs::{NOUNS, Noun, UNSUPPORTED_NOUNS, Verb, files, first, is_among};
 use clap::{Args, FromArgMatches};
 use client::admin::value::suggestion;
-use exit::Failure;
+use client::exit::Failure;
 use std::time::Duration;
 use term::flags::ConnectionArgs;
 use term::format::OutputArgs;

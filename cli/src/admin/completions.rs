@@ -4,7 +4,7 @@ use super::field::Field;
 use super::verbs::{NOUNS, Verb, files, first};
 use clap::{Arg, ArgAction, Args, Command, ValueHint};
 use client::admin::value::Kind;
-use exit::Failure;
+use client::exit::Failure;
 
 /// Prints the completion script for all commands.
 pub(crate) fn completions(program: Command, shell: clap_complete::Shell) -> Result<(), Failure> {

@@ -9,8 +9,8 @@ use client::admin::functions::{self, CODE_KEYS, Code, Component, ensure_success,
 use client::admin::manifest;
 use client::admin::request::Request;
 use client::admin::value::scalar;
+use client::exit::Failure;
 use client::http::{Form, encode};
-use exit::Failure;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;

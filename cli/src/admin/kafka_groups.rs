@@ -6,7 +6,7 @@ use crate::finding::{one_line, short_list};
 use client::admin::api::{Api, entries};
 use client::admin::request::Request;
 use client::admin::value::scalar;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::Value;
 use std::collections::BTreeSet;
 

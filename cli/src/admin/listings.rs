@@ -5,7 +5,7 @@ use crate::finding::short_list;
 use crate::template::rfc3339;
 use client::admin::api::entries;
 use client::admin::value::scalar;
-use exit::Failure;
+use client::exit::Failure;
 use parity::format_duration;
 use serde_json::Value;
 use std::collections::BTreeSet;

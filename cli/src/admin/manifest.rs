@@ -5,7 +5,7 @@ use crate::admin::show::OutputFormat;
 use client::admin::api::{Api, entries, strings};
 use client::admin::manifest::{self, Outcome, Step, plan_with_pipelines};
 use client::admin::request::Request;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 
 pub(super) async fn export(api: &Api, request: &Request, form: OutputFormat) -> Result<(), Failure> {

@@ -8,8 +8,8 @@ use bytes::Bytes;
 use client::admin::api::{Api, ensure_success};
 use client::admin::request::Request;
 use client::admin::value::scalar;
+use client::exit::Failure;
 use client::http::HttpResponse;
-use exit::Failure;
 use serde_json::{Value, json};
 use wire::payload::BatchView;
 

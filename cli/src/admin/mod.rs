@@ -34,10 +34,10 @@ use client::access::ClientSettings;
 use client::admin::api::Api;
 use client::admin::request::Request;
 use client::clock;
+use client::exit::Failure;
 use client::http::HttpClient;
 use client::runtime::block_on;
 use command_line::{CommandLine, Invocation};
-use exit::Failure;
 
 /// The noun or top-level verb of `meridian admin` that `word` names, also in the singular.
 pub(crate) fn find_command(word: &str) -> Option<String> {

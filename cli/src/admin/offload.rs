@@ -3,8 +3,8 @@
 use client::admin::api::Api;
 use client::admin::request::Request;
 use client::admin::value::scalar;
+use client::exit::Failure;
 use client::pulsar::full_topic;
-use exit::Failure;
 use serde_json::{Value, json};
 use std::time::Duration;
 use term::progress::Progress;

@@ -5,8 +5,8 @@ use crate::finding::one_line;
 use client::admin::api::Api;
 use client::admin::request::Request;
 use client::admin::value::scalar;
+use client::exit::Failure;
 use client::http::encode;
-use exit::Failure;
 use serde_json::{Value, json};
 
 const PAGE_ITEMS: usize = 1000;

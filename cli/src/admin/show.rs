@@ -2,7 +2,7 @@
 
 use client::admin::value::scalar;
 use client::admin::yaml;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::Value;
 use term::escape_controls;
 

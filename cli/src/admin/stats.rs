@@ -5,7 +5,7 @@ use super::show::OutputFormat;
 use client::admin::api::{Api, entries};
 use client::admin::request::Request;
 use client::admin::value::scalar;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::Value;
 use term::{format_bytes, pluralize};
 

@@ -7,9 +7,9 @@ use client::admin::api::{Api, entries};
 use client::admin::request::Request;
 use client::admin::value;
 use client::admin::value::{Kind, scalar, suggestion};
+use client::exit::Failure;
 use client::http::encode;
 use client::secret::overwrite_secret;
-use exit::Failure;
 use serde_json::{Value, json};
 
 pub(super) const QUOTA_HELP: &str = "Limits, or `none` to lift one. Per second: publish-messages, publish-bytes, dispatch-messages, dispatch-bytes, \

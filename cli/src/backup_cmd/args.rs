@@ -7,7 +7,7 @@ use backup::{
 use base::TenantName;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::access::ClientSettings;
-use exit::Failure;
+use client::exit::Failure;
 use object::{Addressing, Checksum};
 use std::path::PathBuf;
 use std::time::Duration;

@@ -2,8 +2,8 @@
 
 use super::args::RestoreArgs;
 use backup::{OffloadRestoreReport, RestoredTopic, first_lines, format_ms};
+use client::exit::Failure;
 use client::runtime::block_on;
-use exit::Failure;
 use serde_json::json;
 use term::progress::Progress;
 use term::{escape_controls, format_bytes, pluralize};

@@ -2,8 +2,8 @@
 
 use client::access::Security;
 use client::clock;
+use client::exit::Failure;
 use client::node::NodeClient;
-use exit::Failure;
 use futures_util::future::join_all;
 use parity::GeoStatus;
 use serde::Deserialize;

@@ -3,9 +3,9 @@
 use crate::template::rfc3339;
 use base::{NamespaceName, RegionName};
 use client::clock;
+use client::exit::Failure;
 use client::geo::migration::MoveObserver;
 use client::geo::migration::MoveReport;
-use exit::Failure;
 use parity::{MoveBlocker, MoveKind, MoveOutcome, MovePlan, MoveProgress, PossibleLoss, format_duration, pluralize};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -14,7 +14,7 @@ mod verify_report;
 pub(crate) use migration::one as move_one;
 
 use clap::Subcommand;
-use exit::Failure;
+use client::exit::Failure;
 use parity::MoveKind;
 use term::flags::AdminApiArgs;
 use term::format::OutputArgs;

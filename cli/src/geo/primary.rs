@@ -4,10 +4,10 @@
 
 use super::CommonArgs;
 use base::{NamespaceName, RegionName};
+use client::exit::Failure;
 use client::geo::primary;
 use client::geo::regions::parse_region_arg;
 use client::runtime::block_on;
-use exit::Failure;
 use serde_json::json;
 use tenancy::Publishers;
 

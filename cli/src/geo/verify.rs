@@ -8,13 +8,13 @@
 
 use super::{CommonArgs, verify_report};
 use base::TopicName;
+use client::exit::Failure;
 use client::geo::difference::{TopicOutcome, VerifyTally};
 use client::geo::regions::{Regions, namespaces, parse_region_arg};
 use client::geo::scope::Scope;
 use client::geo::verify::compare;
 use client::geo::{inventory, policies};
 use client::runtime::block_on;
-use exit::Failure;
 use parity::pluralize;
 
 #[derive(Debug, clap::Args)]

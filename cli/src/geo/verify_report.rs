@@ -1,8 +1,8 @@
 //! Output of `meridian geo verify`: a line for an equal topic, or its first difference and the remedy.
 
 use base::{RegionId, TopicName};
+use client::exit::Failure;
 use client::geo::difference::{Comparison, RegionNames, TopicOutcome, VerifyTally, entries};
-use exit::Failure;
 use parity::{AckCheckResult, AckDifference, AckMismatch, LogCheckResult, OriginSummary, pluralize};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};

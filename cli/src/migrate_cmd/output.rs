@@ -1,7 +1,7 @@
 //! Prints the plan, the progress and the result of a migration: as text, or as one JSON object per line.
 
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use migrate::{Observer, Plan, State, Status};
 use serde_json::{Value, json};
 use std::cell::RefCell;

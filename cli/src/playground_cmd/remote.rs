@@ -1,7 +1,7 @@
 //! Subcommands of `meridian playground`: clients of a running playground's control port.
 
+use client::exit::Failure;
 use client::http::{HttpClient, encode};
-use exit::Failure;
 use playground::{LinkChange, NodeAction};
 use serde::Serialize;
 use serde_json::json;

@@ -1,8 +1,8 @@
 //! Where the payloads of `meridian produce` come from: a template, a file or standard input.
 
 use super::ProduceArgs;
+use client::exit::Failure;
 use client::lines::{Chunk, Input, InputError, read_lines, read_whole};
-use exit::Failure;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::os::fd::AsFd;

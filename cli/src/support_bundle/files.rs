@@ -1,7 +1,7 @@
 //! Local files for a support bundle. Configuration files are parsed, which drops comments that may hold old secrets.
 
 use super::{BundleArgs, Collected, Content};
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Map, Value, json};
 use std::fs::File;
 use std::io;
@@ -37,7 +37,7 @@ fn tail(path: &Path) -> io::Result<String> {
     }
     let mut bytes = Vec::new();
     file.take(BYTES_MAX).read_to_end(&mut bytes)?;
-    let text = tls::plain_text(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned());
+    let text = net::tls::plain_text(&bytes).unwrap_or_else(|| String::from_utf8_lossy(&bytes).into_owned());
     Ok(if skipped > 0 { text.split_once('\n').map_or("", |(_, rest)| rest).to_owned() } else { text })
 }
 

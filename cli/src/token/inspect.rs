@@ -3,7 +3,7 @@
 use auth::{PublicAlg, TokenKey, TokenVerifier, TokenVerifierConfig, token_parts};
 use client::access::Credentials;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 use server::config::read_key;
 use std::io::Read;

@@ -2,9 +2,9 @@
 
 use api::insight::MessageTrace;
 use base::{Position, TopicName};
+use client::exit::Failure;
 use client::message_id::MessageId;
 use client::node::{NodeClient, read, topic_path};
-use exit::Failure;
 use serde_json::{Value, json};
 use std::fmt;
 

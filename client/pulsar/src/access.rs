@@ -18,13 +18,13 @@ pub use contexts::Contexts;
 pub use credentials::Credentials;
 pub use urls::{Security, ServiceUrl, WebUrl};
 
+use crate::exit::Failure;
 use crate::notice::Notice;
-use exit::Failure;
+use net::tls::ClientTlsOptions;
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tls::ClientTlsOptions;
 
 const SERVICE_URL: &str = "pulsar://127.0.0.1:6650";
 const ADMIN_URL: &str = "http://127.0.0.1:8080";
@@ -238,7 +238,7 @@ impl Caller {
         let (options, config) = &*self.tls;
         let config = config.get_or_init(|| {
             let mut warnings = Vec::new();
-            let config = tls::client_config(options, &mut warnings).map_err(|error| error.to_string());
+            let config = net::tls::client_config(options, &mut warnings).map_err(|error| error.to_string());
             warnings.iter().for_each(|warning| Notice::TlsWarning(warning).emit());
             config
         });

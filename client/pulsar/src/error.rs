@@ -43,7 +43,7 @@ impl ClientError {
     }
 }
 
-impl From<ClientError> for exit::Failure {
+impl From<ClientError> for crate::exit::Failure {
     fn from(error: ClientError) -> Self {
         match error {
             ClientError::Refused { .. } => Self::refused(error),

@@ -8,13 +8,13 @@ mod warning;
 pub use form::Form;
 
 use crate::access::{Caller, Security, WebUrl};
+use crate::exit::Failure;
 use crate::stream::explain_tls;
 use bytes::Bytes;
-use exit::Failure;
-use http_client::http::header::{AUTHORIZATION, CONTENT_TYPE};
-use http_client::http::uri::PathAndQuery;
-use http_client::http::{Request, Response};
-use http_client::{Client, Config, ErrorKind, Proxies, Tls};
+use net::http_client::http::header::{AUTHORIZATION, CONTENT_TYPE};
+use net::http_client::http::uri::PathAndQuery;
+use net::http_client::http::{Request, Response};
+use net::http_client::{Client, Config, ErrorKind, Proxies, Tls};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 use serde_json::Value;
 use std::sync::Arc;

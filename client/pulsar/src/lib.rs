@@ -2,7 +2,7 @@
 //!
 //! `access` resolves addresses, credentials and TLS trust. `pulsar` speaks the binary protocol over a `stream`. `http` is the
 //! transport under `admin` (requests, manifests), `node` (diagnostics) and `geo` (verification, switchover and failover).
-//! `lines` splits input into messages. Errors are `exit::Failure`s; warnings go to the handler in `notice`.
+//! `lines` splits input into messages. Errors are `crate::exit::Failure`s; warnings go to the handler in `notice`.
 //!
 //! **Out of scope**  Flags and output (`term`, `cli`).
 
@@ -10,6 +10,7 @@ pub mod access;
 pub mod admin;
 pub mod clock;
 pub mod error;
+pub mod exit;
 pub mod geo;
 pub mod http;
 pub mod lines;

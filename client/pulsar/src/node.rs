@@ -4,9 +4,9 @@
 //! - I1  credentials used over TLS are never sent in plaintext to an address that a server supplied.
 
 use crate::access::{Caller, Security, WebUrl};
+use crate::exit::Failure;
 use crate::http::{HttpClient, HttpResponse, encode};
 use base::TopicName;
-use exit::Failure;
 use serde::de::DeserializeOwned;
 
 /// A client for one node.

@@ -1,6 +1,6 @@
 //! Single-threaded async runtime for simple commands.
 
-use exit::Failure;
+use crate::exit::Failure;
 
 /// Runs a future on this thread.
 pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {

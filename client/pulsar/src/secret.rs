@@ -1,7 +1,7 @@
 //! Generation of token secrets, and files that only their owner can read.
 
+use crate::exit::Failure;
 use auth::secret_from_entropy;
-use exit::Failure;
 use std::path::Path;
 
 /// Bytes of a new shared secret.

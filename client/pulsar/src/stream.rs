@@ -67,7 +67,7 @@ pub fn explain_tls(error: &rustls::Error) -> String {
         rustls::Error::AlertReceived(AlertDescription::CertificateRequired) => " (--tls-cert, --tls-key)",
         _ => "",
     };
-    tls::explain_server(error) + flags
+    net::tls::explain_server(error) + flags
 }
 
 impl AsyncRead for Stream {

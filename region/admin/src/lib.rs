@@ -23,6 +23,7 @@ mod metrics;
 mod monitoring;
 mod namespaces;
 mod policies;
+mod registry;
 mod router;
 mod schema_registry;
 mod services;

@@ -14,9 +14,9 @@ use crate::handler::call::Call;
 use crate::handler::record::{meta_error, require_namespace};
 use crate::handler::step::{Context, Next, Prepare, Step};
 use crate::http::response::{ApiError, bare};
+use crate::registry::{Endpoint, Outcome, Request};
 use base::{Domain, Mono, TopicName};
 use meta_api::MetaResponse;
-use registry::{Endpoint, Outcome, Request};
 use std::time::Duration;
 use store::{Position, Store};
 use tenancy::keys;
@@ -56,7 +56,7 @@ impl Pending {
                 });
             }
             if !topic.is_system()
-                && versions.values().next_back().is_some_and(|latest| registry::is_adoptable(&latest.schema))
+                && versions.values().next_back().is_some_and(|latest| crate::registry::is_adoptable(&latest.schema))
             {
                 self.request.topic_subjects.push(format!("{}-value", topic.local()));
             }
@@ -87,7 +87,7 @@ impl Pending {
         let namespace = self.store.log.namespace().clone();
         let prepare: Prepare = Box::new(move |context, registry| {
             let (snapshot, position) = self.store.snapshot(context.core, registry.last_record());
-            Box::new(move |registry| match registry::handle(registry, &snapshot, &self.request) {
+            Box::new(move |registry| match crate::registry::handle(registry, &snapshot, &self.request) {
                 Some(outcome) => Box::new(move |context, ()| self.commit(context, &position, outcome)),
                 None => Box::new(move |context, ()| self.retry(context)),
             })
@@ -126,8 +126,8 @@ impl Pending {
     }
 }
 
-fn render(response: Result<String, registry::Error>) -> HttpResponse {
-    let failure = |error: registry::Error| {
+fn render(response: Result<String, crate::registry::Error>) -> HttpResponse {
+    let failure = |error: crate::registry::Error| {
         // The audit log gets `reason`, which therefore quotes no schema.
         let reason = format!("schema registry error {}", error.code);
         let body = serde_json::json!({ "error_code": error.code, "message": error.message, "reason": reason });

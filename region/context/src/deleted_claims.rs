@@ -7,7 +7,7 @@
 //! - I1  the claims of the last [`KEPT_MIN`] deletions are known, and at most twice as many.
 
 use base::TopicName;
-use cursors::IdClaim;
+use link::cursors::IdClaim;
 use std::collections::BTreeMap;
 
 const KEPT_MIN: usize = 20_000;

@@ -55,7 +55,7 @@ pub enum TopicEvent {
     /// This region has no entry of ours for the topic, so it may lack the topic's metadata too.
     ReplicaIsNew { topic: base::TopicName, region: RegionName },
     /// A topic was deleted whose consumers may have seen ids up to this claim.
-    ClaimedTopicDeleted { topic: base::TopicName, claim: cursors::IdClaim },
+    ClaimedTopicDeleted { topic: base::TopicName, claim: link::cursors::IdClaim },
     /// For a transaction's coordinator or one of its topics, on any node.
     Txn(Box<api::txn::TxnMessage>),
     /// For a namespace's group coordinator or one of its topics, on any node.

@@ -3,14 +3,14 @@
 //! No method of an [`Env`] waits or calls the service. A service can stop between any two events, and its next run then has only
 //! the durable state and the unacknowledged messages.
 
-use crate::client::{Action, ClientId, ClientInfo, Permissions};
+use crate::client::{ClientId, ClientInfo};
 use crate::inspect::{AdminRequest, AdminResponse, Metric};
 use crate::message::{Message, MessageId, Received};
-use crate::metadata::Metadata;
 use base::{Mono, NamespaceName, Now, Position};
 use bytes::Bytes;
 use std::sync::Arc;
 use table::{Change, Table, Version};
+use tenancy::service::{Action, Metadata, Permissions};
 
 /// One protocol's state for one namespace. It shares a thread with other tenants, so no call may take more than milliseconds:
 /// longer work continues in `advance`, with a deadline that has passed.

@@ -17,7 +17,7 @@ use api::event::{BrokerError, ClientEvent};
 use api::io::ConnId;
 use api::request::{AckRequest, AckedId, AckedIds};
 use base::{Mono, Position};
-use cursors::AckedSet;
+use link::cursors::AckedSet;
 use managed::{AckSet, CursorError, ManagedLedger};
 
 impl Subscription {

@@ -19,10 +19,10 @@ use crate::env::{Env, SubId, cursor, mark_delete};
 use api::event::{BrokerError, ErrorCode};
 use api::properties::COMPACTED_POSITION;
 use base::{LedgerId, Mono, Position, untouched};
-use compacted::{CompactedLog, CompactedRead, LiveEntry, ReadError};
 use managed::{AckSet, CursorId, CursorKind};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
+use storage_index::compacted::{CompactedLog, CompactedRead, LiveEntry, ReadError};
 use txn::participant::TxnAck;
 
 const ACKS_MAX: usize = 100_000;

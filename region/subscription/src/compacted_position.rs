@@ -5,8 +5,8 @@ use crate::dispatcher::Dispatcher;
 use crate::env::Env;
 use crate::{Acknowledger, MoveReply, Subscription};
 use base::Position;
-use compacted::{CompactedLog, LiveEntry, ReadError};
 use managed::{Cursor, ManagedLedger};
+use storage_index::compacted::{CompactedLog, LiveEntry, ReadError};
 
 impl Acknowledger {
     /// Adopts the position of a subscription that was just created or loaded.

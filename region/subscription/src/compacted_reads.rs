@@ -16,9 +16,9 @@ use crate::env::{Env, cursor, mark_delete};
 use crate::{Dispatcher, Subscription};
 use api::request::WITH_COMPACTED;
 use base::Position;
-use compacted::{CompactedRead, LiveEntry};
 use managed::{AckSet, Chain, Entry};
 use std::collections::VecDeque;
+use storage_index::compacted::{CompactedRead, LiveEntry};
 
 /// Where a dispatcher gets its next entry from.
 #[derive(Debug)]

@@ -16,10 +16,10 @@ use super::deliver::{DispatchCtx, skip_acked};
 use super::pace::{READ_BYTES_MAX, READ_ENTRIES_MAX};
 use crate::env::{Env, mark_delete};
 use base::Position;
-use delay::Released;
 use managed::{Entry, Read, ReadId};
 use std::collections::VecDeque;
 use std::ops::Range;
+use storage_index::delay::Released;
 
 /// Entries at most this far apart are fetched by one read.
 const GROUP_GAP_MAX: i64 = 4;

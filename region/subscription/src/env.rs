@@ -59,8 +59,8 @@ pub struct Env<'a> {
     pub regions: &'a BTreeMap<RegionId, RegionName>,
     /// The cursor that acknowledges the entries which compaction hides from `read_compacted` consumers.
     pub compaction_cursor: Option<CursorId>,
-    pub compacted: &'a mut LazyBox<compacted::CompactedLog>,
-    pub delays: &'a mut LazyBox<delay::DelayIndex>,
+    pub compacted: &'a mut LazyBox<storage_index::compacted::CompactedLog>,
+    pub delays: &'a mut LazyBox<storage_index::delay::DelayIndex>,
     pub txns: &'a mut LazyBox<txn::participant::Participant>,
     /// `-1` for a topic that is no partition; goes into every message id.
     pub partition: i32,

@@ -123,13 +123,13 @@ use consumer::PERMITS_MAX;
 #[cfg(feature = "testing")]
 pub use consumer::VISITS;
 use cursor_ops::OpTarget;
-use cursors::IdMapping;
 use deliver::DispatchCtx;
 use dispatcher::Dispatcher;
 pub use elect::distance;
 use filter::Filter;
 pub use key_shared::{KeyRanges, MovedRanges, RangeError, SlotRange};
 pub use limiter::LimiterSlot;
+use link::cursors::IdMapping;
 use managed::{CursorId, Entry, ReadError, ReadId};
 pub use merge::AckMerger;
 pub use meters::SubscriptionMeters;

@@ -7,9 +7,9 @@
 
 use base::{LedgerId, Position};
 use bytes::{Buf, Bytes};
-use compacted::CompactedLog;
 use managed::{ManagedLedger, RecordChange};
 use std::ops::Range;
+use storage_index::compacted::CompactedLog;
 
 const KEY: &[u8] = b"start";
 const DELETIONS_MAX: usize = 256;

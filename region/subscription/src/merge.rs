@@ -13,7 +13,7 @@ use super::cursor_ops::{CursorOps, Op};
 use crate::acknowledger::Acknowledger;
 use crate::env::{Env, cursor, mark_delete};
 use base::{Mono, Position};
-use cursors::AckedSet;
+use link::cursors::AckedSet;
 use managed::{AckSet, CursorId, ManagedLedger};
 use std::time::Duration;
 

@@ -14,7 +14,7 @@ use crate::reply::MoveReply;
 use api::admin_command::FailureKind;
 use api::client::Durability;
 use base::{Mono, Position};
-use cursors::IdMapping;
+use link::cursors::IdMapping;
 use managed::{AckSet, CursorKind};
 
 impl Subscription {

@@ -27,9 +27,9 @@ use crate::env::{Env, mark_delete};
 use api::client::{ConsumerKey, SubType};
 use api::event::ClientEvent;
 use base::{Mono, Position, earliest};
-use compacted::LiveEntry;
 use managed::{CursorId, Entry, Read, ReadError, ReadId};
 use std::time::Duration;
+use storage_index::compacted::LiveEntry;
 
 /// How long a new active consumer waits for the acknowledgements of the former one that is still connected.
 pub(super) const HANDOVER_WAIT: Duration = Duration::from_secs(1);
@@ -216,7 +216,7 @@ impl SingleActive {
     pub(super) fn handle_compacted_read(
         &mut self,
         ticket: u64,
-        result: Result<Vec<LiveEntry>, compacted::ReadError>,
+        result: Result<Vec<LiveEntry>, storage_index::compacted::ReadError>,
         now: Mono,
     ) {
         if result.is_err() {

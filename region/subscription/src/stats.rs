@@ -13,9 +13,9 @@ use api::stats::{
     SubscriptionMetrics, SubscriptionStats, iso_time,
 };
 use base::{Mono, Now};
-use delay::DelayIndex;
 use managed::{Cursor, CursorId, ManagedLedger};
 use std::collections::BTreeMap;
+use storage_index::delay::DelayIndex;
 
 /// Maximum draining hashes listed per consumer; the count always includes all.
 const HASHES_SHOWN_MAX: usize = 100;

@@ -1,6 +1,6 @@
 //! Compaction and lookup by key: decides when a run starts, protects the log until it has, and answers admin requests.
 //!
-//! The work itself is the [`keys::Engine`]'s, which exists only while the topic is being compacted or has had recent lookups.
+//! The work itself is the [`storage_index::keys::Engine`]'s, which exists only while the topic is being compacted or has had recent lookups.
 //! Earlier versions compacted with the cursor `__compaction`, which acknowledged superseded messages. A topic that has this cursor
 //! is compacted when it is loaded, and the cursor is deleted afterwards. So the cursor also records a request for the first run.
 //!
@@ -32,9 +32,9 @@ use api::admin_command::{AdminReply, CompactionStatus, FailureKind};
 use api::io::AdminId;
 use api::stats::CompactionStats;
 use base::{Mono, Position, earliest};
-use keys::{Engine, Event};
 use managed::{SetName, TrimHolder};
 use std::time::Duration;
+use storage_index::keys::{Engine, Event};
 use subscription::MoveReply;
 use subscription::env::SubId;
 use tenancy::CleanupPolicy;
@@ -343,7 +343,12 @@ impl State {
         }
     }
 
-    fn finish_run(&mut self, result: Result<u64, keys::Error>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+    fn finish_run(
+        &mut self,
+        result: Result<u64, storage_index::keys::Error>,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
         let (now_ms, since_ms) = (env.now.wall_ms, self.requested_ms.take());
         self.trigger.record_run(env.now.mono, result.is_ok());
         match result {
@@ -367,7 +372,12 @@ impl State {
     }
 
     /// The engine's reset has ended, for a deletion, a truncation or a change of `cleanup.policy`.
-    fn finish_deletion(&mut self, result: Result<(), keys::Error>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+    fn finish_deletion(
+        &mut self,
+        result: Result<(), storage_index::keys::Error>,
+        log: &mut TopicLog,
+        env: &mut TopicEnv<'_>,
+    ) {
         if result.is_err() {
             self.trigger.record_run(env.now.mono, false);
         }

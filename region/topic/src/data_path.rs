@@ -18,7 +18,7 @@ use base::RegionName;
 use bytes::Bytes;
 use context::outbox::TopicEvent;
 use context::primary::Routing;
-use cursors::{AckSync, ControlFrame, is_position_frame};
+use link::cursors::{AckSync, ControlFrame, is_position_frame};
 use std::collections::BTreeMap;
 use subscription::MoveReply;
 use subscription::env::SubId;
@@ -139,7 +139,7 @@ impl DataPath<'_> {
             return self.replication.links.reject_attempt(from, link, env);
         };
         receiver.mark_used();
-        if let Ok(announcement) = cursors::Announcement::decode(payload) {
+        if let Ok(announcement) = link::cursors::Announcement::decode(payload) {
             return self.replication.replicated.handle_id_claim(from, link, announcement, self.log, self.subs, env);
         }
         match ControlFrame::decode(payload) {

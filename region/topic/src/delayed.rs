@@ -21,10 +21,10 @@ use crate::log::completion::Completion;
 use api::delayed::DelayedOp;
 use api::io::{AdminId, BrokerEffect};
 use base::{Mono, RegionName};
-use delay::{DelayStore, EditFrame, StoreEvent, Token};
 use managed::SetName;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use storage_index::delay::{DelayStore, EditFrame, StoreEvent, Token};
 use subscription::env::SubId;
 
 const LOAD_RETRY: Duration = Duration::from_secs(5);

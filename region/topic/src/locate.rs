@@ -14,9 +14,9 @@ use api::group_admin::{KafkaReply, RecordPosition};
 use api::io::AdminId;
 use base::lazy_box::LazyBox;
 use base::{LedgerId, Position};
-use compacted::{CompactedRead, LiveEntry};
 use managed::{Entry, IndexSearch, IndexStep, Read, ReadId};
 use std::collections::BTreeMap;
+use storage_index::compacted::{CompactedRead, LiveEntry};
 use wire::stored::StoredHead;
 
 const PENDING_MAX: usize = 64;

@@ -66,8 +66,8 @@ pub struct TopicLog {
     pub(crate) dedup_expiry: Option<Mono>,
     /// The cursor with which an earlier version has hidden superseded messages, until a compacted log replaces it.
     pub compaction_cursor: Option<CursorId>,
-    pub compacted: LazyBox<::compacted::CompactedLog>,
-    pub delays: LazyBox<delay::DelayIndex>,
+    pub compacted: LazyBox<storage_index::compacted::CompactedLog>,
+    pub delays: LazyBox<storage_index::delay::DelayIndex>,
     /// `delays` is catching up with the log after it was created or loaded.
     pub(crate) is_indexing_delays: bool,
     pub txns: LazyBox<txn::participant::Participant>,
@@ -156,7 +156,7 @@ impl TopicLog {
     /// Creates the index of delayed messages unless it exists. It then follows the log.
     pub(crate) fn ensure_delay_index(&mut self) {
         self.is_indexing_delays |= self.delays.as_used().is_none();
-        let _created: &mut delay::DelayIndex = &mut self.delays;
+        let _created: &mut storage_index::delay::DelayIndex = &mut self.delays;
     }
 
     /// Called when the policies change and when [`Self::is_compacted`] does.

@@ -1,4 +1,4 @@
-//! Exchanges the layout of a topic's offsets with other regions, and translates their offsets (`cursors::OffsetMap`).
+//! Exchanges the layout of a topic's offsets with other regions, and translates their offsets (`link::cursors::OffsetMap`).
 //!
 //! A report is an `AckSyncReply` frame, whose unknown contents older versions ignore. It replaces the previous one, and is repeated
 //! on every new link. Only topics that track origin offsets report.
@@ -13,7 +13,7 @@ use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionId, RegionName};
 use context::BrokerContext;
 use context::primary::Routing;
-use cursors::OffsetLayout;
+use link::cursors::OffsetLayout;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::time::Duration;

@@ -34,7 +34,7 @@ pub struct SharedSettings {
     /// Recently used log options, newest first.
     log_options: Vec<Arc<ManagedOptions>>,
     /// The memory of all indexes of delayed messages.
-    pub(crate) delay_budget: delay::MemoryBudget,
+    pub(crate) delay_budget: storage_index::delay::MemoryBudget,
 }
 
 impl SharedSettings {

@@ -1,5 +1,6 @@
 //! The crate's integration tests, linked as one binary.
 
+mod cursors;
 mod known_losses;
 mod lossy;
 mod net;

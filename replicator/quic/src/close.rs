@@ -1,7 +1,7 @@
 //! Connection close codes, and error messages for operators.
 
 use base::RegionName;
-use identity::region_host;
+use net::identity::region_host;
 use quinn::{ConnectionError, VarInt};
 
 /// Why this side closes a connection; the peer receives the code and a reason text.

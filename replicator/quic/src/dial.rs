@@ -86,7 +86,7 @@ async fn connect(shared: &Shared, peer: &Peer, lane: Lane, address: SocketAddr) 
     client.transport_config(Arc::clone(&shared.transport));
     let connecting = shared
         .endpoint
-        .connect_with(client, address, &identity::region_host(&peer.region))
+        .connect_with(client, address, &net::identity::region_host(&peer.region))
         .map_err(|error| error.to_string())?;
     let connection = connecting.await.map_err(|error| describe(&error))?;
     let own = PeerHello { instance: config.instance, region: config.region.clone(), number: config.number };
@@ -122,7 +122,7 @@ mod tests {
     #[tokio::test]
     async fn one_attempt_covers_every_node_of_a_large_region() {
         let urls = (1..=50).map(|port| SocketAddr::from(([127, 0, 0, 1], port)).into()).collect();
-        let (region, trust) = (RegionName::parse("west").unwrap(), identity::Trust::Sha256([0; 32]));
+        let (region, trust) = (RegionName::parse("west").unwrap(), net::identity::Trust::Sha256([0; 32]));
         let (addresses, _) = resolve(&Peer { region, number: RegionId(2), urls, trust }, 7).await;
         assert!(addresses.iter().map(|(_, address)| address.port()).eq((8..=50).chain(1..8)));
     }

@@ -9,7 +9,7 @@ use crate::peers::PeerTable;
 use crate::tie_break::ConnectionKey;
 use base::{RegionId, RegionName};
 use bytes::{Buf, BytesMut};
-use identity::PresentedChain;
+use net::identity::PresentedChain;
 use quinn::{Connection, ReadExactError, RecvStream, SendStream};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use tokio::io::AsyncReadExt;
@@ -121,7 +121,7 @@ pub(crate) fn check<'a>(hello: &PeerHello, connection: &Connection, table: &'a P
         return Err("no certificate was presented".to_owned());
     };
     let presented = PresentedChain { leaf, intermediates, now: UnixTime::now() };
-    match peer.trust.verify(&peer.region, presented, &identity::provider()) {
+    match peer.trust.verify(&peer.region, presented, &net::identity::provider()) {
         Ok(()) => Ok(peer),
         Err(error) => Err(format!("the certificate is not one of region {}: {error}", peer.region)),
     }

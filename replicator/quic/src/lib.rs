@@ -36,4 +36,4 @@ mod writer;
 pub use config::{Congestion, Peer, PeerAddress, PeerAddressError, QuicConfig, QuicLimits};
 pub use endpoint::{FrameSendError, OpenError, PeerStatus, QuicEndpoint, SendErrorKind, SendStatus};
 pub use event::{FramePermit, QuicEvent};
-pub use identity::{Identity, IdentityError, Trust, TrustError};
+pub use net::identity::{Identity, IdentityError, Trust, TrustError};

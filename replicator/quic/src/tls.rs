@@ -6,7 +6,7 @@
 use crate::peers::PeerTable;
 use crate::{Identity, OpenError, Trust};
 use base::RegionName;
-use identity::{CertificatePolicy, PresentedChain, RegionVerifier, Verifier};
+use net::identity::{CertificatePolicy, PresentedChain, RegionVerifier, Verifier};
 use quinn::crypto::rustls::{HandshakeData, QuicClientConfig, QuicServerConfig};
 use rustls::CertificateError;
 use rustls::crypto::CryptoProvider;
@@ -64,7 +64,7 @@ pub(crate) fn server_config(
     peers: watch::Receiver<Arc<PeerTable>>,
 ) -> Result<QuicServerConfig, OpenError> {
     let verifier = Arc::new(Verifier::of(AnyPeer(peers)));
-    let config = identity::server_config(identity, verifier, PROTOCOLS[0]);
+    let config = net::identity::server_config(identity, verifier, PROTOCOLS[0]);
     let mut config = config.map_err(|rule| OpenError::Identity { rule })?;
     config.alpn_protocols = (0..LANES_MAX).flat_map(protocols).collect();
     QuicServerConfig::try_from(config).map_err(|error| OpenError::Identity { rule: error.to_string() })
@@ -78,7 +78,7 @@ pub(crate) fn client_config(
     lane: Lane,
 ) -> Result<QuicClientConfig, String> {
     let verifier = RegionVerifier::new(region.clone(), trust.clone());
-    let mut config = identity::client_config(identity, verifier, PROTOCOLS[0])?;
+    let mut config = net::identity::client_config(identity, verifier, PROTOCOLS[0])?;
     config.alpn_protocols = protocols(lane);
     QuicClientConfig::try_from(config).map_err(|error| error.to_string())
 }

@@ -15,15 +15,15 @@ use crate::clock::Clock;
 use crate::config::ServerConfig;
 use crate::log_limiter::LogLimiter;
 use bytes::Bytes;
+use net::tls::ServerTls;
+use net::transport::{BufferLimits, Socket, SocketReader, TlsSide, tls_error};
 use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tls::ServerTls;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
-use transport::{BufferLimits, Socket, SocketReader, TlsSide, tls_error};
 
 /// Timeout for a client's first byte, and again for its TLS handshake.
 pub(crate) const HANDSHAKE_TIME_MAX: Duration = Duration::from_secs(10);
@@ -221,7 +221,7 @@ pub(crate) fn is_tls(first: &[u8]) -> bool {
 /// Describes a failed TLS handshake and its remedy.
 fn explain(error: &io::Error) -> String {
     match tls_error(error) {
-        Some(error) => tls::explain_client(error),
+        Some(error) => net::tls::explain_client(error),
         // Some clients close without an alert when they reject a certificate.
         None => {
             format!("it left in the middle of its TLS handshake ({error}): does it trust this server's certificate?")

@@ -13,12 +13,12 @@ use crate::metrics::ServerMetrics;
 use crate::signals;
 use base::RegionName;
 use expiry::ExpiryWarning;
+use net::tls::{FileError, FileWatcher, ReloadOutcome, ServerTls, ServerTlsOptions, Validity, ensure_certificates};
 use quic::Identity;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
-use tls::{FileError, FileWatcher, ReloadOutcome, ServerTls, ServerTlsOptions, Validity, ensure_certificates};
 
 /// Interval for polling file times, unless Pulsar's setting is shorter. A change takes effect within two intervals.
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(4);
@@ -171,7 +171,10 @@ impl ListenerCertificate {
         match self.tls.reload_if_changed() {
             ReloadOutcome::Unchanged => (),
             ReloadOutcome::Changed(renewed) => {
-                tracing::info!("new connections get the new certificate, valid until {}", tls::date(renewed.expires_s));
+                tracing::info!(
+                    "new connections get the new certificate, valid until {}",
+                    net::tls::date(renewed.expires_s)
+                );
                 self.warn(renewed.warnings);
             }
             ReloadOutcome::Failed(error) => {

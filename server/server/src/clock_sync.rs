@@ -15,7 +15,7 @@ use crate::cluster::startup::{AddressBook, ClusterStartup};
 use crate::metrics::ServerMetrics;
 use base::NodeId;
 use futures_util::future::join_all;
-use peer::PeerEndpoint;
+use net::peer::PeerEndpoint;
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -21,6 +21,7 @@ use api::client::ConnInfo;
 use api::io::ConnId;
 use bytes::BytesMut;
 use inbound::{Inbound, StopReason};
+use net::transport::SocketReader;
 use outbound::Outbound;
 use std::collections::BTreeMap;
 use std::io;
@@ -30,7 +31,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
-use transport::SocketReader;
 
 /// How long a peer may take to read the remaining bytes of a closing connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);

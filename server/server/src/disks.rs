@@ -19,13 +19,13 @@ use crate::config::ServerConfig;
 use crate::stop;
 use bookie::disk::DiskOp;
 use bookie::{BookieStart, DiskId, DiskInput, DiskOutput, DiskStart, RecoveredLog};
-use disk::{DiskOptions, LogDevice};
 use manifest::{Disk, DiskState, MANIFEST_FILE, Role};
 use monitor::Monitor;
 use std::fs::File;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread::{Builder, JoinHandle};
+use storage_io::disk::{DiskOptions, LogDevice};
 
 /// What the devices found when they were opened.
 pub(crate) enum Logs {

@@ -38,6 +38,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
 use hyper_util::service::TowerToHyperService;
 use keep_alive::HeadTimer;
+use net::transport::Stream;
 use pages::{PageRequest, Pages};
 use sessions::SessionRegistry;
 use std::net::SocketAddr;
@@ -47,7 +48,6 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot};
-use transport::Stream;
 
 /// Largest request body, in bytes: more than any policy needs.
 const BODY_BYTES_MAX: usize = 1 << 20;

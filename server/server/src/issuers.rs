@@ -15,15 +15,15 @@ use crate::shard_set::ShardSet;
 use crate::task;
 use auth::{FetchedKeys, IssuerError, IssuerKeys, discovery_url, keys_url};
 use bytes::Bytes;
-use http_client::{Client, ErrorKind, Proxies, Tls};
 use hyper::header::ACCEPT;
 use hyper::{Request, StatusCode};
+use net::http_client::{Client, ErrorKind, Proxies, Tls};
+use net::tls::{ClientTlsOptions, client_config, explain_server};
 use node::Input;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
-use tls::{ClientTlsOptions, client_config, explain_server};
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
@@ -69,7 +69,7 @@ impl IssuerClient {
         for warning in warnings {
             tracing::warn!("token issuers: {warning}");
         }
-        let http = Client::new(http_client::Config {
+        let http = Client::new(net::http_client::Config {
             tls: Tls::loaded(tls, explain_server),
             proxies,
             connect_timeout: Duration::from_millis(config.connect_ms),

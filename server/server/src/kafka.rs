@@ -19,6 +19,7 @@ use bytes::{BufMut, Bytes};
 use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use kafka::{AdminMethod, AdminReply, AdminRequest, Connection, Effect, Session};
+use net::transport::SocketReader;
 use node::Input;
 use request_memory::RequestMemory;
 use share_sessions::{ShareEndpoint, ShareSessions};
@@ -31,7 +32,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{sleep, timeout};
-use transport::SocketReader;
 
 /// How long a client may take to read the last responses of a closing connection.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);

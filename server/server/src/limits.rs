@@ -8,13 +8,13 @@
 
 use crate::clock::Clock;
 use base::Mono;
-use disk::DiskOptions;
 use rustix::io::Errno;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+use storage_io::disk::DiskOptions;
 
 /// Descriptors reserved for log files, metadata, other nodes and regions.
 const RESERVE_MAX: u64 = 256;

@@ -60,7 +60,7 @@ fn read(path: &Path, data: &Path) -> Result<MasterKey, String> {
     let file = File::open(path).map_err(unreadable)?;
     let mut bytes = Zeroizing::new(Vec::with_capacity(2 * usize::from(FILE_BYTES_MAX)));
     (&file).take(FILE_BYTES_MAX.into()).read_to_end(&mut bytes).map_err(unreadable)?;
-    let text = Zeroizing::new(tls::plain_text(&bytes).unwrap_or_default());
+    let text = Zeroizing::new(net::tls::plain_text(&bytes).unwrap_or_default());
     let key = MasterKey::parse(&text)
         .map_err(|error| format!("{shown}: {error}, as `meridian master-key create` writes it"))?;
     // Group access is allowed, because container secrets are mounted that way.

@@ -10,6 +10,7 @@ use crate::node_handle::NodeHandle;
 use admin::{HttpRequest, Method, Scheme};
 use axum::body::to_bytes;
 use bytes::{Buf, Bytes, BytesMut};
+use net::transport::Stream;
 use postgres_wire::startup::{Header, PASSWORD_REQUEST, Startup};
 use postgres_wire::{Error, MESSAGE_BYTES_MAX, Session, Step, backend, sql_state};
 use rustix::net::sockopt;
@@ -22,7 +23,6 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use transport::Stream;
 
 const PATH: &str = "/admin/v2/sql";
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);

@@ -10,10 +10,10 @@ use crate::lock::DataLock;
 use crate::protocols::{SHARD_PORTS_SETTING, enabled_ports, shard_ports};
 pub use crate::tiered::StoreReport;
 use bookie::BookieOptions;
-use disk::DiskOptions;
+use net::tls::{ServerTls, Validity};
 use std::io;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
-use tls::{ServerTls, Validity};
+use storage_io::disk::DiskOptions;
 
 /// One port that the server would open.
 #[derive(Debug)]

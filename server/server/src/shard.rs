@@ -2,7 +2,7 @@
 //!
 //! One thread owns the [`Node`]; other threads reach it through [`NodeHandle`]. Effects never block: the log device and the write
 //! buffers accept them immediately, and metadata requests and HTTP responses go to their own tasks. While it is not busy, the
-//! thread also reads low-traffic connections between batches (`conn`, `peer::bulk`). Tenants are scheduled fairly (`fair_queue`),
+//! thread also reads low-traffic connections between batches (`conn`, `net::peer::bulk`). Tenants are scheduled fairly (`fair_queue`),
 //! and every step is timed (`steps`).
 
 mod api_clients;
@@ -36,8 +36,8 @@ use fair_queue::FairQueue;
 use http_protocol::LOCAL_NODE;
 use meta::MetaHandle;
 use meta_api::MetaResponse;
+use net::peer::{FrameKind, PeerEndpoint, SendOutcome};
 use node::{ADMIN_OWNER, Input, Node, Output, RelayOutput};
-use peer::{FrameKind, PeerEndpoint, SendOutcome};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

@@ -21,11 +21,11 @@ use meta_api::{MetaRequest, MetaResponse};
 use node::Input;
 use object::Driver;
 use offload::{Location, OwnerStamp, StoreError, StoreErrorKind, StoreRequest, StoreResponse, StoreResult};
-use offload_io::{Check, Executor, Store};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use storage_io::tiered::{Check, Executor, Store};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -130,7 +130,7 @@ pub(crate) fn check_before_start(config: StoreConfig, region: &RegionName) -> st
     let existing = Path::new(&bucket).ancestors().find(|path| config.driver == Driver::Directory && path.exists());
     let probed = existing.and_then(Path::to_str).unwrap_or(&bucket);
     let threads = runtime(config.threads)?;
-    let checks = threads.block_on(offload_io::check(&Store::new(config.service), probed, &directory));
+    let checks = threads.block_on(storage_io::tiered::check(&Store::new(config.service), probed, &directory));
     threads.shutdown_background();
     Ok(StoreReport::new(bucket, checks))
 }
@@ -216,7 +216,7 @@ impl NodeStore {
             });
         }
         if checks.iter().all(|check| check.error.is_none()) {
-            checks.extend(offload_io::check(self.executor.store(), &self.bucket, &self.probe_directory).await);
+            checks.extend(storage_io::tiered::check(self.executor.store(), &self.bucket, &self.probe_directory).await);
         }
         StoreReport::new(self.bucket.clone(), checks)
     }

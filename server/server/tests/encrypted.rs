@@ -3,15 +3,15 @@
 
 use base::RegionName;
 use bytes::{Bytes, BytesMut};
+use net::tls::{ClientTlsOptions, ProtocolSettings, client_config};
+use net::transport::{BufferLimits, Socket, SocketReader, Stream, TlsSide};
 use server::config::TlsConfig;
 use server::{Server, ServerConfig};
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::path::Path;
-use tls::{ClientTlsOptions, ProtocolSettings, client_config};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use transport::{BufferLimits, Socket, SocketReader, Stream, TlsSide};
 use wire::frame::{FrameLimits, FrameSplitter, decode_command, encode_command, encode_send};
 use wire::payload::build_body;
 use wire::pulsar::base_command::Command;

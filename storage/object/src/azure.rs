@@ -4,7 +4,7 @@ use crate::Error;
 use crate::config::parse_url;
 use crate::transport::Transport;
 use bytes::Bytes;
-use http_client::http::Request;
+use net::http_client::http::Request;
 use object_store::RetryConfig;
 use object_store::azure::{AzureAuthorizer, AzureConfigKey as Key, MicrosoftAzure, MicrosoftAzureBuilder};
 use object_store::client::HttpRequestBody;

@@ -1,8 +1,8 @@
 //! S3 configuration: location, addressing, checksums and encryption.
 
 use crate::{Credentials, Error, RetryPolicy};
-use http_client::http::Uri;
-use http_client::{Proxies, Tls};
+use net::http_client::http::Uri;
+use net::http_client::{Proxies, Tls};
 use object_store::RetryConfig;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 use url::Url;

@@ -84,7 +84,7 @@ impl Credentials {
                 .with_config(Key::StsEndpoint, parse_url("STS", sts_endpoint.as_deref().unwrap_or(default_sts))?),
             Self::Profile(profile) => builder.with_credentials(Arc::new(profile.clone())),
             Self::EcsTask { relative_uri } => {
-                if !relative_uri.starts_with('/') || relative_uri.parse::<http_client::http::Uri>().is_err() {
+                if !relative_uri.starts_with('/') || relative_uri.parse::<net::http_client::http::Uri>().is_err() {
                     return Err(Error::Config("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must be a path".to_owned()));
                 }
                 builder.with_config(Key::ContainerCredentialsRelativeUri, relative_uri)

@@ -1,6 +1,6 @@
 //! Bucket errors, and their classification as transient or permanent.
 
-use http_client::ErrorKind;
+use net::http_client::ErrorKind;
 use std::error::Error as StdError;
 
 /// Error codes that Amazon's SDKs retry whatever the status is; S3 and STS send most of them with 400.
@@ -27,7 +27,7 @@ pub enum Error {
     Config(String),
     /// No complete response arrived from `host`.
     #[error("{cause}")]
-    Unreachable { host: String, cause: http_client::Error },
+    Unreachable { host: String, cause: net::http_client::Error },
     /// The store responded with an error.
     #[error("{0}")]
     Rejected(Rejection),

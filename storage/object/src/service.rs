@@ -6,7 +6,7 @@ use crate::cloud::{Cloud, Store};
 use crate::config::parse_url;
 use crate::transport::Transport;
 use crate::{Addressing, Bucket, Checksum, Config, Credentials, Driver, Encryption, Error, RetryPolicy};
-use http_client::{Proxies, Tls};
+use net::http_client::{Proxies, Tls};
 use object_store::RetryConfig;
 use object_store::gcp::GoogleCloudStorageBuilder;
 

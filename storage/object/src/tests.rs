@@ -2,7 +2,7 @@
 
 use super::*;
 use bytes::Bytes;
-use http_client::{Proxies, Tls};
+use net::http_client::{Proxies, Tls};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;

@@ -4,9 +4,9 @@ use crate::{Driver, Error, Rejection, Tier};
 use async_trait::async_trait;
 use bytes::Bytes;
 use http_body_util::BodyExt;
-use http_client::http::header::{AUTHORIZATION, CONTENT_LENGTH};
-use http_client::http::{Method, Request, Response};
-use http_client::{Client, ErrorKind, Proxies, Tls};
+use net::http_client::http::header::{AUTHORIZATION, CONTENT_LENGTH};
+use net::http_client::http::{Method, Request, Response};
+use net::http_client::{Client, ErrorKind, Proxies, Tls};
 use object_store::ClientOptions;
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
@@ -77,7 +77,7 @@ impl Page {
 
 impl Transport {
     pub(crate) fn new(driver: Driver, tls: Tls, proxies: Proxies) -> Self {
-        let client = Client::new(http_client::Config {
+        let client = Client::new(net::http_client::Config {
             tls,
             proxies,
             connect_timeout: CONNECT_TIMEOUT,

@@ -2,9 +2,9 @@
 
 use super::{Directory, NamespaceTopics, functions};
 use crate::effective::EffectivePolicies;
+use crate::service::Kind;
 use base::TopicName;
 use serde::Deserialize;
-use service::Kind;
 
 /// The fields of a topic's record that differ when it is created again.
 #[derive(Default, Deserialize)]

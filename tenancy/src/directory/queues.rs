@@ -7,10 +7,10 @@ use super::Directory;
 use crate::effective::{EffectivePolicies, positive};
 use crate::geo_durability::GeoDurability;
 use crate::retention::Retention;
+use crate::service::queue_names::TEMPORARY_QUEUE_PREFIX;
+use crate::service::{Kind, Metadata};
 use crate::values::{InactiveTopicDeleteMode, InactiveTopics};
 use base::{Domain, TopicName};
-use service::queue_names::TEMPORARY_QUEUE_PREFIX;
-use service::{Kind, Metadata};
 
 /// How long such a topic is unused before its deletion begins.
 const UNUSED_SECONDS: i32 = 2;

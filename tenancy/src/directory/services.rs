@@ -4,8 +4,8 @@ use super::{Directory, functions, queues};
 use crate::effective::EffectivePolicies;
 use crate::geo_durability::GeoDurability;
 use crate::retention::Retention;
+use crate::service::Kind;
 use base::{Domain, NamespaceName, TopicName};
-use service::Kind;
 
 /// A namespace has this property while its services are restored. They do not run then, and their topics keep every entry.
 pub const RESTORING_SERVICES: &str = "meridian.restore.services";

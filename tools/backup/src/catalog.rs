@@ -10,7 +10,7 @@ use super::{first_lines, note, segment};
 use base::{Position, TopicName};
 use bytes::Bytes;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object::Tier;
 

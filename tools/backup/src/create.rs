@@ -27,7 +27,7 @@ use crate::options::{RegionOptions, Repository};
 use base::{NamespaceName, TopicName};
 use client::admin::api::entries;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object::Tier;
 use serde_json::Value;

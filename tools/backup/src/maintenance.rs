@@ -9,7 +9,7 @@ use crate::manifest::Summary;
 use crate::options::{PruneOptions, Repository};
 use base::{TenantName, TopicName};
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,8 +3,8 @@
 use crate::region::{REQUESTS_MAX, Region};
 use base::NamespaceName;
 use client::admin::api::strings;
+use client::exit::Failure;
 use client::http::encode;
-use exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
 use std::collections::BTreeMap;

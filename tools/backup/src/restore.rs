@@ -39,7 +39,7 @@ use base::TopicName;
 use claim::{Claim, Stage};
 use client::admin::api::strings;
 use client::admin::manifest::setup;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use image::Image;
 use schemas::Versions;

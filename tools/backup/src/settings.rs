@@ -3,7 +3,7 @@
 //! **Out of scope**  Policy validation (`client::admin::manifest`): unknown keys pass through.
 
 use base::{NamespaceName, TenantName, TopicName};
-use exit::Failure;
+use client::exit::Failure;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;

@@ -5,8 +5,8 @@ pub(super) mod s3;
 
 use crate::options::Repository;
 use bytes::Bytes;
+use client::exit::Failure;
 use directory::Directory;
-use exit::Failure;
 use object::Tier;
 use s3::S3;
 use std::collections::BTreeMap;

@@ -15,7 +15,7 @@ use super::reader::Reader;
 use super::region::{REQUESTS_MAX, Region, in_topic};
 use base::{Position, TopicName, TxnId};
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

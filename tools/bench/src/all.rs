@@ -9,7 +9,7 @@ use super::sides::Side;
 use super::table::Measured;
 use super::{catch_up, fan_out, latency, many_topics, series, sides, table, three_nodes, throughput};
 use clap::ValueEnum;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Map, json};
 
 /// A timed run ends early once all replicas together reach this size.

@@ -9,7 +9,7 @@ use super::probe::{Aligned, FILE_BYTES, evict, open_direct, write_through};
 use super::process::{UsageDelta, measure_usage};
 use super::publish::Load;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io;

@@ -1,7 +1,7 @@
 //! A child process of a benchmark. It is killed on drop, and exits when its stdin pipe closes if the parent is killed.
 
 use super::process::Usage;
-use exit::Failure;
+use client::exit::Failure;
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::{BufRead, BufReader};
 use std::os::unix::process::CommandExt;

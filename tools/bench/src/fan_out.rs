@@ -13,7 +13,7 @@ use super::report::mb_per_s;
 use super::row::{Measure, Metric, Row};
 use super::sides::Target;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;

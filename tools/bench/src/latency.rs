@@ -14,8 +14,8 @@ use super::publish::Load;
 use super::row::{Measure, Metric, Row};
 use super::sides::Target;
 use super::{probe, publish};
+use client::exit::Failure;
 use client::runtime;
-use exit::Failure;
 use serde_json::{Value, json};
 use std::time::Duration;
 

@@ -35,7 +35,7 @@ mod topics;
 pub use args::BenchArgs;
 
 use args::Scenario;
-use exit::Failure;
+use client::exit::Failure;
 use publish::Load;
 use term::progress::Progress;
 

@@ -7,8 +7,8 @@ use super::sides::Target;
 use super::{child, harness};
 use client::access::{Caller, ServiceUrl};
 use client::clock;
+use client::exit::Failure;
 use client::http::HttpClient;
-use exit::Failure;
 use serde_json::json;
 use std::net::TcpListener;
 use std::ops::Range;
@@ -137,7 +137,7 @@ impl LocalRegion {
     fn seed_sections(&self) -> Result<Vec<String>, Failure> {
         let identity = self.dir.join("identity");
         let region = base::RegionName::parse(self.name).map_err(Failure::config)?;
-        identity::Identity::load_or_create(&identity, &region)
+        net::identity::Identity::load_or_create(&identity, &region)
             .map_err(|error| Failure::io("cannot make an identity", error))?;
         let first = usize::try_from(clock::wall_us()).unwrap_or(0) % PEER_PORTS.len();
         let ports = PEER_PORTS.cycle().skip(first).take(PEER_PORTS.len());

@@ -11,7 +11,7 @@ use super::report::{mib, to_f64};
 use super::row::{Measure, Metric, Row};
 use super::topics;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 
 const SUBSCRIPTION: &str = "bench";

@@ -7,7 +7,7 @@
 use super::args::ProbeArgs;
 use super::report::{Latencies, machine, mb_per_s};
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use rustix::fs::{Advice, OFlags, fadvise};
 use serde_json::{Value, json};
 use std::fs::{File, OpenOptions};

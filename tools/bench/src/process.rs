@@ -2,7 +2,7 @@
 
 use super::report::to_f64;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 
 use super::args::Common;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 use std::time::Duration;

@@ -3,7 +3,7 @@
 use super::harness::Harness;
 use super::local_region::LocalRegion;
 use super::sides::Target;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::Value;
 
 /// One round against any running server. Returns the raw data.

@@ -8,7 +8,7 @@ use super::row::{Measure, Row};
 use super::sides::{Servers, Side};
 use super::table::Measured;
 use super::{sides, table};
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::Value;
 use term::progress::Progress;
 

@@ -7,7 +7,7 @@ use super::report::mb_per_s;
 use super::row::{Measure, Metric, Row};
 use super::sides::Target;
 use super::{bare_replicas, publish};
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 
 const METRICS: &[Metric] = &[

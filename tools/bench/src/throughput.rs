@@ -7,7 +7,7 @@ use super::publish::Load;
 use super::row::{Measure, Metric, Row};
 use super::sides::Target;
 use super::{probe, publish};
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 
 const BATCHED: &[Metric] = &[

@@ -8,7 +8,7 @@ use crate::options::KafkaOptions;
 use crate::source::{Context, Cursor, Feed, Listing, Observation, Pending, Source, collect};
 use crate::spans::at_offset;
 use base::{Domain, NamespaceName, Position, SubscriptionName, TopicName};
-use exit::Failure;
+use client::exit::Failure;
 use feed::{KafkaFeed, failure};
 use kafka_client::admin::{self, Bound, Metadata, Partition};
 use kafka_client::{Address, Cluster, Config, Dialer, Fetcher};

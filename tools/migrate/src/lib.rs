@@ -33,7 +33,7 @@ pub use kafka_client::{Login, Mechanism};
 pub use options::{Filter, KafkaOptions, Options, Origin, pattern};
 pub use report::{Observer, Plan, State, Status};
 
-use exit::Failure;
+use client::exit::Failure;
 use migration::Migration;
 use source::Context;
 

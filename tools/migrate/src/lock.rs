@@ -3,8 +3,8 @@
 use crate::endpoint::{CLIENT_NAME, Endpoint};
 use backup::shared::path_of;
 use base::{Domain, NamespaceName, TopicName};
+use client::exit::Failure;
 use client::pulsar::Incoming;
-use exit::Failure;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::Duration;

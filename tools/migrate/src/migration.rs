@@ -8,7 +8,7 @@ use crate::source::{Context, Source};
 use base::{NamespaceName, TopicName};
 use client::admin::api::REQUESTS_MAX;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, stream};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

@@ -9,7 +9,7 @@ use crate::writer::Writer;
 use backup::shared::path_of;
 use base::TopicName;
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use std::time::Duration;
 
 /// After this long a visit ends, so that other partitions get their turn.

@@ -1,6 +1,6 @@
 //! What a migration tells its user.
 
-use exit::Failure;
+use client::exit::Failure;
 use serde::Serialize;
 
 pub trait Observer {

@@ -6,7 +6,7 @@ use crate::source::{Context, Source, collect};
 use base::{NamespaceName, TopicName};
 use client::admin::api::{entries, strings};
 use client::admin::manifest::{self, Outcome, Step, setup};
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -6,7 +6,7 @@ use crate::report::Status;
 use crate::spans::Spans;
 use crate::stamped::Entry;
 use base::{NamespaceName, Position, TopicName};
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, stream};
 use serde_json::Value;

@@ -7,8 +7,8 @@
 use crate::spans::{advance, at_offset};
 use base::{LedgerId, Position};
 use bytes::{Buf, BufMut, Bytes};
+use client::exit::Failure;
 use entry::{EntryFormat, tagged};
-use exit::Failure;
 use kafka_client::RecordBatch;
 use prost::Message;
 use std::hash::{DefaultHasher, Hash, Hasher};

@@ -11,7 +11,7 @@ use crate::spans::Spans;
 use crate::stamped::Entry;
 use backup::shared::{bounds_path, path_of};
 use base::{Position, TopicName};
-use exit::Failure;
+use client::exit::Failure;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::ops::Range;

@@ -5,7 +5,7 @@ use crate::source::{Observation, Source};
 use crate::stamped::{Digest, Entry};
 use crate::target_log::TargetLog;
 use base::Position;
-use exit::Failure;
+use client::exit::Failure;
 use std::collections::{BTreeSet, VecDeque};
 
 /// Checks that the target's entries from `ordinal` on contain everything that the source still has between their positions.

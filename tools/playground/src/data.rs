@@ -3,7 +3,7 @@
 //! **Invariants**
 //! - I1  a directory without the playground's marker file is never emptied.
 
-use exit::Failure;
+use client::exit::Failure;
 use rustix::fs::{FlockOperation, flock};
 use std::fs::File;
 use std::path::{Path, PathBuf};

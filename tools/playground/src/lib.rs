@@ -18,8 +18,8 @@ mod world;
 pub use world::{LinkChange, NodeAction};
 
 use client::clock;
+use client::exit::Failure;
 use data::DataDir;
-use exit::Failure;
 use node::{NodeSpec, TlsPorts};
 use std::net::SocketAddr;
 use std::path::Path;

@@ -5,7 +5,7 @@
 //! **Invariants**
 //! - I1  a child holds the read end of a pipe from the parent, and exits whenever and however the parent does.
 
-use exit::Failure;
+use client::exit::Failure;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
 use std::path::PathBuf;

@@ -4,13 +4,13 @@ use super::node::{NodeSpec, TlsPorts};
 use super::world::World;
 use auth::{SigningKey, TokenClaims, create_token};
 use client::access::{Caller, WebUrl};
+use client::exit::Failure;
 use client::http::{HttpClient, HttpResponse};
 use client::secret::{new_secret, write_secret};
-use exit::Failure;
+use net::tls::{GeneratedCertificates, ensure_certificates};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
-use tls::{GeneratedCertificates, ensure_certificates};
 
 /// Roles with a token.
 pub(super) const ROLES: [&str; 3] = ["admin", "acme", "globex"];
@@ -105,7 +105,7 @@ fn cluster_toml(data: &Path, spec: &NodeSpec, specs: &[NodeSpec]) -> Result<Stri
     }
     let identity = data.join(format!("{}-identity", spec.region));
     let region = base::RegionName::parse(&spec.region).map_err(Failure::config)?;
-    identity::Identity::load_or_create(&identity, &region)
+    net::identity::Identity::load_or_create(&identity, &region)
         .map_err(|error| Failure::io("cannot make an identity", error))?;
     let identity = Value::from(identity.display().to_string());
     let (founders, port) = (nodes.join(", "), spec.peer_port);

@@ -5,7 +5,7 @@ use super::node::{Node, NodeSpec, NodeState, SharedState};
 use super::relay;
 use super::relay::{Direction, LinkSettings};
 use client::clock;
-use exit::Failure;
+use client::exit::Failure;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

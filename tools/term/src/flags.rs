@@ -2,8 +2,8 @@
 
 use crate::duration;
 use client::access::{AuthSettings, ClientConfig, ClientSettings, Overrides};
+use client::exit::Failure;
 use client::node::NodeClient;
-use exit::Failure;
 use std::time::Duration;
 
 /// The section of `--help` that lists these flags.

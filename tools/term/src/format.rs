@@ -2,7 +2,7 @@
 
 use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
 use clap::{Arg, ValueEnum};
-use exit::Failure;
+use client::exit::Failure;
 use std::ffi::OsStr;
 use std::fmt::Display;
 

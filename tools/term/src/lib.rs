@@ -10,8 +10,8 @@ pub mod progress;
 
 pub use parity::{format_bytes, pluralize};
 
+use client::exit::Failure;
 use client::notice::Notice;
-use exit::Failure;
 use std::io;
 use std::io::{IsTerminal, Write};
 use std::sync::OnceLock;

@@ -15,6 +15,7 @@ pub mod message;
 pub mod name;
 pub mod placement;
 pub mod positions;
+pub mod records;
 pub mod spec;
 pub mod state;
 pub mod window;

@@ -21,7 +21,7 @@ pub fn input_position(message: &functions::message::Message) -> Option<crate::Po
 
 /// The position that a delivered ID stands for. They differ after a subscription has moved between regions (ADR 0023).
 pub fn in_log(ledger: u64, entry: u64) -> crate::Position {
-    let (_, position) = cursors::decode_id(base::Position::new(base::LedgerId(ledger), entry.cast_signed()));
+    let (_, position) = link::cursors::decode_id(base::Position::new(base::LedgerId(ledger), entry.cast_signed()));
     (position.ledger.0, position.entry.0.cast_unsigned())
 }
 

@@ -21,7 +21,7 @@ const UNKNOWN_IDS_MAX: usize = 4;
 
 type Found = Option<Arc<Schema>>;
 
-/// A cache of schemas for `records::Decoder`.
+/// A cache of schemas for `functions::records::Decoder`.
 pub struct Schemas {
     client: Client,
     http: HttpClient,
@@ -68,7 +68,7 @@ impl Schemas {
             return Ok(());
         }
         if let Some(payload) = message.value.as_deref()
-            && let Some(id) = records::registry_id(payload)
+            && let Some(id) = functions::records::registry_id(payload)
         {
             if !topic.by_id.contains_key(&id)
                 && let Some(found) = Box::pin(topic.look_up(&self.http, id)).await?
@@ -76,10 +76,10 @@ impl Schemas {
                 topic.by_id.insert(id, found);
             }
             if let Some(Registered { kind, text, by_path }) = topic.by_id.get_mut(&id) {
-                let path = if kind == "PROTOBUF" { records::message_path(payload) } else { None };
+                let path = if kind == "PROTOBUF" { functions::records::message_path(payload) } else { None };
                 message.schema = Some(Arc::clone(by_path.entry(path).or_insert_with(|| {
                     self.bytes += 512 + 2 * text.len();
-                    Arc::new(records::registry_schema(kind, text, payload))
+                    Arc::new(functions::records::registry_schema(kind, text, payload))
                 })));
                 return Ok(());
             }

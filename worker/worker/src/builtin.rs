@@ -1,22 +1,22 @@
 //! The built-in sources and sinks.
 
 use client::admin::value::suggestion;
-use connector::{Definition, Setting, Sink, Source};
+use connectors::framework::{Definition, Setting, Sink, Source};
 use functions::spec::Runtime;
 
 const SOURCES: &[&[Definition<dyn Source>]] = &[
-    connector_postgres::SOURCES,
-    connector_http::SOURCES,
-    connector_files::SOURCES,
-    connector_kafka::SOURCES,
-    connector_pulsar::SOURCES,
+    connectors::postgres::SOURCES,
+    connectors::http::SOURCES,
+    connectors::files::SOURCES,
+    connectors::kafka::SOURCES,
+    connectors::pulsar::SOURCES,
 ];
 const SINKS: &[&[Definition<dyn Sink>]] = &[
-    connector_postgres::SINKS,
-    connector_http::SINKS,
-    connector_files::SINKS,
-    connector_kafka::SINKS,
-    connector_pulsar::SINKS,
+    connectors::postgres::SINKS,
+    connectors::http::SINKS,
+    connectors::files::SINKS,
+    connectors::kafka::SINKS,
+    connectors::pulsar::SINKS,
 ];
 
 /// Parts of the names of other systems' connectors, with the built-in one that does their job.

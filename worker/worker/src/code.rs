@@ -20,8 +20,8 @@ const COMPILERS_MAX: usize = 2;
 
 pub(crate) struct CodeCache {
     directory: PathBuf,
-    runtime: wasm::Runtime,
-    programs: Mutex<BTreeMap<String, Weak<wasm::Program>>>,
+    runtime: runtimes::wasm::Runtime,
+    programs: Mutex<BTreeMap<String, Weak<runtimes::wasm::Program>>>,
     /// The files that are in use, by hash.
     files: Mutex<BTreeMap<String, Weak<CodeFile>>>,
     compilers: Semaphore,
@@ -40,7 +40,7 @@ impl CodeCache {
         let (programs, files) = Default::default();
         Ok(Self {
             directory,
-            runtime: wasm::Runtime::new()?,
+            runtime: runtimes::wasm::Runtime::new()?,
             programs,
             files,
             compilers: Semaphore::new(COMPILERS_MAX),
@@ -83,7 +83,11 @@ impl CodeCache {
     }
 
     /// `tenant_slot` limits the compilers of the file's tenant.
-    pub(crate) async fn program(&self, file: &CodeFile, tenant_slot: &Semaphore) -> Result<Arc<wasm::Program>, String> {
+    pub(crate) async fn program(
+        &self,
+        file: &CodeFile,
+        tenant_slot: &Semaphore,
+    ) -> Result<Arc<runtimes::wasm::Program>, String> {
         let _busy = file.busy.lock().await;
         if let Some(program) = lock(&self.programs).get(&file.code.sha256).and_then(Weak::upgrade) {
             return Ok(program);

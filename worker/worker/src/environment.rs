@@ -4,7 +4,7 @@ use crate::builtin;
 use crate::stats::InstanceStats;
 use crate::worker::Worker;
 use async_trait::async_trait;
-use connector::{Context, Definition, Error, Grants, Lag, Settings, Sink, Source};
+use connectors::framework::{Context, Definition, Error, Grants, Lag, Settings, Sink, Source};
 use functions::catalog::Function;
 use functions::host::shortened;
 use rustix::net::sockopt;
@@ -81,7 +81,7 @@ impl Environment {
     fn configure<T: ?Sized>(&self, definition: Option<&Definition<T>>) -> Result<Box<T>, String> {
         let definition =
             definition.ok_or_else(|| format!("this worker has no connector {}; upgrade it", self.builtin))?;
-        connector::validate(definition.settings, &self.settings)
+        connectors::framework::validate(definition.settings, &self.settings)
             .and_then(definition.configure)
             .map_err(|error| self.redact(&error.0))
     }
@@ -156,7 +156,7 @@ impl Context for Environment {
     }
 
     fn tls(&self, trusted: Option<&str>, identity: Option<(&str, &str)>) -> Result<Arc<rustls::ClientConfig>, Error> {
-        connector::tls::config(trusted, identity)
+        connectors::framework::tls::config(trusted, identity)
     }
 
     fn open_directory(&self, path: &str) -> Result<OwnedFd, Error> {

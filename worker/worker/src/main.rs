@@ -12,6 +12,7 @@ mod cpu;
 mod environment;
 mod error;
 mod instance;
+mod project;
 mod region;
 mod relay;
 mod scheduler;
@@ -25,7 +26,7 @@ mod usage;
 mod worker;
 
 use clap::Parser;
-use exit::Failure;
+use client::exit::Failure;
 use messaging::Task;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use settings::Settings;
@@ -45,7 +46,7 @@ enum Command {
     Run(Box<Settings>),
     /// Create, build and test a function locally
     #[command(subcommand)]
-    Functions(project::Command),
+    Functions(crate::project::Command),
     /// Compile a module; the worker runs this as a child process
     #[command(hide = true)]
     Compile { source: PathBuf, target: PathBuf },
@@ -56,11 +57,11 @@ enum Command {
 
 fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|first| first == "sandbox") {
-        return process::sandbox_main(std::env::args_os().skip(2).collect());
+        return runtimes::process::sandbox_main(std::env::args_os().skip(2).collect());
     }
     let result = match Command::parse() {
         Command::Run(settings) => run(*settings),
-        Command::Functions(command) => project::run(command),
+        Command::Functions(command) => crate::project::run(command),
         Command::Query(mut settings) => sql::child::main(|auth_token| {
             settings.auth_token = auth_token;
             settings.client_config()
@@ -68,7 +69,7 @@ fn main() -> ExitCode {
         Command::Compile { source, target } => {
             // Running functions, and a server on this machine, come first.
             _ = rustix::process::nice(5);
-            wasm::compile(&source, &target).map_err(Failure::refused)
+            runtimes::wasm::compile(&source, &target).map_err(Failure::refused)
         }
     };
     let Err(failure) = result else { return ExitCode::SUCCESS };

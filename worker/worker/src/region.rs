@@ -3,8 +3,8 @@
 use crate::error::ApiError;
 use base::{NamespaceName, TopicName};
 use client::access::{Caller, ClientConfig, Credentials};
+use client::exit::Failure;
 use client::http::{HttpClient, HttpResponse, encode};
-use exit::Failure;
 use functions::catalog::Scope;
 use functions::message::Schema;
 use functions::name::{FunctionName, SystemTopic};
@@ -177,10 +177,10 @@ impl Region {
 }
 
 /// A client for bodies of the size of a function's code. It follows no redirect.
-pub(crate) fn transfer_client(caller: Caller, response_timeout: Duration) -> http_client::Client {
-    http_client::Client::new(http_client::Config {
-        tls: http_client::Tls { config: Arc::new(move || caller.tls()), explain: client::stream::explain_tls },
-        proxies: http_client::Proxies::default(),
+pub(crate) fn transfer_client(caller: Caller, response_timeout: Duration) -> net::http_client::Client {
+    net::http_client::Client::new(net::http_client::Config {
+        tls: net::http_client::Tls { config: Arc::new(move || caller.tls()), explain: client::stream::explain_tls },
+        proxies: net::http_client::Proxies::default(),
         connect_timeout: Duration::from_secs(5),
         response_timeout,
         idle_timeout: Some(Duration::from_secs(2)),

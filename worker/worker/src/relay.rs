@@ -5,8 +5,8 @@ use crate::region::{random_id, transfer_client};
 use crate::worker::Worker;
 use base64::Engine;
 use bytes::Bytes;
-use http_client::http::{self, header};
 use messaging::Task;
+use net::http_client::http::{self, header};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,7 +36,7 @@ pub(crate) async fn run(worker: Arc<Worker>) {
 struct Node {
     worker: Arc<Worker>,
     url: String,
-    http: http_client::Client,
+    http: net::http_client::Client,
 }
 
 impl Node {

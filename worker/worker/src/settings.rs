@@ -2,8 +2,8 @@
 
 use client::access::{AuthSettings, ClientConfig, ClientSettings};
 use client::admin::value::{Kind, read};
-use connector::{Grants, HostGrant};
-use exit::Failure;
+use client::exit::Failure;
+use connectors::framework::{Grants, HostGrant};
 use functions::catalog::Function;
 use functions::guest::Limits;
 use functions::spec::Secret;
@@ -107,9 +107,9 @@ impl Settings {
         ClientConfig::of(vec![settings])
     }
 
-    pub(crate) fn warehouse(&self) -> Result<tables::Warehouse, String> {
+    pub(crate) fn warehouse(&self) -> Result<lake::tables::Warehouse, String> {
         let place = self.tables.clone().unwrap_or_else(|| self.data.join("tables").display().to_string());
-        tables::Warehouse::new(&place, self.tables_endpoint.clone(), self.tables_region.clone())
+        lake::tables::Warehouse::new(&place, self.tables_endpoint.clone(), self.tables_region.clone())
             .map_err(|reason| format!("--tables is invalid: {reason}"))
     }
 

@@ -4,7 +4,7 @@ use crate::environment::Environment;
 use crate::region::unless_missing;
 use crate::worker::Worker;
 use base::NamespaceName;
-use connector::Context;
+use connectors::framework::Context;
 use functions::catalog::Function;
 use functions::spec::Runtime;
 use std::collections::BTreeMap;

@@ -20,9 +20,9 @@ use accounts::Ticket;
 use base::TopicName;
 use channel::{Call, Job};
 use futures_util::future::BoxFuture;
+use lake::sql::{Error, Request};
+use lake::tables::Location;
 use process::Process;
-use sql::{Error, Request};
-use tables::Location;
 use tokio::io::{AsyncReadExt, BufReader};
 use tokio::process::{ChildStdin, ChildStdout};
 

@@ -1,7 +1,7 @@
 //! The status and the counters of this worker's instances.
 
 use client::clock::wall_ms;
-use connector::Source;
+use connectors::framework::Source;
 use functions::host::{Level, shortened};
 use functions::name::FunctionName;
 use messaging::{Follower, lock};

@@ -1,9 +1,9 @@
 //! What this worker's tables report about themselves.
 
+use lake::tables::Totals;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
-use tables::Totals;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]

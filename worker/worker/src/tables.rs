@@ -13,7 +13,7 @@ use crate::error::ApiError;
 use crate::region::unless_missing;
 use crate::worker::Worker;
 use base::TopicName;
-use tables::Location;
+use lake::tables::Location;
 
 /// The table of a topic, or its error table if the name has that suffix. The caller must authorize the request.
 pub(crate) async fn locate(worker: &Worker, name: &TopicName) -> Result<Option<Location>, ApiError> {

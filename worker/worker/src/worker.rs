@@ -8,7 +8,7 @@ use crate::settings::{Settings, is_id_char};
 use crate::stats::Registry;
 use crate::table_reports::TableReports;
 use crate::usage::UsageLog;
-use exit::Failure;
+use client::exit::Failure;
 use functions::placement::{WorkerView, stable_hash};
 use functions::spec::Runtime;
 use std::fs::{DirBuilder, File};
@@ -21,7 +21,7 @@ pub(crate) struct Worker {
     pub region: Region,
     pub catalogs: Catalogs,
     pub code: CodeCache,
-    pub processes: Option<process::Runtime>,
+    pub processes: Option<runtimes::process::Runtime>,
     pub slots: TenantSlots,
     pub instances: Registry,
     pub tables: TableReports,
@@ -58,7 +58,7 @@ impl Worker {
             (Runtime::Python, settings.process_functions),
             (Runtime::Java, java_runtime.is_some()),
         ];
-        let processes = process::Settings { python, java, java_runtime, directory: data.clone() };
+        let processes = runtimes::process::Settings { python, java, java_runtime, directory: data.clone() };
         Ok(Self {
             identity: WorkerView {
                 id: settings.id.clone().unwrap_or_else(|| default_id(&data)),
@@ -73,7 +73,7 @@ impl Worker {
             code: CodeCache::new(data.join("code")).map_err(Failure::config)?,
             processes: settings
                 .process_functions
-                .then(|| process::Runtime::new(processes))
+                .then(|| runtimes::process::Runtime::new(processes))
                 .transpose()
                 .map_err(Failure::config)?,
             slots: TenantSlots::default(),

@@ -18,14 +18,11 @@ enum Kind {
 const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["base"]),
     (Kind::Pure, &["wire", "auth", "crypt", "table"]),
-    (Kind::Pure, &["service"]),
     (Kind::Pure, &["entry", "tenancy", "ledger", "bookie", "meta-api"]),
-    (Kind::Pure, &["offload"]),
-    (Kind::Pure, &["cursors", "link", "parity", "managed", "membership", "schemas", "selector", "offloader"]),
-    (Kind::Pure, &["runs", "registry", "mqtt", "queues"]),
-    (Kind::Pure, &["api", "amqp1"]),
-    (Kind::Pure, &["pulsar-protocol", "http-protocol", "kafka", "compacted", "delay", "txn", "groups"]),
-    (Kind::Pure, &["keys", "hosting", "amqp", "postgres-wire"]),
+    (Kind::Pure, &["offload", "service"]),
+    (Kind::Pure, &["link", "parity", "managed", "membership", "schemas", "selector", "offloader"]),
+    (Kind::Pure, &["api", "storage-index", "mqtt", "amqp"]),
+    (Kind::Pure, &["pulsar-protocol", "http-protocol", "kafka", "hosting", "postgres-wire", "txn", "groups"]),
     (Kind::Pure, &["context"]),
     (Kind::Pure, &["subscription"]),
     (Kind::Pure, &["topic"]),
@@ -33,19 +30,16 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Pure, &["admin"]),
     (Kind::Pure, &["node"]),
     (Kind::Simulation, &["model", "sim"]),
-    (Kind::Io, &["files", "exit"]),
-    (Kind::Io, &["identity", "transport", "tls", "http-client"]),
-    (Kind::Io, &["object", "disk", "meta", "peer", "quic", "client", "kafka-client"]),
-    (Kind::Io, &["term", "backup", "offload-io"]),
+    (Kind::Io, &["files"]),
+    (Kind::Io, &["net"]),
+    (Kind::Io, &["object", "meta", "quic", "client", "kafka-client"]),
+    (Kind::Io, &["term", "backup", "storage-io"]),
     (Kind::Io, &["server", "live", "bench", "playground", "migrate"]),
     (Kind::Io, &["meridian", "xtask"]),
     // The worker's workspace is above all others, so that the server cannot depend on it.
     (Kind::Pure, &["functions"]),
-    (Kind::Pure, &["records"]),
-    (Kind::Io, &["messaging", "wasm", "process", "connector"]),
-    (Kind::Io, &["connector-postgres", "connector-http", "connector-files", "connector-kafka", "connector-pulsar"]),
-    (Kind::Io, &["project", "tables"]),
-    (Kind::Io, &["sql"]),
+    (Kind::Io, &["messaging", "runtimes"]),
+    (Kind::Io, &["connectors", "lake"]),
     (Kind::Io, &["meridian-worker"]),
 ];
 
@@ -212,9 +206,11 @@ mod tests {
     fn a_clock_in_a_core_crate_is_found_in_code_and_not_in_comments() {
         let text = "// no Instant::now here\nlet now = Instant::now();\n".to_owned();
         let file = |path: &str| SourceFile { path: path.to_owned(), text: text.clone() };
-        let dirs =
-            [("broker".to_owned(), "region/broker/".to_owned()), ("disk".to_owned(), "storage/disk/".to_owned())];
-        let found = check_sources(&dirs, &[file("region/broker/src/a.rs"), file("storage/disk/src/b.rs")]);
+        let dirs = [
+            ("broker".to_owned(), "region/broker/".to_owned()),
+            ("disk".to_owned(), "storage/io/src/disk/".to_owned()),
+        ];
+        let found = check_sources(&dirs, &[file("region/broker/src/a.rs"), file("storage/io/src/disk/b.rs")]);
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].location, "region/broker/src/a.rs:2");
     }

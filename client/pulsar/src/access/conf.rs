@@ -1,7 +1,7 @@
 //! Client settings from environment variables and from an Apache Pulsar `client.conf`.
 
 use super::{AuthSettings, ClientSettings};
-use exit::Failure;
+use crate::exit::Failure;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -33,7 +33,7 @@ pub(super) fn client_conf(path: &Path) -> Result<ClientSettings, Failure> {
     let location = path.display();
     let bytes = std::fs::read(path)
         .map_err(|error| Failure::config(format!("PULSAR_CLIENT_CONF: cannot read {location}: {error}")))?;
-    let text = tls::plain_text(&bytes).ok_or_else(|| Failure::config(format!("{location} is not a text file")))?;
+    let text = net::tls::plain_text(&bytes).ok_or_else(|| Failure::config(format!("{location} is not a text file")))?;
     let lines = text.lines().map(str::trim).filter(|line| !line.starts_with(['#', '!']));
     let mut keys: BTreeMap<&str, &str> = lines.filter_map(|line| line.split_once('=')).collect();
     keys = keys.into_iter().map(|(key, value)| (key.trim(), value.trim())).collect();

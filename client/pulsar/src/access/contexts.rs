@@ -5,7 +5,7 @@
 //! - I2  the file is replaced atomically.
 
 use super::ClientSettings;
-use exit::Failure;
+use crate::exit::Failure;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::Write;

@@ -1,8 +1,8 @@
 //! Client credentials, parsed from Pulsar's `authPlugin` and `authParams`.
 
+use crate::exit::Failure;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use exit::Failure;
 use serde_json::Value;
 use std::fmt;
 use std::path::Path;

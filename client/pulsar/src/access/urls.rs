@@ -1,7 +1,7 @@
 //! Parsing of service URLs and admin URLs.
 
 use crate::error::ClientError;
-use exit::Failure;
+use crate::exit::Failure;
 
 /// Whether a connection uses TLS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,9 +2,9 @@
 
 use crate::admin::request::Request;
 use crate::clock;
+use crate::exit::Failure;
 use crate::http::{Form, HttpClient, HttpResponse};
 use crate::notice::Notice;
-use exit::Failure;
 use serde_json::Value;
 use std::time::Duration;
 use tokio::sync::Semaphore;

@@ -1,10 +1,10 @@
 //! The client side of the APIs of functions and connectors: code, upload forms, and the topics that they connect.
 
 use super::api;
+use crate::exit::Failure;
 use crate::http::{Form, HttpResponse, TRANSFER_BYTES_MAX, encode};
 use base::{NamespaceName, TopicName};
 use bytes::Bytes;
-use exit::Failure;
 use serde_json::{Value, json};
 use std::io::Read;
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! Reading of user-written files, and YAML parsing and output. JSON is valid YAML.
 
-use exit::Failure;
+use crate::exit::Failure;
 use serde::de::DeserializeSeed;
 use serde_json::Value;
 use std::io;
@@ -28,7 +28,7 @@ pub fn read_text(file: &str) -> Result<String, Failure> {
     if source.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).map_err(failed)? > FILE_BYTES_MAX {
         return Err(Failure::config(format!("{file} has more than {} MiB: split it", FILE_BYTES_MAX >> 20)));
     }
-    let text = tls::plain_text(&bytes).filter(|text| !text.contains('\0'));
+    let text = net::tls::plain_text(&bytes).filter(|text| !text.contains('\0'));
     text.ok_or_else(|| {
         Failure::config(format!("{file} is neither UTF-8 nor UTF-16 with a byte-order mark: save it as UTF-8"))
     })

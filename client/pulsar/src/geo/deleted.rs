@@ -2,9 +2,9 @@
 
 use super::regions::send_with_retry;
 use super::scope::namespace_path;
+use crate::exit::Failure;
 use crate::http::HttpClient;
 use base::{NamespaceName, RegionName, TopicName};
-use exit::Failure;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The topics of a namespace that each region has deleted.

@@ -3,9 +3,9 @@
 use super::deleted::DeletedTopics;
 use super::regions::{send_with_retry, strings};
 use super::scope::{Scope, namespace_path};
+use crate::exit::Failure;
 use crate::geo::regions::RegionClients;
 use base::{NamespaceName, RegionName, TopicName};
-use exit::Failure;
 use parity::ReplicationPolicies;
 use std::collections::{BTreeMap, BTreeSet};
 

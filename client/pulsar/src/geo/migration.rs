@@ -8,13 +8,13 @@
 
 use crate::access::ClientConfig;
 use crate::clock;
+use crate::exit::Failure;
 use crate::geo::regions::namespaces;
 use crate::geo::scope::Scope;
 use crate::geo::topology::Topology;
 use crate::geo::{policies, rpc};
 use base::RegionName;
 use base::{Mono, NamespaceName, Now};
-use exit::Failure;
 use parity::{MoveKind, MoveOutcome, MovePlan, MoveProgress, PrimaryMove};
 use std::sync::Arc;
 use std::time::{Duration, Instant};

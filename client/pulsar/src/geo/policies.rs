@@ -2,9 +2,9 @@
 
 use super::regions::send_with_retry;
 use super::scope::namespace_path;
+use crate::exit::Failure;
 use crate::http::{HttpClient, encode};
 use base::NamespaceName;
-use exit::Failure;
 use parity::ReplicationPolicies;
 
 /// Reads all pages. A region of an older version does not have this route, and reports no policies.

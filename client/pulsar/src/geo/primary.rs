@@ -3,13 +3,13 @@
 //! **Out of scope**  Moving an existing primary (`migration`).
 
 use crate::access::ClientConfig;
+use crate::exit::Failure;
 use crate::geo::regions::send_with_retry;
 use crate::geo::rpc;
 use crate::geo::scope::Scope;
 use crate::geo::scope::namespace_path;
 use crate::geo::topology::Topology;
 use base::{NamespaceName, RegionName};
-use exit::Failure;
 use parity::{MoveBlocker, MoveQuery, MoveRegion, MoveRequest, MoveResponse};
 use serde_json::{Value, json};
 use tenancy::PrimaryRecord;

@@ -5,10 +5,10 @@
 
 use super::scope::namespace_path;
 use crate::access::{ClientConfig, Security, WebUrl};
+use crate::exit::Failure;
 use crate::geo::scope::Scope;
 use crate::http::{HttpClient, HttpResponse, encode};
 use base::{NamespaceName, RegionName};
-use exit::Failure;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

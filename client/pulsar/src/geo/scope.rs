@@ -1,8 +1,8 @@
 //! Topic selection: all topics, or one tenant, namespace or topic.
 
+use crate::exit::Failure;
 use crate::http::encode;
 use base::{NamespaceName, TenantName, TopicName};
-use exit::Failure;
 
 /// The parsed selection flags.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,9 +6,9 @@
 use super::regions::{Regions, read, strings};
 use super::scope::namespace_path;
 use crate::access::ClientConfig;
+use crate::exit::Failure;
 use crate::http::{HttpClient, encode};
 use base::{NamespaceName, RegionId, RegionName};
-use exit::Failure;
 use parity::MoveRegion;
 use serde::Deserialize;
 use std::collections::BTreeMap;

@@ -5,6 +5,7 @@
 //!
 //! **Out of scope**  The comparison protocol (`parity::LogCheck`).
 
+use crate::exit::Failure;
 use crate::geo::difference::{TopicOutcome, VerifyTally};
 use crate::geo::inventory::Task;
 use crate::geo::regions::{RegionClients, send_with_retry};
@@ -12,7 +13,6 @@ use crate::geo::scope::{Scope, topic_path};
 use crate::geo::{inventory, policies};
 use crate::http::{HttpClient, HttpResponse};
 use base::{NamespaceName, RegionName, TopicName};
-use exit::Failure;
 use parity::{AckCheck, AckCheckResult, DigestPage, DigestQuery, Divergence, LogCheck, LogCheckResult, pluralize};
 use serde::de::DeserializeOwned;
 use serde_json::json;

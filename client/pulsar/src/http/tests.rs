@@ -2,9 +2,9 @@
 
 use super::{HttpClient, encode, split};
 use crate::access::{Caller, WebUrl};
+use net::tls::{ServerTls, ServerTlsOptions, ensure_certificates};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use tls::{ServerTls, ServerTlsOptions, ensure_certificates};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;

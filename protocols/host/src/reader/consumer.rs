@@ -165,8 +165,8 @@ impl Consumer {
         let outcome = match event {
             ClientEvent::Entry(entry) if id == self.handle.id => return self.handle_entry(*entry, cx),
             ClientEvent::LastMessage { acknowledged, last, .. } => {
-                self.end.record(id, cursors::decode_id(last.position).1);
-                let last = *self.reloads.acknowledged.insert(cursors::decode_id(acknowledged).1);
+                self.end.record(id, link::cursors::decode_id(last.position).1);
+                let last = *self.reloads.acknowledged.insert(link::cursors::decode_id(acknowledged).1);
                 let removed = if spec.mode == Mode::Queue { self.held.forget_through(last) } else { Vec::new() };
                 let ids = removed.into_iter().map(|(position, index)| MessageId {
                     partition: self.partition,
@@ -193,7 +193,7 @@ impl Consumer {
     fn handle_entry(&mut self, entry: OwnedDelivery, cx: &mut Context) {
         let OwnedDelivery { position, ack_set, origin, body, .. } = entry;
         // After a reconnect, a held entry may come again under an id of a higher generation (ADR 0023).
-        let (_, position) = cursors::decode_id(position);
+        let (_, position) = link::cursors::decode_id(position);
         let (metadata, payload) = PayloadView::parse(&body)
             .map_or_else(|_| (Default::default(), body.clone()), |view| (view.metadata, view.payload));
         let permits = match ack_set.is_empty() {

@@ -7,13 +7,13 @@
 use crate::http::report::{Measure, Report};
 use crate::http::response::ApiError;
 use crate::metrics::console::Snapshot;
+use crate::registry::Registry;
 use crate::{HttpBody, HttpRequest, HttpResponse};
 use api::admin_command::{AdminCommand, AdminReply};
 use base::{Mono, Now};
 use context::BrokerContext;
 use meta_api::{MetaRequest, MetaResponse};
 use offload::{StoreRequest, StoreResult};
-use registry::Registry;
 use std::sync::Arc;
 use std::time::Duration;
 use tenancy::Directory;

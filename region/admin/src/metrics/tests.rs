@@ -182,7 +182,7 @@ fn documented_alert_metrics_exist() {
     const OTHER_EXPORTERS: &str = concat!(
         include_str!("../../../../worker/worker/src/api/metrics.rs"),
         include_str!("../../../../protocols/mqtt/src/metrics.rs"),
-        include_str!("../../../../protocols/queues/src/admin.rs")
+        include_str!("../../../../protocols/amqp/src/queues/admin.rs")
     );
     /// Exported by the server's I/O layer, or relayed by it. `chaos/live/python/monitoring.py` scrapes them.
     const OF_THE_SERVER: [&str; 9] = [

@@ -2,12 +2,12 @@
 
 use crate::handler::step::Context;
 use crate::http::response::ApiError;
+use crate::registry::{Outcome, Snapshot, StoredRecord, TopicSchemas};
 use base::TopicName;
 use bytes::Bytes;
 use context::BrokerContext;
 use context::schema::{self, NO_VERSIONS, StoredSchema, VERSION_STRIDE, Versions};
 use meta_api::{Compare, MetaRequest, Write};
-use registry::{Outcome, Snapshot, StoredRecord, TopicSchemas};
 use tenancy::keys;
 use wire::pulsar::Schema;
 
@@ -142,7 +142,8 @@ impl Store {
 /// then leaves the topic alone.
 fn topic_schemas(core: &BrokerContext, topic: &TopicName) -> Option<TopicSchemas> {
     let latest = core.schemas.latest(topic).map(|stored| &stored.schema);
-    if latest.is_some_and(|schema| !registry::is_adoptable(schema) && !registry::is_from_registry(schema)) {
+    if latest.is_some_and(|schema| !crate::registry::is_adoptable(schema) && !crate::registry::is_from_registry(schema))
+    {
         return None;
     }
     let policies = core.directory.effective(topic)?;
@@ -150,8 +151,9 @@ fn topic_schemas(core: &BrokerContext, topic: &TopicName) -> Option<TopicSchemas
         return None;
     }
     let newest = core.schemas.versions(topic).unwrap_or(&NO_VERSIONS).values().rev().take(ADOPTED_MAX);
-    let adoptable =
-        newest.take_while(|stored| !stored.is_deletion()).filter(|stored| registry::is_adoptable(&stored.schema));
+    let adoptable = newest
+        .take_while(|stored| !stored.is_deletion())
+        .filter(|stored| crate::registry::is_adoptable(&stored.schema));
     let keyed = |stored: &StoredSchema| {
         (format!("{}@{}", stored.version, stored.registered_ms), stored.schema.schema_data.clone())
     };

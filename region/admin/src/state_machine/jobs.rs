@@ -2,9 +2,9 @@
 //! namespace.
 
 use crate::handler::step::{Context, Prepare, Then};
+use crate::registry::Registry;
 use api::job::{Job, JobDone};
 use base::{NamespaceName, OwnerId};
-use registry::Registry;
 use std::collections::{BTreeMap, VecDeque};
 
 const RUNNING_MAX: usize = 4;

@@ -4,7 +4,7 @@ use crate::table::Route;
 
 macro_rules! serve {
     ($endpoint:ident) => {
-        |context, call| crate::schema_registry::serve(context, call, registry::Endpoint::$endpoint)
+        |context, call| crate::schema_registry::serve(context, call, crate::registry::Endpoint::$endpoint)
     };
 }
 

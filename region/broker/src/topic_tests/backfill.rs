@@ -6,7 +6,7 @@ use api::admin_command::{AdminReply, TopicOp};
 use api::io::{BrokerInput, RegionEvent};
 use base::{EntryData, LedgerId, Position, RegionId, RegionName, TopicName};
 use bytes::Bytes;
-use cursors::PositionMap;
+use link::cursors::PositionMap;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tenancy::{ClusterData, keys};

@@ -5,7 +5,7 @@ use super::replicated::{EAST, Regions, WEST, region};
 use crate::fixture::TestBroker;
 use crate::fixture::clients::named;
 use api::io::{BrokerInput, RegionEvent};
-use cursors::ControlFrame;
+use link::cursors::ControlFrame;
 use std::time::Duration;
 use tenancy::{PrimaryTransition, TenantInfo};
 use wire::pulsar::base_command::Command;

@@ -16,7 +16,7 @@ use base::timers::Timers;
 use base::{Mono, OwnerId, RegionName, SubscriptionName};
 use context::outbox::TopicEvent;
 use context::primary::Routing;
-use cursors::{ControlFrame, EpochState};
+use link::cursors::{ControlFrame, EpochState};
 use service::Kind;
 use service::queue_names::{is_queue_subscription, is_temporary_subscription};
 use std::collections::BTreeMap;

@@ -13,7 +13,7 @@ use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{Position, SubscriptionName};
-use cursors::{AckDiff, AckSync, CursorView};
+use link::cursors::{AckDiff, AckSync, CursorView};
 use parity::{AckCheckRequest, AckCheckResponse, HexBytes, MissingAcks};
 use subscription::env::SubId;
 

@@ -14,9 +14,9 @@ use api::admin_command::{AdminReply, FailureKind};
 use api::insight::{MessageTrace, PublishInfo, ReplicationStatus};
 use api::io::AdminId;
 use base::{Position, RegionName, SubscriptionName};
-use cursors::OriginLookup;
 use entry::EntryView;
 use link::Forward;
+use link::cursors::OriginLookup;
 use managed::Entry;
 use std::collections::BTreeMap;
 use subscription::outflow::forward_to;
@@ -55,7 +55,7 @@ impl Admin {
                     env,
                 );
             }
-            _ if cursors::IdRange::of(message_id).is_none() => "no region issues such an id".to_owned(),
+            _ if link::cursors::IdRange::of(message_id).is_none() => "no region issues such an id".to_owned(),
             // Ledger ids are shared by all topics, so the topic of a deleted ledger is unknown.
             OriginLookup::At(position) if position < first && position <= last => TRIMMED_HINT.to_owned(),
             OriginLookup::At(_) if log.ledger.chain().entries() == 0 => "it is empty".to_owned(),

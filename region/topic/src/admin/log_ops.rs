@@ -64,9 +64,14 @@ impl Admin {
                 self.analyze(id, name, from, entries_max, (log, subs, replication), env)
             }
             LogOp::ExpireBefore { name, place } => expire_before(id, &name, place, log, subs, env),
-            LogOp::ResetInBatch { name, position, passed } => {
-                self.reset_in_batch(id, name, cursors::decode_id(position).1, passed, (log, subs, replication), env)
-            }
+            LogOp::ResetInBatch { name, position, passed } => self.reset_in_batch(
+                id,
+                name,
+                link::cursors::decode_id(position).1,
+                passed,
+                (log, subs, replication),
+                env,
+            ),
             LogOp::StartOffset(name) => self.find_start_offset(id, name, (log, subs, replication), env),
             LogOp::FindOffset(offset) => match log.check_share_offset(offset) {
                 Err(reason) => fail(env.out, id, FailureKind::Precondition, reason),

@@ -12,8 +12,8 @@
 use crate::compaction::arrivals::Arrivals;
 use crate::log::TopicLog;
 use base::Position;
-use compacted::KafkaState;
-use keys::{Expiry, RunPlan, Scope};
+use storage_index::compacted::KafkaState;
+use storage_index::keys::{Expiry, RunPlan, Scope};
 use tenancy::{CleanupPolicy, KAFKA_RETENTION_MINUTES, KafkaCleanup, Retention};
 
 /// A run rewrites the compacted log, so it waits until retention is exceeded by this fraction (1/n).

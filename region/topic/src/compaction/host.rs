@@ -7,9 +7,9 @@ use crate::log::{TopicLog, origin_offset};
 use api::io::BrokerEffect;
 use api::job::Job;
 use base::{Mono, Now, Position, RegionId};
-use compacted::{CompactedRead, Summary};
-use keys::{Engine, Ticket};
 use managed::{AttachmentRequest, ManagedLedger, Read};
+use storage_index::compacted::{CompactedRead, Summary};
+use storage_index::keys::{Engine, Ticket};
 use subscription::env::SubId;
 use tenancy::CleanupPolicy;
 
@@ -22,7 +22,7 @@ pub(super) struct TopicHost<'a, 'b> {
     pub trigger: &'a Trigger,
 }
 
-impl keys::Host for TopicHost<'_, '_> {
+impl storage_index::keys::Host for TopicHost<'_, '_> {
     fn now(&self) -> Now {
         self.env.now
     }
@@ -35,10 +35,10 @@ impl keys::Host for TopicHost<'_, '_> {
         !self.log.settings.remote_regions.is_empty()
     }
 
-    fn key_rules(&self) -> keys::KeyRules {
+    fn key_rules(&self) -> storage_index::keys::KeyRules {
         let tombstone_ms = self.log.settings.kafka_cleanup().map(|cleanup| cleanup.tombstone_ms);
         let cursor = self.log.compaction_cursor.and_then(|id| self.log.ledger.cursor(id));
-        keys::KeyRules {
+        storage_index::keys::KeyRules {
             tombstone_ms: tombstone_ms.unwrap_or(0),
             kafka_tombstone_ms: tombstone_ms.unwrap_or(tenancy::KAFKA_TOMBSTONE_MS),
             has_byte_keys: self.log.settings.kafka_cleanup().is_some(),
@@ -95,7 +95,7 @@ impl keys::Host for TopicHost<'_, '_> {
         self.log.get_compacted(self.env.now, position)
     }
 
-    fn spawn(&mut self, work: keys::Work) -> u64 {
+    fn spawn(&mut self, work: storage_index::keys::Work) -> u64 {
         let ctx = self.log.requests.context(SubId(0));
         self.env.out.effect(BrokerEffect::Job(Job::new(self.log.slot, ctx, work)));
         ctx
@@ -109,14 +109,17 @@ impl keys::Host for TopicHost<'_, '_> {
         self.env.limits.key_indexes.allowance(self.log.slot, used)
     }
 
-    fn admit_run(&mut self) -> Result<keys::RunPlan, Mono> {
+    fn admit_run(&mut self) -> Result<storage_index::keys::RunPlan, Mono> {
         let plan = self.trigger.plan(self.log, self.env.now)?;
         self.env.limits.key_indexes.admit_run(self.env.now.mono, self.log.slot).map(|()| plan)
     }
 }
 
 /// Takes a completion that the engine waits for.
-pub(super) fn take_completion(done: &mut Option<Completion>, engine: &Engine) -> Option<(Ticket, keys::Completion)> {
+pub(super) fn take_completion(
+    done: &mut Option<Completion>,
+    engine: &Engine,
+) -> Option<(Ticket, storage_index::keys::Completion)> {
     let ticket = match done.as_ref()? {
         Completion::Read { read, .. } => Ticket::Read(*read),
         Completion::Attachment { ctx, .. } | Completion::Compacted { ticket: ctx, .. } => Ticket::Context(*ctx),
@@ -124,12 +127,16 @@ pub(super) fn take_completion(done: &mut Option<Completion>, engine: &Engine) ->
         Completion::Cursor { .. } => return None,
     };
     let completion = match done.take_if(|_| engine.owns(ticket))? {
-        Completion::Read { result, .. } => {
-            keys::Completion::Entries(result.map(keys::whole_entries).map_err(|error| error.to_string()))
+        Completion::Read { result, .. } => storage_index::keys::Completion::Entries(
+            result.map(storage_index::keys::whole_entries).map_err(|error| error.to_string()),
+        ),
+        Completion::Compacted { result, .. } => {
+            storage_index::keys::Completion::Entries(result.map_err(|error| error.to_string()))
         }
-        Completion::Compacted { result, .. } => keys::Completion::Entries(result.map_err(|error| error.to_string())),
-        Completion::Attachment { result, .. } => keys::Completion::Attachment(result),
-        Completion::Job(job) => keys::Completion::Job(*job.output.downcast::<keys::Output>().ok()?),
+        Completion::Attachment { result, .. } => storage_index::keys::Completion::Attachment(result),
+        Completion::Job(job) => {
+            storage_index::keys::Completion::Job(*job.output.downcast::<storage_index::keys::Output>().ok()?)
+        }
         Completion::Cursor { .. } => return None,
     };
     Some((ticket, completion))

@@ -9,8 +9,8 @@ use api::io::AdminId;
 use api::key_lookup::{KEY_BYTES_MAX, KeyValue};
 use api::usage::Amount;
 use context::limits::DispatchLimit;
-use keys::{Engine, Found, LookupError, Value};
 use std::sync::Arc;
+use storage_index::keys::{Engine, Found, LookupError, Value};
 use subscription::log_start::deleted_before;
 
 pub(super) fn start(id: AdminId, key: &[u8], engine: &mut Engine, host: TopicHost<'_, '_>) {

@@ -7,8 +7,8 @@ use crate::compaction::arrivals::Arrivals;
 use crate::compaction::cleanup::{Cause, Cleanup, Next};
 use crate::log::TopicLog;
 use base::{Mono, Now, Position};
-use keys::RunPlan;
 use std::time::Duration;
+use storage_index::keys::RunPlan;
 
 const PAUSE_AFTER_SUCCESS: Duration = Duration::from_secs(1);
 const PAUSE_AFTER_FAILURE: Duration = Duration::from_secs(30);

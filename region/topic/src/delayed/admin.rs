@@ -17,10 +17,10 @@ use api::io::AdminId;
 use api::request::AckedId;
 use api::stats::iso_time;
 use base::Position;
-use delay::{DelayStore, Page, RESCHEDULED_MAX, Record};
 use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
 use std::collections::BTreeMap;
+use storage_index::delay::{DelayStore, Page, RESCHEDULED_MAX, Record};
 use subscription::MoveReply;
 
 /// Requests in progress on one topic.

@@ -4,17 +4,17 @@
 //! - I1  another region's edits are confirmed only once they are saved here.
 //! - I2  an edited entry is not trimmed, which would drop its edit, before every region has responded to the edit.
 //!
-//! **Out of scope**  Paging and retries (`storage/delay/src/sync.rs`).
+//! **Out of scope**  Paging and retries (`storage/index/src/delay/sync.rs`).
 
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::delayed::admin::acknowledge;
 use crate::replication::replicated::{send_sync, send_sync_reply};
 use base::{Mono, Position, RegionName};
-use cursors::OriginLookup;
-use delay::{DelayStore, Edit, EditFrame, EditSender};
+use link::cursors::OriginLookup;
 use managed::{SetName, TrimHolder};
 use std::collections::BTreeMap;
+use storage_index::delay::{DelayStore, Edit, EditFrame, EditSender};
 
 /// The state of the exchange with each region.
 #[derive(Debug, Default)]

@@ -9,10 +9,10 @@ use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use base::{Mono, Position};
-use delay::DelayStore;
 use entry::EntryView;
 use managed::{Entry, Read, ReadError, ReadId};
 use std::time::Duration;
+use storage_index::delay::DelayStore;
 
 const READ_ENTRIES: u32 = 1024;
 const READ_BYTES: u64 = 1 << 20;

@@ -4,8 +4,8 @@ use crate::log::TopicLog;
 use api::admin_command::StartAt;
 use api::event::{BrokerError, ErrorCode};
 use base::{Now, Position};
-use compacted::{CompactedLog, CompactedRead, KafkaState, Submit};
 use managed::SetName;
+use storage_index::compacted::{CompactedLog, CompactedRead, KafkaState, Submit};
 use subscription::env::SubId;
 use tenancy::{CleanupPolicy, KafkaCleanup};
 

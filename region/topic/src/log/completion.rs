@@ -21,7 +21,7 @@ pub(crate) enum Completion {
     /// A read of the compacted log.
     Compacted {
         ticket: u64,
-        result: Result<Vec<compacted::LiveEntry>, compacted::ReadError>,
+        result: Result<Vec<storage_index::compacted::LiveEntry>, storage_index::compacted::ReadError>,
     },
     Job(JobDone),
 }

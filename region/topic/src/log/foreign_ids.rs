@@ -13,7 +13,7 @@ use crate::log::{TopicLog, imported};
 use api::admin_command::StartAt;
 use api::request::{AckedId, AckedIds};
 use base::{LedgerId, Position};
-use cursors::{IdRange, OriginLookup, decode_id};
+use link::cursors::{IdRange, OriginLookup, decode_id};
 use managed::CursorId;
 
 /// Maximum entries that one cumulative acknowledgement of a foreign id covers.

@@ -47,7 +47,7 @@ pub(crate) fn is_original_id(id: Position, log: &TopicLog) -> bool {
     let chain = log.ledger.chain();
     id.entry.0 >= 0
         && id.ledger > chain.dropped_up_to().ledger
-        && cursors::IdRange::of(id).is_some()
+        && link::cursors::IdRange::of(id).is_some()
         && chain.ledgers_from(id.ledger).next().is_none_or(|info| info.ledger != id.ledger)
         && bounds(log).is_some()
 }

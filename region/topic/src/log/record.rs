@@ -29,7 +29,7 @@ pub struct TopicRecord {
     pub properties: BTreeMap<String, String>,
     /// The highest range of message ids in use by consumers that move between regions.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub id_claim: Option<Box<cursors::IdClaim>>,
+    pub id_claim: Option<Box<link::cursors::IdClaim>>,
     /// Boxed, because few topics have one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub predecessor: Option<Box<Predecessor>>,

@@ -25,7 +25,7 @@ impl Topic {
         self.log.ledger.shrink();
         self.publishing.queue.shrink();
         self.log.outflow.if_used().into_iter().for_each(|outflow| outflow.prune(&self.log.ledger));
-        self.log.compacted.if_used().into_iter().for_each(compacted::CompactedLog::shrink);
+        self.log.compacted.if_used().into_iter().for_each(storage_index::compacted::CompactedLog::shrink);
         self.subs.shrink();
     }
 

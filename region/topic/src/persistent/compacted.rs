@@ -4,8 +4,8 @@ use crate::log::completion::Completion;
 use crate::persistent::features;
 use crate::{Topic, TopicEnv};
 use api::event::ErrorCode;
-use compacted::CompactedLog;
 use managed::SetName;
+use storage_index::compacted::CompactedLog;
 use subscription::env::{StorageRequests, SubId};
 
 impl Topic {

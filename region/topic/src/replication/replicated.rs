@@ -10,7 +10,7 @@
 //! - I2  an ack sync is confirmed only once it is durable here, because the sender may then forget those origin positions.
 //! - I3  acknowledgements that were stored when a link opened reach the other region before their entries (`ack_barrier`).
 //!
-//! **Out of scope**  Cursor operations (`subscription::merge`), origin positions (`cursors::OriginIndex`), creation and deletion
+//! **Out of scope**  Cursor operations (`subscription::merge`), origin positions (`link::cursors::OriginIndex`), creation and deletion
 //! (`lifecycle`, `forward`).
 
 mod ack_barrier;
@@ -39,7 +39,9 @@ use api::properties::{EPOCH_START, REPLICATED};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionName, SubscriptionName, earliest, untouched};
 use context::outbox::Outbox;
-use cursors::{AckSync, AckSyncReply, AckedSet, EpochState, Forwarder, OriginIndex, PositionSender, ReplicatedCursor};
+use link::cursors::{
+    AckSync, AckSyncReply, AckedSet, EpochState, Forwarder, OriginIndex, PositionSender, ReplicatedCursor,
+};
 use managed::{Cursor, CursorId};
 use std::collections::{BTreeMap, BTreeSet};
 use subscription::Subscription;

@@ -18,7 +18,7 @@ use api::properties::{COMPACTED_POSITION, EPOCH_START, REPLICATED, UNCONFIRMED, 
 use api::share_group::SHARE_CONSUMER;
 use base::{Position, RegionName, SubscriptionName, untouched};
 use context::outbox::Outbox;
-use cursors::{Epoch, EpochState};
+use link::cursors::{Epoch, EpochState};
 use managed::{CursorId, CursorKind};
 use std::collections::BTreeMap;
 use subscription::env::SubId;

@@ -25,9 +25,9 @@ use crate::log::TopicLog;
 use crate::subscriptions::Subscriptions;
 use api::client::ConsumerKey;
 use base::Position;
-use compacted::{CompactedRead, LiveEntry};
 use entry::{CLOCK_SKEW_MAX_MS, seek_time_ms};
 use managed::{Chain, Entry, Read, ReadError, ReadId};
+use storage_index::compacted::{CompactedRead, LiveEntry};
 use subscription::MoveReply;
 use subscription::env::SubId;
 use wire::stored::StoredHead;
@@ -209,7 +209,7 @@ impl Subscriptions {
     pub(crate) fn handle_compacted_search(
         &mut self,
         ticket: u64,
-        result: Result<Vec<LiveEntry>, compacted::ReadError>,
+        result: Result<Vec<LiveEntry>, storage_index::compacted::ReadError>,
         log: &mut TopicLog,
         env: &TopicEnv<'_>,
     ) -> Finished {

@@ -3,15 +3,15 @@
 use super::*;
 use crate::protocols::HTTP;
 pub(crate) use crate::protocols::PULSAR;
+use net::tls::{ClientAuth, ClientTlsOptions, ServerTlsOptions, client_config};
 use std::path::{Path, PathBuf};
-use tls::{ClientAuth, ClientTlsOptions, ServerTlsOptions, client_config};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use wire::frame::encode_command;
 use wire::frame::{FrameLimits, FrameSplitter, decode_command};
 
 fn fixture(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../net/tls/fixtures").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../net/fixtures").join(name)
 }
 
 /// A TLS configuration that requests client certificates issued by the fixture CA.

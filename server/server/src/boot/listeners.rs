@@ -10,10 +10,10 @@ use crate::listener::{Listener, Ports};
 use crate::log_limiter::LogLimiter;
 use crate::protocols::{HandlerContext, PROTOCOLS, Registration, SHARD_PORTS_SETTING, enabled_ports, shard_ports};
 use crate::task;
+use net::tls::ServerTls;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use tls::ServerTls;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 

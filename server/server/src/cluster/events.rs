@@ -5,8 +5,8 @@ use crate::shard_set::ShardSet;
 use base::NodeId;
 use bytes::{Buf, Bytes};
 use meta::{Connectivity, MetaHandle};
+use net::peer::{FrameKind, FramePermit, PeerEvent};
 use node::{Input, RelayInput};
-use peer::{FrameKind, FramePermit, PeerEvent};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::mpsc;
@@ -160,7 +160,7 @@ pub(crate) async fn forward_leadership(meta: MetaHandle, shards: ShardSet) {
 mod tests {
     use super::{DecodedEvent, channel, enqueue};
     use base::{NodeId, RegionName};
-    use peer::{Hello, PeerEvent};
+    use net::peer::{Hello, PeerEvent};
 
     #[test]
     fn a_node_without_encryption_treats_its_peers_as_unable_to_relay() {

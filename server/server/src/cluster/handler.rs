@@ -13,7 +13,7 @@ use bytes::Bytes;
 use membership::NodeRecord;
 use meta::{MetaHandle, PeerRequest};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
-use peer::{CallFuture, CallHandler};
+use net::peer::{CallFuture, CallHandler};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use tenancy::keys;

@@ -17,7 +17,7 @@ use bytes::Bytes;
 use membership::NodeRecord;
 use meta::MetaHandle;
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
-use peer::{CallError, PeerEndpoint};
+use net::peer::{CallError, PeerEndpoint};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;

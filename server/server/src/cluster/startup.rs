@@ -13,7 +13,7 @@ use crate::urls::Urls;
 use base::NodeId;
 use meta::{MetaHandle, MetaOptions, MetaRole, Start};
 use meta_api::{MetaRequest, MetaResponse};
-use peer::{Hello, PeerConfig, PeerEndpoint};
+use net::peer::{Hello, PeerConfig, PeerEndpoint};
 use quic::Identity;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -129,7 +129,7 @@ impl ClusterStartup {
             limits: config.resources().peer_limits(),
             hello: hello.clone(),
         };
-        let call_handler: Arc<dyn peer::CallHandler> = handler.clone();
+        let call_handler: Arc<dyn net::peer::CallHandler> = handler.clone();
         let active = events::ActivePeers::default();
         let recorder = active.clone();
         let endpoint = PeerEndpoint::open(peers, call_handler, move |event| {

@@ -3,7 +3,7 @@
 use super::calls::encode_meta;
 use base::NodeId;
 use meta::{PeerError, PeerFuture, PeerRequest, PeerResponse, PeerTransport};
-use peer::{CallError, PeerEndpoint};
+use net::peer::{CallError, PeerEndpoint};
 use std::sync::Arc;
 
 /// Carries messages of the metadata store.

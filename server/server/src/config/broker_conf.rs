@@ -24,9 +24,9 @@ pub(super) struct BadEscape(pub(super) usize);
 /// Decodes a file, with `\n` as the line end. What is not Unicode is ISO 8859-1, Java's encoding. `None` for binary data, and for
 /// UTF-16 without a byte order mark, in which no key would be recognized.
 pub(super) fn decode(bytes: &[u8]) -> Option<String> {
-    let text = ::tls::plain_text(bytes).or_else(|| {
+    let text = net::tls::plain_text(bytes).or_else(|| {
         let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
-        ::tls::plain_text(bytes.iter().copied().map(char::from).collect::<String>().as_bytes())
+        net::tls::plain_text(bytes.iter().copied().map(char::from).collect::<String>().as_bytes())
     });
     text.filter(|text| !text.contains('\0'))
 }

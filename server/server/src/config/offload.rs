@@ -2,13 +2,13 @@
 
 use super::ConfigError;
 use context::OffloadOptions;
-use http_client::{Proxies, Tls};
+use net::http_client::{Proxies, Tls};
+use net::tls::ClientTlsOptions;
 use object::{Addressing, Checksum, Credentials, Driver, Encryption, RetryPolicy, Service, ServiceOptions};
-use offload_io::CacheOptions;
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
-use tls::ClientTlsOptions;
+use storage_io::tiered::CacheOptions;
 
 /// Short, so that an outage shows in `offload-status`. The state machines retry a failed request after a pause of their own.
 const RETRY: RetryPolicy = RetryPolicy { duration: Duration::from_secs(4), report: |_| () };
@@ -189,10 +189,10 @@ impl OffloadConfig {
             .trust
             .clone()
             .or_else(|| variable("AWS_CA_BUNDLE").filter(|_| driver == Driver::S3).map(PathBuf::from));
-        let tls = tls::client_config(&ClientTlsOptions { trust, ..ClientTlsOptions::default() }, warnings);
+        let tls = net::tls::client_config(&ClientTlsOptions { trust, ..ClientTlsOptions::default() }, warnings);
         let tls = match tls.map_err(|error| error.to_string()) {
             Err(rule) if self.trust.is_some() => return Err(ConfigError::new("[offload] trust_certs_file", rule)),
-            tls => Tls::loaded(tls, tls::explain_server),
+            tls => Tls::loaded(tls, net::tls::explain_server),
         };
         let credentials = match (s3.key_id.clone(), s3.secret.clone()) {
             (Some(key_id), Some(Secret(secret))) => Some(Credentials::Static { key_id, secret, session_token: None }),

@@ -9,9 +9,9 @@ use base::SHARDS_MAX;
 use bookie::BookieOptions;
 use context::BrokerOptions;
 use context::ingress::PENDING_BYTES_CONN_MAX;
-use disk::DiskOptions;
-use peer::PeerLimits;
+use net::peer::PeerLimits;
 use std::fmt;
+use storage_io::disk::DiskOptions;
 
 const MIB: u64 = 1 << 20;
 pub(super) const THREADS_MAX: usize = 256;

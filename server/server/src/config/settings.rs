@@ -218,7 +218,7 @@ impl Settings {
     /// # Errors
     /// [`ConfigError`] with file, line and key for bad syntax, an unknown key or a value that cannot be used.
     pub fn toml(&mut self, path: &Path) -> Result<(), ConfigError> {
-        let content = read_text(path, ::tls::plain_text)?;
+        let content = read_text(path, net::tls::plain_text)?;
         for entry in file::entries(&path.display().to_string(), &content)? {
             self.apply(entry.setting, &entry.value, &entry.location)?;
         }
@@ -281,7 +281,7 @@ impl Settings {
             self.config.auth.token_keys.push(TokenKey::Public { alg, pem_or_der });
         }
         if let Some(source) = &keys.basic {
-            let users = ::tls::plain_text(&read_key("basicAuthConf", source)?);
+            let users = net::tls::plain_text(&read_key("basicAuthConf", source)?);
             let rule = "this is not a text file: create the file with `htpasswd -m`";
             self.config.auth.basic_users = Some(users.ok_or_else(|| ConfigError::new("basicAuthConf", rule))?);
         }

@@ -1,8 +1,8 @@
 //! `[storage]`: the directories of the message log and the metadata log, and disk scheduling.
 
 use super::{ConfigError, ServerConfig};
-use disk::DiskOptions;
 use std::path::PathBuf;
+use storage_io::disk::DiskOptions;
 
 /// The settings as given; see [`ServerConfig::log_dirs`] and [`ServerConfig::metadata_dir`].
 #[derive(Clone, Debug, PartialEq, Eq)]

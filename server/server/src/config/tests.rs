@@ -341,7 +341,7 @@ fn the_largest_message_fits_every_component_limit() {
     let entry = u64::from(wire::frame::body_bytes_max(config.message_bytes_max)) + 1024;
     let limits = [
         ("the log of a bookie", u64::from(bookie::BookieOptions::standard().entry_bytes_max)),
-        ("frames between nodes", u64::from(peer::PeerLimits::standard().frame_bytes_max)),
+        ("frames between nodes", u64::from(net::peer::PeerLimits::standard().frame_bytes_max)),
         ("frames between regions", u64::from(quic::QuicLimits::standard().frame_bytes_max)),
         ("the connection of a consumer", crate::write_buffer::QUEUED_BYTES_MAX - context::outbox::WINDOW_BYTES),
     ];

@@ -1,7 +1,7 @@
 //! TLS port settings and their validation.
 
 use super::{ConfigError, ServerConfig};
-use ::tls::{ClientAuth, FileError, ProtocolSettings, ServerTlsOptions};
+use net::tls::{ClientAuth, FileError, ProtocolSettings, ServerTlsOptions};
 use std::path::PathBuf;
 
 /// Pulsar's default TLS port for the binary protocol.

@@ -10,13 +10,13 @@
 use super::ConfigError;
 use hyper::Uri;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use net::tls::{ClientTlsOptions, client_config};
 use percent_encoding::percent_decode_str;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
-use tls::{ClientTlsOptions, client_config};
 use tokio_rustls::rustls::ClientConfig;
 
 const PATH: &str = "/v1/traces";

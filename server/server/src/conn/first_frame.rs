@@ -4,7 +4,7 @@
 //! still validates the frame and the address.
 
 use bytes::BytesMut;
-use transport::SocketReader;
+use net::transport::SocketReader;
 use wire::frame::{FrameLimits, FrameSplitter, RawFrame, decode_command};
 use wire::pulsar::base_command::Command;
 

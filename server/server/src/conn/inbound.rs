@@ -15,12 +15,12 @@ use crate::write_buffer::WriteBuffer;
 use api::io::ClientInput;
 use base::TrafficMeter;
 use bytes::{Bytes, BytesMut};
+use net::transport::{Socket, SocketReader};
 use node::Input;
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
-use transport::{Socket, SocketReader};
 use wire::frame::{FrameLimits, FrameSplitter, RawFrame};
 
 /// Maximum read size between frames.

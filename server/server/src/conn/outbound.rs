@@ -7,12 +7,12 @@ use crate::node_handle::{NodeHandle, ShardInput};
 use crate::write_buffer::WriteBuffer;
 use api::io::{ClientInput, ConnId, Outgoing};
 use bytes::Bytes;
+use net::transport::{Gather, Socket, WriteStatus};
 use node::Input;
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
-use transport::{Gather, Socket, WriteStatus};
 
 /// A peer that takes longer for one window of messages is slow: its queued payloads are copied out of their read buffers.
 const SLOW_AFTER: Duration = Duration::from_millis(250);

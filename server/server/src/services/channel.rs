@@ -2,6 +2,7 @@
 
 use super::websocket::WebSocket;
 use bytes::{Buf, Bytes, BytesMut};
+use net::transport::{Socket, SocketReader, Stream};
 use std::cell::RefCell;
 use std::future::poll_fn;
 use std::io;
@@ -10,7 +11,6 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
-use transport::{Socket, SocketReader, Stream};
 
 /// The most that one read returns, and one write takes.
 pub(super) const CHUNK_BYTES: usize = 64 << 10;

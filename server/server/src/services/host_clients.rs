@@ -12,10 +12,10 @@ use auth::{AuditCaller, AuditEvent};
 use base::FixedMap;
 use bytes::Bytes;
 use hosting::{Input, LOCAL};
+use net::transport::Socket;
 use service::{Action, ClientId, ClientInfo};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use transport::Socket;
 
 /// Written bytes are reported to a host once they add up to this.
 pub(super) const WRITTEN_STEP_BYTES: usize = 16 << 10;

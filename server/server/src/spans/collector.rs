@@ -5,9 +5,9 @@ use crate::config::TracesConfig;
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use http_client::{Client, Proxies, Tls};
 use hyper::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use hyper::{Request, StatusCode};
+use net::http_client::{Client, Proxies, Tls};
 use std::fmt::Display;
 use std::io::Write;
 use std::time::{Duration, UNIX_EPOCH};
@@ -50,8 +50,11 @@ impl Collector {
         for warning in warnings {
             tracing::warn!("tracing: {warning}");
         }
-        let http = Client::new(http_client::Config {
-            tls: Tls::loaded(config.tls.clone().ok_or_else(|| "TLS is not configured".to_owned()), tls::explain_server),
+        let http = Client::new(net::http_client::Config {
+            tls: Tls::loaded(
+                config.tls.clone().ok_or_else(|| "TLS is not configured".to_owned()),
+                net::tls::explain_server,
+            ),
             proxies,
             connect_timeout: config.timeout,
             response_timeout: config.timeout,

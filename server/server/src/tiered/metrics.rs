@@ -1,8 +1,8 @@
 //! Metrics of the requests to the object store, and of the cache.
 
 use crate::metrics::ServerMetrics;
-use offload_io::Stats;
 use std::time::Duration;
+use storage_io::tiered::Stats;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 

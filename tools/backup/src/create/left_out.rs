@@ -10,8 +10,8 @@ use crate::system_topics;
 use base::{Position, TopicName};
 use client::admin::api::{entries, strings};
 use client::admin::manifest::setup;
+use client::exit::Failure;
 use client::http::encode;
-use exit::Failure;
 use futures_util::{StreamExt, stream};
 
 impl BackupJob<'_> {

@@ -13,7 +13,7 @@ use crate::segment::SegmentBuilder;
 use crate::store::Listing;
 use base::{Position, TopicName};
 use bytes::Bytes;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::future::try_join;
 use object::Tier;
 use std::collections::BTreeMap;

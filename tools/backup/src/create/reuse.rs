@@ -8,7 +8,7 @@ use crate::catalog::{etag, is_present, tier};
 use crate::manifest::{Log, Segment};
 use crate::note;
 use base::TopicName;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, stream};
 use object::Tier;
 use std::collections::{BTreeMap, BTreeSet};

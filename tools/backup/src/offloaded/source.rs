@@ -5,7 +5,7 @@ use crate::meter::Meter;
 use crate::options::{OffloadRestoreOptions, Repository};
 use crate::store::s3;
 use bytes::Bytes;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object::{Bucket, Driver, Object};
 use offload::format;

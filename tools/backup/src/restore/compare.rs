@@ -21,7 +21,7 @@ use crate::{first_lines, note};
 use base::TopicName;
 use bytes::Bytes;
 use client::admin::manifest::setup;
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 /// The result for one log.

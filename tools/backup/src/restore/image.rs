@@ -9,7 +9,7 @@ use crate::settings::{Settings, topic_of};
 use crate::system_topics::{is_function_topic, leave_out, with_catalog};
 use base::{NamespaceName, TenantName, TopicName};
 use client::admin::api::strings;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use tenancy::{RESTORING_FUNCTIONS, RESTORING_SERVICES, is_table_subscription};

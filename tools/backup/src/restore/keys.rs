@@ -3,7 +3,7 @@
 use super::claim::Claim;
 use crate::region::{Region, encryption_of, with_retry};
 use base::TenantName;
-use exit::Failure;
+use client::exit::Failure;
 use std::collections::BTreeSet;
 
 const OTHERWISE: &str = "or add --allow-unencrypted";

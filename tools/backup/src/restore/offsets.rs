@@ -8,9 +8,9 @@ use crate::region::REQUESTS_MAX;
 use api::log_command::LogOffsets;
 use base::{RegionId, TopicName};
 use bytes::Bytes;
+use client::exit::Failure;
 use entry::kafka::RestoredOrigin;
 use entry::{EntryFormat, tagged};
-use exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -4,7 +4,7 @@ use crate::manifest::Schema;
 use crate::region::{Region, schemas_of};
 use base::TopicName;
 use client::admin::manifest::setup::is_same_schema;
-use exit::Failure;
+use client::exit::Failure;
 use std::collections::BTreeMap;
 
 /// From the backup's version to the region's.

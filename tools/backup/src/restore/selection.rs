@@ -8,7 +8,7 @@ use crate::names::{BackupId, Selector};
 use crate::options::RestoreOptions;
 use crate::{note, time};
 use base::{TenantName, TopicName};
-use exit::Failure;
+use client::exit::Failure;
 
 struct Selection<'a> {
     catalog: &'a Catalog,

@@ -12,7 +12,7 @@ use crate::manifest::{GroupPosition, Log, Manifest, Run, Segment};
 use crate::missing::Omission;
 use crate::region::REQUESTS_MAX;
 use base::{Position, TopicName, TxnId};
-use exit::Failure;
+use client::exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use std::collections::{BTreeMap, BTreeSet};
 

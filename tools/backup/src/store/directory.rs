@@ -3,7 +3,7 @@
 use super::{Listing, ObjectInfo};
 use crate::segment::ALIGNMENT;
 use bytes::Bytes;
-use exit::Failure;
+use client::exit::Failure;
 use object::Tier;
 use rustix::fs::{OFlags, fcntl_setfl};
 use std::cell::Cell;

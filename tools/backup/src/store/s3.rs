@@ -4,11 +4,11 @@ use super::{Listing, ObjectInfo, Unreadable};
 use crate::note;
 use crate::options::S3Options;
 use bytes::Bytes;
-use exit::Failure;
-use http_client::{Proxies, Tls};
+use client::exit::Failure;
+use net::http_client::{Proxies, Tls};
+use net::tls::ClientTlsOptions;
 use object::{Bucket, Config, Credentials, Driver, Encryption, Error, RetryPolicy, Service, ServiceOptions};
 use std::path::PathBuf;
-use tls::ClientTlsOptions;
 
 #[derive(Debug)]
 pub(crate) struct S3 {
@@ -126,7 +126,7 @@ fn connection(
 ) -> Result<(RetryPolicy, Tls, Proxies), Failure> {
     let trust = options.trust_certs.clone().or_else(|| variable("AWS_CA_BUNDLE").map(PathBuf::from));
     let mut warnings = Vec::new();
-    let tls = tls::client_config(&ClientTlsOptions { trust, ..ClientTlsOptions::default() }, &mut warnings);
+    let tls = net::tls::client_config(&ClientTlsOptions { trust, ..ClientTlsOptions::default() }, &mut warnings);
     let proxies = Proxies::from_variables(variable, &mut warnings);
     warnings.iter().for_each(|warning| note(warning));
     let retry = RetryPolicy {

@@ -7,8 +7,8 @@ use crate::publish::{Load, Publisher, UNTIL_DONE};
 use crate::sides::Target;
 use client::clock;
 use client::error::ClientError;
+use client::exit::Failure;
 use client::pulsar::Connection;
-use exit::Failure;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 

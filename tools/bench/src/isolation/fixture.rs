@@ -4,8 +4,8 @@ use super::{aggressor, victim};
 use crate::args::Aggressor;
 use crate::local_region::{LocalRegion, REGION, REMOTE_REGION};
 use crate::sides::Target;
+use client::exit::Failure;
 use client::http::HttpClient;
-use exit::Failure;
 use serde_json::{Value, json};
 
 const TENANTS: [&str; 2] = [victim::TENANT, aggressor::TENANT];

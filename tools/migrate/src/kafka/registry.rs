@@ -5,8 +5,8 @@ use crate::options::KafkaOptions;
 use crate::source::collect;
 use client::access::ClientConfig;
 use client::admin::api::{entries, strings};
+use client::exit::Failure;
 use client::http::encode;
-use exit::Failure;
 use serde_json::{Value, json};
 
 const FIELDS: [&str; 7] = ["id", "version", "schemaType", "schema", "references", "metadata", "ruleSet"];

@@ -8,7 +8,7 @@ use crate::spans::advance;
 use crate::stamped::Entry;
 use backup::shared::live_part;
 use base::{Position, TopicName};
-use exit::Failure;
+use client::exit::Failure;
 use std::time::Duration;
 use wire::payload::PayloadView;
 

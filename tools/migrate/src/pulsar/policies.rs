@@ -7,7 +7,7 @@ use backup::shared::path_of;
 use base::{NamespaceName, TopicName};
 use client::admin::api::{entries, strings};
 use client::admin::manifest::setup;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::{Value, json};
 
 /// Pulsar has one route for each.

@@ -5,7 +5,7 @@ use crate::source::Context;
 use backup::shared::schemas_of;
 use base::TopicName;
 use bytes::Bytes;
-use exit::Failure;
+use client::exit::Failure;
 use serde_json::json;
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -9,7 +9,7 @@ use crate::builtin::Builtin;
 use crate::error::ApiError;
 use crate::worker::Worker;
 use base::NamespaceName;
-use connector::{Presence, Setting, SettingType};
+use connectors::framework::{Presence, Setting, SettingType};
 use functions::name::FunctionName;
 use functions::spec::{Runtime, Source, redact};
 use serde_json::{Value, json};

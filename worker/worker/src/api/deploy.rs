@@ -152,7 +152,7 @@ async fn check_code(
         worker.code.program(&file, &slots.compiling).await.map(drop)
     } else {
         let _slot = slots.compiling.acquire().await;
-        tokio::task::block_in_place(|| process::check_archive(&file.path))
+        tokio::task::block_in_place(|| runtimes::process::check_archive(&file.path))
     };
     checked.map(|()| file).map_err(ApiError::invalid)
 }

@@ -9,11 +9,11 @@ use crate::tables::record::Table;
 use crate::tables::{locate, topic};
 use crate::worker::Worker;
 use base::{Domain, NamespaceName, TopicName};
+use lake::tables::MetadataFile;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use tables::MetadataFile;
 
 const SEPARATOR: char = '\u{1f}';
 const ENDPOINTS: [&str; 6] = [

@@ -49,7 +49,8 @@ pub(super) async fn fetch(
         }
         return Ok(tokio::fs::read(path).await.map_err(|error| failed(&error))?.into());
     }
-    let request = http_client::http::Request::get(url.as_str()).body(Bytes::new()).map_err(|error| failed(&error))?;
+    let request =
+        net::http_client::http::Request::get(url.as_str()).body(Bytes::new()).map_err(|error| failed(&error))?;
     let client = transfer_client(client::access::Caller::anonymous(), DOWNLOAD_TIMEOUT);
     let response = Box::pin(client.send(request)).await.map_err(|error| failed(&error))?;
     match response.status() {

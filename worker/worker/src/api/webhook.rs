@@ -7,7 +7,7 @@ use crate::worker::Worker;
 use base::NamespaceName;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use connector::{Rejection, Webhook};
+use connectors::framework::{Rejection, Webhook};
 use functions::name::FunctionName;
 use functions::placement::Assignment;
 use functions::spec::Runtime;

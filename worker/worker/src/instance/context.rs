@@ -81,9 +81,9 @@ impl Instance {
     pub(super) fn process<'a>(
         &'a self,
         file: &'a CodeFile,
-    ) -> Result<(&'a process::Runtime, process::Launch<'a>), String> {
+    ) -> Result<(&'a runtimes::process::Runtime, runtimes::process::Launch<'a>), String> {
         let Function { record, spec, .. } = &*self.function;
-        let launch = process::Launch {
+        let launch = runtimes::process::Launch {
             code: &file.path,
             file_name: &spec.file_name,
             config: &record.config,

@@ -4,7 +4,7 @@ use super::Instance;
 use crate::environment::Environment;
 use base::{Domain, TopicName};
 use client::clock::now;
-use connector::{Batch, Context};
+use connectors::framework::{Batch, Context};
 use functions::message::{Output, Schema};
 use messaging::{Client, Error, Publisher, Receipt, Transaction};
 use std::collections::{BTreeMap, BTreeSet};

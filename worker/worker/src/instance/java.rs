@@ -8,7 +8,7 @@ use functions::abi;
 use functions::host::Host;
 use futures_util::FutureExt;
 use messaging::{Client, Error};
-use process::{Broker, JavaEvent, JavaInstance, JavaStatus};
+use runtimes::process::{Broker, JavaEvent, JavaInstance, JavaStatus};
 use tokio::sync::watch;
 
 /// The calls that share one write.

@@ -15,7 +15,7 @@ use std::time::Duration;
 pub(super) struct Runner<'a> {
     instance: &'a Instance,
     file: Arc<CodeFile>,
-    program: Option<Arc<wasm::Program>>,
+    program: Option<Arc<runtimes::wasm::Program>>,
     guest: Option<Box<dyn Guest>>,
     /// The part of the guest's CPU time that the stats have.
     counted_cpu: Duration,

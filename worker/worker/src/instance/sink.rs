@@ -10,7 +10,7 @@ use crate::environment::Environment;
 use crate::region::Login;
 use async_trait::async_trait;
 use client::clock::{now, wall_ms};
-use connector::{BatchLimits, Context, DeadLetters, Lag};
+use connectors::framework::{BatchLimits, Context, DeadLetters, Lag};
 use functions::message::{Message, Output};
 use futures_util::future::BoxFuture;
 use messaging::{Error, Receipt, Schemas, Ticket};
@@ -190,8 +190,8 @@ impl Reader<'_> {
 
 #[async_trait]
 impl DeadLetters for Destinations<'_> {
-    async fn send(&mut self, rejected: Vec<(&Message, String)>) -> Result<(), connector::Error> {
-        let failed = |error: Error| connector::Error(format!("cannot publish a dead letter: {error}"));
+    async fn send(&mut self, rejected: Vec<(&Message, String)>) -> Result<(), connectors::framework::Error> {
+        let failed = |error: Error| connectors::framework::Error(format!("cannot publish a dead letter: {error}"));
         self.prune().await.map_err(failed)?;
         for (message, cause) in rejected {
             let mut letter = Output { topic: Some(message.topic.to_string()), ..Output::copy_of(message) };

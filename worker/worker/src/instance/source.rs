@@ -13,7 +13,7 @@ use super::store::Store;
 use crate::environment::Environment;
 use async_trait::async_trait;
 use client::clock::{now, wall_ms};
-use connector::{Batch, Context, Source, SourceWriter};
+use connectors::framework::{Batch, Context, Source, SourceWriter};
 use functions::message::Output;
 use functions::placement::stable_hash;
 use functions::positions::{self, COMMITTED, PARTITIONS, REPLICATED};
@@ -83,7 +83,7 @@ struct Queue<'a> {
 
 #[async_trait]
 impl SourceWriter for Queue<'_> {
-    async fn write(&self, batch: Batch) -> Result<u64, connector::Error> {
+    async fn write(&self, batch: Batch) -> Result<u64, connectors::framework::Error> {
         // The commit in progress shares this task.
         tokio::task::yield_now().await;
         let mut bytes: usize = batch.messages.iter().map(Output::bytes).sum();
@@ -92,8 +92,9 @@ impl SourceWriter for Queue<'_> {
             positions::check(key, value.as_deref())?;
             bytes += key.len() + value.as_ref().map_or(0, String::len);
         }
-        let permit = self.room.acquire_many(bytes.min(self.capacity) as u32).await.map_err(connector::Error::new)?;
-        let slot = self.sender.reserve().await.map_err(connector::Error::new)?;
+        let permit =
+            self.room.acquire_many(bytes.min(self.capacity) as u32).await.map_err(connectors::framework::Error::new)?;
+        let slot = self.sender.reserve().await.map_err(connectors::framework::Error::new)?;
         let (mut number, mut report) = (lock(&self.last_number), self.instance.stats.report());
         if let count @ 1.. = batch.messages.len() + batch.rejected.len() {
             report.total.received += count as u64;

@@ -8,7 +8,7 @@ use super::Instance;
 use crate::region::{topic_path, unless_missing};
 use base::TopicName;
 use bytes::Bytes;
-use connector::Context;
+use connectors::framework::Context;
 use functions::name::SystemTopic;
 use functions::positions::{self, COMMITTED, PARTITIONS, REPLICATED};
 use functions::state::SharedRows;

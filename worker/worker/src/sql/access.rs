@@ -4,10 +4,10 @@ use super::accounts::{TenantLimits, Ticket};
 use crate::error::ApiError;
 use crate::region::Region;
 use base::{NamespaceName, TenantName, TopicName};
+use lake::sql::{Error, sql_state};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use sql::{Error, sql_state};
 
 const LISTED_TOPICS_MAX: usize = 100_000;
 

@@ -2,9 +2,9 @@
 
 use base::{NamespaceName, TenantName};
 use client::admin::value::{Kind, read};
+use lake::sql::{Error, sql_state};
 use messaging::lock;
 use serde::{Deserialize, Serialize};
-use sql::{Error, sql_state};
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};

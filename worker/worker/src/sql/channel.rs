@@ -13,14 +13,14 @@ pub(super) struct Job {
     pub body: String,
 }
 
-/// The methods of [`sql::Directory`], and the outcome.
+/// The methods of [`lake::sql::Directory`], and the outcome.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Call {
     Admit(Option<TopicName>),
     Authorize(TopicName),
     Locate(TopicName),
     List(Option<TenantName>),
-    Fail(sql::Error),
+    Fail(lake::sql::Error),
     /// The response's body follows.
     Finish {
         bytes: usize,

@@ -4,14 +4,14 @@ use super::channel::{self, Call, Job};
 use async_trait::async_trait;
 use base::{TenantName, TopicName};
 use client::access::ClientConfig;
-use exit::Failure;
+use client::exit::Failure;
+use lake::sql::{Directory, Error, Request, Source, sql_state};
+use lake::tables::Location;
 use messaging::lock;
 use serde::de::DeserializeOwned;
-use sql::{Directory, Error, Request, Source, sql_state};
 use std::collections::VecDeque;
 use std::io::Write;
 use std::sync::Mutex;
-use tables::Location;
 use tokio::sync::oneshot;
 
 /// DataFusion recurses over expressions and plans.
@@ -43,7 +43,7 @@ pub(crate) fn main(connect: impl FnOnce(Option<String>) -> Result<ClientConfig, 
     let runtime = runtime.map_err(|error| Failure::io("threads", error))?;
     runtime.spawn(async move {
         let request = Request::parse(body.as_bytes()).unwrap_or_else(|error| finish(Err(error)));
-        finish(sql::run(&request, &role, Source::new(Box::new(Parent), config)).await);
+        finish(lake::sql::run(&request, &role, Source::new(Box::new(Parent), config)).await);
     });
     for line in std::io::stdin().lines().map_while(Result::ok) {
         _ = lock(&PENDING).pop_front().map(|call| call.send(line));

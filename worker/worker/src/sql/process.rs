@@ -3,8 +3,8 @@
 use super::accounts::Ticket;
 use super::child::{BLOCKING_THREADS_MAX, STACK_BYTES};
 use crate::usage::{Amounts, UsageLog};
+use lake::sql::{Error, sql_state};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
-use sql::{Error, sql_state};
 use std::io;
 use std::process::Stdio;
 use std::time::{Duration, Instant};

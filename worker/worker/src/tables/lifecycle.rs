@@ -9,12 +9,12 @@ use crate::worker::Worker;
 use base::{Domain, TopicName};
 use client::clock::wall_ms;
 use functions::state::Change;
+use lake::tables::{Columns, ERRORS_SUFFIX, Location, Settings};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use tables::{Columns, ERRORS_SUFFIX, Location, Settings};
 
 const DISABLED: &str = "table-disabled/";
 /// Per tenant.
@@ -91,7 +91,7 @@ pub(crate) async fn enable(
                 return Err(ApiError::new(412, format!("{name} cannot have a table: {reason}")));
             }
             let location = Location::new(worker.settings.warehouse().map_err(ApiError::unavailable)?, name, &id);
-            Box::pin(tables::create(&location, settings, &columns)).await.map_err(ApiError::unavailable)?;
+            Box::pin(lake::tables::create(&location, settings, &columns)).await.map_err(ApiError::unavailable)?;
             if let Some(old) = &old {
                 tracing::info!(topic = %name, old = old.record.location.url(), "the topic is new or restored, and gets a new table");
                 rows.push(Disabled::new(old, None).row());

@@ -6,8 +6,8 @@ use crate::region::Region;
 use base::{Domain, TopicName};
 use functions::placement::{Assignment, stable_hash};
 use functions::state::Change;
+use lake::tables::{Location, Settings};
 use serde::{Deserialize, Serialize};
-use tables::{Location, Settings};
 
 const TABLES: &str = "table/";
 

@@ -3,9 +3,9 @@
 use crate::error::ApiError;
 use crate::region::{Region, unless_missing};
 use base::TopicName;
+use lake::tables::{ERRORS_SUFFIX, Settings};
 use serde::Deserialize;
 use serde_json::json;
-use tables::{ERRORS_SUFFIX, Settings};
 
 #[derive(Clone, PartialEq, Eq, Deserialize)]
 pub(crate) struct TopicInfo {

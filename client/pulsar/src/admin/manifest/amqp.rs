@@ -7,9 +7,9 @@ use super::plan::Plan;
 use crate::admin::api::{Api, entries};
 use crate::admin::request::{Request, argument};
 use crate::admin::value::scalar;
+use crate::exit::Failure;
 use crate::http::encode;
 use crate::notice::Notice;
-use exit::Failure;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,7 +5,7 @@ pub use super::plan::is_same_schema;
 use super::steps::{Outcome, Step};
 use super::{fetch, layout, plan_steps};
 use crate::admin::api::Api;
-use exit::Failure;
+use crate::exit::Failure;
 use serde_json::Value;
 
 /// The source name used in validation errors.

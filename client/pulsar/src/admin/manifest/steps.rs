@@ -3,8 +3,8 @@
 use crate::admin::api::{Api, REQUESTS_MAX};
 use crate::admin::pipeline::operation::Operation;
 use crate::admin::request::Request;
+use crate::exit::Failure;
 use crate::http::HttpResponse;
-use exit::Failure;
 use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
 use std::cell::Cell;

@@ -3,11 +3,11 @@
 use crate::admin::api::Api;
 use crate::admin::request::argument;
 use crate::clock;
+use crate::exit::Failure;
 use crate::http::{Form, HttpResponse};
 use crate::node::topic_path;
 use crate::notice::Notice;
 use base::TopicName;
-use exit::Failure;
 use serde_json::{Value, json};
 use std::time::Duration;
 

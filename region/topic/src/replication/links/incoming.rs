@@ -13,7 +13,7 @@ use api::io::BrokerEffect;
 use base::{Effects, RegionId, RegionName};
 use bytes::Bytes;
 use context::outbox::TopicEvent;
-use cursors::{OriginIndex, PositionMap, PositionMapAck};
+use link::cursors::{OriginIndex, PositionMap, PositionMapAck};
 use link::{LinkReceiver, ReceiverOptions};
 use wire::region::RegionFrame;
 

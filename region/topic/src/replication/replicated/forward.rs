@@ -1,7 +1,7 @@
 //! Subscribing through a standby region: the subscription is created in the primary region before the client is redirected there.
 //!
 //! Stock clients must get a success response before they can be redirected (`primary::topics`), and applications publish as soon
-//! as `subscribe` returns. This file connects `cursors::Forwarder` to the topic's link and to the waiting clients.
+//! as `subscribe` returns. This file connects `link::cursors::Forwarder` to the topic's link and to the waiting clients.
 //!
 //! **Invariants**
 //! - I1  a client gets its success response only when the subscription is durable in the primary region. The exceptions: that
@@ -23,7 +23,7 @@ use api::properties::is_own_property;
 use base::{RegionName, SubscriptionName};
 use context::outbox::Outbox;
 use context::primary::Routing;
-use cursors::{ControlFrame, CreateStatus, InitialPosition, NewSubscription, PositionMap};
+use link::cursors::{ControlFrame, CreateStatus, InitialPosition, NewSubscription, PositionMap};
 use std::time::Duration;
 
 /// How long a client waits for the primary region before it is refused.

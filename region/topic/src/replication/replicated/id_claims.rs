@@ -9,7 +9,7 @@
 //!   acknowledgement would cover them.
 //! - I3  a claim is sent on a link before the acknowledgements of messages that were delivered under it.
 //!
-//! **Out of scope**  The encoding and the order of claims (`cursors::IdClaim`), ids that clients send (`foreign_ids`).
+//! **Out of scope**  The encoding and the order of claims (`link::cursors::IdClaim`), ids that clients send (`foreign_ids`).
 //!
 //! **Tests**  `region/broker/src/topic_tests/message_ids.rs`
 
@@ -23,7 +23,7 @@ use api::client::{Durability, SubType};
 use api::io::BrokerEffect;
 use api::properties::FOLLOWS_CLAIM;
 use base::{Mono, RegionName};
-use cursors::{Announcement, Announcer, IdClaim, IdRange};
+use link::cursors::{Announcement, Announcer, IdClaim, IdRange};
 use managed::Cursor;
 use std::collections::BTreeMap;
 use subscription::env::SubId;
@@ -66,7 +66,7 @@ impl ReplicatedSubs {
         let (StartAt::Position(start_id) | StartAt::After(start_id)) = start else { return false };
         let (Some(range), Some(sub)) = (IdRange::of(start_id), subs.by_id.get_mut(&id)) else { return false };
         let region = log.state.origin_index.own();
-        let is_original = range.region == region && imported::is_original_id(cursors::decode_id(start_id).1, log);
+        let is_original = range.region == region && imported::is_original_id(link::cursors::decode_id(start_id).1, log);
         let range = IdRange { generation: range.generation + u32::from(is_original), ..range };
         if sub.durability() == Durability::NonDurable {
             // A reader names its last id whenever it reconnects, so nothing needs to be stored.

@@ -1,7 +1,7 @@
 //! Creation and deletion of replicated subscriptions, and the effect of another region's frames on them.
 //!
 //! A subscription that is created where one of its name was deleted has the next *generation*. The generation is part of the
-//! epoch (`cursors::Epoch`), so regions that still have the old subscription follow the new one as they follow a seek. A region
+//! epoch (`link::cursors::Epoch`), so regions that still have the old subscription follow the new one as they follow a seek. A region
 //! that never knew the old subscription learns of its deletion from a `Declined` frame, and then raises its own generation.
 //!
 //! **Invariants**
@@ -26,7 +26,7 @@ use api::admin_command::StartAt;
 use api::properties::{EPOCH_START, REPLICATED, UNCONFIRMED, mark_replicated};
 use base::{Position, RegionName, SubscriptionName};
 use context::primary::Routing;
-use cursors::{AckSync, ControlFrame, CursorView, Epoch, EpochState, SyncAction, first_after};
+use link::cursors::{AckSync, ControlFrame, CursorView, Epoch, EpochState, SyncAction, first_after};
 use std::collections::BTreeMap;
 use subscription::MoveReply;
 use subscription::env::SubId;

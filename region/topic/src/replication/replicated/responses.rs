@@ -10,8 +10,8 @@ use crate::replication::replicated::lifecycle::record_confirmed;
 use crate::subscriptions::Subscriptions;
 use base::{Mono, RegionName};
 use bytes::Bytes;
-use cursors::{AckSyncReply, ControlFrame, PositionMapAck};
 use link::LinkSender;
+use link::cursors::{AckSyncReply, ControlFrame, PositionMapAck};
 use std::collections::BTreeSet;
 use subscription::env::SubId;
 
@@ -64,7 +64,7 @@ impl Replication {
         if self.replicated.state.links.get(from) != Some(&link) {
             return; // It belongs to an earlier link.
         }
-        if let Ok(response) = cursors::Announcement::decode(payload) {
+        if let Ok(response) = link::cursors::Announcement::decode(payload) {
             return self.replicated.handle_id_claim_confirmed(from, response);
         }
         match ControlFrame::decode(payload) {

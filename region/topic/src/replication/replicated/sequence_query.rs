@@ -20,7 +20,7 @@ use api::event::ErrorCode;
 use base::{Mono, RegionName, earliest};
 use context::outbox::{Outbox, TopicEvent};
 use context::primary::Routing;
-use cursors::ControlFrame;
+use link::cursors::ControlFrame;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

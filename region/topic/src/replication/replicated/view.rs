@@ -2,7 +2,7 @@
 
 use crate::log::foreign_ids::last_entry;
 use base::{LedgerId, Position};
-use cursors::{AckedSet, CursorView, OriginIndex};
+use link::cursors::{AckedSet, CursorView, OriginIndex};
 use managed::{Cursor, ManagedLedger};
 
 /// A cursor with its log; without a cursor, only the log.

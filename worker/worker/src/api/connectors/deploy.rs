@@ -8,7 +8,7 @@ use crate::catalog::check_primary;
 use crate::environment::Environment;
 use crate::error::ApiError;
 use crate::worker::Worker;
-use connector::{Context, Guarantee};
+use connectors::framework::{Context, Guarantee};
 use functions::catalog::Function;
 use functions::name::FunctionName;
 use functions::spec::{self, Runtime, Spec};
@@ -77,7 +77,8 @@ fn merge(builtin: Builtin, mut given: Value, old: Option<&Value>, replaces: bool
         _ => Err(format!("{field} must be a JSON object")),
     };
     let (mut configs, mut secrets) =
-        connector::separate_secrets(builtin.settings, take("configs")?, take("secrets")?).map_err(|error| error.0)?;
+        connectors::framework::separate_secrets(builtin.settings, take("configs")?, take("secrets")?)
+            .map_err(|error| error.0)?;
     if let Some(old) = old.filter(|_| !replaces) {
         given = spec::merge(old, &given);
         let stored = |field: &str| old[field].as_object().cloned().unwrap_or_default().into_iter();
@@ -132,7 +133,7 @@ async fn check(worker: &Worker, new: &mut Function, skips_test: bool) -> Result<
     if skips_test {
         return Ok(Vec::new());
     }
-    let late = |_| Err(connector::Error(format!("no response within {} s", TEST_TIMEOUT.as_secs())));
+    let late = |_| Err(connectors::framework::Error(format!("no response within {} s", TEST_TIMEOUT.as_secs())));
     match tokio::time::timeout(TEST_TIMEOUT, test).await.unwrap_or_else(late) {
         Ok(warnings) => Ok(warnings.iter().map(|warning| environment.redact(warning)).collect()),
         Err(error) => Err(format!("the connection test failed: {}", environment.redact(&error.0))),

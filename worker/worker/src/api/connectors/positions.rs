@@ -5,7 +5,7 @@ use crate::catalog::Catalog;
 use crate::error::ApiError;
 use crate::source_cleanup::clean_up;
 use crate::worker::Worker;
-use connector::Positions;
+use connectors::framework::Positions;
 use functions::catalog::Function;
 use functions::name::SystemTopic;
 use functions::positions::{self, COMMITTED, REPLICATED};

@@ -1,0 +1,7 @@
+//! Networking: node identities, TLS, sockets, connections between nodes, and outgoing HTTP.
+
+pub mod http_client;
+pub mod identity;
+pub mod peer;
+pub mod tls;
+pub mod transport;

@@ -1,0 +1,137 @@
+//! What a client may do with queues, topics and exchanges. Denials are audited.
+
+use crate::queues::definition::{QueueDefinition, QueueSettings};
+use crate::queues::error::{ErrorKind, Result, not_found};
+use crate::queues::names;
+use crate::queues::parts::Parts;
+use crate::queues::queue::{Queue, Queues};
+use service::{Action, ClientId, Env, Permissions};
+
+pub(crate) struct Access<'a> {
+    client: ClientId,
+    permissions: &'a Permissions,
+    queues: &'a Queues,
+}
+
+fn verb(action: Action) -> &'static str {
+    match action {
+        Action::Produce => "produce",
+        Action::Consume => "consume",
+    }
+}
+
+impl<'a> Access<'a> {
+    pub(crate) fn of(parts: &'a Parts, client: ClientId) -> Result<Self> {
+        let own = parts
+            .channels
+            .clients
+            .get(&client)
+            .ok_or_else(|| ErrorKind::Unavailable.because("the connection is closed"))?;
+        if !parts.store.is_loaded() {
+            return Err(ErrorKind::Unavailable.because("the virtual host is starting; retry"));
+        }
+        Ok(Self { client, permissions: &own.permissions, queues: &parts.queues })
+    }
+
+    fn deny(&self, action: Action, object: &str, need: &str, env: &mut dyn Env) -> Result<()> {
+        let text = format!("access to '{object}' refused: it needs {need}");
+        env.audit_denied(self.client, action, object, &text);
+        Err(ErrorKind::AccessRefused.because(text))
+    }
+
+    /// The connection of an exclusive, server-named queue. No operator can know that name, so it needs no grant.
+    pub(crate) fn temporary_owner(&self, topic: &str) -> Option<ClientId> {
+        topic.starts_with(names::GENERATED_PREFIX).then(|| self.queues.named(topic)?.owner)?
+    }
+
+    pub(crate) fn may_create_topics(&self) -> bool {
+        self.permissions.is_admin || self.permissions.may_create_topics
+    }
+
+    /// A queue that is not exclusive to another connection.
+    pub(crate) fn queue(&self, name: &str) -> Result<&'a Queue> {
+        let queue = self.queues.named(name).ok_or_else(|| not_found("queue", name))?;
+        if queue.owner.is_some_and(|owner| owner != self.client) {
+            return Err(ErrorKind::ResourceLocked.because(format!("queue '{name}' is exclusive to another connection")));
+        }
+        Ok(queue)
+    }
+
+    pub(crate) fn consumable_queue(&self, name: &str, env: &mut dyn Env) -> Result<&'a Queue> {
+        let queue = self.queue(name)?;
+        self.check_consume(&queue.definition, env).map(|()| queue)
+    }
+
+    pub(crate) fn may_consume(&self, queue: &QueueDefinition) -> bool {
+        let (topic, subscription) = (&queue.location.topic, &queue.location.subscription);
+        self.permissions.allows_subscription(topic, subscription) || self.temporary_owner(topic) == Some(self.client)
+    }
+
+    pub(crate) fn check_consume(&self, queue: &QueueDefinition, env: &mut dyn Env) -> Result<()> {
+        let (topic, subscription) = (&queue.location.topic, &queue.location.subscription);
+        if self.may_consume(queue) {
+            return Ok(());
+        }
+        self.deny(
+            Action::Consume,
+            topic,
+            &format!("the consume permission on that topic, for subscription '{subscription}'"),
+            env,
+        )
+    }
+
+    /// `is_named`: the client has named the destination itself, as a reply does.
+    pub(crate) fn check_produce(&self, topic: &str, is_named: bool, env: &mut dyn Env) -> Result<()> {
+        if self.permissions.allows(Action::Produce, topic) || (is_named && self.temporary_owner(topic).is_some()) {
+            return Ok(());
+        }
+        self.deny(Action::Produce, topic, "the produce permission on that topic", env)
+    }
+
+    /// Both publishers and consumers declare queues.
+    pub(crate) fn check_declare(&self, queue: &QueueDefinition, env: &mut dyn Env) -> Result<()> {
+        if self.permissions.allows(Action::Produce, &queue.location.topic) {
+            Ok(())
+        } else {
+            self.check_consume(queue, env)
+        }
+    }
+
+    pub(crate) fn check_create(&self, queue: &QueueDefinition, env: &mut dyn Env) -> Result<()> {
+        self.check_declare(queue, env)?;
+        if self.may_create_topics() {
+            return Ok(());
+        }
+        self.deny(Action::Produce, &queue.name, "an admin to declare the queue, or automatic topic creation", env)
+    }
+
+    /// Dead letters are routed without a client, so the declaring one must be able to publish wherever they may go.
+    pub(crate) fn check_dead_letters(&self, name: &str, settings: &QueueSettings, env: &mut dyn Env) -> Result<()> {
+        match settings.dead_letter_exchange.as_deref() {
+            None => Ok(()),
+            Some("") => {
+                let target = settings.dead_letter_key.as_deref().unwrap_or(name);
+                self.check_produce(&names::topic(target, env), true, env)?;
+                self.check_produce(&names::topic(&names::resolve(target, |_| false), env), true, env)
+            }
+            Some(exchange) => self.check_namespace(Action::Produce, exchange, env),
+        }
+    }
+
+    pub(crate) fn has_namespace(&self, action: Action) -> bool {
+        self.permissions.is_admin || self.permissions.namespace.allows(action)
+    }
+
+    pub(crate) fn check_namespace(&self, action: Action, exchange: &str, env: &mut dyn Env) -> Result<()> {
+        if self.has_namespace(action) {
+            return Ok(());
+        }
+        self.deny(action, exchange, &format!("the {} permission on the whole namespace", verb(action)), env)
+    }
+
+    /// For changes that redirect the messages of other clients.
+    pub(crate) fn check_rewire(&self, exchange: &str, env: &mut dyn Env) -> Result<()> {
+        self.check_namespace(Action::Produce, exchange, env)?;
+        self.check_namespace(Action::Consume, exchange, env)
+    }
+}

@@ -1,0 +1,238 @@
+//! The admin routes and metrics of a virtual host.
+
+use crate::queues::api::{ConsumerHandle, Destination};
+use crate::queues::barrier::Operation;
+use crate::queues::channels::Block;
+use crate::queues::exchanges::{Binding, Exchange};
+use crate::queues::message::Message;
+use crate::queues::parts::Parts;
+use crate::queues::queue::{Phase, Queue};
+use crate::queues::{lifecycle, operations, routing};
+use serde_json::{Value as Json, json};
+use service::MetricKind::{Counter, Gauge};
+use service::{AdminRequest, AdminResponse, Env, Metric};
+use std::ops::Bound::{Excluded, Unbounded};
+
+const PAGE_DEFAULT: usize = 100;
+const PAGE_MAX: usize = 1_000;
+/// The consumers and bindings that are shown with a queue.
+const DETAILS_MAX: usize = 100;
+
+pub(crate) fn handle(parts: &mut Parts, request: &AdminRequest, env: &mut dyn Env) -> AdminResponse {
+    if !parts.store.is_loaded() {
+        return Err((503, "the virtual host is starting; retry".to_owned()));
+    }
+    let path: Vec<_> = request.path.iter().map(String::as_str).collect();
+    let parameter = |name| request.query.get(name).map_or("", String::as_str);
+    let after = (Excluded(parameter("after")), Unbounded);
+    match (request.is_delete, path.as_slice()) {
+        (false, []) => Ok(summary(parts)),
+        (false, ["queues"]) => {
+            let queues = parts.queues.by_name.range::<str, _>(after).filter_map(|(_, id)| parts.queues.get(*id));
+            page(request, queues.map(|queue| (queue.name().to_owned(), describe_queue(queue))))
+        }
+        (_, ["queues", name]) | (true, ["queues", name, "messages"]) => {
+            let queue =
+                parts.queues.named(name).ok_or_else(|| (404, format!("no queue '{name}' in this virtual host")))?;
+            let (id, messages) = (queue.id, queue.length());
+            match (request.is_delete, path.len()) {
+                (false, _) => return Ok(inspect_queue(parts, queue, env)),
+                (true, 2) => lifecycle::delete(parts, id, "by an operator", env),
+                (true, _) => {
+                    let purge = Operation::AdminPurge(env.defer_admin());
+                    operations::submit(parts, id, purge, env).map_err(|error| (429, error.text))?
+                }
+            }
+            Ok(json!({ "messages": messages }))
+        }
+        (false, ["exchanges"]) => {
+            let exchanges = parts.exchanges.by_name.range::<str, _>(after);
+            page(request, exchanges.map(|(name, exchange)| (name.clone(), describe_exchange(name, exchange))))
+        }
+        (false, ["bindings"]) => {
+            let after = Some(parameter("after")).filter(|text| !text.is_empty()).map(str::parse::<u64>).transpose();
+            let after = after.map_err(|_| (400, "'after' must be the 'next' of the previous page".to_owned()))?;
+            let bindings = parts.exchanges.bindings.range((after.map_or(Unbounded, Excluded), Unbounded));
+            page(request, bindings.map(|(number, (binding, _))| (number.to_string(), describe_binding(binding))))
+        }
+        (false, ["route"]) => route(parts, parameter("exchange"), parameter("key")),
+        _ => Err((404, "unknown route; use queues, exchanges, bindings, connections or route".to_owned())),
+    }
+}
+
+fn page(request: &AdminRequest, mut all: impl Iterator<Item = (String, Json)>) -> AdminResponse {
+    let limit =
+        request.query.get("limit").map_or(Some(PAGE_DEFAULT), |text| text.parse().ok().filter(|limit| *limit > 0));
+    let limit = limit.ok_or_else(|| (400, "'limit' must be a positive integer".to_owned()))?;
+    let (mut names, items): (Vec<_>, Vec<_>) = all.by_ref().take(limit.min(PAGE_MAX)).unzip();
+    Ok(json!({ "items": items, "next": all.next().and_then(|_| names.pop()) }))
+}
+
+fn summary(parts: &Parts) -> Json {
+    json!({
+        "connections": parts.channels.clients.len(),
+        "channels": parts.channels.by_id.len(),
+        "consumers": parts.channels.consumers.len(),
+        "queues": parts.queues.by_name.len(),
+        "exchanges": parts.exchanges.by_name.len(),
+        "bindings": parts.exchanges.bindings.len(),
+        "messagesReady": parts.queues.all().map(Queue::length).sum::<u64>(),
+        "messagesUnacknowledged": parts.channels.unsettled,
+    })
+}
+
+fn route(parts: &Parts, exchange: &str, key: &str) -> AdminResponse {
+    if !exchange.is_empty() {
+        parts.exchanges.get(exchange).map_err(|error| (404, error.text))?;
+    }
+    let message = Message { key: Some(key.to_owned()), ..Message::default() };
+    let mut route = routing::route(&parts.exchanges, &[exchange], &message).map_err(|error| (400, error.text))?;
+    route.queues.retain(|name| parts.queues.routable(name).is_some());
+    Ok(json!({ "exchange": exchange, "key": key, "queues": route.queues }))
+}
+
+fn describe_exchange(name: &str, Exchange { settings, by_key, .. }: &Exchange) -> Json {
+    json!({
+        "name": name,
+        "type": settings.kind,
+        "delayed": settings.is_delayed,
+        "durable": settings.is_durable,
+        "autoDelete": settings.is_auto_delete,
+        "internal": settings.is_internal,
+        "alternateExchange": settings.alternate,
+        "bindings": by_key.values().map(|bindings| bindings.len()).sum::<usize>(),
+    })
+}
+
+fn describe_binding(binding: &Binding) -> Json {
+    let (kind, destination) = match &binding.destination {
+        Destination::Queue(name) => ("queue", name),
+        Destination::Exchange(name) => ("exchange", name),
+    };
+    let arguments = binding.arguments.iter().map(|(name, text)| (name, serde_json::from_str::<Json>(text).ok()));
+    json!({
+        "source": binding.source,
+        "destination": destination,
+        "destinationType": kind,
+        "routingKey": binding.key,
+        "arguments": arguments.collect::<Json>(),
+    })
+}
+
+fn describe_queue(queue: &Queue) -> Json {
+    let definition = &queue.definition;
+    json!({
+        "name": definition.name,
+        "topic": definition.location.topic,
+        "subscription": definition.location.subscription,
+        "durable": definition.settings.is_durable,
+        "exclusive": definition.is_exclusive,
+        "autoDelete": definition.settings.is_auto_delete,
+        "arguments": definition.settings.arguments(),
+        "selector": definition.subscription.as_ref().map(|own| &own.selector),
+        "messagesReady": queue.length(),
+        "messagesUnacknowledged": queue.unsettled,
+        "consumers": queue.rotation.consumers.len(),
+    })
+}
+
+fn inspect_queue(parts: &Parts, queue: &Queue, env: &dyn Env) -> Json {
+    let consumers =
+        queue.rotation.members().filter_map(|handle| parts.channels.consumers.get(&handle)).map(|consumer| {
+            json!({
+                "name": consumer.spec.name,
+                "connection": consumer.channel.client.0.to_string(),
+                "prefetch": consumer.spec.prefetch,
+                "credit": consumer.credit,
+                "unacknowledged": consumer.unsettled,
+                "selector": consumer.spec.selector,
+            })
+        });
+    let bindings = parts.exchanges.bindings_to(&Destination::Queue(queue.name().to_owned()));
+    let blocked =
+        queue.rotation.members().take(DETAILS_MAX).filter_map(|handle| explain_consumer(parts, queue, handle, env));
+    let mut description = describe_queue(queue);
+    description["consumerDetails"] = consumers.take(DETAILS_MAX).collect();
+    description["bindings"] = bindings.take(DETAILS_MAX).map(|binding| describe_binding(binding)).collect();
+    description["explanation"] = explain_queue(parts, queue).into_iter().chain(blocked).collect();
+    description
+}
+
+fn explain_queue(parts: &Parts, queue: &Queue) -> Vec<String> {
+    let (settings, topic) = (&queue.definition.settings, &queue.definition.location.topic);
+    let is_bound = parts.exchanges.bindings_to(&Destination::Queue(queue.name().to_owned())).next().is_some();
+    let state = match &queue.phase {
+        Phase::Failed { error, .. } => Some(format!("The {}.", error.text)),
+        Phase::Open if queue.length() == 0 && (is_bound || queue.definition.subscription.is_some()) => {
+            Some("The queue has no messages to deliver.".to_owned())
+        }
+        Phase::Open if queue.length() == 0 => Some(format!(
+            "The queue is empty and has no bindings: only the default exchange and topic '{topic}' feed it."
+        )),
+        Phase::Open => (queue.is_reading && queue.backlog.stored().messages > 0).then(|| {
+            let held =
+                queue.unsettled + queue.stranded + (queue.window.ready_count() + queue.window.dead_count()) as u64;
+            let remedy = "check its dispatch rate and its limit of unacknowledged messages";
+            format!("The queue holds {held} messages and waits for more from topic '{topic}'; if that lasts, {remedy}.")
+        }),
+        _ => Some(format!("The queue is subscribing to topic '{topic}'.")),
+    };
+    let missing =
+        settings.dead_letter_exchange.as_ref().filter(|name| !name.is_empty() && parts.exchanges.get(name).is_err());
+    let is_full = settings.is_exceeded_by(queue.length() + 1, queue.window.bytes + 1);
+    let sentences = [
+        state,
+        queue.rotation.consumers.is_empty().then(|| "The queue has no consumers.".to_owned()),
+        is_full.then(|| "The queue is at its maximum length, so it drops or refuses messages.".to_owned()),
+        missing.map(|name| format!("The dead-letter exchange '{name}' does not exist, so dead letters are dropped.")),
+        queue.forward_error.as_ref().map(|error| format!("Dead letters stay in topic '{topic}': {}.", error.text)),
+    ];
+    sentences.into_iter().flatten().collect()
+}
+
+fn explain_consumer(parts: &Parts, queue: &Queue, handle: ConsumerHandle, env: &dyn Env) -> Option<String> {
+    let consumer = parts.channels.consumers.get(&handle).filter(|consumer| !consumer.spec.is_browser)?;
+    let cause = match parts.channels.block(consumer, env) {
+        _ if !queue.is_active(handle) => "stands by for the single active consumer",
+        Some(Block::Credit) => "has no link credit",
+        Some(Block::Prefetch) => "is at its prefetch limit; it must acknowledge messages",
+        Some(Block::ChannelPaused) => "has paused its channel, or its session window is full",
+        Some(Block::ChannelPrefetch) => "is at its channel's prefetch limit; the channel must acknowledge messages",
+        Some(Block::Socket) => "does not read its connection fast enough, or a dispatch quota throttles it",
+        Some(Block::UnsettledLimit) => "is at its connection's limit of unacknowledged messages",
+        None if consumer.rule.is_some() && queue.length() > 0 => "has a selector that matches no waiting message",
+        None => return None,
+    };
+    Some(format!("Consumer '{}' {cause}.", consumer.spec.name))
+}
+
+pub(crate) fn metrics(parts: &Parts) -> Vec<Metric> {
+    let Parts { channels, queues, exchanges, counters, .. } = parts;
+    let (ready, stranded) = queues.all().fold((0, 0), |sums, queue| (sums.0 + queue.length(), sums.1 + queue.stranded));
+    let gauges = [
+        ("meridian_amqp_connections", "Open connections", channels.clients.len() as u64),
+        ("meridian_amqp_channels", "Open channels and links", channels.by_id.len() as u64),
+        ("meridian_amqp_consumers", "Consumers", channels.consumers.len() as u64),
+        ("meridian_amqp_queues", "Queues and topic subscriptions", queues.by_name.len() as u64),
+        ("meridian_amqp_exchanges", "Named exchanges", exchanges.by_name.len() as u64),
+        ("meridian_amqp_bindings", "Bindings", exchanges.bindings.len() as u64),
+        ("meridian_amqp_messages_ready", "Messages that wait for a consumer", ready),
+        ("meridian_amqp_messages_unacknowledged", "Unacknowledged deliveries", channels.unsettled as u64),
+        ("meridian_amqp_dead_letters_stranded", "Dead letters that cannot be forwarded", stranded),
+        ("meridian_amqp_cache_bytes", "Memory of messages read from topics", parts.cache.bytes as u64),
+        ("meridian_amqp_pending_bytes", "Memory of messages that are not yet durable", parts.outbox.bytes as u64),
+    ];
+    let totals = [
+        ("meridian_amqp_published_total", "Messages from publishers", counters.published),
+        ("meridian_amqp_unroutable_total", "Messages that matched no queue", counters.unroutable),
+        ("meridian_amqp_refused_total", "Messages that a queue or topic refused", counters.refused),
+        ("meridian_amqp_delivered_total", "Deliveries", channels.deliveries),
+        ("meridian_amqp_redelivered_total", "Deliveries flagged as redelivered", counters.redelivered),
+        ("meridian_amqp_expired_total", "Messages whose TTL ended", counters.expired),
+        ("meridian_amqp_overflowed_total", "Messages removed from the head of a full queue", counters.overflowed),
+        ("meridian_amqp_dead_lettered_total", "Dead letters routed to a queue", counters.dead_lettered),
+        ("meridian_amqp_dead_letters_dropped_total", "Dead letters that no queue took", counters.dead_letters_dropped),
+    ];
+    let metric = |kind| move |(name, help, value)| Metric { name, help, kind, value };
+    gauges.into_iter().map(metric(Gauge)).chain(totals.into_iter().map(metric(Counter))).collect()
+}

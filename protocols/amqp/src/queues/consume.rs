@@ -1,0 +1,149 @@
+//! What a client does with its consumers and deliveries, and what happens to them when it leaves or loses a permission.
+
+use crate::queues::access::Access;
+use crate::queues::api::{ChannelId, ConsumerHandle, Destination, Notice, Outcome};
+use crate::queues::barrier::Operation;
+use crate::queues::channels::Unsettled;
+use crate::queues::error::ErrorKind;
+use crate::queues::parts::Parts;
+use crate::queues::queue::{Phase, Queue};
+use crate::queues::{dispatch, lifecycle};
+use service::{Action, ClientId, Env, Permissions};
+use std::sync::Arc;
+
+pub(crate) fn set_credit(parts: &mut Parts, handle: ConsumerHandle, credit: u32, is_drain: bool) {
+    let Some(consumer) = parts.channels.consumers.get_mut(&handle) else { return };
+    (consumer.credit, consumer.is_draining, consumer.is_drained) = (Some(credit), is_drain, false);
+    if let Some(queue) = consumer.queue.and_then(|id| parts.queues.get_mut(id)) {
+        consumer.drain_requests += u64::from(is_drain);
+        if is_drain && consumer.drain_requests == 1 {
+            queue.barrier.next_round.push_back(Operation::Drain(handle));
+        }
+        queue.rotation.enter(handle);
+        parts.schedule.wake(queue.id);
+    } else if is_drain {
+        consumer.credit = Some(0);
+    }
+    dispatch::end_drain_without_credit(parts, handle);
+}
+
+pub(crate) fn settle(parts: &mut Parts, id: ChannelId, tag: u64, outcome: Outcome, env: &mut dyn Env) -> bool {
+    let Some(unsettled) = parts.channels.settle(id, tag, env) else { return false };
+    parts.note_settlement(id, unsettled.queue);
+    let outcome = if outcome == Outcome::Requeue && is_interrupted(parts, id) { Outcome::Release } else { outcome };
+    return_to_queue(parts, unsettled, outcome, env);
+    true
+}
+
+fn is_interrupted(parts: &Parts, channel: ChannelId) -> bool {
+    parts.channels.clients.get(&channel.client).is_some_and(|client| client.is_interrupted)
+}
+
+fn return_to_queue(parts: &mut Parts, unsettled: Unsettled, outcome: Outcome, env: &mut dyn Env) {
+    let Unsettled { queue, consumer, entry, .. } = unsettled;
+    let Some(queue) = parts.queues.get_mut(queue) else { return parts.cache.remove(entry.slot) };
+    let is_exhausted = queue.settle(entry, outcome, &mut parts.cache, env);
+    let (name, settings) = (queue.name(), &queue.definition.settings);
+    if is_exhausted && settings.dead_letter_exchange.is_none() {
+        let remedy = "give it an x-dead-letter-exchange, or an x-delivery-limit of -1";
+        parts.warnings.log(format!("queue '{name}' drops messages that exceed its delivery limit; {remedy}"), env);
+    }
+    let is_handover = settings.is_single_active && queue.rotation.preferred() != consumer;
+    if is_handover {
+        queue.rotation.enter_preferred();
+    }
+    if outcome != Outcome::Ack || is_handover {
+        parts.schedule.wake(queue.id);
+    }
+}
+
+pub(crate) fn time_out(parts: &mut Parts, env: &mut dyn Env) {
+    let exists = |id| parts.queues.get(id).is_some_and(|queue| queue.phase != Phase::Deleted);
+    while let Some((channel, id)) = parts.channels.pop_timed_out(env.now().mono, exists) {
+        let name = parts.queues.get(id).map_or("", Queue::name);
+        let rule = format!("queue '{name}' allows only its x-consumer-timeout; acknowledge sooner, or raise that");
+        let error = ErrorKind::PreconditionFailed.because(format!("delivery acknowledgement timed out: {rule}"));
+        parts.warnings.log(error.text.clone(), env);
+        parts.notices.push_back(Notice::TimedOut { channel, error });
+    }
+}
+
+/// Requeues one delivery of a closed channel, or resumes one consumer. Both precede all deliveries, which keeps them in order.
+pub(crate) fn catch_up(parts: &mut Parts, env: &mut dyn Env) -> bool {
+    if let Some((unsettled, outcome)) = parts.channels.pop_abandoned() {
+        return_to_queue(parts, unsettled, outcome, env);
+        return true;
+    }
+    let Some(handle) = parts.channels.unblocked.pop_front() else { return false };
+    if let Some(queue) =
+        parts.channels.consumers.get(&handle).and_then(|consumer| parts.queues.get_mut(consumer.queue?))
+    {
+        queue.rotation.enter(handle);
+        parts.schedule.wake(queue.id);
+    }
+    true
+}
+
+pub(crate) fn cancel(parts: &mut Parts, handle: ConsumerHandle, env: &mut dyn Env) {
+    let Some(consumer) = parts.channels.remove_consumer(handle) else { return };
+    let may_return = is_interrupted(parts, consumer.channel);
+    let Some(queue) = consumer.queue.and_then(|id| parts.queues.get_mut(id)) else { return };
+    let id = queue.id;
+    queue.rotation.remove(handle);
+    if queue.groups.release(handle, consumer.selector()) {
+        queue.rotation.wake_starved();
+    }
+    queue.used_at = env.now().mono;
+    parts.schedule.wake(id);
+    if queue.definition.settings.is_auto_delete && queue.rotation.consumers.is_empty() && !consumer.spec.is_browser {
+        if may_return && queue.definition.survives_restart() {
+            queue.auto_delete_at = Some(env.now().mono + lifecycle::RECONNECT_TIME);
+        } else {
+            lifecycle::delete(parts, id, "after its last consumer", env);
+        }
+    }
+}
+
+fn consumers_of(parts: &Parts, channel: ChannelId) -> Vec<ConsumerHandle> {
+    parts.channels.channel(channel).into_iter().flat_map(|channel| &channel.consumers).copied().collect()
+}
+
+pub(crate) fn close_channel(parts: &mut Parts, channel: ChannelId, env: &mut dyn Env) {
+    consumers_of(parts, channel).into_iter().for_each(|handle| cancel(parts, handle, env));
+    parts.channels.close(channel);
+}
+
+pub(crate) fn detach(parts: &mut Parts, id: ClientId, env: &mut dyn Env) {
+    let Some(client) = parts.channels.clients.get(&id) else { return };
+    let (channels, queues) = (client.channels.clone(), client.exclusive_queues.clone());
+    channels.into_iter().for_each(|channel| close_channel(parts, channel, env));
+    queues.into_iter().for_each(|queue| lifecycle::delete(parts, queue, "with its connection", env));
+    parts.channels.clients.remove(&id);
+}
+
+pub(crate) fn reauthorize(parts: &mut Parts, id: ClientId, permissions: Arc<Permissions>, env: &mut dyn Env) {
+    let Some(client) = parts.channels.clients.get_mut(&id) else { return };
+    client.permissions = permissions;
+    let (channels, exclusive_queues) = (client.channels.clone(), client.exclusive_queues.clone());
+    let Ok(access) = Access::of(parts, id) else { return };
+    let mut revoked = Vec::new();
+    for channel in channels {
+        for handle in consumers_of(parts, channel) {
+            let queue = parts.channels.consumers.get(&handle).and_then(|consumer| parts.queues.get(consumer.queue?));
+            let error = queue.and_then(|queue| access.check_consume(&queue.definition, env).err());
+            revoked.extend(error.map(|error| (channel, handle, error)));
+        }
+    }
+    // Reading a temporary queue needs no grant, so its bindings go instead.
+    if !access.has_namespace(Action::Consume) {
+        let queues =
+            exclusive_queues.iter().filter_map(|id| Some(Destination::Queue(parts.queues.get(*id)?.name().to_owned())));
+        let bindings = queues.flat_map(|queue| parts.exchanges.bindings_to(&queue)).cloned().collect();
+        parts.exchanges.unbind(bindings, &mut parts.store);
+        parts.store.commit(env);
+    }
+    for (channel, consumer, error) in revoked {
+        cancel(parts, consumer, env);
+        parts.notices.push_back(Notice::Cancelled { channel, consumer, error });
+    }
+}

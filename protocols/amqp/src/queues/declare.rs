@@ -1,0 +1,236 @@
+//! Declarations of exchanges, bindings, queues and topic subscriptions.
+
+use crate::queues::access::Access;
+use crate::queues::api::{BindingSpec, Declare, Destination, ExchangeSpec, QueueId, QueueSpec, SubscriptionSpec};
+use crate::queues::definition::{ExchangeSettings, Location, QueueDefinition, QueueSettings, check_equivalent};
+use crate::queues::error::{ErrorKind, Result, check_limit, invalid, not_found};
+use crate::queues::exchanges::Binding;
+use crate::queues::limits::{EXCHANGES_MAX, EXCLUSIVE_QUEUES_PER_CLIENT_MAX, QUEUES_MAX, SELECTOR_BYTES_MAX};
+use crate::queues::parts::Parts;
+use crate::queues::queue::Queue;
+use crate::queues::{filter, lifecycle, names, regions, store};
+use service::{Action, ClientId, Env};
+
+fn check_not_default(exchange: &str) -> Result<()> {
+    if exchange.is_empty() {
+        return Err(ErrorKind::AccessRefused.because("the default exchange cannot be declared, deleted or bound"));
+    }
+    Ok(())
+}
+
+pub(crate) fn exchange(parts: &mut Parts, client: ClientId, spec: ExchangeSpec, env: &mut dyn Env) -> Result<()> {
+    let (access, name) = (Access::of(parts, client)?, &spec.name);
+    check_not_default(name)?;
+    match (parts.exchanges.get(name), spec.mode) {
+        (Ok(own), Declare::Exact) => {
+            check_equivalent("exchange", name, &ExchangeSettings::parse(&spec)?, &own.settings)?;
+            own.settings.warnings(&spec).into_iter().for_each(|text| parts.warnings.log(text, env));
+            return Ok(());
+        }
+        (found @ Ok(_), _) | (found, Declare::Passive) => return found.map(drop),
+        (Err(_), _) => names::check_unreserved("exchange", name)?,
+    }
+    let settings = ExchangeSettings::parse(&spec)?;
+    if settings.alternate.is_some() {
+        access.check_rewire(name, env)?;
+    } else if !access.has_namespace(Action::Consume) {
+        access.check_namespace(Action::Produce, name, env)?;
+    }
+    check_limit(parts.exchanges.by_name.len(), EXCHANGES_MAX, "exchanges per virtual host")?;
+    settings.warnings(&spec).into_iter().for_each(|text| parts.warnings.log(text, env));
+    parts.store.put(store::EXCHANGE, name, &settings);
+    parts.exchanges.insert(spec.name, settings);
+    Ok(())
+}
+
+pub(crate) fn delete_exchange(
+    parts: &mut Parts,
+    client: ClientId,
+    name: &str,
+    if_unused: bool,
+    env: &mut dyn Env,
+) -> Result<()> {
+    check_not_default(name)?;
+    names::check_unreserved("exchange", name)?;
+    Access::of(parts, client)?.check_rewire(name, env)?;
+    if if_unused && parts.exchanges.get(name).is_ok_and(|exchange| !exchange.by_key.is_empty()) {
+        return invalid(format!("exchange '{name}' is in use; remove its bindings first"));
+    }
+    parts.exchanges.delete(name, &mut parts.store);
+    Ok(())
+}
+
+/// Returns whether the destination survives a restart.
+fn check_binding(parts: &Parts, client: ClientId, spec: &BindingSpec, env: &mut dyn Env) -> Result<bool> {
+    let access = Access::of(parts, client)?;
+    check_not_default(&spec.source)?;
+    match &spec.destination {
+        Destination::Queue(name) => {
+            access.check_namespace(Action::Consume, &spec.source, env)?;
+            parts.queues.routable(name).ok_or_else(|| not_found("queue", name))?;
+            Ok(access.consumable_queue(name, env)?.definition.survives_restart())
+        }
+        Destination::Exchange(name) => {
+            check_not_default(name)?;
+            access.check_rewire(&spec.source, env)?;
+            parts.exchanges.get(name).map(|_| true)
+        }
+    }
+}
+
+pub(crate) fn bind(parts: &mut Parts, client: ClientId, spec: BindingSpec, env: &mut dyn Env) -> Result<()> {
+    let survives_restart = check_binding(parts, client, &spec, env)?;
+    parts.exchanges.bind(Binding::new(spec), survives_restart, &mut parts.store)
+}
+
+pub(crate) fn unbind(parts: &mut Parts, client: ClientId, spec: BindingSpec, env: &mut dyn Env) -> Result<()> {
+    match check_binding(parts, client, &spec, env) {
+        Err(error) if error.kind != ErrorKind::NotFound => return Err(error),
+        _ => parts.exchanges.unbind(vec![Binding::new(spec).into()], &mut parts.store),
+    }
+    Ok(())
+}
+
+pub(crate) fn queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: &mut dyn Env) -> Result<QueueId> {
+    let access = Access::of(parts, client)?;
+    if spec.mode == Declare::Passive || parts.queues.named(&spec.name).is_some() {
+        return existing_queue(parts, client, spec, env);
+    }
+    let is_generated = spec.name.is_empty();
+    let name = if is_generated {
+        let is_durable = spec.is_durable && !spec.is_exclusive;
+        names::generate(if is_durable { names::GENERATED_PREFIX } else { names::TEMPORARY_QUEUE_PREFIX }, env)
+    } else {
+        names::check_unreserved("queue", &spec.name).map(|()| spec.name.clone())?
+    };
+    let definition = QueueDefinition {
+        location: Location { topic: names::topic(&name, env), subscription: names::SUBSCRIPTION.to_owned() },
+        name,
+        settings: QueueSettings::parse(spec)?,
+        is_exclusive: spec.is_exclusive,
+        may_create_topic: true,
+        owns_topic: is_generated,
+        may_dead_letter_anywhere: access.has_namespace(Action::Produce),
+        keeps_rejected: spec.mode == Declare::IfMissing && spec.name != names::DEAD_LETTER_QUEUE,
+        ..QueueDefinition::default()
+    };
+    if !(is_generated && spec.is_exclusive) {
+        access.check_create(&definition, env)?;
+        // Dead-lettering would let a publisher read the topic.
+        if definition.settings.dead_letter_exchange.is_some() {
+            access.check_consume(&definition, env)?;
+        }
+    }
+    access.check_dead_letters(&definition.name, &definition.settings, env)?;
+    definition.settings.warnings(spec).into_iter().for_each(|text| parts.warnings.log(text, env));
+    create(parts, client, definition, env)
+}
+
+fn existing_queue(parts: &mut Parts, client: ClientId, spec: &QueueSpec, env: &mut dyn Env) -> Result<QueueId> {
+    let (access, name) = (Access::of(parts, client)?, &spec.name);
+    let Queue { id, ref definition, .. } = *access.queue(name)?;
+    access.check_declare(definition, env)?;
+    if spec.mode != Declare::Exact {
+        return Ok(id);
+    }
+    if spec.is_exclusive != definition.is_exclusive {
+        let text = format!("queue '{name}' exists with exclusive={}; declare it alike", !spec.is_exclusive);
+        return Err(ErrorKind::ResourceLocked.because(text));
+    }
+    let settings = definition.settings.redeclared(name, &QueueSettings::parse(spec)?)?;
+    // Only a client that could have created the queue with these settings adds to them.
+    let may_change = access.may_consume(definition);
+    let allows_dead_letters = settings.dead_letters_follow_keys() && access.has_namespace(Action::Produce);
+    let Some(queue) = parts.queues.get_mut(id) else { return Ok(id) };
+    let own = &mut queue.definition;
+    if may_change && (own.settings != settings || (allows_dead_letters && !own.may_dead_letter_anywhere)) {
+        own.settings = settings;
+        own.may_dead_letter_anywhere |= allows_dead_letters;
+        queue.record(&mut parts.store, env);
+    }
+    queue.definition.settings.warnings(spec).into_iter().for_each(|text| parts.warnings.log(text, env));
+    Ok(id)
+}
+
+pub(crate) fn subscription(
+    parts: &mut Parts,
+    client: ClientId,
+    mut spec: SubscriptionSpec,
+    env: &mut dyn Env,
+) -> Result<QueueId> {
+    let (access, is_exclusive) = (Access::of(parts, client)?, spec.name.is_empty());
+    if is_exclusive {
+        (spec.name, spec.is_durable) = (names::generate("temporary-", env), false);
+    }
+    names::check_length("topic", &spec.topic)?;
+    names::check_length("subscription", &spec.name)?;
+    let location = Location {
+        topic: names::topic(&spec.topic, env),
+        subscription: names::subscription(&spec.name, spec.is_durable),
+    };
+    names::check_length("subscription", &location.subscription)?;
+    spec.no_local
+        .iter()
+        .filter(|origin| !origin.is_empty())
+        .try_for_each(|origin| names::check_length("container", origin))?;
+    filter::parse(spec.selector.as_deref())?;
+    let selector_bytes = parts.queues.selector_bytes + spec.selector.as_ref().map_or(0, String::len);
+    let is_temporary = spec.topic.starts_with(names::GENERATED_PREFIX);
+    if is_temporary {
+        access.queue(&spec.topic)?;
+    }
+    let definition = QueueDefinition {
+        name: names::subscription_queue(&spec.name),
+        location,
+        settings: QueueSettings {
+            is_durable: spec.is_durable,
+            is_auto_delete: !spec.is_durable,
+            ..QueueSettings::default()
+        },
+        keeps_rejected: spec.is_durable && spec.topic != names::DEAD_LETTER_QUEUE && access.may_create_topics(),
+        subscription: Some(spec),
+        is_exclusive,
+        may_create_topic: access.may_create_topics() && !is_temporary,
+        // The last subscription of a temporary topic deletes it.
+        owns_topic: is_temporary,
+        ..QueueDefinition::default()
+    };
+    access.check_consume(&definition, env)?;
+    let existing =
+        parts.queues.named(&definition.name).map(|own| access.consumable_queue(own.name(), env)).transpose()?;
+    if let Some(same) = existing.filter(|own| own.definition.subscription == definition.subscription) {
+        return Ok(same.id);
+    }
+    check_limit(selector_bytes, SELECTOR_BYTES_MAX, "bytes of subscriptions' selectors per virtual host")?;
+    if let Some(other) = existing {
+        if !other.rotation.consumers.is_empty() {
+            let text =
+                format!("'{}' is in use with another topic, selector or mode; close its consumers first", other.name());
+            return Err(ErrorKind::ResourceLocked.because(text));
+        }
+        lifecycle::delete(parts, other.id, "and replaced", env);
+    }
+    create(parts, client, definition, env)
+}
+
+fn create(parts: &mut Parts, client: ClientId, definition: QueueDefinition, env: &mut dyn Env) -> Result<QueueId> {
+    check_limit(parts.queues.by_name.len() + parts.cleanup.count(), QUEUES_MAX, "queues per virtual host")?;
+    let owner = parts.channels.clients.get_mut(&client).filter(|_| definition.is_exclusive);
+    let owned = owner.as_ref().map_or(0, |owner| owner.exclusive_queues.len());
+    check_limit(owned, EXCLUSIVE_QUEUES_PER_CLIENT_MAX, "exclusive queues per connection")?;
+    if regions::are_all_active(env) {
+        let risk = "a queue that is used in several regions delivers and dead-letters messages in each";
+        parts
+            .warnings
+            .log(format!("the namespace has no primary region, so {risk}; run 'meridian geo set-primary'"), env);
+    }
+    let queue = parts.queues.insert(definition, env.now().mono);
+    if let Some(owner) = owner {
+        owner.exclusive_queues.insert(queue.id);
+        queue.owner = Some(client);
+    }
+    queue.is_new = true;
+    queue.record(&mut parts.store, env);
+    parts.schedule.wake(queue.id);
+    Ok(queue.id)
+}

@@ -1,0 +1,42 @@
+//! Recovers the definitions of a lost primary region whose state arrives after a failover.
+
+use crate::queues::api::Destination;
+use crate::queues::definition::QueueDefinition;
+use crate::queues::exchanges::Binding;
+use crate::queues::limits::{BINDINGS_MAX, EXCHANGES_MAX, QUEUES_MAX};
+use crate::queues::store::{self, BINDING, EXCHANGE, QUEUE};
+use service::{Change, Table};
+use std::collections::BTreeSet;
+
+/// Copies the exchanges, lasting queues and bindings that `current` lacks, up to the limits of their numbers.
+pub fn merge_definitions(lost: &Table, current: &mut Table) {
+    for (prefix, max) in [([EXCHANGE], EXCHANGES_MAX), ([QUEUE], QUEUES_MAX)] {
+        let room = max.saturating_sub(current.rows(&prefix).count());
+        let missing = lost
+            .rows(&prefix)
+            .filter(|(key, row)| current.get(key).is_none() && (prefix != [QUEUE] || is_lasting(row)));
+        for (key, row) in Vec::from_iter(missing.take(room)) {
+            current.write(&[Change::Put(key, row)]);
+        }
+    }
+    // Each state numbers its bindings by itself.
+    let numbers = current.rows(&[BINDING]).filter_map(|(key, _)| Some(u64::from_be_bytes(key[1..].try_into().ok()?)));
+    let first = numbers.max().map_or(0, |last| last + 1);
+    let known: BTreeSet<Binding> =
+        current.rows(&[BINDING]).filter_map(|(_, row)| serde_json::from_slice(row).ok()).collect();
+    let is_missing = |binding: Binding| {
+        !known.contains(&binding)
+            && match &binding.destination {
+                Destination::Queue(name) => lost.get(&store::key(QUEUE, name)).is_some_and(is_lasting),
+                Destination::Exchange(_) => true,
+            }
+    };
+    let missing = lost.rows(&[BINDING]).filter(|(_, row)| serde_json::from_slice(row).is_ok_and(is_missing));
+    for (number, (_, row)) in (first..).zip(missing.take(BINDINGS_MAX.saturating_sub(known.len()))) {
+        current.write(&[Change::Put(&store::key(BINDING, number.to_be_bytes()), row)]);
+    }
+}
+
+fn is_lasting(row: &[u8]) -> bool {
+    serde_json::from_slice(row).is_ok_and(|queue: QueueDefinition| queue.survives_restart())
+}

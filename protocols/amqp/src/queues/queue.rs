@@ -1,0 +1,473 @@
+//! One queue: its subscription, its window, and the rules by which messages enter and leave that. Also the set of all queues.
+
+use crate::queues::api::{ConsumerHandle, Outcome, QueueId};
+use crate::queues::backlog::Backlog;
+use crate::queues::barrier::{Barrier, Stage};
+use crate::queues::cache::Cache;
+use crate::queues::definition::{Overflow, QueueDefinition};
+use crate::queues::error::Error;
+use crate::queues::groups::{Bucket, Groups};
+use crate::queues::limits::{
+    DEAD_LETTERS_MAX, INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_BYTES, READ_AHEAD_MESSAGES, WINDOW_ENTRIES_MAX,
+};
+use crate::queues::message::Message;
+use crate::queues::outbox::{JobId, Outgoing};
+use crate::queues::purge_state::{Purge, SCHEDULED_AT, is_through};
+use crate::queues::reason::Reason;
+use crate::queues::rotation::Rotation;
+use crate::queues::store::{self, Store, Waiter};
+use crate::queues::unforwarded::Awaited;
+use crate::queues::window::{Cursor, Entry, Window};
+use crate::queues::{filter, mapping, names, regions};
+use base::{FixedMap, Mono, Position, earliest};
+use selector::Rule;
+use service::{ClientId, ConsumerId, Env, Received, Ticket, Version};
+use std::borrow::Cow;
+use std::collections::{BTreeMap, VecDeque};
+
+/// A message with a TTL of 0 is offered to the consumers once, unless storing and reading it took longer than this.
+const IMMEDIATE_MS: u64 = 5_000;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// A deleted queue may still have the subscription.
+    #[default]
+    Closed,
+    /// Its row is not yet durable.
+    Recording,
+    Subscribing,
+    /// Its length is not yet known.
+    Counting(Ticket),
+    Open,
+    Failed {
+        error: Error,
+        retry_at: Mono,
+    },
+    /// It has lost its name, and keeps its subscription only to forward its dead letters.
+    Deleted,
+}
+
+/// Which messages an earlier subscriber may have delivered: the first `count`, and those published up to `before_ms`. Neither is
+/// enough, because a batch counts as one and producers set the time.
+#[derive(Default)]
+pub(crate) struct Inherited {
+    pub count: u64,
+    pub before_ms: u64,
+}
+
+impl Inherited {
+    /// Counts the next message, and returns whether it is one of them.
+    fn takes(&mut self, publish_time_ms: u64, is_own: bool) -> bool {
+        let is_counted = self.count > 0;
+        self.count -= u64::from(is_counted);
+        is_counted || (!is_own && publish_time_ms <= self.before_ms)
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Queue {
+    pub id: QueueId,
+    pub definition: QueueDefinition,
+    /// Of its last change to the state.
+    pub version: Version,
+    /// The connection of an exclusive queue.
+    pub owner: Option<ClientId>,
+    pub phase: Phase,
+    /// Its declaration has not succeeded yet.
+    pub is_new: bool,
+    pub is_topic_missing: bool,
+    pub reader: Option<ConsumerId>,
+    pub is_reading: bool,
+    /// When it last paused or resumed reading.
+    pub regulated_at: Mono,
+    pub inherited: Option<Inherited>,
+
+    pub outgoing: VecDeque<Outgoing>,
+    pub writing_bytes: usize,
+    /// When it began to write, or a write last completed.
+    pub write_progress_at: Mono,
+    /// The due `x-delay` messages that it has not stored yet, and since when.
+    pub due_jobs: BTreeMap<JobId, Mono>,
+    pub backlog: Backlog,
+    pub window: Window,
+    /// Its share of `Cache::window_entries`.
+    counted_entries: usize,
+    /// The window's sequence when no consumer could take more.
+    pub offered: u64,
+    /// The selector of a topic subscription, and how far it has been applied.
+    pub rule: Option<Rule>,
+    pub filtered: Cursor,
+    pub rotation: Rotation,
+    pub groups: Groups,
+    pub unsettled: u64,
+    /// Of its dead letters in the outbox.
+    pub forwarding_bytes: usize,
+    /// When it last forwarded one, or was deleted.
+    pub forwarded_at: Mono,
+    /// Dead letters that stay unacknowledged because they cannot be forwarded, and the last reason.
+    pub stranded: u64,
+    pub forward_error: Option<Error>,
+    /// When its parked dead letters are routed again.
+    pub unpark_at: Option<Mono>,
+    pub awaited: Awaited,
+
+    pub barrier: Barrier,
+    pub purge: Purge,
+    pub count_at: Option<Mono>,
+    pub used_at: Mono,
+    /// After a restart, it is deleted then unless a consumer has returned.
+    pub auto_delete_at: Option<Mono>,
+}
+
+/// The start and length of the TTL that ends first. A message's own counts from its publish, and the queue's from when it is due.
+fn earliest_ttl(message: &Message, publish_time_ms: u64, queue_ttl_ms: Option<u64>) -> (u64, u64) {
+    let due_ms = publish_time_ms.max(message.deliver_at_ms.unwrap_or(0));
+    let ttls = [message.ttl_ms.map(|ms| (publish_time_ms, ms)), queue_ttl_ms.map(|ms| (due_ms, ms))];
+    ttls.into_iter().flatten().min_by_key(|(start_ms, ms)| start_ms.saturating_add(*ms)).unwrap_or((0, u64::MAX))
+}
+
+impl Queue {
+    pub(crate) fn name(&self) -> &str {
+        &self.definition.name
+    }
+
+    pub(crate) fn is_delay_queue(&self) -> bool {
+        self.name() == names::DELAY_QUEUE
+    }
+
+    /// False for a browser, and for a consumer that stands by for the single active one.
+    pub(crate) fn is_active(&self, handle: ConsumerHandle) -> bool {
+        if self.definition.settings.is_single_active {
+            self.rotation.preferred() == Some(handle)
+        } else {
+            self.rotation.consumers.contains(&handle)
+        }
+    }
+
+    pub(crate) fn has_priorities(&self) -> bool {
+        self.definition.settings.max_priority > Some(0) || self.definition.has_priorities
+    }
+
+    /// Whether it must index its whole backlog to choose or drop the right messages.
+    pub(crate) fn needs_index(&self) -> bool {
+        let needs_sizes = self.definition.settings.max_bytes.is_some() && self.backlog.has_unknown_sizes();
+        let needs_count = self.may_be_too_long() && !self.is_too_long_with(self.backlog.own_stored());
+        self.has_priorities() || needs_sizes || needs_count || self.rotation.searches_backlog()
+    }
+
+    /// The messages that wait for a consumer. It is an estimate if other producers send batches.
+    pub(crate) fn length(&self) -> u64 {
+        self.window.ready_count() as u64 + self.backlog.estimate()
+    }
+
+    pub(crate) fn has_dead_letters(&self) -> bool {
+        self.window.dead_count() > 0 || self.forwarding_bytes > 0 || !self.awaited.is_empty()
+    }
+
+    /// Includes messages that may turn out to be expired when they are read.
+    pub(crate) fn may_have_dead_letters(&self) -> bool {
+        let is_head_unread = self.window.ready_count() == 0 && self.backlog.stored().messages > 0;
+        self.definition.settings.dead_letter_exchange.is_some() && (is_head_unread || self.has_dead_letters())
+    }
+
+    /// Other producers' unread entries may be aborted or not due, so the queue reads them before it drops anything for them. Only
+    /// when the index is full do they count unread.
+    pub(crate) fn must_drop_head(&self, cache: &Cache) -> bool {
+        let is_index_full = !self.is_reading && cache.window_entries >= INDEXED_ENTRIES_MAX;
+        self.is_too_long_with(self.backlog.own_stored()) || (is_index_full && self.may_be_too_long())
+    }
+
+    pub(crate) fn may_be_too_long(&self) -> bool {
+        self.is_too_long_with(self.backlog.stored().messages)
+    }
+
+    fn is_too_long_with(&self, unread: u64) -> bool {
+        let (settings, bytes) = (&self.definition.settings, self.window.bytes + self.backlog.stored().bytes);
+        settings.overflow == Overflow::DropHead
+            && settings.is_exceeded_by(self.window.ready_count() as u64 + unread, bytes)
+    }
+
+    /// When its requests stop waiting for earlier publishes. At a backlog quota, those wait for a consumer or a purge in turn.
+    pub(crate) fn publish_deadline(&self) -> Option<Mono> {
+        let stalls_at = (self.writing_bytes > 0).then(|| self.write_progress_at + PUBLISH_WAIT);
+        earliest(stalls_at, self.barrier.publish_deadline)
+            .filter(|_| matches!(self.barrier.stage, Stage::Publishing { .. }))
+    }
+
+    /// Writes its row. Its requests wait until that is durable.
+    pub(crate) fn record(&mut self, store: &mut Store, env: &mut dyn Env) {
+        store.put(store::QUEUE, self.name(), &self.definition);
+        self.version = store.commit_for(Waiter::Queue(self.id), env);
+    }
+
+    pub(crate) fn receive(&mut self, received: Received, cache: &mut Cache, env: &mut dyn Env) {
+        let is_discarded_elsewhere = regions::is_discarded_elsewhere(&received, env);
+        let is_delivered_elsewhere = regions::is_delivered_elsewhere(&received, env);
+        let awaited = self.awaited.take(received.id, received.publish_time_ms);
+        let Some(reader) = self.reader.filter(|_| self.phase != Phase::Deleted || awaited.is_some()) else {
+            return self.regulate(cache, env);
+        };
+        let is_purged = self.track_purge(reader, &received, env) && awaited.is_none();
+        let Received { id, message, publish_time_ms, is_own, .. } = received;
+        let body_bytes = message.payload.len() as u64;
+        if is_own {
+            self.backlog.on_read_own(body_bytes);
+        } else {
+            self.backlog.on_read_other(id);
+        }
+        let is_redelivered = self.inherited.as_mut().is_some_and(|inherited| inherited.takes(publish_time_ms, is_own));
+        if is_delivered_elsewhere {
+            return self.leave_to_its_region(env);
+        }
+        if is_purged {
+            self.barrier.purged += u64::from(self.barrier.is_purging);
+            return env.ack(reader, id);
+        }
+        let (message, settings) = (mapping::decode(message), &self.definition.settings);
+        if message.origin.is_some()
+            && self.definition.subscription.as_ref().is_some_and(|own| own.no_local == message.origin)
+        {
+            return env.ack(reader, id);
+        }
+        let (size, rank) = (message.size(), settings.rank(message.priority));
+        self.definition.has_priorities |= rank > 0 && settings.has_two_priorities();
+        let stored_count =
+            settings.effective_delivery_limit().map(|_| cache.delivery_counts.get(id, publish_time_ms, env));
+        let reason = settings.keeps_dead_letters().then(|| cache.delivery_counts.reason(id, publish_time_ms, env));
+        let (ttl_start_ms, ttl_ms) = earliest_ttl(&message, publish_time_ms, settings.message_ttl_ms);
+        let entry = Entry {
+            key: self.window.next_key(rank),
+            ttl_ms,
+            ttl_start_ms,
+            is_persistent: message.delivery_mode == Some(mapping::PERSISTENT),
+            group: message
+                .group_id
+                .as_deref()
+                .filter(|id| !id.is_empty() && !settings.is_single_active)
+                .map(Bucket::of),
+            slot: cache.insert(message, size),
+            reader,
+            id,
+            size,
+            body_bytes,
+            publish_time_ms,
+            is_redelivered,
+            is_discarded_elsewhere,
+            requeued_as: 0,
+            delivery_count: stored_count.unwrap_or(0),
+            reason: None,
+        };
+        if self.is_delay_queue() {
+            self.discard(entry, Reason::Expired, cache, env);
+        } else if let Some(reason) = awaited.or_else(|| reason.flatten()) {
+            self.window.push_dead(entry, reason);
+        } else {
+            self.window.insert(entry);
+        }
+        self.regulate(cache, env);
+    }
+
+    /// Takes note of each message that the queue reads, and returns whether a purge has removed it.
+    fn track_purge(&mut self, reader: ConsumerId, received: &Received, env: &mut dyn Env) -> bool {
+        let (purge, id, partition) = (&mut self.purge, received.id, received.id.partition as usize);
+        purge.read.resize(purge.read.len().max(partition + 1), Position::EARLIEST);
+        purge.read[partition] = purge.read[partition].max(id.position);
+        let pending = self.definition.pending_purge.as_ref().filter(|range| range.end.covers(id));
+        if pending.is_none() && std::mem::take(&mut purge.is_resuming) {
+            self.barrier.needs_count = true;
+        }
+        is_through(id, &purge.ends)
+            || pending.is_some_and(|range| !is_through(id, &range.after))
+            || self.was_scheduled(reader, received, env)
+    }
+
+    /// Whether the message was stored and not due at the last purge, which therefore could not read it.
+    fn was_scheduled(&self, reader: ConsumerId, received: &Received, env: &mut dyn Env) -> bool {
+        let (purged_at_ms, end) = (self.definition.purged_at_ms, self.definition.purged_through.as_ref());
+        if received.message.deliver_at_ms <= Some(purged_at_ms) {
+            return false;
+        }
+        let scheduled_ms = received.message.property(SCHEDULED_AT).and_then(|text| text.parse::<u64>().ok());
+        // The publish time protects a later message into which another producer has copied the mark.
+        scheduled_ms.is_some_and(|ms| ms.max(received.publish_time_ms) <= purged_at_ms)
+            || end.is_some_and(|end| end.covers(received.id) && end.is_valid(reader, env))
+    }
+
+    /// Pauses or resumes reading.
+    pub(crate) fn regulate(&mut self, cache: &mut Cache, env: &mut dyn Env) {
+        let (ready, dead) = (self.window.ready_count(), self.window.dead_count());
+        cache.window_entries = cache.window_entries + ready + dead - self.counted_entries;
+        self.counted_entries = ready + dead;
+        // A paused queue resumes at half its read-ahead.
+        let shift = u32::from(!self.is_reading);
+        let is_short = ready < READ_AHEAD_MESSAGES >> shift && self.window.bytes < READ_AHEAD_BYTES >> shift;
+        let is_indexing = self.needs_index() && cache.window_entries < INDEXED_ENTRIES_MAX;
+        let has_room =
+            dead < DEAD_LETTERS_MAX >> shift && (ready + dead == 0 || cache.window_entries < WINDOW_ENTRIES_MAX);
+        let wants_more = (is_short || is_indexing) && self.barrier.pause_at().is_none_or(|at| env.now().mono < at);
+        let is_purging = self.barrier.is_purging || self.purge.is_resuming;
+        let is_reading =
+            !self.awaited.is_empty() || (self.phase == Phase::Open && (is_purging || (has_room && wants_more)));
+        self.barrier.was_paused |= !is_reading;
+        if let Some(reader) = self.reader.filter(|_| is_reading != self.is_reading) {
+            env.set_reading(reader, is_reading);
+            self.regulated_at = env.now().mono;
+        }
+        self.is_reading = is_reading;
+    }
+
+    /// Unix milliseconds.
+    pub(crate) fn expiry_of(&self, entry: &Entry) -> u64 {
+        match entry.ttl_ms {
+            0 if entry.is_redelivered || entry.key.sequence() <= self.offered => 0,
+            0 => entry.ttl_start_ms.saturating_add(IMMEDIATE_MS),
+            ttl_ms => entry.ttl_start_ms.saturating_add(ttl_ms),
+        }
+    }
+
+    pub(crate) fn ack(&self, entry: &Entry, cache: &mut Cache, env: &mut dyn Env) {
+        cache.remove(entry.slot);
+        if self.reader == Some(entry.reader) {
+            env.ack(entry.reader, entry.id);
+            let settings = &self.definition.settings;
+            let has_count = entry.delivery_count > 0 && settings.effective_delivery_limit().is_some();
+            if has_count || (entry.reason.is_some() && settings.keeps_dead_letters()) {
+                cache.delivery_counts.remove(entry.id, entry.publish_time_ms, env);
+            }
+        }
+    }
+
+    pub(crate) fn discard(&mut self, entry: Entry, reason: Reason, cache: &mut Cache, env: &mut dyn Env) {
+        let is_kept = self.definition.keeps_rejected && (reason == Reason::Rejected || entry.is_persistent);
+        if entry.is_discarded_elsewhere && matches!(reason, Reason::Expired | Reason::MaxLength) {
+            cache.remove(entry.slot);
+            self.leave_to_its_region(env);
+        } else if is_kept || self.is_delay_queue() || self.definition.settings.dead_letter_exchange.is_some() {
+            if self.definition.settings.keeps_dead_letters()
+                && matches!(reason, Reason::Rejected | Reason::DeliveryLimit)
+            {
+                cache.delivery_counts.set(entry.id, entry.publish_time_ms, &reason.name().into(), env);
+            }
+            self.window.push_dead(entry, reason);
+        } else {
+            self.ack(&entry, cache, env);
+        }
+    }
+
+    /// For a replica that stays unacknowledged. A sync lets the host forget it, once its own region has acknowledged it.
+    fn leave_to_its_region(&mut self, env: &dyn Env) {
+        self.count_at.get_or_insert_with(|| env.now().mono + PUBLISH_WAIT);
+    }
+
+    /// Returns whether the message has exceeded the delivery limit.
+    pub(crate) fn settle(&mut self, mut entry: Entry, outcome: Outcome, cache: &mut Cache, env: &mut dyn Env) -> bool {
+        self.unsettled -= 1;
+        entry.delivery_count = entry.delivery_count.saturating_add(u32::from(outcome == Outcome::Requeue));
+        let limit = self.definition.settings.effective_delivery_limit().filter(|_| outcome == Outcome::Requeue);
+        let is_exhausted = limit.is_some_and(|limit| u64::from(entry.delivery_count) > limit);
+        if limit.is_some() && !is_exhausted {
+            cache.delivery_counts.set(entry.id, entry.publish_time_ms, &entry.delivery_count.into(), env);
+        }
+        match outcome {
+            // The queue has subscribed again, and reads the message anew.
+            _ if self.reader != Some(entry.reader) => cache.remove(entry.slot),
+            Outcome::Ack => self.ack(&entry, cache, env),
+            Outcome::Reject => self.discard(entry, Reason::Rejected, cache, env),
+            _ if is_exhausted => self.discard(entry, Reason::DeliveryLimit, cache, env),
+            _ if self.phase == Phase::Deleted => cache.remove(entry.slot),
+            Outcome::Requeue | Outcome::Release => self.window.requeue(entry),
+        }
+        is_exhausted
+    }
+
+    fn selector(&self) -> Option<&str> {
+        self.definition.subscription.as_ref()?.selector.as_deref()
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Queues {
+    by_id: FixedMap<QueueId, Box<Queue>>,
+    /// Without the delay queue.
+    pub by_name: BTreeMap<String, QueueId>,
+    pub delay_queue: Option<QueueId>,
+    pub by_reader: FixedMap<ConsumerId, QueueId>,
+    pub by_sync: FixedMap<Ticket, QueueId>,
+    pub selector_bytes: usize,
+    last_id: u64,
+}
+
+impl Queues {
+    pub(crate) fn get(&self, id: QueueId) -> Option<&Queue> {
+        self.by_id.get(&id).map(Box::as_ref)
+    }
+
+    pub(crate) fn get_mut(&mut self, id: QueueId) -> Option<&mut Queue> {
+        self.by_id.get_mut(&id).map(Box::as_mut)
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Queue> {
+        self.by_id.values().map(Box::as_ref)
+    }
+
+    pub(crate) fn named(&self, name: &str) -> Option<&Queue> {
+        self.get(*self.by_name.get(name)?)
+    }
+
+    /// See [`names::resolve`].
+    pub(crate) fn resolve<'a>(&self, name: &'a str) -> Cow<'a, str> {
+        names::resolve(name, |name| self.by_name.contains_key(name))
+    }
+
+    /// A topic subscription takes messages only from its topic.
+    pub(crate) fn routable(&self, name: &str) -> Option<&Queue> {
+        self.named(name).filter(|queue| queue.definition.subscription.is_none())
+    }
+
+    pub(crate) fn reading_with(&mut self, reader: ConsumerId) -> Option<&mut Queue> {
+        self.get_mut(*self.by_reader.get(&reader)?)
+    }
+
+    pub(crate) fn next_id(&mut self) -> QueueId {
+        self.last_id += 1;
+        QueueId(self.last_id)
+    }
+
+    pub(crate) fn insert(&mut self, definition: QueueDefinition, now: Mono) -> &mut Queue {
+        let id = self.next_id();
+        let inherited = definition.was_consumed.then(Inherited::default);
+        let mut queue = Box::new(Queue { id, definition, inherited, used_at: now, ..Queue::default() });
+        queue.window.turn = queue.definition.settings.has_two_priorities().then_some(0);
+        queue.rule = filter::parse(queue.selector()).ok().flatten();
+        self.selector_bytes += queue.selector().map_or(0, str::len);
+        if queue.is_delay_queue() {
+            self.delay_queue = Some(id);
+        } else {
+            self.by_name.insert(queue.name().to_owned(), id);
+        }
+        self.by_id.entry(id).or_insert(queue)
+    }
+
+    /// A queue that has not been deleted.
+    pub(crate) fn existing(&mut self, id: QueueId) -> Option<&mut Queue> {
+        self.get_mut(id).filter(|queue| queue.phase != Phase::Deleted)
+    }
+
+    /// Frees the name of an existing queue.
+    pub(crate) fn unlist(&mut self, id: QueueId) -> Option<&mut Queue> {
+        let queue = self.by_id.get_mut(&id).filter(|queue| queue.phase != Phase::Deleted)?;
+        self.by_name.remove(queue.name());
+        self.delay_queue.take_if(|own| *own == id);
+        self.selector_bytes -= queue.selector().map_or(0, str::len);
+        Some(queue.as_mut())
+    }
+
+    /// Follows [`Self::unlist`].
+    pub(crate) fn remove(&mut self, id: QueueId) -> Option<Box<Queue>> {
+        let queue = self.by_id.remove(&id)?;
+        if let Some(reader) = queue.reader {
+            self.by_reader.remove(&reader);
+        }
+        Some(queue)
+    }
+}

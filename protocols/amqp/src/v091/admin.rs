@@ -1,0 +1,67 @@
+//! The admin routes `/connections` and `/connections/ID`, for both versions of AMQP.
+
+use crate::queues::VirtualHost;
+use crate::v091::connections::Connections;
+use crate::v091::exception::Code;
+use serde_json::{Value, json};
+use service::{AdminRequest, AdminResponse, ClientId, Env};
+
+const PAGE_DEFAULT: u64 = 100;
+const PAGE_MAX: u64 = 1000;
+
+pub(crate) fn list(request: &AdminRequest, v091: &Connections, v1: &crate::v1::Connections) -> AdminResponse {
+    let number = |name: &str| {
+        let parsed = request.query.get(name).filter(|text| !text.is_empty()).map(|text| text.parse::<u64>());
+        parsed.transpose().map_err(|_| (400, format!("the parameter '{name}' must be a whole number")))
+    };
+    let after = number("after")?.map(ClientId);
+    let limit = number("limit")?.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX) as usize;
+    let mut ids: Vec<_> = v091.ids(after).take(limit + 1).chain(v1.ids(after).take(limit + 1)).collect();
+    ids.sort_unstable();
+    let next = (ids.len() > limit).then(|| ids[limit - 1].0.to_string());
+    let items: Vec<_> = ids.into_iter().take(limit).filter_map(|id| describe(id, v091, v1)).collect();
+    Ok(json!({ "items": items, "next": next }))
+}
+
+pub(crate) fn find(
+    id: &str,
+    v091: &Connections,
+    v1: &crate::v1::Connections,
+) -> Result<(ClientId, Value), (u16, String)> {
+    let found = id.parse().ok().map(ClientId).and_then(|id| Some((id, describe(id, v091, v1)?)));
+    found.ok_or_else(|| (404, format!("no connection '{id}' in this virtual host; list the connections for their ids")))
+}
+
+pub(crate) fn close(
+    id: &str,
+    v091: &mut Connections,
+    v1: &mut crate::v1::Connections,
+    host: &mut VirtualHost,
+    env: &mut dyn Env,
+) -> AdminResponse {
+    const REASON: &str = "an operator closed the connection";
+    let (id, description) = find(id, v091, v1)?;
+    v1.close(id, REASON, host, env);
+    v091.with(id, host, env, |connection, cx| {
+        connection.fail(Code::CONNECTION_FORCED.because(REASON), cx);
+        connection.run(cx);
+    });
+    Ok(description)
+}
+
+fn describe(id: ClientId, v091: &Connections, v1: &crate::v1::Connections) -> Option<Value> {
+    let Some((peer, connection)) = v091.get(id) else { return v1.describe(id) };
+    Some(json!({
+        "id": id.0.to_string(),
+        "protocol": "0-9-1",
+        "name": peer.hello.name,
+        "peer": peer.address,
+        "role": peer.role,
+        "tls": peer.is_tls,
+        "product": peer.hello.product,
+        "heartbeatSeconds": peer.hello.heartbeat_seconds,
+        "channels": connection.channels().len(),
+        "consumers": connection.channels().map(|channel| channel.consumers.len()).sum::<usize>(),
+        "pendingPublishes": connection.channels().map(|channel| channel.confirms.pending()).sum::<usize>(),
+    }))
+}

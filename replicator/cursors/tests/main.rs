@@ -1,4 +1,0 @@
-//! The crate's integration tests, linked as one binary.
-
-mod many_ledgers;
-mod merge;

@@ -1,0 +1,4 @@
+//! Tests of replicated cursors.
+
+mod many_ledgers;
+mod merge;

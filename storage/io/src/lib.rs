@@ -1,0 +1,4 @@
+//! Executes the I/O that the storage state machines request: on local disks, and in tiered storage.
+
+pub mod disk;
+pub mod tiered;

@@ -1,0 +1,113 @@
+//! The execution of each kind of request.
+//!
+//! **Invariants**
+//! - I1  no PUT starts or is retried later than [`PendingUpload::WRITE_TIMEOUT`] after its request arrived.
+//! - I2  verification reads the store, never the cache.
+
+use crate::tiered::cache::Cache;
+use crate::tiered::reader::{Reader, check_extent, damaged};
+use crate::tiered::{CacheOptions, Stats, Store, lock};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use offload::format::{self, Section};
+use offload::{
+    Extent, Location, OwnerStamp, PendingUpload, StoreError, StoreRequest, StoreResponse, StoreResult, Upload,
+};
+use std::sync::Arc;
+
+/// How much of an object's end is read back after a write. The footer has the checksum of all other checksums.
+const CHECKED_BYTES: usize = format::FOOTER_BYTES;
+const PARALLEL_DELETES: usize = 8;
+
+/// Executes requests on the runtime that opened it, which should not be one that serves clients.
+pub struct Executor {
+    store: Arc<Store>,
+    reader: Arc<Reader>,
+}
+
+impl Executor {
+    /// Sends no request.
+    ///
+    /// # Errors
+    /// If not even the memory tier of the cache can be created.
+    pub async fn open(store: Store, options: &CacheOptions) -> std::io::Result<Self> {
+        let (store, cache) = (Arc::new(store), Cache::open(options).await.map_err(std::io::Error::other)?);
+        Ok(Self { reader: Arc::new(Reader::new(Arc::clone(&store), cache, options.memory_bytes / 2)), store })
+    }
+
+    pub fn store(&self) -> &Store {
+        &self.store
+    }
+
+    pub fn stats(&self) -> Stats {
+        let memory_bytes = self.reader.cache.memory_bytes();
+        Stats { memory_bytes, ..*lock(&self.store.stats) }
+    }
+
+    /// Always returns, since every wait has a time limit.
+    ///
+    /// # Errors
+    /// With a message that names the bucket, the object and the remedy.
+    pub async fn execute(&self, request: StoreRequest) -> StoreResult {
+        match request {
+            StoreRequest::Read(read) => return self.reader.read(read).await.map(StoreResponse::Entries),
+            StoreRequest::Search(search) => return self.reader.search(search).await.map(StoreResponse::Found),
+            StoreRequest::Write { upload, part, sections } => {
+                let (bucket, key) = (&upload.bucket, upload.key(part));
+                // I1
+                let written =
+                    tokio::time::timeout(PendingUpload::WRITE_TIMEOUT, self.write(bucket, &key, sections)).await;
+                let late = |_| {
+                    format!("cannot write object {key} in bucket {bucket} in time: check the store and the network")
+                };
+                return written.map_err(late).map_err(StoreError::unavailable)?.map(StoreResponse::Written);
+            }
+            StoreRequest::ReadStamp(stamp) => {
+                let object = self.store.get_if_exists(&stamp.bucket, &stamp.key(), 0..OwnerStamp::BYTES_MAX).await?;
+                return Ok(StoreResponse::Stamp(object.as_deref().map(OwnerStamp::decode_value)));
+            }
+            StoreRequest::WriteStamp(stamp) => {
+                self.store.put(&stamp.bucket, &stamp.key(), format::to_json(&stamp.value)).await?
+            }
+            StoreRequest::Verify(location) => self.verify(&location).await?,
+            StoreRequest::Delete(upload) => self.delete(&upload).await?,
+            StoreRequest::MarkLive { upload, ledgers } => {
+                self.store.put(&upload.bucket, &upload.live_key(), format::encode_live(&ledgers)).await?;
+            }
+        }
+        Ok(StoreResponse::Done)
+    }
+
+    async fn write(&self, bucket: &str, key: &str, sections: Vec<Section>) -> Result<Vec<Extent>, StoreError> {
+        let encoded = tokio::task::spawn_blocking(move || format::encode(&sections)).await;
+        let (object, extents) = encoded.map_err(|_| StoreError::unavailable("the server is stopping"))?;
+        let (length, end) = (object.len() as u64, object[object.len() - CHECKED_BYTES..].to_vec());
+        self.store.put(bucket, key, object).await?;
+        // One more byte is requested, to notice a longer object.
+        let problem = match self.store.get(bucket, key, length - CHECKED_BYTES as u64..length + 1).await {
+            Ok(stored) if stored == end => return Ok(extents),
+            Err(error) if error.kind == offload::StoreErrorKind::Unavailable => return Err(error),
+            Ok(_) => "differs from what was written",
+            Err(_) => "does not exist",
+        };
+        Err(StoreError::unavailable(format!(
+            "object {key} in bucket {bucket} {problem} right after its upload: check the store and any proxy before it"
+        )))
+    }
+
+    async fn verify(&self, location: &Location) -> Result<(), StoreError> {
+        for (part, extent) in location.extents.iter().enumerate() {
+            // I2
+            let whole =
+                self.store.get(&location.upload.bucket, &location.upload.key(part), extent.start..extent.end).await?;
+            check_extent(extent, &whole).map_err(|error| damaged(location, part, &error))?;
+        }
+        Ok(())
+    }
+
+    /// The list of live ledgers goes last: without it, a remaining object would offer deleted ledgers to a restore.
+    async fn delete(&self, upload: &Upload) -> Result<(), StoreError> {
+        let delete = |part| async move { self.store.delete(&upload.bucket, &upload.key(part)).await };
+        stream::iter(0..upload.parts as usize).map(Ok).try_for_each_concurrent(PARALLEL_DELETES, delete).await?;
+        self.store.delete(&upload.bucket, &upload.live_key()).await
+    }
+}

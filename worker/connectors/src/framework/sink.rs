@@ -1,0 +1,46 @@
+//! A sink writes the messages of topics to another system.
+
+use crate::framework::Guarantee;
+use crate::framework::context::Context;
+use crate::framework::error::Error;
+use async_trait::async_trait;
+use functions::message::Message;
+use std::sync::Arc;
+use std::time::Duration;
+
+#[async_trait]
+pub trait Sink: Send + Sync {
+    fn guarantee(&self) -> Guarantee;
+    fn batch_limits(&self) -> BatchLimits;
+    /// If so, a message without a schema version gets the schema of its Confluent ID, or else the latest one of its topic.
+    fn decodes_values(&self) -> bool {
+        true
+    }
+    /// The connection test. It leaves nothing in the other system, and returns warnings.
+    async fn check(&self, context: Arc<dyn Context>) -> Result<Vec<String>, Error>;
+    async fn open(&self, context: Arc<dyn Context>) -> Result<Box<dyn SinkWriter>, Error>;
+}
+
+/// A batch is written when it is full, or when no message waits and the first has waited for `linger`.
+#[derive(Clone, Copy, Debug)]
+pub struct BatchLimits {
+    pub messages: usize,
+    pub bytes: usize,
+    pub linger: Duration,
+}
+
+#[async_trait]
+pub trait SinkWriter: Send {
+    /// Returns once every message is durable in the other system or is a dead letter. The worker then acknowledges them.
+    ///
+    /// One instance gets all messages of a partition, in the order of their IDs and with their schemas. After a failure it gets
+    /// the unacknowledged ones again, in other batches. A sink writes exactly once by storing the last ID of each region and
+    /// partition together with the data.
+    async fn write(&mut self, messages: &[Message], dead_letters: &mut dyn DeadLetters) -> Result<(), Error>;
+}
+
+#[async_trait]
+pub trait DeadLetters: Send {
+    /// Publishes messages that the other system will never accept, each with its cause, and waits until they are durable.
+    async fn send(&mut self, rejected: Vec<(&Message, String)>) -> Result<(), Error>;
+}

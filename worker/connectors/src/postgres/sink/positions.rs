@@ -1,0 +1,99 @@
+//! The table that has the last written message of each sink, region and partition.
+
+use crate::framework::{Context, Error, Watermark};
+use crate::postgres::database::{Database, list};
+use crate::postgres::fence::{self, Fence};
+use functions::message::Message;
+use postgres_protocol::escape::escape_literal;
+use std::collections::BTreeMap;
+
+pub(super) struct PositionTable {
+    name: String,
+    /// The values of `sink` and `region`, as SQL.
+    owner: String,
+    /// Likewise for the rows that all regions share, whose `region` is empty.
+    shared: String,
+    region: String,
+}
+
+impl PositionTable {
+    pub(super) fn new(schema: &str, context: &dyn Context) -> Self {
+        let sink = format!("{}/{}", context.name(), context.id());
+        let owner = list([escape_literal(&sink), escape_literal(context.region())]);
+        let shared = list([escape_literal(&sink), escape_literal("")]);
+        Self { name: format!("{schema}.meridian_sink_positions"), owner, shared, region: context.region().to_owned() }
+    }
+
+    pub(super) async fn create(&self, database: &Database, end: &str) -> Result<(), Error> {
+        let name = &self.name;
+        // IF NOT EXISTS alone needs the permission to create, and fails if another sink does the same at once.
+        if database.value::<bool>(&format!("to_regclass({}) IS NOT NULL", escape_literal(name))).await? {
+            return Ok(());
+        }
+        let create = format!(
+            "BEGIN; SELECT pg_advisory_xact_lock(hashtext('meridian_sink_positions'));
+             CREATE TABLE IF NOT EXISTS {name} (sink text, region text, topic text, watermark jsonb, PRIMARY KEY (sink, region, topic));
+             {end}"
+        );
+        database.execute(&create).await.map_err(|error| Error(format!("cannot create the table {name}: {error}")))
+    }
+
+    /// Moves the positions past `messages` in the open transaction, and returns those that are not written yet.
+    pub(super) async fn advance<'m>(
+        &self,
+        database: &Database,
+        messages: &'m [Message],
+    ) -> Result<Vec<&'m Message>, Error> {
+        let runs = messages.chunk_by(|a, b| a.topic == b.topic);
+        let mut marks: BTreeMap<_, _> = runs.map(|run| (run[0].topic.to_string(), Watermark::default())).collect();
+        // This waits for the outcome of an earlier instance's transaction.
+        let lock =
+            format!("{} RETURNING json_build_array(topic, watermark)", self.upsert(&self.owner, &marks, "stored"));
+        marks.extend(database.query::<(String, Watermark)>(&lock).await?);
+        let is_new = |message: &&Message| marks.get_mut(&*message.topic).is_none_or(|mark| mark.advance(message));
+        let unwritten = messages.iter().filter(is_new).collect();
+        database.execute(&self.upsert(&self.owner, &marks, "excluded")).await?;
+        self.without_superseded(database, unwritten).await
+    }
+
+    async fn without_superseded<'m>(
+        &self,
+        database: &Database,
+        mut messages: Vec<&'m Message>,
+    ) -> Result<Vec<&'m Message>, Error> {
+        let runs = messages.chunk_by(|a, b| a.topic == b.topic);
+        let runs = runs.filter(|run| run.iter().any(|message| fence::term_of(message).is_some()));
+        let mut fences: BTreeMap<_, _> = runs.map(|run| (run[0].topic.to_string(), Fence::default())).collect();
+        if !fences.is_empty() {
+            let lock = format!(
+                "{} RETURNING json_build_array(topic, watermark)",
+                self.upsert(&self.shared, &fences, "stored")
+            );
+            fences.extend(database.query::<(String, Fence)>(&lock).await?);
+            messages.retain(|message| {
+                fences.get_mut(&*message.topic).is_none_or(|fence| fence.admit(message, &self.region))
+            });
+            database.execute(&self.upsert(&self.shared, &fences, "excluded")).await?;
+        }
+        Ok(messages)
+    }
+
+    /// The table whose change events the sink applies. Its row has an empty topic.
+    pub(super) async fn source_table(&self, database: &Database) -> Result<Option<[String; 2]>, Error> {
+        let Self { name, owner, .. } = self;
+        database.value(&format!("(SELECT watermark FROM {name} WHERE (sink, region, topic) = ({owner}, ''))")).await
+    }
+
+    pub(super) async fn set_source_table(&self, database: &Database, table: &[String; 2]) -> Result<(), Error> {
+        database.execute(&self.upsert(&self.owner, &BTreeMap::from([("", table)]), "stored")).await
+    }
+
+    fn upsert(&self, owner: &str, by_topic: &impl serde::Serialize, winner: &str) -> String {
+        let name = &self.name;
+        format!(
+            "INSERT INTO {name} AS stored SELECT {owner}, key, value FROM jsonb_each({})
+             ON CONFLICT (sink, region, topic) DO UPDATE SET watermark = {winner}.watermark",
+            escape_literal(&serde_json::json!(by_topic).to_string())
+        )
+    }
+}

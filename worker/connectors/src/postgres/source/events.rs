@@ -1,0 +1,139 @@
+//! Builds the messages for the rows of one table.
+
+use super::catalog::Table;
+use super::json::{quote, write_value};
+use super::pgoutput::{Cell, Column, Transaction};
+use super::progress::{KeyPart, Progress};
+use crate::postgres::settings::{Format, SourceSettings};
+use crate::postgres::types::{ColumnType, Scalar, UNAVAILABLE};
+use functions::message::Output;
+
+/// The part of an event that is the same for a whole transaction or snapshot.
+pub(super) struct Stamp {
+    pub(super) transaction: Transaction,
+    json: String,
+}
+
+impl Stamp {
+    /// A snapshot has the transaction ID 0.
+    pub(super) fn new(transaction: Transaction) -> Self {
+        let Transaction { commit_lsn, time_ms, xid } = transaction;
+        Self { transaction, json: format!(r#""lsn":{commit_lsn},"txId":{xid}}},"ts_ms":{time_ms},"op":""#) }
+    }
+}
+
+/// Every row that its methods take has a cell for each column.
+pub(super) struct Encoder {
+    pub(super) table: Table,
+    pub(super) columns: Vec<Column>,
+    /// Indexes of `columns`.
+    pub(super) key: Vec<usize>,
+    /// The columns' names, as JSON.
+    labels: Vec<String>,
+    source: String,
+    topic: Option<String>,
+    format: Format,
+}
+
+impl Encoder {
+    pub(super) fn new(table: &Table, columns: Vec<Column>, settings: &SourceSettings) -> Self {
+        let find = |name: &String| columns.iter().position(|column| column.name == *name);
+        let key = table.key.iter().take(32).map(find).collect::<Option<Vec<_>>>();
+        let (database, schema, name) = (quote(&settings.database), quote(&table.schema), quote(&table.name));
+        Self {
+            // The key's columns had other names when the change was made.
+            key: key.unwrap_or_else(|| (0..columns.len()).filter(|index| columns[*index].is_key).collect()),
+            labels: columns.iter().map(|column| quote(&column.name) + ":").collect(),
+            source: format!(r#","source":{{"db":{database},"schema":{schema},"table":{name},"#),
+            topic: settings
+                .topic_prefix
+                .as_ref()
+                .map(|prefix| format!("{prefix}.{}.{}", topic_part(&table.schema), topic_part(&table.name))),
+            format: settings.format,
+            table: table.clone(),
+            columns,
+        }
+    }
+
+    pub(super) fn sort_key(&self, row: &[Cell<'_>]) -> Vec<KeyPart> {
+        let part = |index: &usize| {
+            let text = if let Cell::Text(text) = row[*index] { text } else { "" };
+            match (self.columns[*index].kind, text.parse()) {
+                (ColumnType::Scalar(Scalar::Integer), Ok(number)) => KeyPart::Integer(number),
+                _ => KeyPart::Text(text.to_owned()),
+            }
+        };
+        self.key.iter().map(part).collect()
+    }
+
+    pub(super) fn message(
+        &self,
+        op: &str,
+        before: Option<&[Cell<'_>]>,
+        after: Option<&[Cell<'_>]>,
+        stamp: &Stamp,
+    ) -> Output {
+        let object = |row, columns: &mut dyn Iterator<Item = usize>| {
+            let mut json = String::with_capacity(32);
+            self.write_row(&mut json, row, columns);
+            json
+        };
+        let key =
+            after.or(before).filter(|_| !self.key.is_empty()).map(|row| object(row, &mut self.key.iter().copied()));
+        let value = match self.format {
+            Format::Events => Some(self.event(op, before, after, stamp)),
+            Format::Rows => after.map(|row| object(row, &mut (0..row.len()))),
+        };
+        let event_time_ms = stamp.transaction.time_ms;
+        Output { topic: self.topic.clone(), key, value: value.map(Into::into), event_time_ms, ..Output::default() }
+    }
+
+    pub(super) fn truncate(&self, stamp: &Stamp, progress: &mut Progress) {
+        if self.format == Format::Events {
+            return progress.push(self.message("t", None, None, stamp));
+        }
+        let cause = format!(
+            "table {} was truncated or is read again, and the format rows has no tombstones for its earlier rows; \
+             remove them downstream, or use the format events",
+            self.table.quoted()
+        );
+        progress.reject(Output { value: Some(self.event("t", None, None, stamp).into()), ..Output::default() }, cause);
+    }
+
+    fn event(&self, op: &str, before: Option<&[Cell<'_>]>, after: Option<&[Cell<'_>]>, stamp: &Stamp) -> String {
+        let mut json = String::with_capacity(400);
+        for (label, row) in [(r#"{"before":"#, before), (r#","after":"#, after)] {
+            json.push_str(label);
+            match row {
+                Some(row) => self.write_row(&mut json, row, 0..row.len()),
+                None => json.push_str("null"),
+            }
+        }
+        json.extend([self.source.as_str(), &stamp.json, op, "\"}"]);
+        json
+    }
+
+    fn write_row(&self, out: &mut String, row: &[Cell<'_>], columns: impl Iterator<Item = usize>) {
+        out.push('{');
+        for (count, index) in columns.enumerate() {
+            if count > 0 {
+                out.push(',');
+            }
+            out.push_str(&self.labels[index]);
+            match row[index] {
+                Cell::Null => out.push_str("null"),
+                Cell::Unchanged => out.push_str(UNAVAILABLE),
+                Cell::Text(text) => write_value(out, self.columns[index].kind, text),
+            }
+        }
+        out.push('}');
+    }
+}
+
+/// Different names stay different.
+fn topic_part(name: &str) -> String {
+    let escape = |byte: u8| {
+        if byte.is_ascii_alphanumeric() || byte == b'_' { char::from(byte).into() } else { format!("-{byte:02x}") }
+    };
+    name.bytes().map(escape).collect()
+}

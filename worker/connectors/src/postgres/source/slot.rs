@@ -1,0 +1,112 @@
+//! Creates, verifies and drops the source's replication slot.
+
+use super::progress::{Origin, Progress};
+use super::replication::Replication;
+use super::session::Session;
+use crate::framework::Error;
+use crate::postgres::server::malformed;
+use postgres_protocol::escape::escape_literal;
+use serde::Deserialize;
+use std::time::Duration;
+
+#[derive(Deserialize)]
+struct Slot {
+    /// `None` while it is being created.
+    confirmed: Option<u64>,
+    is_lost: bool,
+}
+
+pub(super) async fn check_server(session: &Session<'_>) -> Result<(), Error> {
+    let creates_publication = session.settings.publication_name.is_none();
+    let problem = format!(
+        "CASE WHEN current_setting('server_version_num')::int < 130000 THEN 'change capture needs PostgreSQL 13 or later'
+         WHEN current_setting('wal_level') <> 'logical'
+           THEN 'change capture needs logical decoding; run ALTER SYSTEM SET wal_level = logical, and restart PostgreSQL'
+         WHEN pg_is_in_recovery() THEN 'the server is a standby; set host to the primary'
+         WHEN {creates_publication} AND NOT has_database_privilege(current_database(), 'CREATE')
+           THEN 'the role cannot create a publication; grant CREATE on the database, or set publicationName' END"
+    );
+    session.database.value::<Option<String>>(&problem).await?.map_or(Ok(()), |problem| Err(Error(problem)))
+}
+
+/// Refuses a database other than the one that the positions refer to.
+pub(super) async fn identify(session: &Session<'_>, progress: &Progress) -> Result<Origin, Error> {
+    let system = Replication::connect(session.server, session.context).await?.command("IDENTIFY_SYSTEM").await?;
+    let origin = Origin {
+        version: session.settings.snapshot_version,
+        system: system.first().and_then(|id| id.parse().ok()).ok_or_else(malformed)?,
+        database: session
+            .database
+            .value("(SELECT oid::int8 FROM pg_database WHERE datname = current_database())")
+            .await?,
+    };
+    if progress.origin.as_ref().is_some_and(|known| known.version == origin.version && *known != origin) {
+        return Err(session.gap("this is another database than the one that the source has read"));
+    }
+    Ok(origin)
+}
+
+async fn find(session: &Session<'_>) -> Result<Option<Slot>, Error> {
+    let query = format!(
+        "SELECT json_build_object('confirmed', confirmed_flush_lsn - '0/0', 'is_lost', (wal_status = 'lost') IS TRUE)
+         FROM pg_replication_slots WHERE slot_name = '{}'",
+        session.slot()
+    );
+    Ok(session.database.query(&query).await?.pop())
+}
+
+/// Returns the LSN at which the slot starts. It keeps a slot that an interrupted run has created.
+pub(super) async fn create(session: &Session<'_>) -> Result<u64, Error> {
+    let name = session.slot();
+    session.context.set_activity("creating the replication slot, which waits for the database's open transactions");
+    drop_all_but(session, &name).await?;
+    release(session, &name).await?;
+    match find(session).await?.and_then(|slot| slot.confirmed) {
+        Some(confirmed) => Ok(confirmed),
+        None => {
+            session
+                .database
+                .value(&format!("(pg_create_logical_replication_slot('{name}', 'pgoutput')).lsn - '0/0'"))
+                .await
+        }
+    }
+}
+
+/// Verifies that the slot has all changes from `lsn` on, because PostgreSQL would silently start later, and frees it.
+pub(super) async fn acquire(session: &Session<'_>, lsn: u64) -> Result<(), Error> {
+    let name = session.slot();
+    let problem = match find(session).await? {
+        None => "no longer exists",
+        Some(slot) if slot.is_lost => "was invalidated (see max_slot_wal_keep_size)",
+        Some(slot) if slot.confirmed > Some(lsn) => "is ahead of the source's position",
+        Some(_) if session.current_lsn().await? < lsn => "is in a database that was restored to an earlier state",
+        Some(_) => return release(session, &name).await,
+    };
+    Err(session.gap(&format!("replication slot {name} {problem}")))
+}
+
+/// Ends the connection of an earlier run, whose loss the server may not have noticed.
+async fn release(session: &Session<'_>, name: &str) -> Result<(), Error> {
+    let terminate = format!(
+        "SELECT to_json(pg_terminate_backend(active_pid)) FROM pg_replication_slots WHERE active AND slot_name = {}",
+        escape_literal(name)
+    );
+    for _ in 0..200 {
+        if session.database.query::<bool>(&terminate).await?.is_empty() {
+            return Ok(());
+        }
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+    Err(Error(format!("replication slot {name} is in use; stop its other client")))
+}
+
+pub(super) async fn drop_all_but(session: &Session<'_>, kept: &str) -> Result<(), Error> {
+    let slots = format!(
+        "pg_replication_slots WHERE starts_with(slot_name, '{}_') AND slot_name <> '{kept}'",
+        session.own_name()
+    );
+    for name in session.database.query::<String>(&format!("SELECT to_json(slot_name) FROM {slots}")).await? {
+        release(session, &name).await?;
+    }
+    session.database.execute(&format!("SELECT pg_drop_replication_slot(slot_name) FROM {slots}")).await
+}

@@ -1,0 +1,103 @@
+//! libpq's TLS modes.
+
+use crate::framework::{Context, Error};
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use serde::Deserialize;
+use std::sync::Arc;
+
+#[derive(Clone, Copy, PartialEq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum SslMode {
+    Disable,
+    Prefer,
+    Require,
+    VerifyCa,
+    VerifyFull,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct TlsSettings {
+    pub(crate) ssl_mode: SslMode,
+    ssl_root_cert: Option<String>,
+    ssl_cert: Option<String>,
+    ssl_key: Option<String>,
+}
+
+impl TlsSettings {
+    pub(crate) fn validate(&self) -> Result<(), Error> {
+        if self.ssl_cert.is_some() != self.ssl_key.is_some() {
+            return Err(Error::new("a client certificate needs both sslCert and sslKey"));
+        }
+        if self.ssl_mode == SslMode::VerifyCa && self.ssl_root_cert.is_none() {
+            return Err(Error::new("sslMode verify-ca needs sslRootCert; use verify-full with a public CA"));
+        }
+        Ok(())
+    }
+
+    pub(crate) fn config(&self, context: &dyn Context) -> Result<Arc<ClientConfig>, Error> {
+        let identity = self.ssl_cert.as_deref().zip(self.ssl_key.as_deref());
+        let mut config = context.tls(self.ssl_root_cert.as_deref(), identity)?;
+        if self.ssl_mode != SslMode::VerifyFull {
+            let roots = self.ssl_root_cert.as_ref().map(|pem| {
+                let mut roots = RootCertStore::empty();
+                roots.add_parsable_certificates(CertificateDer::pem_slice_iter(pem.as_bytes()).map_while(Result::ok));
+                roots
+            });
+            let algorithms = config.crypto_provider().signature_verification_algorithms;
+            Arc::make_mut(&mut config).dangerous().set_certificate_verifier(Arc::new(AnyHost { roots, algorithms }));
+        }
+        Ok(config)
+    }
+}
+
+/// Ignores the host's name, and verifies the chain only if there are roots.
+#[derive(Debug)]
+struct AnyHost {
+    roots: Option<RootCertStore>,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl ServerCertVerifier for AnyHost {
+    fn verify_server_cert(
+        &self,
+        certificate: &CertificateDer<'_>,
+        chain: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        if let Some(roots) = &self.roots {
+            let parsed = ParsedCertificate::try_from(certificate)?;
+            rustls::client::verify_server_cert_signed_by_trust_anchor(&parsed, roots, chain, now, self.algorithms.all)?;
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls12_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signature: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls13_signature(message, certificate, signature, &self.algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}

@@ -1,0 +1,4 @@
+//! Topics as Iceberg tables, and SQL queries on them.
+
+pub mod sql;
+pub mod tables;

@@ -1,0 +1,222 @@
+//! Translates what PostgreSQL's clients write, and DataFusion lacks, into what it has.
+
+use crate::sql::error::{failed, read_only};
+use crate::sql::functions::quote_ident;
+use crate::sql::names;
+use crate::sql::syntax::{self, built_in, expression, string};
+use base::NamespaceName;
+use datafusion::error::Result;
+use datafusion::sql::sqlparser::ast::{
+    BinaryOperator, DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, JoinOperator,
+    Query, SelectItem, SetExpr, ShowStatementFilter, ShowStatementFilterPosition, ShowStatementOptions, Statement,
+    TableFactor,
+};
+use postgres_wire::{FIXED_SETTINGS, sql_state};
+use std::collections::BTreeMap;
+
+const NULL: &str = "CAST(NULL AS TEXT)";
+/// Catalogs of objects that do not exist here. Tools query them in ways that DataFusion cannot plan.
+const EMPTY_CATALOGS: &str = "pg_attrdef pg_collation pg_constraint pg_enum pg_extension pg_index pg_inherits pg_policy pg_proc \
+    pg_publication pg_rewrite pg_statistic_ext pg_trigger";
+
+pub(crate) struct Dialect<'a> {
+    pub namespace: &'a NamespaceName,
+    pub role: &'a str,
+    /// `None` over HTTP.
+    pub settings: Option<&'a BTreeMap<String, String>>,
+}
+
+impl Dialect<'_> {
+    /// Returns a query, or an EXPLAIN or DESCRIBE.
+    pub(crate) fn translate(&self, text: &str) -> Result<Statement> {
+        let mut statement = match syntax::statement(text)? {
+            Statement::Query(mut query) => {
+                names::assign(&mut query, self.settings.is_some());
+                Statement::Query(query)
+            }
+            Statement::ShowTables { show_options, .. } => Statement::Query(show_tables(&show_options)?),
+            Statement::ShowVariable { variable } => {
+                let words: Vec<_> = variable.iter().map(|word| word.value.to_lowercase()).collect();
+                let name = words.join("_").replace("time_zone", "timezone").replace("isolation_level", "isolation");
+                Statement::Query(select(&[(name.clone(), self.setting(&name)?)], "SELECT 1")?)
+            }
+            statement => statement,
+        };
+        match &statement {
+            Statement::Query(_) | Statement::ExplainTable { .. } => (),
+            Statement::Explain { statement, .. } if matches!(**statement, Statement::Query(_)) => (),
+            _ => return Err(read_only()),
+        }
+        let mut on_query = |query: &mut Query| {
+            names::assign_recursive(query);
+            replace_if_empty(query)
+        };
+        syntax::rewrite(&mut statement, &mut on_query, &mut |expr| self.replacement(expr))?;
+        Ok(statement)
+    }
+
+    fn setting(&self, name: &str) -> Result<Expr> {
+        let fixed = FIXED_SETTINGS.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
+        match (name, fixed, self.settings.and_then(|settings| settings.get(name))) {
+            ("search_path", ..) => Ok(string(quote_ident(self.namespace.local()))),
+            (_, Some((_, value)), _) => Ok(string(*value)),
+            (_, _, Some(value)) => Ok(string(value)),
+            ("statement_timeout", ..) => Ok(string("0")),
+            ("application_name", ..) => Ok(string("")),
+            _ => Err(failed(sql_state::INVALID_PARAMETER_VALUE, format!("there is no setting \"{name}\""))),
+        }
+    }
+
+    fn replacement(&self, expr: &mut Expr) -> Result<Option<Expr>> {
+        Ok(Some(match expr {
+            Expr::Function(function) => return self.function(function),
+            Expr::Identifier(name) if syntax::folded(name) == "current_schema" => string(self.namespace.local()),
+            Expr::Collate { expr, .. } | Expr::Cast { expr, data_type: DataType::JSON | DataType::JSONB, .. } => {
+                Expr::clone(expr)
+            }
+            Expr::Cast { data_type, .. } => {
+                *data_type = match &*data_type {
+                    DataType::Float(_) => DataType::DoublePrecision,
+                    DataType::Regclass | DataType::Uuid | DataType::CharacterVarying(_) => DataType::Text,
+                    DataType::Custom(name, _) => match built_in(name).as_str() {
+                        "oid" | "int2" | "int4" | "int8" => DataType::BigInt(None),
+                        "text" | "name" | "char" | "regclass" | "regtype" | "regnamespace" => DataType::Text,
+                        _ => return Ok(None),
+                    },
+                    _ => return Ok(None),
+                };
+                return Ok(None);
+            }
+            Expr::BinaryOp { left, op, right } => {
+                let template = match op {
+                    BinaryOperator::Arrow => "json_extract_path($1, $2)",
+                    BinaryOperator::LongArrow => "json_extract_path_text($1, $2)",
+                    BinaryOperator::Custom(name) if name == "->-" => "json_extract_path($1, -$2)",
+                    BinaryOperator::Custom(name) if name == "->>-" => "json_extract_path_text($1, -$2)",
+                    BinaryOperator::PGCustomBinaryOperator(name) if *name == ["pg_catalog", "~"] => "$1 ~ $2",
+                    _ => return Ok(None),
+                };
+                expression(template, &[Expr::clone(left), Expr::clone(right)])?
+            }
+            // DataFusion would take the pattern as a regular expression.
+            Expr::SimilarTo { .. } => {
+                return Err(failed(sql_state::FEATURE_NOT_SUPPORTED, "SIMILAR TO is not supported; use LIKE or ~"));
+            }
+            // Grafana splits the search path with set-returning functions. It has one element here.
+            Expr::InSubquery { expr, subquery, negated: false }
+                if ["'\"$user\"'", "array_lower("].iter().all(|part| subquery.to_string().contains(part)) =>
+            {
+                expression("$1 = $2", &[Expr::clone(expr), self.setting("search_path")?])?
+            }
+            _ => return Ok(None),
+        }))
+    }
+
+    fn function(&self, function: &mut Function) -> Result<Option<Expr>> {
+        let name = built_in(&function.name);
+        function.name = vec![Ident::new(&name)].into();
+        let arguments = || match &function.args {
+            FunctionArguments::List(list) => list.args.iter().filter_map(positional).collect(),
+            _ => Vec::new(),
+        };
+        Ok(Some(match name.as_str() {
+            "version" => string(format!("PostgreSQL {} (Meridian {})", FIXED_SETTINGS[0].1, env!("CARGO_PKG_VERSION"))),
+            "current_database" | "current_catalog" | "pg_get_userbyid" => string(self.namespace.tenant().as_str()),
+            "current_schema" => string(self.namespace.local()),
+            "current_schemas" => expression("ARRAY[$1]", &[string(self.namespace.local())])?,
+            "current_user" | "session_user" | "user" => string(self.role),
+            "current_setting" => self.setting(
+                arguments().first().map(Expr::to_string).unwrap_or_default().to_lowercase().trim_matches('\''),
+            )?,
+            "parse_ident" => expression("string_to_array(identifier_lines($1), chr(10))", &arguments())?,
+            "to_char" if arguments().get(1).is_some_and(is_postgres_time_format) => {
+                let reason = "to_char takes a strftime format, such as '%Y-%m-%d %H:%M:%S'";
+                return Err(failed(sql_state::FEATURE_NOT_SUPPORTED, reason));
+            }
+            // See `system::listing`.
+            "pg_table_is_visible" => expression("$1 % 2 = 1", &arguments())?,
+            "pg_get_expr" | "obj_description" | "col_description" | "pg_size_pretty" | "to_regtype" => {
+                expression(NULL, &[])?
+            }
+            // The storage options in psql's \d+.
+            "array_to_string" if function.to_string().contains("c.reloptions") => string(""),
+            _ => return Ok(None),
+        }))
+    }
+}
+
+/// DataFusion would return such a format itself. It has two named formats for durations.
+fn is_postgres_time_format(format: &Expr) -> bool {
+    let Expr::Value(value) = format else { return false };
+    value.clone().into_string().is_some_and(|text| !text.contains('%') && text != "pretty" && text != "ISO8601")
+}
+
+fn positional(argument: &FunctionArg) -> Option<Expr> {
+    if let FunctionArg::Unnamed(FunctionArgExpr::Expr(expr)) = argument { Some(expr.clone()) } else { None }
+}
+
+/// The query `text`, with other columns.
+fn select(columns: &[(String, Expr)], text: &str) -> Result<Box<Query>> {
+    let mut query = syntax::query(text, &[])?;
+    if let Some(select) = names::first_select(&mut query.body) {
+        let item = |(name, expr)| SelectItem::ExprWithAlias { expr, alias: Ident::with_quote('"', name) };
+        select.projection = columns.iter().cloned().map(item).collect();
+    }
+    Ok(query)
+}
+
+fn show_tables(options: &ShowStatementOptions) -> Result<Box<Query>> {
+    use ShowStatementFilterPosition::{Infix, Suffix};
+    let pattern = match &options.filter_position {
+        None => "%",
+        Some(Infix(ShowStatementFilter::Like(pattern)) | Suffix(ShowStatementFilter::Like(pattern))) => pattern,
+        Some(_) => {
+            return Err(failed(sql_state::SYNTAX_ERROR, "use SHOW TABLES [FROM tenant.namespace] [LIKE 'pattern']"));
+        }
+    };
+    let parent = options.show_in.as_ref().and_then(|clause| clause.parent_name.as_ref()).map(syntax::parts);
+    let template = "SELECT table_catalog, table_schema, table_name FROM information_schema.tables WHERE table_name LIKE $1 \
+        AND $2 IN ('', table_catalog, table_schema, table_catalog || '/' || table_schema) ORDER BY 1, 2, 3";
+    syntax::query(template, &[string(pattern), string(parent.unwrap_or_default().join("/"))])
+}
+
+fn replace_if_empty(query: &mut Query) -> Result<()> {
+    if !is_empty(&query.body) {
+        return Ok(());
+    }
+    let mut columns = Vec::new();
+    for item in names::first_select(&mut query.body).iter().flat_map(|select| &select.projection) {
+        let name = match item {
+            SelectItem::ExprWithAlias { alias, .. } => syntax::folded(alias),
+            SelectItem::UnnamedExpr(expr) => names::default_name(expr),
+            other => other.to_string(),
+        };
+        if item.to_string().to_lowercase().starts_with("count(") {
+            // It has a row, so the catalog is reported as unsupported instead.
+            return Ok(());
+        }
+        columns.push((name, expression(NULL, &[])?));
+    }
+    *query = *select(&columns, "SELECT 1 WHERE false")?;
+    Ok(())
+}
+
+/// Whether every row would need a row of an empty catalog.
+fn is_empty(body: &SetExpr) -> bool {
+    let is_empty_catalog = |factor: &TableFactor| match factor {
+        TableFactor::Table { name, .. } => EMPTY_CATALOGS.split(' ').any(|catalog| catalog == built_in(name)),
+        TableFactor::Derived { subquery, .. } => is_empty(&subquery.body),
+        _ => false,
+    };
+    match body {
+        SetExpr::SetOperation { left, right, .. } => is_empty(right) && is_empty(left),
+        SetExpr::Select(select) => select.from.iter().any(|from| {
+            let mut inner = from
+                .joins
+                .iter()
+                .filter(|join| matches!(join.join_operator, JoinOperator::Join(_) | JoinOperator::Inner(_)));
+            is_empty_catalog(&from.relation) || inner.any(|join| is_empty_catalog(&join.relation))
+        }),
+        _ => false,
+    }
+}

@@ -1,0 +1,99 @@
+//! PostgreSQL's functions for JSON and for identifiers.
+
+use crate::sql::syntax;
+use crate::sql::types::Type;
+use datafusion::arrow::array::{Array, AsArray, StringArray};
+use datafusion::arrow::compute::cast;
+use datafusion::arrow::datatypes::DataType;
+use datafusion::common::plan_err;
+use datafusion::error::Result;
+use datafusion::logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility};
+use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
+use datafusion::sql::sqlparser::keywords::{
+    Keyword, RESERVED_FOR_COLUMN_ALIAS, RESERVED_FOR_IDENTIFIER, RESERVED_FOR_TABLE_ALIAS,
+};
+use datafusion::sql::sqlparser::parser::Parser;
+use datafusion::sql::sqlparser::tokenizer::Token;
+use serde_json::value::RawValue;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Takes the first argument and the others.
+type Body = fn(&str, &[&str]) -> Option<String>;
+
+const FUNCTIONS: [(&str, Body); 5] = [
+    ("json_extract_path", |json, path| extract(json, path).map(str::to_owned)),
+    ("json_extract_path_text", |json, path| {
+        let found = extract(json, path)?;
+        if found.starts_with(['"', 'n']) { serde_json::from_str(found).ok()? } else { Some(found.to_owned()) }
+    }),
+    ("quote_ident", |name, _| Some(quote_ident(name))),
+    ("identifier_lines", |name, _| {
+        let name = Parser::new(&PostgreSqlDialect {}).try_with_sql(name).ok()?.parse_object_name(false).ok()?;
+        Some(syntax::parts(&name).join("\n"))
+    }),
+    ("format_type", |oid, _| Some(Type::from_oid(oid.parse().ok()?)?.name().to_owned())),
+];
+
+pub(crate) fn all() -> impl Iterator<Item = ScalarUDF> {
+    (0..FUNCTIONS.len())
+        .map(|index| TextFunction { index, signature: Signature::variadic_any(Volatility::Immutable) }.into())
+}
+
+/// `None` also for a message that is not JSON, which must not fail the queries of its topic.
+fn extract<'a>(json: &'a str, path: &[&str]) -> Option<&'a str> {
+    path.iter().try_fold(json.trim_start_matches('\u{feff}').trim_start(), |json, step| {
+        if !json.starts_with('[') {
+            return serde_json::from_str::<BTreeMap<String, &RawValue>>(json).ok()?.remove(*step).map(RawValue::get);
+        }
+        let (items, index): (Vec<&RawValue>, isize) = (serde_json::from_str(json).ok()?, step.parse().ok()?);
+        items.get(if index < 0 { items.len() } else { 0 }.checked_add_signed(index)?).copied().map(RawValue::get)
+    })
+}
+
+pub(crate) fn quote_ident(name: &str) -> String {
+    let reserved =
+        [RESERVED_FOR_COLUMN_ALIAS, RESERVED_FOR_TABLE_ALIAS, RESERVED_FOR_IDENTIFIER, &[Keyword::USER, Keyword::CASE]];
+    let is_reserved =
+        matches!(Token::make_word(name, None), Token::Word(word) if reserved.concat().contains(&word.keyword));
+    let is_letter = |c: char| c.is_ascii_lowercase() || c == '_';
+    let is_plain = name.starts_with(is_letter) && name.chars().all(|c| is_letter(c) || c.is_ascii_digit());
+    if is_plain && !is_reserved { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
+}
+
+/// Takes its arguments as text, and returns null if one is null or is not UTF-8.
+#[derive(Debug, PartialEq, Eq, Hash)]
+struct TextFunction {
+    index: usize,
+    signature: Signature,
+}
+
+impl ScalarUDFImpl for TextFunction {
+    fn name(&self) -> &str {
+        FUNCTIONS[self.index].0
+    }
+
+    fn signature(&self) -> &Signature {
+        &self.signature
+    }
+
+    fn return_type(&self, arguments: &[DataType]) -> Result<DataType> {
+        if arguments.iter().any(DataType::is_nested) {
+            return plan_err!("{} takes text or bytes; read a struct or map as column['name']", self.name());
+        }
+        Ok(DataType::Utf8)
+    }
+
+    fn invoke_with_args(&self, call: ScalarFunctionArgs) -> Result<ColumnarValue> {
+        let columns =
+            call.args.iter().map(|argument| Ok(cast(&argument.to_array(call.number_rows)?, &DataType::Utf8)?));
+        let columns = columns.collect::<Result<Vec<_>>>()?;
+        let result = (0..call.number_rows).map(|row| {
+            let values =
+                columns.iter().map(|column| column.is_valid(row).then(|| column.as_string::<i32>().value(row)));
+            let values = values.collect::<Option<Vec<_>>>()?;
+            FUNCTIONS[self.index].1(values.first()?, &values[1..])
+        });
+        Ok(ColumnarValue::Array(Arc::new(result.collect::<StringArray>())))
+    }
+}

@@ -1,0 +1,99 @@
+//! Encodes a result for its client, up to the limits on its size.
+
+mod json;
+mod postgres;
+
+use crate::sql::error::failed;
+use crate::sql::names;
+use crate::sql::request::Request;
+use crate::sql::types::Type;
+use datafusion::arrow::array::{ArrayRef, RecordBatch};
+use datafusion::arrow::compute::{CastOptions, cast_with_options};
+use datafusion::arrow::datatypes::Schema;
+use datafusion::error::Result;
+use postgres_wire::backend::{self, Column};
+use postgres_wire::{is_binary, sql_state};
+use serde_json::{Value, json};
+use std::time::Duration;
+
+const RESULT_BYTES_MAX: usize = 64 << 20;
+const COLUMNS_MAX: usize = i16::MAX as usize;
+/// The size is checked after this many.
+const ROWS_PER_STEP: usize = 256;
+
+pub(crate) struct Output<'a> {
+    request: &'a Request,
+    types: Vec<Type>,
+    body: Vec<u8>,
+    rows: usize,
+    pub is_truncated: bool,
+}
+
+impl<'a> Output<'a> {
+    pub(crate) fn new(request: &'a Request, schema: &Schema, parameter_types: &[u32]) -> Result<Self> {
+        let types: Vec<_> = schema.fields().iter().map(|field| Type::of(field.data_type())).collect();
+        if types.len() > COLUMNS_MAX {
+            return Err(failed(
+                sql_state::LIMIT_EXCEEDED,
+                format!("a result has at most {COLUMNS_MAX} columns; select fewer"),
+            ));
+        }
+        let columns = schema.fields().iter().map(|field| names::visible(field.name())).zip(types.clone());
+        let mut body = Vec::new();
+        if let Some(binding) = &request.postgres {
+            let columns = columns.enumerate().map(|(index, (name, kind))| Column {
+                name,
+                type_oid: kind as u32,
+                bytes: kind.bytes(),
+                is_binary: is_binary(&binding.result_formats, index),
+            });
+            backend::parameter_description(&mut body, parameter_types);
+            backend::row_description(&mut body, &columns.collect::<Vec<_>>());
+        } else {
+            let columns: Value = columns.map(|(name, kind)| json!({"name": name, "type": kind.name()})).collect();
+            body.extend(format!(r#"{{"columns":{columns},"rows":["#).bytes());
+        }
+        Ok(Self { request, types, body, rows: 0, is_truncated: false })
+    }
+
+    pub(crate) fn push(&mut self, batch: &RecordBatch) -> Result<()> {
+        let wanted = batch.num_rows().min(self.request.max_rows.unwrap_or(usize::MAX) - self.rows);
+        self.is_truncated = wanted < batch.num_rows();
+        for start in (0..wanted).step_by(ROWS_PER_STEP) {
+            let rows = ROWS_PER_STEP.min(wanted - start);
+            let columns =
+                batch.columns().iter().zip(&self.types).map(|(array, kind)| canonical(array.slice(start, rows), *kind));
+            let columns = columns.collect::<Result<Vec<_>>>()?;
+            match &self.request.postgres {
+                Some(binding) => {
+                    postgres::write_rows(&columns, &self.types, &binding.result_formats, rows, &mut self.body)?
+                }
+                None => json::write_rows(&columns, rows, &mut self.body)?,
+            }
+            self.rows += rows;
+            if self.body.len() > RESULT_BYTES_MAX {
+                let reason = format!(
+                    "the result has more than {} MiB; add a LIMIT, or select fewer columns",
+                    RESULT_BYTES_MAX >> 20
+                );
+                return Err(failed(sql_state::LIMIT_EXCEEDED, reason));
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn finish(mut self, elapsed: Duration) -> Vec<u8> {
+        if self.request.postgres.is_none() {
+            self.body.pop_if(|last| *last == b',');
+            self.body.extend(
+                format!(r#"],"truncated":{},"elapsedMs":{}}}"#, self.is_truncated, elapsed.as_millis()).bytes(),
+            );
+        }
+        self.body
+    }
+}
+
+fn canonical(array: ArrayRef, kind: Type) -> Result<ArrayRef> {
+    let options = CastOptions { safe: false, ..CastOptions::default() };
+    Ok(if kind == Type::Json { array } else { cast_with_options(&array, &kind.canonical(), &options)? })
+}

@@ -1,0 +1,84 @@
+//! Values in PostgreSQL's text and binary formats. Each array has its [`Type::canonical`] type.
+
+use super::json;
+use crate::sql::numeric;
+use crate::sql::types::{EPOCH_DAYS, EPOCH_MICROS, Type, hex};
+use datafusion::arrow::array::{Array, ArrayRef, AsArray};
+use datafusion::arrow::datatypes::{
+    Date32Type, Float32Type, Float64Type, Int16Type, Int32Type, Int64Type, IntervalMonthDayNano,
+    IntervalMonthDayNanoType, Time64MicrosecondType, TimestampMicrosecondType,
+};
+use datafusion::error::Result;
+use postgres_wire::{backend, is_binary};
+
+pub(super) fn write_rows(
+    columns: &[ArrayRef],
+    types: &[Type],
+    formats: &[u16],
+    rows: usize,
+    out: &mut Vec<u8>,
+) -> Result<()> {
+    for row in 0..rows {
+        let mut body = (columns.len() as u16).to_be_bytes().to_vec();
+        for (index, (array, kind)) in columns.iter().zip(types).enumerate() {
+            if array.is_null(row) {
+                body.extend((-1i32).to_be_bytes());
+                continue;
+            }
+            let value =
+                if is_binary(formats, index) { binary(array, *kind, row)? } else { text(array, *kind, row)?.into() };
+            body.extend((value.len() as u32).to_be_bytes());
+            body.extend(value);
+        }
+        backend::message(out, b'D', &body);
+    }
+    Ok(())
+}
+
+fn text(array: &dyn Array, kind: Type, row: usize) -> Result<String> {
+    Ok(match kind {
+        Type::Bool => if array.as_boolean().value(row) { "t" } else { "f" }.to_owned(),
+        Type::Bytea => format!("\\x{}", hex(array.as_binary::<i32>().value(row))),
+        Type::Float4 | Type::Float8 => json::text(array, row)?.trim_end_matches(".0").to_owned(),
+        Type::Timestamp | Type::Timestamptz => json::text(array, row)?.replace('T', " ").replace('Z', "+00"),
+        Type::Interval => interval(array.as_primitive::<IntervalMonthDayNanoType>().value(row)),
+        Type::Json => json::value(array, row)?.to_string(),
+        _ => json::text(array, row)?,
+    })
+}
+
+fn interval(IntervalMonthDayNano { months, days, nanoseconds }: IntervalMonthDayNano) -> String {
+    let units = [(months, "mons"), (days, "days")]
+        .map(|(count, unit)| if count == 0 { String::new() } else { format!("{count} {unit} ") });
+    let (sign, micros) = (if nanoseconds < 0 { "-" } else { "" }, nanoseconds.unsigned_abs() / 1000);
+    let (seconds, fraction) = (micros / 1_000_000, format!(".{:06}", micros % 1_000_000));
+    let fraction = fraction.trim_end_matches(['0', '.']);
+    format!("{}{sign}{:02}:{:02}:{:02}{fraction}", units.concat(), seconds / 3600, seconds / 60 % 60, seconds % 60)
+}
+
+fn binary(array: &dyn Array, kind: Type, row: usize) -> Result<Vec<u8>> {
+    Ok(match kind {
+        Type::Bool => vec![array.as_boolean().value(row).into()],
+        Type::Bytea => array.as_binary::<i32>().value(row).into(),
+        Type::Int2 => array.as_primitive::<Int16Type>().value(row).to_be_bytes().into(),
+        Type::Int4 => array.as_primitive::<Int32Type>().value(row).to_be_bytes().into(),
+        Type::Int8 => array.as_primitive::<Int64Type>().value(row).to_be_bytes().into(),
+        Type::Float4 => array.as_primitive::<Float32Type>().value(row).to_be_bytes().into(),
+        Type::Float8 => array.as_primitive::<Float64Type>().value(row).to_be_bytes().into(),
+        Type::Date => array.as_primitive::<Date32Type>().value(row).saturating_sub(EPOCH_DAYS).to_be_bytes().into(),
+        Type::Time => array.as_primitive::<Time64MicrosecondType>().value(row).to_be_bytes().into(),
+        Type::Timestamp | Type::Timestamptz => array
+            .as_primitive::<TimestampMicrosecondType>()
+            .value(row)
+            .saturating_sub(EPOCH_MICROS)
+            .to_be_bytes()
+            .into(),
+        Type::Interval => {
+            let value = array.as_primitive::<IntervalMonthDayNanoType>().value(row);
+            [&(value.nanoseconds / 1000).to_be_bytes()[..], &value.days.to_be_bytes(), &value.months.to_be_bytes()]
+                .concat()
+        }
+        Type::Numeric => numeric::encode(&text(array, kind, row)?),
+        Type::Text | Type::Varchar | Type::Json | Type::Uuid => text(array, kind, row)?.into(),
+    })
+}

@@ -1,0 +1,145 @@
+//! Plans the scan of a topic: which row groups and which parts of the log can have matching rows.
+
+mod execution;
+
+use crate::sql::latest::Changes;
+use crate::sql::log::LogRange;
+use crate::sql::pruning::{Ranges, UNBOUNDED};
+use crate::sql::topic::Topic;
+use crate::tables::{Bounds, KEY, PARTITION, Snapshot};
+use async_trait::async_trait;
+use datafusion::arrow::datatypes::{Field, Fields, Schema, SchemaRef};
+use datafusion::arrow::temporal_conversions::timestamp_us_to_datetime;
+use datafusion::catalog::{Session, TableProvider};
+use datafusion::datasource::source::DataSourceExec;
+use datafusion::error::Result;
+use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableType};
+use datafusion::physical_plan::ExecutionPlan;
+use execution::{Part, Scan, SharedScan, query_type};
+use futures_util::future::try_join_all;
+use std::sync::Arc;
+
+const CONCURRENT_FILES: usize = 32;
+const EXPLAINED_PARTITIONS_MAX: usize = 8;
+
+#[derive(Debug)]
+pub(crate) struct TopicProvider(pub Arc<Topic>);
+
+#[async_trait]
+impl TableProvider for TopicProvider {
+    /// Without field IDs, which DataFusion would compare between the inputs of a union.
+    fn schema(&self) -> SchemaRef {
+        let fields = self.0.schema.fields().iter().map(|field| Field::new(field.name(), query_type(field), true));
+        Arc::new(Schema::new(fields.collect::<Fields>()))
+    }
+
+    fn table_type(&self) -> TableType {
+        TableType::Base
+    }
+
+    fn supports_filters_pushdown(&self, filters: &[&Expr]) -> Result<Vec<TableProviderFilterPushDown>> {
+        Ok(vec![TableProviderFilterPushDown::Inexact; filters.len()])
+    }
+
+    async fn scan(
+        &self,
+        session: &dyn Session,
+        projection: Option<&Vec<usize>>,
+        filters: &[Expr],
+        limit: Option<usize>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let topic = &self.0;
+        let mut columns = projection.cloned().unwrap_or_else(|| (0..topic.schema.fields().len()).collect());
+        let names: Vec<_> = columns.iter().map(|index| topic.schema.field(*index).name().as_str()).collect();
+        let mut scan = Scan {
+            topic: Arc::clone(topic),
+            output: self.schema().project(&columns)?.into(),
+            input: topic.schema.project(&columns)?.into(),
+            parts: Vec::new(),
+            changes: Changes::default(),
+            limit: limit.filter(|_| filters.is_empty()),
+            threads: session.config().target_partitions(),
+            file_rows: 0,
+            explanation: vec![format!("topic={}", topic.name), format!("columns=[{}]", names.join(", "))],
+        };
+        scan.explanation.extend(scan.limit.map(|limit| format!("limit={limit}")));
+        // The log comes first, before retention removes what the table commits meanwhile.
+        Box::pin(add_log(&mut scan, filters)).await?;
+        if !scan.changes.is_empty() {
+            columns.extend([topic.schema.index_of(PARTITION)?, topic.schema.index_of(KEY)?]);
+            scan.input = topic.schema.project(&columns)?.into();
+        }
+        if let Some(snapshot) = topic.snapshot() {
+            add_files(&mut scan, snapshot, filters).await?;
+        }
+        Ok(DataSourceExec::from_data_source(SharedScan(Arc::new(scan))))
+    }
+}
+
+async fn add_log(scan: &mut Scan, filters: &[Expr]) -> Result<()> {
+    let (topic, mut explained) = (&scan.topic, Vec::new());
+    for partition in &topic.partitions {
+        let number = partition.partition().unwrap_or(0);
+        let Some(ranges) = Ranges::of_partition(filters, number) else { continue };
+        let range = LogRange { topic: Arc::clone(topic), partition: partition.clone(), number, ranges };
+        if topic.snapshot().is_some_and(|snapshot| snapshot.latest_values) {
+            // A message that does not match still replaces a row that does.
+            let whole = LogRange { ranges: Ranges::ALL, ..range };
+            explained.push(explain(&whole));
+            scan.changes.read(whole).await.map_err(|error| topic.unreadable(error))?;
+        } else {
+            explained.push(explain(&range));
+            scan.parts.push(Part::Log(Box::new(range)));
+        }
+    }
+    if let Some(snapshot) = topic.snapshot() {
+        scan.changes.drop_outdated(snapshot).await.map_err(|error| topic.unreadable(error))?;
+        let rows = scan.changes.rows(&topic.columns, &scan.input).map_err(|error| topic.unreadable(error))?;
+        scan.parts.extend(rows.into_iter().map(Part::Rows));
+    }
+    scan.explanation.push(format!("log_partitions={}/{}", explained.len(), topic.partitions.len()));
+    scan.explanation.extend(explained.into_iter().flatten().take(EXPLAINED_PARTITIONS_MAX));
+    Ok(())
+}
+
+/// `None` if it is read whole.
+fn explain(LogRange { number, ranges, .. }: &LogRange) -> Option<String> {
+    let bound = |name: &str, range: (i64, i64), format: fn(i64) -> Option<String>| {
+        let end = |value| format(value).filter(|_| ![i64::MIN, i64::MAX].contains(&value)).unwrap_or_default();
+        (range != UNBOUNDED).then(|| format!("{name} {}..{}", end(range.0), end(range.1)))
+    };
+    let offsets = bound("offset", ranges.offsets(), |offset| Some(offset.to_string()));
+    let times = bound("time", ranges.times(), |micros| Some(format!("{:?}Z", timestamp_us_to_datetime(micros)?)));
+    offsets.into_iter().chain(times).reduce(|a, b| format!("{a}, {b}")).map(|bounds| format!("log_{number}=[{bounds}]"))
+}
+
+async fn add_files(scan: &mut Scan, snapshot: &Snapshot, filters: &[Expr]) -> Result<()> {
+    let can_match = |bounds: &Bounds| Ranges::matching(filters, |name| bounds.of(name)).is_some();
+    let enough = scan.limit.filter(|_| scan.changes.is_empty()).unwrap_or(usize::MAX);
+    let mut files = Vec::new();
+    for file in &snapshot.files {
+        if scan.file_rows < enough && can_match(&file.bounds) {
+            scan.file_rows += file.rows as usize;
+            files.push(file);
+        }
+    }
+    if scan.input.fields().is_empty() {
+        // The manifests have the count.
+        scan.parts.extend(files.drain(..).map(|file| Part::Count(file.rows as usize)));
+    }
+    // Small parts come last, so that the threads finish together.
+    files.sort_by_key(|file| std::cmp::Reverse(file.rows));
+    let (parts_before, mut row_groups) = (scan.parts.len(), 0);
+    for chunk in files.chunks(CONCURRENT_FILES) {
+        let opening: Vec<_> = chunk.iter().map(|file| snapshot.open(file)).collect();
+        for file in try_join_all(opening).await.map_err(|error| scan.topic.unreadable(error))? {
+            let (groups, file) = (file.row_groups(), Arc::new(file));
+            let matching = (0..groups.len()).filter(|index| can_match(&groups[*index]));
+            scan.parts.extend(matching.map(|index| Part::RowGroup(Arc::clone(&file), index)));
+            row_groups += groups.len();
+        }
+    }
+    scan.explanation.push(format!("files={}/{}", files.len(), snapshot.files.len()));
+    scan.explanation.push(format!("row_groups={}/{row_groups}", scan.parts.len() - parts_before));
+    Ok(())
+}

@@ -1,0 +1,114 @@
+//! Parses SQL, and builds pieces of syntax trees. A client's text enters a tree only as a node, never as SQL.
+
+use crate::sql::error::failed;
+use datafusion::error::{DataFusionError, Result};
+use datafusion::sql::sqlparser::ast::{Expr, Ident, ObjectName, Query, Statement, Value, VisitMut, VisitorMut};
+use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
+use datafusion::sql::sqlparser::parser::{Parser, ParserError};
+use postgres_wire::sql_state;
+use std::ops::ControlFlow;
+
+type Flow = ControlFlow<DataFusionError>;
+
+fn flow(result: Result<()>) -> Flow {
+    result.map_or_else(ControlFlow::Break, ControlFlow::Continue)
+}
+
+fn parse<T>(text: &str, part: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
+    Parser::new(&PostgreSqlDialect {}).try_with_sql(text).and_then(|mut parser| part(&mut parser)).map_err(|error| {
+        let reason = error.to_string().replacen("sql parser", "syntax", 1);
+        let is_name = ["found: -", "found: /", "found: :", "found: `"].iter().any(|part| reason.contains(part));
+        let hint = if is_name { r#"; write a topic as tenant.namespace."my-topic""# } else { "" };
+        failed(sql_state::SYNTAX_ERROR, reason + hint)
+    })
+}
+
+pub(crate) fn statement(text: &str) -> Result<Statement> {
+    let statements = parse(text.trim_start_matches('\u{feff}'), |parser| parser.parse_statements())?;
+    let [statement] = <[_; 1]>::try_from(statements).map_err(|all| {
+        failed(sql_state::SYNTAX_ERROR, format!("the query has {} statements; send exactly one", all.len()))
+    })?;
+    Ok(statement)
+}
+
+/// Like [`expression`].
+pub(crate) fn query(template: &str, arguments: &[Expr]) -> Result<Box<Query>> {
+    filled(parse(template, |parser| parser.parse_query())?, arguments)
+}
+
+/// `template` refers to its arguments as `$1`, `$2` and so on.
+pub(crate) fn expression(template: &str, arguments: &[Expr]) -> Result<Expr> {
+    filled(parse(template, |parser| parser.parse_expr())?, arguments)
+}
+
+fn filled<T: VisitMut>(mut tree: T, arguments: &[Expr]) -> Result<T> {
+    let missing = || failed(sql_state::SYNTAX_ERROR, "a function has too few arguments");
+    replace_placeholders(&mut tree, &mut |index| arguments.get(index).cloned().map(Some).ok_or_else(missing))?;
+    Ok(tree)
+}
+
+/// `replacement` takes an index from 0, and returns `None` to keep the placeholder.
+pub(crate) fn replace_placeholders(
+    tree: &mut impl VisitMut,
+    replacement: &mut dyn FnMut(usize) -> Result<Option<Expr>>,
+) -> Result<()> {
+    rewrite(tree, &mut |_| Ok(()), &mut |expr| {
+        let Expr::Value(value) = expr else { return Ok(None) };
+        let Value::Placeholder(name) = &value.value else { return Ok(None) };
+        let index = name.strip_prefix('$').and_then(|number| number.parse::<u16>().ok()?.checked_sub(1));
+        replacement(
+            index
+                .ok_or_else(|| failed(sql_state::SYNTAX_ERROR, format!("{name} is not a parameter; use $1 to $65535")))?
+                .into(),
+        )
+    })
+}
+
+/// Calls `on_query` before the parts of each query, and `on_expression` after those of each expression, which it may replace.
+pub(crate) fn rewrite(
+    tree: &mut impl VisitMut,
+    on_query: &mut dyn FnMut(&mut Query) -> Result<()>,
+    on_expression: &mut dyn FnMut(&mut Expr) -> Result<Option<Expr>>,
+) -> Result<()> {
+    tree.visit(&mut Rewriter { on_query, on_expression }).break_value().map_or(Ok(()), Err)
+}
+
+/// The only visitor, because each one compiles a walk of the whole grammar.
+struct Rewriter<'a> {
+    on_query: &'a mut dyn FnMut(&mut Query) -> Result<()>,
+    on_expression: &'a mut dyn FnMut(&mut Expr) -> Result<Option<Expr>>,
+}
+
+impl VisitorMut for Rewriter<'_> {
+    type Break = DataFusionError;
+
+    fn pre_visit_query(&mut self, query: &mut Query) -> Flow {
+        flow((self.on_query)(query))
+    }
+
+    fn post_visit_expr(&mut self, expr: &mut Expr) -> Flow {
+        flow((self.on_expression)(expr).map(|replacement| {
+            if let Some(replacement) = replacement {
+                *expr = replacement;
+            }
+        }))
+    }
+}
+
+pub(crate) fn string(text: impl Into<String>) -> Expr {
+    Expr::value(Value::SingleQuotedString(text.into()))
+}
+
+/// A name without quotes is in lower case.
+pub(crate) fn folded(name: &Ident) -> String {
+    if name.quote_style.is_some() { name.value.clone() } else { name.value.to_ascii_lowercase() }
+}
+
+pub(crate) fn parts(name: &ObjectName) -> Vec<String> {
+    name.0.iter().filter_map(|part| part.as_ident()).map(folded).collect()
+}
+
+/// The name of a function, type or catalog, without `pg_catalog`.
+pub(crate) fn built_in(name: &ObjectName) -> String {
+    parts(name).join(".").trim_start_matches("pg_catalog.").to_owned()
+}

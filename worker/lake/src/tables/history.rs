@@ -1,0 +1,61 @@
+//! Expires snapshots. Every commit writes all of them again, so their number and size are limited as well as their age.
+
+use crate::tables::error::{Result, text};
+use iceberg::spec::{MAIN_BRANCH, TableMetadata, TableMetadataBuilder};
+use serde::Deserialize;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+const SNAPSHOTS_MAX: usize = 200;
+const SUMMARY_BYTES_MAX: usize = 1 << 20;
+const SCHEMAS_MAX: usize = 20;
+
+#[derive(Clone)]
+pub(crate) struct History {
+    pub retention_ms: i64,
+    /// The snapshots of other programs' tags and branches.
+    pinned: BTreeSet<i64>,
+}
+
+impl History {
+    /// The `iceberg` crate does not list a table's references.
+    pub(crate) fn new(metadata_json: &[u8]) -> Result<Self> {
+        #[derive(Deserialize)]
+        struct References {
+            refs: Option<BTreeMap<String, serde_json::Value>>,
+        }
+        let References { refs } = serde_json::from_slice(metadata_json).map_err(text)?;
+        let others = refs.into_iter().flatten().filter(|(name, _)| name != MAIN_BRANCH);
+        Ok(Self { retention_ms: i64::MAX, pinned: others.filter_map(|(_, one)| one["snapshot-id"].as_i64()).collect() })
+    }
+
+    pub(crate) fn expired(&self, metadata: &TableMetadata, now_ms: i64) -> Vec<i64> {
+        let mut snapshots: Vec<_> = metadata.snapshots().collect();
+        snapshots.sort_by_key(|snapshot| Reverse(snapshot.sequence_number()));
+        let (mut bytes, mut schemas, mut replaced_ms) = (0, BTreeSet::new(), now_ms);
+        let kept = snapshots.iter().take(SNAPSHOTS_MAX - 1).take_while(|snapshot| {
+            bytes += snapshot.summary().additional_properties.values().map(String::len).sum::<usize>();
+            schemas.insert(snapshot.schema_id());
+            let age_ms = now_ms.saturating_sub(std::mem::replace(&mut replaced_ms, snapshot.timestamp_ms()));
+            bytes <= SUMMARY_BYTES_MAX && schemas.len() <= SCHEMAS_MAX && age_ms < self.retention_ms
+        });
+        let old = snapshots[kept.count()..].iter().map(|snapshot| snapshot.snapshot_id());
+        old.filter(|id| !self.pinned.contains(id) && Some(*id) != metadata.current_snapshot_id()).collect()
+    }
+
+    /// Starts the next version, without expired snapshots and unused schemas.
+    pub(crate) fn trim(
+        &self,
+        metadata: &TableMetadata,
+        previous_url: String,
+        now_ms: i64,
+    ) -> Result<TableMetadataBuilder> {
+        let used: BTreeSet<_> = metadata.snapshots().filter_map(|snapshot| snapshot.schema_id()).collect();
+        let schemas = metadata.schemas_iter().map(|schema| schema.schema_id());
+        let unused: Vec<_> = schemas
+            .filter(|id| !used.contains(id) && *id < metadata.current_schema_id().saturating_sub(SCHEMAS_MAX as i32))
+            .collect();
+        let builder = metadata.clone().into_builder(Some(previous_url));
+        builder.remove_snapshots(&self.expired(metadata, now_ms)).remove_schemas(&unused).map_err(text)
+    }
+}

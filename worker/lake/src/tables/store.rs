@@ -1,0 +1,226 @@
+//! Where a table's files are, and access to them. Nothing outside the table's directory is read or deleted.
+
+use crate::tables::error::{Result, text};
+use base::TopicName;
+use bytes::Bytes;
+use client::access::Caller;
+use futures_util::future::try_join_all;
+use object::{Bucket, Driver, RetryPolicy, Service, ServiceOptions};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+/// Added to the name of a table, it names its error table.
+pub const ERRORS_SUFFIX: &str = "__errors";
+/// Starts the names of our files. Those of other programs are never deleted.
+pub(crate) const OWN_PREFIX: &str = "meridian-";
+pub(crate) const PARALLEL_REQUESTS: usize = 8;
+const RETRY_TIME: Duration = Duration::from_secs(5);
+
+/// Tables share connections and temporary credentials.
+static BUCKETS: Mutex<BTreeMap<Warehouse, Arc<Bucket>>> = Mutex::new(BTreeMap::new());
+
+/// The directory or bucket of many tables. Credentials come from the environment.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Warehouse {
+    pub url: String,
+    pub endpoint: Option<String>,
+    pub region: Option<String>,
+}
+
+impl Warehouse {
+    /// `place` is a directory or a URL.
+    pub fn new(place: &str, endpoint: Option<String>, region: Option<String>) -> Result<Self> {
+        let (scheme, rest) = place.trim().split_once("://").unwrap_or(("file", place));
+        let url = match scheme.to_ascii_lowercase().as_str() {
+            "file" => format!("file://{}", std::path::absolute(rest).map_err(text)?.display()),
+            scheme => format!("{scheme}://{rest}"),
+        };
+        let warehouse = Self { url: url.trim_end_matches('/').to_owned(), endpoint, region };
+        warehouse.parts()?;
+        Ok(warehouse)
+    }
+
+    pub fn directory(&self) -> Option<&str> {
+        self.url.strip_prefix("file://")
+    }
+
+    /// The driver, the bucket and the prefix.
+    fn parts(&self) -> Result<(Driver, &str, &str)> {
+        let (scheme, rest) = self.url.split_once("://").unwrap_or_default();
+        let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
+        Ok(match (scheme, bucket.split_once('@')) {
+            ("file", _) => (Driver::Directory, rest, ""),
+            ("s3" | "s3a", None) => (Driver::S3, bucket, prefix),
+            ("gs", None) => (Driver::Gcs, bucket, prefix),
+            ("abfss", Some((container, _))) => (Driver::Azure, container, prefix),
+            _ => {
+                return Err(
+                    "use a directory, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or abfss://CONTAINER@HOST/PREFIX".into()
+                );
+            }
+        })
+    }
+
+    fn bucket(&self) -> Result<Arc<Bucket>> {
+        let mut buckets = messaging::lock(&BUCKETS);
+        if let Some(bucket) = buckets.get(self) {
+            return Ok(Arc::clone(bucket));
+        }
+        let ((driver, name, _), caller) = (self.parts()?, Caller::anonymous());
+        let tls =
+            net::http_client::Tls { config: Arc::new(move || caller.tls()), explain: client::stream::explain_tls };
+        let retry = RetryPolicy { duration: RETRY_TIME, report: |_| () };
+        let mut options = ServiceOptions::new(driver, retry, tls, net::http_client::Proxies::from_env(&mut Vec::new()));
+        (options.endpoint, options.region) = (self.endpoint.clone(), self.region.clone());
+        let bucket = Service::new(options, |name| std::env::var(name).ok()).and_then(|service| service.bucket(name));
+        let bucket = Arc::new(bucket.map_err(|error| format!("cannot open {}: {error}", self.url))?);
+        buckets.insert(self.clone(), Arc::clone(&bucket));
+        Ok(bucket)
+    }
+}
+
+/// The directory of one table.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Location {
+    pub warehouse: Warehouse,
+    path: String,
+}
+
+impl Location {
+    /// `id` is new for each table, so a later topic or tenant of the same name has another directory.
+    pub fn new(warehouse: Warehouse, topic: &TopicName, id: &str) -> Self {
+        let plain = |name: &str| -> String {
+            name.chars().take(100).map(|c| if c.is_ascii_alphanumeric() || c == '-' { c } else { '_' }).collect()
+        };
+        let names = [topic.tenant().as_str(), topic.namespace().local(), topic.local()].map(plain);
+        Self { warehouse, path: format!("{}-{}", names.join("/"), plain(id)) }
+    }
+
+    #[must_use]
+    pub fn errors(&self) -> Self {
+        Self { warehouse: self.warehouse.clone(), path: format!("{}{ERRORS_SUFFIX}", self.path) }
+    }
+
+    pub fn url(&self) -> String {
+        format!("{}/{}", self.warehouse.url, self.path)
+    }
+
+    /// Deletes all files of the table and of its error table.
+    pub async fn purge(&self) -> Result<()> {
+        for store in [Store::open(self)?, Store::open(&self.errors())?] {
+            store.delete(&store.list("").await?).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Names are relative to the table's directory.
+#[derive(Clone)]
+pub(crate) struct Store {
+    pub location: Arc<Location>,
+    bucket: Arc<Bucket>,
+    prefix: String,
+}
+
+impl Store {
+    pub(crate) fn open(location: &Location) -> Result<Self> {
+        let prefix = format!("{}/{}/", location.warehouse.parts()?.2, location.path).trim_start_matches('/').to_owned();
+        Ok(Self { location: Arc::new(location.clone()), bucket: location.warehouse.bucket()?, prefix })
+    }
+
+    pub(crate) fn url(&self, name: &str) -> String {
+        format!("{}/{name}", self.location.url())
+    }
+
+    pub(crate) fn new_url(&self, directory: &str, extension: &str) -> String {
+        self.url(&format!("{directory}/{OWN_PREFIX}{}.{extension}", uuid::Uuid::new_v4().simple()))
+    }
+
+    /// Programs spell the scheme in different ways, so only the table's own path is compared.
+    pub(crate) fn name<'a>(&self, url: &'a str) -> Result<&'a str> {
+        let name = url.split_once(&format!("/{}/", self.location.path)).map(|(_, name)| name);
+        name.ok_or_else(|| {
+            format!("another program has added {url:.300}, which is outside the table; remove it from the table")
+        })
+    }
+
+    /// Reads a file that the table refers to.
+    pub(crate) async fn read(&self, url: &str, range: Option<Range<u64>>) -> Result<Bytes> {
+        self.get(self.name(url)?, range)
+            .await?
+            .ok_or_else(|| format!("{url} is missing: it has expired or was deleted"))
+    }
+
+    pub(crate) async fn get(&self, name: &str, range: Option<Range<u64>>) -> Result<Option<Bytes>> {
+        let key = self.key(name)?;
+        let read = match range {
+            Some(range) => Box::pin(self.bucket.get_range(&key, range)).await,
+            None => Box::pin(self.bucket.get(&key)).await,
+        };
+        self.outcome("read", read)
+    }
+
+    pub(crate) async fn exists(&self, name: &str) -> Result<bool> {
+        Ok(self.get(name, Some(0..1)).await?.is_some())
+    }
+
+    pub(crate) async fn put(&self, name: &str, body: Bytes) -> Result<()> {
+        self.outcome("write to", Box::pin(self.bucket.put(&self.key(name)?, body)).await)
+    }
+
+    /// False if the file exists.
+    pub(crate) async fn create(&self, name: &str, body: Bytes) -> Result<bool> {
+        self.outcome("write to", Box::pin(self.bucket.create(&self.key(name)?, body)).await)
+    }
+
+    /// Writes a file with a new name. Unlike with `put`, what a crash leaves in a directory shows in listings.
+    pub(crate) async fn add(&self, url: &str, body: Bytes) -> Result<()> {
+        match self.location.warehouse.directory() {
+            Some(_) => self.create(self.name(url)?, body).await.map(drop),
+            None => self.put(self.name(url)?, body).await,
+        }
+    }
+
+    pub(crate) async fn delete(&self, names: &[String]) -> Result<()> {
+        for names in names.chunks(PARALLEL_REQUESTS) {
+            let keys = names.iter().map(|name| self.key(name)).collect::<Result<Vec<_>>>()?;
+            self.outcome("delete from", try_join_all(keys.iter().map(|key| self.bucket.delete(key))).await)?;
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn list(&self, prefix: &str) -> Result<Vec<String>> {
+        let objects = self.outcome("list", Box::pin(self.bucket.list(&self.key(prefix)?)).await)?;
+        Ok(objects.iter().filter_map(|object| object.key.strip_prefix(&self.prefix)).map(str::to_owned).collect())
+    }
+
+    fn key(&self, name: &str) -> Result<String> {
+        #[cfg(test)]
+        faults::step()?;
+        Ok(format!("{}{name}", self.prefix))
+    }
+
+    fn outcome<T>(&self, verb: &str, result: std::result::Result<T, object::Error>) -> Result<T> {
+        #[cfg(test)]
+        faults::step()?;
+        result.map_err(|error| format!("cannot {verb} {}: {error}", self.location.url()))
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod faults {
+    use std::cell::Cell;
+
+    thread_local! {
+        /// Each request has a step before it is sent, and one after it has taken effect.
+        pub(crate) static STEPS_LEFT: Cell<u64> = const { Cell::new(u64::MAX) };
+    }
+
+    pub(super) fn step() -> Result<(), String> {
+        STEPS_LEFT.set(STEPS_LEFT.get().checked_sub(1).ok_or("injected fault")?);
+        Ok(())
+    }
+}

@@ -1,0 +1,4 @@
+//! Runs users' functions: WebAssembly in this process, Python and Java in restricted child processes.
+
+pub mod process;
+pub mod wasm;
