@@ -1,7 +1,15 @@
 //! Entry data: an opaque head and body with an end-to-end checksum.
 
 use crate::checksum::combine;
+use crate::position::Position;
 use bytes::Bytes;
+
+/// An entry that was read from a log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    pub position: Position,
+    pub data: EntryData,
+}
 
 /// Below this size, rehashing the bytes is faster than combining two checksums.
 const COMBINE_BYTES_MIN: usize = 4096;

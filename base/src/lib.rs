@@ -5,6 +5,7 @@
 //!
 //! **Out of scope**  The Pulsar protocol (`wire`), storage and policies.
 
+mod backoff;
 mod checksum;
 mod effects;
 mod entry;
@@ -18,13 +19,16 @@ mod names;
 mod position;
 mod queue;
 mod rng;
+pub mod seeded;
 mod small_map;
+pub mod storage_stats;
 mod time;
 pub mod timers;
 mod traffic;
 
+pub use backoff::Backoff;
 pub use effects::{Effects, OwnerId, RequestId};
-pub use entry::EntryData;
+pub use entry::{Entry, EntryData};
 pub use error::ErrorClass;
 pub use ids::{Epoch, LEDGER_COUNTER_BITS, LedgerId, NodeId, RegionId, SHARDS_MAX, TxnId};
 pub use interval::IntervalSet;

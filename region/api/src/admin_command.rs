@@ -379,7 +379,7 @@ pub struct BrokerStats {
     pub publish_latency_us_total: u64,
     pub cache: CacheStats,
     /// Under-replicated entries and their repair.
-    pub audit: membership::AuditStats,
+    pub audit: base::storage_stats::AuditStats,
     pub offloader: OffloaderStats,
     pub primaries: PrimaryStats,
     pub balance: BalanceCounts,

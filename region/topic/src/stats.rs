@@ -108,7 +108,7 @@ pub(crate) fn metrics(
         producers: publishing.producers.len() as u64,
         is_publishing_held: publishing.queue.blocked_reason(log, env).is_some(),
         cache_bytes: log.ledger.read_path().cache_bytes(),
-        ledger_work: managed::LedgerActivity::of(&log.ledger),
+        ledger_work: log.ledger.activity(),
         subscriptions,
         ..metrics_with(traffic, env.now, log, links)
     }

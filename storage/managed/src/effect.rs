@@ -1,7 +1,8 @@
 //! Effects and events of a managed ledger.
 
 use crate::{AttachmentError, AttachmentResponse, CursorError, DeleteError, OpenError, ReadError};
-use base::{EntryData, LogRecord, NodeId, Position, RequestId};
+pub use base::Entry;
+use base::{LogRecord, NodeId, Position, RequestId};
 use bytes::Bytes;
 use meta_api::MetaRequest;
 use offload::OffloadRequest;
@@ -89,13 +90,6 @@ pub enum ManagedEvent {
     },
     /// The result of `close`: every pending add and cursor operation has completed. Terminal.
     Closed,
-}
-
-/// One readable entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entry {
-    pub position: Position,
-    pub data: EntryData,
 }
 
 /// Opaque state of the owner that covers the log up to and including `position`.

@@ -71,7 +71,6 @@ pub use effect::{
 };
 pub use error::{AddRejected, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
-pub use machine::internal_stats::LedgerActivity;
 pub use machine::maintenance::{awaits_groups, end_retention};
 pub use machine::offload::{OffloadInput, offload_progress, read_at_time, released_end};
 pub use offloading::{OffloadProgress, OffloadRule};

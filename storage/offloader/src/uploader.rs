@@ -21,6 +21,7 @@ mod verification;
 pub use env::UploaderEffect;
 pub use queue::PART_BYTES;
 
+pub use base::storage_stats::UploaderStats;
 use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use env::{Env, Event, Ids, Outcome, Task};
 use meta_api::MetaResponse;
@@ -37,19 +38,6 @@ const VERIFICATIONS_MAX: usize = 2;
 /// Backoff of a bucket; doubles with each failure.
 const BACKOFF_MIN: Duration = Duration::from_secs(1);
 const BACKOFF_MAX: Duration = Duration::from_secs(30);
-
-/// Totals since the node started, except for `waiting_ledgers`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct UploaderStats {
-    /// Ledgers that are queued, being uploaded or being verified.
-    pub waiting_ledgers: u64,
-    pub uploaded_ledgers: u64,
-    pub uploaded_bytes: u64,
-    pub verified_ledgers: u64,
-    /// Ledgers whose verification found an object missing or changed.
-    pub damaged_ledgers: u64,
-    pub failed_ledgers: u64,
-}
 
 #[derive(Debug)]
 struct Backoff {

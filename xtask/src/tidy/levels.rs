@@ -44,7 +44,8 @@ const LEVELS: &[(Kind, &[&str])] = &[
 ];
 
 /// Dependencies that the levels allow but only tests may have.
-const ONLY_IN_TESTS: [(&str, &[&str]); 3] = [
+const ONLY_IN_TESTS: [(&str, &[&str]); 4] = [
+    ("api", &["ledger", "managed", "membership", "offloader"]),
     ("admin", &["broker", "topic"]),
     ("broker", &["pulsar-protocol", "http-protocol", "kafka"]),
     ("context", &["pulsar-protocol", "http-protocol", "kafka"]),

@@ -5,8 +5,8 @@ use super::{
     TransactionCounts,
 };
 use crate::stats::drops::DropReason;
+use base::storage_stats::{CollectorStats, LedgerActivity, UploaderStats};
 use base::{SubscriptionName, TopicName};
-use managed::LedgerActivity;
 
 /// The per-topic detail of `/metrics`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,8 +70,8 @@ pub struct OffloadMetrics {
 /// A node's work for tiered storage, over all topics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct OffloaderStats {
-    pub uploader: offloader::UploaderStats,
-    pub collector: offloader::CollectorStats,
+    pub uploader: UploaderStats,
+    pub collector: CollectorStats,
 }
 
 /// Compaction runs, the compacted log and the key index.

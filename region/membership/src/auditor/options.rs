@@ -1,5 +1,6 @@
 //! Options and stats of the auditor.
 
+pub use base::storage_stats::AuditStats;
 use ledger::RepairOptions;
 use std::time::Duration;
 
@@ -27,29 +28,4 @@ impl AuditorOptions {
     pub fn new(grace: Duration, bytes_per_s: u64) -> Self {
         Self { grace, bytes_per_s: (bytes_per_s > 0).then_some(bytes_per_s), ..Self::standard() }
     }
-}
-
-/// Auditor metrics. Scan results are 0 on a node that is not the leader.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct AuditStats {
-    /// Ledgers with entries that have, or will have, fewer replicas than their write quorum.
-    pub ledgers: u64,
-    /// Under-replicated entries, excluding the fragment that is still being written.
-    pub entries: u64,
-    /// Entries with fewer replicas than the ack quorum.
-    pub entries_below_ack_quorum: u64,
-    /// Repaired since this process started. The leader counts ledgers; each worker counts the entries and bytes that it copied.
-    pub repaired_ledgers_total: u64,
-    pub repaired_entries_total: u64,
-    pub repaired_bytes_total: u64,
-    pub failed_repairs_total: u64,
-    /// Ledgers that this node's worker is copying, and the rate that they are allowed together.
-    pub repairs_running: u64,
-    pub repair_bytes_per_s_max: u64,
-    /// Ledgers of which live bookies may be missing entries, counted once per bookie.
-    pub ledgers_in_limbo: u64,
-    /// Ledgers closed by a recovery whose bookies have not all been probed yet.
-    pub ledgers_unchecked: u64,
-    /// Ledgers with an entry that a repair found on no bookie.
-    pub ledgers_without_copies: u64,
 }

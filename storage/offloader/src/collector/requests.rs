@@ -1,5 +1,6 @@
 //! What the collector's scans share: the time, requests in flight, effects, alarms and counters.
 
+pub use base::storage_stats::CollectorStats;
 use base::{Effects, LedgerId, Mono, Now, OwnerId, RequestId};
 use meta_api::{Compare, MetaRequest, Write};
 use offload::StoreRequest;
@@ -18,23 +19,6 @@ pub enum CollectorEffect {
     Meta { id: RequestId, request: MetaRequest },
     Store { id: RequestId, request: StoreRequest },
     Alarm { text: String },
-}
-
-/// What this process has collected.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct CollectorStats {
-    /// Locations removed.
-    pub deleted_ledgers_total: u64,
-    pub deleted_uploads_total: u64,
-    /// The parts of those uploads; for an abandoned one, as many as it could have had.
-    pub deleted_objects_total: u64,
-    pub abandoned_uploads_total: u64,
-    /// Failed requests to the store.
-    pub errors_total: u64,
-    /// Uploads that the last scan skipped, because their bucket fails or is slow.
-    pub waiting_uploads: u64,
-    /// This node leads, and deletes no object because the region's ownership is not confirmed.
-    pub is_suspended: bool,
 }
 
 /// The receiver of a metadata response.
