@@ -19,6 +19,16 @@ use tracing_subscriber::EnvFilter;
 
 /// openraft logs ten errors per second for each unresponsive node; `peer` reports such a node once. foyer logs its internals at `info`.
 const DEFAULT_FILTER: &str = "info,openraft=off,foyer=warn";
+/// Components that `RUST_LOG` may name without their crate, with their module paths.
+const COMPONENTS: [(&str, &str); 7] = [
+    ("peer", "net::peer"),
+    ("tls", "net::tls"),
+    ("transport", "net::transport"),
+    ("identity", "net::identity"),
+    ("http_client", "net::http_client"),
+    ("disk", "storage_io::disk"),
+    ("offload_io", "storage_io::tiered"),
+];
 /// How long the exit waits for buffered lines.
 const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -48,7 +58,9 @@ fn begin() -> io::Result<()> {
     term::redirect_errors(line);
     std::panic::set_hook(Box::new(log_panic));
 
-    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(DEFAULT_FILTER));
+    let configured =
+        std::env::var(EnvFilter::DEFAULT_ENV).ok().and_then(|text| EnvFilter::try_new(expand_components(&text)).ok());
+    let filter = configured.unwrap_or_else(|| EnvFilter::new(DEFAULT_FILTER));
     let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| EventWriter(lines));
     // An error means that a subscriber is already installed, which is fine.
     let _ = if io::stderr().is_terminal() {
@@ -58,6 +70,16 @@ fn begin() -> io::Result<()> {
         log.json().flatten_event(true).with_current_span(false).try_init()
     };
     Ok(())
+}
+
+/// Replaces the names of [`COMPONENTS`] in a filter by their module paths.
+fn expand_components(filter: &str) -> String {
+    let expand = |directive: &str| {
+        let (name, rest) = directive.split_at(directive.find([':', '=', '[']).unwrap_or(directive.len()));
+        let path = COMPONENTS.iter().find(|(component, _)| *component == name).map_or(name, |(_, path)| path);
+        format!("{path}{rest}")
+    };
+    filter.split(',').map(expand).collect::<Vec<_>>().join(",")
 }
 
 /// Writes a raw line to the log, once logging has started.
@@ -110,6 +132,12 @@ mod tests {
 
     /// Set in the process that is to panic.
     const CHILD_VARIABLE: &str = "MERIDIAN_TEST_OF_A_PANIC";
+
+    #[test]
+    fn a_filter_may_name_a_component_without_its_crate() {
+        let expanded = super::expand_components("info,peer=debug,disk::writer=off,tls,diskette=warn");
+        assert_eq!(expanded, "info,net::peer=debug,storage_io::disk::writer=off,net::tls,diskette=warn");
+    }
 
     #[test]
     fn a_panic_is_in_the_log_before_the_process_ends_whatever_is_filtered() {

@@ -19,7 +19,7 @@ use crate::peer::peer_state::PeerState;
 use crate::peer::reader::{ActivityTracker, FrameReader, ReadError};
 use crate::peer::send_queue::SendQueue;
 use crate::peer::shared::Shared;
-use base::NodeId;
+use base::{Backoff, NodeId};
 use bytes::Bytes;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -211,8 +211,7 @@ impl Link {
     /// Waits before the next attempt; a peer restart or a new address or hello ends the wait.
     async fn back_off(&mut self) {
         let limits = &self.shared.limits;
-        let pause = limits.backoff_min.saturating_mul(1 << self.failures.min(16)).min(limits.backoff_max);
-        self.failures = self.failures.saturating_add(1);
+        let pause = Backoff::new(limits.backoff_min, limits.backoff_max).record_failure(&mut self.failures);
         tokio::select! {
             () = tokio::time::sleep(pause) => (),
             () = self.state.peer.restarted.notified() => self.failures = 0,

@@ -1,6 +1,6 @@
 //! A request to the admin API about one topic, repeated while the topic is unavailable.
 
-use crate::context::{Backoff, Context, Ids, OPERATION_TIMEOUT, Reply};
+use crate::context::{Context, Ids, OPERATION_TIMEOUT, RETRY, Reply};
 use crate::io::{Effect, Method};
 use base::Mono;
 use serde_json::Value;
@@ -13,7 +13,7 @@ pub(crate) struct Call {
     id: Option<u64>,
     send_at: Mono,
     give_up_at: Mono,
-    backoff: Backoff,
+    failures: u32,
 }
 
 pub(crate) fn segment(text: &str) -> String {
@@ -35,7 +35,7 @@ impl Call {
 
     fn with_path(method: Method, path: String, cx: &Context) -> Self {
         let (send_at, give_up_at) = (cx.now.mono, cx.now.mono + OPERATION_TIMEOUT);
-        Self { method, path, id: None, send_at, give_up_at, backoff: Backoff::default() }
+        Self { method, path, id: None, send_at, give_up_at, failures: 0 }
     }
 
     pub(crate) fn poll(&mut self, ids: &mut Ids, cx: &mut Context) {
@@ -56,7 +56,7 @@ impl Call {
             (_, 200..300) | (Method::Put, 409) | (Method::Delete, 404) => return Some(Ok(body)),
             (_, 404) => ErrorKind::NotFound,
             (_, 307 | 409 | 429 | 500..) if cx.now.mono < self.give_up_at => {
-                self.send_at = self.backoff.next(cx.now);
+                self.send_at = cx.now.mono + RETRY.record_failure(&mut self.failures);
                 return None;
             }
             (_, 307 | 409 | 429 | 500..) => ErrorKind::Unavailable,

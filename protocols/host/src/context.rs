@@ -3,7 +3,7 @@
 use crate::io::{Effect, HostConfig, LOCAL};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::request::ClientRequest;
-use base::{Mono, NodeId, Now};
+use base::{Backoff, Mono, NodeId, Now};
 use bytes::Bytes;
 use service::{ClientId, Error, ErrorKind, Event};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -51,16 +51,8 @@ pub(crate) enum Reply {
     Http(u16, Bytes),
 }
 
-/// The delay before the next attempt.
-#[derive(Debug, Default)]
-pub(crate) struct Backoff(u32);
-
-impl Backoff {
-    pub(crate) fn next(&mut self, now: Now) -> Mono {
-        self.0 = (self.0 + 1).min(8);
-        now.mono + Duration::from_millis(4 << self.0)
-    }
-}
+/// For all requests to brokers and the admin API.
+pub(crate) const RETRY: Backoff = Backoff::from_millis(8, 1_024);
 
 pub(crate) struct Context {
     pub now: Now,

@@ -2,7 +2,7 @@
 //!
 //! **States**  Closed → LookingUp → Located → Opening → Open, and from each back to Closed.
 
-use crate::context::{Backoff, Context, Ids, REQUEST_TIMEOUT, error_of};
+use crate::context::{Context, Ids, REQUEST_TIMEOUT, RETRY, error_of};
 use crate::io::LOCAL;
 use api::event::ClientEvent;
 use api::request::ClientRequest;
@@ -38,13 +38,13 @@ pub(crate) struct Handle {
     was_lost: bool,
     /// The next attempt, or the time-out of this one.
     next_at: Mono,
-    backoff: Backoff,
+    failures: u32,
 }
 
 impl Handle {
     pub(crate) fn new(role: Role, log: String, ids: Ids) -> Self {
-        let (phase, next_at, backoff) = (Phase::Closed, Mono(0), Backoff::default());
-        Self { log, ids, id: 0, session: LOCAL, error: None, role, phase, was_lost: false, next_at, backoff }
+        let (phase, next_at, failures) = (Phase::Closed, Mono(0), 0);
+        Self { log, ids, id: 0, session: LOCAL, error: None, role, phase, was_lost: false, next_at, failures }
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -79,7 +79,7 @@ impl Handle {
                 self.phase = Phase::Located;
             }
             ClientEvent::ProducerReady(_) | ClientEvent::Success { .. } => {
-                (self.phase, self.error, self.backoff) = (Phase::Open, None, Backoff::default());
+                (self.phase, self.error, self.failures) = (Phase::Open, None, 0);
             }
             ClientEvent::Lookup { outcome: Err((code, text)), .. }
             | ClientEvent::Rejected { code, text, .. }
@@ -102,6 +102,7 @@ impl Handle {
             };
             cx.request(self.session, request);
         }
-        (self.phase, self.id, self.was_lost, self.next_at) = (Phase::Closed, 0, true, self.backoff.next(cx.now));
+        (self.phase, self.id, self.was_lost, self.next_at) =
+            (Phase::Closed, 0, true, cx.now.mono + RETRY.record_failure(&mut self.failures));
     }
 }

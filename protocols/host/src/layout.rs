@@ -1,7 +1,7 @@
 //! Finds whether a topic exists and how many partitions it has, creates it if asked to, and notices later changes.
 
 use crate::call::Call;
-use crate::context::{Backoff, Context, Ids, REQUEST_TIMEOUT, Reply, error_of};
+use crate::context::{Context, Ids, REQUEST_TIMEOUT, RETRY, Reply, error_of};
 use crate::io::{LOCAL, Method};
 use api::event::ClientEvent;
 use api::request::ClientRequest;
@@ -28,7 +28,7 @@ pub(crate) struct Layout {
     creation: Option<Call>,
     request: Option<u64>,
     next_at: Mono,
-    backoff: Backoff,
+    failures: u32,
     ids: Ids,
 }
 
@@ -45,7 +45,7 @@ impl Layout {
             creation: None,
             request: None,
             next_at: Mono(0),
-            backoff: Backoff::default(),
+            failures: 0,
             ids: Ids::new(task, Ids::TOPIC),
         }
     }
@@ -94,7 +94,7 @@ impl Layout {
         if self.request.take_if(|own| *own == id).is_none() {
             return Ok(());
         }
-        self.next_at = self.backoff.next(cx.now);
+        self.next_at = cx.now.mono + RETRY.record_failure(&mut self.failures);
         match outcome.map_err(error_of) {
             Ok(count) if self.partitions.is_some_and(|old| count < old || (old == 0 && count > 0)) => {
                 let text = format!("topic {} was deleted, and now has other partitions", self.topic);
@@ -103,7 +103,7 @@ impl Layout {
             Ok(count) => {
                 (self.partitions, self.is_confirmed, self.may_create) = (Some(count), true, false);
                 self.is_kafka = is_kafka;
-                (self.next_at, self.backoff) = (cx.now.mono + REFRESH_INTERVAL, Backoff::default());
+                (self.next_at, self.failures) = (cx.now.mono + REFRESH_INTERVAL, 0);
             }
             Err(error) if error.kind == ErrorKind::NotFound && self.may_create => {
                 self.creation = Some(Call::new(Method::Put, &self.topic, "", cx));

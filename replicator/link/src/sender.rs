@@ -35,7 +35,7 @@ use crate::effect::{LinkEffect, LinkEntry, LinkLag, LinkPhase, LinkStats, ReadFa
 use crate::link_id::frame_link;
 use crate::seeded::SeededBugSlot;
 use crate::{LinkAlarm, LinkOptions, LinkResume, LogView};
-use backoff::Backoff;
+use backoff::RetryTimers;
 use base::{Effects, Mono, Now, OwnerId, Position, RegionId, RequestId, Rng, TopicName, earliest};
 use entry::{EntryFormat, FormatSet};
 pub use health::{LinkHealth, LinkTimes};
@@ -92,7 +92,7 @@ pub struct LinkSender {
     awaited_format: Option<EntryFormat>,
     window: Window,
     reader: Reader,
-    backoff: Backoff,
+    backoff: RetryTimers,
     /// Rewinds since something was last acknowledged.
     rewinds_in_row: u32,
     /// Since when entries with an unknown publish time have been waiting, Unix milliseconds.
@@ -138,7 +138,7 @@ impl LinkSender {
             awaited_format: None,
             window: Window::default(),
             reader: Reader::new(resume.mark_delete),
-            backoff: Backoff::new(rng),
+            backoff: RetryTimers::new(rng),
             rewinds_in_row: 0,
             behind_since_ms: None,
             stats: LinkStats::default(),

@@ -14,7 +14,7 @@ use crate::handshake::Candidate;
 use crate::liveness::CHECK_INTERVAL;
 use crate::shared::{PeerSlot, Shared};
 use crate::tie_break::{Keep, choose};
-use base::Rng;
+use base::{Backoff, Rng};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -178,8 +178,7 @@ impl PeerTask {
         if failures == 0 {
             return Duration::ZERO;
         }
-        let doubled = limits.backoff_min.saturating_mul(1 << (failures - 1).min(20)).min(limits.backoff_max);
-        doubled * u32::try_from(self.rng.range(50, 150)).unwrap_or(100) / 100
+        Backoff::new(limits.backoff_min, limits.backoff_max).jittered(failures - 1, &mut self.rng)
     }
 }
 

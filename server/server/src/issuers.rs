@@ -14,6 +14,7 @@ use crate::config::{ConfigError, IssuersConfig, ServerConfig};
 use crate::shard_set::ShardSet;
 use crate::task;
 use auth::{FetchedKeys, IssuerError, IssuerKeys, discovery_url, keys_url};
+use base::Backoff;
 use bytes::Bytes;
 use hyper::header::ACCEPT;
 use hyper::{Request, StatusCode};
@@ -32,9 +33,7 @@ use tokio::time::{Instant, timeout};
 const DOCUMENT_BYTES_MAX: usize = 1 << 20;
 /// Kubernetes serves its keys only as the first type, and most other issuers as the second.
 const KEY_SET_TYPES: &str = "application/jwk-set+json, application/json";
-/// Initial retry delay after a failure; doubles with each further one.
-const RETRY_MIN: Duration = Duration::from_secs(5);
-const RETRY_MAX: Duration = Duration::from_secs(300);
+const RETRY: Backoff = Backoff::from_millis(5_000, 300_000);
 
 /// The HTTP client for issuers.
 pub(crate) struct IssuerClient {
@@ -212,7 +211,7 @@ impl KeyRefresher {
             deliver(self.issuer.clone(), fetched).await;
             let pause = match failures {
                 0 => self.refresh,
-                _ => RETRY_MIN.saturating_mul(1 << (failures - 1).min(16)).min(RETRY_MAX),
+                _ => RETRY.delay(failures - 1),
             };
             let _ = timeout(pause, self.trigger.notified()).await;
         }

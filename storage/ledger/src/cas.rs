@@ -12,13 +12,12 @@
 //! **Tests**  the table below; the simulator in `tests/` drops store responses.
 
 use crate::{LedgerEffect, LedgerMetadata, MetadataOutcome, RequestIds, VersionedMetadata};
-use base::{Effects, LedgerId, Mono, Now, RequestId};
+use base::{Backoff, Effects, LedgerId, Mono, Now, RequestId};
 use std::time::Duration;
 
 /// Timeout after which a store request is retried.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
-const BACKOFF_MIN: Duration = Duration::from_millis(100);
-const BACKOFF_MAX: Duration = Duration::from_secs(2);
+const RETRY: Backoff = Backoff::from_millis(100, 2_000);
 
 /// The status of an attempt.
 #[derive(Debug, PartialEq, Eq)]
@@ -144,8 +143,7 @@ impl MetadataCas {
     }
 
     fn back_off(&mut self, now: Now) {
-        let backoff = BACKOFF_MIN.saturating_mul(1 << self.failures.min(10)).min(BACKOFF_MAX);
-        self.failures = self.failures.saturating_add(1);
+        let backoff = RETRY.record_failure(&mut self.failures);
         self.step = Step::Backoff { until: now.mono + backoff };
     }
 }

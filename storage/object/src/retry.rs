@@ -1,6 +1,7 @@
 //! Exponential backoff with jitter.
 
 use crate::Error;
+use base::Backoff;
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -22,19 +23,19 @@ pub struct RetryPolicy {
 }
 
 /// The retries of one request.
-pub(crate) struct Backoff {
+pub(crate) struct Retries {
     policy: RetryPolicy,
     failures: u32,
     first_failure: Option<Instant>,
 }
 
 impl RetryPolicy {
-    pub(crate) fn start(self) -> Backoff {
-        Backoff { policy: self, failures: 0, first_failure: None }
+    pub(crate) fn start(self) -> Retries {
+        Retries { policy: self, failures: 0, first_failure: None }
     }
 }
 
-impl Backoff {
+impl Retries {
     /// The pause before the next attempt, or `None` to give up.
     pub(crate) fn after(&mut self, error: &Error, has_connected: bool) -> Option<Duration> {
         let elapsed = self.first_failure.get_or_insert_with(Instant::now).elapsed();
@@ -48,7 +49,7 @@ impl Backoff {
     fn pause(&mut self, elapsed: Duration, has_connected: bool) -> Option<Duration> {
         let limit = if has_connected { self.policy.duration } else { self.policy.duration.min(FIRST_CONTACT) };
         let remaining = limit.checked_sub(elapsed).filter(|remaining| !remaining.is_zero())?;
-        let ceiling = FIRST_PAUSE.saturating_mul(1 << self.failures.min(16)).min(PAUSE_MAX);
+        let ceiling = Backoff::new(FIRST_PAUSE, PAUSE_MAX).delay(self.failures);
         let percent = 50 + (RandomState::new().hash_one(self.failures) % 51) as u32;
         self.failures += 1;
         Some((ceiling * percent / 100).min(remaining))

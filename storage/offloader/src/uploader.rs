@@ -22,27 +22,24 @@ pub use env::UploaderEffect;
 pub use queue::PART_BYTES;
 
 pub use base::storage_stats::UploaderStats;
-use base::{Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
+use base::{Backoff, Effects, LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use env::{Env, Event, Ids, Outcome, Task};
 use meta_api::MetaResponse;
 use offload::{Job, OffloadResult, StoreError, StoreResult, Upload};
 use queue::Queue;
 use std::collections::{BTreeMap, VecDeque};
-use std::time::Duration;
 use upload::RunningUpload;
 use verification::Verification;
 use wire::bookie::BookieResponse;
 
 const UPLOADS_MAX: usize = 3;
 const VERIFICATIONS_MAX: usize = 2;
-/// Backoff of a bucket; doubles with each failure.
-const BACKOFF_MIN: Duration = Duration::from_secs(1);
-const BACKOFF_MAX: Duration = Duration::from_secs(30);
+const BUCKET_RETRY: Backoff = Backoff::from_millis(1_000, 30_000);
 
 #[derive(Debug)]
-struct Backoff {
+struct FailingBucket {
     until: Mono,
-    pause: Duration,
+    failures: u32,
     error: StoreError,
 }
 
@@ -59,7 +56,7 @@ pub struct Uploader {
     uploads: Vec<RunningUpload>,
     unverified: VecDeque<Job>,
     verifications: Vec<Verification>,
-    backoffs: BTreeMap<String, Backoff>,
+    backoffs: BTreeMap<String, FailingBucket>,
     stats: UploaderStats,
 }
 
@@ -154,8 +151,9 @@ impl Uploader {
             Outcome::WriteFailed { bucket, error } => {
                 let text = format!("offloading fails, and the ledgers stay on the bookies: {error}");
                 fx.push(UploaderEffect::Alarm { text });
-                let pause = self.backoffs.get(&bucket).map_or(BACKOFF_MIN, |last| BACKOFF_MAX.min(2 * last.pause));
-                self.backoffs.insert(bucket, Backoff { until: now.mono + pause, pause, error });
+                let mut failures = self.backoffs.get(&bucket).map_or(0, |last| last.failures);
+                let until = now.mono + BUCKET_RETRY.record_failure(&mut failures);
+                self.backoffs.insert(bucket, FailingBucket { until, failures, error });
             }
         }
     }

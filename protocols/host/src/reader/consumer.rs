@@ -9,7 +9,7 @@ use super::flow::Flow;
 use super::held::{Held, has_bit};
 use super::reloads::Reloads;
 use super::unpack::{self, Chunks};
-use crate::context::{Backoff, Context, Ids, REQUEST_TIMEOUT, Reply};
+use crate::context::{Context, Ids, REQUEST_TIMEOUT, RETRY, Reply};
 use crate::handle::{Handle, Role};
 use api::client::{Durability, SubType};
 use api::event::{ClientEvent, OwnedDelivery};
@@ -39,7 +39,7 @@ pub(super) struct Consumer {
     /// Its time-out, or else the time for the next one.
     request_at: Mono,
     has_counted_last: bool,
-    backoff: Backoff,
+    failures: u32,
 }
 
 impl Consumer {
@@ -60,7 +60,7 @@ impl Consumer {
             request: None,
             request_at: Mono(0),
             has_counted_last: false,
-            backoff: Backoff::default(),
+            failures: 0,
         }
     }
 
@@ -185,8 +185,8 @@ impl Consumer {
         };
         self.request = None;
         match outcome {
-            Ok(()) => (self.request_at, self.backoff) = (Mono(0), Backoff::default()),
-            Err(_) => self.request_at = self.backoff.next(cx.now),
+            Ok(()) => (self.request_at, self.failures) = (Mono(0), 0),
+            Err(_) => self.request_at = cx.now.mono + RETRY.record_failure(&mut self.failures),
         }
     }
 

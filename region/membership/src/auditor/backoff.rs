@@ -3,14 +3,10 @@
 //! **Invariants**
 //! - I1  only ledgers that are still under-replicated are tracked, at most as many as the auditor has seen.
 
-use base::{LedgerId, Mono, Now, earliest};
+use base::{Backoff, LedgerId, Mono, Now, earliest};
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-/// Initial retry delay; doubles with each failure.
-const RETRY: Duration = Duration::from_secs(2);
-/// Maximum doublings of `RETRY`.
-const DOUBLINGS_MAX: u32 = 8;
+const RETRY: Backoff = Backoff::from_millis(2_000, 512_000);
 
 #[derive(Clone, Copy, Debug)]
 struct RetryState {
@@ -44,8 +40,7 @@ impl RepairBackoff {
     pub(super) fn failed(&mut self, now: Now, ledger: LedgerId, unreadable: bool) -> bool {
         let new = RetryState { retry_at: now.mono, failures: 0, unreadable: false };
         let state = self.ledgers.entry(ledger).or_insert(new);
-        state.retry_at = now.mono + RETRY * (1 << state.failures.min(DOUBLINGS_MAX));
-        state.failures += 1;
+        state.retry_at = now.mono + RETRY.record_failure(&mut state.failures);
         let before = std::mem::replace(&mut state.unreadable, unreadable);
         unreadable && !before
     }

@@ -13,7 +13,7 @@
 //! **Out of scope**  Repairing one ledger (`refill`, `ledger::LedgerRepair`), detecting a loss (`bookie`).
 
 use super::{AuditorEffect, LEDGERS_MAX};
-use base::{Effects, LedgerId, Mono, NodeId, Now, RequestId, earliest};
+use base::{Backoff, Effects, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use ledger::RepairError;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,10 +23,7 @@ use wire::bookie::{BookieRequest, LimboLedger, LimboStatus};
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// Poll interval while a bookie does not yet know which ledgers its loss affects.
 const REPOLL: Duration = Duration::from_secs(1);
-/// Delay before a failed repair is retried; doubles with each further failure.
-const RETRY: Duration = Duration::from_secs(20);
-/// Maximum doublings of `RETRY`.
-const DOUBLINGS_MAX: u32 = 5;
+const RETRY: Backoff = Backoff::from_millis(20_000, 640_000);
 
 /// Retry state of one repair.
 #[derive(Clone, Copy, Debug)]
@@ -156,7 +153,7 @@ impl Limbo {
         let mut new = false;
         let unrecoverable = matches!(error, Some(RepairError::Unreadable { .. }));
         if let Some(attempt) = self.attempts.get_mut(&(node, ledger)) {
-            attempt.retry_at = now.mono + RETRY * (1 << attempt.failures.min(DOUBLINGS_MAX));
+            attempt.retry_at = now.mono + RETRY.delay(attempt.failures);
             attempt.failures += u32::from(error.is_some());
             new = unrecoverable && !attempt.unrecoverable;
             attempt.unrecoverable = unrecoverable;

@@ -11,15 +11,11 @@
 //! **Out of scope**  Probing and copying (`refill`).
 
 use super::LEDGERS_MAX;
-use base::{LedgerId, Mono, NodeId, Now, earliest};
+use base::{Backoff, LedgerId, Mono, NodeId, Now, earliest};
 use ledger::RepairError;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-/// Initial retry delay; doubles with each failure.
-const RETRY: Duration = Duration::from_secs(5);
-/// Maximum doublings of `RETRY`.
-const DOUBLINGS_MAX: u32 = 6;
+const RETRY: Backoff = Backoff::from_millis(5_000, 320_000);
 
 #[derive(Clone, Copy, Debug)]
 struct PendingProbe {
@@ -129,8 +125,7 @@ impl Unchecked {
         let Some(check) = self.ledgers.get_mut(&ledger) else { return false };
         check.complete.remove(&node);
         let probe = check.bookies.entry(node).or_insert_with(|| PendingProbe::new(now.mono));
-        probe.at = now.mono + RETRY * (1 << probe.failures.min(DOUBLINGS_MAX));
-        probe.failures += 1;
+        probe.at = now.mono + RETRY.record_failure(&mut probe.failures);
         let before = std::mem::replace(&mut probe.unrecoverable, matches!(error, Some(RepairError::Unreadable { .. })));
         probe.unrecoverable && !before
     }

@@ -7,12 +7,12 @@
 //! **Invariants**
 //! - I2  a sweep that found work is followed by another, with exponential backoff; one that found none is the last.
 
-use base::{Mono, earliest};
+use base::{Backoff, Mono, earliest};
 use std::time::Duration;
 
 pub const START_DELAY: Duration = Duration::from_secs(2);
-/// Maximum doublings of the delay between sweeps (I2).
-const DOUBLINGS_MAX: u32 = 8;
+/// The delay between consecutive sweeps (I2).
+const REPEAT: Backoff = Backoff::new(START_DELAY, Duration::from_secs(512));
 
 /// When the next sweep starts; the broker runs it.
 #[derive(Debug, Default)]
@@ -46,7 +46,7 @@ impl Sweep {
 
     pub fn finish(&mut self, now: Mono, has_found: bool) {
         if has_found {
-            self.next = earliest(self.next, Some(now + START_DELAY * (1 << self.streak.min(DOUBLINGS_MAX)))); // I2
+            self.next = earliest(self.next, Some(now + REPEAT.delay(self.streak))); // I2
         }
         self.streak = if has_found { self.streak + 1 } else { 0 };
     }

@@ -8,7 +8,7 @@
 
 use crate::cursors::varint::{put, put_position, take, take_count, take_position};
 use crate::cursors::{FrameError, OriginIndex};
-use base::{Mono, Position};
+use base::{Backoff, Mono, Position};
 use std::time::Duration;
 
 /// Distinguishes these frames from ack sync frames, which start with another number.
@@ -26,7 +26,7 @@ pub(crate) type MappedRange = (Position, Position, u32);
 
 /// How long to wait for a response after so many frames got none.
 pub(crate) fn retry_delay(unanswered: u32) -> Duration {
-    REPLY_TIMEOUT.saturating_mul(1 << unanswered.min(16)).min(REPLY_TIMEOUT_MAX)
+    Backoff::new(REPLY_TIMEOUT, REPLY_TIMEOUT_MAX).delay(unanswered)
 }
 
 /// Whether a frame belongs to position sync.

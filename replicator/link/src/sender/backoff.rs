@@ -1,21 +1,21 @@
 //! Retry backoff and stall detection.
 
 use crate::LinkOptions;
-use base::{Mono, Rng};
+use base::{Backoff, Mono, Rng};
 use std::time::Duration;
 
 /// Doublings of the stall timeout without progress: a saturated path needs time to drain, not more retransmissions.
 const STALL_DOUBLINGS_MAX: u32 = 6;
 
 #[derive(Debug)]
-pub(crate) struct Backoff {
+pub(crate) struct RetryTimers {
     rng: Rng,
     failures: u32,
     stalls: u32,
     progress_at: Mono,
 }
 
-impl Backoff {
+impl RetryTimers {
     pub(crate) fn new(rng: Rng) -> Self {
         Self { rng, failures: 0, stalls: 0, progress_at: Mono(0) }
     }
@@ -45,9 +45,8 @@ impl Backoff {
 
     /// The pause after one more failure: doubled each time up to the maximum, with ± 50 % jitter.
     pub(crate) fn next_pause(&mut self, options: &LinkOptions) -> Duration {
-        let doubled = options.backoff_min.saturating_mul(1 << self.failures.min(20));
+        let pause = Backoff::new(options.backoff_min, options.backoff_max).jittered(self.failures, &mut self.rng);
         self.failures = self.failures.saturating_add(1);
-        let percent = u32::try_from(self.rng.range(50, 150)).unwrap_or(100);
-        doubled.min(options.backoff_max) * percent / 100
+        pause
     }
 }

@@ -10,10 +10,9 @@
 
 use crate::delay::index::{DelayIndex, Edit, Reschedule};
 use crate::delay::snapshot::{list, position, put_position};
-use base::{Mono, Position};
+use base::{Backoff, Mono, Position};
 use bytes::{Buf, BufMut};
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 /// The prefix of the control frames in `replicator/link/src/cursors/control.rs`, which leave the kinds below unused (I3).
 const PREFIX: [u8; 6] = [2, 0xff, 0xff, 0xff, 0xff, 0x0f];
@@ -23,9 +22,7 @@ const KIND_CONFIRMED: u8 = 0x41;
 const PAGE_EDITS: usize = 512;
 /// With more edits queued than this, all edits are sent again instead.
 const QUEUED_MAX: usize = 16_384;
-const RETRY_MIN: Duration = Duration::from_millis(250);
-/// The wait doubles this often.
-const DOUBLINGS_MAX: u32 = 7;
+const RETRY: Backoff = Backoff::from_millis(250, 32_000);
 /// A region that is connected and ignores this many pages runs an older version.
 const IGNORED_MAX: u32 = 12;
 
@@ -91,15 +88,14 @@ fn edit(input: &mut &[u8]) -> Option<Edit> {
 
 /// A wait that doubles while there is no progress.
 #[derive(Clone, Copy, Debug, Default)]
-struct Backoff {
+struct RetryTimer {
     attempts: u32,
     until: Option<Mono>,
 }
 
-impl Backoff {
+impl RetryTimer {
     fn start(&mut self, now: Mono) {
-        self.until = Some(now + RETRY_MIN * (1 << self.attempts.min(DOUBLINGS_MAX)));
-        self.attempts += 1;
+        self.until = Some(now + RETRY.record_failure(&mut self.attempts));
     }
 }
 
@@ -113,10 +109,10 @@ pub struct EditSender {
     /// The local and the origin positions of the page in flight.
     in_flight: Vec<(Position, Position)>,
     request: u64,
-    resend: Backoff,
+    resend: RetryTimer,
     /// Their entries are missing in the region; `None` if there were too many to remember.
     deferred: Option<BTreeSet<Position>>,
-    undefer: Backoff,
+    undefer: RetryTimer,
 }
 
 impl Default for EditSender {
@@ -201,7 +197,7 @@ impl EditSender {
         let again = self.in_flight.drain(..).filter(|(_, origin)| missing.contains(origin)).map(|(local, _)| local);
         self.deferred.iter_mut().zip([again]).for_each(|(deferred, again)| deferred.extend(again)); // I2
         self.deferred.take_if(|deferred| deferred.len() > QUEUED_MAX);
-        self.resend = Backoff::default();
+        self.resend = RetryTimer::default();
         match self.undefer.until {
             None if missing.is_empty() => self.undefer.attempts = 0,
             None => self.undefer.start(now),

@@ -28,7 +28,7 @@ struct Load {
 }
 
 #[derive(Debug)]
-struct Backoff {
+struct FailingDirectory {
     since: Mono,
     retry_at: Mono,
     /// The last upload that was tried. Retries take turns, so that an object that cannot be deleted does not block the others.
@@ -43,14 +43,14 @@ struct Backoff {
 pub(super) struct Buckets {
     loads: BTreeMap<String, Load>,
     /// By bucket and directory.
-    failing: BTreeMap<(String, String), Backoff>,
+    failing: BTreeMap<(String, String), FailingDirectory>,
 }
 
 fn directory(upload: &Upload) -> (String, String) {
     (upload.bucket.clone(), upload.directory().to_owned())
 }
 
-impl Backoff {
+impl FailingDirectory {
     /// Waits as long as the directory has been failing, which doubles the delay.
     fn postpone(&mut self, now: Mono) {
         self.retry_at = now + now.since(self.since).clamp(BACKOFF_MIN, BACKOFF_MAX);
@@ -95,7 +95,7 @@ impl Buckets {
 
     /// Returns how long the directory has been failing.
     pub(super) fn record_failure(&mut self, now: Mono, upload: &Upload) -> Duration {
-        let new = Backoff { since: now, retry_at: now, after: None, has_recovered: false, is_seen: true };
+        let new = FailingDirectory { since: now, retry_at: now, after: None, has_recovered: false, is_seen: true };
         let backoff = self.failing.entry(directory(upload)).or_insert(new);
         backoff.has_recovered = false;
         backoff.postpone(now);

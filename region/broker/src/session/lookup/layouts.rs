@@ -14,7 +14,7 @@ use api::budget::TenantBudget;
 use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
-use base::{Mono, TenantName, TopicName};
+use base::{Backoff, Mono, TenantName, TopicName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -23,9 +23,8 @@ pub(crate) const TENANT_SESSIONS_MAX: u64 = 50_000;
 /// The admin API copies subscriptions to added partitions after it has stored their number. A consumer that subscribed before
 /// that would start at the latest position, and skip what producers had already sent there.
 pub(crate) const UPDATE_DELAY: Duration = Duration::from_secs(5);
-/// First and longest wait of a lookup that exceeds its tenant's rate.
-const BACKOFF_MIN: Duration = Duration::from_millis(100);
-const BACKOFF_MAX: Duration = Duration::from_secs(5);
+/// The wait of a lookup that exceeds its tenant's rate.
+const RETRY: Backoff = Backoff::from_millis(100, 5_000);
 
 /// A connection and the session id that the client chose.
 pub(crate) type SessionKey = (ConnId, u64);
@@ -48,7 +47,7 @@ struct LayoutSession {
     topic: TopicName,
     stage: LayoutStage,
     due: Option<Mono>,
-    backoff: Duration,
+    refusals: u32,
     /// The number of partitions at the last change of the topic's record.
     last_partitions: Option<u32>,
 }
@@ -102,7 +101,7 @@ impl LayoutSessions {
         }
         self.by_topic.entry(topic.clone()).or_default().insert(key);
         let stage = LayoutStage::Requested { create_if_missing };
-        let session = LayoutSession { topic, stage, due: None, backoff: BACKOFF_MIN, last_partitions: None };
+        let session = LayoutSession { topic, stage, due: None, refusals: 0, last_partitions: None };
         self.by_conn.entry(key.0).or_default().insert(key.1, session);
         Ok(())
     }
@@ -155,8 +154,7 @@ impl LayoutSessions {
     /// Schedules another attempt, with exponential backoff.
     pub(super) fn retry_later(&mut self, now: Mono, key: SessionKey) {
         let Some(session) = self.get_mut(key) else { return };
-        let wait = session.backoff;
-        session.backoff = (wait * 2).min(BACKOFF_MAX);
+        let wait = RETRY.record_failure(&mut session.refusals);
         self.set_due(key, Some(now + wait));
     }
 
