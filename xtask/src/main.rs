@@ -87,6 +87,7 @@ fn main() -> Result<ExitCode> {
 
 /// The directory of the workspace's Cargo.toml.
 fn workspace_root() -> Result<PathBuf> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    Ok(here.parent().context("xtask has no parent directory")?.to_path_buf())
+    // Cargo sets the variable at run time too, which is right if checkouts share a target directory.
+    let here = std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
+    Ok(Path::new(&here).parent().context("xtask has no parent directory")?.to_path_buf())
 }

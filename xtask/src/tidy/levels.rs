@@ -43,6 +43,26 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Io, &["meridian-worker"]),
 ];
 
+/// The top-level directories, lowest first. Outside tests, a crate depends only on its own directory and earlier ones.
+const DIRECTORIES: [&str; 16] = [
+    "base",
+    "wire",
+    "auth",
+    "tenancy",
+    "net",
+    "storage",
+    "replicator",
+    "region",
+    "protocols",
+    "server",
+    "client",
+    "tools",
+    "cli",
+    "worker",
+    "chaos",
+    "xtask",
+];
+
 /// Dependencies that the levels allow but only tests may have.
 const ONLY_IN_TESTS: [(&str, &[&str]); 4] = [
     ("api", &["ledger", "managed", "membership", "offloader"]),
@@ -121,6 +141,29 @@ pub(super) fn check(packages: &[Package]) -> Vec<Finding> {
     findings
 }
 
+/// Checks the order of the top-level directories. `dirs` has each package's name and directory.
+pub(super) fn check_directories(dirs: &[(String, String)], packages: &[Package]) -> Vec<Finding> {
+    let rank = |package: &str| {
+        let (_, dir) = dirs.iter().find(|(name, _)| name == package)?;
+        DIRECTORIES.iter().position(|top| dir.split('/').next() == Some(top))
+    };
+    let mut findings = Vec::new();
+    for package in packages {
+        let Some(own) = rank(&package.name) else {
+            findings.push(Finding::new(&package.name, "is in none of the directories of xtask/src/tidy/levels.rs"));
+            continue;
+        };
+        for edge in package.dependencies.iter().filter(|edge| edge.kind.as_deref() != Some("dev")) {
+            if let Some(other) = rank(&edge.name).filter(|other| *other > own) {
+                let text =
+                    format!("depends on {}, but {}/ must not use {}/", edge.name, DIRECTORIES[own], DIRECTORIES[other]);
+                findings.push(Finding::new(&package.name, text));
+            }
+        }
+    }
+    findings
+}
+
 /// Searches pure and simulation crates for forbidden words. The binaries (`src/bin`) of simulation crates are exempt.
 pub(super) fn check_sources(dirs: &[(String, String)], sources: &[SourceFile]) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -148,7 +191,7 @@ pub(super) fn check_sources(dirs: &[(String, String)], sources: &[SourceFile]) -
 
 #[cfg(test)]
 mod tests {
-    use super::{LEVELS, check, check_sources};
+    use super::{LEVELS, check, check_directories, check_sources};
     use crate::metadata::Package;
     use crate::tidy::SourceFile;
     use serde_json::json;
@@ -165,6 +208,17 @@ mod tests {
             .unwrap()
         };
         LEVELS.iter().flat_map(|(_, names)| names.iter()).map(package).collect()
+    }
+
+    #[test]
+    fn only_tests_may_use_a_later_directory() {
+        let dirs =
+            [("admin", "region/admin/"), ("mqtt", "protocols/mqtt/")].map(|(name, dir)| (name.into(), dir.into()));
+        for (kind, findings) in [(None, 1), (Some("dev"), 0)] {
+            let mut admin = packages("admin", &[("mqtt", kind)]);
+            admin.retain(|package| package.name == "admin");
+            assert_eq!(check_directories(&dirs, &admin).len(), findings);
+        }
     }
 
     #[test]
@@ -207,10 +261,8 @@ mod tests {
     fn a_clock_in_a_core_crate_is_found_in_code_and_not_in_comments() {
         let text = "// no Instant::now here\nlet now = Instant::now();\n".to_owned();
         let file = |path: &str| SourceFile { path: path.to_owned(), text: text.clone() };
-        let dirs = [
-            ("broker".to_owned(), "region/broker/".to_owned()),
-            ("disk".to_owned(), "storage/io/src/disk/".to_owned()),
-        ];
+        let dirs =
+            [("broker".to_owned(), "region/broker/".to_owned()), ("storage-io".to_owned(), "storage/io/".to_owned())];
         let found = check_sources(&dirs, &[file("region/broker/src/a.rs"), file("storage/io/src/disk/b.rs")]);
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].location, "region/broker/src/a.rs:2");

@@ -56,6 +56,7 @@ pub(crate) fn run(root: &Path) -> Result<ExitCode> {
     let Tree { sources, pages, paths } = Tree::read(root)?;
     let mut findings = levels::check(&workspace.packages);
     findings.extend(levels::check_sources(&crate_dirs(root, &workspace), &sources));
+    findings.extend(levels::check_directories(&crate_dirs(root, &workspace), &workspace.packages));
     findings.extend(files::check(&sources));
     findings.extend(comments::check_invariants(&crate_dirs(root, &workspace), &sources));
     findings.extend(comments::check_references(&paths, &sources));

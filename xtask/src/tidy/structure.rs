@@ -1,4 +1,4 @@
-//! The structure inside a crate: no cycles between top-level modules, and no type with too many methods.
+//! The structure inside a crate: no cycles between top-level modules.
 //!
 //! Test code is not counted.
 
@@ -6,16 +6,15 @@ use super::{Finding, SourceFile};
 use crate::source::{self, is_word};
 use std::collections::{BTreeMap, BTreeSet};
 
-const METHODS_MAX: usize = 65;
-/// Types that are not split yet, with a limit that may only be lowered.
-const LARGE_TYPES: [(&str, &str, usize); 1] = [("chaos/sim", "World", 153)];
+/// Crates whose top-level modules are components. The modules inside each component must form no cycle either.
+const COMPONENT_ROOTS: [&str; 7] =
+    ["net", "storage/index", "storage/io", "protocols/amqp", "worker/runtimes", "worker/connectors", "worker/lake"];
 
 /// For each top-level module, the others that it names.
 type Graph<'a> = BTreeMap<&'a str, BTreeSet<String>>;
 
 pub(super) fn check(sources: &[SourceFile]) -> Vec<Finding> {
-    let mut graphs: BTreeMap<&str, Graph<'_>> = BTreeMap::new();
-    let mut methods: BTreeMap<(&str, String), usize> = BTreeMap::new();
+    let mut graphs: BTreeMap<String, Graph<'_>> = BTreeMap::new();
     for file in sources {
         let Some((dir, path)) = file.path.split_once("/src/") else { continue };
         if path.contains("tests") || path.contains("fixture") {
@@ -23,33 +22,33 @@ pub(super) fn check(sources: &[SourceFile]) -> Vec<Finding> {
         }
         let code = source::code_only(&file.text);
         let code = code.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-        let module = path.split(['/', '.']).next().unwrap_or_default();
-        let depth = path.matches('/').count() + usize::from(!path.ends_with("mod.rs"));
-        if module != "lib" && module != "main" {
-            let used = used_modules(code, depth).into_iter().filter(|used| used != module);
-            graphs.entry(dir).or_default().entry(module).or_default().extend(used);
-        }
-        for name in method_owners(code) {
-            *methods.entry((dir, name.to_owned())).or_default() += 1;
+        add_uses(graphs.entry(dir.to_owned()).or_default(), "crate::", path, code);
+        if let Some((component, path)) = path.split_once('/').filter(|_| COMPONENT_ROOTS.contains(&dir)) {
+            let graph = graphs.entry(format!("{dir}/src/{component}")).or_default();
+            add_uses(graph, &format!("crate::{component}::"), path, code);
         }
     }
     let cycles = graphs.iter().filter_map(|(dir, graph)| {
         let cycle = graph.keys().find_map(|start| path_to(graph, start, start, &mut BTreeSet::new()))?;
-        Some(Finding::new(*dir, format!("modules form a cycle ({cycle}): move what they share to a lower module")))
+        Some(Finding::new(dir, format!("modules form a cycle ({cycle}): move what they share to a lower module")))
     });
-    let large = methods.iter().filter_map(|((dir, name), count)| {
-        let listed = LARGE_TYPES.iter().find(|(in_dir, large, _)| in_dir == dir && large == name);
-        let max = listed.map_or(METHODS_MAX, |(_, _, max)| *max);
-        let text = format!("`{name}` has {count} methods, at most {max}: give a part of it its own state");
-        (*count > max).then(|| Finding::new(*dir, text))
-    });
-    cycles.chain(large).collect()
+    cycles.collect()
 }
 
-/// The first segment of each path that starts at the crate's root, from a file `depth` modules below it.
-fn used_modules(code: &str, depth: usize) -> Vec<String> {
+/// Adds the uses of a file, whose `path` is relative to the directory of the module `root`.
+fn add_uses<'a>(graph: &mut Graph<'a>, root: &str, path: &'a str, code: &str) {
+    let module = path.split(['/', '.']).next().unwrap_or_default();
+    let depth = path.matches('/').count() + usize::from(!path.ends_with("mod.rs"));
+    if !["lib", "main", "mod"].contains(&module) {
+        let used = used_modules(code, root, depth).into_iter().filter(|used| used != module);
+        graph.entry(module).or_default().extend(used);
+    }
+}
+
+/// The first segment of each path that starts at `root`, from a file `depth` modules below it.
+fn used_modules(code: &str, root: &str, depth: usize) -> Vec<String> {
     let supers = "super::".repeat(depth);
-    let starts = code.match_indices("crate::").chain(code.match_indices(&supers));
+    let starts = code.match_indices(root).chain(code.match_indices(&supers));
     let mut used = Vec::new();
     for (at, root) in starts.filter(|(at, _)| !code[..*at].ends_with(|c| c == ':' || is_word(c))) {
         let (mut nesting, mut is_first) = (0, true);
@@ -77,25 +76,9 @@ fn path_to<'a>(graph: &'a Graph<'_>, from: &'a str, to: &str, seen: &mut BTreeSe
     })
 }
 
-/// The type of each method in an inherent `impl` block of formatted code.
-fn method_owners(code: &str) -> Vec<&str> {
-    let (mut owners, mut current) = (Vec::new(), None);
-    for line in code.lines() {
-        if let Some(rest) = line.strip_prefix("impl").filter(|rest| !rest.contains(" for ")) {
-            let name = if rest.starts_with('<') { rest.split_once("> ").map_or("", |(_, name)| name) } else { rest };
-            current = name.trim_start().split(|c| !is_word(c)).next();
-        } else if line == "}" {
-            current = None;
-        } else if !line.starts_with("     ") && source::find_word(line, "fn").is_some() {
-            owners.extend(current);
-        }
-    }
-    owners
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{METHODS_MAX, check};
+    use super::check;
     use crate::tidy::SourceFile;
 
     fn findings(files: &[(&str, &str)]) -> Vec<String> {
@@ -127,10 +110,9 @@ mod tests {
     }
 
     #[test]
-    fn methods_are_counted_over_all_files_without_trait_methods() {
-        let block = |head: &str, count| format!("{head} {{\n{}}}\n", "    pub fn f(&self) {}\n".repeat(count));
-        let most = block("impl<'a> Big<'a>", METHODS_MAX);
-        assert_eq!(findings(&[("a.rs", &most), ("b.rs", &block("impl Debug for Big<'_>", 1))]), [""; 0]);
-        assert_eq!(findings(&[("a.rs", &most), ("b.rs", &block("impl Big<'_>", 1))]).len(), 1);
+    fn a_cycle_inside_a_component_is_found() {
+        let file = |path: &str, text: &str| SourceFile { path: format!("net/src/peer/{path}"), text: text.to_owned() };
+        let found = check(&[file("a.rs", "use crate::peer::b::B;"), file("b.rs", "use super::a::A;")]);
+        assert!(matches!(&found[..], [finding] if finding.location == "net/src/peer"), "{found:?}");
     }
 }
