@@ -4,7 +4,15 @@
 //! here too: `ledger`'s in the ledger simulation ([`crate::ledgers`]), `managed`'s and `link`'s in whole regions. Those of
 //! [`Bug::CLUSTER`] need a second node, and are first searched for in takeover runs.
 
+mod named;
+
+pub use named::{NAMED, NamedBug};
+
+use crate::kinds::Kind;
 use crate::options::Variant;
+
+/// A seeded bug must be caught by one of so many seeds, counted from zero.
+pub const SEEDS_TO_CATCH: u64 = 200;
 
 /// One seeded bug. The variant names are the values of `--bug`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -103,6 +111,8 @@ pub enum Bug {
     Managed(managed::SeededBug),
     /// A bug inside of both ends of every link.
     Link(link::SeededBug),
+    /// A bug anywhere else in the product.
+    Named(&'static NamedBug),
 }
 
 const IO_LAYER: [Bug; 15] = [
@@ -199,7 +209,37 @@ impl Bug {
             .chain(Self::RECOVERY)
             .chain(Self::OFFLOAD)
             .chain(Self::SCALE.map(|(bug, _)| bug))
+            .chain(NAMED.iter().map(Self::Named))
             .collect()
+    }
+
+    /// The value of `--bug`.
+    pub fn name(self) -> String {
+        self.switch().map_or_else(|| format!("{self:?}"), str::to_owned)
+    }
+
+    /// The kind of run in which it is searched for.
+    pub fn kind(self) -> Kind {
+        match self {
+            Self::Named(bug) => Kind::Workload(bug.workload),
+            _ if CLUSTER.contains(&self) => Kind::Takeover,
+            _ if GEO.contains(&self) => Kind::Geo,
+            _ if PRIMARY.contains(&self) => Kind::Primary,
+            _ if Self::RECOVERY.contains(&self) => Kind::Recovery,
+            _ if Self::OFFLOAD.contains(&self) => Kind::FailingStore,
+            _ => Self::SCALE
+                .into_iter()
+                .find(|(bug, _)| *bug == self)
+                .map_or(Kind::Run, |(_, variant)| Kind::Variant(variant)),
+        }
+    }
+
+    /// Its name for `base::seeded`.
+    pub(crate) fn switch(self) -> Option<&'static str> {
+        match self {
+            Self::Named(bug) => Some(bug.name),
+            _ => None,
+        }
     }
 
     /// What a topic's log is seeded with.

@@ -25,31 +25,6 @@ pub struct RunResult {
     pub lines: Vec<String>,
 }
 
-/// Runs one seed with regions of one node.
-pub fn run(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
-    simulate(Options::of_seed(seed), bug, keep)
-}
-
-/// Runs one seed with regions of three nodes.
-pub fn run_cluster(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
-    simulate(Options::of_cluster_seed(seed), bug, keep)
-}
-
-/// Runs one seed with regions of three nodes whose owners change all the time.
-pub fn run_takeovers(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
-    simulate(Options::of_takeover_seed(seed), bug, keep)
-}
-
-/// Runs one seed with three regions.
-pub fn run_geo(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
-    simulate(Options::of_geo_seed(seed), bug, keep)
-}
-
-/// Runs one seed with three regions, one of which is the primary.
-pub fn run_primary(seed: u64, bug: Option<Bug>, keep: TraceMode) -> RunResult {
-    simulate(Options::of_primary_seed(seed), bug, keep)
-}
-
 /// Runs a simulation with these options and checks its history.
 pub fn simulate(options: Options, bug: Option<Bug>, keep: TraceMode) -> RunResult {
     let outcome = World::new(options.clone(), bug, keep).run();
@@ -57,7 +32,7 @@ pub fn simulate(options: Options, bug: Option<Bug>, keep: TraceMode) -> RunResul
         Some(text) => vec![Violation::new(ViolationKind::Server, text.clone())],
         None => check(&outcome.history),
     };
-    let of_apps = outcome.history.apps.messages.iter().filter(|message| message.receipt.is_some()).count() as u64;
+    let of_apps: u64 = outcome.history.apps.iter().map(|history| history.confirmed).sum();
     let acked = of_apps + outcome.history.acked.iter().map(|acked| acked.last - acked.first + 1).sum::<u64>();
     // F: no scenario passes when nothing succeeded.
     if acked == 0 && violations.is_empty() {
@@ -77,25 +52,25 @@ pub fn simulate(options: Options, bug: Option<Bug>, keep: TraceMode) -> RunResul
     }
 }
 
-/// Runs a seed twice and returns the trace hash.
+/// Runs a simulation twice, and returns its result if both traces are the same.
 ///
 /// # Errors
 /// The first lines that differ.
-pub fn check_determinism(seed: u64, run: impl Fn(u64, TraceMode) -> RunResult) -> Result<u64, String> {
-    let (first, second) = (run(seed, TraceMode::Lines), run(seed, TraceMode::Lines));
+pub fn check_determinism(options: &Options, bug: Option<Bug>) -> Result<RunResult, String> {
+    let [first, second] = [(); 2].map(|()| simulate(options.clone(), bug, TraceMode::Lines));
     if first.hash == second.hash {
-        return Ok(first.hash);
+        return Ok(first);
     }
-    let at = first.lines.iter().zip(&second.lines).position(|(a, b)| a != b).unwrap_or(0);
-    Err(format!("seed {seed}, line {at}:\n  {:?}\n  {:?}", first.lines.get(at), second.lines.get(at)))
+    let at = first.lines.iter().zip(&second.lines).take_while(|(a, b)| a == b).count();
+    Err(format!("the replay differs in line {at}:\n  {:?}\n  {:?}", first.lines.get(at), second.lines.get(at)))
 }
 
-/// Runs `one` for every seed on `jobs` threads and hands the results to `each` in the order of seeds.
+/// Runs `one` for every seed on `jobs` threads and hands the results to `each` in the order of seeds, until that breaks.
 pub fn in_order<T: Send>(
     seeds: std::ops::Range<u64>,
     jobs: usize,
     one: impl Fn(u64) -> T + Sync,
-    mut each: impl FnMut(u64, T),
+    mut each: impl FnMut(u64, T) -> std::ops::ControlFlow<()>,
 ) {
     let next = std::sync::atomic::AtomicU64::new(seeds.start);
     let (send, receive) = std::sync::mpsc::sync_channel(2 * jobs.max(1));
@@ -116,7 +91,9 @@ pub fn in_order<T: Send>(
         for (seed, result) in receive {
             early.insert(seed, result);
             while let Some(result) = early.remove(&expected) {
-                each(expected, result);
+                if each(expected, result).is_break() {
+                    return;
+                }
                 expected += 1;
             }
         }
@@ -128,53 +105,9 @@ pub fn seeds_to_catch(start: u64, seeds_max: u64, caught: impl Fn(u64) -> bool) 
     (0..seeds_max).find(|offset| caught(start + offset)).map(|offset| offset + 1)
 }
 
-/// Whether a seed catches a whole-region bug; a failed assertion counts as caught.
-pub fn catches(seed: u64, bug: Bug) -> bool {
-    detect(Options::of_seed(seed), bug).is_some()
-}
-
-/// The first violation that a bug causes with regions of three nodes, if any.
-pub fn detect_in_cluster(seed: u64, bug: Bug) -> Option<String> {
-    detect(Options::of_cluster_seed(seed), bug)
-}
-
-/// The first violation that a bug causes in a takeover run, if any.
-pub fn detect_in_takeovers(seed: u64, bug: Bug) -> Option<String> {
-    detect(Options::of_takeover_seed(seed), bug)
-}
-
-/// The first violation that a bug causes with three regions, if any.
-pub fn detect_in_geo(seed: u64, bug: Bug) -> Option<String> {
-    detect(Options::of_geo_seed(seed), bug)
-}
-
-/// The first violation that a bug causes with a primary region, if any.
-pub fn detect_in_primary(seed: u64, bug: Bug) -> Option<String> {
-    detect(Options::of_primary_seed(seed), bug)
-}
-
-/// The first violation that a bug causes in a recovery run, if any.
-pub fn detect_in_recovery(seed: u64, bug: Bug) -> Option<String> {
-    detect(Options::of_recovery_seed(seed), bug)
-}
-
-/// The first violation that a bug causes with tiered storage, if any.
-pub fn detect_in_offload(seed: u64, bug: Bug) -> Option<String> {
-    detect(Options::of_failing_store_seed(seed), bug)
-}
-
-/// The first violation that a bug causes with two single-node regions, if any.
-pub fn detect_in_region(seed: u64, bug: Bug) -> Option<String> {
-    detect(Options::of_seed(seed), bug)
-}
-
 /// The first violation that a bug causes with these options, if any.
 pub fn detect(options: Options, bug: Bug) -> Option<String> {
-    let run = || simulate(options, Some(bug), TraceMode::Nothing).violations.first().map(ToString::to_string);
-    match std::panic::catch_unwind(std::panic::AssertUnwindSafe(run)) {
-        Ok(found) => found,
-        Err(panic) => Some(panic.downcast_ref::<String>().cloned().unwrap_or_else(|| "an assertion failed".to_owned())),
-    }
+    simulate(options, Some(bug), TraceMode::Nothing).violations.first().map(ToString::to_string)
 }
 
 /// The median of several seed counts; `None` if the bug was missed too often.

@@ -3,6 +3,7 @@
 //! Plain records. `step` is the global event counter: of two records, the one with the smaller step left its server earlier.
 
 pub mod apps;
+pub mod operations;
 pub mod scale;
 
 use crate::clocks::Drift;
@@ -322,7 +323,9 @@ pub struct History {
     pub trimmed: Option<BTreeMap<(usize, String), Position>>,
     /// The delivered ledgers that are gone, up to the last one of each log that was freed in its middle.
     pub freed: BTreeSet<LedgerId>,
-    pub apps: apps::AppHistory,
+    /// One for each workload.
+    pub apps: Vec<apps::AppHistory>,
+    pub operations: operations::Operations,
     pub offload: OffloadHistory,
     pub scale: scale::ScaleHistory,
     /// Why the run did not finish in time, if it did not.

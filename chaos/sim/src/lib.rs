@@ -18,6 +18,7 @@ pub mod disk;
 pub mod history;
 mod host;
 mod injector;
+pub mod kinds;
 pub mod ledgers;
 mod net;
 pub mod options;

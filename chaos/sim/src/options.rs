@@ -1,5 +1,6 @@
 //! Run options derived from a seed: workload, delays and faults.
 
+mod composition;
 mod geo;
 mod offload;
 mod primary;
@@ -7,6 +8,7 @@ mod recovery;
 mod scale;
 mod workload;
 
+pub use composition::{Composition, Geography, Pins, Support};
 pub use geo::{GeoOptions, REGIONS_MAX, Topology};
 pub use offload::Offload;
 pub use primary::PrimaryOptions;
@@ -87,7 +89,8 @@ pub struct Options {
     /// Some producers publish the plain entry format, and audit subscriptions read the stored format.
     pub plain_format: bool,
     /// Applications take the place of the producers and consumers.
-    pub workload: Option<Workload>,
+    pub workloads: Vec<Workload>,
+    pub composition: Option<Composition>,
     /// Records that an index of keys or delayed messages keeps in memory; `None`: as in production.
     pub index_records: Option<usize>,
     /// Tiered storage is configured.
@@ -177,7 +180,8 @@ impl Options {
             recreations: 0,
             plain_format: false,
             topic_deletions: 0,
-            workload: None,
+            workloads: Vec::new(),
+            composition: None,
             index_records: None,
             offload: None,
             scale: None,
@@ -377,6 +381,19 @@ impl fmt::Display for Options {
 }
 
 impl Options {
+    /// The workloads and the shape, in a few words.
+    pub fn outline(&self) -> String {
+        let mut words: Vec<&str> = self.workloads.iter().map(|workload| workload.name()).collect();
+        let size = format!("regions={} nodes={}", self.regions, self.nodes);
+        words.push(&size);
+        words.extend(self.composition.map(|composition| composition.geography.name()));
+        words.extend(self.scale.filter(|scale| scale.shards_max > 1).map(|_| "shards"));
+        words.extend(self.offload.map(|_| "offload"));
+        words.extend(self.removes_region().then_some("region-removal"));
+        words.extend(self.geo.fault_free.then_some("fault-free"));
+        words.join(" ")
+    }
+
     /// The options that only some kinds of run have.
     fn fmt_optional(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ms = |time: Time| time / MS;
@@ -386,8 +403,11 @@ impl Options {
         if let Some(recovery) = self.geo.recovery {
             write!(f, " recovery={recovery:?}")?;
         }
-        if let Some(workload) = self.workload {
-            write!(f, " workload={} keeps-all={} index={:?}", workload.name(), self.keeps_all(), self.index_records)?;
+        if let Some(composition) = self.composition {
+            write!(f, " {composition:?}")?;
+        }
+        if self.has_apps() {
+            write!(f, " [{}] keeps-all={} index={:?}", self.outline(), self.keeps_all(), self.index_records)?;
         }
         if let Some(offload) = self.offload {
             write!(f, " {offload:?}")?;
@@ -404,7 +424,7 @@ impl Options {
         if self.topic_deletions > 0 {
             write!(f, " topic-deletions={}", self.topic_deletions)?;
         }
-        if self.regions > 2 {
+        if self.regions > 2 || self.composition.is_some() {
             write!(f, " regions={} {}", self.regions, self.geo)?;
         }
         if self.nodes == 1 {

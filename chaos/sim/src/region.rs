@@ -134,7 +134,7 @@ impl Region {
             self.put(keys::namespace_key(&other), &record);
             self.put(keys::dynamic_config_key("tenantSharedWindowInBytes"), &bytes);
         }
-        if let (Some(_), Ok(system)) = (options.workload, NamespaceName::new("pulsar", "system")) {
+        if let (true, Ok(system)) = (options.has_apps(), NamespaceName::new("pulsar", "system")) {
             // The namespace of the transaction coordinators, which a server creates at its first start.
             let own = BTreeSet::from([self.name.clone()]);
             let info = TenantInfo { allowed_clusters: own.clone(), ..TenantInfo::default() };

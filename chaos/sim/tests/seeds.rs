@@ -1,11 +1,9 @@
 //! Simulation tests: seeds of every kind, pinned seeds, determinism, and detection of each seeded bug.
 
 use sim::bugs::Bug;
-use sim::campaign::{
-    catches, check_determinism, detect_in_geo, detect_in_offload, detect_in_primary, detect_in_recovery,
-    detect_in_takeovers, run, run_cluster, run_geo, run_takeovers, seeds_to_catch, simulate,
-};
+use sim::campaign::{check_determinism, detect, seeds_to_catch, simulate};
 use sim::history::scale::Path;
+use sim::kinds::Kind;
 use sim::options::{Options, Variant, Workload};
 use sim::storage::DiskChange;
 use sim::trace::TraceMode;
@@ -38,15 +36,6 @@ fn pinned_seeds_pass() {
 }
 
 #[test]
-fn the_same_seed_leaves_the_same_trace() {
-    for seed in 0..3 {
-        if let Err(difference) = check_determinism(seed, |seed, keep| run(seed, None, keep)) {
-            panic!("World I1: {difference}");
-        }
-    }
-}
-
-#[test]
 fn thirty_seeds_of_three_node_regions_pass() {
     (0..30).for_each(|seed| assert_passes(Options::of_cluster_seed(seed), "cluster"));
 }
@@ -55,15 +44,6 @@ fn thirty_seeds_of_three_node_regions_pass() {
 fn pinned_cluster_seeds_pass() {
     let seeds = pinned(include_str!("../seeds/cluster.txt"), Options::of_cluster_seed);
     seeds.into_iter().for_each(|options| assert_passes(options, "cluster"));
-}
-
-#[test]
-fn the_same_cluster_seed_leaves_the_same_trace() {
-    for seed in 0..3 {
-        if let Err(difference) = check_determinism(seed, |seed, keep| run_cluster(seed, None, keep)) {
-            panic!("{difference}");
-        }
-    }
 }
 
 #[test]
@@ -127,15 +107,6 @@ fn pinned_takeover_seeds_pass() {
 }
 
 #[test]
-fn the_same_seed_of_takeovers_leaves_the_same_trace() {
-    for seed in 0..3 {
-        if let Err(difference) = check_determinism(seed, |seed, keep| run_takeovers(seed, None, keep)) {
-            panic!("{difference}");
-        }
-    }
-}
-
-#[test]
 fn twenty_three_region_seeds_pass() {
     (0..20).for_each(|seed| assert_passes(Options::of_geo_seed(seed), "geo"));
 }
@@ -144,15 +115,6 @@ fn twenty_three_region_seeds_pass() {
 fn pinned_three_region_seeds_pass() {
     let seeds = pinned(include_str!("../seeds/geo.txt"), Options::of_geo_seed);
     seeds.into_iter().for_each(|options| assert_passes(options, "geo"));
-}
-
-#[test]
-fn the_same_seed_of_three_regions_leaves_the_same_trace() {
-    for seed in 0..3 {
-        if let Err(difference) = check_determinism(seed, |seed, keep| run_geo(seed, None, keep)) {
-            panic!("{difference}");
-        }
-    }
 }
 
 #[test]
@@ -169,7 +131,7 @@ fn twelve_seeds_of_cumulative_consumers_that_follow_the_primary_pass() {
 #[test]
 fn each_primary_region_bug_is_caught() {
     for bug in Bug::PRIMARY {
-        let caught = seeds_to_catch(0, 40, |seed| detect_in_primary(seed, bug).is_some());
+        let caught = seeds_to_catch(0, 40, |seed| detect(bug.kind().options(seed), bug).is_some());
         assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
     }
 }
@@ -177,7 +139,7 @@ fn each_primary_region_bug_is_caught() {
 #[test]
 fn each_three_region_bug_is_caught() {
     for bug in Bug::GEO {
-        let caught = seeds_to_catch(0, 40, |seed| detect_in_geo(seed, bug).is_some());
+        let caught = seeds_to_catch(0, 40, |seed| detect(bug.kind().options(seed), bug).is_some());
         assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
     }
 }
@@ -191,7 +153,7 @@ fn thirty_seeds_of_failbacks_and_old_disks_lose_no_message() {
 fn reused_sequence_ids_and_reused_ledger_ids_are_caught_as_loss() {
     for bug in Bug::RECOVERY {
         let caught =
-            seeds_to_catch(0, 40, |seed| detect_in_recovery(seed, bug).is_some_and(|text| text.contains("R1")));
+            seeds_to_catch(0, 40, |seed| detect(bug.kind().options(seed), bug).is_some_and(|text| text.contains("R1")));
         assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
     }
 }
@@ -216,16 +178,6 @@ fn delayed_delivery_seeds_pass() {
 }
 
 #[test]
-fn the_same_seed_of_a_workload_leaves_the_same_trace() {
-    for workload in Workload::ALL {
-        let run = |seed, keep| simulate(Options::of_workload_seed(workload, seed), None, keep);
-        if let Err(difference) = check_determinism(3, run) {
-            panic!("{workload:?}: {difference}");
-        }
-    }
-}
-
-#[test]
 fn offload_seeds_pass_and_read_repair_and_delete_objects() {
     let (mut reads, mut damaged, mut deletions) = (0, 0, 0);
     for seed in 0..30 {
@@ -236,13 +188,6 @@ fn offload_seeds_pass_and_read_repair_and_delete_objects() {
         (reads, damaged, deletions) = (reads + seen.reads, damaged + seen.damaged, deletions + seen.deletions);
     }
     assert!(reads >= 30 && damaged >= 5 && deletions >= 100, "{reads} reads, {damaged} damaged, {deletions} deletions");
-}
-
-#[test]
-fn the_same_offload_seed_leaves_the_same_trace() {
-    if let Err(difference) = check_determinism(0, |seed, keep| simulate(Options::of_offload_seed(seed), None, keep)) {
-        panic!("{difference}");
-    }
 }
 
 #[test]
@@ -257,7 +202,7 @@ fn each_offload_bug_is_caught_by_its_own_rule() {
             other => panic!("{other:?} has no rule"),
         };
         let is_caught = |text: String| text.contains(rule);
-        let caught = seeds_to_catch(0, 20, |seed| detect_in_offload(seed, bug).is_some_and(is_caught));
+        let caught = seeds_to_catch(0, 20, |seed| detect(bug.kind().options(seed), bug).is_some_and(is_caught));
         assert!(caught.is_some(), "{bug:?} was not caught in 20 seeds");
     }
 }
@@ -301,17 +246,6 @@ fn several_nodes_repair_the_ledgers_of_a_lost_one() {
 }
 
 #[test]
-fn the_same_seed_of_a_variant_leaves_the_same_trace() {
-    for variant in [Variant::Shards, Variant::Disks] {
-        if let Err(difference) =
-            check_determinism(1, |seed, keep| simulate(Options::of_scale_seed(variant, seed), None, keep))
-        {
-            panic!("{variant:?}: {difference}");
-        }
-    }
-}
-
-#[test]
 fn each_bug_of_a_variant_is_caught_by_its_own_rules() {
     for (bug, variant) in Bug::SCALE {
         let rules: &[&str] = match bug {
@@ -340,7 +274,7 @@ fn a_thousand_ledger_seeds_pass() {
 #[test]
 fn each_io_layer_bug_is_caught() {
     for bug in Bug::IO_LAYER {
-        let caught = seeds_to_catch(0, 30, |seed| catches(seed, bug));
+        let caught = seeds_to_catch(0, 30, |seed| detect(bug.kind().options(seed), bug).is_some());
         assert!(caught.is_some(), "{bug:?} was not caught in 30 seeds");
     }
 }
@@ -352,7 +286,7 @@ fn each_cluster_bug_is_caught() {
         let caught = if sim::ledgers::supports(bug) {
             seeds_to_catch(0, 2000, in_a_ledger)
         } else {
-            seeds_to_catch(0, 120, |seed| detect_in_takeovers(seed, bug).is_some())
+            seeds_to_catch(0, 120, |seed| detect(bug.kind().options(seed), bug).is_some())
         };
         assert!(caught.is_some(), "{bug:?} was not caught");
     }
@@ -363,5 +297,16 @@ fn each_bug_of_a_ledger_is_caught() {
     for bug in ledger::SeededBug::ALL {
         let caught = seeds_to_catch(0, 2000, |seed| sim::ledgers::run(seed, Some(bug)).is_err());
         assert!(caught.is_some(), "{bug:?} was not caught in 2000 ledger seeds");
+    }
+}
+
+#[test]
+fn the_same_seed_leaves_the_same_trace() {
+    for kind in Kind::all().into_iter().filter(|kind| *kind != Kind::Variant(Variant::Large)) {
+        for seed in 0..3 {
+            if let Err(difference) = check_determinism(&kind.options(seed), None) {
+                panic!("World I1: sim {} --seed {seed} --replay: {difference}", kind.name());
+            }
+        }
     }
 }

@@ -12,7 +12,7 @@ use super::consumer::Subscription;
 use super::coordinator::TxnClient;
 use super::producer::{Draft, Producer, payload_of};
 use super::rest::{Response, TopicAdmin};
-use super::runtime::{App, Effect};
+use super::runtime::App;
 use crate::check::{missing_delivery, missing_latest_value};
 use crate::history::AUDIT;
 use crate::history::apps::{KeyRead, TableRead};
@@ -61,7 +61,7 @@ pub(super) async fn run(app: App, layout: Layout) {
     }
 
     app.history().converged_step = Some(app.step());
-    app.emit(Effect::RestartAll);
+    app.restart_all().await;
     let written: BTreeSet<String> = app.history().messages.iter().filter_map(|message| message.key.clone()).collect();
     let written = Vec::from_iter(written);
     for admin in &admins {

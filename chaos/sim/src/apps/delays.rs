@@ -25,7 +25,7 @@ const NEAR_MS_MAX: u64 = 12_000;
 
 pub(super) async fn run(app: App, layout: Layout) {
     let admins = layout.admins(&app);
-    app.history().late_ms_max = layout.is_fault_free.then_some(LATE_MS_MAX);
+    app.history().late_ms_max = (layout.is_fault_free && !layout.options.has_owners()).then_some(LATE_MS_MAX);
     for (region, topic) in layout.places() {
         // An Exclusive subscription ignores delivery times, so it shows each message's id in its region.
         let audit = Subscription::new(region, topic, AUDIT, SubType::Exclusive);
@@ -50,11 +50,12 @@ pub(super) async fn run(app: App, layout: Layout) {
     wait_for_messages(&app, app.wall_ms() + NEAR_MS_MAX).await;
     wait_for_listings(&app, &admins).await;
 
-    app.emit(Effect::RestartAll);
+    app.restart_all().await;
     if app.percent(50) {
         // The clocks then advance while the topics are loaded.
         wait_for_listings(&app, &admins).await;
     }
+    app.wait_for_other_workloads().await;
     app.emit(Effect::AdvanceWallClocks { by_ms: (2 * FAR_OFF_MS).cast_signed() });
     wait_for_messages(&app, app.wall_ms() + 2 * FAR_OFF_MS).await;
     for admin in &admins {

@@ -9,31 +9,51 @@ mod connection;
 mod consumer;
 mod coordinator;
 mod delays;
+mod messaging;
 mod producer;
 mod rest;
 mod runtime;
 mod transactions;
 
-pub(crate) use runtime::{Effect, Runtime, Stage};
+pub(crate) use runtime::{App, Effect, Runtime, Stage};
 
-use crate::options::{NAMESPACE, Options, Workload};
+use crate::options::{Geography, NAMESPACE, Options, Workload};
 use base::Rng;
 use producer::{Draft, Producer};
-use rest::TopicAdmin;
-use runtime::App;
+use rest::{Admin, TopicAdmin};
+use std::rc::Rc;
 
 /// What a workload knows about its run.
 #[derive(Clone)]
 struct Layout {
     regions: usize,
     nodes: u64,
+    geography: Geography,
+    /// Pulsar topics that no other workload uses.
     topics: Vec<String>,
     /// Retention is unlimited.
     keeps_all: bool,
     is_fault_free: bool,
+    options: Rc<Options>,
 }
 
 impl Layout {
+    fn new(options: &Options, topics: Vec<String>) -> Self {
+        Self {
+            regions: options.regions,
+            nodes: options.nodes,
+            geography: options.composition.map_or(Geography::ActiveActive, |composition| composition.geography),
+            topics,
+            keeps_all: options.keeps_all(),
+            is_fault_free: options.geo.fault_free,
+            options: Rc::new(options.clone()),
+        }
+    }
+
+    fn admin(&self, app: &App, region: usize) -> Admin {
+        Admin { app: app.clone(), region, nodes: self.nodes }
+    }
+
     /// Each topic in each region.
     fn places(&self) -> impl Iterator<Item = (usize, &str)> {
         (0..self.regions).flat_map(|region| self.topics.iter().map(move |topic| (region, topic.as_str())))
@@ -59,27 +79,32 @@ impl Layout {
     }
 }
 
+async fn run(workload: Workload, app: App, layout: Layout) {
+    match workload {
+        Workload::Pulsar => messaging::run(app, layout).await,
+        Workload::Transactions => transactions::run(app, layout).await,
+        Workload::Compaction => compaction::run(app, layout).await,
+        Workload::Delays => delays::run(app, layout).await,
+    }
+}
+
+fn topics_of(workload: Workload, options: &Options) -> Vec<String> {
+    let prefix = if options.composition.is_some() { workload.name() } else { "topic" };
+    let count = if matches!(workload, Workload::Compaction | Workload::Delays) { 1 } else { options.topics };
+    (0..count).map(|index| format!("persistent://{}/{}/{prefix}-{index}", NAMESPACE.0, NAMESPACE.1)).collect()
+}
+
 /// Starts the applications of a run, if it has any.
 pub(crate) fn start(options: &Options, is_traced: bool) -> Option<Runtime> {
-    let workload = options.workload?;
-    let runtime = Runtime::new(Rng::new(options.seed).fork("applications"), is_traced);
-    let topic = |index| format!("persistent://{}/{}/topic-{index}", NAMESPACE.0, NAMESPACE.1);
-    let layout = Layout {
-        regions: options.regions,
-        nodes: options.nodes,
-        topics: (0..options.topics).map(topic).collect(),
-        keeps_all: options.keeps_all(),
-        is_fault_free: options.geo.fault_free,
-    };
-    let app = runtime.app.clone();
-    runtime.app.spawn("main", async move {
-        match workload {
-            Workload::Transactions => transactions::run(app.clone(), layout).await,
-            Workload::Compaction => compaction::run(app.clone(), layout).await,
-            Workload::Delays => delays::run(app.clone(), layout).await,
-        }
-        app.history().is_finished = true;
-    });
+    if !options.has_apps() {
+        return None;
+    }
+    let mut runtime = Runtime::new(Rng::new(options.seed).fork("applications"), is_traced);
+    runtime.stops_finished = options.composition.is_some();
+    for workload in options.workloads.iter().copied() {
+        let layout = Layout::new(options, topics_of(workload, options));
+        runtime.add_workload(workload.name(), async move |app| run(workload, app, layout).await);
+    }
     // The nemesis plans its faults before these connections exist.
     let (app, kills, faults_for) = (runtime.app.clone(), 3 * options.kills, options.faults_for);
     runtime.app.spawn("connection faults", async move {

@@ -117,6 +117,7 @@ impl Producer {
                     let receipt = Receipt { position: id.map(wire::commands::position), step: frame.stamp.step };
                     for number in oldest.messages.clone() {
                         self.app.history().messages[number].receipt = Some(receipt);
+                        self.app.history().confirmed += 1;
                     }
                 }
                 Command::SendError(error)

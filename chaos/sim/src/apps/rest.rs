@@ -21,21 +21,15 @@ pub(super) struct Response {
     pub(super) step: u64,
 }
 
-/// The client for one topic in one region.
+/// The client for one region.
 #[derive(Clone)]
-pub(super) struct TopicAdmin {
+pub(super) struct Admin {
     pub(super) app: App,
     pub(super) region: usize,
     pub(super) nodes: u64,
-    pub(super) topic: String,
 }
 
-impl TopicAdmin {
-    /// The path of one of the topic's resources.
-    pub(super) fn path(&self, prefix: &str, resource: &str) -> String {
-        format!("{prefix}/{}/{resource}", self.topic.replace("://", "/"))
-    }
-
+impl Admin {
     /// Sends a request to any node, and follows redirects.
     pub(super) async fn request(&self, method: Method, target: &str, body: &str) -> Result<Response, Failure> {
         let (app, region) = (&self.app, self.region);
@@ -62,17 +56,46 @@ impl TopicAdmin {
         Err(format!("{target} in region {region}: too many redirects"))
     }
 
-    /// Repeats a request for one of the topic's admin resources until it succeeds.
-    pub(super) async fn call(&self, method: Method, resource: &str) -> Value {
-        let path = self.path("/admin/v2", resource);
-        let attempt = async || match self.request(method, &path, "").await? {
-            Response { status: 204, .. } => Ok(Value::Null),
-            Response { status: 200, body, .. } => {
-                serde_json::from_slice(&body).map_err(|error| format!("{path}: {error}"))
+    /// Repeats a request until it succeeds.
+    pub(super) async fn call(&self, method: Method, target: &str, body: &str) -> Value {
+        let attempt = async || match self.request(method, target, body).await? {
+            Response { status: 200..300, body, .. } if body.is_empty() => Ok(Value::Null),
+            Response { status: 200..300, body, .. } => {
+                serde_json::from_slice(&body).map_err(|error| format!("{target}: {error}"))
             }
-            response => Err(format!("{path}: {response:?}")),
+            response => Err(format!("{target}: {response:?}")),
         };
         retry(&self.app, attempt).await
+    }
+}
+
+/// The client for one topic in one region.
+#[derive(Clone)]
+pub(super) struct TopicAdmin {
+    pub(super) app: App,
+    pub(super) region: usize,
+    pub(super) nodes: u64,
+    pub(super) topic: String,
+}
+
+impl TopicAdmin {
+    /// The path of one of the topic's resources.
+    pub(super) fn path(&self, prefix: &str, resource: &str) -> String {
+        format!("{prefix}/{}/{resource}", self.topic.replace("://", "/"))
+    }
+
+    fn admin(&self) -> Admin {
+        Admin { app: self.app.clone(), region: self.region, nodes: self.nodes }
+    }
+
+    /// See [`Admin::request`].
+    pub(super) async fn request(&self, method: Method, target: &str, body: &str) -> Result<Response, Failure> {
+        self.admin().request(method, target, body).await
+    }
+
+    /// Repeats a request for one of the topic's admin resources until it succeeds.
+    pub(super) async fn call(&self, method: Method, resource: &str) -> Value {
+        self.admin().call(method, &self.path("/admin/v2", resource), "").await
     }
 
     /// Waits until no subscription or replication link has a backlog.

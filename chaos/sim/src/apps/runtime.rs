@@ -4,6 +4,7 @@
 
 use crate::client::Session;
 use crate::history::apps::AppHistory;
+use crate::history::operations::Operations;
 use crate::host::WALL_START_MS;
 use crate::queue::{MS, Time};
 use admin::{HttpId, HttpResponse, Method};
@@ -68,6 +69,13 @@ pub(crate) struct Shared {
     pub(crate) now: Time,
     pub(crate) step: u64,
     pub(crate) stage: Stage,
+    /// The newest primary region, if the namespace has one.
+    pub(crate) primary: Option<usize>,
+    /// Workloads that have not finished their setup, that have not ended, and that wait for a restart of all nodes.
+    in_setup: usize,
+    running: usize,
+    awaiting_restart: usize,
+    restarts: u64,
     pub(crate) effects: Vec<Effect>,
     /// Pending HTTP requests; a response comes with its step.
     pub(crate) http: BTreeMap<HttpId, Option<(HttpResponse, u64)>>,
@@ -85,6 +93,8 @@ pub(crate) struct Shared {
 }
 
 struct Task {
+    /// The history of its workload.
+    history: Rc<RefCell<AppHistory>>,
     name: String,
     /// Its last problem, for the report of a run that does not finish.
     status: String,
@@ -98,7 +108,9 @@ pub(super) struct TaskHandle(Rc<()>);
 #[derive(Clone)]
 pub(crate) struct App {
     shared: Rc<RefCell<Shared>>,
+    /// Each workload has its own.
     history: Rc<RefCell<AppHistory>>,
+    operations: Rc<RefCell<Operations>>,
 }
 
 impl App {
@@ -108,6 +120,20 @@ impl App {
 
     pub(crate) fn history(&self) -> RefMut<'_, AppHistory> {
         self.history.borrow_mut()
+    }
+
+    pub(crate) fn operations(&self) -> RefMut<'_, Operations> {
+        self.operations.borrow_mut()
+    }
+
+    /// The primary region, as a DNS name that follows it would tell.
+    pub(crate) fn primary(&self) -> Option<usize> {
+        self.shared().primary
+    }
+
+    /// The region to connect to: the primary, if there is one.
+    pub(super) fn region_or(&self, default: usize) -> usize {
+        self.primary().unwrap_or(default)
     }
 
     pub(super) fn now(&self) -> Time {
@@ -162,7 +188,12 @@ impl App {
             future.await;
             drop(alive);
         });
-        self.shared().spawned.push(Task { name: name.into(), status: String::new(), future });
+        self.shared().spawned.push(Task {
+            history: Rc::clone(&self.history),
+            name: name.into(),
+            status: String::new(),
+            future,
+        });
         TaskHandle(handle)
     }
 
@@ -193,10 +224,36 @@ impl App {
         self.sleep(self.range(1, longest)).await;
     }
 
-    /// Ends the setup, and waits for the faults to begin.
+    /// Ends this workload's setup, and waits for the faults to begin.
     pub(super) async fn begin_faults(&self) {
-        self.shared().stage = Stage::Ready;
+        self.shared().in_setup -= 1;
+        if self.shared().in_setup == 0 {
+            self.shared().stage = Stage::Ready;
+        }
         self.until(Time::MAX, || (self.shared().stage > Stage::Ready).then_some(())).await;
+    }
+
+    /// Crashes and restarts every node, as soon as each other workload has ended or has called this too.
+    pub(super) async fn restart_all(&self) {
+        let restarts = self.shared().restarts;
+        self.shared().awaiting_restart += 1;
+        let has_restarted = || {
+            let mut shared = self.shared();
+            if shared.awaiting_restart == shared.running {
+                shared.awaiting_restart = 0;
+                shared.restarts += 1;
+                shared.effects.push(Effect::RestartAll);
+            }
+            (shared.restarts > restarts).then_some(())
+        };
+        self.until(Time::MAX, has_restarted).await;
+    }
+
+    /// Waits until all other workloads have ended.
+    pub(super) async fn wait_for_other_workloads(&self) {
+        self.shared().running -= 1;
+        self.until(Time::MAX, || (self.shared().running == 0).then_some(())).await;
+        self.shared().running += 1;
     }
 
     /// Waits until `missing` finds nothing.
@@ -222,6 +279,9 @@ impl App {
 pub(crate) struct Runtime {
     pub(crate) app: App,
     tasks: Vec<Task>,
+    workloads: Vec<App>,
+    /// The remaining tasks of a workload are dropped when it ends.
+    pub(super) stops_finished: bool,
 }
 
 impl Runtime {
@@ -230,6 +290,11 @@ impl Runtime {
             now: 0,
             step: 0,
             stage: Stage::Setup,
+            primary: None,
+            in_setup: 0,
+            running: 0,
+            awaiting_restart: 0,
+            restarts: 0,
             effects: Vec::new(),
             http: BTreeMap::new(),
             unlisted_ledgers: None,
@@ -241,7 +306,34 @@ impl Runtime {
             spawned: Vec::new(),
             status: None,
         };
-        Self { app: App { shared: Rc::new(RefCell::new(shared)), history: Rc::default() }, tasks: Vec::new() }
+        Self {
+            app: App { shared: Rc::new(RefCell::new(shared)), history: Rc::default(), operations: Rc::default() },
+            tasks: Vec::new(),
+            workloads: Vec::new(),
+            stops_finished: false,
+        }
+    }
+
+    /// Starts a workload with a history of its own.
+    pub(super) fn add_workload(&mut self, name: &'static str, run: impl AsyncFnOnce(App) + 'static) {
+        let history = Rc::new(RefCell::new(AppHistory { name, ..AppHistory::default() }));
+        let app = App { history, ..self.app.clone() };
+        app.shared().in_setup += 1;
+        app.shared().running += 1;
+        self.workloads.push(app.clone());
+        app.clone().spawn(name, async move {
+            run(app.clone()).await;
+            app.history().is_finished = true;
+            app.shared().running -= 1;
+        });
+    }
+
+    pub(crate) fn is_finished(&self) -> bool {
+        self.workloads.iter().all(|app| app.history().is_finished)
+    }
+
+    pub(crate) fn take_histories(&self) -> Vec<AppHistory> {
+        self.workloads.iter().map(|app| app.history.take()).collect()
     }
 
     /// Polls every task, and returns the next deadline.
@@ -252,7 +344,8 @@ impl Runtime {
         loop {
             self.tasks.append(&mut self.app.shared().spawned);
             let Some(task) = self.tasks.get_mut(next) else { break };
-            let is_done = task.future.as_mut().poll(&mut context).is_ready();
+            let is_stopped = self.stops_finished && task.history.borrow().is_finished;
+            let is_done = is_stopped || task.future.as_mut().poll(&mut context).is_ready();
             if let Some(status) = self.app.shared().status.take() {
                 task.status = status;
             }

@@ -10,7 +10,7 @@ use super::connection::{Failure, retry};
 use super::consumer::{Consumer, Delivery, Subscription};
 use super::coordinator::TxnClient;
 use super::producer::{Draft, Producer};
-use super::runtime::{App, Effect};
+use super::runtime::App;
 use crate::check::{missing_delivery, unconsumed_input};
 use crate::history::AUDIT;
 use crate::history::apps::{Outcome, TxnNumber};
@@ -54,7 +54,7 @@ pub(super) async fn run(app: App, layout: Layout) {
     layout.publish_everywhere(&app, "after-faults").await;
     settle(&app, &layout).await;
 
-    app.emit(Effect::RestartAll);
+    app.restart_all().await;
     repeat_ends(&app, &layout).await;
     layout.publish_everywhere(&app, "after-restart").await;
     for (region, topic) in layout.places() {

@@ -18,8 +18,18 @@ pub(crate) use transactions::unconsumed_input;
 
 use super::{PER_CHECK_MAX, Violation, ViolationKind};
 use crate::history::apps::AppHistory;
+use crate::history::operations::Operations;
 
-pub(super) fn check_apps(history: &AppHistory, found: &mut Vec<Violation>) {
+/// Runs every checker; those of other protocols find their part of the history empty.
+pub(super) fn check_workload(history: &AppHistory, operations: &Operations, found: &mut Vec<Violation>) {
+    check_apps(history, found);
+    if history.is_finished && history.confirmed == 0 {
+        let text = format!("the workload {} published nothing, during {:?}", history.name, operations.list);
+        found.push(Violation::new(ViolationKind::Liveness, text));
+    }
+}
+
+fn check_apps(history: &AppHistory, found: &mut Vec<Violation>) {
     type Check = fn(&AppHistory) -> Vec<String>;
     let checks: [(ViolationKind, Check); _] = [
         (ViolationKind::Phantom, |history| history.invalid.clone()),

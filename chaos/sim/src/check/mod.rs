@@ -145,7 +145,9 @@ pub fn check(history: &History) -> Vec<Violation> {
     }
     formats::check_formats(history, &mut found);
     recreated_topic::check_recreated(history, &mut found);
-    apps::check_apps(&history.apps, &mut found);
+    for workload in &history.apps {
+        apps::check_workload(workload, &history.operations, &mut found);
+    }
     if let Some(text) = &history.unfinished {
         found.push(Violation::new(ViolationKind::Liveness, text.clone()));
     }

@@ -130,9 +130,13 @@ pub enum ChangeResult {
     },
 }
 
-/// The history of the applications.
+/// The history of one workload.
 #[derive(Clone, Debug, Default)]
 pub struct AppHistory {
+    /// The workload's name.
+    pub name: &'static str,
+    /// Messages whose publication the server has confirmed, in any protocol.
+    pub confirmed: u64,
     pub messages: Vec<Published>,
     pub received: Vec<Received>,
     /// Subscriptions that must get every visible message.

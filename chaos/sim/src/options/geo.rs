@@ -167,7 +167,8 @@ impl Options {
             || self.recreations > 0
             || self.topic_deletions > 0
             || self.offload.is_some_and(|offload| offload.keeps_all)
-            || self.workload.is_some() && self.seed.is_multiple_of(3)
+            || self.removes_region()
+            || self.has_apps() && self.seed.is_multiple_of(3)
     }
 }
 

@@ -58,7 +58,7 @@ impl Options {
             errors,
             outages,
             // A switchover and an application read before they publish.
-            has_long_outage: !is_calm && !base.geo.primary.has_primary() && base.workload.is_none() && rng.percent(30),
+            has_long_outage: !is_calm && !base.geo.primary.has_primary() && !base.has_apps() && rng.percent(30),
             damage,
             is_encrypted: rng.percent(30),
             cache_bytes: *rng.pick(&[1 << 10, 8 << 10, 64 << 10]).unwrap_or(&0),

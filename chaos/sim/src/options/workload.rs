@@ -1,12 +1,14 @@
 //! Options of runs whose clients are applications (`apps`).
 
-use super::{GeoOptions, Options};
+use super::{GeoOptions, Geography, Options, Support};
 use crate::queue::SECOND;
 use base::Rng;
 
 /// What the applications of a run do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Workload {
+    /// Ordinary Pulsar messages.
+    Pulsar,
     Transactions,
     /// Compaction and key lookup.
     Compaction,
@@ -15,20 +17,46 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub const ALL: [Self; 3] = [Self::Transactions, Self::Compaction, Self::Delays];
+    pub const ALL: [Self; 4] = [Self::Pulsar, Self::Transactions, Self::Compaction, Self::Delays];
 
     /// The command that runs it.
     pub fn name(self) -> &'static str {
         match self {
+            Self::Pulsar => "pulsar",
             Self::Transactions => "transactions",
             Self::Compaction => "compaction",
             Self::Delays => "delays",
         }
     }
+
+    /// The composed runs in which it takes part.
+    pub fn support(self) -> Support {
+        let without_primary = Support { geographies: &[Geography::Single, Geography::ActiveActive], ..Support::ALL };
+        match self {
+            Self::Pulsar => Support::ALL,
+            Self::Transactions | Self::Compaction => without_primary,
+            // A clock that goes back by a day would postpone delayed messages beyond the end of the run.
+            Self::Delays => Support { clock_faults: false, ..without_primary },
+        }
+    }
 }
 
 impl Options {
-    /// The options of a seed for a workload, with the regions and faults of one of the other kinds of run. No region is lost.
+    /// Whether applications take the place of the producers and consumers.
+    pub fn has_apps(&self) -> bool {
+        !self.workloads.is_empty()
+    }
+
+    pub fn runs(&self, workload: Workload) -> bool {
+        self.workloads.contains(&workload)
+    }
+
+    /// See [`Support::region_removal`].
+    pub fn removes_region(&self) -> bool {
+        self.composition.is_some_and(|composition| composition.removes_region)
+    }
+
+    /// The options of a seed for a Pulsar feature, with the regions and faults of one of the other kinds of run. No region is lost.
     pub fn of_workload_seed(workload: Workload, seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("workload options");
         let base = match rng.below(10) {
@@ -39,7 +67,7 @@ impl Options {
             _ => Self::of_reset_seed(seed),
         };
         let options = Self {
-            workload: Some(workload),
+            workloads: vec![workload],
             topics: if workload == Workload::Transactions { rng.range(2, 3) } else { 1 },
             faults_for: base.faults_for.min(12 * SECOND),
             index_records: rng.pick(&[None, Some(2), Some(4), Some(12)]).copied().flatten(),

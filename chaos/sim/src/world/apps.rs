@@ -2,9 +2,9 @@
 
 use super::nemesis::one_of;
 use super::{Event, Fault, Phase, World};
-use crate::apps::{Effect, Runtime, Stage};
+use crate::apps::{App, Effect, Runtime, Stage};
 use crate::client::{Client, SendStamp};
-use crate::history::apps::AppHistory;
+use crate::history::History;
 use crate::options::Options;
 use crate::queue::{MS, SECOND, Time};
 use crate::trace::TraceMode;
@@ -30,15 +30,23 @@ impl Apps {
     }
 
     pub(super) fn is_finished(&self) -> bool {
-        self.runtime.as_ref().is_none_or(|runtime| runtime.app.history().is_finished)
+        self.runtime.as_ref().is_none_or(Runtime::is_finished)
     }
 
     pub(super) fn status(&self) -> String {
         self.runtime.as_ref().map(Runtime::status).unwrap_or_default()
     }
 
-    pub(super) fn into_history(self) -> AppHistory {
-        self.runtime.map(|runtime| std::mem::take(&mut *runtime.app.history())).unwrap_or_default()
+    pub(super) fn app(&self) -> Option<&App> {
+        self.runtime.as_ref().map(|runtime| &runtime.app)
+    }
+
+    /// Moves what the applications have recorded into the run's history.
+    pub(super) fn finish(self, history: &mut History) {
+        if let Some(runtime) = self.runtime {
+            history.apps = runtime.take_histories();
+            history.operations = std::mem::take(&mut runtime.app.operations());
+        }
     }
 
     pub(super) fn on_http_response(&mut self, id: HttpId, response: &HttpResponse, step: u64) {

@@ -18,6 +18,7 @@ mod disks;
 mod gateways;
 mod geo_faults;
 mod links;
+mod moves;
 mod nemesis;
 mod objects;
 mod owners;
@@ -59,6 +60,7 @@ use meta_api::MetaRequest;
 use node::Input;
 use peers::{Envelope, Peers};
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use store::{Leadership, PendingMeta};
 use wire::region::RegionFrame;
 
@@ -361,8 +363,21 @@ impl World {
         world
     }
 
-    /// Runs to the end.
+    /// Runs to the end. A failed assertion ends the run, and keeps its trace.
     pub fn run(mut self) -> Outcome {
+        base::seeded::activate(self.injector.bug.and_then(Bug::switch));
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| self.process_events())) {
+            let text = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref().copied());
+            self.broken = Some(format!("panic: {}", text.unwrap_or("an assertion failed")));
+        }
+        base::seeded::activate(None);
+        let Self { mut history, apps, trace, step, now, alarms, broken, .. } = self;
+        apps.finish(&mut history);
+        Outcome { history, trace, events: step, time: now, alarms, broken }
+    }
+
+    fn process_events(&mut self) {
+        moves::track(self);
         for host in 0..self.hosts.len() {
             self.start_host(host);
         }
@@ -374,22 +389,17 @@ impl World {
             self.queue.schedule(MS, Event::Connect { link });
         }
         self.queue.schedule(100 * MS, Event::CheckPhase);
-        probes::start(&mut self);
-        let mut events = 0;
+        probes::start(self);
         while self.phase != Phase::Over && self.broken.is_none() {
             let Some((at, event)) = self.queue.pop() else { break };
             self.now = at;
             self.step += 1;
-            events += 1;
-            if events > EVENTS_MAX {
+            if self.step > EVENTS_MAX {
                 self.broken = Some(format!("{EVENTS_MAX} events without finishing: livelock"));
             }
             self.dispatch(event);
-            apps::drive(&mut self);
+            apps::drive(self);
         }
-        let Self { mut history, apps, trace, now, alarms, broken, .. } = self;
-        history.apps = apps.into_history();
-        Outcome { history, trace, events, time: now, alarms, broken }
     }
 
     fn dispatch(&mut self, event: Event) {

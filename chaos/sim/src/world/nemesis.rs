@@ -7,7 +7,7 @@ use super::disks::{self, DiskFault};
 use super::geo_faults::GeoFault;
 use super::recovery::RecoveryStep;
 use super::takeover::Scenario;
-use super::{Event, World, gateways, probes, repair, shards};
+use super::{Event, World, gateways, moves, probes, repair, shards};
 use crate::options::{NAMESPACE, Variant};
 use crate::queue::{MS, SECOND, Time};
 use admin::{HttpId, HttpRequest, Method, Scheme};
@@ -127,6 +127,10 @@ pub enum Fault {
         to: usize,
         planned: bool,
     },
+    /// The same, to any region other than the current primary.
+    LeavePrimary {
+        planned: bool,
+    },
     /// A node stops, and restarts from an older disk snapshot.
     OldDisk {
         host: usize,
@@ -192,7 +196,10 @@ impl World {
         self.plan_resets(from, until);
         self.plan_recovery(from, until);
         self.plan_geo_faults(from, until);
-        self.plan_moves(from, until);
+        match options.composition {
+            Some(_) => moves::plan(self, until),
+            None => self.plan_moves(from, until),
+        }
         self.plan_deletions(from, until);
         shards::plan_stalls(self, until);
         disks::plan_faults(self, until);
@@ -203,7 +210,8 @@ impl World {
     /// Schedules bundle splits where bundles have owners. Uses its own RNG fork, so that pinned seeds stay reproducible.
     fn plan_splits(&mut self, from: Time, until: Time) {
         let mut rng = self.rng.nemesis.fork("splits");
-        let splits = self.options.has_owners() && !self.options.is(Variant::Elections);
+        let splits =
+            self.options.has_owners() && !self.options.is(Variant::Elections) && self.options.composition.is_none();
         for _ in 0..if splits { rng.below(SPLITS_MAX + 1) } else { 0 } {
             let split = Fault::Split { region: one_of(self.regions.len(), &mut rng), unload: rng.percent(50) };
             self.queue.schedule(from + rng.below(until - from), Event::Fault(split));
@@ -263,6 +271,7 @@ impl World {
             Fault::Recovery(step) => self.on_recovery_step(step),
             Fault::Geo(fault) => self.on_geo_fault(fault),
             Fault::MovePrimary { to, planned } => self.move_primary(to, planned),
+            Fault::LeavePrimary { planned } => moves::leave_primary(self, planned),
             Fault::SlowDisk { host, for_time } => self.hosts[host].slow_until = self.now + for_time,
             Fault::ClockJump { host, by_ms } => self.hosts[host].wall_jump(by_ms),
             Fault::Kill { client } => {

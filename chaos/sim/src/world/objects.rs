@@ -214,7 +214,7 @@ pub(super) fn poll(world: &mut World) {
 /// Why offloading has not caught up. The topics of applications need not be loaded, and a wrong clock may postpone an age.
 pub(super) fn backlog(world: &World) -> Option<String> {
     let options = &world.options;
-    let offload = options.offload.filter(|_| options.workload.is_none())?;
+    let offload = options.offload.filter(|_| !options.has_apps())?;
     if world.objects.is_down_until_published {
         return Some("O4: producers wait while the object store is down".to_owned());
     }

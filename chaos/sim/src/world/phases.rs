@@ -1,6 +1,6 @@
 //! Moves a run from phase to phase.
 
-use super::{Event, Phase, World, gateways, objects};
+use super::{Event, Phase, World, gateways, moves, objects};
 use crate::queue::{MS, SECOND, Time};
 
 /// A world that is not quiescent this long after the faults is stuck.
@@ -11,6 +11,7 @@ const CONNECT_WITHIN: Time = 60 * SECOND;
 impl World {
     pub(super) fn check_phase(&mut self) {
         objects::poll(self);
+        moves::track(self);
         if self.injector.bug.is_none() && !matches!(self.phase, Phase::Collecting { .. }) {
             self.record_usage();
         }
@@ -50,7 +51,7 @@ impl World {
                 self.phase = Phase::Healed { since: self.now };
             }
             // Applications read back by themselves, and their history does not show usage.
-            Phase::Healed { .. } if is_done && self.options.workload.is_some() => finish(self),
+            Phase::Healed { .. } if is_done && self.options.has_apps() => finish(self),
             Phase::Healed { .. } if is_done && self.options.reads_back() => self.begin_read_back(),
             Phase::Healed { .. } if is_done && self.late.has_movers() => {
                 self.begin_moving();

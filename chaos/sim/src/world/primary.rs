@@ -10,6 +10,7 @@ use super::nemesis::one_of;
 use super::{Event, Fault, Phase, World};
 use crate::bugs::Bug;
 use crate::history::PrimaryUpdate;
+use crate::history::operations::Action;
 use crate::host::WALL_START_MS;
 use crate::options::NAMESPACE;
 use crate::queue::{MS, SECOND, Time};
@@ -36,6 +37,14 @@ pub(super) struct Operators {
     moves: Vec<PrimaryMove>,
     /// Requests in flight.
     pending: BTreeMap<HttpId, (usize, MoveQuery)>,
+    /// The newest record of any region, when `moves::track` last looked.
+    pub(super) newest_record: PrimaryRecord,
+}
+
+impl Operators {
+    pub(super) fn are_idle(&self) -> bool {
+        self.moves.iter().all(|one| one.outcome().is_some())
+    }
 }
 
 impl World {
@@ -64,6 +73,10 @@ impl World {
 
     /// Starts a move.
     pub(super) fn move_primary(&mut self, to: usize, planned: bool) {
+        if let Some(app) = self.apps.app() {
+            let action = if planned { Action::Switchover { to } } else { Action::Failover { to } };
+            app.operations().begin(action, self.step);
+        }
         let plan = MovePlan {
             kind: if planned { MoveKind::Switchover } else { MoveKind::Failover },
             to: self.regions[to].name.clone(),
@@ -145,7 +158,7 @@ impl World {
         if !self.options.geo.primary.has_primary() {
             return true;
         }
-        let over = self.operators.moves.iter().all(|one| one.outcome().is_some());
+        let over = self.operators.are_idle();
         let living = (0..self.regions.len()).find(|region| !self.lost.contains(region));
         let Some(living) = living.filter(|_| over) else { return false };
         let primary = self.regions[living].primary_record().home;

@@ -57,7 +57,7 @@ const KINDS: [SubscriptionKind; 6] = [
 
 impl World {
     pub(super) fn add_clients(&mut self) {
-        if self.options.workload.is_some() {
+        if self.options.has_apps() {
             return;
         }
         self.prepare_recovery();

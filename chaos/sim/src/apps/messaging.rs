@@ -1,0 +1,50 @@
+//! Workload of ordinary Pulsar messages, for composed runs: producers and consumers that follow the primary region.
+//!
+//! **Out of scope**  Checking (`check::deliveries`).
+
+use super::Layout;
+use super::consumer::Subscription;
+use super::producer::{Draft, Producer};
+use super::runtime::App;
+use crate::check::missing_delivery;
+use crate::history::AUDIT;
+use crate::queue::{MS, SECOND};
+use wire::pulsar::command_ack::AckType;
+use wire::pulsar::command_subscribe::SubType;
+
+pub(super) async fn run(app: App, layout: Layout) {
+    for (region, topic) in layout.places() {
+        let ack_type = if app.percent(50) { AckType::Cumulative } else { AckType::Individual };
+        let audit = Subscription { ack_type, ..Subscription::new(region, topic, AUDIT, SubType::Exclusive) };
+        let sub_type = [SubType::Shared, SubType::KeyShared, SubType::Failover][app.index(3)];
+        let workers = Subscription::new(region, topic, "workers", sub_type);
+        app.history().complete.extend([audit.key.clone(), workers.key.clone()]);
+        app.history().ordered.insert(audit.key.clone());
+        for subscription in [audit, workers.clone(), workers] {
+            subscription.follow(&app, false).await;
+        }
+    }
+    app.begin_faults().await;
+
+    let producers = layout.places().map(|(region, topic)| {
+        app.spawn(format!("producer-{region}"), produce(app.clone(), Producer::new(&app, region, topic, "producer")))
+    });
+    app.join(producers.collect()).await;
+    app.wait_for(async || missing_delivery(&app.history())).await;
+    for admin in layout.admins(&app) {
+        admin.wait_for_no_backlog().await;
+    }
+}
+
+/// Publishes while the faults last.
+async fn produce(app: App, mut producer: Producer) {
+    let pause_max = app.range(100 * MS, SECOND);
+    while !app.is_healed() {
+        for _ in 0..app.range(1, 3) {
+            let draft = Draft { key: Some(format!("key-{}", app.index(6))), ..Draft::default() };
+            producer.push(&vec![draft; 1 + app.index(3)], None);
+        }
+        producer.flush().await;
+        app.pause(pause_max).await;
+    }
+}

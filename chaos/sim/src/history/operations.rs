@@ -1,0 +1,69 @@
+//! What the operators of a run did, for the workloads and their checkers.
+
+/// An operator's action.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// A planned move of the primary region, which loses nothing.
+    Switchover { to: usize },
+    /// A move without the old primary. The new one may lack what was not replicated.
+    Failover { to: usize },
+    /// A region is removed from the namespace's replication; the action ends when it is added again.
+    RemoveRegion { region: usize },
+    /// A node is paused for longer than its lease.
+    Pause { region: usize },
+    /// Any other admin request, with its method and path.
+    Admin(String),
+}
+
+/// An action, which may have failed, and the steps in which it may have had an effect.
+#[derive(Clone, Debug)]
+pub struct Operation {
+    pub action: Action,
+    pub start_step: u64,
+    /// A move of the primary ends when all regions agree on the result.
+    pub end_step: Option<u64>,
+}
+
+/// The operations of a run, in the order of their start.
+#[derive(Clone, Debug, Default)]
+pub struct Operations {
+    pub list: Vec<Operation>,
+}
+
+impl Action {
+    pub fn is_failover(&self) -> bool {
+        matches!(self, Self::Failover { .. })
+    }
+
+    /// Whether it moves the primary region.
+    pub fn is_move(&self) -> bool {
+        matches!(self, Self::Switchover { .. } | Self::Failover { .. })
+    }
+}
+
+impl Operations {
+    /// Records the start of an operation, and returns its index.
+    pub fn begin(&mut self, action: Action, start_step: u64) -> usize {
+        self.list.push(Operation { action, start_step, end_step: None });
+        self.list.len() - 1
+    }
+
+    /// The actions that were in progress at any step of this range.
+    pub fn between(&self, from_step: u64, to_step: u64) -> impl Iterator<Item = &Action> {
+        let overlaps =
+            move |one: &&Operation| one.start_step <= to_step && one.end_step.is_none_or(|end| end >= from_step);
+        self.list.iter().filter(overlaps).map(|one| &one.action)
+    }
+
+    pub fn has_failover(&self) -> bool {
+        self.failover_between(0, u64::MAX)
+    }
+
+    pub fn failover_between(&self, from_step: u64, to_step: u64) -> bool {
+        self.between(from_step, to_step).any(Action::is_failover)
+    }
+
+    pub fn move_between(&self, from_step: u64, to_step: u64) -> bool {
+        self.between(from_step, to_step).any(Action::is_move)
+    }
+}

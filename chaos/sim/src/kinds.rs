@@ -1,0 +1,89 @@
+//! The kinds of run. Each is a command of `sim`, and derives [`Options`] from a seed.
+
+use crate::options::{Options, Pins, Variant, Workload};
+
+/// A kind of run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    Run,
+    Cluster,
+    Takeover,
+    Reset,
+    Tenants,
+    Resubscribe,
+    Recreate,
+    Geo,
+    Primary,
+    Recovery,
+    Offload,
+    FailingStore,
+    Variant(Variant),
+    Workload(Workload),
+    Mixed,
+}
+
+impl Kind {
+    pub fn all() -> Vec<Self> {
+        let mut all = vec![Self::Run, Self::Cluster, Self::Takeover, Self::Reset, Self::Tenants, Self::Resubscribe];
+        all.extend([Self::Recreate, Self::Geo, Self::Primary, Self::Recovery, Self::Offload, Self::FailingStore]);
+        all.extend(Variant::ALL.map(Self::Variant));
+        all.extend(Workload::ALL.map(Self::Workload));
+        all.push(Self::Mixed);
+        all
+    }
+
+    /// The command that runs it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Run => "run",
+            Self::Cluster => "cluster",
+            Self::Takeover => "takeover",
+            Self::Reset => "reset",
+            Self::Tenants => "tenants",
+            Self::Resubscribe => "resubscribe",
+            Self::Recreate => "recreate",
+            Self::Geo => "geo",
+            Self::Primary => "home",
+            Self::Recovery => "recovery",
+            Self::Offload => "offload",
+            Self::FailingStore => "failing-store",
+            Self::Variant(variant) => variant.name(),
+            Self::Workload(workload) => workload.name(),
+            Self::Mixed => "mixed",
+        }
+    }
+
+    /// Whether its runs draw their shape from the seed, so that all [`Pins`] apply.
+    pub fn is_composed(self) -> bool {
+        self.options(0).composition.is_some()
+    }
+
+    pub fn options(self, seed: u64) -> Options {
+        self.pinned_options(seed, &Pins::default())
+    }
+
+    pub fn pinned_options(self, seed: u64, pins: &Pins) -> Options {
+        let options = match self {
+            Self::Run => Options::of_seed(seed),
+            Self::Cluster => Options::of_cluster_seed(seed),
+            Self::Takeover => Options::of_takeover_seed(seed),
+            Self::Reset => Options::of_reset_seed(seed),
+            Self::Tenants => Options::of_tenants_seed(seed),
+            Self::Resubscribe => Options::of_resubscribe_seed(seed),
+            Self::Recreate => Options::of_recreate_seed(seed),
+            Self::Geo => Options::of_geo_seed(seed).with_regions(pins.regions.unwrap_or(3)),
+            Self::Primary => Options::of_primary_seed(seed),
+            Self::Recovery => Options::of_recovery_seed(seed),
+            Self::Offload => Options::of_offload_seed(seed),
+            Self::FailingStore => Options::of_failing_store_seed(seed),
+            Self::Variant(variant) => Options::of_scale_seed(variant, seed),
+            Self::Workload(feature @ (Workload::Transactions | Workload::Compaction | Workload::Delays)) => {
+                Options::of_workload_seed(feature, seed)
+            }
+            Self::Workload(workload) => Options::compose(vec![workload], seed, pins),
+            Self::Mixed => Options::of_mixed_seed(seed, pins),
+        };
+        let topology = pins.topology.unwrap_or(options.geo.shape);
+        options.with_shape(topology)
+    }
+}

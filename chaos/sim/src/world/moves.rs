@@ -1,0 +1,72 @@
+//! Moves of the primary region in composed runs, and what the applications know about them.
+//!
+//! **Out of scope**  Executing a move (`primary`).
+
+use super::geo_faults::GeoFault;
+use super::nemesis::one_of;
+use super::{Event, Fault, Phase, World};
+use crate::queue::{MS, SECOND, Time};
+use tenancy::{PrimaryPhase, PrimaryRecord};
+
+pub(super) fn plan(world: &mut World, until: Time) {
+    let primary = world.options.geo.primary;
+    for number in 0..primary.switchovers + primary.failovers {
+        let at = world.rng.nemesis.range(world.now + SECOND, until - SECOND);
+        world.queue.schedule(at, Event::Fault(Fault::LeavePrimary { planned: number < primary.switchovers }));
+    }
+}
+
+/// Moves the primary to another region. Most failovers follow a failure of the old primary, and are followed by a failback.
+pub(super) fn leave_primary(world: &mut World, planned: bool) {
+    let (Some(old), Phase::Faults { until }) = (world.apps.app().and_then(|app| app.primary()), world.phase) else {
+        return;
+    };
+    let regions = world.regions.len();
+    let to = (old + 1 + one_of(regions - 1, &mut world.rng.nemesis)) % regions;
+    if planned {
+        return world.move_primary(to, true);
+    }
+    let for_time = world.rng.nemesis.range(SECOND, 5 * SECOND);
+    match world.rng.nemesis.below(5) {
+        0 | 1 => world.on_fault(Fault::Geo(GeoFault::Outage { region: old, down_for: for_time })),
+        2 | 3 => {
+            for link in 0..world.links.len() {
+                if world.links[link].between.contains(&old) {
+                    world.on_fault(Fault::Cut { link, for_time });
+                }
+            }
+        }
+        _ => (),
+    }
+    let failover_at = world.now + world.rng.nemesis.below(800 * MS);
+    world.queue.schedule(failover_at, Event::Fault(Fault::MovePrimary { to, planned: false }));
+    if world.rng.nemesis.percent(60) {
+        let failback_at = (world.now + for_time + world.rng.nemesis.below(3 * SECOND)).min(until - MS);
+        world.queue.schedule(failback_at, Event::Fault(Fault::MovePrimary { to: old, planned: true }));
+    }
+}
+
+/// Tells the applications the newest primary, and ends the moves on whose result all regions agree.
+pub(super) fn track(world: &mut World) {
+    let Some(app) = world.apps.app().filter(|_| world.options.geo.primary.has_primary()) else { return };
+    let records: Vec<PrimaryRecord> = world.regions.iter().map(|region| region.primary_record()).collect();
+    let Some(newest) = records.iter().max_by_key(|record| (record.term, record.step)) else { return };
+    app.shared().primary = world.regions.iter().position(|region| Some(&region.name) == newest.home.as_ref());
+
+    let previous = std::mem::replace(&mut world.operators.newest_record, newest.clone());
+    let mut operations = app.operations();
+    if previous != *newest {
+        // A write with an unknown outcome may take effect after its operator has given up.
+        let is_failover = newest.term > previous.term;
+        let mut moves = operations.list.iter_mut().filter(|one| one.action.is_move());
+        if let Some(cause) = moves.rfind(|one| one.action.is_failover() == is_failover) {
+            cause.end_step = None;
+        }
+    }
+    let is_agreed = newest.phase == PrimaryPhase::Settled && records.iter().all(|record| record == newest);
+    if is_agreed && world.operators.are_idle() {
+        for operation in operations.list.iter_mut().filter(|one| one.action.is_move()) {
+            operation.end_step.get_or_insert(world.step);
+        }
+    }
+}
