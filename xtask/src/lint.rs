@@ -1,41 +1,64 @@
 //! The checks that run no test: formatting, tidy, the Python linters, the console's checks and clippy.
 
-use crate::metadata::{Metadata, Package, WORKER};
+use crate::metadata::{Metadata, Package, Scope, WORKER};
 use crate::steps::{self, Outcome, Steps};
 use crate::{python, tidy, worker};
+use anyhow::Result;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::thread;
 
-/// Runs all checks, the quickest first, and returns the outcome of creating the Python environment.
-pub(crate) fn run(root: &Path, metadata: &Metadata, steps: &Steps) -> Outcome {
+/// Runs all checks.
+///
+/// # Errors
+/// When cargo cannot describe the workspace.
+pub(crate) fn run(root: &Path) -> Result<ExitCode> {
+    let (metadata, steps) = (Metadata::read_with_worker(root, Scope::Workspace)?, Steps::default());
     thread::scope(|scope| {
-        scope.spawn(|| steps.run("console checks", || console(root)));
-        let python = scope.spawn(|| {
-            let environment = steps.run("python environment", || python::prepare(root));
-            steps.run("ruff and mypy", || environment.clone().and_then(|| python_linters(root)));
-            environment
-        });
-        steps.run("format", || format(root).and_then(|| format(&root.join(WORKER))));
-        steps.run("tidy", || match tidy::run(root) {
-            Ok(code) if code == ExitCode::SUCCESS => Outcome::Passed,
-            Ok(_) => Outcome::Failed(1),
-            Err(error) => Outcome::Missing(format!("{error:#}")),
-        });
-        steps.run("test files", || test_files(metadata));
-        // Tests enable features that a release lacks.
-        steps.run("clippy, shipped features", || clippy(root, &["-p", "meridian"]));
+        scope.spawn(|| scripts(root, &steps, steps.run("python environment", || python::prepare(root))));
+        sources(root, &metadata, &steps);
+        shipped_features(root, &steps);
         steps.run("clippy, all targets", || {
             clippy(root, &["--workspace", "--all-targets"])
                 .and_then(|| clippy(root, &["--workspace", "--test", "scenarios"]))
         });
         steps.run("clippy, worker", || worker::lint(root));
-        python.join().unwrap_or(Outcome::Failed(1))
-    })
+    });
+    Ok(steps.finish())
 }
 
-fn format(workspace: &Path) -> Outcome {
-    steps::execute(steps::cargo(workspace).args(["fmt", "--all", "--check"]))
+/// The checks of Rust code that need no compiler.
+pub(crate) fn sources(root: &Path, metadata: &Metadata, steps: &Steps) {
+    steps.run("format", || {
+        format(root, &["--all"]).and_then(|| format(&root.join(WORKER), &worker_packages(root, metadata)))
+    });
+    steps.run("tidy", || match tidy::run(root) {
+        Ok(code) if code == ExitCode::SUCCESS => Outcome::Passed,
+        Ok(_) => Outcome::Failed(1),
+        Err(error) => Outcome::Missing(format!("{error:#}")),
+    });
+    steps.run("test files", || test_files(metadata));
+}
+
+/// The checks of Python and JavaScript. `environment` is the outcome of creating the Python environment.
+pub(crate) fn scripts(root: &Path, steps: &Steps, environment: Outcome) {
+    steps.run("ruff and mypy", || environment.and_then(|| python_linters(root)));
+    steps.run("console checks", || console(root));
+}
+
+/// Tests enable features that a release lacks.
+pub(crate) fn shipped_features(root: &Path, steps: &Steps) {
+    steps.run("clippy, shipped features", || clippy(root, &["-p", "meridian"]));
+}
+
+/// `--all` would also select the server's workspace, on which the worker depends.
+fn worker_packages<'a>(root: &Path, metadata: &'a Metadata) -> Vec<&'a str> {
+    let own = metadata.packages.iter().filter(|package| package.manifest_path.starts_with(root.join(WORKER)));
+    own.flat_map(|package| ["-p", &package.name]).collect()
+}
+
+fn format(workspace: &Path, selection: &[&str]) -> Outcome {
+    steps::execute(steps::cargo(workspace).args(["fmt", "--check"]).args(selection))
 }
 
 fn clippy(root: &Path, selection: &[&str]) -> Outcome {

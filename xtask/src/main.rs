@@ -1,4 +1,4 @@
-//! Developer tasks: test, lint, ci, bench, chaos, bugs, tidy, docs, codegen.
+//! Developer tasks: test, lint, bench, speed-goals, chaos, bugs, tidy, docs, codegen.
 //!
 //! `cargo xtask test` tests a fresh clone with only Rust and Python, `cargo xtask bench` benchmarks it, `cargo xtask tidy`
 //! enforces the structure that docs/ARCHITECTURE.md describes, and `cargo xtask codegen` writes the protocol module.
@@ -6,6 +6,7 @@
 mod bugs;
 mod clients;
 mod lint;
+mod measure;
 mod metadata;
 mod oldest;
 mod python;
@@ -19,7 +20,8 @@ mod worker;
 use anyhow::{Context, Result};
 use clap::{Parser, Subcommand};
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
+use test_suite::Suite;
 
 /// Everything a developer of Meridian runs besides cargo itself.
 #[derive(Parser)]
@@ -31,11 +33,16 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Task {
-    /// Run every test: unit and property tests, the simulation campaign, and live tests with real clients.
-    Test,
+    /// Run the merge check: unit tests, the simulator, and a short live scenario for each protocol and feature.
+    Test {
+        /// Also run all other live scenarios, the upgrade from the oldest version, and more seeds.
+        #[arg(long)]
+        all: bool,
+    },
     /// Check formatting, and run tidy, ruff, mypy, the console's checks and clippy.
     Lint,
-    /// Lint, fetch the tools of all live scenarios, and run every test; `.ci/run` calls this.
+    /// The same as `.ci/run --all`.
+    #[command(hide = true)]
     Ci,
     /// Check crate levels, sizes, module docs, forbidden words, invariants, cited files, links, duplicate versions and licences.
     Tidy,
@@ -47,9 +54,11 @@ enum Task {
         /// Parts to measure: start_and_rest latency publish official_client topics recovery geo [default: all].
         parts: Vec<String>,
     },
+    /// Enforce the wall-clock bounds of live scenarios on the release build (after `test --all`; nothing else should run).
+    SpeedGoals,
     /// Inject faults into a region of three real nodes for a given time, and write a report with the history.
-    Chaos(test_suite::Chaos),
-    /// Build the oldest version that can be upgraded from, as `test` does for the test of upgrades.
+    Chaos(measure::Chaos),
+    /// Build the oldest version that can be upgraded from, as `test --all` does for the test of upgrades.
     Oldest,
     /// Enable each seeded bug and report which harness catches it (some minutes).
     Bugs(bugs::Bugs),
@@ -66,11 +75,14 @@ enum Task {
 fn main() -> Result<ExitCode> {
     let root = workspace_root()?;
     match Arguments::parse().task {
-        Task::Test => test_suite::run(&root),
-        Task::Lint => test_suite::lint(&root),
-        Task::Ci => test_suite::ci(&root),
-        Task::Bench { out, parts } => test_suite::bench(&root, &out, &parts),
-        Task::Chaos(chaos) => test_suite::chaos(&root, &chaos),
+        Task::Test { all } => test_suite::run(&root, if all { Suite::All } else { Suite::MergeCheck }),
+        Task::SpeedGoals => measure::speed_goals(&root),
+        Task::Lint => lint::run(&root),
+        Task::Ci => Ok(ExitCode::from(u8::from(
+            steps::execute(Command::new(root.join(".ci/run")).arg("--all")) != steps::Outcome::Passed,
+        ))),
+        Task::Bench { out, parts } => measure::bench(&root, &out, &parts),
+        Task::Chaos(chaos) => measure::chaos(&root, &chaos),
         Task::Oldest => test_suite::oldest(&root),
         Task::Bugs(wanted) => bugs::run(&root, &wanted),
         Task::Tidy => tidy::run(&root),

@@ -107,6 +107,25 @@ pub(crate) fn execute(command: &mut Command) -> Outcome {
     }
 }
 
+/// Like [`execute`], with only the CPU time that other processes leave, so that it does not disturb tests.
+pub(crate) fn execute_when_idle(command: &Command) -> Outcome {
+    let has_idle_class =
+        Command::new("chrt").args(["--idle", "0", "true"]).output().is_ok_and(|probe| probe.status.success());
+    let (launcher, arguments) = if has_idle_class { ("chrt", ["--idle", "0"]) } else { ("nice", ["-n", "19"]) };
+    let mut idle = Command::new(launcher);
+    idle.args(arguments).arg(command.get_program()).args(command.get_args());
+    if let Some(dir) = command.get_current_dir() {
+        idle.current_dir(dir);
+    }
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => idle.env(name, value),
+            None => idle.env_remove(name),
+        };
+    }
+    execute(&mut idle)
+}
+
 /// A cargo command in the workspace, without the variables that describe xtask itself: build scripts would see them as a change
 /// and run again.
 pub(crate) fn cargo(root: &Path) -> Command {
@@ -135,6 +154,14 @@ fn now() -> Instant {
 mod tests {
     use super::{Outcome, Steps, execute, is_about_xtask};
     use std::process::Command;
+
+    #[test]
+    fn a_command_at_idle_priority_keeps_its_directory_environment_and_exit_code() {
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"[ "$PWD" = / ] && [ -z "$HOME" ] && exit $CODE"#]);
+        command.current_dir("/").env("CODE", "7").env_remove("HOME");
+        assert_eq!(super::execute_when_idle(&command), Outcome::Failed(7));
+    }
 
     #[test]
     fn the_exit_code_is_that_of_the_first_failure_and_later_steps_still_run() {

@@ -1,9 +1,8 @@
-//! `cargo xtask test`: the full test suite, from a clean clone with only Rust and Python 3.
+//! `cargo xtask test`: the merge check, and with `--all` every test (docs/internals/testing.md).
 //!
-//! Build → unit and property tests → live tests with the official Python client and, if available, the Java and Go clients.
-//! Downloads run beside the build, and the simulation campaign beside the tests. A failing test step does not stop later ones; a
-//! step that cannot run says what is missing. Live scenarios that need more privileges are listed at the end of the summary, and
-//! fail a CI run (`skips`). `cargo xtask ci` also fetches the scenarios' tools, and lints first.
+//! Work that no later step needs at once runs beside the other steps at idle priority, so that no core waits. A failing test
+//! step does not stop later ones; a step that cannot run says what is missing. With `CI=true` the linters run too, and a skipped
+//! scenario fails the run (`skips`).
 
 use crate::metadata::{Metadata, Scope};
 use crate::steps::{self, Outcome, PROFILE, Steps};
@@ -17,93 +16,129 @@ use std::thread;
 const NOT_RUN: &str = "live-not-run";
 /// In the target directory: the official clients of other languages.
 const CLIENTS: &str = "live-clients";
-/// Seeds of the simulator in each run.
-const CAMPAIGN_SEEDS: &str = "1900";
-/// Seeds with three regions; half as many run with a primary region.
-const CAMPAIGN_GEO_SEEDS: &str = "200";
-/// Seeds with multi-node regions, which are slower and therefore fewer.
-const CAMPAIGN_CLUSTER_SEEDS: &str = "360";
-/// The scripts in `.ci` that fetch the tools of live scenarios.
-const TOOLS: [&str; 8] = ["prometheus", "helm", "chromium", "s3", "offload", "wasm", "java-functions", "postgres"];
 
-/// Runs all tests.
+/// Which tests run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Suite {
+    MergeCheck,
+    All,
+}
+
+impl Suite {
+    /// The scripts in `.ci` that fetch the tools of its scenarios into the target directory.
+    fn tools(self) -> &'static [&'static str] {
+        match self {
+            Self::MergeCheck => &["wasm"],
+            Self::All => &["wasm", "prometheus", "helm", "s3", "offload", "java-functions"],
+        }
+    }
+
+    /// The arguments of `sim campaign`.
+    fn campaign(self) -> [&'static str; 4] {
+        match self {
+            Self::MergeCheck => ["--seeds=300", "--geo-seeds=40", "--cluster-seeds=60", "--protocol-seeds=60"],
+            Self::All => ["--seeds=1900", "--geo-seeds=200", "--cluster-seeds=360", "--protocol-seeds=500"],
+        }
+    }
+}
+
+/// Builds and runs a suite.
 ///
 /// # Errors
 /// When cargo cannot describe the workspace; failing steps are the exit code, not errors.
-pub(crate) fn run(root: &Path) -> Result<ExitCode> {
-    let metadata = Metadata::read(root, Scope::Workspace)?;
-    let steps = Steps::default();
-    test(root, &metadata, &steps, || steps.run("python environment", || python::prepare(root)));
-    Ok(steps.finish())
-}
-
-/// Runs the linters alone.
-///
-/// # Errors
-/// When cargo cannot describe the workspace.
-pub(crate) fn lint(root: &Path) -> Result<ExitCode> {
-    let steps = Steps::default();
-    lint::run(root, &Metadata::read_with_worker(root, Scope::Workspace)?, &steps);
-    Ok(steps.finish())
-}
-
-/// Runs the linters and, if they pass, all tests.
-///
-/// # Errors
-/// When cargo cannot describe the workspace.
-pub(crate) fn ci(root: &Path) -> Result<ExitCode> {
-    let metadata = Metadata::read(root, Scope::Workspace)?;
-    let steps = Steps::default();
-    let python = lint::run(root, &Metadata::read_with_worker(root, Scope::Workspace)?, &steps);
-    if steps.first_failure() == 0 {
-        test(root, &metadata, &steps, || {
-            for tool in TOOLS {
-                let fetch = || steps::execute(&mut Command::new(root.join(".ci").join(tool)));
-                // A second attempt covers a download that timed out.
-                steps.run(
-                    &format!("fetch {tool}"),
-                    || if fetch() == Outcome::Passed { Outcome::Passed } else { fetch() },
-                );
-            }
-            steps.run("lint of the function SDKs", || steps::execute(&mut Command::new(root.join("worker/sdk/check"))));
-            python
-        });
-    }
-    Ok(steps.finish())
-}
-
-/// Builds and runs all tests. `prepare` runs beside the build, and returns the outcome of creating the Python environment.
-fn test(root: &Path, metadata: &Metadata, steps: &Steps, prepare: impl FnOnce() -> Outcome + Send) {
-    let mut skipped = Vec::new();
-    let built_clients = metadata.target_directory.join(CLIENTS);
-    let (built, python) = thread::scope(|scope| {
-        let python = scope.spawn(prepare);
-        scope.spawn(|| steps.run("Java and Go clients", || clients::prepare(root, &built_clients, &mut skipped)));
-        let built = steps.run("build", || steps::execute(cargo_test(root).arg("--no-run")));
-        let built =
-            built.and_then(|| steps.run("build of the worker", || worker::build(root, &binary(metadata, PROFILE))));
-        (built, python.join().unwrap_or(Outcome::Failed(1)))
+pub(crate) fn run(root: &Path, suite: Suite) -> Result<ExitCode> {
+    let metadata = Metadata::read_with_worker(root, Scope::Workspace)?;
+    let run = Run { root, suite, metadata: Metadata::read(root, Scope::Workspace)?, steps: Steps::default() };
+    let (built, mut skipped) = thread::scope(|scope| {
+        let prepared = scope.spawn(|| run.prepare_scenarios());
+        if skips::is_ci() {
+            scope.spawn(|| lint::sources(root, &metadata, &run.steps));
+        }
+        (run.build_and_run_unit_tests(), prepared.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
     });
-    let not_run = metadata.target_directory.join(NOT_RUN);
-    // Left by an earlier run; if removal fails, the list only has stale extra entries.
-    let _ = std::fs::remove_file(&not_run);
     if built == Outcome::Passed {
-        thread::scope(|scope| {
-            scope.spawn(|| steps.run("simulator campaign (in the background)", || campaign(metadata)));
-            thread::scope(|scope| {
-                scope.spawn(|| steps.run("the oldest version", || oldest::build(root, metadata)));
-                steps.run("unit and property tests", || steps::execute(cargo_test(root).arg("--no-fail-fast")));
-            });
-            steps.run("unit tests of the worker", || worker::test(root));
-            steps.run("live tests", || live(root, metadata, &not_run, &python));
-        });
+        skipped.extend(run.run_scenarios_and_campaign());
     }
-    let scenarios = std::fs::read_to_string(&not_run).unwrap_or_default();
-    skipped.extend(scenarios.lines().map(str::to_owned));
     if skips::is_ci() {
-        steps.run("skipped tests", || skips::check(&skipped));
+        if suite == Suite::All {
+            lint::shipped_features(root, &run.steps);
+        }
+        run.steps.run("skipped tests", || skips::check(&skipped));
     }
-    skipped.iter().for_each(|what| steps.record_skip(what));
+    skipped.iter().for_each(|what| run.steps.record_skip(what));
+    Ok(run.steps.finish())
+}
+
+struct Run<'a> {
+    root: &'a Path,
+    suite: Suite,
+    metadata: Metadata,
+    steps: Steps,
+}
+
+impl Run<'_> {
+    /// Fetches and builds clients and tools, and returns those that this machine cannot get.
+    fn prepare_scenarios(&self) -> Vec<String> {
+        let Self { root, steps, .. } = self;
+        let mut skipped = Vec::new();
+        let python = steps.run("python environment", || python::prepare(root));
+        let built_clients = self.metadata.target_directory.join(CLIENTS);
+        steps.run("Java and Go clients", || clients::prepare(root, &built_clients, &mut skipped));
+        steps.run("tools of scenarios", || {
+            for tool in self.suite.tools() {
+                let fetch = || steps::execute(&mut Command::new(root.join(".ci").join(tool))) == Outcome::Passed;
+                // A second attempt covers a download that timed out.
+                if !(0..2).any(|_| fetch()) {
+                    skipped.push(format!(".ci/{tool} could not fetch its tools"));
+                }
+            }
+            Outcome::Passed
+        });
+        if skips::is_ci() {
+            lint::scripts(root, steps, python);
+            steps.run("lint of the function SDKs", || steps::execute(&mut Command::new(root.join("worker/sdk/check"))));
+        }
+        skipped
+    }
+
+    /// Returns the outcome of the builds.
+    fn build_and_run_unit_tests(&self) -> Outcome {
+        let Self { root, metadata, steps, .. } = self;
+        thread::scope(|scope| {
+            let worker = scope.spawn(|| {
+                steps.run("build of the worker (in the background)", || worker::build(root, &binary(metadata, PROFILE)))
+            });
+            let test = |arguments: &[&str]| steps::execute(cargo_test(root).args(arguments));
+            steps.run("build", || test(&["--all-targets", "--no-run"])).and_then(|| {
+                steps.run("unit and property tests", || test(&["--all-targets", "--no-fail-fast"]));
+                if self.suite == Suite::All {
+                    steps.run("documentation tests", || test(&["--doc"]));
+                    steps.run("the oldest version", || oldest::build(root, metadata));
+                }
+                worker.join().unwrap_or(Outcome::Failed(1)).and_then(|| {
+                    steps.run("unit tests of the worker", || worker::test(root));
+                    Outcome::Passed
+                })
+            })
+        })
+    }
+
+    /// Returns the scenarios that this machine could not run.
+    fn run_scenarios_and_campaign(&self) -> Vec<String> {
+        let Self { root, metadata, steps, suite } = self;
+        let not_run = metadata.target_directory.join(NOT_RUN);
+        // Left by an earlier run; if removal fails, the list only has stale extra entries.
+        let _ = std::fs::remove_file(&not_run);
+        let mut campaign = Command::new(metadata.target_directory.join(PROFILE).join("sim"));
+        campaign.arg("campaign").args(suite.campaign());
+        let mut live = scenarios(root, metadata);
+        live.args((*suite == Suite::MergeCheck).then_some("--merge-check")).env("MERIDIAN_NOT_RUN", &not_run);
+        thread::scope(|scope| {
+            scope.spawn(|| steps.run("simulator campaign (in the background)", || steps::execute_when_idle(&campaign)));
+            steps.run("live tests", || steps::execute(&mut live));
+        });
+        std::fs::read_to_string(&not_run).unwrap_or_default().lines().map(str::to_owned).collect()
+    }
 }
 
 /// `cargo test`, always for the whole workspace: fewer packages would enable fewer features, and compile dependencies again.
@@ -111,8 +146,23 @@ fn test(root: &Path, metadata: &Metadata, steps: &Steps, prepare: impl FnOnce() 
 fn cargo_test(root: &Path) -> Command {
     let mut command = steps::cargo(root);
     command.args(["test", "--profile", PROFILE, "--workspace"]);
-    command.env("RUSTC_WORKSPACE_WRAPPER", root.join("xtask/rustc-wrapper"));
+    let wrapper = if skips::is_ci() { "xtask/clippy-wrapper" } else { "xtask/rustc-wrapper" };
+    command.env("RUSTC_WORKSPACE_WRAPPER", root.join(wrapper));
     command
+}
+
+/// The runner of live scenarios, ready for its arguments.
+pub(crate) fn scenarios(root: &Path, metadata: &Metadata) -> Command {
+    let mut command = cargo_test(root);
+    command.args(["--test", "scenarios", "--"]);
+    command.env("MERIDIAN_BIN", binary(metadata, PROFILE)).env("MERIDIAN_PYTHON", python::tool(root, "python"));
+    command.env("MERIDIAN_CLIENTS", metadata.target_directory.join(CLIENTS));
+    command.env("MERIDIAN_OLDEST_BIN", oldest::binary(metadata));
+    command
+}
+
+pub(crate) fn binary(metadata: &Metadata, profile: &str) -> PathBuf {
+    metadata.target_directory.join(profile).join("meridian")
 }
 
 /// Regenerates the reference pages by running the tests that check them, which reuses the build of `cargo xtask test`.
@@ -131,110 +181,4 @@ pub(crate) fn oldest(root: &Path) -> Result<ExitCode> {
     let steps = Steps::default();
     steps.run("the oldest version", || oldest::build(root, &metadata));
     Ok(steps.finish())
-}
-
-/// Builds the binary and benchmarks it.
-///
-/// # Errors
-/// If cargo cannot describe the workspace; a failing step sets the exit code and is not an error.
-pub(crate) fn bench(root: &Path, out: &Path, parts: &[String]) -> Result<ExitCode> {
-    script(root, "measurements", |command| {
-        command.arg(root.join("chaos/live/python/measure.py")).arg(out).args(parts);
-    })
-}
-
-/// Options of a chaos run.
-#[derive(clap::Args)]
-pub(crate) struct Chaos {
-    /// Where the report, the history and the nodes' own files go.
-    #[arg(default_value = "target/chaos")]
-    out: PathBuf,
-    /// How long to inject faults.
-    #[arg(long, default_value_t = 30.0)]
-    minutes: f64,
-    /// Seed for the order and targets of faults [default: random, and printed].
-    #[arg(long)]
-    seed: Option<u32>,
-    /// Repetitions of each fault, however long they take; overrides `--minutes`.
-    #[arg(long)]
-    trials: Option<u32>,
-    /// Start a killed or stopped node again as soon as all topics are served without it.
-    #[arg(long)]
-    brief: bool,
-    /// Inject no faults: count false alarms under full load.
-    #[arg(long)]
-    calm: bool,
-    /// Faults by name, such as "kill owner" [default: all].
-    faults: Vec<String>,
-}
-
-/// Builds the binary and injects faults into a region for a given time.
-///
-/// # Errors
-/// If cargo cannot describe the workspace; a failing step sets the exit code and is not an error.
-pub(crate) fn chaos(root: &Path, wanted: &Chaos) -> Result<ExitCode> {
-    script(root, "chaos", |command| {
-        let seed = wanted.seed.map_or_else(|| "chance".to_owned(), |seed| seed.to_string());
-        command.arg(root.join("chaos/live/python/chaos.py")).arg(&wanted.out);
-        command.arg(wanted.minutes.to_string()).arg(seed);
-        if let Some(trials) = wanted.trials {
-            command.arg("--trials").arg(trials.to_string());
-        }
-        command.args(wanted.brief.then_some("--brief")).args(wanted.calm.then_some("--calm"));
-        command.args(&wanted.faults);
-    })
-}
-
-/// Builds what a script needs and runs it.
-fn script(root: &Path, name: &str, arguments: impl FnOnce(&mut Command)) -> Result<ExitCode> {
-    let metadata = Metadata::read(root, Scope::Workspace)?;
-    let steps = Steps::default();
-    let python = steps.run("python environment", || python::prepare(root));
-    let release = steps.run("release binary", || release_binary(root));
-    steps.run(name, || {
-        if [&python, &release].iter().any(|outcome| **outcome != Outcome::Passed) {
-            return Outcome::Missing("a step that it needs has failed".to_owned());
-        }
-        let mut command = Command::new(python::tool(root, "python"));
-        arguments(&mut command);
-        command.env("MERIDIAN_BIN", binary(&metadata, "release"));
-        steps::execute(&mut command)
-    });
-    Ok(steps.finish())
-}
-
-fn release_binary(root: &Path) -> Outcome {
-    steps::execute(steps::cargo(root).args(["build", "--release", "-p", "meridian"]))
-}
-
-fn binary(metadata: &Metadata, profile: &str) -> PathBuf {
-    metadata.target_directory.join(profile).join("meridian")
-}
-
-fn campaign(metadata: &Metadata) -> Outcome {
-    let mut command = at_idle_priority(&metadata.target_directory.join(PROFILE).join("sim"));
-    command.args(["campaign", "--seeds", CAMPAIGN_SEEDS]);
-    steps::execute(command.args(["--geo-seeds", CAMPAIGN_GEO_SEEDS, "--cluster-seeds", CAMPAIGN_CLUSTER_SEEDS]))
-}
-
-/// A command that gets only the CPU time that other processes leave, so that it does not disturb timing-sensitive tests.
-fn at_idle_priority(program: &Path) -> Command {
-    let has_idle_class =
-        Command::new("chrt").args(["--idle", "0", "true"]).output().is_ok_and(|probe| probe.status.success());
-    let (launcher, arguments) = if has_idle_class { ("chrt", ["--idle", "0"]) } else { ("nice", ["-n", "19"]) };
-    let mut command = Command::new(launcher);
-    command.args(arguments).arg(program);
-    command
-}
-
-fn live(root: &Path, metadata: &Metadata, not_run: &Path, python: &Outcome) -> Outcome {
-    if *python != Outcome::Passed {
-        return Outcome::Missing("a step that it needs has failed".to_owned());
-    }
-    let mut command = cargo_test(root);
-    command.args(["--test", "scenarios"]);
-    command.env("MERIDIAN_BIN", binary(metadata, PROFILE)).env("MERIDIAN_PYTHON", python::tool(root, "python"));
-    command.env("MERIDIAN_NOT_RUN", not_run).env("MERIDIAN_CLIENTS", metadata.target_directory.join(CLIENTS));
-    command.env("MERIDIAN_OLDEST_BIN", oldest::binary(metadata));
-    steps::execute(&mut command)
 }

@@ -16,7 +16,7 @@ const CLIPPY: [(&str, &str); 2] = [("RUSTC_WORKSPACE_WRAPPER", "clippy-driver"),
 fn cargo(root: &Path, verb: &str) -> Command {
     let mut command = steps::cargo(&root.join(WORKER));
     command.args([verb, "--locked", "--profile", PROFILE, "--workspace"]);
-    // In CI, the tests reuse the build of `lint`.
+    // In CI, the build also lints.
     command.envs(CLIPPY.into_iter().filter(|_| skips::is_ci()));
     command
 }
@@ -28,7 +28,7 @@ pub(crate) fn lint(root: &Path) -> Outcome {
 
 /// Builds the worker and its tests, and puts the worker beside the binary `server`, which looks for it there.
 pub(crate) fn build(root: &Path, server: &Path) -> Outcome {
-    steps::execute(cargo(root, "build").arg("--all-targets")).and_then(|| {
+    steps::execute_when_idle(cargo(root, "build").arg("--all-targets")).and_then(|| {
         Metadata::read(&root.join(WORKER), Scope::Workspace)
             .and_then(|metadata| install(&metadata.target_directory.join(PROFILE).join(BINARY), server))
             .map_or_else(|error| Outcome::Missing(format!("{error:#}")), |()| Outcome::Passed)
@@ -36,14 +36,15 @@ pub(crate) fn build(root: &Path, server: &Path) -> Outcome {
 }
 
 pub(crate) fn test(root: &Path) -> Outcome {
-    steps::execute(cargo(root, "test").arg("--no-fail-fast"))
+    steps::execute(cargo(root, "test").args(["--tests", "--no-fail-fast"]))
 }
 
 /// Goes through a temporary file: the destination may be running, and with `CARGO_TARGET_DIR` it is `worker` itself.
 fn install(worker: &Path, server: &Path) -> Result<()> {
     let destination = server.with_file_name(BINARY);
     let temporary = destination.with_extension("new");
-    fs::copy(worker, &temporary)
+    fs::create_dir_all(server.with_file_name(""))
+        .and_then(|()| fs::copy(worker, &temporary))
         .and_then(|_| fs::rename(&temporary, &destination))
         .with_context(|| format!("cannot copy {} to {}", worker.display(), destination.display()))
 }

@@ -10,6 +10,7 @@ import time
 from cluster import Cluster
 from region import until
 from steady import read_all
+from speed_goals import speed_goal
 
 NAMESPACE = "public/default"
 TOPICS = [f"persistent://{NAMESPACE}/spread-{index}" for index in range(40)]
@@ -118,7 +119,7 @@ def main(folder):
             for topic, count in writer.sent.items():
                 got = read_all(cluster, count, topic)
                 assert got == list(range(count)), f"{topic}: a message is missing, doubled or out of order"
-        assert max(pauses) <= PAUSE_MAX_S, f"publishing paused for {pauses} s"
+        speed_goal(max(pauses) <= PAUSE_MAX_S, f"publishing paused for {pauses} s")
     finally:
         cluster.stop()
     with open(os.path.join(folder, "history.json"), "w") as file:

@@ -15,6 +15,7 @@ from members import move, passport
 from region import until
 from repair import lacking, metric
 from steady import TOPIC, Writer, measured, read_all
+from speed_goals import speed_goal
 
 BULK = "persistent://public/default/bulk"
 ROOM, BALLASTS, PIECE, AT_ONCE = 312 * disks.MIB, (200 * disks.MIB, 256 * disks.MIB), 512 << 10, 16
@@ -116,7 +117,7 @@ def main(folder):
         writer.stop()
         assert read_all(cluster, bulk.count, BULK, number) == list(range(bulk.count))
         assert read_all(cluster, len(writer.sent)) == writer.sent, "a receipt without its message"
-        assert told["longest_pause_s"] <= PAUSE_MAX_S, told
+        speed_goal(told["longest_pause_s"] <= PAUSE_MAX_S, told)
         bulk.client.close()
         gets_all_back(cluster, node, bulk.count, ballasts[1], told)
 

@@ -12,6 +12,7 @@ import pulsar
 from cluster import Cluster
 from region import until
 from steady import Writer, measured, read_all
+from speed_goals import speed_goal
 
 ROOM = 1024 * disks.MIB
 # Created at a time; those of the full node's bundles are not counted.
@@ -135,7 +136,7 @@ def main(folder):
         told["longest_pause_s"] = writer.longest_pause_since(began)
         writer.stop()
         assert read_all(cluster, len(writer.sent)) == writer.sent, "a receipt without its message"
-        assert told["longest_pause_s"] <= PAUSE_MAX_S, told
+        speed_goal(told["longest_pause_s"] <= PAUSE_MAX_S, told)
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import time
 
 from region import Region, until
 from wire import Raw, command, frame, readable
+from speed_goals import speed_goal
 
 COUNT = 10_000
 HANDSHAKE_S = 10
@@ -111,7 +112,8 @@ def main():
     until("only the publisher is connected", lambda: connections(region) <= 1)
     sent, slowest = publisher.end()
     print(f"others sent {sent}, slowest {slowest:.2f} s", flush=True)
-    assert sent > 100 and slowest < 5, (sent, slowest)
+    assert sent > 100, sent
+    speed_goal(slowest < 5, slowest)
     region.stop()
 
 

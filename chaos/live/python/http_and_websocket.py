@@ -13,6 +13,7 @@ import pulsar
 import websocket
 from region import Region, parse, until
 from tokens import Keys
+from speed_goals import speed_goal
 
 COUNT = 20
 FOLDER = sys.argv[1]
@@ -344,7 +345,7 @@ class Neighbour:
         self.thread.join(20)
         assert not self.thread.is_alive(), "the neighbour was harmed"
         print(f"the neighbour waited {self.longest * 1000:.0f} ms at most", flush=True)
-        assert self.longest < 5, self.longest
+        speed_goal(self.longest < 5, self.longest)
 
 
 neighbour = Neighbour()

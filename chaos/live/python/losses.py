@@ -8,6 +8,7 @@ import time
 
 from cluster import Cluster
 from steady import TOPIC, Writer, read_all
+from speed_goals import speed_goal
 
 # Promise P5 says 2 s on machines of their own; here three nodes and the clients share two cores.
 PAUSE_MAX_S = 4
@@ -31,7 +32,7 @@ def main(folder):
         writer.stop()
         got = read_all(cluster, len(writer.sent))
         assert got == writer.sent, "a message with a receipt is missing, doubled or out of order"
-        assert max(pauses) <= PAUSE_MAX_S, f"publishing paused for {pauses} s"
+        speed_goal(max(pauses) <= PAUSE_MAX_S, f"publishing paused for {pauses} s")
     finally:
         print(json.dumps({"pauses_s": pauses}), flush=True)
         cluster.stop()

@@ -8,6 +8,7 @@ import time
 import pulsar
 from cluster import Cluster
 from region import Region
+from speed_goals import speed_goal
 
 COUNT, SOON = 20, 2
 EARLIEST = pulsar.InitialPosition.Earliest
@@ -50,7 +51,7 @@ def check_client(region, maker):
         took = time.monotonic() - began
         wanted = [f"{topic} {number}" for number in range(COUNT)]
         assert (got if local == "new-one" else sorted(got, key=wanted.index)) == wanted, got
-        assert took < SOON, f"{local} took {took:.2f} s"
+        speed_goal(took < SOON, f"{local} took {took:.2f} s")
         print(f"{local}: {COUNT} messages after {took:.2f} s")
     client.close()
 
@@ -70,7 +71,7 @@ def check_watchers(nodes, owner):
                 kind, update = watcher.receive()
                 assert kind == "watch_topics_update" and update[what] == [topic], (kind, update)
             took = time.monotonic() - began
-            assert took < 1, took
+            speed_goal(took < 1, took)
             print(f"{len(nodes)} told of a {what} topic after {took * 1000:.0f} ms")
 
 

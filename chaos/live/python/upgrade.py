@@ -13,6 +13,7 @@ import kept
 import old_folders
 from cluster import Cluster
 from region import BINARY, run, until
+from speed_goals import speed_goal
 from workload import Reader, Writer, prepare, read_back
 
 OLDEST = os.environ.get("MERIDIAN_OLDEST_BIN", "")
@@ -108,7 +109,7 @@ def main(folder, *flags):
         check_kept(cluster.nodes[0], held)
         figures = {"acknowledged": sum(len(writer.receipts) for writer in writers), "lost": 0, "pauses_s": pauses}
         print(json.dumps({**figures, "failed_sends": sum(len(writer.errors) for writer in writers)}), flush=True)
-        assert max(pauses["upgrade"] + pauses["back"]) <= 2 * max(pauses["restart"]) + SLACK_S, pauses
+        speed_goal(max(pauses["upgrade"] + pauses["back"]) <= 2 * max(pauses["restart"]) + SLACK_S, pauses)
     finally:
         cluster.stop()
 

@@ -6,7 +6,7 @@
 
 mod schedule;
 
-pub use schedule::{Scenario, busy, run_all, timed, waiting};
+pub use schedule::{Scenario, busy, run_all, run_speed_goals, timed, waiting};
 
 use anyhow::{Context, ensure};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
@@ -31,6 +31,10 @@ const STACK_DUMP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Lines shown from the end of each server's log when a scenario fails.
 const LOG_LINES: usize = 25;
 
+fn scripts() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("python")
+}
+
 /// Runs one scenario in its own directory; on failure, shows its output and the tails of the server logs.
 ///
 /// # Errors
@@ -40,7 +44,7 @@ fn run(scenario: &str) -> anyhow::Result<()> {
     let python = std::env::var("MERIDIAN_PYTHON")
         .context("MERIDIAN_PYTHON is not set: run the live tests with `cargo xtask test`")?;
     std::env::var("MERIDIAN_BIN").context("MERIDIAN_BIN is not set: run the live tests with `cargo xtask test`")?;
-    let scripts = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("python");
+    let scripts = scripts();
     let dir = tempfile::tempdir()?;
     let (out, err) = (dir.path().join("stdout"), dir.path().join("stderr"));
     let mut command = Command::new(python);

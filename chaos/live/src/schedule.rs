@@ -52,8 +52,26 @@ pub const fn timed(script: &'static str, seconds: u32) -> Scenario {
 pub fn run_all(scenarios: &[Scenario], filters: impl Iterator<Item = String>) -> Result<()> {
     let selected = select(scenarios, &filters.collect::<Vec<_>>())?;
     let cores = thread::available_parallelism().map_or(1, |cores| cores.get().min(CORES_MAX));
-    let count = selected.len();
-    let failed = execute(Queue::new(selected, cores * CAPACITY_PER_CORE), crate::run)?;
+    run_queue(Queue::new(selected, cores * CAPACITY_PER_CORE))
+}
+
+/// Runs the scenarios that have a speed goal (`python/speed_goals.py`), one at a time.
+///
+/// # Errors
+/// If a script cannot be read or a scenario fails.
+pub fn run_speed_goals(scenarios: &[Scenario]) -> Result<()> {
+    let mut selected = Vec::new();
+    for scenario in scenarios {
+        if std::fs::read_to_string(crate::scripts().join(scenario.script))?.contains("speed_goal(") {
+            selected.push(timed(scenario.script, scenario.seconds));
+        }
+    }
+    run_queue(Queue::new(selected, Load::Timed as usize))
+}
+
+fn run_queue(queue: Queue) -> Result<()> {
+    let count = queue.pending.len();
+    let failed = execute(queue, crate::run)?;
     ensure!(failed.is_empty(), "{} of {count} scenarios failed: {}", failed.len(), failed.join(", "));
     eprintln!("{count} scenarios, none failed");
     Ok(())

@@ -1,39 +1,151 @@
 //! The live scenarios: what each shows, its load, and its usual duration in seconds.
 //!
-//! `timed` asserts a pause, a rate or a deadline, or fails nodes over; `busy` keeps a core busy or starts a JVM or a browser;
+//! `timed` measures a pause or a rate, or fails nodes over; `busy` keeps a core busy or starts a JVM or a browser;
 //! `waiting` mostly waits. When in doubt, use `timed`. This binary has no test harness: `#[test]` functions do not run here.
 
 use live::{Scenario, busy, timed, waiting};
 
-const SCENARIOS: &[Scenario] = &[
+/// For the merge check: a short scenario for each protocol and feature. Together they take about five minutes on two cores.
+const MERGE_CHECK: &[Scenario] = &[
     // The official client uses every subscription type.
     waiting("every_subscription_type.py", 3),
+    // Every case of the conformance suite holds with the official client.
+    busy("conformance.py", 95),
+    // Transactions keep their outcomes after a kill, and stay within their role and region.
+    busy("transactions/boundaries.py", 15),
+    // The Go client's transactions work on three nodes.
+    waiting("transactions/go_client.py", 10),
+    // A node whose metadata lags serves what another node has just acknowledged.
+    timed("read_your_writes.py", 4),
+    // Functions follow Pulsar's model: inputs, guarantees, retries, state, windows, updates and deletion.
+    busy("functions/model.py", 25),
+    // Pulsar's Python functions run unchanged, in a sandbox.
+    busy("functions/python_runtime.py", 30),
+    // Webhooks are authenticated and stored once; the HTTP sink signs, retries and makes dead letters.
+    waiting("connectors/webhooks.py", 8),
+    // The Pulsar source and sink copy messages and schemas.
+    waiting("connectors/other_cluster.py", 5),
+    // Change capture and the PostgreSQL sink: types, changed tables, lost slots, bad rows and TLS.
+    waiting("connectors/postgres.py", 25),
+    // Records of all formats become the rows that PyIceberg reads, through changes of schemas, topics and files.
+    busy("tables/contents.py", 15),
+    // psql, psycopg, JDBC and Grafana's statements work, under permissions and limits.
+    busy("sql/clients.py", 12),
+    // In SQL, a late message from another region does not replace a newer value.
+    waiting("sql/regions.py", 4),
+    // paho uses the features of MQTT 3.1, 3.1.1 and 5.
+    waiting("mqtt/features.py", 4),
+    // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
+    waiting("kafka/one_node.py", 20),
+    // Kafka transactions commit, abort, fence and time out, within the permissions of their role.
+    waiting("kafka/transactional.py", 15),
+    // `meridian migrate` copies settings, messages and positions exactly, through kills.
+    waiting("kafka/migration.py", 15),
+    waiting("migrate/from_pulsar.py", 20),
+    // librdkafka and Java clients log in with SCRAM; librdkafka also with a client certificate.
+    waiting("kafka/scram_and_certificates.py", 8),
+    // Confluent's registry client and serializers work, within the permissions and limits of their login.
+    waiting("kafka/schema_registry.py", 8),
+    // Kafka's Java producer, consumer and admin client work with default settings.
+    busy("kafka/java_clients.py", 10),
+    // Share consumers accept, release and reject records, lose their locks, and are administered.
+    busy("kafka/share_groups.py", 20),
+    // Keys, headers, payloads and CloudEvents cross every pair of protocols.
+    waiting("services/message_model.py", 8),
+    // MQTT and AMQP clients log in over TCP, TLS and WebSocket, and are closed when they lose their permissions.
+    waiting("services/logins.py", 11),
+    // Quotas, usage accounting and namespace deletion apply to MQTT and AMQP clients.
+    waiting("services/tenant_quotas.py", 12),
+    // Any node forwards clients to a service's host, and another node takes over from a killed one.
+    busy("services/forwarding.py", 8),
+    // Two regions agree on the latest value of a key after a failover.
+    waiting("compaction/after_failover.py", 5),
+    // Many delayed messages hold back nothing, and their changes survive kills and the loss of a region.
+    busy("delayed/reminders.py", 20),
+    // Stats on a terminal, schema and token files, the root path, and clients of a deleted partitioned topic.
+    waiting("admin/first_use.py", 4),
+    // The Go admin client and the calls of Terraform and KEDA work.
+    waiting("go_admin.py", 5),
+    // Nothing acknowledged is lost or forgotten by SIGKILL.
+    waiting("killed_and_restarted.py", 10),
+    // Three nodes lose any one and then all at once and nothing acknowledged.
+    timed("three_nodes.py", 28),
+    // A subscription moves to the other region and back and goes on exactly.
+    waiting("moved_subscription.py", 11),
+    // A region is killed taken over and comes back with everything.
+    waiting("lost_region.py", 12),
+    // A newcomer loses a region and gets it back with the commands that the playground prints.
+    waiting("playground_lesson.py", 5),
+    // The commands of the README, the tutorial and the guides work as printed.
+    busy("manual/guides.py", 45),
+    // Commands share output flags, duration units and connection settings.
+    waiting("cli/conventions.py", 10),
+    // Spans follow a message over two regions and a stalled collector holds nobody up.
+    waiting("traced.py", 11),
+    // Three regions in a row and with a cut hold the same.
+    waiting("three_regions.py", 11),
+    // A certificate login reaches any owner without plaintext ports.
+    waiting("web/any_owner.py", 20),
+    // No command tells anything to wrong tokens.
+    waiting("wrong_tokens.py", 5),
+    // Tokens of an issuer are accepted while its keys are rotated and after it is gone.
+    waiting("openid.py", 10),
+    // A start that cannot succeed names the cause and the remedy.
+    waiting("bad_start.py", 5),
+    // Signals stop a server in order or not at all also as process one.
+    waiting("signals.py", 3),
+    // The admin API keeps tenants namespaces and policies as pulsar does.
+    waiting("admin_rest.py", 2),
+    // The admin API works on topics while clients use them.
+    waiting("admin_topics.py", 8),
+    // The console counts partitioned topics once and lists namespaces and subscriptions on three nodes.
+    busy("ui/views.py", 25),
+    // Qpid Proton uses the features of AMQP 1.0, and bad input harms no other client.
+    waiting("amqp1/one_node.py", 8),
+    // A Qpid JMS program works with default settings.
+    busy("amqp1/jms.py", 7),
+    // AMQP 0-9-1 with pika: routing, acknowledgements, queue arguments and RabbitMQ's errors.
+    waiting("amqp/features.py", 3),
+    // Every confirmed AMQP message is delivered while nodes are killed.
+    waiting("amqp/failover.py", 15),
+    // Metrics are Prometheus text with the names of dashboards.
+    waiting("metrics.py", 5),
+    // A backup comes back the same elsewhere and to a moment.
+    waiting("backup_restore.py", 19),
+    // An unmounted or unshared directory counts as unavailable.
+    waiting("offload/directories.py", 15),
+    // The command line says what it did and why it did not.
+    waiting("admin_cli.py", 5),
+    // `produce` and `consume` handle partitions, patterns, files and pipes, and explain themselves at a terminal.
+    waiting("cli/produce_consume.py", 20),
+    // A node with shards serves every protocol, and keeps its data when their count changes.
+    waiting("sharding/one_node.py", 8),
+    // Encrypted tenants leave no message on any disk and go with their keys.
+    busy("encryption.py", 32),
+    // Data directories of older versions open whole and go on.
+    waiting("old_folders.py", 30),
+    // TLS admits authenticated clients and takes new certificates while running.
+    waiting("tls.py", 17),
+];
+
+/// The scenarios that `cargo xtask test --all` adds.
+const EXTENDED: &[Scenario] = &[
     // Go Java and Python consumers skip nothing when they reconnect.
     busy("delivery/no_gaps.py", 75),
     // Go Java and Python clients of a standby region survive failover failback and deletion.
     busy("delivery/through_standby.py", 29),
-    // Every case of the conformance suite holds with the official client.
-    busy("conformance.py", 95),
     // Every case with the official Java client holds.
     busy("java_cases.py", 56),
     // The v5 Java client produces and consumes on ordinary and partitioned topics.
     busy("delivery/v5_client.py", 30),
     // Java workers copy each message to four topics exactly once while nodes are killed.
     busy("transactions/atomicity.py", 25),
-    // Transactions keep their outcomes after a kill, and stay within their role and region.
-    busy("transactions/boundaries.py", 15),
     // Backups skip aborted messages and wait for open transactions.
     busy("transactions/backup.py", 8),
     // Aborted messages stay hidden in offloaded ledgers, also after a restore.
     busy("transactions/offloaded.py", 10),
-    // The Go client's transactions work on three nodes.
-    waiting("transactions/go_client.py", 10),
-    // A node whose metadata lags serves what another node has just acknowledged.
-    timed("read_your_writes.py", 4),
     // The routes, tokens and system topics that workers rely on.
     waiting("worker_contract.py", 16),
-    // Functions follow Pulsar's model: inputs, guarantees, retries, state, windows, updates and deletion.
-    busy("functions/model.py", 25),
     // Counts, order and windows of functions stay exact while workers and nodes are killed.
     timed("functions/exactly_once.py", 45),
     // Functions and their state follow a switchover and a failover, and are restored from a backup.
@@ -42,8 +154,6 @@ const SCENARIOS: &[Scenario] = &[
     busy("functions/isolation.py", 20),
     // The CLI manages functions and packages, applies pipelines, and traces a message through them.
     busy("functions/pipelines.py", 25),
-    // Pulsar's Python functions run unchanged, in a sandbox.
-    busy("functions/python_runtime.py", 30),
     // Pulsar's Java functions and its admin client work, with state.
     busy("functions/java_runtime.py", 45),
     // Each SDK goes from `init` to a tested function.
@@ -56,16 +166,10 @@ const SCENARIOS: &[Scenario] = &[
     waiting("connectors/operations.py", 18),
     // A sink writes the new messages of a restored region.
     waiting("connectors/restored_sink.py", 8),
-    // Webhooks are authenticated and stored once; the HTTP sink signs, retries and makes dead letters.
-    waiting("connectors/webhooks.py", 8),
-    // The Pulsar source and sink copy messages and schemas.
-    waiting("connectors/other_cluster.py", 5),
     // Connectors lose and repeat nothing while workers, nodes and the other side are killed.
     timed("connectors/kills.py", 25),
     // Connectors follow a switchover, and a source reads again what a lost region had not replicated.
     timed("connectors/failover.py", 12),
-    // Change capture and the PostgreSQL sink: types, changed tables, lost slots, bad rows and TLS.
-    waiting("connectors/postgres.py", 25),
     // They stay exact through kills inside a snapshot, a large transaction and a commit.
     waiting("connectors/postgres_kills.py", 25),
     // The copy of a changing table equals its source after a switchover and a failover.
@@ -74,30 +178,20 @@ const SCENARIOS: &[Scenario] = &[
     waiting("connectors/postgres_early_failover.py", 10),
     // Files and objects are read and written once, through rotation, kills and failed uploads.
     waiting("connectors/files.py", 20),
-    // Records of all formats become the rows that PyIceberg reads, through changes of schemas, topics and files.
-    busy("tables/contents.py", 15),
     // Tables follow permissions, a failover with late messages, and a restore.
     waiting("tables/regions.py", 20),
     // A table in S3 stays exact while workers are killed within commits, and while its bucket is gone.
     busy("tables/faults.py", 20),
     // SQL reads a table and the log after it exactly once, on three nodes, and prunes both.
     busy("sql/queries.py", 20),
-    // psql, psycopg, JDBC and Grafana's statements work, under permissions and limits.
-    busy("sql/clients.py", 12),
-    // In SQL, a late message from another region does not replace a newer value.
-    waiting("sql/regions.py", 4),
     // The console draws pipelines, controls functions, connectors and tables, and runs SQL.
     busy("ui/pipelines.py", 45),
-    // paho uses the features of MQTT 3.1, 3.1.1 and 5.
-    waiting("mqtt/features.py", 4),
     // Invalid MQTT packets, a reconnect storm and stalled subscribers harm no other client.
     busy("mqtt/bad_input.py", 4),
     // MQTT sessions move between nodes, and kills lose no message and repeat none with QoS 2.
     timed("mqtt/failover.py", 22),
     // An outage of one region loses no MQTT message, and a switchover repeats none.
     waiting("mqtt/two_regions.py", 35),
-    // librdkafka produces, consumes and administers, shares topics with Pulsar clients, and bad requests harm nothing.
-    waiting("kafka/one_node.py", 20),
     // Every Kafka topic config is read back as it was set and has its effect, on new and existing topics.
     busy("kafka/topic_configs.py", 15),
     // Kafka offsets by record time, deleted records, and throttle times.
@@ -110,57 +204,32 @@ const SCENARIOS: &[Scenario] = &[
     timed("kafka/regions.py", 60),
     // Groups with Kafka's consumer protocol follow new topics, and keep their assignments when the coordinator is killed.
     timed("kafka/consumer_protocol.py", 35),
-    // Kafka transactions commit, abort, fence and time out, within the permissions of their role.
-    waiting("kafka/transactional.py", 15),
     // Transactional Kafka processors copy each record once while they and the nodes are killed.
     busy("kafka/exactly_once.py", 25),
     // Kafka groups in the admin API, the CLI, metrics and the console, on three nodes and under permissions.
     busy("kafka/operations.py", 20),
     // After a restore, Kafka records keep their offsets and groups continue at the same records.
     waiting("kafka/group_backup.py", 15),
-    // `meridian migrate` copies settings, messages and positions exactly, through kills.
-    waiting("kafka/migration.py", 15),
-    waiting("migrate/from_pulsar.py", 20),
     // The Kafka source and sink are exactly-once through kills, and reach only granted brokers.
     waiting("kafka/source_and_sink.py", 20),
     // A source that starts at the latest records skips no later one in a failover.
     waiting("kafka/source_failover.py", 10),
     // Kafka clients log in with SASL, also over TLS, and reach only what their role may.
     waiting("kafka/authentication.py", 15),
-    // librdkafka and Java clients log in with SCRAM; librdkafka also with a client certificate.
-    waiting("kafka/scram_and_certificates.py", 8),
-    // Confluent's registry client and serializers work, within the permissions and limits of their login.
-    waiting("kafka/schema_registry.py", 8),
     // A schema id means the same on every node, after kills, in another region and after a restore.
     waiting("kafka/schema_ids.py", 15),
-    // Kafka's Java producer, consumer and admin client work with default settings.
-    busy("kafka/java_clients.py", 10),
-    // Share consumers accept, release and reject records, lose their locks, and are administered.
-    busy("kafka/share_groups.py", 20),
     // A share group loses no record, and repeats no accepted one, when nodes and a region are killed.
     timed("kafka/share_failover.py", 25),
-    // Keys, headers, payloads and CloudEvents cross every pair of protocols.
-    waiting("services/message_model.py", 8),
-    // MQTT and AMQP clients log in over TCP, TLS and WebSocket, and are closed when they lose their permissions.
-    waiting("services/logins.py", 11),
     // A paused former owner gives no stale response, and bundle splits disconnect no MQTT or AMQP client.
     timed("services/ownership.py", 15),
-    // Quotas, usage accounting and namespace deletion apply to MQTT and AMQP clients.
-    waiting("services/tenant_quotas.py", 12),
-    // Any node forwards clients to a service's host, and another node takes over from a killed one.
-    busy("services/forwarding.py", 8),
     // Sessions, retained messages, wills, bindings and queues follow a switchover and a failover.
     waiting("services/primary_region.py", 22),
     // Compaction frees storage and survives kills, on three nodes with encryption.
     busy("compaction/space_and_kills.py", 20),
-    // Two regions agree on the latest value of a key after a failover.
-    waiting("compaction/after_failover.py", 5),
     // A topic that an older version compacted reads the same, and its next compaction frees storage.
     waiting("compaction/migration.py", 3),
     // Backups restore the values of a compacted topic whose ledgers are freed.
     waiting("compaction/backup.py", 5),
-    // Many delayed messages hold back nothing, and their changes survive kills and the loss of a region.
-    busy("delayed/reminders.py", 20),
     // Offload policies, requests, reads of released ledgers, usage and deletion work with the official client.
     waiting("offload/surface.py", 25),
     // A disk that nears full makes the region offload, and publishing continues.
@@ -169,12 +238,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("admin_routes.py", 65),
     // Policies without effect are reported and survive restart export and backup.
     waiting("admin/policies_without_effect.py", 4),
-    // Stats on a terminal, schema and token files, the root path, and clients of a deleted partitioned topic.
-    waiting("admin/first_use.py", 4),
     // A forced deletion under a connected producer leaves no partition, and the recreated topic loses nothing.
     busy("admin/forced_deletion.py", 20),
-    // The Go admin client and the calls of Terraform and KEDA work.
-    waiting("go_admin.py", 5),
     // A team has its quota over three nodes slows no other and can be suspended.
     timed("teams.py", 34),
     // Limits hold over nodes and regions and against a storm of names.
@@ -183,10 +248,6 @@ const SCENARIOS: &[Scenario] = &[
     busy("accounting.py", 33),
     // Consumers by pattern get a topic made later from its first message.
     timed("pattern_consumers.py", 7),
-    // Nothing acknowledged is lost or forgotten by SIGKILL.
-    waiting("killed_and_restarted.py", 10),
-    // Three nodes lose any one and then all at once and nothing acknowledged.
-    timed("three_nodes.py", 28),
     // Nodes are removed replaced and refused by name while publishing goes on.
     timed("membership.py", 51),
     // Nodes join leave and are replaced while others are cut off frozen or killed.
@@ -217,8 +278,6 @@ const SCENARIOS: &[Scenario] = &[
     timed("repair_workers.py", 15),
     // Two regions of three nodes lose a leader and wake a frozen node and stay exact.
     busy("playground_of_six.py", 24),
-    // A subscription moves to the other region and back and goes on exactly.
-    waiting("moved_subscription.py", 11),
     // A producer moves to the other region with its permissions schemas and sequence ids.
     waiting("moved_producer.py", 5),
     // A restarted producer loses nothing to a failback or an old disk.
@@ -227,12 +286,6 @@ const SCENARIOS: &[Scenario] = &[
     timed("home_moves.py", 62),
     // Message ids keep growing for a cumulative consumer through switchovers and a failover.
     waiting("ids/cumulative_consumer.py", 5),
-    // A region is killed taken over and comes back with everything.
-    waiting("lost_region.py", 12),
-    // A newcomer loses a region and gets it back with the commands that the playground prints.
-    waiting("playground_lesson.py", 5),
-    // The commands of the README, the tutorial and the guides work as printed.
-    busy("manual/guides.py", 45),
     // Each example prints what its README shows.
     busy("manual/examples.py", 25),
     // Two regions hold the same messages after kills and a freeze.
@@ -243,12 +296,6 @@ const SCENARIOS: &[Scenario] = &[
     busy("diagnosing.py", 18),
     // At its memory limit a node refuses new clients, serves the connected ones, and recovers.
     busy("memory_limit.py", 12),
-    // Commands share output flags, duration units and connection settings.
-    waiting("cli/conventions.py", 10),
-    // Spans follow a message over two regions and a stalled collector holds nobody up.
-    waiting("traced.py", 11),
-    // Three regions in a row and with a cut hold the same.
-    waiting("three_regions.py", 11),
     // What lags while a link is cut is shown and regions are proven equal or not.
     waiting("watched_regions.py", 9),
     // Topics that differ between regions are reported and block planned moves.
@@ -267,24 +314,18 @@ const SCENARIOS: &[Scenario] = &[
     waiting("http_by_certificate.py", 2),
     // Over HTTP any node serves any topic.
     waiting("http_of_three.py", 16),
-    // A certificate login reaches any owner without plaintext ports.
-    waiting("web/any_owner.py", 20),
     // One WebSocket reads topics of three nodes under permissions and quotas.
     timed("web/several_topics.py", 12),
     // Metrics are compressed and connections announce their idle time.
     waiting("web/http_headers.py", 1),
     // The playground heals after a cut of 20 s four kills and a freeze of 15 s.
     waiting("playground_healed.py", 47),
-    // No command tells anything to wrong tokens.
-    waiting("wrong_tokens.py", 5),
     // No admin route lets wrong tokens in.
     waiting("wrong_tokens_admin.py", 18),
     // A revoked permission or token ends what rests on it and a proxy has two roles.
     timed("revoked.py", 4),
     // Every role of a token counts on every node and protocol.
     waiting("security/multi_roles.py", 4),
-    // Tokens of an issuer are accepted while its keys are rotated and after it is gone.
-    waiting("openid.py", 10),
     // An expired token is renewed or disconnected.
     timed("token_expiry.py", 7),
     // Bad frames and commands cost at most their connection.
@@ -293,12 +334,8 @@ const SCENARIOS: &[Scenario] = &[
     busy("half_open.py", 34),
     // Readers that take nothing cost bounded memory and lose their places.
     busy("slow_readers.py", 33),
-    // A start that cannot succeed names the cause and the remedy.
-    waiting("bad_start.py", 5),
     // A log that nobody reads ends no server and holds none up.
     waiting("unread_log.py", 4),
-    // Signals stop a server in order or not at all also as process one.
-    waiting("signals.py", 3),
     // The unit of the Debian package starts reloads and stops a server that reports its status.
     waiting("packaged.py", 6),
     // Pods of the Helm chart form a region and find each other when they move.
@@ -323,34 +360,20 @@ const SCENARIOS: &[Scenario] = &[
     waiting("storage/unclean_recovery.py", 15),
     // A single node gains disks, continues beside a full one, and waits for a missing one.
     waiting("storage/single_node_disks.py", 18),
-    // The admin API keeps tenants namespaces and policies as pulsar does.
-    waiting("admin_rest.py", 2),
-    // The admin API works on topics while clients use them.
-    waiting("admin_topics.py", 8),
     // The console shows and does everything in a real browser.
     busy("console.py", 78),
-    // The console counts partitioned topics once and lists namespaces and subscriptions on three nodes.
-    busy("ui/views.py", 25),
     // The console creates, publishes, tails, and edits schemas, policies and permissions.
     busy("ui/console_actions.py", 40),
     // Key lookup, delayed messages and transactions work through HTTP, the CLI and the console on three nodes.
     busy("ui/keys_delays_transactions.py", 25),
-    // Qpid Proton uses the features of AMQP 1.0, and bad input harms no other client.
-    waiting("amqp1/one_node.py", 8),
     // AMQP 1.0 clients log in with tokens, and reach only what their role may.
     waiting("amqp1/logins.py", 3),
     // A queue and a durable subscription lose no accepted message when their host is killed.
     waiting("amqp1/host_failure.py", 10),
-    // A Qpid JMS program works with default settings.
-    busy("amqp1/jms.py", 7),
-    // AMQP 0-9-1 with pika: routing, acknowledgements, queue arguments and RabbitMQ's errors.
-    waiting("amqp/features.py", 3),
     // pika with tokens, client certificates and missing permissions.
     waiting("amqp/logins.py", 2),
     // Malformed AMQP 0-9-1 and misbehaving clients harm no other client.
     busy("amqp/bad_input.py", 4),
-    // Every confirmed AMQP message is delivered while nodes are killed.
-    waiting("amqp/failover.py", 15),
     // An unchanged Celery worker.
     waiting("amqp/celery_worker.py", 8),
     // MQTT and AMQP in the admin API, the CLI and the console, on three nodes and with hostile names.
@@ -365,14 +388,10 @@ const SCENARIOS: &[Scenario] = &[
     waiting("services/stored_state.py", 3),
     // The console asks other nodes only with the permissions of its visitor.
     waiting("console_doors.py", 4),
-    // Metrics are Prometheus text with the names of dashboards.
-    waiting("metrics.py", 5),
     // A real Prometheus has data for every core name.
     waiting("scraped.py", 10),
     // Every alert has its line and its test and every panel its data.
     waiting("monitoring.py", 16),
-    // A backup comes back the same elsewhere and to a moment.
-    waiting("backup_restore.py", 19),
     // After generated histories, clients see the same topics and policies in a restored region.
     busy("backup/histories.py", 15),
     // No limit of a tenant binds a backup and every quota comes back.
@@ -405,14 +424,8 @@ const SCENARIOS: &[Scenario] = &[
     waiting("offload/restore_merged.py", 10),
     // Three nodes restore a partitioned topic, which stays usable when the source deletes its objects.
     waiting("offload/restore_drill.py", 12),
-    // An unmounted or unshared directory counts as unavailable.
-    waiting("offload/directories.py", 15),
     // A backup that fills its disk leaves the earlier ones whole.
     waiting("backup_full_disk.py", 3),
-    // The command line says what it did and why it did not.
-    waiting("admin_cli.py", 5),
-    // `produce` and `consume` handle partitions, patterns, files and pipes, and explain themselves at a terminal.
-    waiting("cli/produce_consume.py", 20),
     // `produce` and `consume` continue after an unload, a lost node and a switchover.
     waiting("cli/reconnect.py", 25),
     // AMQP queues count, purge, sort and retry their backlogs, also through kill -9.
@@ -421,28 +434,26 @@ const SCENARIOS: &[Scenario] = &[
     busy("admin_verbs.py", 66),
     // The admin API shows several shards as one broker, and usage stays exact when their count changes.
     waiting("shard_admin.py", 8),
-    // A node with shards serves every protocol, and keeps its data when their count changes.
-    waiting("sharding/one_node.py", 8),
     // Nodes with shards are killed under load and return with another count.
     timed("sharding/kills.py", 13),
-    // Encrypted tenants leave no message on any disk and go with their keys.
-    busy("encryption.py", 32),
-    // Data directories of older versions open whole and go on.
-    waiting("old_folders.py", 30),
     // The plain entry format survives kill -9, backup and restore.
     waiting("formats/plain_entries.py", 6),
     // Three nodes are upgraded from the oldest version and rolled back under load.
     timed("upgrade.py", 68),
     // A data directory and a node of a later version are refused by name.
     waiting("too_new.py", 5),
-    // TLS admits authenticated clients and takes new certificates while running.
-    waiting("tls.py", 17),
     // Official clients of other languages exchange messages in plaintext and over TLS.
     busy("official_clients.py", 61),
     // Servers are compared with stock clients and half a run gives no figure.
     busy("comparing.py", 116),
 ];
 
+/// Takes `--merge-check`, `--speed-goals`, or parts of the paths to run. Without arguments, it runs all scenarios.
 fn main() -> anyhow::Result<()> {
-    live::run_all(SCENARIOS, std::env::args().skip(1))
+    let all = [MERGE_CHECK, EXTENDED].concat();
+    match std::env::args().nth(1).as_deref() {
+        Some("--merge-check") => live::run_all(MERGE_CHECK, std::iter::empty()),
+        Some("--speed-goals") => live::run_speed_goals(&all),
+        _ => live::run_all(&all, std::env::args().skip(1)),
+    }
 }
