@@ -7,14 +7,14 @@
 //! subscription; acks of an older epoch are ignored. [`Forwarder`] creates a subscription in the primary region for a client of a
 //! standby region.
 //!
-//! **Guarantees**  `tests/merge.rs` checks both.
+//! **Guarantees**  `tests/cursors/merge.rs` checks both.
 //! - An entry counts as acknowledged only if some region acknowledged it in the current epoch, or it precedes the start of
 //!   that epoch. So nothing is lost: a region does not send an ack whose origin position it does not know exactly.
 //! - Once regions are connected and nothing new is acknowledged, all of them hold the same set.
 //!
 //! **Out of scope**  Cursors and their durability (`managed`), links and frames (`link`, `wire`), choosing peers (`broker`).
 //!
-//! **Tests**  `tests/merge.rs`: regions that lose, duplicate and reorder frames, restart and seek, compared with a plain set of
+//! **Tests**  `tests/cursors/merge.rs`: regions that lose, duplicate and reorder frames, restart and seek, compared with a plain set of
 //! acknowledged messages.
 
 mod ack_sender;

@@ -67,6 +67,7 @@ fn the_payload_is_a_slice_of_what_is_stored() {
 
 #[test]
 fn damage_stays_visible() {
+    let mut accepted = 0;
     for damaged in [7, 12, 20] {
         let mut bytes = build_body(&metadata(), b"payload").to_vec();
         bytes[damaged] ^= 0x10;
@@ -75,8 +76,10 @@ fn damage_stays_visible() {
             replicated.put_start(&mut out);
             out.extend_from_slice(&replicated.payload());
             assert!(verify_checksum(&out).is_err(), "replicated I1: damage at {damaged}");
+            accepted += 1;
         }
     }
+    assert!(accepted > 0, "no damaged body reached the checksum");
 }
 
 #[test]

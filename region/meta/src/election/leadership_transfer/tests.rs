@@ -8,7 +8,7 @@ use crate::{
 use base::NodeId;
 use bytes::Bytes;
 use meta_api::{MetaRequest, MetaResponse, Write};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -31,6 +31,8 @@ struct TestNetwork {
     /// While set, forwarded writes are held in transit.
     hold: watch::Sender<bool>,
     held: watch::Sender<usize>,
+    /// The nodes that have received a pre-vote request.
+    polled: Mutex<BTreeSet<NodeId>>,
 }
 
 struct TestTransport(Arc<TestNetwork>);
@@ -43,6 +45,9 @@ impl PeerTransport for TestTransport {
             if matches!(request, PeerRequest::Write(_)) && *self.0.hold.borrow() {
                 self.0.held.send_modify(|held| *held += 1);
                 self.0.hold.subscribe().wait_for(|hold| !hold).await.unwrap();
+            }
+            if matches!(request, PeerRequest::PreVote) {
+                self.0.polled.lock().unwrap().insert(to);
             }
             let response: PeerResponse = node.handle_peer_request(request).await?;
             Ok(response)
@@ -311,25 +316,20 @@ async fn if_all_logs_are_full_the_leader_stays_and_serves_reads() {
     assert!(!has(&region.node(1), number).await);
 }
 
-/// The leader's last heartbeat is at most 100 ms old when it stops, and Raft's own timer takes at least 900 ms. A stalled test
-/// host may spoil one round, but not five.
+/// `cargo xtask chaos "kill leader"` measures that this is faster than Raft's own timer.
 #[tokio::test]
-async fn an_exited_leader_is_replaced_before_the_election_timeout() {
-    let mut rounds = Vec::new();
-    while rounds.iter().all(|pause| *pause >= Duration::from_millis(780)) {
-        assert!(rounds.len() < 5, "each round took as long as a timer: {rounds:?}");
-        let mut region = Region::new([LARGE; 3]).await;
-        assert!(matches!(put(&region.node(1), 1).await, MetaResponse::Committed { .. }));
-        let begun = Instant::now();
-        region.stop(1).await;
-        for node in [2, 3] {
-            region.set_exited(node, &[1]);
-        }
-        region.wait_for_leader(2, |leader| leader != NodeId(1)).await;
-        rounds.push(begun.elapsed());
-        region.wait_for_leader(3, |leader| leader != NodeId(1)).await;
-        assert!(has(&region.node(3), 1).await);
+async fn an_exited_leader_is_replaced_after_a_pre_vote() {
+    let mut region = Region::new([LARGE; 3]).await;
+    assert!(matches!(put(&region.node(1), 1).await, MetaResponse::Committed { .. }));
+    for node in [2, 3] {
+        region.set_exited(node, &[1]);
     }
+    region.stop(1).await;
+    for node in [2, 3] {
+        region.wait_for_leader(node, |leader| leader != NodeId(1)).await;
+        assert!(has(&region.node(node), 1).await);
+    }
+    assert!(!region.network.polled.lock().unwrap().is_empty());
 }
 
 /// Simulates a firewall that refuses connections in one direction: the term must not rise.
