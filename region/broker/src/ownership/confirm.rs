@@ -51,7 +51,8 @@ impl Confirmations {
 
     /// Sends a read if responses wait for one. A node that is down or isolated serves no topic, and so holds nothing.
     pub(crate) fn settle(&mut self, core: &BrokerContext, out: &mut Outbox) {
-        out.set_confirming(self.liveness.is_some() && core.cluster.view().is_some_and(|view| !view.is_isolated()));
+        let serves = self.liveness.is_some() && core.cluster.view().is_some_and(|view| !view.is_isolated());
+        out.set_confirming(serves && !base::seeded::is_active("PausedOwnerResponds"));
         if let Some(round) = out.begin_confirmation() {
             self.retry_at = None;
             read(round, core, out);
