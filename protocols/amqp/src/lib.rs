@@ -1,7 +1,25 @@
 //! AMQP 0-9-1 and 1.0, and the exchanges and queues that they share.
+//!
+//! [`handshake`] runs on the node that accepts a connection. [`service()`] runs once for each namespace: its `server` passes
+//! the clients' bytes to `v091` or `v1`, which turn them into requests to the virtual host in `queues`.
 
 pub mod queues;
+mod server;
 mod v091;
 pub mod v1;
 
-pub use v091::{handshake, handshake_with_certificate, service};
+/// The handshake of the AMQP port. The client's protocol header selects the version.
+pub fn handshake() -> Box<dyn service::Handshake> {
+    Box::<v091::Negotiation>::default()
+}
+
+/// The same for a client with a certificate, to which AMQP 1.0 also offers SASL EXTERNAL.
+pub fn handshake_with_certificate() -> Box<dyn service::Handshake> {
+    let mut negotiation = Box::<v091::Negotiation>::default();
+    negotiation.has_certificate = true;
+    negotiation
+}
+
+pub fn service() -> Box<dyn service::Service> {
+    Box::<server::Server>::default()
+}

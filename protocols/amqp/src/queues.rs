@@ -9,7 +9,7 @@
 //! - `barrier`: a request for a queue sees every message that was routed to the queue before it, unless storing it stalls.
 //! - `cleanup`: a row names each topic and subscription from before its creation until after its deletion.
 //!
-//! **Out of scope**  Frames, transactions and connection state (`amqp`, `amqp1`).
+//! **Out of scope**  Frames, transactions and connection state (`v091`, `v1`).
 
 mod access;
 mod admin;

@@ -6,7 +6,7 @@
 //! The server uses the client's channel numbers and handles as its own. While a link waits for the virtual host to create or
 //! delete something, its connection reads no frames.
 //!
-//! **Out of scope**  Routing, dispatch, selectors and permissions (`queues`); the service itself (`amqp`).
+//! **Out of scope**  Routing, dispatch, selectors and permissions (`queues`); the service itself (`server`).
 
 mod address;
 mod budget;

@@ -80,14 +80,14 @@ impl Output {
 
 /// A client with channel 1 open and the queue `q` declared.
 fn connect(host: &mut TestHost) -> ClientId {
-    let client = host.connect(crate::v091::handshake(), &greeting("PLAIN", b"\0guest\0guest", "/")).unwrap();
+    let client = host.connect(crate::handshake(), &greeting("PLAIN", b"\0guest\0guest", "/")).unwrap();
     let output = call(host, client, &[command!(1, Channel, channel::Open), declare("q")]);
     assert_eq!(output.methods.last(), Some(&method!(Channel, channel::OpenOk {})));
     client
 }
 
 fn start(seed: u64) -> (TestHost, ClientId) {
-    let mut host = TestHost::new(crate::v091::service, seed);
+    let mut host = TestHost::new(crate::service, seed);
     let client = connect(&mut host);
     (host, client)
 }

@@ -181,7 +181,7 @@ fn an_empty_table_of_headers_is_delivered_as_one() {
 
 #[test]
 fn the_response_to_a_deletion_precedes_the_cancellation_of_its_consumers() {
-    let mut host = TestHost::new(crate::v091::service, 1);
+    let mut host = TestHost::new(crate::service, 1);
     let hello = crate::v091::handshake::Hello {
         channel_max: 1,
         frame_max: FRAME_BYTES_MAX,

@@ -1,12 +1,12 @@
 //! The service: passes events to the virtual host and to the connections of both versions, and notices between them.
 
+mod admin;
+mod declarations;
+
 use crate::queues::{Notice, VirtualHost};
-use crate::v091::admin;
-use crate::v091::connection::Connection;
-use crate::v091::connections::Connections;
-use crate::v091::declarations::{self, Declarations};
-use crate::v091::exception::Code;
+use crate::v091::{Code, Connection, Connections};
 use base::{Mono, earliest};
+use declarations::Declarations;
 use service::{AdminRequest, AdminResponse, ClientId, Env, Event, Metric, Service, Table};
 use std::collections::BTreeSet;
 

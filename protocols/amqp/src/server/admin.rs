@@ -1,8 +1,7 @@
 //! The admin routes `/connections` and `/connections/ID`, for both versions of AMQP.
 
 use crate::queues::VirtualHost;
-use crate::v091::connections::Connections;
-use crate::v091::exception::Code;
+use crate::v091::{Code, Connections};
 use serde_json::{Value, json};
 use service::{AdminRequest, AdminResponse, ClientId, Env};
 
