@@ -3,10 +3,11 @@
 //! [`handshake`] runs on the node that accepts a connection. [`service()`] runs once for each namespace: its `server` passes
 //! the clients' bytes to `v091` or `v1`, which turn them into requests to the virtual host in `queues`.
 
-pub mod queues;
+mod budget;
+mod queues;
 mod server;
 mod v091;
-pub mod v1;
+mod v1;
 
 /// The handshake of the AMQP port. The client's protocol header selects the version.
 pub fn handshake() -> Box<dyn service::Handshake> {

@@ -64,16 +64,16 @@ mod value;
 mod warnings;
 mod window;
 
-pub use api::{
+pub(crate) use api::{
     BindingSpec, ChannelId, ConsumeSpec, ConsumerHandle, Declare, Delivery, Destination, ExchangeSpec, Notice, Outcome,
     Published, QueueSpec, Reply, Request, SubscriptionSpec, Target,
 };
-pub use cloud_events::Dialect;
-pub use commit::CommitCheck;
-pub use error::{Error, ErrorKind};
-pub use host::VirtualHost;
-pub use limits::VALUE_DEPTH_MAX;
-pub use merge::merge_definitions;
-pub use message::Message;
-pub use names::{DIRECT_REPLY_TO, subscription_queue};
-pub use value::{Table, Value, field};
+pub(crate) use cloud_events::Dialect;
+pub(crate) use commit::CommitCheck;
+pub(crate) use error::{Error, ErrorKind};
+pub(crate) use host::VirtualHost;
+pub(crate) use limits::VALUE_DEPTH_MAX;
+pub(crate) use merge::merge_definitions;
+pub(crate) use message::Message;
+pub(crate) use names::{DIRECT_REPLY_TO, subscription_queue};
+pub(crate) use value::{Table, Value, field};

@@ -5,7 +5,6 @@
 //!
 //! **Out of scope**  Exchanges, queues and permissions (`queues`); AMQP 1.0 (`v1`).
 
-mod budget;
 mod channel;
 mod confirms;
 mod connection;
@@ -18,6 +17,7 @@ mod fields;
 mod frame;
 mod handshake;
 mod limits;
+mod memory;
 mod properties;
 mod requests;
 #[cfg(test)]

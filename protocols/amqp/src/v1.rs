@@ -9,7 +9,6 @@
 //! **Out of scope**  Routing, dispatch, selectors and permissions (`queues`); the service itself (`server`).
 
 mod address;
-mod budget;
 mod codec;
 mod connection;
 mod connections;
@@ -18,6 +17,7 @@ mod error;
 mod handshake;
 mod limits;
 mod link;
+mod memory;
 mod message;
 mod receiver;
 mod sender;
@@ -28,6 +28,6 @@ mod tests;
 mod transactions;
 mod window;
 
-pub use connections::Connections;
-pub use handshake::{HELLO_TAG, handshake, handshake_with_certificate, is_header, namespace_of};
-pub use message::annotation_headers;
+pub(crate) use connections::Connections;
+pub(crate) use handshake::{HELLO_TAG, handshake, handshake_with_certificate, is_header, namespace_of};
+pub(crate) use message::annotation_headers;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 /// A channel of 0-9-1 or a link of 1.0: the scope of consumers and delivery tags. It is never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ChannelId {
+pub(crate) struct ChannelId {
     pub client: ClientId,
     /// The caller's own number for it.
     pub label: u64,
@@ -18,7 +18,7 @@ pub struct ChannelId {
 
 /// It is never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ConsumerHandle(pub(crate) u64);
+pub(crate) struct ConsumerHandle(pub(crate) u64);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct QueueId(pub u64);
@@ -31,7 +31,7 @@ pub(crate) struct Caller {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Declare {
+pub(crate) enum Declare {
     /// Creates the object, or checks that the existing one is equivalent.
     #[default]
     Exact,
@@ -42,7 +42,7 @@ pub enum Declare {
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct ExchangeSpec {
+pub(crate) struct ExchangeSpec {
     pub name: String,
     pub mode: Declare,
     pub kind: String,
@@ -53,7 +53,7 @@ pub struct ExchangeSpec {
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct QueueSpec {
+pub(crate) struct QueueSpec {
     /// If empty, the server chooses one.
     pub name: String,
     pub mode: Declare,
@@ -65,7 +65,7 @@ pub struct QueueSpec {
 
 /// A queue that gets the messages which are published to a topic from now on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SubscriptionSpec {
+pub(crate) struct SubscriptionSpec {
     pub topic: String,
     /// Unique in the virtual host. If empty, the subscription is exclusive to the connection.
     pub name: String,
@@ -80,13 +80,13 @@ pub struct SubscriptionSpec {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Destination {
+pub(crate) enum Destination {
     Queue(String),
     Exchange(String),
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct BindingSpec {
+pub(crate) struct BindingSpec {
     pub source: String,
     pub destination: Destination,
     pub key: String,
@@ -94,7 +94,7 @@ pub struct BindingSpec {
 }
 
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct ConsumeSpec {
+pub(crate) struct ConsumeSpec {
     /// Or [`crate::queues::DIRECT_REPLY_TO`].
     pub queue: String,
     /// The consumer tag or link name, for operators.
@@ -115,7 +115,7 @@ pub struct ConsumeSpec {
 
 /// The reply is [`Reply::Done`] unless another is named.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Request {
+pub(crate) enum Request {
     DeclareExchange(ExchangeSpec),
     DeleteExchange {
         name: String,
@@ -153,7 +153,7 @@ pub enum Request {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Reply {
+pub(crate) enum Reply {
     Done,
     Queue {
         name: String,
@@ -172,7 +172,7 @@ pub enum Reply {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target<'a> {
+pub(crate) enum Target<'a> {
     /// Routes by the message's key and headers.
     Exchange(&'a str),
     /// A queue or a direct reply-to address, whatever the key is.
@@ -181,7 +181,7 @@ pub enum Target<'a> {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Published {
+pub(crate) enum Published {
     /// [`Notice::Confirm`] follows, if the publish had a token.
     Routed,
     /// No queue matches. No notice follows.
@@ -189,7 +189,7 @@ pub enum Published {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Delivery {
+pub(crate) struct Delivery {
     /// Counts the deliveries of the channel from 1, settled ones included.
     pub tag: u64,
     pub message: Arc<Message>,
@@ -202,7 +202,7 @@ pub struct Delivery {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub(crate) enum Outcome {
     Ack,
     /// Returns the message to its place in the queue, and counts a failed delivery.
     Requeue,
@@ -214,7 +214,7 @@ pub enum Outcome {
 
 /// No notice names a channel that has been closed.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Notice {
+pub(crate) enum Notice {
     Reply {
         channel: ChannelId,
         token: u64,
@@ -252,11 +252,11 @@ pub enum Notice {
 }
 
 impl Notice {
-    pub fn client(&self) -> ClientId {
+    pub(crate) fn client(&self) -> ClientId {
         self.addressee().0
     }
 
-    pub fn channel(&self) -> Option<ChannelId> {
+    pub(crate) fn channel(&self) -> Option<ChannelId> {
         self.addressee().1
     }
 

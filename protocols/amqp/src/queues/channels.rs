@@ -30,8 +30,9 @@ pub(crate) struct Client {
     parked: Parked,
     /// Of its messages that are not yet durable.
     pending_bytes: usize,
-    /// A turn, and the work of its input in that turn.
-    work: (u64, usize),
+    /// The last turn in which it had input, and the work of that input.
+    turn: u64,
+    work: usize,
     input: Input,
 }
 
@@ -385,7 +386,8 @@ impl Channels {
     /// Counts the work that a client's input has caused, and the memory that it holds until `release`.
     pub(crate) fn charge(&mut self, id: ClientId, work: usize, bytes: usize) {
         let Some(client) = self.clients.get_mut(&id) else { return };
-        client.work = (self.turn, work + if client.work.0 == self.turn { client.work.1 } else { 0 });
+        client.work = work + if client.turn == self.turn { client.work } else { 0 };
+        client.turn = self.turn;
         client.pending_bytes += bytes;
         self.input_work += work;
     }
@@ -401,10 +403,11 @@ impl Channels {
 
     pub(crate) fn must_wait(&mut self, id: ClientId, is_ready: bool, is_congested: bool) -> bool {
         let Some(client) = self.clients.get_mut(&id) else { return false };
+        let has_used_turn = client.turn == self.turn && client.work >= TURN_WORK;
         let limit = if is_congested { 0 } else { PENDING_BYTES_PER_SOURCE_MAX };
         if client.input == Input::Flowing && client.pending_bytes > limit {
             client.input = Input::AwaitsWrites(limit / 2);
-        } else if client.input == Input::Flowing && (!is_ready || client.work >= (self.turn, TURN_WORK)) {
+        } else if client.input == Input::Flowing && (!is_ready || has_used_turn) {
             client.input = Input::AwaitsTurn;
             self.awaiting_turn.push_back(id);
         }

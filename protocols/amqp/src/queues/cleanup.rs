@@ -15,7 +15,7 @@ use crate::queues::unforwarded::Unforwarded;
 use base::timers::Timers;
 use base::{FixedMap, Mono};
 use serde::{Deserialize, Serialize};
-use service::{ConsumerId, ConsumerSpec, Env, ErrorKind, Event, Mode, Start, Ticket};
+use service::{ConsumerId, Env, ErrorKind, Event, Start, Ticket};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -192,14 +192,7 @@ impl Cleanup {
             task.topic_id = env.topic_id(reader).or(task.topic_id);
             self.by_ticket.insert(env.unsubscribe(reader, task.remains.owns_topic), id);
         } else if task.reader.is_none() {
-            let Location { topic, subscription } = task.remains.location.clone();
-            let reader = env.subscribe(ConsumerSpec {
-                topic,
-                subscription,
-                mode: Mode::Queue,
-                start: Start::Latest,
-                create_topic: false,
-            });
+            let reader = env.subscribe(task.remains.location.consumer(Start::Latest, false));
             (task.reader, task.is_subscribed) = (Some(reader), false);
             self.by_reader.insert(reader, id);
         }

@@ -2,6 +2,7 @@
 
 use crate::queues::typed_text;
 use crate::queues::value::Value;
+use chrono::{DateTime, SecondsFormat};
 
 pub(crate) const PREFIX: &str = "cloudEvents_";
 const RABBITMQ_PREFIX: &str = "ce-";
@@ -9,7 +10,7 @@ pub(crate) const PREFIXES: [&str; 3] = [PREFIX, "cloudEvents:", RABBITMQ_PREFIX]
 
 /// A version of AMQP.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Dialect {
+pub(crate) enum Dialect {
     V091,
     V10,
 }
@@ -47,19 +48,5 @@ pub(crate) fn time_text(attribute: &str, value: &Value) -> Option<String> {
         _ => value.as_i64().filter(|_| attribute == "time"),
     };
     let ms = ms.filter(|ms| (0..253_402_300_800_000).contains(ms))?;
-    // Counts from 1 March of the year 0, so that a leap day is the last of its year, century and cycle of 400 years.
-    let (mut year, mut day) = (0, ms / 86_400_000 + 719_468);
-    for (years, days, most) in [(400, 146_097, i64::MAX), (100, 36_524, 3), (4, 1_461, 24), (1, 365, 3)] {
-        let periods = (day / days).min(most);
-        (year, day) = (year + periods * years, day - periods * days);
-    }
-    let mut month = 2;
-    for days in [31, 30, 31, 30, 31, 31, 30, 31, 30, 31, 31] {
-        if day < days {
-            break;
-        }
-        (month, day) = (month + 1, day - days);
-    }
-    let date = format!("{}-{:02}-{:02}", year + month / 12, month % 12 + 1, day + 1);
-    Some(format!("{date}T{:02}:{:02}:{:02}.{:03}Z", ms / 3_600_000 % 24, ms / 60_000 % 60, ms / 1_000 % 60, ms % 1_000))
+    Some(DateTime::from_timestamp_millis(ms)?.to_rfc3339_opts(SecondsFormat::Millis, true))
 }

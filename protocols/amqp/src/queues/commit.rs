@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 /// The progress of [`crate::queues::VirtualHost::check_commit`] through one transaction.
 #[derive(Default)]
-pub struct CommitCheck {
+pub(crate) struct CommitCheck {
     /// The messages that have passed.
     pub passed: usize,
     /// What each queue gets beyond the writes that it has started.

@@ -8,6 +8,7 @@ use crate::queues::purge_state::{LogEnd, PurgeRange};
 use crate::queues::value::Value;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
+use service::{ConsumerSpec, Mode, Start};
 
 /// Of a quorum queue that is declared without `x-delivery-limit`.
 const DEFAULT_DELIVERY_LIMIT: u64 = 20;
@@ -19,6 +20,13 @@ const NORMAL_PRIORITY: u8 = 4;
 pub(crate) struct Location {
     pub topic: String,
     pub subscription: String,
+}
+
+impl Location {
+    pub(crate) fn consumer(&self, start: Start, create_topic: bool) -> ConsumerSpec {
+        let Self { topic, subscription } = self.clone();
+        ConsumerSpec { topic, subscription, mode: Mode::Queue, start, create_topic }
+    }
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

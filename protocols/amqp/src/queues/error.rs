@@ -2,7 +2,7 @@
 
 /// The first four are AMQP's conditions of the same names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ErrorKind {
+pub(crate) enum ErrorKind {
     AccessRefused,
     NotFound,
     ResourceLocked,
@@ -13,7 +13,7 @@ pub enum ErrorKind {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Error {
+pub(crate) struct Error {
     pub kind: ErrorKind,
     /// It may be longer than a short string.
     pub text: String,
@@ -27,7 +27,7 @@ impl Error {
     }
 
     /// Whether a queue has refused the message because of `x-overflow`.
-    pub fn is_queue_full(&self) -> bool {
+    pub(crate) fn is_queue_full(&self) -> bool {
         self.is_queue_full
     }
 }

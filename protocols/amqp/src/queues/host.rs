@@ -20,13 +20,13 @@ use std::sync::Arc;
 /// In each turn, its owner calls [`Self::advance`] once and then [`Self::poll`] until that returns `None`. Calls for a client,
 /// channel or consumer that is gone have no effect.
 #[derive(Default)]
-pub struct VirtualHost {
+pub(crate) struct VirtualHost {
     parts: Parts,
 }
 
 impl VirtualHost {
     /// Takes every event. It ignores `Attached`, `Data`, `Detached` and `Stopping`.
-    pub fn handle(&mut self, event: Event, env: &mut dyn Env) {
+    pub(crate) fn handle(&mut self, event: Event, env: &mut dyn Env) {
         let parts = &mut self.parts;
         let Some(event) = parts.cleanup.intercept(event, &mut parts.store, &mut parts.schedule, env) else { return };
         match event {
@@ -58,7 +58,7 @@ impl VirtualHost {
     }
 
     /// Starts a turn.
-    pub fn advance(&mut self, env: &mut dyn Env) {
+    pub(crate) fn advance(&mut self, env: &mut dyn Env) {
         let parts = &mut self.parts;
         parts.schedule.start_turn(env.now().mono);
         parts.channels.start_turn();
@@ -71,7 +71,7 @@ impl VirtualHost {
     }
 
     /// The next notice. Write it before the next call: a delivery is chosen only now, by the credit and the socket's state.
-    pub fn poll(&mut self, env: &mut dyn Env) -> Option<Notice> {
+    pub(crate) fn poll(&mut self, env: &mut dyn Env) -> Option<Notice> {
         let parts = &mut self.parts;
         while parts.is_ready() {
             if let Some(notice) = parts.notices.pop_front() {
@@ -97,7 +97,7 @@ impl VirtualHost {
         None
     }
 
-    pub fn next_deadline(&self) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
         let Parts { store, notices, channels, schedule, outbox, cleanup, .. } = &self.parts;
         if !self.parts.is_ready() || store.has_work() || !notices.is_empty() || channels.has_work() {
             return Some(Mono(0));
@@ -107,41 +107,41 @@ impl VirtualHost {
         deadlines.into_iter().flatten().min()
     }
 
-    pub fn attach(&mut self, client: ClientId, permissions: Arc<Permissions>) {
+    pub(crate) fn attach(&mut self, client: ClientId, permissions: Arc<Permissions>) {
         self.parts.channels.attach(client, permissions);
     }
 
     /// The client is about to be closed because of its node. As in a restart, its deliveries do not count as failed, and its
     /// auto-delete queues wait for it.
-    pub fn interrupt(&mut self, client: ClientId) {
+    pub(crate) fn interrupt(&mut self, client: ClientId) {
         self.parts.channels.clients.entry(client).and_modify(|client| client.is_interrupted = true);
     }
 
     /// Closes the client's channels, and deletes its exclusive queues.
-    pub fn detach(&mut self, client: ClientId, env: &mut dyn Env) {
+    pub(crate) fn detach(&mut self, client: ClientId, env: &mut dyn Env) {
         consume::detach(&mut self.parts, client, env);
     }
 
     /// Ask before each frame. If true, leave the client's input unread until [`Notice::Resumed`]: it has used up its turn, many
     /// of its messages are not yet durable, or the definitions are being loaded or torn down.
-    pub fn must_wait(&mut self, client: ClientId) -> bool {
+    pub(crate) fn must_wait(&mut self, client: ClientId) -> bool {
         let parts = &mut self.parts;
         parts.channels.charge(client, 1, 0);
         parts.channels.must_wait(client, parts.is_ready(), parts.outbox.is_congested())
     }
 
     /// The caller limits the number of channels.
-    pub fn open_channel(&mut self, client: ClientId, label: u64) -> ChannelId {
+    pub(crate) fn open_channel(&mut self, client: ClientId, label: u64) -> ChannelId {
         self.parts.channels.open(client, label)
     }
 
     /// Cancels its consumers and requeues its unsettled deliveries. Its publishes and requests still take effect.
-    pub fn close_channel(&mut self, channel: ChannelId, env: &mut dyn Env) {
+    pub(crate) fn close_channel(&mut self, channel: ChannelId, env: &mut dyn Env) {
         consume::close_channel(&mut self.parts, channel, env);
     }
 
     /// One [`Notice::Reply`] with this token follows. A request that depends on another must wait for that one's reply.
-    pub fn request(&mut self, channel: ChannelId, token: u64, request: Request, env: &mut dyn Env) {
+    pub(crate) fn request(&mut self, channel: ChannelId, token: u64, request: Request, env: &mut dyn Env) {
         let caller = Caller { channel, token };
         if let Err(error) = requests::start(&mut self.parts, caller, request, env) {
             self.parts.notices.push_back(caller.reply(Err(error)));
@@ -149,12 +149,12 @@ impl VirtualHost {
     }
 
     /// Checks that a target exists and, as far as that is known without a message, that the client may publish to it.
-    pub fn check_target(&self, client: ClientId, target: Target<'_>, env: &mut dyn Env) -> Result<(), Error> {
+    pub(crate) fn check_target(&self, client: ClientId, target: Target<'_>, env: &mut dyn Env) -> Result<(), Error> {
         publish::check_target(&self.parts, client, target, env)
     }
 
     /// Sets the message's `exchange`, and handles `CC`, `BCC`, `x-delay` and direct reply-to. After an error, no queue has it.
-    pub fn publish(
+    pub(crate) fn publish(
         &mut self,
         channel: ChannelId,
         target: Target<'_>,
@@ -167,7 +167,7 @@ impl VirtualHost {
 
     /// Checks the next message of a commit, before any is published. From then on, the channel must publish only checked messages.
     /// Returns whether it has a route.
-    pub fn check_commit(
+    pub(crate) fn check_commit(
         &mut self,
         channel: ChannelId,
         target: Target<'_>,
@@ -179,72 +179,77 @@ impl VirtualHost {
     }
 
     /// Whether an exchange would route the message to a queue now.
-    pub fn has_route(&mut self, client: ClientId, exchange: &str, message: &Message) -> bool {
+    pub(crate) fn has_route(&mut self, client: ClientId, exchange: &str, message: &Message) -> bool {
         publish::has_route(&mut self.parts, client, exchange, message)
     }
 
     /// Reads the arguments of a consumer, of which only its priority has an effect.
-    pub fn consumer_priority(&mut self, queue: &str, arguments: &Table, env: &mut dyn Env) -> Result<i64, Error> {
+    pub(crate) fn consumer_priority(
+        &mut self,
+        queue: &str,
+        arguments: &Table,
+        env: &mut dyn Env,
+    ) -> Result<i64, Error> {
         let arguments = Arguments::of_consumer(queue, arguments);
         arguments.ignored().into_iter().for_each(|text| self.warn(text, env));
         Ok(arguments.get("x-priority", "an integer", Value::as_i64)?.unwrap_or(0))
     }
 
     /// Logs a warning, unless it was logged lately.
-    pub fn warn(&mut self, text: String, env: &mut dyn Env) {
+    pub(crate) fn warn(&mut self, text: String, env: &mut dyn Env) {
         self.parts.warnings.log(text, env);
     }
 
     /// No delivery follows. Earlier ones stay unsettled.
-    pub fn cancel(&mut self, consumer: ConsumerHandle, env: &mut dyn Env) {
+    pub(crate) fn cancel(&mut self, consumer: ConsumerHandle, env: &mut dyn Env) {
         consume::cancel(&mut self.parts, consumer, env);
     }
 
     /// Sets how many more deliveries the consumer takes. With `is_drain`, [`Notice::Drained`] follows when the credit is used up
     /// or the queue has nothing more for it, unless another call comes first.
-    pub fn set_credit(&mut self, consumer: ConsumerHandle, credit: u32, is_drain: bool) {
+    pub(crate) fn set_credit(&mut self, consumer: ConsumerHandle, credit: u32, is_drain: bool) {
         consume::set_credit(&mut self.parts, consumer, credit, is_drain);
     }
 
     /// Limits the unsettled deliveries of all the channel's consumers together; 0 is no limit. With `holds_all`, consumers that
     /// do not acknowledge also wait while the limit is reached.
-    pub fn set_channel_prefetch(&mut self, channel: ChannelId, prefetch: u32, holds_all: bool) {
+    pub(crate) fn set_channel_prefetch(&mut self, channel: ChannelId, prefetch: u32, holds_all: bool) {
         self.parts.channels.adjust(channel, |own| (own.prefetch, own.prefetch_holds_all) = (prefetch, holds_all));
     }
 
     /// Stops or resumes deliveries from queues, for `channel.flow` or a full session window.
-    pub fn set_channel_paused(&mut self, channel: ChannelId, is_paused: bool) {
+    pub(crate) fn set_channel_paused(&mut self, channel: ChannelId, is_paused: bool) {
         self.parts.channels.adjust(channel, |channel| channel.is_paused = is_paused);
     }
 
     /// False if the tag is not that of an unsettled delivery.
-    pub fn settle(&mut self, channel: ChannelId, tag: u64, outcome: Outcome, env: &mut dyn Env) -> bool {
+    pub(crate) fn settle(&mut self, channel: ChannelId, tag: u64, outcome: Outcome, env: &mut dyn Env) -> bool {
         consume::settle(&mut self.parts, channel, tag, outcome, env)
     }
 
     /// The tags of the channel's unsettled deliveries in order, starting at `from`.
-    pub fn unsettled(&self, channel: ChannelId, from: u64) -> impl Iterator<Item = u64> + '_ {
+    pub(crate) fn unsettled(&self, channel: ChannelId, from: u64) -> impl Iterator<Item = u64> + '_ {
         let channel = self.parts.channels.channel(channel);
         channel.into_iter().flat_map(move |channel| channel.unsettled.range(from..).map(|(tag, _)| *tag))
     }
 
     /// The messages that are known to wait in a queue, if it exists.
-    pub fn queue_length(&self, name: &str) -> Option<u64> {
+    pub(crate) fn queue_length(&self, name: &str) -> Option<u64> {
         self.parts.queues.named(name).map(|queue| queue.length())
     }
 
     /// The subscription with this name. To end it, delete the queue [`crate::queues::subscription_queue`].
-    pub fn subscription(&self, name: &str) -> Option<&SubscriptionSpec> {
+    pub(crate) fn subscription(&self, name: &str) -> Option<&SubscriptionSpec> {
         self.parts.queues.named(&names::subscription_queue(name))?.definition.subscription.as_ref()
     }
 
     /// Every route but `/connections`.
-    pub fn handle_admin(&mut self, request: &AdminRequest, env: &mut dyn Env) -> AdminResponse {
+    pub(crate) fn handle_admin(&mut self, request: &AdminRequest, env: &mut dyn Env) -> AdminResponse {
         admin::handle(&mut self.parts, request, env)
     }
 
     /// Includes the numbers of connections and channels.
-    pub fn metrics(&self) -> Vec<Metric> {
+    pub(crate) fn metrics(&self) -> Vec<Metric> {
         admin::metrics(&self.parts)
     }
 }

@@ -4,7 +4,7 @@ use crate::queues::api::{Destination, Notice, QueueId, Reply};
 use crate::queues::backlog::Backlog;
 use crate::queues::barrier::{Operation, Stage};
 use crate::queues::cleanup::{self, Remains};
-use crate::queues::definition::{Location, QueueDefinition};
+use crate::queues::definition::QueueDefinition;
 use crate::queues::delivery_counts::DELIVERY_COUNT;
 use crate::queues::error::{Error, ErrorKind};
 use crate::queues::limits::{INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_MESSAGES};
@@ -14,7 +14,7 @@ use crate::queues::store::{self, Waiter};
 use crate::queues::unforwarded::{Awaited, Unforwarded};
 use crate::queues::{forward, publish, purge};
 use base::earliest;
-use service::{ConsumerId, ConsumerSpec, Env, Mode, Start};
+use service::{ConsumerId, Env, Start};
 use std::time::Duration;
 
 const RETRY: Duration = Duration::from_secs(2);
@@ -81,14 +81,7 @@ fn load_row(parts: &mut Parts, key: &[u8], value: &[u8], env: &mut dyn Env) -> O
 fn resume_deleted(parts: &mut Parts, letters: &Unforwarded, env: &mut dyn Env) -> Option<QueueId> {
     let id = parts.queues.insert(letters.queue.clone(), env.now().mono).id;
     let queue = parts.queues.unlist(id)?;
-    let Location { topic, subscription } = letters.queue.location.clone();
-    let reader = env.subscribe(ConsumerSpec {
-        topic,
-        subscription,
-        mode: Mode::Queue,
-        start: Start::Latest,
-        create_topic: false,
-    });
+    let reader = env.subscribe(letters.queue.location.consumer(Start::Latest, false));
     (queue.phase, queue.reader, queue.forwarded_at) = (Phase::Deleted, Some(reader), env.now().mono);
     queue.awaited = letters.awaited(env);
     queue.regulate(&mut parts.cache, env);
@@ -116,10 +109,11 @@ pub(crate) fn open(parts: &mut Parts, id: QueueId, env: &mut dyn Env) -> bool {
         },
         Phase::Recording if parts.store.is_durable(queue.version) => {
             let definition = &queue.definition;
-            let Location { topic, subscription } = definition.location.clone();
-            let start = if definition.subscription.is_some() { Start::Latest } else { cleanup::start_of(&topic, env) };
+            let location = &definition.location;
+            let start =
+                if definition.subscription.is_some() { Start::Latest } else { cleanup::start_of(&location.topic, env) };
             let create_topic = definition.may_create_topic && (definition.owns_topic || queue.is_topic_missing);
-            let reader = env.subscribe(ConsumerSpec { topic, subscription, mode: Mode::Queue, start, create_topic });
+            let reader = env.subscribe(location.consumer(start, create_topic));
             (queue.phase, queue.reader) = (Phase::Subscribing, Some(reader));
             parts.queues.by_reader.insert(reader, id);
             parts.schedule.spend(OPEN_WORK);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// Levels of arrays and tables in one value. The codecs refuse deeper ones.
-pub const VALUE_DEPTH_MAX: usize = 32;
+pub(crate) const VALUE_DEPTH_MAX: usize = 32;
 pub(crate) const NAME_BYTES_MAX: usize = 255;
 
 pub(crate) const QUEUES_MAX: usize = 20_000;

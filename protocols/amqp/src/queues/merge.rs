@@ -9,7 +9,7 @@ use service::{Change, Table};
 use std::collections::BTreeSet;
 
 /// Copies the exchanges, lasting queues and bindings that `current` lacks, up to the limits of their numbers.
-pub fn merge_definitions(lost: &Table, current: &mut Table) {
+pub(crate) fn merge_definitions(lost: &Table, current: &mut Table) {
     for (prefix, max) in [([EXCHANGE], EXCHANGES_MAX), ([QUEUE], QUEUES_MAX)] {
         let room = max.saturating_sub(current.rows(&prefix).count());
         let missing = lost

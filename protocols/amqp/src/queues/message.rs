@@ -10,7 +10,7 @@ const DIALECT: &str = "ce-dialect";
 
 /// In a message from another protocol, any text may be longer than a short string, and need not be ASCII.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Message {
+pub(crate) struct Message {
     /// Empty for the default exchange.
     pub exchange: String,
     /// The routing key, or the subject. `None` routes like an empty key.
@@ -46,11 +46,11 @@ pub struct Message {
 }
 
 impl Message {
-    pub fn routing_key(&self) -> &str {
+    pub(crate) fn routing_key(&self) -> &str {
         self.key.as_deref().unwrap_or("")
     }
 
-    pub fn extension(&self, name: &str) -> Option<&str> {
+    pub(crate) fn extension(&self, name: &str) -> Option<&str> {
         self.extensions.iter().rfind(|(own, _)| own == name).map(|(_, value)| value.as_str())
     }
 
@@ -59,7 +59,7 @@ impl Message {
     }
 
     /// Records the publisher's version, whose consumers then get CloudEvents attributes unchanged.
-    pub fn set_dialect(&mut self, dialect: Dialect) {
+    pub(crate) fn set_dialect(&mut self, dialect: Dialect) {
         self.default_priority = (dialect == Dialect::V10).then_some(4);
         if self.headers.iter().any(|header| dialect.translate(header).is_some()) {
             self.extensions.push((DIALECT.to_owned(), dialect.name().to_owned()));
@@ -67,7 +67,7 @@ impl Message {
     }
 
     /// The headers, with CloudEvents attributes as the binding for this version has them.
-    pub fn headers_for(&self, dialect: Dialect) -> Cow<'_, [(String, Value)]> {
+    pub(crate) fn headers_for(&self, dialect: Dialect) -> Cow<'_, [(String, Value)]> {
         let is_event = self.headers.iter().any(|(name, _)| cloud_events::attribute(name).is_some());
         if !is_event || self.extension(DIALECT) == Some(dialect.name()) {
             return Cow::Borrowed(&self.headers);
@@ -76,7 +76,7 @@ impl Message {
     }
 
     /// Roughly the memory that it takes.
-    pub fn size(&self) -> usize {
+    pub(crate) fn size(&self) -> usize {
         let shared = [&self.key, &self.content_type, &self.content_encoding, &self.reply_to];
         let own = [&self.kind, &self.user_id, &self.app_id, &self.group_id, &self.origin];
         let texts = shared.into_iter().chain(own).flatten().map(String::len);

@@ -9,7 +9,7 @@ pub(crate) use service::queue_names::{SUBSCRIPTION, TEMPORARY_QUEUE_PREFIX};
 use std::borrow::Cow;
 
 /// The pseudo-queue of direct reply-to.
-pub const DIRECT_REPLY_TO: &str = "amq.rabbitmq.reply-to";
+pub(crate) const DIRECT_REPLY_TO: &str = "amq.rabbitmq.reply-to";
 pub(crate) const REPLY_PREFIX: &str = "amq.rabbitmq.reply-to.";
 pub(crate) const RESERVED_PREFIX: &str = "amq.";
 pub(crate) const GENERATED_PREFIX: &str = "amq.gen-";
@@ -20,7 +20,7 @@ pub(crate) const DELAY_TOPIC: &str = "__transaction_amqp_delayed";
 pub(crate) const DEAD_LETTER_QUEUE: &str = "ActiveMQ.DLQ";
 
 /// The name of the queue of a topic subscription.
-pub fn subscription_queue(name: &str) -> String {
+pub(crate) fn subscription_queue(name: &str) -> String {
     format!("amq.sub.{name}")
 }
 

@@ -6,8 +6,11 @@ use crate::queues::api::{ConsumeSpec, ConsumerHandle};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The priority, and the consumer's last turn.
-type Place = (Reverse<i64>, u64);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Place {
+    priority: Reverse<i64>,
+    last_turn: u64,
+}
 
 #[derive(Default)]
 pub(crate) struct Rotation {
@@ -48,7 +51,7 @@ impl Rotation {
     }
 
     pub(crate) fn add(&mut self, handle: ConsumerHandle, spec: &ConsumeSpec) {
-        self.places.insert(handle, (Reverse(spec.priority), 0));
+        self.places.insert(handle, Place { priority: Reverse(spec.priority), last_turn: 0 });
         self.consumers.extend((!spec.is_browser).then_some(handle));
         self.ranking.extend((!spec.is_browser).then_some((Reverse(spec.priority), handle)));
         if spec.is_exclusive {
@@ -59,7 +62,7 @@ impl Rotation {
 
     pub(crate) fn remove(&mut self, handle: ConsumerHandle) {
         self.leave(handle);
-        if let Some((priority, _)) = self.places.remove(&handle) {
+        if let Some(Place { priority, .. }) = self.places.remove(&handle) {
             self.ranking.remove(&(priority, handle));
         }
         self.consumers.remove(&handle);
@@ -84,7 +87,7 @@ impl Rotation {
         let Some(place) = self.places.get_mut(&handle) else { return };
         self.order.remove(place);
         self.last_turn += 1;
-        place.1 = self.last_turn;
+        place.last_turn = self.last_turn;
         self.order.insert(*place, handle);
     }
 

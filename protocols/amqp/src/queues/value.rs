@@ -3,10 +3,10 @@
 use bytes::Bytes;
 
 /// Fields in wire order.
-pub type Table = Vec<(String, Value)>;
+pub(crate) type Table = Vec<(String, Value)>;
 
 #[derive(Clone, Debug, PartialEq)]
-pub enum Value {
+pub(crate) enum Value {
     Null,
     Bool(bool),
     I8(i8),
@@ -40,7 +40,7 @@ pub enum Value {
 }
 
 /// The last field with this name.
-pub fn field<'a>(table: &'a [(String, Value)], name: &str) -> Option<&'a Value> {
+pub(crate) fn field<'a>(table: &'a [(String, Value)], name: &str) -> Option<&'a Value> {
     table.iter().rfind(|(own, _)| own == name).map(|(_, value)| value)
 }
 
@@ -55,7 +55,7 @@ pub(crate) fn table_size(table: &Table) -> usize {
 }
 
 impl Value {
-    pub fn as_str(&self) -> Option<&str> {
+    pub(crate) fn as_str(&self) -> Option<&str> {
         match self {
             Self::Text(text) | Self::Symbol(text) => Some(text),
             _ => None,
@@ -63,7 +63,7 @@ impl Value {
     }
 
     /// An integer of any width.
-    pub fn as_i64(&self) -> Option<i64> {
+    pub(crate) fn as_i64(&self) -> Option<i64> {
         match *self {
             Self::I8(number) => Some(number.into()),
             Self::U8(number) => Some(number.into()),

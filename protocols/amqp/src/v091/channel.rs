@@ -1,7 +1,6 @@
 //! An open channel. It runs one command at a time: while it is busy, its connection holds back its next frame.
 
 use crate::queues::{ChannelId, CommitCheck, ErrorKind, Notice, Outcome, Reply, Request, Table, Target};
-use crate::v091::budget::Reservation;
 use crate::v091::confirms::Confirms;
 use crate::v091::consumers::Consumers;
 use crate::v091::content::{Assembly, Publish};
@@ -9,6 +8,7 @@ use crate::v091::context::Context;
 use crate::v091::exception::{Code, MethodId, Result};
 use crate::v091::frame::{self, BASIC_ACK, BASIC_PUBLISH, BASIC_QOS, Frame, method, short};
 use crate::v091::limits::CHANNEL_BYTES;
+use crate::v091::memory::{Budget, Reservation};
 use crate::v091::requests::{self, Response, invalid_method, queue_name};
 use crate::v091::transaction::Transaction;
 use amq_protocol::protocol::{AMQPClass, access, basic, channel, confirm, tx};
@@ -51,8 +51,8 @@ pub(crate) struct Channel {
 }
 
 impl Channel {
-    pub(crate) fn open(number: u16, mut memory: Reservation, cx: &mut Context<'_>) -> Result<Self> {
-        memory.resize(CHANNEL_BYTES)?;
+    pub(crate) fn open(number: u16, budget: &Budget, cx: &mut Context<'_>) -> Result<Self> {
+        let memory = budget.reserve(CHANNEL_BYTES)?;
         cx.send(number, &method!(Channel, channel::OpenOk {}));
         Ok(Self {
             id: cx.host.open_channel(cx.peer.id, number.into()),

@@ -1,12 +1,12 @@
 //! A connection after its handshake: input, channels, heartbeats and closing.
 
 use crate::queues::Notice;
-use crate::v091::budget::Budget;
 use crate::v091::channel::Channel;
 use crate::v091::context::Context;
 use crate::v091::exception::{Code, Exception, Result};
 use crate::v091::frame::{self, Frame, Kind, method};
 use crate::v091::limits::{CLOSE_TIMEOUT, FRAME_BYTES_MAX, LINGER_TIMEOUT, STALL_TIMEOUT};
+use crate::v091::memory::Budget;
 use crate::v091::requests::invalid_method;
 use amq_protocol::protocol::{AMQPClass, channel, connection};
 use base::{Mono, earliest};
@@ -271,7 +271,7 @@ impl Connection {
             }
             frame::CHANNEL_OPEN => {
                 self.failed.remove(&number);
-                self.channels.insert(number, Box::new(Channel::open(number, self.budget.reservation(), cx)?));
+                self.channels.insert(number, Box::new(Channel::open(number, &self.budget, cx)?));
             }
             _ if self.failed.contains(&number) => (),
             _ => return Err(Code::CHANNEL_ERROR.because(format!("expected 'channel.open' on channel {number}"))),

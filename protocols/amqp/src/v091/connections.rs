@@ -1,12 +1,12 @@
 //! The AMQP 0-9-1 connections of a namespace, with their deadlines.
 
 use crate::queues::VirtualHost;
-use crate::v091::budget::Budget;
 use crate::v091::connection::Connection;
 use crate::v091::context::{Context, Peer};
 use crate::v091::exception::Code;
 use crate::v091::frame;
 use crate::v091::handshake::Hello;
+use crate::v091::memory::{Budget, MemoryLimits};
 use base::Mono;
 use service::{ClientId, ClientInfo, Env};
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +27,7 @@ impl Connections {
         };
         host.attach(id, info.permissions);
         let peer = Peer { id, address: info.peer, is_tls: info.is_tls, role: info.role, hello };
-        let budget = self.budget.for_connection(env.message_bytes_max());
+        let budget = self.budget.for_connection(MemoryLimits { message_bytes_max: env.message_bytes_max() });
         let connection = Connection::open(budget, &mut Context { host, env, peer: &peer, buffer: &mut self.buffer });
         self.deadlines.extend(connection.deadline().map(|at| (at, id)));
         self.by_id.insert(id, Box::new((peer, connection)));

@@ -1,7 +1,6 @@
 //! One connection after its open frames: input, sessions, idle time-outs and the close.
 
 use crate::queues::{Notice, VirtualHost};
-use crate::v1::budget::Budget;
 use crate::v1::codec::descriptor::{BEGIN, CLOSE, END};
 use crate::v1::codec::encode::Composite;
 use crate::v1::codec::frame::{Frame, KEEP_ALIVE, Layer, write_frame};
@@ -10,6 +9,7 @@ use crate::v1::context::{Context, FLUSH_TOKEN, LINK_TOKEN, Peer, SETTLED_TOKEN};
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::limits::{CHANNEL_MAX, IDLE_TIMEOUT};
 use crate::v1::link::locate;
+use crate::v1::memory::Budget;
 use crate::v1::session::Session;
 use crate::v1::transactions::{COMMIT_LABEL, Transactions};
 use base::Mono;

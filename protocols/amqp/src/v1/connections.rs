@@ -1,7 +1,6 @@
 //! All AMQP 1.0 connections of a namespace, with their timers and container ids.
 
 use crate::queues::{Notice, VirtualHost};
-use crate::v1::budget::Budget;
 use crate::v1::codec::descriptor::ERROR;
 use crate::v1::codec::encode::{Composite, Map, Symbol};
 use crate::v1::codec::frame::Frame;
@@ -9,6 +8,7 @@ use crate::v1::codec::performative::Open;
 use crate::v1::connection::Connection;
 use crate::v1::error::{Error, condition};
 use crate::v1::handshake::{write_open, write_refusal};
+use crate::v1::memory::{Budget, MemoryLimits};
 use base::Mono;
 use bytes::Bytes;
 use service::{ClientId, ClientInfo, Env};
@@ -24,7 +24,7 @@ struct Container {
 
 /// It attaches its clients to the virtual host, and detaches them. Calls for other clients have no effect.
 #[derive(Default)]
-pub struct Connections {
+pub(crate) struct Connections {
     by_client: BTreeMap<ClientId, Box<Connection>>,
     containers: BTreeMap<String, Container>,
     timers: BTreeSet<(Mono, ClientId)>,
@@ -32,7 +32,7 @@ pub struct Connections {
 }
 
 impl Connections {
-    pub fn attach(&mut self, client: ClientId, info: ClientInfo, vhost: &mut VirtualHost, env: &mut dyn Env) {
+    pub(crate) fn attach(&mut self, client: ClientId, info: ClientInfo, vhost: &mut VirtualHost, env: &mut dyn Env) {
         let hello = Frame { channel: 0, body: info.hello.slice(info.hello.len().min(1)..) };
         let open = match hello.parse().and_then(|(fields, _)| Open::parse(&fields)) {
             Ok(open) => open,
@@ -52,54 +52,55 @@ impl Connections {
         container.connections += 1;
         write_open(&mut output);
         env.write(client, &output);
-        let connection = Connection::new(client, &info, &open, self.budget.for_new_connection(), env.now().mono);
+        let connection =
+            Connection::new(client, &info, &open, self.budget.for_connection(MemoryLimits), env.now().mono);
         self.timers.insert((connection.deadline, client));
         self.by_client.insert(client, Box::new(connection));
         vhost.attach(client, info.permissions);
     }
 
     /// A client stays after its socket has closed, until its last frames have taken effect. It needs its notices until then.
-    pub fn contains(&self, client: ClientId) -> bool {
+    pub(crate) fn contains(&self, client: ClientId) -> bool {
         self.by_client.contains_key(&client)
     }
 
-    pub fn data(&mut self, client: ClientId, bytes: Bytes, vhost: &mut VirtualHost, env: &mut dyn Env) {
+    pub(crate) fn data(&mut self, client: ClientId, bytes: Bytes, vhost: &mut VirtualHost, env: &mut dyn Env) {
         let Some(connection) = self.by_client.get_mut(&client) else { return };
         connection.on_data(&bytes, env.now().mono);
         self.run(client, vhost, env);
     }
 
-    pub fn writable(&mut self, client: ClientId, vhost: &mut VirtualHost, env: &mut dyn Env) {
+    pub(crate) fn writable(&mut self, client: ClientId, vhost: &mut VirtualHost, env: &mut dyn Env) {
         if let Some(connection) = self.by_client.get_mut(&client) {
             connection.on_writable(vhost, env);
         }
     }
 
-    pub fn notify(&mut self, notice: Notice, vhost: &mut VirtualHost, env: &mut dyn Env) {
+    pub(crate) fn notify(&mut self, notice: Notice, vhost: &mut VirtualHost, env: &mut dyn Env) {
         let client = notice.client();
         let Some(connection) = self.by_client.get_mut(&client) else { return };
         connection.notify(notice, vhost, env);
         self.run(client, vhost, env);
     }
 
-    pub fn detached(&mut self, client: ClientId, vhost: &mut VirtualHost, env: &mut dyn Env) {
+    pub(crate) fn detached(&mut self, client: ClientId, vhost: &mut VirtualHost, env: &mut dyn Env) {
         let Some(connection) = self.by_client.get_mut(&client) else { return };
         connection.is_disconnected = true;
         self.run(client, vhost, env);
     }
 
-    pub fn close(&mut self, client: ClientId, reason: &str, vhost: &mut VirtualHost, env: &mut dyn Env) {
+    pub(crate) fn close(&mut self, client: ClientId, reason: &str, vhost: &mut VirtualHost, env: &mut dyn Env) {
         let Some(connection) = self.by_client.get_mut(&client) else { return };
         connection.close(Some(&Error::new(condition::CONNECTION_FORCED, reason)), env);
         self.run(client, vhost, env);
     }
 
-    pub fn stop(&mut self, reason: &str, env: &mut dyn Env) {
+    pub(crate) fn stop(&mut self, reason: &str, env: &mut dyn Env) {
         let error = Error::new(condition::CONNECTION_FORCED, reason);
         self.by_client.values_mut().for_each(|connection| connection.close(Some(&error), env));
     }
 
-    pub fn advance(&mut self, vhost: &mut VirtualHost, env: &mut dyn Env) {
+    pub(crate) fn advance(&mut self, vhost: &mut VirtualHost, env: &mut dyn Env) {
         let due = ..=(env.now().mono, ClientId(u64::MAX));
         for (_, client) in self.timers.extract_if(due, |_| true).take(TIMERS_PER_TURN).collect::<Vec<_>>() {
             let Some(connection) = self.by_client.get_mut(&client) else { continue };
@@ -109,15 +110,15 @@ impl Connections {
         }
     }
 
-    pub fn next_deadline(&self) -> Option<Mono> {
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.timers.first().map(|(deadline, _)| *deadline)
     }
 
-    pub fn ids(&self, after: Option<ClientId>) -> impl Iterator<Item = ClientId> {
+    pub(crate) fn ids(&self, after: Option<ClientId>) -> impl Iterator<Item = ClientId> {
         self.by_client.range((after.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded)).map(|(id, _)| *id)
     }
 
-    pub fn describe(&self, client: ClientId) -> Option<serde_json::Value> {
+    pub(crate) fn describe(&self, client: ClientId) -> Option<serde_json::Value> {
         self.by_client.get(&client).map(|connection| connection.describe())
     }
 

@@ -2,11 +2,11 @@
 
 use crate::queues::{ChannelId, Message, Published, Request, VirtualHost};
 use crate::v1::address::Address;
-use crate::v1::budget::Budget;
 use crate::v1::codec::encode::{Composite, Encode};
 use crate::v1::codec::frame::{Layer, write_frame};
 use crate::v1::codec::performative::Disposition;
 use crate::v1::error::{Error, Result, condition};
+use crate::v1::memory::Budget;
 use service::{ClientId, Env};
 
 /// The token of a link's request. A transaction's token is its id.

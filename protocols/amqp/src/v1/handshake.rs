@@ -13,24 +13,24 @@ use bytes::{Bytes, BytesMut};
 use service::{Handshake, Login, Refusal, Step};
 
 /// The first byte of an AMQP 1.0 connection's `hello`. An open performative follows.
-pub const HELLO_TAG: u8 = 0x10;
+pub(crate) const HELLO_TAG: u8 = 0x10;
 
 const SASL_OK: u8 = 0;
 const SASL_AUTH: u8 = 1;
 const SASL_TEMPORARY: u8 = 4;
 
 /// Whether a connection starts with a protocol header of AMQP 1.0.
-pub fn is_header(input: &[u8]) -> bool {
+pub(crate) fn is_header(input: &[u8]) -> bool {
     input.starts_with(AMQP_HEADER) || input.starts_with(SASL_HEADER)
 }
 
 /// Its input includes the protocol header.
-pub fn handshake() -> Box<dyn Handshake> {
+pub(crate) fn handshake() -> Box<dyn Handshake> {
     Box::new(Expecting::FirstHeader { has_certificate: false })
 }
 
 /// Also offers SASL EXTERNAL. Qpid Proton chooses it whenever it is offered, even if it has only a password.
-pub fn handshake_with_certificate() -> Box<dyn Handshake> {
+pub(crate) fn handshake_with_certificate() -> Box<dyn Handshake> {
     Box::new(Expecting::FirstHeader { has_certificate: true })
 }
 
@@ -167,7 +167,7 @@ fn read_open(fields: &Fields<'_>) -> Result<Step> {
 }
 
 /// The namespace of a virtual host in either version of AMQP. `None` leaves the choice to the login.
-pub fn namespace_of(virtual_host: &str) -> Option<String> {
+pub(crate) fn namespace_of(virtual_host: &str) -> Option<String> {
     match virtual_host.strip_prefix('/').unwrap_or(virtual_host) {
         "" => None,
         name if name.contains('/') => Some(name.to_owned()),

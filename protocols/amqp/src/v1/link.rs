@@ -1,7 +1,6 @@
 //! The life of a link, from the client's attach to its detach.
 
 use crate::queues::{ChannelId, Notice, Reply, Request};
-use crate::v1::budget::Reservation;
 use crate::v1::codec::descriptor::DETACH;
 use crate::v1::codec::encode::NULL;
 use crate::v1::codec::frame::Frame;
@@ -9,6 +8,7 @@ use crate::v1::codec::performative::Attach;
 use crate::v1::context::{Context, FLUSH_TOKEN, LINK_TOKEN};
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::limits::ENDPOINT_BYTES;
+use crate::v1::memory::Reservation;
 use crate::v1::receiver::Receiver;
 use crate::v1::sender::Sender;
 use crate::v1::setup::{self, Progress, Setup};

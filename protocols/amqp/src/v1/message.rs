@@ -8,6 +8,6 @@ mod mapping;
 mod sections;
 mod values;
 
-pub use mapping::annotation_headers;
+pub(crate) use mapping::annotation_headers;
 pub(crate) use mapping::{decode, encode};
 pub(crate) use sections::{Sections, check_size};

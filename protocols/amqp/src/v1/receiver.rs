@@ -2,7 +2,6 @@
 
 use crate::queues::{ChannelId, Message};
 use crate::v1::address::Address;
-use crate::v1::budget::Reservation;
 use crate::v1::codec::descriptor::{
     ACCEPTED, DECLARE, DECLARED, DISCHARGE, DISPOSITION, REJECTED, RELEASED, TRANSACTIONAL_STATE,
 };
@@ -11,6 +10,7 @@ use crate::v1::codec::performative::{Attach, RECEIVER, TransactionId, Transfer};
 use crate::v1::context::{Context, SETTLED_TOKEN};
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::limits::{LINK_CREDIT, METADATA_BYTES_MAX};
+use crate::v1::memory::Reservation;
 use crate::v1::message::{self, Sections};
 use crate::v1::transactions::Transactions;
 use crate::v1::window::{LinkFlow, Window};

@@ -1,12 +1,12 @@
 //! The server's end of a link to a consumer: credit, and deliveries until they are settled.
 
 use crate::queues::{ChannelId, ConsumerHandle, Delivery, Request};
-use crate::v1::budget::Reservation;
 use crate::v1::codec::descriptor::DISPOSITION;
 use crate::v1::codec::encode::Binary;
 use crate::v1::codec::performative::{Attach, Flow, Outcome, SENDER, SETTLE_SECOND, State};
 use crate::v1::context::{Context, FLUSH_TOKEN};
 use crate::v1::error::{Error, Result, condition};
+use crate::v1::memory::Reservation;
 use crate::v1::message;
 use crate::v1::window::{LinkFlow, Window};
 use serde_json::{Value, json};

@@ -1,7 +1,6 @@
 //! A session: passes frames and notices to its links, and applies dispositions.
 
 use crate::queues::{ChannelId, Notice, Outcome};
-use crate::v1::budget::Reservation;
 use crate::v1::codec::decode::Fields;
 use crate::v1::codec::descriptor::{ATTACH, DETACH, DISPOSITION, END, FLOW, TRANSFER};
 use crate::v1::codec::frame::Frame;
@@ -10,6 +9,7 @@ use crate::v1::context::Context;
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::limits::{ENDPOINT_BYTES, HANDLE_MAX};
 use crate::v1::link::{Link, State, locate};
+use crate::v1::memory::Reservation;
 use crate::v1::transactions::{Discharged, Transactions};
 use crate::v1::window::Window;
 use serde_json::Value;

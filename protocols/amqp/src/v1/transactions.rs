@@ -5,11 +5,11 @@
 
 use crate::queues::{ChannelId, CommitCheck, Message, Outcome, Request};
 use crate::v1::address::Address;
-use crate::v1::budget::Reservation;
 use crate::v1::codec::performative::TransactionId;
 use crate::v1::context::Context;
 use crate::v1::error::{Error, Result, condition};
 use crate::v1::limits::{ENDPOINT_BYTES, TRANSACTION_OPERATIONS_MAX, TRANSACTIONS_MAX};
+use crate::v1::memory::Reservation;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The label of the channel on which commits publish.

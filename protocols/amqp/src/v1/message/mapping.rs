@@ -115,7 +115,7 @@ fn add_routing_annotations(sections: &Sections<'_>, headers: &mut Table) -> Resu
 
 /// The annotations that a consumer of AMQP 0-9-1 gets as headers: those with the prefix `x-`, unless the server sets them or a
 /// header has the name.
-pub fn annotation_headers(message: &Message) -> Table {
+pub(crate) fn annotation_headers(message: &Message) -> Table {
     let Some(bytes) = unpack(message, extension::ANNOTATIONS) else { return Table::new() };
     let headers = message.headers.iter().map(|(name, _)| name.as_str());
     let taken: BTreeSet<_> = headers.chain([DEATHS, "x-exchange", "x-routing-key"]).collect();
