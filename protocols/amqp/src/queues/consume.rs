@@ -71,6 +71,7 @@ pub(crate) fn time_out(parts: &mut Parts, env: &mut dyn Env) {
 /// Requeues one delivery of a closed channel, or resumes one consumer. Both precede all deliveries, which keeps them in order.
 pub(crate) fn catch_up(parts: &mut Parts, env: &mut dyn Env) -> bool {
     if let Some((unsettled, outcome)) = parts.channels.pop_abandoned() {
+        let outcome = if base::seeded::is_active("AmqpCloseDropsUnacked") { Outcome::Ack } else { outcome };
         return_to_queue(parts, unsettled, outcome, env);
         return true;
     }

@@ -130,7 +130,7 @@ impl Exchanges {
         let number = self.bindings.last_key_value().map_or(0, |(last, _)| last + 1);
         // After a restart, the row shows that an auto-delete exchange has lost a binding.
         let has_row = survives_restart || source.is_auto_delete;
-        if has_row {
+        if has_row && !base::seeded::is_active("AmqpBindingNotStored") {
             store.put(store::BINDING, number.to_be_bytes(), &binding);
         }
         self.index(number, binding, has_row);

@@ -161,6 +161,9 @@ pub(crate) fn send_dead_letter(parts: &mut Parts, id: QueueId, env: &mut dyn Env
         (queue.stranded, queue.forward_error) = (queue.stranded + 1, Some(ErrorKind::NotFound.because(obstacle)));
         return;
     }
+    if base::seeded::is_active("AmqpDeadLetterAckedEarly") {
+        env.ack(entry.reader, entry.id);
+    }
     parts.cache.remove(entry.slot);
     let purpose = Purpose::Forward(id, Box::new(entry));
     match routed {

@@ -110,7 +110,7 @@ pub(crate) fn publish(
     let client = channel.client;
     let exchange = if let Target::Exchange(name) = target { Some(parts.exchanges.resolve(name)) } else { None };
     let target = exchange.as_deref().map_or(target, Target::Exchange);
-    let purpose = Purpose::Publish(client, token.map(|token| Caller { channel, token }));
+    let mut purpose = Purpose::Publish(client, token.map(|token| Caller { channel, token }));
     let (targets, requester) = admit(parts, channel, target, &mut message, env)?;
     parts.counters.published += 1;
     if let Target::Topic(name) = target {
@@ -129,6 +129,10 @@ pub(crate) fn publish(
         parts.counters.unroutable += 1;
         message.headers.retain(|(name, _)| name != BCC);
         return Ok(Published::Unroutable(Box::new(message)));
+    }
+    if let Some(token) = token.filter(|_| base::seeded::is_active("AmqpConfirmBeforeWrite")) {
+        parts.notices.push_back(Notice::Confirm { channel, token, result: Ok(()) });
+        purpose = Purpose::Publish(client, None);
     }
     send(parts, targets, message, purpose, env);
     Ok(Published::Routed)

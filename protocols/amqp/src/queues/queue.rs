@@ -435,7 +435,8 @@ impl Queues {
 
     pub(crate) fn insert(&mut self, definition: QueueDefinition, now: Mono) -> &mut Queue {
         let id = self.next_id();
-        let inherited = definition.was_consumed.then(Inherited::default);
+        let was_consumed = definition.was_consumed && !base::seeded::is_active("AmqpRestartClearsRedelivered");
+        let inherited = was_consumed.then(Inherited::default);
         let mut queue = Box::new(Queue { id, definition, inherited, used_at: now, ..Queue::default() });
         queue.window.turn = queue.definition.settings.has_two_priorities().then_some(0);
         queue.rule = filter::parse(queue.selector()).ok().flatten();

@@ -296,7 +296,9 @@ impl Channel {
                 ]);
             }
             (Rollback(_), Some(transaction)) => {
-                *transaction = Transaction::default();
+                if !base::seeded::is_active("AmqpRollbackIgnored") {
+                    *transaction = Transaction::default();
+                }
                 cx.send(self.number, &method!(Tx, tx::RollbackOk {}));
             }
             (Commit(_) | Rollback(_), None) => {

@@ -78,7 +78,11 @@ impl Sender {
     pub(crate) fn on_flow(&mut self, flow: &Flow, window: &Window, context: &mut Context<'_>) {
         if let Some(credit) = flow.credit {
             let in_flight = self.delivery_count.wrapping_sub(flow.delivery_count.unwrap_or(0));
-            self.credit = credit.saturating_sub(in_flight);
+            self.credit = if base::seeded::is_active("AmqpCreditIgnoresInFlight") {
+                credit
+            } else {
+                credit.saturating_sub(in_flight)
+            };
         }
         self.is_drain = flow.drain;
         context.vhost.set_credit(self.consumer, self.credit, flow.drain);
