@@ -5,15 +5,16 @@ use crate::clocks::Clocks;
 use crate::disk::SimDisk;
 use crate::options::{Offload, Options, Variant};
 use crate::queue::{MS, Time};
-use crate::region::{NodeSetup, Region, url_of};
+use crate::region::{NodeSetup, Region, kafka_address, url_of};
 use crate::storage::{Devices, Storage};
-use admin::{AdminApi, AdminOptions};
+use admin::{AdminApi, AdminOptions, HttpBody, ProcessUsage};
 use api::io::ConnId;
 use base::{Mono, NodeId, Now, Rng};
 use bookie::disk::DiskEvent;
 use bookie::layout::LayoutOptions;
 use bookie::{BookieOptions, DiskId, DiskInput};
 use broker::Broker;
+use bytes::Bytes;
 use context::keyring::{EncryptionScope, Keyring};
 use context::{BrokerContext, BrokerOptions, OffloadOptions, SimOverrides};
 use crypt::{MasterKey, Secret};
@@ -288,6 +289,7 @@ impl Host {
         let count = usize::try_from(rng.range(1, scale.shards_max)).unwrap_or(1);
         let addresses = |shard| ShardAddresses {
             pulsar_url: Some(url_of(&region.name, self.node.shard(shard))),
+            kafka_address: Some(kafka_address(&region.name, self.node, Some(shard))),
             ..ShardAddresses::default()
         };
         let shards = if count > 1 { (0..count).map(addresses).collect() } else { Vec::new() };
@@ -319,6 +321,7 @@ impl Host {
             shared: options.nodes > 1,
             urls: BrokerUrls { plain: Some(url_of(&region.name, self.node)), tls: None },
             http_url: format!("http://{}-{}:8080", region.name, self.node.0),
+            kafka_address: Some(kafka_address(&region.name, self.node, None)),
             server_version: "sim".to_owned(),
             topic_cache_bytes: options.offload.map_or(64 << 10, |offload| offload.cache_bytes),
             cache_bytes_max: 128 << 10,
@@ -343,6 +346,17 @@ impl Host {
         let Some(process) = self.process.take() else { return BTreeSet::new() };
         self.storage.crash(process.devices, rng);
         process.conns
+    }
+}
+
+/// The bytes that the server would make of a body of the admin API.
+pub(crate) fn render_body(body: HttpBody) -> Bytes {
+    match body {
+        HttpBody::Whole(bytes) => bytes,
+        HttpBody::Report(report) => report.write(&ProcessUsage::default).into(),
+        HttpBody::Compressed(_) | HttpBody::Metrics(_) | HttpBody::StoreCheck | HttpBody::Worker(_) => {
+            unreachable!("sim: no client requests such a body")
+        }
     }
 }
 

@@ -25,5 +25,6 @@ pub mod options;
 pub mod queue;
 mod region;
 pub mod storage;
+mod tcp;
 pub mod trace;
 pub mod world;

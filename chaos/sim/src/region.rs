@@ -4,6 +4,7 @@ use crate::bugs::Bug;
 use crate::history::{BundleOwner, NodeIncarnation};
 use crate::options::{NAMESPACE, OTHER_TENANT, Options, REGIONS_MAX};
 use crate::queue::{SECOND, Time};
+use crate::tcp::{KAFKA_SHARD_PORTS, Protocol};
 use base::{LedgerId, NamespaceName, NodeId, RegionId, RegionName, TenantName, TopicName};
 use bookie::LedgerListing;
 use broker::Broker;
@@ -63,6 +64,12 @@ pub(crate) fn url_of(region: &RegionName, node: NodeId) -> String {
     format!("{SCHEME}{region}-{}:{}", node.node().0, 6650 + node.shard_index())
 }
 
+/// Where Kafka clients reach a node, or one of its several shards.
+pub(crate) fn kafka_address(region: &RegionName, node: NodeId, shard: Option<usize>) -> String {
+    let port = shard.map_or(Protocol::Kafka as usize, |shard| usize::from(KAFKA_SHARD_PORTS) + shard);
+    format!("{region}-{}:{port}", node.0)
+}
+
 impl Region {
     /// A region with metadata for a namespace that lives in all.
     pub(crate) fn new(index: usize, options: &Options, bug: Option<Bug>) -> Self {
@@ -84,6 +91,7 @@ impl Region {
                     newest_format: Some(entry::DATA_FORMAT_NEWEST),
                     pulsar_url: url_of(&region.name, node),
                     http_url: format!("http://{}-{}:8080", region.name, node.0),
+                    kafka_address: Some(kafka_address(&region.name, node, None)),
                     ..NodeRecord::default()
                 };
                 region.put(keys::node_key(node), &record);

@@ -4,6 +4,8 @@
 //! input to its state machine. Effects of one state machine that are inputs of another are routed here and nowhere else; the rest
 //! leave as [`Output`], for a server or a simulator to execute.
 //!
+//! The connections of Kafka, MQTT, AMQP and HTTP run beside the shards, and their effects are routed in [`tasks`].
+//!
 //! A process with several broker shards has one [`Node`] for each. Only shard 0 stores entries and leads (ADR 0035).
 //!
 //! **Out of scope**  Protocol decisions; sockets, files, clocks.
@@ -17,6 +19,7 @@ mod relay;
 mod route;
 mod shard_commands;
 mod shard_message;
+pub mod tasks;
 
 pub use relay::{RELAY_VERSION, RelayInput, RelayOutput};
 pub use route::{ADMIN_OWNER, Input, Node, Output};

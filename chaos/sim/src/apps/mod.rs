@@ -13,6 +13,7 @@ mod messaging;
 mod producer;
 mod rest;
 mod runtime;
+mod socket;
 mod transactions;
 
 pub(crate) use runtime::{App, Effect, Runtime, Stage};

@@ -2,8 +2,9 @@
 
 use super::connection::{Failure, retry};
 use super::runtime::{App, Effect};
+use crate::host::render_body;
 use crate::queue::{SECOND, Time};
-use admin::{HttpBody, HttpId, Method, ProcessUsage};
+use admin::{HttpId, Method};
 use bytes::Bytes;
 use serde_json::Value;
 
@@ -44,7 +45,7 @@ impl Admin {
             let response = app.until(app.now() + TIMEOUT, || app.shared().http.get_mut(&id)?.take()).await;
             app.shared().http.remove(&id);
             let (response, step) = response.ok_or_else(|| format!("{target} in region {region}: no response"))?;
-            let (status, body) = (response.status, render(response.body));
+            let (status, body) = (response.status, render_body(response.body));
             app.trace(format_args!("{method:?} {target} in region {region}, node {node}: {status} {body:?}"));
             let location = response.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("location"));
             match location.and_then(|(_, url)| node_of(url)) {
@@ -120,17 +121,6 @@ impl TopicAdmin {
             (!is_trimmed).then(|| format!("{} in region {} keeps {ledgers}", self.topic, self.region))
         };
         self.app.wait_for(untrimmed).await;
-    }
-}
-
-/// The bytes that the server's HTTP listener would send.
-fn render(body: HttpBody) -> Bytes {
-    match body {
-        HttpBody::Whole(bytes) => bytes,
-        HttpBody::Report(report) => report.write(&ProcessUsage::default).into(),
-        HttpBody::Compressed(_) | HttpBody::Metrics(_) | HttpBody::StoreCheck | HttpBody::Worker(_) => {
-            unreachable!("sim: no application requests such a body")
-        }
     }
 }
 

@@ -7,6 +7,7 @@ use crate::history::apps::AppHistory;
 use crate::history::operations::Operations;
 use crate::host::WALL_START_MS;
 use crate::queue::{MS, Time};
+use crate::tcp::SharedStream;
 use admin::{HttpId, HttpResponse, Method};
 use base::{LedgerId, Rng};
 use bytes::Bytes;
@@ -41,6 +42,9 @@ pub(crate) enum Effect {
         query: String,
         body: Bytes,
     },
+    Connect(SharedStream),
+    /// An application has written, read or closed.
+    SocketChanged(SharedStream),
     /// Breaks one of the open connections.
     BreakConnection,
     /// Crashes and restarts every node.

@@ -1,6 +1,7 @@
 //! Runs the applications (`apps`) in the world: polls their tasks and executes their effects.
 
 use super::nemesis::one_of;
+use super::tasks::sockets;
 use super::{Event, Fault, Phase, World};
 use crate::apps::{App, Effect, Runtime, Stage};
 use crate::client::{Client, SendStamp};
@@ -97,9 +98,14 @@ fn execute(world: &mut World, effect: Effect) {
                 world.send_http(host, id, method, path, query, body);
             }
         }
+        Effect::Connect(stream) => sockets::connect(world, stream),
+        Effect::SocketChanged(stream) => sockets::transmit(world, &stream),
         Effect::BreakConnection => {
-            let index = one_of(world.conn_of.len(), &mut world.rng.nemesis);
-            if let Some(client) = world.conn_of.keys().nth(index).copied() {
+            let streams = sockets::open_streams(world);
+            let index = one_of(streams.len() + world.conn_of.len(), &mut world.rng.nemesis);
+            if let Some(stream) = streams.get(index) {
+                sockets::reset(world, stream);
+            } else if let Some(client) = world.conn_of.keys().nth(index - streams.len()).copied() {
                 world.on_fault(Fault::Kill { client });
             }
         }

@@ -36,6 +36,7 @@ mod server;
 mod shards;
 mod store;
 mod takeover;
+mod tasks;
 mod usage;
 mod workload;
 
@@ -157,6 +158,7 @@ enum Event {
         link: usize,
     },
     Fault(Fault),
+    Task(tasks::TaskEvent),
     Object(Box<objects::ObjectEvent>),
     /// A move sends its next requests.
     Drive {
@@ -231,6 +233,7 @@ pub struct World {
     /// Host → when its last leadership update arrives.
     leader_news_at: Vec<Time>,
     peers: Peers,
+    tasks: tasks::Tasks,
     probes: probes::Probes,
     /// Region → the latest read of a repair.
     repair_reads: BTreeMap<usize, repair::RepairRead>,
@@ -326,6 +329,7 @@ impl World {
             leaders: vec![Leadership::default(); regions.len()],
             leader_news_at: vec![0; hosts.len()],
             peers: Peers::default(),
+            tasks: tasks::Tasks::new(&seed),
             probes: probes::Probes::default(),
             repair_reads: BTreeMap::new(),
             objects: objects::ObjectStores::new(&options, &seed),
@@ -399,6 +403,7 @@ impl World {
             }
             self.dispatch(event);
             apps::drive(self);
+            tasks::schedule_woken(self);
         }
     }
 
@@ -428,6 +433,7 @@ impl World {
             Event::SideDown { link, side, conn } => self.on_side_down(link, side, conn),
             Event::Connect { link } => self.on_connect(link),
             Event::Fault(fault) => self.on_fault(fault),
+            Event::Task(event) => tasks::handle(self, event),
             Event::Object(event) => objects::handle(self, *event),
             Event::Drive { index } => self.drive(index),
             Event::RequestTimeout { id } => self.on_request_timeout(id),

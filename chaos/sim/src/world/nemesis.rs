@@ -300,6 +300,7 @@ impl World {
         for conn in conns {
             self.drop_conn(conn);
         }
+        super::tasks::crash(self, host);
         self.lose_ends(host);
     }
 

@@ -15,7 +15,8 @@ use super::{Event, World};
 use crate::host::ShardRef;
 use crate::queue::{MS, SECOND, Time};
 use base::NodeId;
-use node::Input;
+use bytes::Bytes;
+use node::{Input, RELAY_VERSION, RelayInput};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::bookie::{BookieRequest, BookieResponse};
 use wire::cluster::ClusterFrame;
@@ -31,6 +32,7 @@ pub(super) enum PeerFrame {
     Request(BookieRequest),
     Response(BookieResponse),
     Cluster(ClusterFrame),
+    Relay(Bytes),
 }
 
 impl PeerFrame {
@@ -39,6 +41,7 @@ impl PeerFrame {
             Self::Request(_) => 0,
             Self::Response(_) => 1,
             Self::Cluster(_) => 2,
+            Self::Relay(_) => 3,
         }
     }
 
@@ -47,6 +50,7 @@ impl PeerFrame {
             Self::Request(request) => Input::PeerRequest { from, request },
             Self::Response(response) => Input::PeerResponse { from, response },
             Self::Cluster(frame) => Input::ClusterFrame { from, frame },
+            Self::Relay(bytes) => Input::Relay(RelayInput::Frame { from, bytes }),
         }
     }
 }
@@ -76,7 +80,7 @@ struct Link {
     lingers_until: Time,
     try_at: Time,
     /// Kind → when its last frame arrives.
-    free_at: [Time; 3],
+    free_at: [Time; 4],
     /// Frames that wait for the end of a cut, in the order of sending.
     held: BTreeMap<u64, Envelope>,
     sent: u64,
@@ -261,7 +265,8 @@ impl World {
             link.conn += 1;
             (link.alive, link.up, link.refused, link.silent_since) = (true, true, false, None);
             link.boots = (boot, to_boot);
-            link.free_at = [self.now; 3];
+            link.free_at = [self.now; 4];
+            self.feed_all(from, || Input::Relay(RelayInput::PeerUp { node, version: RELAY_VERSION }));
             self.feed_all(from, || Input::PeerUp { node, incarnation });
         }
     }

@@ -2,7 +2,7 @@
 
 use super::peers::PeerFrame;
 use super::store::PendingMeta;
-use super::{Event, Fault, World, disks, gateways, objects, probes, repair, shards};
+use super::{Event, Fault, World, disks, gateways, objects, probes, repair, shards, tasks};
 use crate::history::{NodeIncarnation, Opened};
 use crate::host::{ShardRef, StartError};
 use crate::queue::{MS, SECOND, Time};
@@ -13,7 +13,7 @@ use bookie::disk::{DiskEvent, DiskOp};
 use bookie::{DiskInput, DiskOutput};
 use bytes::Bytes;
 use meta_api::{MetaRequest, Write};
-use node::{ADMIN_OWNER, Input, Output};
+use node::{ADMIN_OWNER, Input, Output, RelayInput, RelayOutput};
 use wire::bookie::{BookieRequest, BookieResponse};
 use wire::cluster::ClusterFrame;
 use wire::region::RegionFrame;
@@ -107,6 +107,7 @@ impl World {
     pub(super) fn thaw(&mut self, index: usize) {
         let Some(process) = self.hosts[index].process.as_mut() else { return };
         process.frozen = false;
+        self.tasks.resume(index);
         self.hosts[index].shards().for_each(|shard| self.resume(shard));
     }
 
@@ -162,7 +163,7 @@ impl World {
 
     fn execute_one(&mut self, by: ShardRef, output: Output) {
         match output {
-            Output::Client(effect) => self.serve_client(effect),
+            Output::Client(effect) => self.serve_client(by, effect),
             Output::Shard { to, message } => shards::send(self, by, to, message),
             Output::Disk(output) => disks::execute(self, by, output),
             Output::Meta { id, request } => {
@@ -176,6 +177,7 @@ impl World {
                 self.trace.record(self.now, format_args!("http {} {}", id.0, response.status));
                 self.on_http_response(id, &response);
                 self.on_status(id, &response);
+                self.tasks.on_http_response(id, &response);
                 self.apps.on_http_response(id, &response, self.step);
             }
             Output::ConnectRegions { active, lane } => self.set_active(by.host, lane, active),
@@ -217,7 +219,7 @@ impl World {
             Output::Alarm { text } => self.alarms.push(format!("node {by}: {text}")),
             Output::Stop => self.alarms.push(format!("node {by} stops without a request")),
             Output::Log(record) => unreachable!("debug logging is off in simulated nodes: {record:?}"),
-            Output::Relay(output) => unreachable!("every simulated client speaks Pulsar: {output:?}"),
+            Output::Relay(output) => self.execute_relay(by, output),
             Output::Spans(spans) => unreachable!("no simulated node has a collector: {spans:?}"),
             Output::Audit(event) => {
                 if self.trace.is_kept() {
@@ -227,10 +229,26 @@ impl World {
         }
     }
 
-    fn serve_client(&mut self, effect: ClientEffect) {
+    fn execute_relay(&mut self, by: ShardRef, output: RelayOutput) {
+        match output {
+            // The receiver detects a frame that is not sent.
+            RelayOutput::Frame { to, chunks } => {
+                _ = self.send_to_peer(by, to, PeerFrame::Relay(chunks.concat().into()))
+            }
+            RelayOutput::Client { id, event } => self.tasks.inboxes(by).route_remote(id, event),
+            RelayOutput::Ready { conn } => {
+                let at = self.now + self.tasks.draw_delay();
+                self.feed_at(at, by, Input::Relay(RelayInput::Serve { conn }));
+            }
+        }
+    }
+
+    fn serve_client(&mut self, by: ShardRef, effect: ClientEffect) {
+        let Some(effect) = self.tasks.inboxes(by).route(effect) else { return };
         match effect {
             ClientEffect::Send { conn, bytes } => self.send_to_client(conn, bytes),
-            ClientEffect::Emit { .. } | ClientEffect::StartHost { .. } => (), // Every client here speaks Pulsar.
+            ClientEffect::Emit { .. } => unreachable!("events are routed to inboxes"),
+            ClientEffect::StartHost { conn, spec } => tasks::start_host(self, by, conn, *spec),
             ClientEffect::Authenticated { conn } => self.set_authenticated(conn),
             ClientEffect::Close { conn, .. } => self.close_from_server(conn),
             ClientEffect::PauseReads { conn } => self.set_paused(conn, true),
