@@ -27,6 +27,12 @@ pub(crate) struct DeferredAdmin {
     pub responses: Vec<(Ticket, AdminResponse)>,
 }
 
+#[derive(Default)]
+pub(crate) struct Deliveries {
+    pub messages: u64,
+    pub bytes: u64,
+}
+
 pub(crate) struct HostEnv {
     pub cx: Context,
     pub clients: Connections,
@@ -34,8 +40,7 @@ pub(crate) struct HostEnv {
     pub state: StateLog,
     pub rng: Rng,
     pub deferred: DeferredAdmin,
-    /// Messages and bytes.
-    pub uncharged: (u64, u64),
+    pub uncharged: Deliveries,
 }
 
 impl Env for HostEnv {
@@ -126,7 +131,8 @@ impl Clients for HostEnv {
     }
 
     fn charge_deliveries(&mut self, messages: u64, bytes: u64) {
-        self.uncharged = (self.uncharged.0 + messages, self.uncharged.1 + bytes);
+        self.uncharged.messages += messages;
+        self.uncharged.bytes += bytes;
     }
 }
 

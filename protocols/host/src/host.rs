@@ -4,7 +4,7 @@
 
 use crate::clients::Connections;
 use crate::context::{Context, Reply};
-use crate::env::{DeferredAdmin, HostEnv};
+use crate::env::{DeferredAdmin, Deliveries, HostEnv};
 use crate::io::{Effect, HostConfig, Input, LOCAL};
 use crate::ownership::OwnershipGate;
 use crate::state::StateLog;
@@ -61,7 +61,7 @@ impl Host {
                 state,
                 rng,
                 deferred: DeferredAdmin::default(),
-                uncharged: (0, 0),
+                uncharged: Deliveries::default(),
             },
             phase: Phase::Loading,
             unconfirmed: OwnershipGate::default(),
@@ -154,7 +154,8 @@ impl Host {
         state.flush(topics, cx);
         topics.poll(cx);
         clients.flush(&mut cx.effects, &mut cx.events);
-        if let (messages @ 1.., bytes) = std::mem::take(uncharged) {
+        let Deliveries { messages, bytes } = std::mem::take(uncharged);
+        if messages > 0 {
             cx.effects.push(Effect::ChargeDeliveries { messages, bytes });
         }
         if let Some(error) = topics.state_error.clone() {
@@ -197,6 +198,7 @@ impl Host {
     fn fail(&mut self, reason: String) {
         let Context { now, config, .. } = &self.env.cx;
         match &self.phase {
+            _ if base::seeded::is_active("HostMissesSwitchover") => self.stop(reason.into()),
             Phase::Running if config.replication.primary.is_some() => {
                 self.phase = Phase::Failed(reason, now.mono + DRAIN_TIMEOUT)
             }

@@ -2,7 +2,9 @@
 
 use crate::connections::{After, Connection, Response};
 use crate::failure::{Code, Failure};
-use crate::limits::{ALIASES_MAX, Budget, NAMESPACE_SESSION_BYTES_MAX, RECEIVE_MAX};
+use crate::limits::{
+    ALIASES_MAX, Budget, DECODED_BYTES_PER_STEP, NAMESPACE_SESSION_BYTES_MAX, RECEIVE_MAX, SESSION_STEPS,
+};
 use crate::namespace::Namespace;
 use crate::rows::Table;
 use crate::sessions::{Record, Session};
@@ -28,7 +30,7 @@ pub(crate) fn admit_waiting(ns: &mut Namespace, budget: &mut Budget, env: &mut d
         && can_admit(ns)
         && let Some(client) = ns.connections.waiting.pop_first()
     {
-        budget.spend(16);
+        budget.spend(SESSION_STEPS);
         if let Err(failure) = admit(ns, client, budget, env) {
             disconnect::close(ns, client, Some(&failure), env);
         }
@@ -40,7 +42,7 @@ fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dy
         return Err(Code::Unavailable.because(format!("cannot read the topic {}: {reason}", log::TOPIC)));
     }
     let Some(connection) = ns.connections.get_mut(client) else { return Ok(()) };
-    budget.spend(connection.hello.len() / 64);
+    budget.spend(connection.hello.len() / DECODED_BYTES_PER_STEP);
     let connect = decode::connect(&std::mem::take(&mut connection.hello))?;
     let is_assigned = connect.client_id.is_empty();
     if is_assigned {
@@ -81,7 +83,8 @@ fn admit(ns: &mut Namespace, client: ClientId, budget: &mut Budget, env: &mut dy
 
     let Some(connection) = ns.connections.get_mut(client) else { return Ok(()) };
     connection.session = Some(id);
-    let after = if was_stored || is_stored { After::Checkpoint(ns.checkpoints.request()) } else { After::Nothing };
+    let waits = (was_stored || is_stored) && !base::seeded::is_active("MqttConnackBeforeDurable");
+    let after = if waits { After::Checkpoint(ns.checkpoints.request()) } else { After::Nothing };
     connection.responses.push(after, Response::Packet(connection.encoder.connack(resumed.is_some(), properties)));
     disconnect::check_keep_alive(ns, client, env);
     ns.connections.wake(client);

@@ -17,6 +17,8 @@ use service::{Action, ClientId, Env};
 const ALIASED_BYTES_MAX: usize = 256;
 /// What a PUBLISH with one Subscription Identifier adds to the size of its message.
 const SHARED_HEADER_BYTES_MAX: usize = 23;
+/// How many Subscription Identifiers are encoded in one step of a [`Budget`].
+const SUBSCRIPTION_IDS_PER_STEP: usize = 64;
 
 /// A packet that ends a delivery.
 #[derive(Clone, Copy)]
@@ -64,7 +66,7 @@ fn fill_window(
     let entry = if let Some((subscription, cursor)) = scan {
         // A bridge that restarts without persistence gets its retained messages back, as from mosquitto.
         let excluded = (subscription.no_local && !is_bridge).then(|| {
-            budget.spend(session.record.client_id.len() / 256);
+            budget.spend_on_text(&session.record.client_id);
             mapping::client_hash(&session.record.client_id)
         });
         let (next, is_done) = (ns.retained.next(&subscription.name, excluded, cursor, budget, env), cursor.is_done);
@@ -169,8 +171,9 @@ fn send_next(ns: &mut Namespace, client: ClientId, id: u64, budget: &mut Budget,
     {
         return None;
     }
-    budget.spend(1 + flight.bytes / 1024 + connection.identity.cost());
-    budget.spend(flight.options.subscription_ids.len() / 64);
+    budget.spend_on_bytes(flight.bytes);
+    budget.spend(connection.identity.cost());
+    budget.spend(flight.options.subscription_ids.len() / SUBSCRIPTION_IDS_PER_STEP);
     let (entry, packet_id, qos) = (flight.entry, flight.slot.packet_id, flight.options.qos);
     let mut is_sent = false;
     if !flight.slot.is_released

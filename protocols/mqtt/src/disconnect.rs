@@ -1,7 +1,7 @@
 //! The end of connections and sessions, and what follows for their wills and shared messages.
 
 use crate::failure::{Code, Failure};
-use crate::limits::Budget;
+use crate::limits::{Budget, SESSION_STEPS};
 use crate::namespace::Namespace;
 use crate::sessions::Session;
 use crate::subscribe;
@@ -139,7 +139,7 @@ pub(crate) fn expire_sessions(ns: &mut Namespace, budget: &mut Budget, env: &mut
         && let Some(id) = ns.sessions.timers.pop_due(now)
     {
         let Some(session) = ns.sessions.get_mut(id) else { continue };
-        budget.spend(16 + session.shared.len());
+        budget.spend(SESSION_STEPS + session.shared.len());
         if session.is_interrupted() {
             session.end_interruption(env.now().wall_ms);
             session.save(id, env);

@@ -6,6 +6,7 @@ use crate::encode::PINGRESP;
 use crate::failure::{Code, Failure};
 use crate::limits::{Budget, MESSAGE_BYTES_MAX};
 use crate::namespace::Namespace;
+use crate::receipts::Origin;
 use crate::{decode, disconnect, publish, subscribe};
 use bytes::{Buf, BytesMut};
 use mqtt_proto::v5::Packet;
@@ -170,7 +171,9 @@ fn dispatch(
     let Some(connection) = ns.connections.get_mut(client) else { return Ok(()) };
     match packet {
         Packet::Publish(packet) => publish::on_publish(ns, client, id, packet, env)?,
-        Packet::Pubrel(packet) => publish::on_pubrel(ns, client, (id, packet.pid.value()))?,
+        Packet::Pubrel(packet) => {
+            publish::on_pubrel(ns, client, Origin { session: id, packet_id: packet.pid.value() })?
+        }
         Packet::Puback(packet) => delivery::on_ack(ns, id, packet.pid.value(), Ack::Puback),
         Packet::Pubcomp(packet) => delivery::on_ack(ns, id, packet.pid.value(), Ack::Pubcomp),
         Packet::Pubrec(packet) if packet.reason_code as u8 >= 0x80 => {

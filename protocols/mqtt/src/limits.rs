@@ -35,12 +35,22 @@ pub(crate) const NAMESPACE_BUFFER_BYTES_MAX: usize = 256 << 20;
 /// QoS 2 publishes that wait for PUBREL or PUBCOMP.
 pub(crate) const NAMESPACE_RECEIPTS_MAX: usize = 1_000_000;
 
+const STEPS_PER_SLICE: usize = 8192;
+const COPIED_BYTES_PER_STEP: usize = 1024;
+/// For text that is hashed or compared several times.
+const TEXT_BYTES_PER_STEP: usize = 256;
+pub(crate) const DECODED_BYTES_PER_STEP: usize = 64;
+/// The steps to write or remove a row of the state.
+const ROW_STEPS: usize = 4;
+/// The steps to open or end a session, or to publish its will.
+pub(crate) const SESSION_STEPS: usize = 16;
+
 /// The work that is left in one slice. A step is a few map operations, or a copy of 1 KiB.
 pub(crate) struct Budget(usize);
 
 impl Budget {
     pub(crate) fn slice() -> Self {
-        Self(8192)
+        Self(STEPS_PER_SLICE)
     }
 
     pub(crate) fn spend(&mut self, steps: usize) {
@@ -48,7 +58,17 @@ impl Budget {
     }
 
     pub(crate) fn spend_on_bytes(&mut self, bytes: usize) {
-        self.spend(1 + bytes / 1024);
+        self.spend(1 + bytes / COPIED_BYTES_PER_STEP);
+    }
+
+    pub(crate) fn spend_on_text(&mut self, text: &str) {
+        self.spend(text.len() / TEXT_BYTES_PER_STEP);
+    }
+
+    /// Accounts for adding or removing a subscription or retained message: its row, and an index entry for each level of its name.
+    pub(crate) fn spend_on_indexed_row(&mut self, name: &str) {
+        self.spend(ROW_STEPS + name.split('/').count());
+        self.spend_on_text(name);
     }
 
     #[cfg(test)]

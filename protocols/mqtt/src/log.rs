@@ -32,11 +32,15 @@ pub(crate) struct Progress {
 
 /// Orders the publishes of this run, and can be derived again when they are read: the publish time, and a count within it.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Sequence(u64, u64);
+pub(crate) struct Sequence {
+    publish_time_ms: u64,
+    count: u64,
+}
 
 impl Sequence {
     fn next(self, publish_time_ms: u64) -> Self {
-        Self(publish_time_ms, if publish_time_ms == self.0 { self.1 + 1 } else { 0 })
+        let count = if publish_time_ms == self.publish_time_ms { self.count + 1 } else { 0 };
+        Self { publish_time_ms, count }
     }
 }
 
@@ -219,7 +223,9 @@ impl Log {
 
     /// Keeps the last message that was taken in the log until a checkpoint covers it.
     pub(crate) fn keep_last(&mut self) {
-        self.taken.last_mut().into_iter().for_each(|taken| taken.changes_state = true);
+        if let Some(last) = self.taken.last_mut() {
+            last.changes_state = true;
+        }
     }
 
     /// Acknowledges at once what durable checkpoints cover, and the later messages up to the first that the next run needs.

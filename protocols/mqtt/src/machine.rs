@@ -1,7 +1,7 @@
 //! The service: passes each event to its procedure, and gives each kind of work one slice per turn.
 
 use crate::failure::Code;
-use crate::limits::Budget;
+use crate::limits::{Budget, SESSION_STEPS};
 use crate::log::Sender;
 use crate::losses::LossLog;
 use crate::namespace::Namespace;
@@ -43,7 +43,7 @@ impl Machine {
         while budget.remains()
             && let Some(client) = ns.connections.keep_alives.pop_due(now)
         {
-            budget.spend(8);
+            budget.spend(SESSION_STEPS);
             disconnect::check_keep_alive(ns, client, env);
         }
         ns.retained.remove_expired(budget, env);
@@ -128,7 +128,7 @@ impl Machine {
             env.write(client, &if is_open { encoder.disconnect(&shutdown) } else { encoder.refusal(&unavailable) });
         }
         self.losses.flush(&self.ns, env);
-        if reason.is_switchover {
+        if reason.is_switchover && !base::seeded::is_active("MqttSwitchoverKeepsBacklog") {
             // The positions of a checkpoint mean nothing there, so a further one would only duplicate its messages.
             self.ns.log.ack_finished(&self.ns.queues, self.router.is_between_messages(), env);
         } else if self.ns.checkpoints.next_deadline().is_some() {

@@ -3,6 +3,7 @@
 use crate::encode::put_property;
 use crate::failure::{Code, Failure, is_disallowed};
 use crate::limits::{MESSAGE_BYTES_MAX, PROPERTY_BYTES_MAX};
+use crate::receipts::Origin;
 use crate::topic;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -99,9 +100,9 @@ pub(crate) fn set_origin(message: &mut Message, session: u64, packet_id: u16) {
 }
 
 /// The session that published the message, and its packet identifier.
-pub(crate) fn origin(message: &Message) -> Option<(u64, u16)> {
+pub(crate) fn origin(message: &Message) -> Option<Origin> {
     let (session, packet_id) = message.property(ORIGIN)?.split_once(':')?;
-    Some((u64::from_str_radix(session, 16).ok()?, packet_id.parse().ok()?))
+    Some(Origin { session: u64::from_str_radix(session, 16).ok()?, packet_id: packet_id.parse().ok()? })
 }
 
 /// FNV-1a. It is stored, so it must not change between releases.

@@ -32,7 +32,7 @@ pub(crate) fn on_publish(
     let mut message = mapping::to_message(&name, packet.payload, qos, packet.retain, &packet.properties)?;
     mapping::set_publisher(&mut message, &connection.identity.client_id);
     let first_byte = if qos == 2 { PUBREC } else { PUBACK };
-    let is_repeated = qos == 2 && ns.receipts.contains((id, packet_id), &message);
+    let is_repeated = qos == 2 && ns.receipts.contains(Origin { session: id, packet_id }, &message);
 
     let admitted = connection.identity.authorize(Action::Produce, &name, client, env).and_then(|()| {
         let can_retain = !packet.retain || ns.retained.has_room(&name, &message.payload, env);
@@ -127,7 +127,7 @@ pub(crate) fn on_pubrel(ns: &mut Namespace, client: ClientId, origin: Origin) ->
     let has_room = ns.receipts.releases.len() < NAMESPACE_RECEIPTS_MAX;
     Code::Busy.unless(has_room, "too many QoS 2 messages of the namespace wait to be routed: try again later")?;
     if let Some(connection) = ns.connections.get_mut(client) {
-        connection.input.unreleased.remove(&origin.1);
+        connection.input.unreleased.remove(&origin.packet_id);
         connection.responses.promised += 1;
         ns.receipts.releases.push_back(Release { barrier: ns.barrier.request(), origin, client });
     }
@@ -147,10 +147,10 @@ pub(crate) fn complete(ns: &mut Namespace, budget: &mut Budget) {
     {
         budget.spend(1);
         ns.receipts.remove(origin);
-        let after = ns.commit(origin.0);
+        let after = ns.commit(origin.session);
         if let Some(connection) = ns.connections.get_mut(client) {
             connection.responses.promised -= 1;
-            connection.responses.push(after, Response::Ack(PUBCOMP, origin.1));
+            connection.responses.push(after, Response::Ack(PUBCOMP, origin.packet_id));
             ns.connections.wake(client);
         }
     }

@@ -10,8 +10,14 @@ use crate::rows::Table;
 use service::{ClientId, Message};
 use std::collections::{BTreeMap, VecDeque};
 
-/// A session and a packet identifier.
-pub(crate) type Origin = (u64, u16);
+/// The publisher of a message in the log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Origin {
+    pub(crate) session: u64,
+    /// 0 unless the message has QoS 2.
+    pub(crate) packet_id: u16,
+}
+
 pub(crate) type Checksum = [u8; 4];
 
 /// A session may have this many even if others have used up the namespace's limit.
@@ -41,7 +47,8 @@ pub(crate) struct Receipts {
 
 impl Receipts {
     fn of(&self, session: u64) -> impl Iterator<Item = Origin> {
-        self.receipts.range((session, 0)..=(session, u16::MAX)).map(|(origin, _)| *origin)
+        let all = Origin { session, packet_id: 0 }..=Origin { session, packet_id: u16::MAX };
+        self.receipts.range(all).map(|(origin, _)| *origin)
     }
 
     pub(crate) fn has_room(&self, session: u64) -> bool {
@@ -92,7 +99,7 @@ impl Receipts {
     /// Keys, and the values of those that are not removed.
     pub(crate) fn take_unsaved(&mut self) -> Vec<(Vec<u8>, Option<Vec<u8>>)> {
         let unsaved = std::mem::take(&mut self.unsaved).into_iter();
-        let key = |(session, id): Origin| Table::Receipts.key_with(session, &id.to_be_bytes());
+        let key = |origin: Origin| Table::Receipts.key_with(origin.session, &origin.packet_id.to_be_bytes());
         unsaved.map(|(origin, value)| (key(origin), value.map(Vec::from))).collect()
     }
 }

@@ -4,6 +4,7 @@ use crate::checkpoints::{self, Checkpoint};
 use crate::limits::Budget;
 use crate::namespace::Namespace;
 use crate::queues::{Entry, Queues};
+use crate::receipts::Origin;
 use crate::retained::{Cursor, Retained};
 use crate::rows::{self, Table};
 use crate::subscriptions::Subscription;
@@ -108,6 +109,7 @@ impl Recovery {
                     ns.count_subscriber(id, true);
                 }
             }
+            Table::Wills if base::seeded::is_active("MqttWillsNotRestored") => return None,
             Table::Wills => {
                 let will = u64::from_be_bytes(rest.try_into().ok()?);
                 let is_due = ns.sessions.get(id).is_none_or(|session| session.record.will != Some(will));
@@ -119,9 +121,12 @@ impl Recovery {
                 subscribe::add(ns, id, &Arc::new(subscription));
             }
             Table::Scans => self.load_scan(ns, id, str::from_utf8(rest).ok()?.into(), rows::decode(value)?)?,
+            Table::Receipts if base::seeded::is_active("MqttReceiptsNotRestored") => {}
             Table::Receipts if self.is_local && ns.is_persistent(id) => {
-                ns.receipts.restore((id, u16::from_be_bytes(rest.try_into().ok()?)), value.try_into().ok()?);
+                let packet_id = u16::from_be_bytes(rest.try_into().ok()?);
+                ns.receipts.restore(Origin { session: id, packet_id }, value.try_into().ok()?);
             }
+            Table::Entries if base::seeded::is_active("MqttQueuesNotRestored") => return None,
             Table::Entries => load_entry(ns, id, rows::decode(value)?, budget, env)?,
             Table::Bodies if ns.queues.has_body(id) => {}
             _ => return None,

@@ -138,6 +138,7 @@ impl Retained {
         let Provenance { publish_time_ms, is_replicated, publisher } = provenance;
         let (key, name) = (key(&publication.topic), publication.topic.as_bytes());
         if is_replicated
+            && !base::seeded::is_active("MqttOlderRetainedWins")
             && (deletions::time_of(name, env) > Some(publish_time_ms)
                 || env.get(&key).is_some_and(|old| is_newer(old, publication, publish_time_ms, env.region())))
         {
@@ -201,7 +202,10 @@ impl Retained {
     ) -> Option<(Revision, Publication)> {
         let terms = name_index::filter_terms(filter);
         while let Some(name) = self.candidate(filter, &terms, &cursor.after, env) {
-            budget.spend((1 + terms.len()) * (1 + (filter.len() + name.len()) / 1024));
+            // One seek for each term, and one comparison with the filter.
+            for _ in 0..=terms.len() {
+                budget.spend_on_bytes(filter.len() + name.len());
+            }
             cursor.after = name;
             let is_earlier = |stamp: &Stamp| stamp.id < cursor.place || !cursor.runs.contains(&stamp.run);
             if topic::covers(filter, &cursor.after)
@@ -249,7 +253,7 @@ impl Retained {
             && self.next_expiry_ms().is_some_and(|at| at <= env.now().wall_ms)
             && let Some((_, key)) = self.by_expiry.pop_first()
         {
-            budget.spend(4 + topic::levels(name_of(&key)) + key.len() / 256);
+            budget.spend_on_indexed_row(name_of(&key));
             self.remove_row(&key, 0, env);
         }
     }

@@ -8,13 +8,15 @@ use crate::queues::{Entry, Options};
 use crate::receipts::Origin;
 use crate::retained::Provenance;
 use crate::subscriptions::Subscription;
-use crate::topic;
 use crate::trie::Search;
 use base::Mono;
 use bytes::Bytes;
 use service::{Env, Received};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// How many properties of a message are converted in one step of a [`Budget`].
+const PROPERTIES_PER_STEP: usize = 8;
 
 /// A holder gets one copy, however many of its subscriptions match.
 struct Target {
@@ -87,7 +89,8 @@ impl Router {
             return None;
         }
         let received = ns.log.take(ns.queues.next_id())?;
-        budget.spend(received.message.size() / 1024 + received.message.properties.len() / 8);
+        budget.spend_on_bytes(received.message.size());
+        budget.spend(received.message.properties.len() / PROPERTIES_PER_STEP);
         let origin = mapping::origin(&received.message);
         if origin.is_some_and(|origin| !record_receipt(ns, origin, &received)) {
             return None;
@@ -99,13 +102,13 @@ impl Router {
             return None;
         };
         if publication.retain {
-            budget.spend(4 + topic::levels(&publication.topic));
+            budget.spend_on_indexed_row(&publication.topic);
             ns.log.keep_last();
             let provenance = Provenance { publish_time_ms, is_replicated, publisher };
             ns.retained.set(ns.queues.new_id(), &publication, provenance, env);
         }
         self.search.start();
-        Some(Stage::Matching { publication, publisher: origin.map(|(session, _)| session) })
+        Some(Stage::Matching { publication, publisher: origin.map(|origin| origin.session) })
     }
 
     fn find_targets(
@@ -147,8 +150,8 @@ impl Router {
 /// Returns false for a further copy of a QoS 2 message.
 fn record_receipt(ns: &mut Namespace, origin: Origin, received: &Received) -> bool {
     // In the other cases, no PUBREL separates two uses of a packet identifier.
-    let session = ns.sessions.get(origin.0).filter(|session| session.is_persistent() || session.client.is_some());
-    let Some(session) = session.filter(|_| origin.1 != 0 && !received.is_replicated) else { return true };
+    let session = ns.sessions.get(origin.session).filter(|session| session.is_persistent() || session.client.is_some());
+    let Some(session) = session.filter(|_| origin.packet_id != 0 && !received.is_replicated) else { return true };
     ns.log.keep_last();
     if ns.receipts.contains(origin, &received.message) {
         // The session may be gone in a replay.

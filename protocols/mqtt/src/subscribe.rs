@@ -65,7 +65,7 @@ pub(crate) fn step(
         }
         return;
     };
-    budget.spend(4 + topic::levels(name) + name.len() / 256);
+    budget.spend_on_indexed_row(name);
     request.codes.push(result.unwrap_or_else(|failure| request.failure.insert(failure).code as u8));
     if let Some(connection) = ns.connections.get_mut(client) {
         connection.input.request = Some(request);

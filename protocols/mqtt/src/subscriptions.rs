@@ -90,6 +90,9 @@ impl Subscriptions {
             self.trie.remove(&subscription.name, session);
         }
         self.bytes -= subscription.bytes();
+        if base::seeded::is_active("MqttUnsubscribeNotStored") {
+            return Some(subscription);
+        }
         for table in [Table::Subscriptions, Table::Scans] {
             rows::remove(&table.key_with(session, subscription.name.as_bytes()), env);
         }
@@ -100,7 +103,7 @@ impl Subscriptions {
     pub(crate) fn purge(&mut self, session: u64, budget: &mut Budget, env: &mut dyn Env) {
         while budget.remains() {
             let Some(name) = self.of(session).next().map(|subscription| subscription.name.clone()) else { return };
-            budget.spend(topic::levels(&name) + name.len() / 256);
+            budget.spend_on_indexed_row(&name);
             self.remove(session, name, env);
         }
     }

@@ -1,6 +1,6 @@
 //! Will messages. A row stays until its message is in the log, and one that its session no longer refers to is due.
 
-use crate::limits::Budget;
+use crate::limits::{Budget, SESSION_STEPS};
 use crate::log::{Log, Sender};
 use crate::mapping;
 use crate::rows::{self, Table};
@@ -75,7 +75,7 @@ impl Wills {
         while budget.remains()
             && let Some(id) = self.retries.pop_due(env.now().mono)
         {
-            budget.spend(16);
+            budget.spend(SESSION_STEPS);
             Self::publish(id, log, env);
         }
     }

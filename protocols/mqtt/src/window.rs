@@ -106,6 +106,9 @@ impl Window {
         }
         let mut slots: Vec<Slot> = self.flights.values().map(|flight| flight.slot).collect();
         slots.sort_unstable_by_key(|slot| slot.order);
+        if base::seeded::is_active("MqttResendsOutOfOrder") {
+            slots.reverse();
+        }
         self.unsent = slots.iter().map(|slot| slot.packet_id).collect();
     }
 
