@@ -10,10 +10,11 @@ use api::event::OwnedDelivery;
 use api::request::AckedId;
 use base::Position;
 use bytes::Bytes;
+use entry::batch::Batch;
 use entry::compression::decompress;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use wire::payload::{BATCH_MESSAGES_MAX, BatchView, PayloadView};
+use wire::payload::PayloadView;
 use wire::pulsar::{EncryptionKeys, KeyValue, MessageMetadata};
 
 /// One message for a client.
@@ -65,7 +66,6 @@ pub(crate) struct UnpackedEntry {
     position: Position,
     partition: i32,
     redeliveries: u32,
-    left: Vec<i64>,
     metadata: MessageMetadata,
     rest: Rest,
 }
@@ -73,7 +73,7 @@ pub(crate) struct UnpackedEntry {
 #[derive(Debug)]
 enum Rest {
     One(Box<Message>),
-    Batch { view: BatchView, whole: Bytes, size: u32, next: u32 },
+    Batch(Batch),
     Nothing,
 }
 
@@ -93,15 +93,15 @@ impl UnpackedEntry {
             Ok(view) => (view.metadata, Ok(view.payload)),
             Err(error) => (MessageMetadata::default(), Err(error.to_string())),
         };
-        let mut entry = Self { position, partition, redeliveries, left: ack_set, metadata, rest: Rest::Nothing };
+        let mut entry = Self { position, partition, redeliveries, metadata, rest: Rest::Nothing };
         entry.rest = match payload {
-            Ok(payload) => entry.unpack(payload),
+            Ok(payload) => entry.unpack(payload, ack_set),
             Err(error) => entry.as_raw(body, Some(error)),
         };
         entry
     }
 
-    fn unpack(&self, payload: Bytes) -> Rest {
+    fn unpack(&self, payload: Bytes, ack_set: Vec<i64>) -> Rest {
         let metadata = &self.metadata;
         if !metadata.encryption_keys.is_empty() || metadata.num_chunks_from_msg() > 1 {
             return self.as_raw(payload, None);
@@ -110,12 +110,11 @@ impl UnpackedEntry {
             Ok(plain) => plain,
             Err(error) => return self.as_raw(payload, Some(error)),
         };
-        match metadata.num_messages_in_batch.map(u32::try_from) {
+        match metadata.num_messages_in_batch {
             None => Rest::One(Box::new(self.message(plain))),
-            Some(Ok(size)) if (1..=BATCH_MESSAGES_MAX).contains(&size) => {
-                Rest::Batch { view: BatchView::new(plain.clone(), size), whole: plain, size, next: 0 }
+            Some(size) => {
+                Batch::new(plain, size, ack_set).map_or_else(|error| self.as_raw(payload, Some(error)), Rest::Batch)
             }
-            Some(_) => self.as_raw(payload, Some("it declares an invalid batch size".to_owned())),
         }
     }
 
@@ -154,65 +153,45 @@ impl UnpackedEntry {
         Rest::One(Box::new(Message { raw: Some(Box::new(raw)), ..self.message(payload) }))
     }
 
-    fn is_unacked(&self, index: u32) -> bool {
-        let word = self.left.get(index as usize / 64).copied();
-        self.left.is_empty() || word.is_some_and(|word| word >> (index % 64) & 1 == 1)
-    }
-
     /// Whether nothing is left.
     pub(crate) fn is_done(&self) -> bool {
         match &self.rest {
             Rest::Nothing => true,
             Rest::One(_) => false,
-            Rest::Batch { size, next, .. } => next >= size,
+            Rest::Batch(batch) => batch.is_done(),
         }
     }
 
     /// The acknowledgement for all messages returned so far.
     pub(crate) fn remaining(&self) -> AckedId {
         let ack_set = match &self.rest {
-            Rest::Batch { size, next, .. } => {
-                let bits = (*next..*size).filter(|index| self.is_unacked(*index));
-                bits.fold(vec![0_u64; size.div_ceil(64) as usize], |mut words, index| {
-                    words[index as usize / 64] |= 1 << (index % 64);
-                    words
-                })
-            }
+            Rest::Batch(batch) => batch.remaining(),
             Rest::One(_) | Rest::Nothing => Vec::new(),
         };
-        let is_whole = ack_set.iter().all(|word| *word == 0);
-        let ack_set = if is_whole { Vec::new() } else { ack_set.into_iter().map(u64::cast_signed).collect() };
         AckedId { position: self.position, ack_set }
     }
 
     /// The next message. A corrupt batch ends with the whole batch as a raw payload.
     pub(crate) fn next(&mut self) -> Option<Message> {
-        loop {
-            match std::mem::replace(&mut self.rest, Rest::Nothing) {
-                Rest::Nothing => return None,
-                Rest::One(message) => return Some(*message),
-                Rest::Batch { mut view, whole, size, next } => {
-                    let single = match view.next()? {
-                        Ok(single) => single,
-                        Err(error) => {
-                            self.rest = self.as_raw(whole, Some(error.to_string()));
-                            continue;
-                        }
-                    };
-                    self.rest = Rest::Batch { view, whole, size, next: next + 1 };
-                    let metadata = &single.metadata;
-                    if !self.is_unacked(next) || metadata.compacted_out() {
-                        continue;
-                    }
-                    let mut message = self.message(single.payload);
-                    message.id.batch = Some(BatchIndex { index: next, size });
-                    message.key = metadata.partition_key.clone();
-                    message.properties = map_of(&metadata.properties);
-                    message.event_ms = metadata.event_time();
-                    return Some(message);
-                }
+        let mut batch = match std::mem::replace(&mut self.rest, Rest::Nothing) {
+            Rest::Nothing => return None,
+            Rest::One(message) => return Some(*message),
+            Rest::Batch(batch) => batch,
+        };
+        let (index, single) = match batch.next()? {
+            Ok(next) => next,
+            Err(error) => {
+                self.rest = self.as_raw(batch.into_payload(), Some(error));
+                return self.next();
             }
-        }
+        };
+        let mut message = self.message(single.payload);
+        message.id.batch = Some(BatchIndex { index, size: batch.size() });
+        message.properties = map_of(&single.metadata.properties);
+        message.event_ms = single.metadata.event_time();
+        message.key = single.metadata.partition_key;
+        self.rest = Rest::Batch(batch);
+        Some(message)
     }
 }
 

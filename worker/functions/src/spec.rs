@@ -17,6 +17,8 @@ pub use connector::normalize_connector;
 pub use inputs::{Input, Pattern, Source};
 pub use json::{differences, merge, normalize, redact, restore_secrets};
 
+pub use entry::message::Batching;
+
 use crate::guest::Limits;
 use crate::window::{Clock, WindowSpec};
 use base::{SubscriptionName, TopicName};
@@ -98,21 +100,6 @@ pub enum Secret {
         path: String,
         key: String,
     },
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Batching {
-    pub messages_max: usize,
-    pub bytes_max: usize,
-    pub by_key: bool,
-    /// Pulsar's name of the codec.
-    pub compression: &'static str,
-}
-
-impl Default for Batching {
-    fn default() -> Self {
-        Self { messages_max: 1000, bytes_max: 256 << 10, by_key: false, compression: "NONE" }
-    }
 }
 
 #[derive(Clone, Debug)]

@@ -125,6 +125,7 @@ mod tests {
     use super::*;
     use crate::decode::Decoder;
     use crate::inbox::Delivery;
+    use functions::message::FromInput;
     use wire::frame::{FrameLimits, FrameSplitter};
 
     #[test]

@@ -3,11 +3,11 @@
 
 use base::{Mono, Position};
 use bytes::Bytes;
+use entry::batch::Batch;
+use entry::chunks::Joiner;
 use entry::compression::{DECOMPRESSED_BYTES_MAX, decompress};
 use service::Message;
-use std::collections::BTreeMap;
 use std::time::Duration;
-use wire::payload::{BATCH_MESSAGES_MAX, BatchView};
 use wire::pulsar::{KeyValue, MessageMetadata};
 
 /// The chunks of one partition that wait for the rest of their messages. Beyond it, chunks are delivered as messages.
@@ -26,8 +26,7 @@ pub(super) fn messages(metadata: MessageMetadata, stored: Bytes) -> Vec<Option<M
         .is_empty()
         .then(|| decompress(metadata.compression(), &stored, metadata.uncompressed_size()));
     let plain = plain.and_then(Result::ok);
-    let count =
-        metadata.num_messages_in_batch.map(i32::cast_unsigned).filter(|count| (1..=BATCH_MESSAGES_MAX).contains(count));
+    let count = metadata.num_messages_in_batch;
     if let Some(batch) = plain.as_ref().zip(count).and_then(|(plain, count)| batch(plain, count)) {
         return batch;
     }
@@ -40,35 +39,26 @@ pub(super) fn messages(metadata: MessageMetadata, stored: Bytes) -> Vec<Option<M
     })]
 }
 
-fn batch(plain: &Bytes, count: u32) -> Option<Vec<Option<Message>>> {
-    let messages = BatchView::new(plain.clone(), count).map(|single| {
-        let single = single.ok()?;
-        Some((!single.metadata.compacted_out()).then(|| Message {
+fn batch(plain: &Bytes, count: i32) -> Option<Vec<Option<Message>>> {
+    let mut messages = Vec::new();
+    for single in Batch::new(plain.clone(), count, Vec::new()).ok()? {
+        let (index, single) = single.ok()?;
+        messages.resize_with(index as usize, || None);
+        messages.push(Some(Message {
             key: single.metadata.partition_key,
             properties: pairs(single.metadata.properties),
             payload: single.payload,
             event_time_ms: single.metadata.event_time.filter(|time| *time > 0),
             deliver_at_ms: None,
-        }))
-    });
-    messages.collect()
+        }));
+    }
+    messages.resize_with(count as usize, || None);
+    Some(messages)
 }
 
+/// Incomplete chunked messages by their UUID, with the position and arrival time of each chunk.
 #[derive(Default)]
-struct Assembly {
-    parts: BTreeMap<i32, Bytes>,
-    /// Includes chunks that their producer sent twice.
-    positions: Vec<Position>,
-    bytes: usize,
-    touched_at: Mono,
-}
-
-/// Incomplete chunked messages, by their UUID.
-#[derive(Default)]
-pub(super) struct Chunks {
-    open: BTreeMap<String, Assembly>,
-    bytes: usize,
-}
+pub(super) struct Chunks(Joiner<String, (Position, Mono)>);
 
 impl Chunks {
     /// Returns the payload of a complete message, and the positions of its other chunks.
@@ -80,26 +70,21 @@ impl Chunks {
         now: Mono,
     ) -> Option<(Bytes, Vec<Position>)> {
         let (count, size) = (metadata.num_chunks_from_msg(), payload.len() + metadata.uuid().len() + 1024);
-        let room = if self.open.contains_key(metadata.uuid()) { 2 * CHUNK_BYTES_MAX } else { CHUNK_BYTES_MAX };
-        if count <= 1 || metadata.total_chunk_msg_size() as usize > DECOMPRESSED_BYTES_MAX || self.bytes + size > room {
+        let room =
+            if self.0.incomplete().contains_key(metadata.uuid()) { 2 * CHUNK_BYTES_MAX } else { CHUNK_BYTES_MAX };
+        if count <= 1
+            || metadata.total_chunk_msg_size() as usize > DECOMPRESSED_BYTES_MAX
+            || self.0.bytes() + size > room
+        {
             return Some((payload, Vec::new()));
         }
-        let assembly = self.open.entry(metadata.uuid().to_owned()).or_default();
-        assembly.parts.insert(metadata.chunk_id(), payload);
-        (assembly.bytes, assembly.touched_at) = (assembly.bytes + size, now);
-        self.bytes += size;
-        if assembly.parts.len() < count as usize {
-            assembly.positions.push(at);
-            return None;
-        }
-        let Assembly { parts, positions, bytes, .. } = self.open.remove(metadata.uuid())?;
-        self.bytes -= bytes;
-        Some((parts.into_values().collect::<Vec<_>>().concat().into(), positions))
+        let whole = self.0.add(metadata.uuid().to_owned(), (at, now), metadata, payload)?;
+        Some((whole.payload(), whole.entries.into_iter().map(|(position, _)| position).collect()))
     }
 
     /// Returns the chunks of messages that their producers have abandoned.
     pub(super) fn expire(&mut self, reading_since: Mono, now: Mono) -> Vec<Position> {
-        let expired = self.open.extract_if(.., |_, one| now.since(one.touched_at.max(reading_since)) > CHUNK_TIMEOUT);
-        expired.inspect(|(_, one)| self.bytes -= one.bytes).flat_map(|(_, one)| one.positions).collect()
+        let expired = self.0.expire(|(_, arrived)| now.since(reading_since.max(*arrived)) > CHUNK_TIMEOUT);
+        expired.into_iter().map(|(position, _)| position).collect()
     }
 }

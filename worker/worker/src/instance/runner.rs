@@ -6,7 +6,7 @@ use super::span::Span;
 use crate::code::CodeFile;
 use functions::guest::{Fault, Guest};
 use functions::host::Host;
-use functions::message::{Output, Schema};
+use functions::message::{FromInput, Output, Schema};
 use functions::spec::Runtime;
 use messaging::Error;
 use std::sync::Arc;

@@ -14,7 +14,7 @@ use super::retries::{Retries, Work};
 use super::runner::Runner;
 use super::store::Store;
 use client::clock::{now, wall_ms};
-use functions::message::{MessageId, Output};
+use functions::message::{FromInput, MessageId, Output};
 use functions::spec::{Guarantee, Order};
 use functions::window::{WindowSpec, Windows};
 use messaging::{Client, Error, Received, Ticket};

@@ -11,7 +11,7 @@ use crate::region::Login;
 use async_trait::async_trait;
 use client::clock::{now, wall_ms};
 use connectors::framework::{BatchLimits, Context, DeadLetters, Lag};
-use functions::message::{Message, Output};
+use functions::message::{FromInput, Message, Output};
 use futures_util::future::BoxFuture;
 use messaging::{Error, Receipt, Schemas, Ticket};
 use std::sync::Arc;

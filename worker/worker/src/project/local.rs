@@ -5,7 +5,7 @@ use crate::project::expect::Outcome;
 use client::exit::Failure;
 use functions::guest::Fault;
 use functions::host::{Host, InstanceInfo};
-use functions::message::MessageId;
+use functions::message::{FromInput, MessageId};
 use functions::state::State;
 use runtimes::wasm::{Program, Runtime};
 use serde_json::Value;
