@@ -10,7 +10,6 @@ mod legacy_relay;
 mod mqtt_upgrade;
 mod ndjson;
 pub(crate) mod pages;
-mod remotes;
 mod schema_registry;
 mod sessions;
 mod shares;

@@ -23,7 +23,6 @@ mod geo;
 mod handshake_limiter;
 mod http;
 pub mod huge_pages;
-mod inbox;
 pub mod init;
 mod issuers;
 mod kafka;

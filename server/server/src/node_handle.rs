@@ -1,18 +1,22 @@
 //! The channel through which other threads send inputs to the node thread.
 
-use crate::inbox::Inbox;
+use crate::metrics::{Encoding, ServerMetrics};
+use crate::task;
 use crate::write_buffer::WriteBuffer;
-use admin::{HttpRequest, HttpResponse};
+use admin::{HttpBody, HttpRequest, HttpResponse};
 use api::client::ConnInfo;
 use api::io::ConnId;
 use api::remote::RemoteId;
 use api::request::ClientRequest;
 use base::{NodeId, RequestId};
+use bytes::Bytes;
 use meta_api::MetaResponse;
 use net::peer::FramePermit as PeerPermit;
 use node::Input;
+use node::tasks::{Inbox, InboxItem, ShardCall};
 use quic::FramePermit;
 use std::sync::Arc;
+use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use wire::frame::RawFrame;
 
@@ -47,11 +51,10 @@ pub(crate) enum ShardInput {
         info: ConnInfo,
         inbox: Arc<Inbox>,
     },
-    /// Opens a remote session on `owner`. `guard` is dropped when the session has ended.
+    /// Opens a remote session on `owner`.
     RemoteOpened {
         id: RemoteId,
         owner: NodeId,
-        guard: Option<mpsc::Sender<()>>,
     },
     Requests {
         conn: ConnId,
@@ -67,6 +70,37 @@ pub(crate) enum ShardInput {
     /// Another shard of this node has left a batch of messages (`shard::siblings`).
     Mailbox,
     Shutdown,
+}
+
+impl ShardInput {
+    /// A task that requests reports from the admin API passes the `renderer` for them.
+    pub(crate) fn of_call(call: ShardCall, renderer: Option<&ServerMetrics>) -> Self {
+        match call {
+            ShardCall::Open { conn, info, inbox } => Self::ApiClientOpened { conn, info, inbox },
+            ShardCall::OpenRemote { id, owner } => Self::RemoteOpened { id, owner },
+            ShardCall::Close { conn } => Self::ConnClosed { conn },
+            ShardCall::Requests { conn, requests } => Self::Requests { conn, requests },
+            ShardCall::Input(input) => Self::Node(input),
+            ShardCall::Admin { id, request, inbox } => {
+                let ((reply, response), renderer) = (oneshot::channel(), renderer.cloned());
+                task::spawn_unnamed(&Handle::current(), async move {
+                    let (status, body) = receive(response, renderer).await.unwrap_or_else(|| (503, Bytes::new()));
+                    inbox.push(InboxItem::AdminResponse { id, status, body });
+                });
+                Self::Http { request: *request, reply }
+            }
+        }
+    }
+}
+
+/// The status and body of a response of the admin API.
+async fn receive(response: oneshot::Receiver<HttpResponse>, renderer: Option<ServerMetrics>) -> Option<(u16, Bytes)> {
+    let HttpResponse { status, body, .. } = response.await.ok()?;
+    let Some(renderer) = renderer.filter(|_| matches!(body, HttpBody::Report(_))) else {
+        return Some((status, Bytes::copy_from_slice(body.whole())));
+    };
+    let rendered = renderer.body(body, Encoding::Identity).await?;
+    Some((status, axum::body::to_bytes(rendered, usize::MAX).await.ok()?))
 }
 
 /// Sent through the metadata watch, so that it does not overtake the changes that the store has already applied.
@@ -98,7 +132,7 @@ impl NodeHandle {
     }
 
     /// Runs a job on a blocking thread of the pool, and sends its result to the node.
-    pub(crate) fn run_job(&self, job: api::job::Job, pool: &tokio::runtime::Handle) {
+    pub(crate) fn run_job(&self, job: api::job::Job, pool: &Handle) {
         let inputs = self.inputs.clone();
         // An error means that the process is exiting.
         pool.spawn_blocking(move || drop(inputs.blocking_send(ShardInput::Node(node::Input::JobDone(job.run())))));
@@ -107,6 +141,10 @@ impl NodeHandle {
     /// Waits for channel capacity, which applies backpressure to the sender.
     pub(crate) async fn send(&self, input: ShardInput) -> Result<(), NodeGone> {
         self.inputs.send(input).await.map_err(|_| NodeGone)
+    }
+
+    pub(crate) fn call(&self, call: ShardCall) -> impl Future<Output = Result<(), NodeGone>> {
+        self.send(ShardInput::of_call(call, None))
     }
 
     /// For senders that are very many. A full channel serves its senders in order, so each heartbeat and each response of a

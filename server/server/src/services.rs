@@ -3,38 +3,32 @@
 //! | module | job |
 //! |---|---|
 //! | `channel`, `websocket` | a client's byte stream, over TCP, TLS or WebSocket |
-//! | `session` | a client's session on this node, and its path to the host |
-//! | `admission`, `login` | the handshake, authentication and the search for the host |
-//! | `connection` | moves an attached client's bytes |
-//! | `hosts`, `host_task`, `host_clients` | the running hosts, and the execution of their effects |
+//! | `admission`, `connection` | a client before and after it is attached to its host |
+//! | `hosts`, `host_task` | the running hosts |
 //!
-//! **Out of scope**  Who may connect, and where a host runs (`broker::session::services`).
+//! **Out of scope**  The state machines of these tasks (`node::tasks::service`).
 
 mod admission;
 mod channel;
 mod connection;
-mod host_clients;
 mod host_task;
 mod hosts;
-mod login;
-mod session;
 mod websocket;
 
 pub(crate) use hosts::Hosts;
-pub(crate) use login::WebCredentials;
 
 use crate::acceptor::AcceptedConn;
 use crate::handshake_limiter::{HandshakeLimiter, HandshakeLimits, UnauthenticatedConn};
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::log_limiter::LogLimiter;
 use crate::task;
-use admission::Admission;
 use api::client::ConnInfo;
 use api::io::ConnId;
 use channel::{Channel, Io};
+use connection::{Closed, ConnectionIo};
+use node::tasks::service::{Admission, Session, WebCredentials};
 use rustix::net::sockopt;
 use service::Kind;
-use session::Session;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -82,7 +76,7 @@ impl ServiceHandler {
         web: WebCredentials,
     ) {
         let pending = self.websocket_limiter.admit(from.ip());
-        self.admit(Channel::websocket(io), from, (info, web), pending).await;
+        self.admit(Channel::websocket(io), from, info, web, pending).await;
     }
 
     async fn serve_tcp(self: Arc<Self>, Incoming { stream, from, acceptor, pending, .. }: Incoming) {
@@ -98,46 +92,48 @@ impl ServiceHandler {
         };
         let Some(AcceptedConn { reader, tls, tls_common_name }) = accepted else { return };
         let info = ConnInfo { peer: from.to_string(), tls_common_name, tls };
-        self.admit(Channel::tcp(reader), from, (info, WebCredentials::default()), pending).await;
+        self.admit(Channel::tcp(reader), from, info, WebCredentials::default(), pending).await;
     }
 
     /// An attached client continues in a new task, which is much smaller than this one.
     async fn admit(
         self: Arc<Self>,
-        mut channel: Channel,
+        channel: Channel,
         from: SocketAddr,
-        client: (ConnInfo, WebCredentials),
+        info: ConnInfo,
+        web: WebCredentials,
         pending: UnauthenticatedConn,
     ) {
         let conn = ConnId(self.last_conn_id.fetch_add(1, Ordering::Relaxed) + 1);
-        let mut session = Session::new(conn, self.hosts.shards.pick());
+        let (hosts, clock) = (&self.hosts, self.hosts.context.clock);
+        let session = Session::new(conn, hosts.shards.pick().0);
+        let mut admission = Admission::new(clock.now().mono, self.kind, session, hosts.shard_ids(), info, web);
+        let mut io = ConnectionIo { conn, channel, shards: hosts.shards.clone(), local_host: None };
         let (evicted, mut pending) = (pending.evicted(), Some(pending));
-        let admission = Admission::new(self.kind, &mut channel, &mut session, client, &mut pending);
         let outcome = tokio::select! {
-            outcome = admission.run(&self.hosts, &self.large_handshakes) => outcome,
-            () = evicted.notified() => return session.close().await,
+            outcome = admission::run(&mut admission, &mut io, hosts, &self.large_handshakes, &mut pending) => outcome,
+            () = evicted.notified() => return io.close_session(&admission.into_session()).await,
         };
+        let mut session = admission.into_session();
         match outcome {
-            Ok(input) => task::spawn_unnamed(&self.hosts.pool.clone(), async move {
-                let mut is_stopping = session.local_host.is_none().then(|| self.hosts.is_stopping.subscribe());
-                let clock = self.hosts.context.clock;
-                let error = connection::run(&mut channel, &mut session, input, is_stopping.as_mut(), clock).await;
-                self.log_error(from, error);
-                Box::pin(session.close()).await;
-                Box::pin(channel.close()).await;
+            Ok(()) => task::spawn_unnamed(&hosts.pool.clone(), async move {
+                let mut is_stopping = session.is_forwarded().then(|| self.hosts.is_stopping.subscribe());
+                self.log_error(from, io.run(&mut session, is_stopping.as_mut(), clock).await);
+                Box::pin(io.close_session(&session)).await;
+                Box::pin(io.channel.close()).await;
             }),
-            Err(error) => {
-                self.log_error(from, error);
-                session.close().await;
+            Err(closed) => {
+                self.log_error(from, closed);
+                io.close_session(&session).await;
                 tokio::select! {
-                    () = channel.close() => (),
+                    () = io.channel.close() => (),
                     () = evicted.notified() => (),
                 }
             }
         }
     }
 
-    fn log_error(&self, from: SocketAddr, error: Option<String>) {
+    fn log_error(&self, from: SocketAddr, Closed(error): Closed) {
         if let Some(reason) = error.as_deref()
             && let Some(suppressed) =
                 self.log_limiter.should_log(self.hosts.context.clock.now().mono, from.ip(), reason)

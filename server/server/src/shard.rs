@@ -5,7 +5,6 @@
 //! thread also reads low-traffic connections between batches (`conn`, `net::peer::bulk`). Tenants are scheduled fairly (`fair_queue`),
 //! and every step is timed (`steps`).
 
-mod api_clients;
 mod fair_queue;
 mod siblings;
 mod steps;
@@ -17,7 +16,6 @@ use crate::clock::{Clock, DeadlineTimer};
 use crate::cluster::events::ActivePeers;
 use crate::disks::Disks;
 use crate::geo::GeoHandle;
-use crate::inbox::InboxItem;
 use crate::issuers::Issuers;
 use crate::load::{Load, LoadMeter};
 use crate::metrics::ShardMetrics;
@@ -28,15 +26,14 @@ use crate::tiered::StoreHandle;
 use crate::write_buffer::WriteBuffer;
 use admin::{HttpId, HttpResponse};
 use api::io::{ClientEffect, ClientInput, ConnId, Outgoing};
-use api_clients::ApiClients;
 use base::{FixedMap, NodeId, Now, RequestId};
 use bookie::DiskOutput;
 use bytes::Bytes;
 use fair_queue::FairQueue;
-use http_protocol::LOCAL_NODE;
 use meta::MetaHandle;
 use meta_api::MetaResponse;
 use net::peer::{FrameKind, PeerEndpoint, SendOutcome};
+use node::tasks::Inboxes;
 use node::{ADMIN_OWNER, Input, Node, Output, RelayOutput};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -81,7 +78,7 @@ pub(crate) struct Shard {
     siblings: Siblings,
     metrics: Arc<ShardMetrics>,
     write_buffers: FixedMap<ConnId, Arc<WriteBuffer>>,
-    api_clients: ApiClients,
+    inboxes: Inboxes,
     replies: FixedMap<HttpId, oneshot::Sender<HttpResponse>>,
     http_ids: u64,
     outputs: Vec<Output>,
@@ -121,7 +118,7 @@ impl Shard {
             siblings,
             metrics: Arc::clone(&metrics),
             write_buffers: FixedMap::default(),
-            api_clients: ApiClients::default(),
+            inboxes: Inboxes::default(),
             replies: FixedMap::default(),
             http_ids: 0,
             outputs: first,
@@ -174,7 +171,7 @@ impl Shard {
             let worked = threads.worker_total_busy_duration(0);
             self.meter.record(Duration::from_nanos(now.mono.0), worked);
             self.metrics.busy_seconds.set(worked.as_secs_f64());
-            self.metrics.connections.set((self.write_buffers.len() + self.api_clients.len()) as f64);
+            self.metrics.connections.set((self.write_buffers.len() + self.inboxes.count()) as f64);
             self.metrics.queued_inputs.set((inputs.len() + self.fair_queue.len()) as f64);
             if self.node.next_deadline().is_some_and(|at| at <= now.mono) {
                 self.node.on_deadline(now, &mut self.outputs);
@@ -186,7 +183,7 @@ impl Shard {
             }
             self.execute();
             if self.stopping && self.siblings.may_exit(self.node.is_idle()) {
-                self.api_clients.close_all("the server is stopping: connect again");
+                self.inboxes.close_all("the server is stopping: connect again");
                 return self.device;
             }
         }
@@ -259,11 +256,8 @@ impl Shard {
                 Input::Client(ClientInput::Opened { conn, info })
             }
             ShardInput::Frames { conn, frames, permit: _permit } => Input::Client(ClientInput::Frames { conn, frames }),
-            ShardInput::ApiClientOpened { conn, info, inbox } => {
-                self.api_clients.insert(conn, inbox);
-                Input::Client(ClientInput::ApiClientOpened { conn, info })
-            }
-            ShardInput::RemoteOpened { id, owner, guard } => self.api_clients.open_remote(id, owner, guard),
+            ShardInput::ApiClientOpened { conn, info, inbox } => self.inboxes.open(conn, info, inbox),
+            ShardInput::RemoteOpened { id, owner } => self.inboxes.open_remote(id, owner),
             ShardInput::Requests { conn, requests } => {
                 for request in requests {
                     self.node.handle(now, Input::Client(ClientInput::Request { conn, request }), &mut self.outputs);
@@ -272,8 +266,7 @@ impl Shard {
             }
             ShardInput::ConnClosed { conn } => {
                 self.write_buffers.remove(&conn);
-                self.api_clients.remove(conn);
-                Input::Client(ClientInput::Closed { conn })
+                self.inboxes.close(conn)
             }
             ShardInput::Http { request, reply } => {
                 self.http_ids += 1;
@@ -331,7 +324,7 @@ impl Shard {
             Output::Client(effect) => self.execute_client_effect(effect),
             // The receiver detects a frame that is not sent.
             Output::Relay(RelayOutput::Frame { to, chunks }) => _ = self.send_to_node(to, FrameKind::Relay, chunks),
-            Output::Relay(RelayOutput::Client { id, event }) => self.api_clients.push_remote(id, event),
+            Output::Relay(RelayOutput::Client { id, event }) => self.inboxes.route_remote(id, event),
             Output::Relay(RelayOutput::Ready { conn }) => {
                 self.fair_queue.push_relayed(conn, self.node.broker().share_of_connection(conn));
             }
@@ -396,6 +389,10 @@ impl Shard {
     }
 
     fn execute_client_effect(&mut self, effect: ClientEffect) {
+        if let ClientEffect::Close { conn, reason } = &effect {
+            tracing::debug!(conn = conn.0, "closing connection: {reason}");
+        }
+        let Some(effect) = self.inboxes.route(effect) else { return };
         match effect {
             ClientEffect::Send { conn, bytes } => {
                 let items = self.sends.entry(conn).or_default();
@@ -404,25 +401,17 @@ impl Shard {
                 }
                 items.push(bytes);
             }
-            ClientEffect::Emit { conn, event } => self.api_clients.push(conn, InboxItem::Event(LOCAL_NODE, event)),
+            ClientEffect::Emit { .. } => unreachable!("events are routed to inboxes"),
             ClientEffect::Authenticated { conn } => self.with_write_buffer(conn, WriteBuffer::set_authenticated),
-            ClientEffect::Close { conn, reason } => {
-                tracing::debug!(conn = conn.0, "closing connection: {reason}");
+            ClientEffect::Close { conn, .. } => {
                 self.flush(conn);
                 self.with_write_buffer(conn, WriteBuffer::close);
-                self.api_clients.push(conn, InboxItem::Closed(reason));
             }
             ClientEffect::StartHost { conn, spec } => {
-                self.api_clients.insert(conn, self.executors.hosts.start(self.id.shard_index(), conn, *spec));
+                self.executors.hosts.start(self.id.shard_index(), conn, *spec, self.inboxes.add_host(conn));
             }
-            ClientEffect::PauseReads { conn } => {
-                self.with_write_buffer(conn, WriteBuffer::pause);
-                self.api_clients.push(conn, InboxItem::Paused(LOCAL_NODE));
-            }
-            ClientEffect::ResumeReads { conn } => {
-                self.with_write_buffer(conn, WriteBuffer::resume);
-                self.api_clients.push(conn, InboxItem::Resumed(LOCAL_NODE));
-            }
+            ClientEffect::PauseReads { conn } => self.with_write_buffer(conn, WriteBuffer::pause),
+            ClientEffect::ResumeReads { conn } => self.with_write_buffer(conn, WriteBuffer::resume),
         }
     }
 

@@ -14,13 +14,11 @@ use crate::handshake_limiter::UnauthenticatedConn;
 use api::io::Outgoing;
 use bytes::{Buf, Bytes, BytesMut};
 use net::transport::{DIRECT_BYTES_MAX, InlineWrite, Socket};
+use node::tasks::QUEUED_BYTES_MAX;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
-
-/// Four times the dispatch window, to leave room for responses on top of messages.
-pub(crate) const QUEUED_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
 #[derive(Debug, Default)]
 struct BufferState {

@@ -70,6 +70,8 @@ pub struct HttpTask {
     has_input_ended: bool,
     drain_until: Option<Mono>,
     is_closed: bool,
+    /// The time of the last input.
+    now: Now,
 }
 
 impl HttpTask {
@@ -89,6 +91,7 @@ impl HttpTask {
             has_input_ended: false,
             drain_until: None,
             is_closed: false,
+            now,
         }
     }
 
@@ -97,6 +100,7 @@ impl HttpTask {
     }
 
     pub fn handle_item(&mut self, now: Now, item: InboxItem) {
+        self.now = now;
         if let InboxItem::SessionEnded(index, _) = &item {
             self.paused_by.remove(index);
             self.remotes.remove(index);
@@ -122,6 +126,7 @@ impl HttpTask {
     }
 
     pub fn handle_message(&mut self, now: Now, message: &[u8]) {
+        self.now = now;
         self.session.handle_message(now, message, &mut self.fx);
     }
 
@@ -131,6 +136,7 @@ impl HttpTask {
 
     /// The client reads no more. What it has sent is still processed, above all acknowledgements.
     pub fn handle_disconnect(&mut self, now: Now) {
+        self.now = now;
         if self.is_connected() {
             self.drain_until = Some(now.mono + DRAIN_TIMEOUT);
             self.session.handle_disconnect();
@@ -159,15 +165,16 @@ impl HttpTask {
     }
 
     pub fn on_deadline(&mut self, now: Now) {
+        self.now = now;
         if self.session.next_deadline().is_some_and(|at| at <= now.mono) {
             self.session.on_deadline(now, &mut self.fx);
         }
     }
 
     /// Routes the effects of the last input. Follow it with [`Self::take_event`] and [`Self::is_drained`].
-    pub fn take_calls(&mut self, now: Now) -> impl Iterator<Item = HttpCall> {
+    pub fn take_calls(&mut self) -> impl Iterator<Item = HttpCall> {
         // Discarding the responses of a disconnected client makes room for more of its input.
-        while !self.is_connected() && self.session.has_text() && self.next_text(now).is_some() {}
+        while !self.is_connected() && self.session.has_text() && self.next_text(self.now).is_some() {}
         let (conn, mut consumed_bytes) = (self.conn, 0);
         for effect in self.fx.take() {
             match effect {
@@ -202,9 +209,9 @@ impl HttpTask {
     }
 
     /// Whether the task of a disconnected client has nothing more to do.
-    pub fn is_drained(&self, now: Now) -> bool {
+    pub fn is_drained(&self) -> bool {
         let is_done = || self.has_input_ended && self.paused_by.is_empty() && self.session.is_drained();
-        self.drain_until.is_some_and(|until| until <= now.mono || is_done())
+        self.drain_until.is_some_and(|until| until <= self.now.mono || is_done())
     }
 
     /// Returns the last call, which releases the client's unacknowledged messages, name and slot. A connected client gets its last

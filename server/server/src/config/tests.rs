@@ -343,7 +343,7 @@ fn the_largest_message_fits_every_component_limit() {
         ("the log of a bookie", u64::from(bookie::BookieOptions::standard().entry_bytes_max)),
         ("frames between nodes", u64::from(net::peer::PeerLimits::standard().frame_bytes_max)),
         ("frames between regions", u64::from(quic::QuicLimits::standard().frame_bytes_max)),
-        ("the connection of a consumer", crate::write_buffer::QUEUED_BYTES_MAX - context::outbox::WINDOW_BYTES),
+        ("the connection of a consumer", node::tasks::QUEUED_BYTES_MAX - context::outbox::WINDOW_BYTES),
     ];
     for (what, most) in limits {
         assert!(entry <= most, "{what}: {entry} bytes, {most} fit");

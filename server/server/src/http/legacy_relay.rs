@@ -9,11 +9,11 @@
 //! **Out of scope**  Protocol translation (`http_protocol::Relay`).
 
 use super::sessions::enable_keepalive;
-use crate::inbox::{Inbox, InboxItem};
 use crate::task;
-use api::request::ClientRequest;
 use bytes::{Bytes, BytesMut};
 use http_protocol::Relay;
+use node::tasks::http::RelayCommand;
+use node::tasks::{Inbox, InboxItem};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
@@ -38,14 +38,6 @@ const PING_INTERVAL: Duration = Duration::from_secs(15);
 /// The node is lost after this many ping intervals without data while reading was enabled.
 const MISSED_PINGS_MAX: u32 = 4;
 
-/// A command for a relay task.
-#[derive(Debug)]
-pub(super) enum RelayCommand {
-    Request(ClientRequest),
-    /// The client has consumed this many bytes of the node's events.
-    Consumed(u64),
-}
-
 /// One client's connections to older nodes; dropping it aborts them.
 #[derive(Debug)]
 pub(super) struct LegacyRelays {
@@ -67,7 +59,7 @@ impl LegacyRelays {
         let (inbox, splitter) = (Arc::clone(&self.inbox), FrameSplitter::new(self.limits));
         task::spawn_in_set(&mut self.tasks, &Handle::current(), "http-relay", async move {
             if let Err(error) = run_relay((node, &url), splitter, &inbox, commands).await {
-                inbox.push(InboxItem::NodeLost(
+                inbox.push(InboxItem::SessionEnded(
                     node,
                     format!("the node at {url}, which serves a part of the topic, is lost: {error}"),
                 ));

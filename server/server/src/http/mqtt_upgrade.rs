@@ -2,7 +2,6 @@
 
 use super::sessions::read_head;
 use super::{ConnState, error_response, text_of};
-use crate::services::WebCredentials;
 use crate::task;
 use api::client::ConnInfo;
 use api::io::ConnId;
@@ -12,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyper_util::rt::TokioIo;
+use node::tasks::service::WebCredentials;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use tokio::runtime::Handle;
 

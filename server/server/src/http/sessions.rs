@@ -6,7 +6,7 @@
 //!
 //! **Out of scope**  The HTTP and WebSocket protocols themselves (`web`).
 
-use super::client::{Client, SessionEvent};
+use super::client::Client;
 use super::dead_peers::{AddressPair, DeadPeerDetector};
 use super::shares::{Permit, Shares};
 use super::{BODY_TIME_MAX, ConnState, ORIGINAL_PRINCIPAL, error_response, ndjson, text_of, websocket};
@@ -26,6 +26,7 @@ use axum::response::{IntoResponse, Response};
 use base::TenantName;
 use bytes::Bytes;
 use http_protocol::{JsonResponse, RequestParams, SessionEnd, Verb};
+use node::tasks::http::{HttpTask, SessionEvent};
 use rustix::net::sockopt;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -168,8 +169,8 @@ impl SessionRegistry {
     async fn serve(&self, session_request: SessionRequest, on_ready: impl FnOnce()) -> Result<(), NodeGone> {
         let SessionRequest { conn, info, ends, request, params, body, upgrade, mut reply } = session_request;
         let (has_body, tenant) = (params.has_body(), params.tenant().clone());
-        let mut client =
-            Client::open((conn, info), self.shards.pick().1, self.clock, self.limits(), &request, params).await?;
+        let task = HttpTask::open(self.clock.now(), conn, info, &request, params);
+        let mut client = Client::open(task, self.shards.pick().1, self.clock, self.limits()).await?;
         let event = tokio::select! {
             event = client.next_event() => event?,
             () = reply.closed(), if !has_body => {
@@ -189,7 +190,7 @@ impl SessionRegistry {
                     format!("tenant {tenant} has used up its share of this node's HTTP clients: try again later");
                 let _ = reply.send(error_response(StatusCode::SERVICE_UNAVAILABLE, &reason)); // I1
             }
-            (SessionEvent::Fetch, Some(_permit)) => self.serve_post(&mut client, &tenant, body, reply).await?,
+            (SessionEvent::ReadBody, Some(_permit)) => self.serve_post(&mut client, &tenant, body, reply).await?,
             (SessionEvent::Begin, Some(_permit)) => {
                 let served = async {
                     match upgrade {

@@ -3,6 +3,7 @@
 use super::websocket::WebSocket;
 use bytes::{Buf, Bytes, BytesMut};
 use net::transport::{Socket, SocketReader, Stream};
+use node::tasks::service::CHUNK_BYTES;
 use std::cell::RefCell;
 use std::future::poll_fn;
 use std::io;
@@ -12,8 +13,6 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
 
-/// The most that one read returns, and one write takes.
-pub(super) const CHUNK_BYTES: usize = 64 << 10;
 /// How long a client may take to read the last bytes and close its end.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 

@@ -1,20 +1,20 @@
 //! The host tasks of this node, and the threads that they share with their clients.
 
-use super::host_clients::FromClient;
-use super::host_task::{HostContext, HostTask};
+use super::host_task::{ClientMessage, HostContext, HostDriver};
 use crate::audit::AuditLog;
 use crate::clock::Clock;
 use crate::config::ServerConfig;
-use crate::inbox::Inbox;
 use crate::metrics::ServerMetrics;
-use crate::node_handle::NodeHandle;
 use crate::shard_set::ShardSet;
 use crate::task;
 use api::hosted::HostSpec;
 use api::io::ConnId;
 use auth::InternalKey;
 use base::NodeId;
+use node::tasks::Inbox;
+use node::tasks::service::{HostOptions, HostTask};
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::runtime::{Builder, Handle, Runtime};
@@ -33,7 +33,7 @@ pub(crate) struct Hosts {
     pub(crate) pool: Handle,
     threads: Mutex<Option<Runtime>>,
     /// By the shard and the id of the host's session.
-    running: Mutex<BTreeMap<(usize, ConnId), mpsc::Sender<FromClient>>>,
+    running: Mutex<BTreeMap<(usize, ConnId), mpsc::Sender<ClientMessage>>>,
     /// The task of each host and of each forwarded client holds a receiver.
     pub(super) is_stopping: watch::Sender<bool>,
 }
@@ -54,7 +54,8 @@ impl Hosts {
         let (pool, threads) = (threads.as_ref().unwrap_or(io_pool).handle().clone(), Mutex::new(threads));
         let (shards, metrics, audit) = (shards.clone(), metrics.clone(), audit.clone());
         let (region, message_bytes_max) = (config.region.to_string(), config.message_bytes_max);
-        let context = HostContext { clock, metrics, audit, key, region, message_bytes_max };
+        let context =
+            HostContext { clock, metrics, audit, options: Arc::new(HostOptions { key, region, message_bytes_max }) };
         let is_stopping = watch::Sender::new(false);
         Ok(Arc::new(Self {
             node,
@@ -67,30 +68,29 @@ impl Hosts {
         }))
     }
 
-    /// Starts the host whose session the broker has opened, and returns the inbox of that session.
-    pub(crate) fn start(self: &Arc<Self>, shard: usize, conn: ConnId, spec: HostSpec) -> Arc<Inbox> {
-        let (inbox, is_stopping) = (Inbox::new(), self.is_stopping.subscribe());
+    /// Starts the host whose session the broker has opened.
+    pub(crate) fn start(self: &Arc<Self>, shard: usize, conn: ConnId, spec: HostSpec, inbox: Arc<Inbox>) {
+        let is_stopping = self.is_stopping.subscribe();
         if *is_stopping.borrow() {
-            return inbox;
+            return;
         }
         let (hosts, (sender, clients)) = (Arc::clone(self), mpsc::channel(MESSAGES_MAX));
         self.running().insert((shard, conn), sender);
-        let host =
-            HostTask::new(self.shards.all()[shard].clone(), conn, spec, Arc::clone(&inbox), Arc::clone(&self.context));
+        // The standard library seeds its hashers with system entropy.
+        let (context, seed) = (Arc::clone(&self.context), RandomState::new().hash_one(conn));
+        let task = HostTask::new(context.clock.now(), conn, spec, inbox, Arc::clone(&context.options), seed);
+        let host = HostDriver { task, node: self.shards.all()[shard].clone(), context, clients, is_stopping };
         task::spawn(&self.pool, "service", async move {
-            Box::pin(host.run(clients, is_stopping)).await;
+            Box::pin(host.run()).await;
             hosts.running().remove(&(shard, conn));
         });
-        inbox
     }
 
-    /// The index and the handle of `owner`, if it is a shard of this node.
-    pub(super) fn local_shard(&self, owner: NodeId) -> Option<(usize, NodeHandle)> {
-        let handle = self.shards.all().get(owner.shard_index()).filter(|_| owner.node() == self.node)?;
-        Some((owner.shard_index(), handle.clone()))
+    pub(super) fn shard_ids(&self) -> Vec<NodeId> {
+        (0..self.shards.all().len()).map(|index| self.node.shard(index)).collect()
     }
 
-    pub(super) fn get(&self, shard: usize, host: ConnId) -> Option<mpsc::Sender<FromClient>> {
+    pub(super) fn get(&self, shard: usize, host: ConnId) -> Option<mpsc::Sender<ClientMessage>> {
         self.running().get(&(shard, host)).cloned()
     }
 
@@ -107,7 +107,7 @@ impl Hosts {
         }
     }
 
-    fn running(&self) -> MutexGuard<'_, BTreeMap<(usize, ConnId), mpsc::Sender<FromClient>>> {
+    fn running(&self) -> MutexGuard<'_, BTreeMap<(usize, ConnId), mpsc::Sender<ClientMessage>>> {
         self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -127,9 +127,13 @@ impl Admission {
         matches!(self.state, State::Authenticating(_) | State::Attaching).then(|| &**self.session.inbox())
     }
 
+    pub fn is_in_handshake(&self) -> bool {
+        self.target.is_none()
+    }
+
     /// Whether the handshake needs one of the node's permits for large buffers before it reads more.
     pub fn is_large(&self) -> bool {
-        self.target.is_none() && self.input.len() >= SMALL_HANDSHAKE_BYTES
+        self.is_in_handshake() && self.input.len() >= SMALL_HANDSHAKE_BYTES
     }
 
     /// How many bytes may be read from the socket now.

@@ -162,9 +162,9 @@ impl<S> HostTask<S> {
         self.host.advance(now).into_iter().filter_map(|effect| self.route(now, effect)).collect()
     }
 
-    pub fn take_calls(&mut self) -> Vec<ShardCall> {
+    pub fn take_calls(&mut self) -> impl Iterator<Item = ShardCall> {
         self.flush_requests();
-        std::mem::take(&mut self.calls)
+        self.calls.drain(..)
     }
 
     /// Passes one output of this turn to its client. Returns false if there was none left.

@@ -52,7 +52,7 @@ impl Session {
         Self { conn, inbox, shard, is_open: false, index: LOCAL, last_index: LOCAL, unconsumed: 0, unreported: 0 }
     }
 
-    pub fn conn(&self) -> ConnId {
+    pub(super) fn conn(&self) -> ConnId {
         self.conn
     }
 

@@ -1,8 +1,14 @@
 //! HTTP clients that disconnect.
 
 use super::*;
+use crate::node_handle::ShardInput;
+use api::client::ConnInfo;
 use api::event::{ClientEvent, LookupResult};
+use api::io::ConnId;
+use api::request::ClientRequest;
 use bytes::BytesMut;
+use http_protocol::Request;
+use node::tasks::InboxItem;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
@@ -47,18 +53,19 @@ async fn consumer(owner: LookupResult) -> (Client, mpsc::Receiver<ShardInput>) {
     let (node, inputs) = NodeHandle::channel();
     let info = ConnInfo { peer: "test".to_owned(), tls_common_name: None, tls: false };
     let params = http_protocol::route(&request()).unwrap().unwrap();
-    let who = (ConnId(1), info);
+    let clock = Clock::start();
+    let task = HttpTask::open(clock.now(), ConnId(1), info, &request(), params);
     let limits = FrameLimits::connected(1 << 20);
-    let mut client = Client::open(who, node, Clock::start(), limits, &request(), params).await.unwrap();
+    let mut client = Client::open(task, node, clock, limits).await.unwrap();
     for event in [
         ClientEvent::Connected,
         ClientEvent::Partitions { is_kafka: false, request_id: 0, outcome: Ok(0) },
         ClientEvent::Lookup { request_id: 0, outcome: Ok(owner.clone()) },
     ] {
-        client.inbox.push(InboxItem::Event(http_protocol::LOCAL_NODE, event));
+        client.task.inbox().push(InboxItem::Event(http_protocol::LOCAL_NODE, event));
     }
     if owner.is_local {
-        client.inbox.push(InboxItem::Event(http_protocol::LOCAL_NODE, ClientEvent::Success { request_id: 0 }));
+        client.task.inbox().push(InboxItem::Event(http_protocol::LOCAL_NODE, ClientEvent::Success { request_id: 0 }));
     }
     assert!(matches!(client.next_event().await, Ok(SessionEvent::Begin)));
     (client, inputs)
