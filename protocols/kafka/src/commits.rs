@@ -107,7 +107,8 @@ fn fetch_as(
         named.map(|(topic, index)| partition(&topic.name, index)).collect()
     });
     let op = GroupOp::FetchOffsets { partitions: wanted.clone().map(Vec::from_iter), member };
-    let isolation = if request.require_stable { Isolation::Stable } else { Isolation::None };
+    let requires_stable = request.require_stable && !base::seeded::is_active("KafkaUnstableOffsetsFetched");
+    let isolation = if requires_stable { Isolation::Stable } else { Isolation::None };
     epochs::translated(scope, scope.group_with(isolation, &request.group_id, op)).map(move |outcome| {
         // Clients expect this error for partitions. If they name none, they get another one that they retry.
         let is_unstable = outcome == Err(GroupError::UnstableOffsets);

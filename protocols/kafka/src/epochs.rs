@@ -69,6 +69,7 @@ fn translate(scope: &Scope, partition: &Partition, committed: CommittedOffset) -
     scope.topic(&partition.topic).map_or_else(|error| Task::Done(Err(error)), call).map(move |reply| {
         let reply = reply?;
         let offset = reply["offset"].as_i64().ok_or_else(|| scope::rejection(None))?;
+        let offset = if base::seeded::is_active("KafkaOffsetNotTranslated") { committed.offset } else { offset };
         let leader_epoch = reply["leaderEpoch"].as_i64().and_then(|epoch| epoch.try_into().ok());
         Ok(CommittedOffset { offset, leader_epoch, region: None, ..committed })
     })

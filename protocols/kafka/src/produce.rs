@@ -203,7 +203,7 @@ impl Producers {
     }
 
     fn would_overtake(&mut self, topic: &str, index: i32, batch: &[u8]) -> bool {
-        if self.blocked.is_empty() {
+        if self.blocked.is_empty() || base::seeded::is_active("KafkaFirstBatchOvertaken") {
             return false;
         }
         let key = (topic.to_owned(), index);

@@ -235,7 +235,7 @@ fn throttled(
         };
         // The code is also that of a topic on another node, which the client must hear of at once.
         let is_throttled = matches!(error, Some((ErrorCode::NotReady, text)) if text.contains("limit lookupRate"));
-        if retries == 0 || !is_throttled {
+        if retries == 0 || !is_throttled || base::seeded::is_active("KafkaLookupQuotaNotAwaited") {
             return Task::Done(event);
         }
         Task::call(Call::Sleep(RETRY_DELAY), drop).then(move |()| throttled(request, retries - 1))

@@ -221,7 +221,9 @@ pub(crate) fn commit_offsets(
             // Producers know only the errors of the classic group protocol.
             Some(Code::StaleMemberEpoch) => Code::IllegalGeneration.code(),
             // As after a switchover. Kafka Streams replaces a fenced producer, but shuts down on an error that it does not expect here.
-            Some(Code::InvalidProducerIdMapping) => Code::InvalidProducerEpoch.code(),
+            Some(Code::InvalidProducerIdMapping) if !base::seeded::is_active("KafkaFatalTxnOffsetError") => {
+                Code::InvalidProducerEpoch.code()
+            }
             _ => code,
         };
         let mut codes = codes.into_iter().map(known);

@@ -187,7 +187,8 @@ impl Coordinator {
                 let reply = slot.group.leave(&members, &mut step);
                 // The last member waits until the group is stored empty. Otherwise a crash would restore it, and delay the next
                 // member by a whole session time-out.
-                if step.must_store { &mut step.responses } else { &mut self.responses }.push((to, Ok(reply)));
+                let waits = step.must_store && !base::seeded::is_active("KafkaLeaveNotDurable");
+                if waits { &mut step.responses } else { &mut self.responses }.push((to, Ok(reply)));
             }
             GroupOp::Inspect(selection) => {
                 let page = inspect::page(self, &selection, catalog);
@@ -215,6 +216,7 @@ impl Coordinator {
                 let mut traffic = op.items() * ITEM_BYTES;
                 let outcome = self.handle_offsets((&name, &mut slot), op, catalog, &step, &mut traffic);
                 let version = self.table.write(&[]); // I2, I3
+                let version = if base::seeded::is_active("KafkaCommitNotDurable") { self.opened } else { version };
                 self.defer(version, vec![(to, outcome)], traffic);
             }
         }

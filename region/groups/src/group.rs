@@ -427,7 +427,7 @@ impl Group {
 
     /// Members commit while a rebalance is prepared, before they give up their partitions.
     pub(crate) fn check_commit(&mut self, member: &Member, generation: i32, now: Mono) -> Result<(), GroupError> {
-        if generation < 0 && self.state == GroupState::Empty {
+        if (generation < 0 && self.state == GroupState::Empty) || base::seeded::is_active("KafkaFormerMemberCommits") {
             return Ok(());
         }
         if let Some(own) = &self.consumer {

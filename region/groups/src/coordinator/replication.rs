@@ -270,7 +270,11 @@ impl Export<'_> {
                 let before = items.len();
                 match rows::partition_of(&key) {
                     Some(partition) => items.extend(self.offset(&key, &partition, changed_ms)),
-                    None if self.catalog.has_failed_over() => (), // I4
+                    None if self.catalog.has_failed_over()
+                        && !base::seeded::is_active("KafkaMembersKeptAtFailback") =>
+                    {
+                        ()
+                    } // I4
                     None => items.extend(self.members(&key).into_iter().flatten()),
                 }
                 bytes += key.len() + size(&items[before..]);

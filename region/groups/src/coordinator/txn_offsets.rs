@@ -146,6 +146,7 @@ impl TxnOffsets {
             return;
         }
         self.newest_conn.remove(&txn);
+        let commits = decision == Decision::Commit || base::seeded::is_active("KafkaAbortedOffsetsStored");
         let (prefix, mut by_group) = (prefix(txn), BTreeMap::<String, Rows>::new());
         for (key, value) in coordinator.table.rows(&prefix) {
             self.bytes -= row_bytes(key, value);
@@ -156,7 +157,7 @@ impl TxnOffsets {
             }
             let stored_ms = coordinator.table.get(key).and_then(OffsetRow::committed_ms);
             let is_latest = stored_ms < OffsetRow::committed_ms(value); // I5
-            if let Some(group) = rows::group_of(key).filter(|_| decision == Decision::Commit && is_latest) {
+            if let Some(group) = rows::group_of(key).filter(|_| commits && is_latest) {
                 by_group.entry(group.to_owned()).or_default().insert(key.to_vec(), value.to_vec());
             }
         }

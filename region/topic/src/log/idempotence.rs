@@ -79,6 +79,7 @@ impl Idempotence {
     pub(crate) fn check(&self, batch: ProducerSequence) -> Result<DedupResult, BrokerError> {
         let ProducerSequence { producer_id, epoch, first, records } = batch;
         let expected = match self.latest(producer_id) {
+            _ if base::seeded::is_active("KafkaSequenceNotChecked") => first,
             Some(known) if epoch < known.epoch => {
                 let text =
                     format!("producer {producer_id} has epoch {epoch}, and was replaced by epoch {}", known.epoch);
