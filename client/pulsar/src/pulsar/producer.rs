@@ -1,260 +1,326 @@
-//! A Pulsar producer for a topic or all its partitions: sends batches and tracks receipts.
-//!
-//! **Invariants**
-//! - I1  unconfirmed batches stay in `pending`, in order, until their receipt; [`Producer::reconnect`] resends them with
-//!   the same sequence ids and producer name, so that a topic with deduplication stores them once.
+//! A producer for a topic or all its partitions.
 
-use super::connection::unexpected;
-use super::pool::Pool;
-use super::{Batch, Batcher, Incoming, MessageId, producer_command, server_error};
-use crate::access::{Caller, ServiceUrl};
-use crate::clock;
-use crate::error::ClientError;
-use base::{Rng, TopicName};
-use bytes::{Bytes, BytesMut};
-use std::collections::VecDeque;
-use wire::frame::encode_send_start;
+use crate::connection::Handle;
+use crate::error::Error;
+use crate::lookup::Client;
+use crate::transaction::Transaction;
+use crate::{Position, encode, schema};
+use base::TopicName;
+use bytes::Bytes;
+use functions::message::{Output, Schema};
+use functions::spec::Batching;
+use futures_util::future::try_join_all;
+use std::collections::BTreeMap;
+use tokio::sync::oneshot;
+use wire::payload::Partitioner;
 use wire::pulsar::base_command::Command;
-use wire::pulsar::{CommandSend, ServerError};
+use wire::pulsar::{CommandCloseProducer, CommandProducer, CommandSend, CompressionType, MessageMetadata};
 
-/// Limits on what waits for a receipt; see [`Producer::is_full`].
-const UNCONFIRMED_MAX: u64 = 5_000;
-const UNCONFIRMED_BYTES_MAX: usize = 32 << 20;
+const OPENED_AT_ONCE: usize = 32;
+const CHUNKS_MAX: usize = 1000;
+/// What a frame may have beyond the largest message, less the producer's own metadata.
+const PADDING_BYTES: usize = 8 << 10;
+/// The server's limits, less the properties that name the input.
+const PROPERTIES_MAX: usize = 1022;
+const PROPERTY_BYTES_MAX: usize = 62 << 10;
 
-#[derive(Debug)]
-struct Pending {
-    sequence_id: u64,
-    numbers: Vec<u64>,
-    frame: Bytes,
-}
-
-/// The producer of one partition. Its index is its producer id.
-#[derive(Debug)]
-struct Partition {
-    topic: TopicName,
-    /// The producer has been requested, so a reconnect creates it again.
-    is_used: bool,
-    /// `None` until the producer is created on the partition's owner.
-    node: Option<ServiceUrl>,
-    /// `None` until the server has reported the last sequence id.
-    next_sequence: Option<u64>,
-    pending: VecDeque<Pending>,
-}
-
-/// The confirmation of one batch.
-#[derive(Debug)]
-pub struct Receipt {
-    entry: MessageId,
-    numbers: Vec<u64>,
-}
+pub struct Receipt(oneshot::Receiver<Result<Position, Error>>);
 
 impl Receipt {
-    /// The number and the id of each message.
-    pub fn messages(&self) -> impl Iterator<Item = (u64, MessageId)> {
-        let id = |index| MessageId { batch_index: (self.numbers.len() > 1).then_some(index), ..self.entry };
-        self.numbers.iter().zip(0..).map(move |(number, index)| (*number, id(index)))
+    /// Waits until all entries are durable, and returns the position of the last. A quota can delay that for any time.
+    pub async fn all(receipts: Vec<Self>) -> Result<Option<Position>, Error> {
+        let mut last = None;
+        for receipt in receipts {
+            last = Some(receipt.0.await.map_err(|_| Error::failed("the producer is closed"))??);
+        }
+        Ok(last)
     }
 }
 
-#[derive(Debug)]
-pub struct Producer {
-    pool: Pool,
-    name: Option<String>,
-    partitions: Vec<Partition>,
-    /// Where round robin starts. Random, so that many short runs spread over the partitions too.
-    first_partition: usize,
-    is_kafka_topic: bool,
-    unconfirmed: u64,
-    unconfirmed_bytes: usize,
-    /// The largest payload that the server accepts.
-    pub message_bytes_max: usize,
-    /// Opening the producer created the topic.
-    pub created_topic: bool,
+/// The producer of one partition.
+pub(crate) struct Producer {
+    pub handle: Handle,
+    pub topic: String,
+    name: String,
+    schema_version: Option<Bytes>,
+    next_sequence: u64,
+    message_bytes_max: usize,
 }
 
 impl Producer {
-    /// Connects and creates the producer. Sequence ids continue from the server's last for `name`.
-    ///
-    /// # Errors
-    /// [`ClientError`] of any kind.
-    pub async fn open(url: &ServiceUrl, caller: &Caller, topic: &str, name: Option<&str>) -> Result<Self, ClientError> {
-        let mut pool = Pool::open(url, caller).await?;
-        let layout = pool.layout(topic, true).await?;
-        let partition =
-            |topic| Partition { topic, is_used: false, node: None, next_sequence: None, pending: VecDeque::new() };
-        let partitions: Vec<_> = layout.topics.into_iter().map(partition).collect();
-        let mut producer = Self {
-            message_bytes_max: pool.any().message_bytes_max as usize,
-            pool,
-            name: name.map(str::to_owned),
-            first_partition: Rng::new(clock::wall_us()).below(partitions.len() as u64) as usize,
-            partitions,
-            unconfirmed: 0,
-            unconfirmed_bytes: 0,
-            created_topic: layout.was_missing,
-            is_kafka_topic: layout.is_kafka,
+    pub(crate) async fn open(
+        client: &Client,
+        topic: String,
+        name: Option<&str>,
+        schema: Option<&Schema>,
+    ) -> Result<Self, Error> {
+        let handle = Handle::producer(client.owner(&topic).await?)?;
+        let request = |request_id| CommandProducer {
+            topic: topic.clone(),
+            producer_id: handle.id,
+            request_id,
+            producer_name: name.map(str::to_owned),
+            user_provided_producer_name: Some(name.is_some()),
+            schema: schema.and_then(schema::to_wire),
+            ..CommandProducer::default()
         };
-        producer.attach(&[producer.first_partition]).await?;
-        Ok(producer)
-    }
-
-    /// Creates the producers of these partitions.
-    async fn attach(&mut self, indexes: &[usize]) -> Result<(), ClientError> {
-        indexes.iter().for_each(|index| self.partitions[*index].is_used = true);
-        let topics: Vec<&TopicName> = indexes.iter().map(|index| &self.partitions[*index].topic).collect();
-        let requests: Vec<_> = self.pool.locate(&topics).await?.into_iter().zip(indexes.iter().copied()).collect();
-        let build = |index: &usize, id| {
-            producer_command(*index as u64, id, &self.partitions[*index].topic.to_string(), self.name.as_deref())
+        let Command::ProducerSuccess(created) = handle.connection.call(request).await? else {
+            return Err(Error::unexpected());
         };
-        let responses = self.pool.call_all(&requests, build).await?;
-        for ((node, index), response) in requests.into_iter().zip(responses) {
-            let Command::ProducerSuccess(created) = response? else { return Err(unexpected("a producer")) };
-            let partition = &mut self.partitions[index];
-            partition.node = Some(node);
-            partition.next_sequence.get_or_insert_with(|| u64::try_from(created.last_sequence_id() + 1).unwrap_or(0));
-            self.name = Some(created.producer_name);
-        }
-        Ok(())
+        let next_sequence = u64::try_from(created.last_sequence_id().saturating_add(1)).unwrap_or(0);
+        let schema_version = created.schema_version.filter(|version| schema.is_some() && !version.is_empty());
+        Ok(Self {
+            message_bytes_max: handle.connection.message_bytes_max,
+            handle,
+            topic,
+            name: created.producer_name,
+            schema_version,
+            next_sequence,
+        })
     }
 
-    /// Connects again, follows a redirect to another region, and resends what is unconfirmed (I1).
-    ///
-    /// # Errors
-    /// [`ClientError`], also if the topic was deleted; the call may be repeated.
-    pub async fn reconnect(&mut self) -> Result<(), ClientError> {
-        self.pool.reconnect().await?;
-        // A producer request would create a missing topic. The owner is the first to know of a deletion.
-        let first = &self.partitions[self.first_partition].topic;
-        self.pool.locate(&[first]).await?;
-        let topic = first.partitioned().to_string();
-        if self.pool.layout(&topic, false).await?.was_missing {
-            return Err(server_error(ServerError::TopicNotFound as i32, format!("topic {topic} was deleted")));
-        }
-        self.resend().await
-    }
-
-    /// Like [`Self::reconnect`], but always connects to `url`, and creates the topic if it is missing.
-    ///
-    /// # Errors
-    /// [`ClientError`]; the producer may be reopened again.
-    pub async fn reopen(&mut self, url: &ServiceUrl, caller: &Caller) -> Result<(), ClientError> {
-        self.pool = Pool::open(url, caller).await?;
-        self.resend().await
-    }
-
-    async fn resend(&mut self) -> Result<(), ClientError> {
-        let used: Vec<_> = (0..self.partitions.len()).filter(|index| self.partitions[*index].is_used).collect();
-        self.attach(&used).await?;
-        for Partition { node, pending, .. } in &self.partitions {
-            let Some(node) = node else { continue };
-            for pending in pending {
-                self.pool.to(node).await?.send_bytes(&pending.frame).await?;
+    /// Sends the messages in order, in as few entries as `batching` allows.
+    pub(crate) fn send(
+        &mut self,
+        mut messages: &[Output],
+        batching: &Batching,
+        publish_time: u64,
+        transaction: Option<&Transaction>,
+    ) -> Vec<Receipt> {
+        let mut metadata = MessageMetadata { publish_time, ..MessageMetadata::default() };
+        (metadata.producer_name, metadata.schema_version) = (self.name.clone(), self.schema_version.clone());
+        let codec = CompressionType::from_str_name(batching.compression).unwrap_or_default();
+        let bytes_max = batching.bytes_max.min(self.message_bytes_max);
+        let mut receipts = Vec::new();
+        while let Some(first) = messages.first() {
+            // The entry's metadata repeats the key of its first message.
+            let mut bytes = first.key.as_ref().map_or(0, String::len);
+            let fits = |message: &&Output| {
+                bytes += message.bytes();
+                bytes <= bytes_max
+                    && message.deliver_at_ms == 0
+                    && (!batching.by_key || batch_key(message) == batch_key(first))
+            };
+            let batch;
+            (batch, messages) =
+                messages.split_at(messages.iter().take(batching.messages_max).take_while(fits).count().max(1));
+            match first.value.as_ref().filter(|value| {
+                first.is_copy && first.bytes() > self.message_bytes_max && value.len() > self.message_bytes_max / 2
+            }) {
+                Some(value) => receipts.extend(self.send_chunks(first, value, metadata.clone(), transaction)),
+                None => receipts.push(self.send_entry(batch, metadata.clone(), codec, transaction)),
             }
         }
-        Ok(())
+        receipts
     }
 
-    /// A batcher for this topic that puts up to `messages_max` messages into a batch.
-    pub fn batcher(&self, messages_max: usize) -> Batcher {
-        let mut batcher =
-            Batcher::new(self.partitions.len(), self.first_partition, messages_max, self.message_bytes_max);
-        batcher.partitioner = batcher.partitioner.unless_kafka(self.is_kafka_topic);
-        batcher
-    }
-
-    /// Creates the producer of the batch's partition, if there is none yet.
-    ///
-    /// # Errors
-    /// If the partition rejects the producer or a connection is lost; then `reconnect` creates the producer.
-    pub async fn prepare(&mut self, batch: &Batch) -> Result<(), ClientError> {
-        if self.partitions[batch.partition].node.is_none() {
-            // Doubles the number of producers: a short run loads few partitions, and a long one pauses only a few times.
-            let total = self.partitions.len();
-            let from_here = (batch.partition..total).chain(0..batch.partition);
-            let mut unattached: Vec<_> = from_here.filter(|index| self.partitions[*index].node.is_none()).collect();
-            unattached.truncate(total - unattached.len());
-            Box::pin(self.attach(&unattached)).await?;
-        }
-        Ok(())
-    }
-
-    /// Sends a batch; [`Self::receipt`] reports its receipt.
-    ///
-    /// # Errors
-    /// If [`Self::prepare`] fails, which drops the batch, or if the connection is lost; then `reconnect` resends it.
-    pub async fn send(&mut self, batch: &Batch) -> Result<(), ClientError> {
-        self.prepare(batch).await?;
-        let partition = &mut self.partitions[batch.partition];
-        let (Some(node), Some(sequence_id)) = (&partition.node, partition.next_sequence) else {
-            return Err(ClientError::Closed);
+    fn send_chunks(
+        &mut self,
+        message: &Output,
+        value: &Bytes,
+        mut metadata: MessageMetadata,
+        transaction: Option<&Transaction>,
+    ) -> Vec<Receipt> {
+        let chunks = value.chunks((self.message_bytes_max / 2).max(1));
+        metadata.uuid = Some(format!("{}-{}", self.name, self.next_sequence));
+        (metadata.num_chunks_from_msg, metadata.total_chunk_msg_size) =
+            (Some(chunks.len() as i32), Some(value.len() as i32));
+        metadata.uncompressed_size = Some(value.len() as u32);
+        let send = |(index, chunk)| {
+            let part = Output { value: Some(value.slice_ref(chunk)), ..message.clone() };
+            self.send_entry(
+                &[part],
+                MessageMetadata { chunk_id: Some(index), ..metadata.clone() },
+                CompressionType::None,
+                transaction,
+            )
         };
-        let (count, body) = (batch.len(), batch.body(self.name.as_deref().unwrap_or_default(), sequence_id));
+        (0..).zip(chunks).map(send).collect()
+    }
+
+    fn send_entry(
+        &mut self,
+        batch: &[Output],
+        metadata: MessageMetadata,
+        codec: CompressionType,
+        transaction: Option<&Transaction>,
+    ) -> Receipt {
+        let (txnid_most_bits, txnid_least_bits) = transaction.map(|transaction| transaction.id).unzip();
+        let sequence_id = self.next_sequence;
+        self.next_sequence += batch.len() as u64;
         let send = CommandSend {
-            producer_id: batch.partition as u64,
+            producer_id: self.handle.id,
             sequence_id,
-            num_messages: i32::try_from(count).ok(),
-            highest_sequence_id: (count > 1).then(|| sequence_id + count - 1),
+            num_messages: Some(batch.len() as i32),
+            highest_sequence_id: Some(self.next_sequence - 1),
+            txnid_least_bits,
+            txnid_most_bits,
+            is_chunk: metadata.chunk_id.map(|_| true),
             ..CommandSend::default()
         };
-        let mut frame = BytesMut::with_capacity(body.len() + 64);
-        encode_send_start(&send, body.len(), &mut frame);
-        frame.extend_from_slice(&body);
-        let (frame, numbers) = (frame.freeze(), batch.messages.iter().map(|message| message.number).collect());
-        partition.next_sequence = Some(sequence_id + count);
-        partition.pending.push_back(Pending { sequence_id, numbers, frame: frame.clone() });
-        self.unconfirmed += count;
-        self.unconfirmed_bytes += frame.len();
-        self.pool.to(node).await?.send_bytes(&frame).await
+        let (reply, receipt) = oneshot::channel();
+        self.handle.publish(
+            sequence_id,
+            encode::frame(&send, MessageMetadata { sequence_id, ..metadata }, batch, codec),
+            reply,
+        );
+        Receipt(receipt)
     }
+}
 
-    /// Waits for the next receipt. Cancel-safe.
-    ///
-    /// # Errors
-    /// [`ClientError::Refused`] if the server rejects a message; it is not resent.
-    pub async fn receipt(&mut self) -> Result<Receipt, ClientError> {
-        loop {
-            match self.pool.next().await? {
-                Incoming::Receipt { producer_id, sequence_id, id } => {
-                    // A receipt for a batch that is no longer pending is a duplicate.
-                    if let Some((topic, numbers)) = self.settle(producer_id, sequence_id) {
-                        return Ok(Receipt { entry: MessageId::of_entry(&id.unwrap_or_default(), topic), numbers });
-                    }
-                }
-                Incoming::SendError { producer_id, sequence_id, code, message } => {
-                    self.settle(producer_id, sequence_id);
-                    return Err(ClientError::Refused { code, message });
-                }
-                Incoming::Closed(_) => return Err(ClientError::Closed),
-                Incoming::Message { .. } | Incoming::Other(_) => (),
-            }
-        }
-    }
+/// A named producer of one partition, whose caller chooses increasing sequence IDs for the server's deduplication.
+pub struct SequencedProducer(Producer);
 
-    /// Like [`Self::receipt`], but returns only the number of messages.
-    pub async fn confirmed(&mut self) -> Result<u64, ClientError> {
-        Ok(self.receipt().await?.numbers.len() as u64)
-    }
-
-    /// Removes a pending batch, and returns its partition and the numbers of its messages.
-    fn settle(&mut self, producer_id: u64, sequence_id: u64) -> Option<(&TopicName, Vec<u64>)> {
-        let Partition { topic, pending, .. } = self.partitions.get_mut(usize::try_from(producer_id).ok()?)?;
-        let done = pending.remove(pending.iter().position(|pending| pending.sequence_id == sequence_id)?)?;
-        self.unconfirmed -= done.numbers.len() as u64;
-        self.unconfirmed_bytes -= done.frame.len();
-        Some((topic, done.numbers))
-    }
-
-    /// Messages without a receipt.
-    pub fn unconfirmed(&self) -> u64 {
-        self.unconfirmed
-    }
-
-    /// Whether the caller should wait for receipts before it sends more.
-    pub fn is_full(&self) -> bool {
-        self.unconfirmed >= UNCONFIRMED_MAX || self.unconfirmed_bytes >= UNCONFIRMED_BYTES_MAX
+impl SequencedProducer {
+    pub async fn open(
+        client: &Client,
+        partition: &TopicName,
+        name: &str,
+        schema: Option<&Schema>,
+    ) -> Result<Self, Error> {
+        Producer::open(client, partition.to_string(), Some(name), schema).await.map(Self)
     }
 
     pub fn name(&self) -> &str {
-        self.name.as_deref().unwrap_or_default()
+        &self.0.name
+    }
+
+    pub fn entry_bytes_max(&self) -> usize {
+        self.0.message_bytes_max + PADDING_BYTES
+    }
+
+    pub fn has_stored(&self, sequence_id: u64) -> bool {
+        sequence_id < self.0.next_sequence
+    }
+
+    /// Stores the messages as one entry, in which the last has this sequence ID.
+    pub async fn send(&mut self, messages: &[Output], last_sequence_id: u64) -> Result<(), Error> {
+        if messages.is_empty() {
+            return Ok(());
+        }
+        self.0.next_sequence = last_sequence_id.saturating_sub(messages.len() as u64 - 1);
+        let metadata = MessageMetadata {
+            publish_time: client::clock::wall_ms(),
+            producer_name: self.0.name.clone(),
+            schema_version: self.0.schema_version.clone(),
+            ..MessageMetadata::default()
+        };
+        Receipt::all(vec![self.0.send_entry(messages, metadata, CompressionType::None, None)]).await.map(drop)
+    }
+
+    /// Waits until the name is free.
+    pub async fn close(self) -> Result<(), Error> {
+        let Handle { connection, id } = &self.0.handle;
+        connection
+            .call(|request_id| CommandCloseProducer { producer_id: *id, request_id, ..Default::default() })
+            .await
+            .map(drop)
+    }
+}
+
+/// What a Key_Shared subscription dispatches by.
+fn batch_key(message: &Output) -> Option<&[u8]> {
+    message.ordering_key.as_deref().or_else(|| message.key.as_deref().map(str::as_bytes))
+}
+
+/// Collects messages by partition until [`Self::flush`].
+pub struct Publisher {
+    producers: Vec<Producer>,
+    queued: BTreeMap<usize, Vec<Output>>,
+    /// The partition of messages without a key; it advances with each flush.
+    round_robin: usize,
+    partitioner: Partitioner,
+    topic: TopicName,
+    delay_ms_max: u64,
+}
+
+impl Publisher {
+    pub async fn open(client: &Client, topic: &TopicName, schema: Option<&Schema>) -> Result<Self, Error> {
+        let mut producers = Vec::new();
+        let (topics, partitioner) = client.routing(topic).await?;
+        for partitions in topics.chunks(OPENED_AT_ONCE) {
+            let opening =
+                partitions.iter().map(|partition| Producer::open(client, partition.to_string(), None, schema));
+            producers.extend(try_join_all(opening).await?);
+        }
+        let round_robin = client::clock::wall_us() as usize % producers.len();
+        Ok(Self {
+            producers,
+            queued: BTreeMap::new(),
+            round_robin,
+            partitioner,
+            topic: topic.clone(),
+            delay_ms_max: u64::MAX,
+        })
+    }
+
+    pub async fn has_all_partitions(&self, client: &Client) -> Result<bool, Error> {
+        let is_partitioned = self.producers[0].topic != self.topic.to_string();
+        Ok(!is_partitioned || client.partitions(&self.topic).await?.len() == self.producers.len())
+    }
+
+    /// Applies the limits of the topic's policies, which the protocol does not report.
+    pub fn restrict(&mut self, message_bytes_max: u64, delay_ms_max: u64) {
+        self.producers
+            .iter_mut()
+            .for_each(|one| one.message_bytes_max = one.message_bytes_max.min(message_bytes_max as usize));
+        self.delay_ms_max = delay_ms_max;
+    }
+
+    pub fn is_open(&self) -> bool {
+        self.producers.iter().all(|producer| producer.handle.can_publish())
+    }
+
+    /// # Errors
+    /// The server would refuse the message.
+    pub fn check(&self, message: &Output) -> Result<(), String> {
+        let Producer { topic, message_bytes_max, .. } = &self.producers[0];
+        let (limit, value) = (*message_bytes_max, message.value.as_ref().map_or(0, Bytes::len));
+        if message.deliver_at_ms > 0
+            && message.deliver_at_ms.saturating_sub(client::clock::wall_ms()) > self.delay_ms_max
+        {
+            return Err(format!("a message for {topic} is delayed by more than its limit of {} ms", self.delay_ms_max));
+        }
+        let part = if message.is_copy && value / CHUNKS_MAX < limit / 2 { value.min(limit / 2) } else { value };
+        if part > limit || message.bytes() - value + part > limit + PADDING_BYTES {
+            return Err(format!(
+                "a message of {} bytes is too large for {topic}: the limit is {limit}",
+                message.bytes()
+            ));
+        }
+        let property_bytes: usize = message.properties.iter().map(|(key, value)| 12 + key.len() + value.len()).sum();
+        if message.properties.len() > PROPERTIES_MAX || property_bytes > PROPERTY_BYTES_MAX {
+            return Err(format!(
+                "a message for {topic} has more than {PROPERTIES_MAX} properties, or more than 62 KiB of them"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Keys are routed as Pulsar's Java client does by default, or as Kafka's if a Kafka client created the topic.
+    pub fn queue(&mut self, message: Output) {
+        let partition = match &message.key {
+            Some(key) if message.key_is_binary => self.partitioner.partition_of_base64(key, self.producers.len()),
+            Some(key) if self.producers.len() > 1 => self.partitioner.partition(key, self.producers.len()),
+            _ => self.round_robin,
+        };
+        self.queued.entry(partition).or_default().push(message);
+    }
+
+    /// The partitions that the next flush adds to a transaction.
+    pub fn queued_partitions(&self) -> impl Iterator<Item = String> {
+        self.queued.keys().filter(|_| self.topic.is_persistent()).map(|index| self.producers[*index].topic.clone())
+    }
+
+    pub fn flush(&mut self, batching: &Batching, transaction: Option<&Transaction>) -> Vec<Receipt> {
+        let (transaction, mut receipts) = (transaction.filter(|_| self.topic.is_persistent()), Vec::new());
+        self.round_robin = (self.round_robin + usize::from(!self.queued.is_empty())) % self.producers.len();
+        for (index, mut messages) in std::mem::take(&mut self.queued) {
+            if batching.by_key {
+                messages.sort_by(|a, b| batch_key(a).cmp(&batch_key(b)));
+            }
+            receipts.extend(self.producers[index].send(&messages, batching, client::clock::wall_ms(), transaction));
+        }
+        receipts
     }
 }
