@@ -110,7 +110,7 @@ impl ConsumeArgs {
             kind: self.kind,
             from: self.from.unwrap_or(InitialPosition::Latest),
             durable: !self.non_durable && !self.is_quick_look(),
-            permits: u32::try_from(self.count).ok().filter(|count| (1..PERMITS).contains(count)).unwrap_or(PERMITS),
+            ..ConsumerOptions::default()
         }
     }
 
@@ -118,6 +118,7 @@ impl ConsumeArgs {
         let mut selection = Selection {
             waits_for_missing: self.is_quick_look(),
             detects_existing: self.subscribes_implicitly() || (self.from.is_some() && term::has_terminal_notes()),
+            permits: u32::try_from(self.count).ok().filter(|count| (1..PERMITS).contains(count)).unwrap_or(PERMITS),
             ..Selection::default()
         };
         for topic in &self.topics {
@@ -148,12 +149,12 @@ async fn consume(args: &ConsumeArgs) -> Result<(), Failure> {
     let mut reconnector = Reconnector::new(args.reconnect_timeout);
     let printed = print_messages(args, &mut subscriber, &mut reconnector, &printer).await;
     // Also after a timeout or an unreadable message, so that what was printed is not delivered again.
-    let closed = subscriber.consumer.close().await;
+    let closed = subscriber.close().await;
     printed?;
     match closed {
         // The outcome is the same as after a reconnect.
         Err(error) if reconnector.covers(&error) => {
-            Notice::Note(&format!("{error}; messages that were printed may be delivered again")).emit();
+            Notice::Note(&format!("{}; messages that were printed may be delivered again", error.describe())).emit();
             Ok(())
         }
         closed => {
@@ -189,12 +190,12 @@ async fn print_messages(
             }
         };
         reconnector.record_progress();
-        if let Err(error) = printer.print(&message) {
+        if let Err(error) = printer.print(subscriber.topic_of(&message.ticket), &message) {
             return term::ignore_closed_pipe(error);
         }
         (printed, limit) = (printed + 1, timeout);
         if !args.no_ack
-            && let Err(error) = subscriber.consumer.ack(&message).await
+            && let Err(error) = subscriber.ack(&message.ticket).await
         {
             reconnector.recover(error, limit, async || subscriber.reconnect().await).await?;
         }

@@ -6,7 +6,7 @@ mod source;
 use crate::template::Template;
 use client::exit::Failure;
 use client::notice::Notice;
-use client::pulsar::{Producer, full_topic};
+use client::pulsar::{ResendingProducer, full_topic};
 use client::runtime::block_on;
 use job::{Fields, Job};
 use serde_json::json;
@@ -16,7 +16,6 @@ use std::time::Duration;
 use term::flags::ServiceArgs;
 use term::format::OutputArgs;
 use term::pluralize;
-use wire::pulsar::KeyValue;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Without -m, -n or --file, piped or redirected input is sent, one message per line.\n\n\
@@ -78,7 +77,7 @@ impl ProduceArgs {
     fn fields(&self) -> Result<Fields, Failure> {
         let template = |text: &str| Template::parse(text).map_err(Failure::usage);
         let property = |text: &String| match text.split_once('=') {
-            Some((key, value)) => Ok(KeyValue { key: key.to_owned(), value: value.to_owned() }),
+            Some((key, value)) => Ok((key.to_owned(), value.to_owned())),
             None => Err(Failure::usage(format!("--property {text}: write NAME=VALUE"))),
         };
         Ok(Fields {
@@ -111,7 +110,8 @@ async fn produce(args: &ProduceArgs) -> Result<(), Failure> {
     }
     let (fields, stream) = (args.fields()?, Stream::open(args)?);
     let (topic, access) = (full_topic(&args.topic), args.service.access()?);
-    let producer = Producer::open(&access.service, &access.caller, &topic, args.producer_name.as_deref()).await?;
+    let producer =
+        ResendingProducer::open(&access.service, &access.caller, &topic, args.producer_name.as_deref()).await?;
     if producer.created_topic {
         term::terminal_note(&format!("topic {topic} did not exist and was created"));
     }

@@ -1,7 +1,8 @@
 //! The output formats of `meridian consume`.
 
 use crate::template::rfc3339;
-use client::pulsar::{MessageId, Received};
+use base::TopicName;
+use client::pulsar::{Message, MessageId, Received};
 use serde_json::{Map, Value, json};
 use std::io;
 
@@ -27,53 +28,58 @@ pub(super) struct Printer {
 }
 
 impl Printer {
-    pub(super) fn print(&self, message: &Received) -> io::Result<()> {
+    pub(super) fn print(&self, topic: &TopicName, received: &Received) -> io::Result<()> {
+        let message = &received.message;
         let text = match self.format {
-            Format::Raw => return term::byte_line(&message.payload),
-            Format::Text => String::from_utf8_lossy(&message.payload).into_owned(),
-            Format::Long => self.long(message),
-            Format::Json => as_json(message).to_string(),
+            Format::Raw => return term::byte_line(payload(message)),
+            Format::Text => String::from_utf8_lossy(payload(message)).into_owned(),
+            Format::Long => self.long(topic, received),
+            Format::Json => as_json(topic, received).to_string(),
         };
         term::line(&if self.is_terminal { term::escape_controls(&text) } else { text })
     }
 
-    fn long(&self, message: &Received) -> String {
-        let Received { id, topic, producer, .. } = message;
+    fn long(&self, topic: &TopicName, Received { message, ticket }: &Received) -> String {
+        let (id, producer) = (message.id, ticket.producer_name());
         let origin = if self.has_legacy_columns {
-            legacy_id(*id)
+            legacy_id(id)
         } else {
-            let partition = id.partition.map_or_else(|| "-".to_owned(), |partition| partition.to_string());
+            let partition = topic.partition().map_or_else(|| "-".to_owned(), |partition| partition.to_string());
             format!("{id} topic={} partition={partition}", topic.partitioned())
         };
-        let (key, text) = (message.key.as_deref().unwrap_or("-"), String::from_utf8_lossy(&message.payload));
+        let (key, text) = (message.key.as_deref().unwrap_or("-"), String::from_utf8_lossy(payload(message)));
         format!("{} {origin} key={key} from={producer} {text}", rfc3339(message.publish_time_ms))
     }
 }
 
 /// `LEDGER:ENTRY:INDEX`, without the partition.
 fn legacy_id(id: MessageId) -> String {
-    format!("{}:{}:{}", id.ledger, id.entry, id.batch_index.map_or(-1, i64::from))
+    format!("{}:{}:{}", id.ledger, id.entry, id.batch_index)
 }
 
-fn as_json(message: &Received) -> Value {
+fn as_json(topic: &TopicName, Received { message, ticket }: &Received) -> Value {
     let properties: Map<String, Value> =
-        message.properties.iter().map(|property| (property.key.clone(), Value::from(property.value.clone()))).collect();
+        message.properties.iter().map(|(key, value)| (key.clone(), Value::from(value.clone()))).collect();
     // Embedded JSON is easier to use with jq than a string.
-    let payload = serde_json::from_slice::<Value>(&message.payload)
-        .unwrap_or_else(|_| Value::from(String::from_utf8_lossy(&message.payload).into_owned()));
+    let payload = serde_json::from_slice::<Value>(payload(message))
+        .unwrap_or_else(|_| Value::from(String::from_utf8_lossy(payload(message)).into_owned()));
     json!({
         "id": legacy_id(message.id),
         "messageId": message.id.to_string(),
-        "topic": message.topic.partitioned().to_string(),
-        "partition": message.id.partition,
+        "topic": topic.partitioned().to_string(),
+        "partition": topic.partition(),
         "key": message.key,
-        "producer": message.producer,
+        "producer": ticket.producer_name(),
         "publishTime": rfc3339(message.publish_time_ms),
         "publishTimeMs": message.publish_time_ms,
-        "eventTimeMs": message.event_time_ms,
-        "replicatedFrom": message.replicated_from,
-        "redeliveryCount": message.redeliveries,
+        "eventTimeMs": (message.event_time_ms > 0).then_some(message.event_time_ms),
+        "replicatedFrom": message.origin.as_deref(),
+        "redeliveryCount": ticket.redeliveries(),
         "properties": properties,
         "payload": payload,
     })
+}
+
+fn payload(message: &Message) -> &[u8] {
+    message.value.as_deref().unwrap_or_default()
 }

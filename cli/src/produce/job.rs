@@ -9,7 +9,7 @@ use client::error::ClientError;
 use client::exit::Failure;
 use client::lines::InputError;
 use client::notice::Notice;
-use client::pulsar::{Batch, Batcher, MessageId, Outgoing, Producer, Receipt, Reconnector};
+use client::pulsar::{Batch, BatchReceipt, Batcher, MessageId, Outgoing, Reconnector, ResendingProducer};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
@@ -17,7 +17,6 @@ use std::time::{Duration, Instant};
 use term::pluralize;
 use term::progress::Progress;
 use tokio::time::{sleep, sleep_until, timeout};
-use wire::pulsar::KeyValue;
 
 /// Unfinished batches are sent when the input pauses for this long.
 const LINGER: Duration = Duration::from_millis(200);
@@ -30,14 +29,14 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct Fields {
     pub(super) message: Template,
     pub(super) key: Option<Template>,
-    pub(super) properties: Vec<KeyValue>,
+    pub(super) properties: Vec<(String, String)>,
 }
 
 pub(super) struct Job<'a> {
     args: &'a ProduceArgs,
     fields: Fields,
     rng: Rng,
-    pub(super) producer: Producer,
+    pub(super) producer: ResendingProducer,
     reconnector: Reconnector,
     batcher: Batcher,
     progress: Option<Progress>,
@@ -58,7 +57,7 @@ pub(super) struct Job<'a> {
 }
 
 impl<'a> Job<'a> {
-    pub(super) fn new(args: &'a ProduceArgs, fields: Fields, producer: Producer) -> Self {
+    pub(super) fn new(args: &'a ProduceArgs, fields: Fields, producer: ResendingProducer) -> Self {
         Self {
             args,
             fields,
@@ -204,7 +203,8 @@ impl<'a> Job<'a> {
         let mut fill = |template: &Template| template.fill(self.queued, clock::wall_ms(), &mut self.rng);
         let payload = payload.unwrap_or_else(|| fill(&self.fields.message).into_bytes()).into();
         let (key, properties) = (self.fields.key.as_ref().map(fill), self.fields.properties.clone());
-        let ready = self.batcher.push(Outgoing { number, key, properties, payload });
+        let ready =
+            self.batcher.push(number, Outgoing { key, properties, value: Some(payload), ..Outgoing::default() });
         self.send_batches(ready).await
     }
 
@@ -218,7 +218,7 @@ impl<'a> Job<'a> {
             if let Err(error) = self.producer.prepare(&batch).await {
                 self.reconnect(error).await?;
             }
-            if let Err(error) = self.producer.send(&batch).await {
+            if let Err(error) = self.producer.send(batch).await {
                 self.reconnect(error).await?;
             }
             while self.producer.is_full() {
@@ -241,11 +241,11 @@ impl<'a> Job<'a> {
         self.handle_receipt(received).await
     }
 
-    async fn handle_receipt(&mut self, received: Result<Receipt, ClientError>) -> Result<(), Failure> {
+    async fn handle_receipt(&mut self, received: Result<BatchReceipt, ClientError>) -> Result<(), Failure> {
         match received {
             Ok(receipt) => self.record(&receipt),
             // Later messages may be stored already, so a resend would be out of order, or be dropped as a duplicate.
-            Err(rejection @ ClientError::Refused { .. }) => Err(rejection.into()),
+            Err(rejection @ ClientError::Refused(..)) => Err(rejection.into()),
             Err(error) => self.reconnect(error).await,
         }
     }
@@ -254,12 +254,12 @@ impl<'a> Job<'a> {
         Ok(self.reconnector.recover(cause, None, async || self.producer.reconnect().await).await?)
     }
 
-    fn record(&mut self, receipt: &Receipt) -> Result<(), Failure> {
+    fn record(&mut self, receipt: &BatchReceipt) -> Result<(), Failure> {
         self.reconnector.record_progress();
         for (number, id) in receipt.messages() {
             self.outstanding.remove(&number);
             self.confirmed += 1;
-            if id.is_duplicate() {
+            if receipt.is_duplicate() {
                 self.duplicates += 1;
                 continue;
             }
@@ -272,7 +272,7 @@ impl<'a> Job<'a> {
         }
         self.show_progress();
         for (number, id) in receipt.messages().filter(|_| self.args.ids) {
-            term::output(&match (self.args.output.is_json(), id.is_duplicate()) {
+            term::output(&match (self.args.output.is_json(), receipt.is_duplicate()) {
                 (true, false) => json!({ "n": number, "messageId": id.to_string() }).to_string(),
                 (true, true) => json!({ "n": number, "messageId": null, "duplicate": true }).to_string(),
                 (false, false) => format!("{number} {id}"),

@@ -3,13 +3,14 @@
 use crate::apis::{Api, name};
 use crate::connection::{Address, Config, Connection};
 use crate::error::{Error, check};
+use base::Backoff;
 use kafka_protocol::messages::FindCoordinatorRequest;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 const IDLE_CONNECTIONS_MAX: usize = 64;
-/// The delay after a transient error code doubles up to this: ten seconds in total.
-const BACKOFF_MAX: Duration = Duration::from_secs(6);
+/// The retries take ten seconds in total.
+const BACKOFF: Backoff = Backoff::from_millis(5, 6_000);
+const RETRIES_MAX: u32 = 11;
 
 #[derive(Clone, Copy)]
 pub(crate) enum Route<'a> {
@@ -81,7 +82,7 @@ impl Cluster {
         request: &R,
         subject: &str,
     ) -> Result<R::Response, Error> {
-        let mut backoff = Duration::from_millis(5);
+        let mut failures = 0;
         loop {
             let (mut code, to) = match route {
                 Route::Any => (0, None),
@@ -98,10 +99,12 @@ impl Cluster {
                 }
             }
             match check(code, format!("{:?} for {subject}", R::KEY)) {
-                Err(Error::Unavailable(_)) if backoff < BACKOFF_MAX => tokio::time::sleep(backoff).await,
+                Err(Error::Unavailable(_)) if failures < RETRIES_MAX => {
+                    tokio::time::sleep(BACKOFF.delay(failures)).await
+                }
                 other => other?,
             }
-            backoff *= 2;
+            failures += 1;
         }
     }
 

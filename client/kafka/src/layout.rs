@@ -64,15 +64,10 @@ impl Scanner<'_> {
     }
 
     fn varint(&mut self) -> Option<usize> {
-        let mut value = 0;
-        for shift in [0, 7, 14, 21] {
-            let byte = *self.rest.split_off_first()?;
-            value |= usize::from(byte & 0x7f) << shift;
-            if byte < 0x80 {
-                return Some(value);
-            }
-        }
-        None
+        let start = self.rest.len();
+        let value = prost::decode_length_delimiter(&mut self.rest).ok()?;
+        // The decoder of responses could read a longer one differently.
+        (start - self.rest.len() <= 4).then_some(value)
     }
 }
 

@@ -4,9 +4,8 @@
 
 use base::TopicName;
 use client::access::{Caller, ServiceUrl};
-use functions::message::Output;
-use functions::spec::Batching;
-use messaging::{Client, Consumer, ConsumerOptions, Publisher, Receipt};
+use client::pulsar::{Client, Consumer, ConsumerOptions, Publisher, Receipt};
+use entry::message::{Batching, Outgoing};
 use tokio::task::JoinSet;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 
@@ -20,7 +19,7 @@ async fn main() -> Result<(), Failure> {
 }
 
 async fn copy([url, input, output, subscription]: [String; 4]) -> Result<(), Failure> {
-    let client = Client::new(ServiceUrl::parse(&url)?, Caller::anonymous());
+    let client = Client::for_worker(ServiceUrl::parse(&url)?, Caller::anonymous());
     let reader = ConsumerOptions::reader(InitialPosition::Earliest)?;
     let mut consumer =
         Consumer::new(client.clone(), ConsumerOptions { subscription, kind: SubType::Shared, durable: true, ..reader });
@@ -34,7 +33,7 @@ async fn copy([url, input, output, subscription]: [String; 4]) -> Result<(), Fai
             && let Some(received) = consumer.try_next()
         {
             bytes += received.message.bytes();
-            publisher.queue(Output { value: received.message.value, ..Output::default() });
+            publisher.queue(Outgoing { value: received.message.value, ..Outgoing::default() });
             tickets.push(received.ticket);
         }
         let (receipts, acknowledge) = (publisher.flush(&Batching::default(), None), consumer.ack(tickets, None));

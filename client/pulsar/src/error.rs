@@ -1,27 +1,21 @@
-//! Errors of Pulsar-protocol connections, and their exit codes.
+//! Errors of the Pulsar client, and their exit codes.
 
-use wire::frame::FrameError;
-use wire::payload::PayloadError;
+use crate::exit::Failure;
 use wire::pulsar::ServerError;
 
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Debug, thiserror::Error)]
 pub enum ClientError {
-    #[error("cannot reach {url}: {source}")]
-    Unreachable {
-        url: String,
-        #[source]
-        source: std::io::Error,
-    },
+    #[error("cannot reach {url}: {reason}")]
+    Unreachable { url: String, reason: String },
     #[error("the connection ended: {0}")]
-    Io(#[from] std::io::Error),
+    Io(String),
     #[error("the server closed the connection")]
     Closed,
-    #[error("the server rejected the request: {message} ({code})")]
-    Refused { code: String, message: String },
-    #[error("the server sent an invalid Pulsar frame: {0}")]
-    Frame(#[from] FrameError),
-    #[error("a message cannot be read: {0}")]
-    Payload(#[from] PayloadError),
+    /// The server closed one producer or consumer, and not its connection.
+    #[error("{0}")]
+    Detached(&'static str),
+    #[error("{1}")]
+    Refused(ServerError, String),
     #[error("{0}")]
     Unsupported(String),
     /// A local configuration problem, not a server error.
@@ -31,30 +25,88 @@ pub enum ClientError {
     Timeout(u64),
     #[error("the server did not accept the data within {0} s")]
     WriteTimeout(u64),
-    /// The server responds, but incorrectly.
+    /// Any other error, such as an invalid response or an unreadable message.
     #[error("{0}")]
-    Misbehaved(String),
+    Failed(String),
 }
 
 impl ClientError {
+    pub fn failed(reason: impl ToString) -> Self {
+        Self::Failed(reason.to_string())
+    }
+
+    pub(crate) fn refused(code: i32, message: String) -> Self {
+        Self::Refused(ServerError::try_from(code).unwrap_or_default(), message)
+    }
+
+    pub(crate) fn unexpected() -> Self {
+        Self::failed("the server sent an unexpected response")
+    }
+
     /// Whether the server rejected the request with this error code.
-    pub(crate) fn has_code(&self, wanted: ServerError) -> bool {
-        matches!(self, Self::Refused { code, .. } if *code == format!("{wanted:?}"))
+    pub fn is(&self, code: ServerError) -> bool {
+        matches!(self, Self::Refused(found, _) if *found == code)
+    }
+
+    /// Whether the server asks to repeat the request later.
+    pub fn is_throttled(&self) -> bool {
+        self.is(ServerError::ServiceNotReady) || self.is(ServerError::TooManyRequests)
+    }
+
+    /// Whether a connection, producer or consumer was lost, or the server could not be reached.
+    pub fn is_disconnect(&self) -> bool {
+        use ClientError::{Closed, Detached, Io, Timeout, Unreachable, WriteTimeout};
+        matches!(self, Unreachable { .. } | Io(_) | Closed | Detached(_) | Timeout(_) | WriteTimeout(_))
+    }
+
+    /// Whether the request fails until someone changes a setting or a permission.
+    pub fn is_permanent(&self) -> bool {
+        use ServerError::{
+            AuthorizationError, IncompatibleSchema, InvalidTopicName, NotAllowedError, TopicNotFound,
+            TopicTerminatedError,
+        };
+        [
+            AuthorizationError,
+            IncompatibleSchema,
+            InvalidTopicName,
+            NotAllowedError,
+            TopicNotFound,
+            TopicTerminatedError,
+            ServerError::SubscriptionNotFound,
+        ]
+        .into_iter()
+        .any(|code| self.is(code))
+    }
+
+    /// The text that command-line tools print. It includes the server's error code.
+    pub fn describe(&self) -> String {
+        match self {
+            Self::Refused(code, message) => format!("the server rejected the request: {message} ({code:?})"),
+            Self::Detached(_) => Self::Closed.to_string(),
+            other => other.to_string(),
+        }
     }
 }
 
-impl From<ClientError> for crate::exit::Failure {
+impl From<String> for ClientError {
+    fn from(reason: String) -> Self {
+        Self::Failed(reason)
+    }
+}
+
+impl From<std::io::Error> for ClientError {
+    fn from(error: std::io::Error) -> Self {
+        Self::Io(error.to_string())
+    }
+}
+
+impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
         match error {
-            ClientError::Refused { .. } => Self::refused(error),
             ClientError::Unsupported(what) => Self::unsupported(&what),
             ClientError::Config(_) => Self::config(error),
-            ClientError::Unreachable { .. }
-            | ClientError::Io(_)
-            | ClientError::Closed
-            | ClientError::Timeout(_)
-            | ClientError::WriteTimeout(_) => Self::unreachable(error),
-            ClientError::Frame(_) | ClientError::Payload(_) | ClientError::Misbehaved(_) => Self::refused(error),
+            _ if error.is_disconnect() => Self::unreachable(error.describe()),
+            _ => Self::refused(error.describe()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Client of a region, for the command-line tools. It parses no command line and prints nothing.
+//! Client of a region, for the command-line tools and the worker. It parses no command line and prints nothing.
 //!
 //! `access` resolves addresses, credentials and TLS trust. `pulsar` speaks the binary protocol over a `stream`. `http` is the
 //! transport under `admin` (requests, manifests), `node` (diagnostics) and `geo` (verification, switchover and failover).
@@ -21,4 +21,5 @@ pub mod pulsar;
 pub mod runtime;
 pub mod secret;
 pub mod stream;
+pub mod task;
 pub mod units;

@@ -13,24 +13,19 @@
 use super::cut::{Compaction, LogSnapshot};
 use super::manifest::{Acks, Log, Segment};
 use super::reader::{Entry, View, subscribe};
-use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region};
+use super::region::{Outage, Region};
 use super::segment::EntrySummary;
 use base::{EntryData, LedgerId, Position, TopicName};
 use bytes::Bytes;
-use client::clock;
-use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::{Connection, Incoming};
+use client::pulsar::EntryConsumer;
 use entry::compression::{compress, decompress};
 use entry::{EntryFormat, tagged};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use wire::commands;
 use wire::payload::{BatchBuilder, BatchView, PayloadView, build_body};
-use wire::pulsar::{CommandFlow, MessageMetadata};
+use wire::pulsar::MessageMetadata;
 
-/// Flow permits, in messages; the socket bounds the bytes in flight.
-const PERMITS: u32 = 200_000;
 /// After this long without an entry, check whether a run has removed the one that is awaited.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -51,8 +46,7 @@ pub(super) struct CompactedReader<'a> {
     next: Position,
     /// Entries received; `None` once a run has replaced the log.
     received: Option<u64>,
-    /// With the permits used since its last flow command.
-    connection: Option<(Connection, u32)>,
+    consumer: Option<EntryConsumer>,
 }
 
 impl<'a> CompactedReader<'a> {
@@ -71,18 +65,19 @@ impl<'a> CompactedReader<'a> {
             live: Vec::new(),
             next: Position::EARLIEST,
             received: Some(0),
-            connection: None,
+            consumer: None,
         }
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<Entry>, Failure> {
-        let mut stuck_since = None;
+        let mut outage = Outage::default();
         loop {
             let problem = match self.compaction.last.filter(|last| self.next <= *last) {
                 None => None,
                 Some(last) => match self.receive().await {
                     Ok(Some((Entry { position, body, row, .. }, live))) if position <= last => {
-                        (self.next, self.received, stuck_since) = (position.next(), self.received.map(|n| n + 1), None);
+                        (self.next, self.received) = (position.next(), self.received.map(|n| n + 1));
+                        outage = Outage::default();
                         if covers(self.copied, position) {
                             continue;
                         }
@@ -95,7 +90,7 @@ impl<'a> CompactedReader<'a> {
                     Err(failure) => Some(failure),
                 },
             };
-            self.connection = None;
+            self.consumer = None;
             let snapshot = Box::pin(self.region.snapshot(self.topic)).await?;
             let Some(now) = snapshot.filter(|now| now.created_ms == self.created_ms).and_then(|now| now.compaction)
             else {
@@ -109,38 +104,20 @@ impl<'a> CompactedReader<'a> {
                 let is_whole = self.received.is_none_or(|received| received == now.entries);
                 return if is_whole { Ok(None) } else { Err(Failure::unreachable("its reader's backlog was cleared")) };
             };
-            if !problem.is_unreachable() || clock::now() - *stuck_since.get_or_insert_with(clock::now) >= RETRY_TIMEOUT
-            {
-                return Err(problem);
-            }
-            tokio::time::sleep(RETRY_DELAY).await;
+            outage.back_off(problem).await?;
         }
     }
 
     /// The next entry with its live set; `None` on an idle timeout.
     async fn receive(&mut self) -> Result<Option<(Entry, Vec<i64>)>, Failure> {
-        let (connection, spent) = match &mut self.connection {
-            Some(connection) => connection,
-            None => self
-                .connection
-                .insert((Box::pin(subscribe(self.region, self.topic, self.next, View::Compacted)).await?, PERMITS)),
-        };
-        if *spent >= PERMITS / 2 {
-            connection.send(&CommandFlow { consumer_id: 1, message_permits: std::mem::take(spent) }.into()).await?;
-        }
-        loop {
-            let Ok(incoming) = tokio::time::timeout(IDLE_TIMEOUT, connection.next()).await else { return Ok(None) };
-            match incoming? {
-                Incoming::Message { id, body, ack_set, .. } => {
-                    let entry = Entry::new(commands::position(&id), body);
-                    let live: u32 = ack_set.iter().map(|word| word.count_ones()).sum();
-                    *spent += if ack_set.is_empty() { entry.summary.messages() } else { live };
-                    return Ok(Some((entry, ack_set)));
-                }
-                Incoming::Closed(_) => return Err(ClientError::Closed.into()),
-                Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
+        let consumer = match &mut self.consumer {
+            Some(consumer) => consumer,
+            None => {
+                self.consumer.insert(Box::pin(subscribe(self.region, self.topic, self.next, View::Compacted)).await?)
             }
-        }
+        };
+        let delivery = consumer.next(IDLE_TIMEOUT).await?;
+        Ok(delivery.map(|delivery| (Entry::new(delivery.position(), delivery.body), delivery.command.ack_set)))
     }
 }
 

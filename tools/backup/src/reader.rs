@@ -7,7 +7,7 @@
 
 use super::cut::{LogSnapshot, Span};
 use super::index::Row;
-use super::region::{RETRY_DELAY, RETRY_TIMEOUT, Region, classify_error};
+use super::region::{Outage, Region, classify_error};
 use super::segment::EntrySummary;
 use api::request::{BACKUP_READER, STORED_FORMAT};
 use base::{Position, TopicName};
@@ -15,13 +15,14 @@ use bytes::Bytes;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::{Connection, Incoming};
+use client::pulsar::{Connection, EntryConsumer, flags};
 use entry::with_head;
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 use wire::commands;
+use wire::pulsar::CommandSubscribe;
 use wire::pulsar::command_subscribe::SubType;
-use wire::pulsar::{CommandFlow, CommandSubscribe, KeyValue};
 
 /// Flow permits, in messages; the socket bounds the bytes in flight.
 const PERMITS: u32 = 200_000;
@@ -34,9 +35,7 @@ pub(super) struct Reader<'a> {
     topic: &'a TopicName,
     pub(super) snapshot: &'a LogSnapshot,
     wanted: VecDeque<Span>,
-    connection: Option<Connection>,
-    /// Permits used since the last flow command.
-    spent: u32,
+    consumer: Option<EntryConsumer>,
 }
 
 /// What a subscription gets.
@@ -93,11 +92,11 @@ impl<'a> Reader<'a> {
         snapshot: &'a LogSnapshot,
         wanted: VecDeque<Span>,
     ) -> Self {
-        Self { region, topic, snapshot, wanted, connection: None, spent: 0 }
+        Self { region, topic, snapshot, wanted, consumer: None }
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<Entry>, Failure> {
-        let mut stuck_since = None;
+        let mut outage = Outage::default();
         while let Some(span) = self.wanted.front().copied() {
             let received = match self.snapshot.is_aborted(span.next) {
                 // I3
@@ -114,7 +113,7 @@ impl<'a> Reader<'a> {
                     return Ok(Some(entry));
                 }
                 Ok(Some(entry)) => {
-                    self.connection = None;
+                    self.consumer = None;
                     // An admin may have moved this reader forward, e.g. by clearing the backlog; resubscribe.
                     Failure::unreachable(format!("the server sent entry {} in place of {}", entry.position, span.next))
                 }
@@ -123,49 +122,27 @@ impl<'a> Reader<'a> {
                     span.next
                 )),
                 Err(failure) => {
-                    self.connection = None;
+                    self.consumer = None;
                     failure
                 }
             };
             if Box::pin(self.skip_deleted()).await? {
-                self.connection = None;
+                self.consumer = None;
                 continue;
             }
-            if !problem.is_unreachable() || clock::now() - *stuck_since.get_or_insert_with(clock::now) >= RETRY_TIMEOUT
-            {
-                return Err(problem);
-            }
-            tokio::time::sleep(RETRY_DELAY).await;
+            outage.back_off(problem).await?;
         }
-        self.connection = None;
+        self.consumer = None;
         Ok(None)
     }
 
     /// `None` on an idle timeout.
     async fn receive(&mut self, next: Position) -> Result<Option<Entry>, Failure> {
-        let connection = match &mut self.connection {
-            Some(connection) => connection,
-            None => {
-                self.spent = PERMITS;
-                self.connection.insert(Box::pin(subscribe(self.region, self.topic, next, View::Log)).await?)
-            }
+        let consumer = match &mut self.consumer {
+            Some(consumer) => consumer,
+            None => self.consumer.insert(Box::pin(subscribe(self.region, self.topic, next, View::Log)).await?),
         };
-        if self.spent >= PERMITS / 2 {
-            let flow = CommandFlow { consumer_id: 1, message_permits: std::mem::take(&mut self.spent) };
-            connection.send(&flow.into()).await?;
-        }
-        loop {
-            let Ok(incoming) = tokio::time::timeout(IDLE_TIMEOUT, connection.next()).await else { return Ok(None) };
-            match incoming? {
-                Incoming::Message { id, body, .. } => {
-                    let entry = Entry::new(commands::position(&id), body);
-                    self.spent += entry.summary.messages();
-                    return Ok(Some(entry));
-                }
-                Incoming::Closed(_) => return Err(ClientError::Closed.into()),
-                Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
-            }
-        }
+        Ok(consumer.next(IDLE_TIMEOUT).await?.map(|delivery| Entry::new(delivery.position(), delivery.body)))
     }
 
     /// I2. Returns whether any entries were skipped.
@@ -183,13 +160,12 @@ pub(super) async fn subscribe(
     topic: &TopicName,
     from: Position,
     view: View,
-) -> Result<Connection, Failure> {
-    let mut connection = region.connect(topic).await?;
+) -> Result<EntryConsumer, Failure> {
     let keys = [STORED_FORMAT, with_head::CONSUMER_KEY]
         .into_iter()
         .chain((!region.apply_tenant_limits).then_some(BACKUP_READER));
     let command = CommandSubscribe {
-        metadata: keys.map(|key| KeyValue { key: key.to_owned(), value: "true".to_owned() }).collect(),
+        metadata: flags(keys),
         topic: topic.to_string(),
         subscription: format!("meridian-backup-{}-{}", std::process::id(), clock::wall_us()),
         durable: Some(false),
@@ -197,29 +173,23 @@ pub(super) async fn subscribe(
         start_message_id: Some(commands::message_id(from)),
         ..CommandSubscribe::default()
     };
-    join(&mut connection, command).await?;
-    Ok(connection)
+    let mut consumer = join(&region.connect(topic).await?, command).await?;
+    consumer.window = PERMITS;
+    Ok(consumer)
 }
 
-/// Subscribes as consumer 1, with a subscription type that delivers every entry in order. Creates no topic.
-pub async fn join(connection: &mut Connection, command: CommandSubscribe) -> Result<(), Failure> {
-    let mut subscribe_as = async |kind: SubType| {
-        let (request_id, force_topic_creation) = (connection.next_request(), Some(false));
-        let command = CommandSubscribe {
-            sub_type: kind as i32,
-            consumer_id: 1,
-            request_id,
-            force_topic_creation,
-            ..command.clone()
-        };
-        connection.call(&command.into(), request_id).await
+/// Subscribes with a subscription type that delivers every entry in order. Creates no topic.
+pub async fn join(connection: &Arc<Connection>, command: CommandSubscribe) -> Result<EntryConsumer, Failure> {
+    let subscribe_as = |kind: SubType| {
+        let command = CommandSubscribe { sub_type: kind as i32, force_topic_creation: Some(false), ..command.clone() };
+        EntryConsumer::subscribe(connection, command)
     };
-    let is_disabled = |error: &ClientError| matches!(error, ClientError::Refused { message, .. } if message.contains("is not enabled"));
+    let is_disabled = |error: &ClientError| error.to_string().contains("is not enabled");
     let response = match subscribe_as(SubType::Exclusive).await {
         Err(error) if is_disabled(&error) => subscribe_as(SubType::Failover).await,
         response => response,
     };
-    response.map(drop).map_err(|error| match is_disabled(&error) {
+    response.map_err(|error| match is_disabled(&error) {
         true => classify_error(error)
             .hint("add Exclusive or Failover to subscriptionTypesEnabled: only these read everything in order"),
         false => classify_error(error),

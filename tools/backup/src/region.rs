@@ -4,7 +4,7 @@ use super::cut::{COMPACTION, LogSnapshot};
 use super::manifest::Schema;
 use super::settings::{Keys, Settings};
 use crate::options::RegionOptions;
-use base::{NamespaceName, SubscriptionName, TenantName, TopicName};
+use base::{Backoff, NamespaceName, SubscriptionName, TenantName, TopicName};
 use client::access::{Caller, Security, ServiceUrl};
 use client::admin::api::{Api, entries, strings};
 use client::admin::manifest::setup;
@@ -13,16 +13,17 @@ use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
 use client::http::{HttpClient, HttpResponse, encode};
-use client::pulsar::Connection;
+use client::pulsar::{Client, Connection};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 /// How long to retry without progress.
 pub(super) const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
-pub(super) const RETRY_DELAY: Duration = Duration::from_millis(250);
+const BACKOFF: Backoff = Backoff::from_millis(100, 250);
 /// Maximum concurrent small requests.
 pub(super) const REQUESTS_MAX: usize = 16;
 /// The settings that decide which messages are kept where no policy does.
@@ -207,11 +208,9 @@ impl Region {
     }
 
     /// Connects to the topic's owner. The lookup uses the admin API, so that both connections go to the same region.
-    pub(super) async fn connect(&self, topic: &TopicName) -> Result<Connection, Failure> {
+    pub(super) async fn connect(&self, topic: &TopicName) -> Result<Arc<Connection>, Failure> {
         if let Some(proxy) = &self.proxy {
-            return Box::pin(Connection::open_for_topic(proxy, &self.caller, &topic.to_string()))
-                .await
-                .map_err(classify_error);
+            return Client::new(proxy, &self.caller).owner(&topic.to_string()).await.map_err(classify_error);
         }
         let path = format!("/lookup/v2/topic/{}?local=true", argument("topic", &topic.to_string()).unwrap_or_default());
         let owner = self.api.find(&path).await?;
@@ -221,9 +220,7 @@ impl Region {
             .filter(|_| self.security == Security::Plaintext)
             .or_else(|| owner["brokerUrlTls"].as_str());
         match url {
-            Some(url) => {
-                Box::pin(Connection::open(&ServiceUrl::parse(url)?, &self.caller)).await.map_err(classify_error)
-            }
+            Some(url) => Client::new(&ServiceUrl::parse(url)?, &self.caller).connect().await.map_err(classify_error),
             None if owner.is_null() => Err(Failure::unreachable("no server owns it")),
             None => Err(Failure::config("its server has no TLS port: give a plaintext one with --service-url")),
         }
@@ -253,34 +250,44 @@ pub(super) async fn subscriptions(
     durable.map(info).collect()
 }
 
+/// Consecutive failures to reach the region.
+#[derive(Default)]
+pub(super) struct Outage {
+    started: Option<Instant>,
+    failures: u32,
+}
+
+impl Outage {
+    /// Waits before the next attempt. Returns the failure if it is final, or if the outage has lasted too long.
+    pub(super) async fn back_off(&mut self, failure: Failure) -> Result<(), Failure> {
+        if !failure.is_unreachable() || self.started.get_or_insert_with(clock::now).elapsed() >= RETRY_TIMEOUT {
+            return Err(failure);
+        }
+        tokio::time::sleep(BACKOFF.record_failure(&mut self.failures)).await;
+        Ok(())
+    }
+}
+
 /// Retries while the region is unreachable or not ready.
 pub(super) async fn with_retry<T>(mut work: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {
-    let mut since = None;
+    let mut outage = Outage::default();
     loop {
         let began = clock::now();
         let failure = match Box::pin(work()).await {
-            Err(failure) if failure.is_unreachable() => failure,
+            Err(failure) => failure,
             done => return done,
         };
-        let now = clock::now();
         // An attempt that lasted much longer than any of its timeouts has made progress.
-        let first = since.filter(|_| now - began < 3 * RETRY_TIMEOUT).unwrap_or(now);
-        if now - first >= RETRY_TIMEOUT {
-            return Err(failure);
+        if began.elapsed() >= 3 * RETRY_TIMEOUT {
+            outage = Outage::default();
         }
-        since = Some(first);
-        tokio::time::sleep(RETRY_DELAY).await;
+        outage.back_off(failure).await?;
     }
 }
 
 /// The usual conversion, except that a transient rejection counts as unreachable and is thus retried.
 pub fn classify_error(error: ClientError) -> Failure {
-    match &error {
-        ClientError::Refused { code, .. } if matches!(code.as_str(), "ServiceNotReady" | "TooManyRequests") => {
-            Failure::unreachable(error)
-        }
-        _ => error.into(),
-    }
+    if error.is_throttled() { Failure::unreachable(error.describe()) } else { error.into() }
 }
 
 /// Prefixes a failure with the topic's name.

@@ -13,7 +13,7 @@ use super::manifest::{Log, Run};
 use super::missing::Omission;
 use super::reader::Reader;
 use super::region::{REQUESTS_MAX, Region, in_topic};
-use base::{Position, TopicName, TxnId};
+use base::{Backoff, Position, TopicName, TxnId};
 use client::clock;
 use client::exit::Failure;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -22,8 +22,9 @@ use std::time::Duration;
 
 /// The default timeout of a transaction.
 pub(super) const WAIT: Duration = Duration::from_secs(60);
-const FIRST_PAUSE: Duration = Duration::from_millis(50);
-const PAUSE_MAX: Duration = Duration::from_secs(2);
+const BACKOFF: Backoff = Backoff::from_millis(50, 2_000);
+/// About three seconds.
+const POLLS_BEFORE_NOTE: u32 = 6;
 
 pub(super) type Snapshots = BTreeMap<TopicName, LogSnapshot>;
 /// The entries of committed transactions in each log, in order.
@@ -35,13 +36,12 @@ pub(super) async fn await_outcomes(
     snapshots: &mut Snapshots,
     wait: Duration,
 ) -> Result<Vec<Omission>, Failure> {
-    let (started, mut pause) = (clock::now(), FIRST_PAUSE);
+    let (started, mut polls) = (clock::now(), 0);
     while clock::now() - started < wait && snapshots.values().any(LogSnapshot::has_open_transaction) {
-        tokio::time::sleep(pause).await;
-        if pause < PAUSE_MAX && pause * 2 >= PAUSE_MAX {
+        tokio::time::sleep(BACKOFF.record_failure(&mut polls)).await;
+        if polls == POLLS_BEFORE_NOTE {
             super::note(&format!("waiting up to {} s for open transactions", WAIT.as_secs()));
         }
-        pause = PAUSE_MAX.min(pause * 2);
         let open = snapshots.iter_mut().filter(|(_, snapshot)| snapshot.has_open_transaction());
         let updates = stream::iter(open).map(async |(name, snapshot)| {
             match region.snapshot(name).await?.filter(|now| now.created_ms == snapshot.created_ms) {

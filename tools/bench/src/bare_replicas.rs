@@ -10,6 +10,7 @@ use super::process::{UsageDelta, measure_usage};
 use super::publish::Load;
 use client::clock;
 use client::exit::Failure;
+use client::task::lock;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io;
@@ -20,7 +21,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 /// One batch of messages.
@@ -180,7 +181,7 @@ fn forward(mut to: TcpStream) -> io::Result<SyncSender<Arc<Block>>> {
     let (mut responses, unanswered) = (to.try_clone()?, Arc::clone(&sent));
     std::thread::spawn(move || {
         while let Ok(block) = queued.recv() {
-            sent.lock().unwrap_or_else(PoisonError::into_inner).push_back(Arc::clone(&block));
+            lock(&sent).push_back(Arc::clone(&block));
             if to.write_all(&block.bytes).is_err() {
                 return;
             }
@@ -189,7 +190,7 @@ fn forward(mut to: TcpStream) -> io::Result<SyncSender<Arc<Block>>> {
     std::thread::spawn(move || {
         let mut some = [0; 256];
         while let Ok(count @ 1..) = responses.read(&mut some) {
-            let done: Vec<_> = unanswered.lock().unwrap_or_else(PoisonError::into_inner).drain(..count).collect();
+            let done: Vec<_> = lock(&unanswered).drain(..count).collect();
             done.iter().for_each(|block| block.record_fsync());
         }
     });

@@ -2,13 +2,14 @@
 
 use super::process::Usage;
 use client::exit::Failure;
+use client::task::lock;
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::{BufRead, BufReader};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, sync_channel};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 /// Timeout for the `ready` line.
@@ -79,7 +80,7 @@ impl Drop for Child {
 
 /// Held while creating a child or a directory. The signal handler never releases it, so nothing appears after cleanup.
 pub(super) fn children() -> MutexGuard<'static, Vec<Pid>> {
-    CHILDREN.lock().unwrap_or_else(PoisonError::into_inner)
+    lock(&CHILDREN)
 }
 
 /// Kills all children. None can start while the returned guard is held.

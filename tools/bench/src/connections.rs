@@ -13,6 +13,7 @@ use client::error::ClientError;
 use client::exit::Failure;
 use client::pulsar::Connection;
 use serde_json::json;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
@@ -47,7 +48,7 @@ pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
     emit_report(&line, common, &report)
 }
 
-async fn open(target: &Target, args: &ConnectionsArgs) -> Result<(Latencies, Vec<Connection>), ClientError> {
+async fn open(target: &Target, args: &ConnectionsArgs) -> Result<(Latencies, Vec<Arc<Connection>>), ClientError> {
     let mut in_flight = JoinSet::new();
     let mut latencies = Latencies::new();
     let mut held = Vec::new();
@@ -55,9 +56,9 @@ async fn open(target: &Target, args: &ConnectionsArgs) -> Result<(Latencies, Vec
     for number in 0..args.count {
         let intended = start + Duration::from_secs_f64(to_f64(number) / args.rate);
         tokio::time::sleep_until(intended.into()).await;
-        let (url, caller) = (target.url.clone(), target.caller.clone());
+        let client = target.client();
         in_flight.spawn(async move {
-            let connection = Connection::open(&url, &caller).await?;
+            let connection = client.connect().await?;
             Ok::<_, ClientError>((connection, intended.elapsed()))
         });
         while let Some(opened) = in_flight.try_join_next() {
@@ -70,9 +71,9 @@ async fn open(target: &Target, args: &ConnectionsArgs) -> Result<(Latencies, Vec
     Ok((latencies, held))
 }
 
-type Opened = Result<Result<(Connection, Duration), ClientError>, tokio::task::JoinError>;
+type Opened = Result<Result<(Arc<Connection>, Duration), ClientError>, tokio::task::JoinError>;
 
-fn keep(opened: Opened, latencies: &mut Latencies, held: &mut Vec<Connection>) -> Result<(), ClientError> {
+fn keep(opened: Opened, latencies: &mut Latencies, held: &mut Vec<Arc<Connection>>) -> Result<(), ClientError> {
     let (connection, took) = opened.map_err(std::io::Error::from)??;
     latencies.record(took);
     held.push(connection);

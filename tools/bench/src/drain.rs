@@ -5,13 +5,12 @@ use super::sides::Target;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::{Connection, Incoming};
+use client::pulsar::EntryConsumer;
 use std::time::{Duration, Instant};
+use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
-use wire::pulsar::{CommandAck, CommandFlow, CommandSubscribe, CommandUnsubscribe, MessageIdData, command_ack};
+use wire::pulsar::{CommandSubscribe, MessageIdData};
 
-/// There is one consumer on a connection.
-const CONSUMER_ID: u64 = 1;
 /// Acknowledgements are grouped up to this time or count, the Java client's defaults.
 const ACK_TIME: Duration = Duration::from_millis(100);
 const ACKS_MAX: usize = 1000;
@@ -20,7 +19,7 @@ const ACKS_MAX: usize = 1000;
 #[derive(Debug)]
 pub(super) struct Drain {
     target: Target,
-    connection: Connection,
+    consumer: EntryConsumer,
     unacked: Vec<MessageIdData>,
 }
 
@@ -28,20 +27,18 @@ impl Drain {
     /// Subscribes to an existing topic at its start, without sending permits.
     pub(super) async fn open(target: &Target, topic: &str, subscription: &str) -> Result<Self, Failure> {
         let failed = |error| target.failed(&format!("while subscribing to {topic}"), error);
-        let mut connection = Connection::open_for_topic(&target.url, &target.caller, topic).await.map_err(failed)?;
-        let request_id = connection.next_request();
+        let connection = target.client().owner(topic).await.map_err(failed)?;
         let subscribe = CommandSubscribe {
             topic: topic.to_owned(),
             subscription: subscription.to_owned(),
             sub_type: SubType::Exclusive as i32,
-            consumer_id: CONSUMER_ID,
-            request_id,
+
             initial_position: Some(InitialPosition::Earliest as i32),
             force_topic_creation: Some(false),
             ..CommandSubscribe::default()
         };
-        connection.call(&subscribe.into(), request_id).await.map_err(failed)?;
-        Ok(Self { target: target.clone(), connection, unacked: Vec::new() })
+        let consumer = EntryConsumer::subscribe(&connection, subscribe).await.map_err(failed)?;
+        Ok(Self { target: target.clone(), consumer, unacked: Vec::new() })
     }
 
     /// Receives all entries of `load`, and calls `taken` for each.
@@ -62,7 +59,8 @@ impl Drain {
 
     /// Receives this many single-message entries and acknowledges every second one, with one command each.
     pub(super) async fn leave_holes(&mut self, entries: u32) -> Result<(), ClientError> {
-        self.flow(entries).await?;
+        self.consumer.window = entries;
+        self.consumer.replenish(0);
         for number in 0..entries {
             let (id, _) = self.entry(clock::now()).await?;
             if number % 2 == 1 {
@@ -74,31 +72,26 @@ impl Drain {
     }
 
     /// Closes the consumer and keeps the subscription.
-    pub(super) async fn close(mut self) -> Result<(), Failure> {
-        let request_id = self.connection.next_request();
-        let close = wire::pulsar::CommandCloseConsumer { consumer_id: CONSUMER_ID, request_id, ..Default::default() };
-        let response = self.connection.call(&close.into(), request_id).await;
-        response.map(drop).map_err(|error| self.target.failed("while a consumer was closed", error))
+    pub(super) async fn close(self) -> Result<(), Failure> {
+        self.consumer.close().await.map_err(|error| self.target.failed("while a consumer was closed", error))
     }
 
     /// Removes the subscription.
-    pub(super) async fn unsubscribe(mut self) -> Result<(), Failure> {
-        let request_id = self.connection.next_request();
-        let unsubscribe = CommandUnsubscribe { consumer_id: CONSUMER_ID, request_id, force: None };
-        let response = self.connection.call(&unsubscribe.into(), request_id).await;
-        response.map(drop).map_err(|error| self.target.failed("while unsubscribing", error))
+    pub(super) async fn unsubscribe(self) -> Result<(), Failure> {
+        self.consumer.unsubscribe().await.map_err(|error| self.target.failed("while unsubscribing", error))
     }
 
     async fn take_each(&mut self, load: Load, permits: u32, mut taken: impl FnMut()) -> Result<(), ClientError> {
-        self.flow(permits).await?;
-        let (mut spent, mut last, mut acked) = (0, None, clock::now());
+        self.consumer.window = permits;
+        self.consumer.replenish(0);
+        let (mut last, mut acked) = (None, clock::now());
         for _ in 0..load.batches_max {
             let now = clock::now();
             let (id, bytes) = self.entry(now).await?;
             let position = Some((id.ledger_id, id.entry_id));
             if position <= last || bytes < load.batch_bytes() {
                 let entry = format!("entry {}:{} of {bytes} bytes", id.ledger_id, id.entry_id);
-                return Err(ClientError::Misbehaved(format!("{entry} is not the next that was published")));
+                return Err(ClientError::Failed(format!("{entry} is not the next that was published")));
             }
             last = position;
             taken();
@@ -107,10 +100,9 @@ impl Drain {
                 entry_id: id.entry_id,
                 ..MessageIdData::default()
             });
-            spent += load.batch;
-            if spent >= permits / 2 {
-                self.flow(std::mem::take(&mut spent)).await?;
-            }
+            self.consumer.replenish(load.batch);
+            // Permits go out at once, and not when this task next yields.
+            self.consumer.connection().flush().await?;
             if self.unacked.len() >= ACKS_MAX || now >= acked + ACK_TIME {
                 self.ack().await?;
                 acked = now;
@@ -119,30 +111,15 @@ impl Drain {
         self.ack().await
     }
 
-    async fn entry(&mut self, since: Instant) -> Result<(MessageIdData, usize), ClientError> {
-        loop {
-            match self.connection.next_with_timeout(since).await? {
-                Incoming::Message { id, body, .. } => return Ok((id, body.len())),
-                Incoming::Closed(_) => return Err(ClientError::Closed),
-                Incoming::Receipt { .. } | Incoming::SendError { .. } | Incoming::Other(_) => (),
-            }
-        }
-    }
-
-    async fn flow(&mut self, message_permits: u32) -> Result<(), ClientError> {
-        self.connection.send(&CommandFlow { consumer_id: CONSUMER_ID, message_permits }.into()).await
+    async fn entry(&self, since: Instant) -> Result<(MessageIdData, usize), ClientError> {
+        let delivery = self.consumer.connection().with_timeout(since, self.consumer.receive()).await?;
+        Ok((delivery.command.message_id, delivery.body.len()))
     }
 
     async fn ack(&mut self) -> Result<(), ClientError> {
         if self.unacked.is_empty() {
             return Ok(());
         }
-        let ack = CommandAck {
-            consumer_id: CONSUMER_ID,
-            ack_type: command_ack::AckType::Individual as i32,
-            message_id: std::mem::take(&mut self.unacked),
-            ..CommandAck::default()
-        };
-        self.connection.send(&ack.into()).await
+        self.consumer.ack_unconfirmed(AckType::Individual, std::mem::take(&mut self.unacked)).await
     }
 }

@@ -4,12 +4,11 @@ use super::args::GeoArgs;
 use super::harness::Harness;
 use super::report::{Latencies, emit_report, machine, seconds_json};
 use super::sides::Target;
-use bytes::Bytes;
 use client::access::ServiceUrl;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::{Batch, Consumer, ConsumerOptions, Producer};
+use client::pulsar::{Batch, ConsumerOptions, ResendingProducer, Selection, Subscriber};
 use serde_json::json;
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
@@ -29,12 +28,13 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
         kind: SubType::Exclusive,
         from: InitialPosition::Earliest,
         durable: false,
-        permits: 10_000,
+        ..ConsumerOptions::default()
     };
-    let producer = harness.block_on(Producer::open(&from.url, &from.caller, &harness.topic, None));
+    let selection = Selection { topics: vec![harness.topic.clone()], permits: 10_000, ..Selection::default() };
+    let producer = harness.block_on(ResendingProducer::open(&from.url, &from.caller, &harness.topic, None));
     let mut producer = producer.map_err(|error| from.failed("while creating a producer", error))?;
-    let consumer = harness.block_on(Consumer::open(&to.url, &to.caller, &harness.topic, &options));
-    let consumer = consumer.map_err(|error| to.failed("while subscribing", error))?;
+    let consumer = harness.block_on(Subscriber::open(&to.url, &to.caller, selection, &options));
+    let (consumer, _) = consumer.map_err(|error| to.failed("while subscribing", error))?;
     let wanted = (args.seconds * args.rate).as_secs().max(1);
     // At a low rate, allow for the gap between two messages.
     let timeout = harness.timeout + Duration::from_secs(1) / args.rate;
@@ -55,7 +55,12 @@ pub(super) fn run(args: &GeoArgs) -> Result<(), Failure> {
 }
 
 /// The first eight bytes of each payload hold the send time.
-async fn publish(producer: &mut Producer, args: &GeoArgs, wanted: u64, timeout: Duration) -> Result<u64, ClientError> {
+async fn publish(
+    producer: &mut ResendingProducer,
+    args: &GeoArgs,
+    wanted: u64,
+    timeout: Duration,
+) -> Result<u64, ClientError> {
     let mut ticks = tokio::time::interval(Duration::from_secs(1) / args.rate);
     // Open loop: missed ticks are made up.
     ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
@@ -63,17 +68,15 @@ async fn publish(producer: &mut Producer, args: &GeoArgs, wanted: u64, timeout: 
     let (mut confirmed, mut last_receipt) = (0, clock::now());
     while confirmed < wanted {
         tokio::select! {
-            done = tokio::time::timeout_at((last_receipt + timeout).into(), producer.confirmed()) => {
-                confirmed += done.map_err(|_| ClientError::Timeout(timeout.as_secs()))??;
+            done = tokio::time::timeout_at((last_receipt + timeout).into(), producer.receipt()) => {
+                confirmed += done.map_err(|_| ClientError::Timeout(timeout.as_secs()))??.messages().count() as u64;
                 last_receipt = clock::now();
             }
             _ = ticks.tick(), if sent < wanted => {
                 let mut payload = vec![0x67; args.message_size.max(8)];
                 let at = clock::wall_us().to_be_bytes();
                 payload.iter_mut().zip(at).for_each(|(place, byte)| *place = byte);
-                let mut batch = Batch::default();
-                batch.push(None, Vec::new(), Bytes::from(payload));
-                producer.send(&batch).await?;
+                producer.send(Batch::single(payload)).await?;
                 sent += 1;
             }
         }
@@ -81,12 +84,13 @@ async fn publish(producer: &mut Producer, args: &GeoArgs, wanted: u64, timeout: 
     Ok(confirmed)
 }
 
-async fn read(mut consumer: Consumer, wanted: u64, timeout: Duration) -> Result<(u64, Latencies), ClientError> {
+async fn read(mut consumer: Subscriber, wanted: u64, timeout: Duration) -> Result<(u64, Latencies), ClientError> {
     let mut lag = Latencies::new();
     while lag.count() < wanted {
-        let next = tokio::time::timeout(timeout, consumer.next()).await;
-        let message = next.map_err(|_| ClientError::Timeout(timeout.as_secs()))??;
-        if let Some(at) = message.payload.first_chunk::<8>() {
+        let Some(received) = consumer.next(Some(timeout)).await? else {
+            return Err(ClientError::Timeout(timeout.as_secs()));
+        };
+        if let Some(at) = received.message.value.unwrap_or_default().first_chunk::<8>() {
             let late_us = clock::wall_us().saturating_sub(u64::from_be_bytes(*at));
             lag.record(Duration::from_micros(late_us));
         }

@@ -9,11 +9,11 @@ use super::process::UsageDelta;
 use super::report::{Latencies, mb_per_s, seconds_json, to_f64};
 use super::sides::Target;
 use base::Rng;
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::{Connection, Incoming};
+use client::pulsar::{Producer, Receipt};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -21,7 +21,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
-use wire::frame::encode_send_start;
 use wire::payload::{BatchBuilder, build_body};
 use wire::pulsar::{CommandSend, MessageMetadata, SingleMessageMetadata};
 
@@ -171,18 +170,23 @@ pub(super) async fn join_all<T: 'static>(mut tasks: JoinSet<Result<T, Failure>>)
     Ok(all)
 }
 
+/// A batch that awaits its receipt.
+struct Pending {
+    intended: Instant,
+    sent: Instant,
+    receipt: Receipt,
+}
+
 /// One producer on its own connection.
 pub(super) struct Publisher {
     target: Target,
-    connection: Connection,
+    producer: Producer,
     bodies: Vec<Bytes>,
     load: Load,
     /// Each batch takes one permit from every semaphore.
     windows: Vec<Arc<Semaphore>>,
-    /// Scheduled and actual send times of the batches awaiting a receipt.
-    pending: VecDeque<(Instant, Instant)>,
+    pending: VecDeque<Pending>,
     sent: u64,
-    head: BytesMut,
     outcome: Outcome,
 }
 
@@ -190,18 +194,16 @@ impl Publisher {
     /// Creates the producer, and with it the topic. `seed` chooses the payloads.
     pub(super) async fn open(target: &Target, topic: &str, load: Load, seed: u64) -> Result<Self, Failure> {
         let failed = |error| target.failed(&format!("while creating a producer on {topic}"), error);
-        let mut connection = Connection::open_for_topic(&target.url, &target.caller, topic).await.map_err(failed)?;
-        connection.create_producer(1, topic, None).await.map_err(failed)?;
+        let producer = Producer::open(&target.client(), topic.to_owned(), None, None).await.map_err(failed)?;
         let mut rng = Rng::new(seed);
         Ok(Self {
             target: target.clone(),
-            connection,
+            producer,
             bodies: (0..BODIES).map(|_| body(load, &mut rng)).collect(),
             load,
             windows: Vec::new(),
             pending: VecDeque::new(),
             sent: 0,
-            head: BytesMut::with_capacity(64),
             outcome: Outcome::new(),
         })
     }
@@ -239,24 +241,17 @@ impl Publisher {
             }
             let may_send = !over && self.pending.len() < load.window;
             if may_send && due <= now {
-                if now.duration_since(due) > self.connection.timeout() {
-                    let behind = self.connection.timeout().as_secs();
-                    return Err(ClientError::Misbehaved(format!("it is more than {behind} s behind: lower --rate")));
+                if now.duration_since(due) > self.producer.connection().timeout() {
+                    let behind = self.producer.connection().timeout().as_secs();
+                    return Err(ClientError::Failed(format!("it is more than {behind} s behind: lower --rate")));
                 }
                 self.send(due).await?; // I1
                 continue;
             }
-            // The receipt timeout starts at the send or at the previous receipt, whichever is later.
-            let since = self.pending.front().map_or(due, |(_, sent)| (*sent).max(start + self.outcome.took));
-            let incoming = if may_send {
-                tokio::select! {
-                    () = tokio::time::sleep_until(due.into()) => continue,
-                    incoming = self.connection.next_with_timeout(since) => incoming,
-                }
-            } else {
-                self.connection.next_with_timeout(since).await
-            };
-            self.take(incoming?, start)?;
+            tokio::select! {
+                received = self.take_receipt(start) => received?,
+                () = async { tokio::time::sleep_until(due.into()).await }, if may_send => (),
+            }
         }
     }
 
@@ -269,36 +264,38 @@ impl Publisher {
         let batch = self.load.batch;
         let first = self.sent * u64::from(batch);
         let command = CommandSend {
-            producer_id: 1,
             sequence_id: first,
             num_messages: i32::try_from(batch).ok(),
             highest_sequence_id: (batch > 1).then(|| first + u64::from(batch) - 1),
             ..CommandSend::default()
         };
-        self.head.clear();
-        encode_send_start(&command, body.len(), &mut self.head);
-        self.pending.push_back((intended, clock::now()));
+        self.pending.push_back(Pending {
+            intended,
+            sent: clock::now(),
+            receipt: self.producer.send_body(command, body),
+        });
         self.sent += 1;
-        self.connection.send_parts(&self.head, &body).await
+        self.producer.connection().flush().await
     }
 
-    fn take(&mut self, incoming: Incoming, start: Instant) -> Result<(), ClientError> {
-        match incoming {
-            Incoming::Receipt { .. } => {
-                if let Some((intended, sent)) = self.pending.pop_front() {
-                    let (now, outcome) = (clock::now(), &mut self.outcome);
-                    outcome.intended.record(now.duration_since(intended));
-                    outcome.sent.record(now.duration_since(sent));
-                    outcome.messages += u64::from(self.load.batch);
-                    outcome.payload_bytes += self.load.payload_bytes(1);
-                    outcome.took = now.duration_since(start);
-                }
-                Ok(())
-            }
-            Incoming::SendError { code, message, .. } => Err(ClientError::Refused { code, message }),
-            Incoming::Closed(_) => Err(ClientError::Closed),
-            Incoming::Message { .. } | Incoming::Other(_) => Ok(()),
-        }
+    /// Cancel-safe.
+    async fn take_receipt(&mut self, start: Instant) -> Result<(), ClientError> {
+        let Some(oldest) = self.pending.front_mut() else {
+            return Err(std::future::poll_fn(|cx| self.producer.poll_closed(cx)).await);
+        };
+        // The timeout starts at the send or at the previous receipt, whichever is later.
+        self.producer
+            .connection()
+            .with_timeout(oldest.sent.max(start + self.outcome.took), &mut oldest.receipt)
+            .await?;
+        let (now, outcome) = (clock::now(), &mut self.outcome);
+        outcome.intended.record(now.duration_since(oldest.intended));
+        outcome.sent.record(now.duration_since(oldest.sent));
+        outcome.messages += u64::from(self.load.batch);
+        outcome.payload_bytes += self.load.payload_bytes(1);
+        outcome.took = now.duration_since(start);
+        self.pending.pop_front();
+        Ok(())
     }
 }
 

@@ -7,7 +7,7 @@ use super::process::Usage;
 use client::access::{Caller, ClientConfig, ServiceUrl};
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::Connection;
+use client::pulsar::Client;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -63,12 +63,17 @@ impl Target {
         Ok(Self { url: service, caller, pids: common.server_pid.clone(), data: None })
     }
 
+    /// A client with connections of its own.
+    pub(super) fn client(&self) -> Client {
+        Client::new(&self.url, &self.caller)
+    }
+
     /// The first connection, and the only one whose failure counts as unreachable.
     ///
     /// # Errors
     /// If the server rejects the connection, or its processes or data directory do not exist.
     pub(super) async fn reach(&self) -> Result<(), Failure> {
-        match Connection::open(&self.url, &self.caller).await {
+        match self.client().connect().await {
             Ok(_) => (),
             Err(error @ ClientError::Unreachable { .. }) => return Err(error.into()),
             Err(error) => return Err(self.failed("while connecting", error)),
@@ -86,14 +91,14 @@ impl Target {
 
     /// Checked after a run: results of a server that did not survive it are discarded.
     pub(super) async fn check_alive(&self) -> Result<(), Failure> {
-        Connection::open(&self.url, &self.caller).await.map(drop).map_err(|error| self.failed("after the load", error))
+        self.client().connect().await.map(drop).map_err(|error| self.failed("after the load", error))
     }
 
     /// The failure for a server that rejected a request, stalled or died.
     pub(super) fn failed(&self, when: &str, error: ClientError) -> Failure {
         match error {
             ClientError::Config(_) => error.into(),
-            _ => Failure::refused(format!("{} failed {when}: {error}", self.url)),
+            _ => Failure::refused(format!("{} failed {when}: {}", self.url, error.describe())),
         }
     }
 }

@@ -6,17 +6,17 @@ use super::probe::{PROBE_TIME, SYNC_BYTES, disk_probe};
 use super::process::measure_usage;
 use super::report::{Latencies, emit_report, machine, to_f64};
 use super::sides::Target;
-use client::access::{Caller, ServiceUrl};
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::{Connection, Incoming, producer_command, server_error};
+use client::pulsar::{Client, Connection, Producer};
+use futures_util::{StreamExt, stream};
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use wire::pulsar::base_command::Command;
-use wire::pulsar::{CommandCloseProducer, ServerError};
+use wire::pulsar::{CommandProducer, ServerError};
 
 /// Maximum lookup rounds; each extra round is caused by a bundle move.
 const ROUNDS_MAX: u32 = 100;
@@ -24,7 +24,6 @@ const ROUNDS_MAX: u32 = 100;
 /// What to create.
 #[derive(Clone, Copy, Debug)]
 struct Plan<'a> {
-    caller: &'a Caller,
     /// Topics are named `{prefix}-{n}`.
     prefix: &'a str,
     count: u64,
@@ -56,11 +55,11 @@ pub(super) fn run(args: &TopicsArgs) -> Result<(), Failure> {
     let (mut lines, mut runs) = (Vec::new(), Vec::new());
     for in_flight in [1, args.in_flight] {
         let (prefix, count, subscription) = (harness.fresh_topic(), args.count, args.subscription.as_deref());
-        let plan = Plan { caller: &target.caller, prefix: &prefix, count, in_flight, subscription };
+        let plan = Plan { prefix: &prefix, count, in_flight, subscription };
         let before = raw_syncs(&mut harness)?;
         let (leg, used) = measure_usage(&target.pids, || {
             harness
-                .block_on(create(&target.url, &plan))
+                .block_on(create(&target.client(), &plan))
                 .map_err(|error| target.failed("while topics were created", error))
         })?;
         let syncs = f64::midpoint(before, raw_syncs(&mut harness)?);
@@ -88,12 +87,14 @@ pub(super) async fn create_subscribed(
     subscription: &str,
 ) -> Result<Latencies, Failure> {
     let failed = |error| target.failed("while topics were created", error);
-    let connection = Connection::open(&target.url, &target.caller).await.map_err(failed)?;
+    let connection = target.client().connect().await.map_err(failed)?;
     let created = create_at(connection, topics, in_flight, Some(subscription.to_owned()), Producers::Close).await;
     let (latencies, unserved) = created.map_err(failed)?;
     match unserved.first() {
         None => Ok(latencies),
-        Some(topic) => Err(failed(server_error(ServerError::ServiceNotReady.into(), format!("{topic} is not served")))),
+        Some(topic) => {
+            Err(failed(ClientError::Refused(ServerError::ServiceNotReady, format!("{topic} is not served"))))
+        }
     }
 }
 
@@ -108,10 +109,9 @@ fn raw_syncs(harness: &mut Harness) -> Result<f64, Failure> {
 ///
 /// # Errors
 /// If a topic is rejected or keeps moving.
-async fn create(url: &ServiceUrl, plan: &Plan<'_>) -> Result<Created, ClientError> {
-    let mut lookup = Connection::open(url, plan.caller).await?;
+async fn create(client: &Client, plan: &Plan<'_>) -> Result<Created, ClientError> {
     let topics = (0..plan.count).map(|number| format!("{}-{number}", plan.prefix)).collect();
-    let mut owners = find(&mut lookup, plan, topics).await?;
+    let mut owners = find(client, topics).await?;
     let nodes = owners.len();
     let mut latencies = Latencies::new();
     let start = clock::now();
@@ -120,35 +120,29 @@ async fn create(url: &ServiceUrl, plan: &Plan<'_>) -> Result<Created, ClientErro
         if moved.is_empty() {
             return Ok(Created { nodes, took: start.elapsed(), latencies });
         }
-        owners = find(&mut lookup, plan, moved).await?;
+        owners = find(client, moved).await?;
     }
-    Err(server_error(
-        ServerError::ServiceNotReady.into(),
+    Err(ClientError::Refused(
+        ServerError::ServiceNotReady,
         format!("topics moved while they were created, {ROUNDS_MAX} times"),
     ))
 }
 
-/// A connection to each owning node, with its topics.
-async fn find(
-    lookup: &mut Connection,
-    plan: &Plan<'_>,
-    topics: Vec<String>,
-) -> Result<Vec<(Connection, Vec<String>)>, ClientError> {
-    let mut owners: BTreeMap<String, (ServiceUrl, Vec<String>)> = BTreeMap::new();
+/// The connection to a node, with the topics that it owns.
+type Owner = (Arc<Connection>, Vec<String>);
+
+async fn find(client: &Client, topics: Vec<String>) -> Result<Vec<Owner>, ClientError> {
+    let mut owners = BTreeMap::new();
     for topic in topics {
-        let server = lookup.server_of(&topic).await?;
-        owners.entry(server.authority()).or_insert_with(|| (server, Vec::new())).1.push(topic);
+        let connection = client.owner(&topic).await?;
+        owners.entry(connection.url().authority()).or_insert_with(|| (connection, Vec::new())).1.push(topic);
     }
-    let mut connections = Vec::new();
-    for (server, topics) in owners.into_values() {
-        connections.push((Connection::open(&server, plan.caller).await?, topics));
-    }
-    Ok(connections)
+    Ok(owners.into_values().collect())
 }
 
 /// Creates topics on their owners; returns those that have moved.
 async fn create_round(
-    owners: Vec<(Connection, Vec<String>)>,
+    owners: Vec<Owner>,
     plan: &Plan<'_>,
     latencies: &mut Latencies,
 ) -> Result<Vec<String>, ClientError> {
@@ -186,46 +180,28 @@ async fn gather(
 
 /// Creates topics on one server; returns those that it no longer owns.
 async fn create_at(
-    mut connection: Connection,
+    connection: Arc<Connection>,
     topics: Vec<String>,
     in_flight: usize,
     subscription: Option<String>,
     producers: Producers,
 ) -> Result<(Latencies, Vec<String>), ClientError> {
-    let count = topics.len() as u64;
-    let mut numbered = (0..).zip(topics);
-    let (mut pending, mut moved) = (BTreeMap::new(), Vec::new());
-    let mut latencies = Latencies::new();
-    let mut last_response = clock::now();
-    while latencies.count() + (moved.len() as u64) < count {
-        while pending.len() < in_flight
-            && let Some((number, topic)) = numbered.next()
-        {
-            let request_id = connection.next_request();
-            let mut command = producer_command(number, request_id, &topic, None);
-            if let (Some(Command::Producer(producer)), Some(name)) = (&mut command.command, &subscription) {
-                producer.initial_subscription_name = Some(name.clone());
+    let create = |topic: String| async {
+        let initial_subscription_name = subscription.clone();
+        let command = CommandProducer { topic: topic.clone(), initial_subscription_name, ..Default::default() };
+        let sent = clock::now();
+        (topic, Producer::create(&connection, command).await, sent.elapsed())
+    };
+    let mut responses = stream::iter(topics).map(create).buffer_unordered(in_flight);
+    let (mut latencies, mut moved, mut open) = (Latencies::new(), Vec::new(), Vec::new());
+    while let Some((topic, created, took)) = responses.next().await {
+        match created {
+            Ok(producer) => {
+                latencies.record(took);
+                open.extend((producers == Producers::KeepOpen).then_some(producer));
             }
-            pending.insert(request_id, (clock::now(), number, topic));
-            connection.send(&command).await?;
-        }
-        match connection.next_with_timeout(last_response).await? {
-            Incoming::Other(Command::ProducerSuccess(created)) => {
-                if let Some((sent, producer_id, _)) = pending.remove(&created.request_id) {
-                    last_response = clock::now();
-                    latencies.record(last_response.duration_since(sent));
-                    if producers == Producers::Close {
-                        let request_id = connection.next_request();
-                        let close = CommandCloseProducer { producer_id, request_id, ..CommandCloseProducer::default() };
-                        connection.send(&close.into()).await?;
-                    }
-                }
-            }
-            Incoming::Other(Command::Error(error)) if error.error == i32::from(ServerError::ServiceNotReady) => {
-                moved.extend(pending.remove(&error.request_id).map(|(_, _, topic)| topic));
-            }
-            Incoming::Other(Command::Error(error)) => return Err(server_error(error.error, error.message)),
-            _ => (),
+            Err(error) if error.is(ServerError::ServiceNotReady) => moved.push(topic),
+            Err(error) => return Err(error),
         }
     }
     Ok((latencies, moved))

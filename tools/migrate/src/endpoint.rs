@@ -1,6 +1,5 @@
 //! The admin API and the binary protocol of the target, or of a Pulsar source.
 
-use api::request::{IMPORTER, KEEPS_OFFSETS};
 use backup::shared::{classify_error, join, path_of};
 use base::{Position, TopicName};
 use client::access::ClientConfig;
@@ -9,21 +8,18 @@ use client::admin::request::argument;
 use client::error::ClientError;
 use client::exit::Failure;
 use client::http::{HttpClient, HttpResponse};
-use client::pulsar::{Connection, server_error};
+use client::pulsar::{Client, Connection, EntryConsumer, EntryWriter};
 use serde_json::{Value, json};
+use std::sync::Arc;
 use std::time::Duration;
 use wire::commands::message_id;
-use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
-use wire::pulsar::{CommandAck, CommandCloseConsumer, CommandProducer, CommandSubscribe, KeyValue};
+use wire::pulsar::{CommandSubscribe, ServerError};
 
 /// The name of the migration's producers and subscriptions.
 pub(crate) const CLIENT_NAME: &str = "meridian-migrate";
-/// Of the only producer or consumer of a connection.
-pub(crate) const HANDLE: u64 = 1;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 const HTTP_RETRY: Duration = Duration::from_secs(3);
-const ACK_IDS_MAX: usize = 2_000;
 
 pub(crate) struct Endpoint {
     pub(crate) api: Api,
@@ -34,13 +30,11 @@ pub(crate) struct Endpoint {
 
 /// Errors that pass by themselves count as unreachable, and are retried.
 pub(crate) fn classify(error: ClientError) -> Failure {
-    match &error {
-        ClientError::Refused { code, .. }
-            if ["MetadataError", "PersistenceError", "ProducerBusy"].contains(&&**code) =>
-        {
-            Failure::unreachable(error)
-        }
-        _ => classify_error(error),
+    let transient = [ServerError::MetadataError, ServerError::PersistenceError, ServerError::ProducerBusy];
+    if transient.into_iter().any(|code| error.is(code)) {
+        Failure::unreachable(error.describe())
+    } else {
+        classify_error(error)
     }
 }
 
@@ -90,39 +84,27 @@ impl Endpoint {
 
     /// Tests the service URL and its credentials.
     pub(crate) async fn check(&self) -> Result<(), Failure> {
-        let opened = Box::pin(Connection::open(&self.access.service, &self.access.caller)).await;
+        let opened = Client::new(&self.access.service, &self.access.caller).connect().await;
         opened.map(drop).map_err(|error| classify(error).map_reason(|reason| format!("the {}: {reason}", self.side)))
     }
 
-    async fn connect(&self, topic: &TopicName) -> Result<Connection, Failure> {
-        let ClientConfig { service, caller, .. } = &self.access;
-        Box::pin(Connection::open_for_topic(service, caller, &topic.to_string())).await.map_err(classify)
+    async fn connect(&self, topic: &TopicName) -> Result<Arc<Connection>, Failure> {
+        Client::new(&self.access.service, &self.access.caller).owner(&topic.to_string()).await.map_err(classify)
     }
 
-    pub(crate) async fn subscribe(&self, topic: &TopicName, command: CommandSubscribe) -> Result<Connection, Failure> {
-        let mut connection = self.connect(topic).await?;
-        Box::pin(join(&mut connection, CommandSubscribe { topic: topic.to_string(), ..command })).await?;
-        Ok(connection)
+    pub(crate) async fn subscribe(
+        &self,
+        topic: &TopicName,
+        command: CommandSubscribe,
+    ) -> Result<EntryConsumer, Failure> {
+        Box::pin(join(&self.connect(topic).await?, CommandSubscribe { topic: topic.to_string(), ..command })).await
     }
 
     /// Creates the producer, or returns `None` if one of that name is connected.
-    pub(crate) async fn produce(&self, topic: &TopicName, keeps_offsets: bool) -> Result<Option<Connection>, Failure> {
-        let mut connection = self.connect(topic).await?;
-        let request_id = connection.next_request();
-        let keys = [IMPORTER].into_iter().chain(keeps_offsets.then_some(KEEPS_OFFSETS));
-        let command = CommandProducer {
-            topic: topic.to_string(),
-            producer_id: HANDLE,
-            request_id,
-            producer_name: Some(CLIENT_NAME.to_owned()),
-            // If encryption is required, the server still checks each message.
-            encrypted: Some(true),
-            metadata: keys.map(|key| KeyValue { key: key.to_owned(), value: "true".to_owned() }).collect(),
-            ..CommandProducer::default()
-        };
-        match connection.call(&command.into(), request_id).await {
-            Ok(_) => Ok(Some(connection)),
-            Err(ClientError::Refused { code, .. }) if code == "ProducerBusy" => Ok(None),
+    pub(crate) async fn produce(&self, topic: &TopicName, keeps_offsets: bool) -> Result<Option<EntryWriter>, Failure> {
+        match EntryWriter::open(&self.connect(topic).await?, topic, CLIENT_NAME, keeps_offsets).await {
+            Ok(writer) => Ok(Some(writer)),
+            Err(error) if error.is(ServerError::ProducerBusy) => Ok(None),
             Err(error) => Err(classify(error)),
         }
     }
@@ -147,37 +129,9 @@ impl Endpoint {
         single: &mut dyn Iterator<Item = Position>,
     ) -> Result<(), Failure> {
         let command = CommandSubscribe { subscription: name.to_owned(), ..CommandSubscribe::default() };
-        let mut connection = Box::pin(self.subscribe(topic, command)).await?;
-        ack(&mut connection, AckType::Cumulative, up_to.as_slice()).await?;
-        loop {
-            let some: Vec<_> = single.take(ACK_IDS_MAX).collect();
-            if some.is_empty() {
-                break;
-            }
-            ack(&mut connection, AckType::Individual, &some).await?;
-        }
-        let request_id = connection.next_request();
-        let close = CommandCloseConsumer { consumer_id: HANDLE, request_id, ..CommandCloseConsumer::default() };
-        connection.call(&close.into(), request_id).await.map(drop).map_err(classify)
+        let consumer = Box::pin(self.subscribe(topic, command)).await?;
+        consumer.ack(AckType::Cumulative, up_to.map(message_id)).await.map_err(classify)?;
+        consumer.ack(AckType::Individual, single.map(message_id)).await.map_err(classify)?;
+        consumer.close().await.map_err(classify)
     }
-}
-
-pub(crate) async fn ack(connection: &mut Connection, kind: AckType, entries: &[Position]) -> Result<(), Failure> {
-    if entries.is_empty() {
-        return Ok(());
-    }
-    let (id, message_id) = (connection.next_request(), entries.iter().copied().map(message_id).collect());
-    let ack = CommandAck {
-        consumer_id: HANDLE,
-        ack_type: kind as i32,
-        message_id,
-        request_id: Some(id),
-        ..CommandAck::default()
-    };
-    if let Command::AckResponse(response) = Box::pin(connection.call(&ack.into(), id)).await.map_err(classify)?
-        && let Some(code) = response.error
-    {
-        return Err(classify(server_error(code, response.message.unwrap_or_default())));
-    }
-    Ok(())
 }

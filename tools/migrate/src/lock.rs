@@ -2,24 +2,20 @@
 
 use crate::endpoint::{CLIENT_NAME, Endpoint};
 use backup::shared::path_of;
-use base::{Domain, NamespaceName, TopicName};
+use base::{Backoff, Domain, NamespaceName, TopicName};
 use client::exit::Failure;
-use client::pulsar::Incoming;
+use client::pulsar::Producer;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
-use std::time::Duration;
-use tokio::task::{AbortHandle, JoinSet};
 
 const BUSY: u8 = 75;
 /// The server may not have noticed yet that the previous run was killed.
 const ATTEMPTS: u32 = 10;
-const RETRY_DELAY: Duration = Duration::from_millis(100);
+const BACKOFF: Backoff = Backoff::from_millis(25, 125);
 
 #[derive(Default)]
 pub(crate) struct Locks {
-    /// Each task responds to the pings of one connection.
-    tasks: JoinSet<()>,
-    held: BTreeMap<TopicName, AbortHandle>,
+    held: BTreeMap<TopicName, Producer>,
 }
 
 pub(crate) fn is_busy(failure: &Failure) -> bool {
@@ -30,18 +26,16 @@ impl Locks {
     /// Takes the lock, also again after a lost connection.
     pub(crate) async fn acquire(&mut self, target: &Endpoint, namespace: &NamespaceName) -> Result<(), Failure> {
         let topic = TopicName::new(Domain::NonPersistent, namespace.clone(), CLIENT_NAME).map_err(Failure::refused)?;
-        if self.held.get(&topic).is_some_and(|task| !task.is_finished()) {
+        if self.held.get(&topic).is_some_and(Producer::is_open) {
             return Ok(());
         }
         target.request("PUT", &path_of(&topic), None, &[409]).await?;
-        for _ in 0..ATTEMPTS {
-            if let Some(mut connection) = Box::pin(target.produce(&topic, false)).await? {
-                let keep_alive =
-                    async move { while !matches!(connection.next().await, Err(_) | Ok(Incoming::Closed(_))) {} };
-                self.held.insert(topic, self.tasks.spawn(keep_alive));
+        for attempt in 0..ATTEMPTS {
+            if let Some(writer) = Box::pin(target.produce(&topic, false)).await? {
+                self.held.insert(topic, writer.producer);
                 return Ok(());
             }
-            tokio::time::sleep(RETRY_DELAY).await;
+            tokio::time::sleep(BACKOFF.delay(attempt)).await;
         }
         Err(Failure::with_code(BUSY.into(), format!("another migration into {namespace} is running; stop it first")))
     }

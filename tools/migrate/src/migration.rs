@@ -5,7 +5,7 @@ use crate::partition::{Partition, Step};
 use crate::report::{Observer, Plan, State, Status};
 use crate::settings::{Settings, Stage};
 use crate::source::{Context, Source};
-use base::{NamespaceName, TopicName};
+use base::{Backoff, NamespaceName, TopicName};
 use client::admin::api::REQUESTS_MAX;
 use client::clock;
 use client::exit::Failure;
@@ -16,6 +16,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
 const ROUND_PAUSE: Duration = Duration::from_millis(500);
+const BACKOFF: Backoff = Backoff::from_millis(250, 500);
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 /// The source counts as idle after this long without a change. Kafka's consumers commit every five seconds by default.
 const IDLE_AFTER: Duration = Duration::from_secs(5);
@@ -131,6 +132,7 @@ impl<'a> Migration<'a> {
 
     async fn finish(&mut self) -> Result<(), Failure> {
         let mut progress = (clock::now(), u64::MAX);
+        let mut failures = 0;
         loop {
             let Err(failure) = self.try_finish().await else { return Ok(()) };
             let lag = self.context.status.borrow().lag;
@@ -140,7 +142,7 @@ impl<'a> Migration<'a> {
             if !failure.is_unreachable() || progress.0.elapsed() > RETRY_TIMEOUT {
                 return Err(failure);
             }
-            sleep(ROUND_PAUSE).await;
+            sleep(BACKOFF.record_failure(&mut failures)).await;
         }
     }
 

@@ -101,7 +101,7 @@ impl<'a> TargetLog<'a> {
         let last = response.header("X-Pulsar-Broker-Entry-METADATA-index").and_then(|text| text.parse::<u64>().ok());
         let messages =
             last.ok_or_else(|| Failure::refused("the target is not Meridian; check --admin-url"))?.saturating_add(1);
-        let found = delivered.filter(|one| one.position == position).and_then(|one| Entry::decode(one.body));
+        let found = delivered.filter(|one| one.position() == position).and_then(|one| Entry::decode(one.body));
         Ok(found.and_then(|(entry, stamped)| {
             let index = messages.checked_sub(entry.messages().into()).filter(|index| *index as u32 == stamped)?;
             let unit = if matches!(entry, Entry::Kafka(_)) { index } else { ordinal };

@@ -58,7 +58,8 @@ pub(crate) async fn compare(
 
 async fn next_digests(reader: &mut Reader) -> Result<VecDeque<Digest>, Failure> {
     let delivery = reader.next().await?;
-    let unstamped = || Failure::refused(format!("entry {} of the target is not from the source", delivery.position));
+    let position = delivery.position();
+    let unstamped = || Failure::refused(format!("entry {position} of the target is not from the source"));
     Ok(Entry::decode(delivery.body).ok_or_else(unstamped)?.0.digests()?.into())
 }
 

@@ -1,19 +1,20 @@
 //! The steady load: numbered messages from every region, read in every other one.
 //!
 //! **Invariants**
-//! - I1  a number is used once; what is unconfirmed is sent again under the same sequence id (`client::Producer`).
+//! - I1  a number is used once; what is unconfirmed is sent again under the same sequence id (`ResendingProducer`).
 //! - I2  a run does not count the messages of an earlier run on the same data.
 
 use super::setup::LOAD_TOPIC;
 use super::world::World;
-use bytes::Bytes;
+use base::Backoff;
 use client::access::{Caller, ServiceUrl};
 use client::clock;
 use client::error::ClientError;
-use client::pulsar::{Batch, Consumer, ConsumerOptions, Producer, Received};
+use client::pulsar::{Batch, ConsumerOptions, Message, ResendingProducer, Selection, Subscriber};
+use client::task::lock;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
@@ -21,8 +22,7 @@ use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 
 /// Maximum messages awaiting a receipt.
 const UNCONFIRMED_MAX: u64 = 2_000;
-/// Pause before a lost connection is opened again.
-const RETRY_AFTER: Duration = Duration::from_millis(300);
+const RECONNECT_BACKOFF: Backoff = Backoff::from_millis(100, 300);
 /// A reader's flow permits.
 const PERMITS: u32 = 1_000;
 /// Reconnect after this long without traffic, since the server may be frozen permanently.
@@ -68,10 +68,11 @@ impl Writer {
         let url = ServiceUrl::parse(&self.world.pulsar_urls(&self.region));
         let Ok(url) = url else { return };
         let name = format!("playground-{}-{}", self.region, self.run);
+        let mut failures = 0;
         let mut producer = loop {
-            match Producer::open(&url, &self.caller, LOAD_TOPIC, Some(&name)).await {
+            match ResendingProducer::open(&url, &self.caller, LOAD_TOPIC, Some(&name)).await {
                 Ok(producer) => break producer,
-                Err(error) => self.retry(&error).await,
+                Err(error) => self.retry(&error, &mut failures).await,
             }
         };
         let mut ticks = tokio::time::interval(Duration::from_secs(1) / per_second.max(1));
@@ -79,9 +80,10 @@ impl Writer {
         loop {
             let done = self.step(&mut producer, &mut ticks).await;
             let Err(mut error) = done else { continue };
+            let mut failures = 0;
             loop {
-                self.retry(&error).await;
-                match producer.reopen(&url, &self.caller).await {
+                self.retry(&error, &mut failures).await;
+                match producer.reopen().await {
                     Ok(()) => break,
                     Err(again) => error = again,
                 }
@@ -89,18 +91,22 @@ impl Writer {
         }
     }
 
-    async fn retry(&self, error: &ClientError) {
+    async fn retry(&self, error: &ClientError, failures: &mut u32) {
         tracing::debug!("the load of {} waits: {error}", self.region);
-        tokio::time::sleep(RETRY_AFTER).await;
+        tokio::time::sleep(RECONNECT_BACKOFF.record_failure(failures)).await;
     }
 
-    async fn step(&mut self, producer: &mut Producer, ticks: &mut tokio::time::Interval) -> Result<(), ClientError> {
+    async fn step(
+        &mut self,
+        producer: &mut ResendingProducer,
+        ticks: &mut tokio::time::Interval,
+    ) -> Result<(), ClientError> {
         let silence = tokio::time::sleep(SILENCE_MAX);
         tokio::select! {
-            confirmed = producer.confirmed() => {
+            confirmed = producer.receipt() => {
                 let confirmed = confirmed?;
-                let mut invariants = self.world.invariants.lock().unwrap_or_else(PoisonError::into_inner);
-                for _ in 0..confirmed {
+                let mut invariants = lock(&self.world.invariants);
+                for _ in confirmed.messages() {
                     let sent_ms = self.sent_ms.pop_front().unwrap_or_default();
                     invariants.confirmed(&self.region, sent_ms);
                 }
@@ -111,14 +117,12 @@ impl Writer {
         }
     }
 
-    async fn send(&mut self, producer: &mut Producer) -> Result<(), ClientError> {
+    async fn send(&mut self, producer: &mut ResendingProducer) -> Result<(), ClientError> {
         self.last += 1; // I1
         let sent_ms = clock::wall_ms();
         self.sent_ms.push_back(sent_ms);
         let message = Numbered { region: self.region.clone(), run: self.run, n: self.last, sent_ms };
-        let mut batch = Batch::default();
-        batch.push(None, Vec::new(), Bytes::from(serde_json::to_vec(&message).unwrap_or_default()));
-        producer.send(&batch).await
+        producer.send(Batch::single(serde_json::to_vec(&message).unwrap_or_default())).await
     }
 }
 
@@ -137,33 +141,36 @@ impl Reader {
             kind: SubType::Exclusive,
             from: InitialPosition::Earliest,
             durable: true,
-            permits: PERMITS,
+            ..ConsumerOptions::default()
         };
+        let mut failures = 0;
         loop {
             if let Err(error) = self.read(&url, &options).await {
                 tracing::debug!("the reader in {} waits: {error}", self.region);
             }
-            tokio::time::sleep(RETRY_AFTER).await;
+            tokio::time::sleep(RECONNECT_BACKOFF.record_failure(&mut failures)).await;
         }
     }
 
     async fn read(&self, url: &ServiceUrl, options: &ConsumerOptions) -> Result<(), ClientError> {
-        let mut consumer = Consumer::open(url, &self.caller, LOAD_TOPIC, options).await?;
-        loop {
-            let next = tokio::time::timeout(SILENCE_MAX, consumer.next()).await;
-            let message = next.map_err(|_| ClientError::Timeout(SILENCE_MAX.as_secs()))??;
-            self.count(&message);
-            consumer.ack(&message).await?;
+        let selection = Selection { topics: vec![LOAD_TOPIC.to_owned()], permits: PERMITS, ..Selection::default() };
+        let (mut subscriber, _) = Subscriber::open(url, &self.caller, selection, options).await?;
+        while let Some(received) = subscriber.next(Some(SILENCE_MAX)).await? {
+            self.count(&received.message);
+            subscriber.ack(&received.ticket).await?;
         }
+        Err(ClientError::Timeout(SILENCE_MAX.as_secs()))
     }
 
-    fn count(&self, message: &Received) {
-        let Ok(numbered) = serde_json::from_slice::<Numbered>(&message.payload) else { return };
+    fn count(&self, message: &Message) {
+        let Ok(numbered) = serde_json::from_slice::<Numbered>(message.value.as_deref().unwrap_or_default()) else {
+            return;
+        };
         if numbered.run != self.run || numbered.region == self.region {
             return; // I2
         }
-        let position = (message.id.ledger, message.id.entry, message.id.batch_index.unwrap_or(0));
-        let mut invariants = self.world.invariants.lock().unwrap_or_else(PoisonError::into_inner);
+        let position = (message.id.ledger, message.id.entry, message.id.batch_index.max(0).cast_unsigned());
+        let mut invariants = lock(&self.world.invariants);
         invariants.delivered(&self.region, position, &numbered.region, numbered.n, numbered.sent_ms, clock::wall_ms());
     }
 }

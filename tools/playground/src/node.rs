@@ -6,11 +6,12 @@
 //! - I1  a child holds the read end of a pipe from the parent, and exits whenever and however the parent does.
 
 use client::exit::Failure;
+use client::task::lock;
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
 use std::path::PathBuf;
 use std::process::Stdio;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, ChildStdin, Command};
@@ -118,11 +119,11 @@ impl Node {
     }
 
     fn set_state(&self, state: NodeState, pid: Option<u32>) {
-        *self.shared.lock().unwrap_or_else(PoisonError::into_inner) = (state, pid);
+        *lock(&self.shared) = (state, pid);
     }
 
     pub(super) fn state(&self) -> NodeState {
-        self.shared.lock().unwrap_or_else(PoisonError::into_inner).0
+        lock(&self.shared).0
     }
 
     /// Detects a process that has exited unexpectedly.

@@ -11,11 +11,12 @@
 use base::Rng;
 use bytes::Bytes;
 use client::clock;
+use client::task::lock;
 use serde::Serialize;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::net::UdpSocket;
 use tokio::sync::mpsc;
@@ -89,18 +90,17 @@ impl Direction {
     }
 
     pub(super) fn settings(&self) -> LinkSettings {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner).settings
+        lock(&self.state).settings
     }
 
     pub(super) fn change(&self, change: impl FnOnce(&mut LinkSettings)) {
-        change(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner).settings);
+        change(&mut lock(&self.state).settings);
     }
 
     fn pass(&self, socket: &Arc<UdpSocket>, to: SocketAddr, packet: &[u8]) {
         let now = clock::now();
         let waiting = self.queued.load(Ordering::Acquire) > 0;
-        let disposition =
-            self.state.lock().unwrap_or_else(PoisonError::into_inner).schedule(now, packet.len(), waiting);
+        let disposition = lock(&self.state).schedule(now, packet.len(), waiting);
         match disposition {
             Disposition::Drop => (),
             // A full socket buffer drops, as a router does.

@@ -6,10 +6,11 @@ use super::relay;
 use super::relay::{Direction, LinkSettings};
 use client::clock;
 use client::exit::Failure;
+use client::task::lock;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use tokio::task::JoinSet;
 
 /// Everything that runs.
@@ -269,9 +270,9 @@ impl World {
     pub(super) fn status(&self) -> Status {
         self.refresh();
         let now_ms = clock::wall_ms();
-        let invariants = self.invariants.lock().unwrap_or_else(PoisonError::into_inner);
+        let invariants = lock(&self.invariants);
         let nodes = self.nodes.iter().map(|(spec, shared, _)| {
-            let (state, pid) = *shared.lock().unwrap_or_else(PoisonError::into_inner);
+            let (state, pid) = *lock(&shared);
             NodeStatus {
                 id: spec.id.clone(),
                 region: spec.region.clone(),

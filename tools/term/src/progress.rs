@@ -1,7 +1,8 @@
 //! A progress bar on standard error. It is drawn only at a terminal, and is erased when dropped.
 
+use client::task::lock;
 use indicatif::{ProgressBar, ProgressStyle, WeakProgressBar};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(250);
@@ -29,7 +30,7 @@ impl Progress {
         let bar = bar.with_prefix(label.to_owned());
         if !bar.is_hidden() {
             bar.enable_steady_tick(REDRAW_INTERVAL);
-            *VISIBLE.lock().unwrap_or_else(PoisonError::into_inner) = Some(bar.downgrade());
+            *lock(&VISIBLE) = Some(bar.downgrade());
         }
         Self(bar)
     }
@@ -58,7 +59,7 @@ impl Drop for Progress {
 
 /// Hides the bar while `write` writes whole lines.
 pub(crate) fn suspend<T>(write: impl FnOnce() -> T) -> T {
-    let visible = VISIBLE.lock().unwrap_or_else(PoisonError::into_inner).as_ref().and_then(WeakProgressBar::upgrade);
+    let visible = lock(&VISIBLE).as_ref().and_then(WeakProgressBar::upgrade);
     match visible {
         Some(bar) => bar.suspend(write),
         None => write(),

@@ -3,7 +3,7 @@
 //! A connector does not reconnect. It returns the first error; the worker shows it, waits, and starts the connector again from
 //! the committed positions. The worker may drop a connector's future at any `await`, so its tasks must end when it is dropped.
 //!
-//! **Out of scope**  The connectors themselves (`connectors/*`); topics, transactions and the REST API (`meridian-worker`).
+//! **Out of scope**  The connectors themselves (this crate's other modules); topics, transactions and the REST API (`meridian-worker`).
 
 mod context;
 mod error;

@@ -5,7 +5,7 @@
 //!
 //! Sources and sinks are functions with a runtime of their own; `positions` is the state of a source.
 //!
-//! **Out of scope**  Running user code (`wasm`, `process`); topics (`messaging`); tasks and the REST API (`meridian-worker`).
+//! **Out of scope**  Running user code (`runtimes`); topics (`client`); tasks and the REST API (`meridian-worker`).
 
 pub mod abi;
 pub mod catalog;

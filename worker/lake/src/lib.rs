@@ -1,4 +1,5 @@
 //! Topics as Iceberg tables, and SQL queries on them.
 
+pub mod schemas;
 pub mod sql;
 pub mod tables;

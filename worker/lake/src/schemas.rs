@@ -1,12 +1,11 @@
 //! Finds the schema of a message, whichever protocol has published it.
 
-use crate::decode::Received;
-use crate::error::Error;
-use crate::lookup::Client;
 use base::{NamespaceName, TopicName};
 use bytes::Bytes;
 use client::clock::now;
+use client::error::ClientError;
 use client::http::{HttpClient, encode};
+use client::pulsar::{Client, Received};
 use functions::message::Schema;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,11 +52,11 @@ impl Schemas {
     }
 
     /// Sets the schema that the message names by a version or a Confluent ID, or else the latest one of its topic.
-    pub async fn resolve(&mut self, Received { message, ticket }: &mut Received) -> Result<(), Error> {
+    pub async fn resolve(&mut self, Received { message, ticket }: &mut Received) -> Result<(), ClientError> {
         let index = self.index_of(&message.topic)?;
         let topic = &mut self.topics[index];
         // The server refuses to look up a version of another size.
-        if let Some(version) = ticket.entry.schema_version.as_deref().filter(|version| version.len() == 8) {
+        if let Some(version) = ticket.schema_version().filter(|version| version.len() == 8) {
             if !topic.by_version.contains_key(version) {
                 let request = self.client.schema(&message.topic, Some(Bytes::copy_from_slice(version)));
                 let found = Box::pin(request).await?.map(Arc::new);
@@ -94,14 +93,14 @@ impl Schemas {
         Ok(())
     }
 
-    fn index_of(&mut self, partition: &Arc<str>) -> Result<usize, Error> {
+    fn index_of(&mut self, partition: &Arc<str>) -> Result<usize, ClientError> {
         if self.bytes > CACHED_BYTES_MAX {
             (self.partitions, self.topics, self.bytes) = Default::default();
         }
         if let Some(index) = self.partitions.get(partition) {
             return Ok(*index);
         }
-        let name = TopicName::parse(partition).map_err(Error::failed)?.partitioned();
+        let name = TopicName::parse(partition).map_err(ClientError::failed)?.partitioned();
         let index = self.topics.iter().position(|topic| topic.name == name).unwrap_or(self.topics.len());
         if index == self.topics.len() {
             let (by_version, by_id, latest, unknown_ids, listed_ids) = Default::default();
@@ -113,7 +112,7 @@ impl Schemas {
 }
 
 impl Topic {
-    async fn look_up(&mut self, http: &HttpClient, id: u32) -> Result<Option<Registered>, Error> {
+    async fn look_up(&mut self, http: &HttpClient, id: u32) -> Result<Option<Registered>, ClientError> {
         self.unknown_ids.retain(|_, asked| asked.elapsed() < LIFETIME);
         if id > i32::MAX.cast_unsigned() || self.unknown_ids.contains_key(&id) {
             return Ok(None);
@@ -144,7 +143,7 @@ impl Topic {
 }
 
 /// The file and its imports, one per line. The registry limits their number and size.
-async fn protobuf_files(http: &HttpClient, namespace: &NamespaceName, id: u32) -> Result<String, Error> {
+async fn protobuf_files(http: &HttpClient, namespace: &NamespaceName, id: u32) -> Result<String, ClientError> {
     let (mut files, mut pending, mut seen) = (Vec::new(), vec![format!("schemas/ids/{id}")], BTreeSet::new());
     while let Some(path) = pending.pop() {
         let file = get(http, namespace, &format!("{path}?format=serialized&deleted=true")).await?.unwrap_or_default();
@@ -161,9 +160,10 @@ async fn protobuf_files(http: &HttpClient, namespace: &NamespaceName, id: u32) -
     Ok(files.join("\n"))
 }
 
-async fn get(http: &HttpClient, namespace: &NamespaceName, path: &str) -> Result<Option<Value>, Error> {
+async fn get(http: &HttpClient, namespace: &NamespaceName, path: &str) -> Result<Option<Value>, ClientError> {
     let path = format!("/schema-registry/namespaces/{namespace}/{path}");
-    let response = Box::pin(http.send("GET", &path, None)).await.map_err(|error| Error::failed(error.reason()))?;
+    let response =
+        Box::pin(http.send("GET", &path, None)).await.map_err(|error| ClientError::failed(error.reason()))?;
     match response.status {
         200 => Ok(Some(response.json())),
         404 | 422 => Ok(None),

@@ -3,7 +3,7 @@
 //! A [`Writer`] converts messages to rows and commits them together with their [`Positions`]. [`Maintenance`] merges files and
 //! deletes unused ones beside it. After an error, the owner drops both and opens the table again. A [`Snapshot`] reads it.
 //!
-//! **Out of scope**  Subscriptions, placement and the REST catalog (`meridian-worker`); payload formats (`records`).
+//! **Out of scope**  Subscriptions, placement and the REST catalog (`meridian-worker`); payload formats (`functions::records`).
 //!
 //! **Tests**  `tests.rs`, and the scenarios in `chaos/live/python/tables`.
 

@@ -1,14 +1,17 @@
 //! The catalogs of the region's namespaces. Every worker follows all of them, and any worker can change one under its lock.
 
 use crate::error::ApiError;
+use crate::follower::{Follower, RowWriter};
 use crate::region::Region;
-use base::NamespaceName;
+use base::{Backoff, NamespaceName};
 use bytes::Bytes;
+use client::error::ClientError;
+use client::pulsar::{Client, Receipt};
+use client::task::{Task, lock};
 use functions::catalog::{Code, FUNCTIONS, Function, FunctionRecord, PACKAGES, PIECE_BYTES, REGIONS};
 use functions::name::{FunctionName, SystemTopic};
 use functions::spec::Spec;
 use functions::state::{Change, SharedRows};
-use messaging::{Client, Follower, Receipt, RowWriter, Task, lock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +22,8 @@ use wire::pulsar::ServerError;
 
 const RECORD_BYTES_MAX: u64 = 16 << 20;
 const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
-const RETRY_DELAY: Duration = Duration::from_millis(500);
+const FOLLOW_BACKOFF: Backoff = Backoff::from_millis(250, 500);
+const LOCK_BACKOFF: Backoff = Backoff::from_millis(10, 50);
 
 #[derive(Default)]
 pub(crate) struct Catalogs(Mutex<BTreeMap<NamespaceName, (Arc<Catalog>, Task)>>);
@@ -92,23 +96,24 @@ pub(crate) struct Catalog {
 
 impl Catalog {
     fn new(namespace: NamespaceName, region: &Region) -> Self {
-        let client = Client::new(region.config.service.clone(), region.config.caller.clone());
+        let client = Client::for_worker(region.config.service.clone(), region.config.caller.clone());
         let (follower, rows, parsed, local_writers) = Default::default();
         Self { namespace, client, follower, rows, parsed, local_writers }
     }
 
     async fn follow(self: Arc<Self>, changes: watch::Sender<()>) {
+        let mut failures = 0;
         loop {
             let error = match self.follower().await {
                 Ok(follower) => follower.watch(|| changes.send_replace(())).await,
                 Err(error) => error,
             };
             tracing::debug!(namespace = %self.namespace, "cannot read the function catalog: {error}");
-            tokio::time::sleep(RETRY_DELAY).await;
+            tokio::time::sleep(FOLLOW_BACKOFF.record_failure(&mut failures)).await;
         }
     }
 
-    async fn follower(&self) -> Result<Arc<Follower>, messaging::Error> {
+    async fn follower(&self) -> Result<Arc<Follower>, ClientError> {
         let mut current = self.follower.lock().await;
         if let Some(follower) = current.as_ref().filter(|follower| follower.is_open()) {
             return Ok(Arc::clone(follower));
@@ -177,10 +182,11 @@ impl Catalog {
         check_primary(region, &self.namespace)?;
         let acquire = async {
             let turn = self.local_writers.lock().await;
+            let mut failures = 0;
             loop {
                 match RowWriter::open(&self.client, &SystemTopic::catalog(&self.namespace), Some("catalog")).await {
                     Err(error) if error.is(ServerError::ProducerBusy) && error.to_string().contains("'catalog'") => {
-                        tokio::time::sleep(RETRY_DELAY / 10).await;
+                        tokio::time::sleep(LOCK_BACKOFF.record_failure(&mut failures)).await;
                     }
                     opened => return opened.map(|writer| (turn, writer)),
                 }

@@ -2,11 +2,11 @@
 
 use crate::error::ApiError;
 use crate::region::{Region, random_id, unless_missing};
-use base::NamespaceName;
+use base::{Backoff, NamespaceName};
 use bytes::Bytes;
+use client::task::lock;
 use functions::catalog::Code;
 use functions::name::SystemTopic;
-use messaging::lock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -155,10 +155,13 @@ pub(crate) async fn download(region: &Region, namespace: &NamespaceName, code: &
 
 pub(crate) async fn piece(region: &Region, namespace: &NamespaceName, key: &str) -> Result<Vec<u8>, ApiError> {
     let path = format!("/topics/persistent/{}/keys/{}", SystemTopic::code(namespace), client::http::encode(key));
+    let mut failures = 0;
     loop {
         match region.call("GET", &path, None).await {
             // The tenant's dispatch rate applies.
-            Err(ApiError { status: 429, .. }) => tokio::time::sleep(Duration::from_millis(250)).await,
+            Err(ApiError { status: 429, .. }) => {
+                tokio::time::sleep(Backoff::from_millis(100, 250).record_failure(&mut failures)).await
+            }
             other => return Ok(other?.body),
         }
     }

@@ -1,7 +1,7 @@
 //! Measures the CPU time of an instance, holds it to its limit, and shares the worker's threads between tenants.
 
 use base::TenantName;
-use messaging::lock;
+use client::task::lock;
 use rustix::time::{ClockId, clock_gettime};
 use std::collections::BTreeMap;
 use std::future::poll_fn;

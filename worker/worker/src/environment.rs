@@ -4,6 +4,8 @@ use crate::builtin;
 use crate::stats::InstanceStats;
 use crate::worker::Worker;
 use async_trait::async_trait;
+use client::error::ClientError;
+use client::task::lock;
 use connectors::framework::{Context, Definition, Error, Grants, Lag, Settings, Sink, Source};
 use functions::catalog::Function;
 use functions::host::shortened;
@@ -93,7 +95,7 @@ impl Environment {
     }
 
     /// Counts an error of the connector that ends the session.
-    pub(crate) fn failure(&self, error: &Error) -> messaging::Error {
+    pub(crate) fn failure(&self, error: &Error) -> ClientError {
         let reason = self.redact(&error.0);
         self.stats.report().record_user_error(&reason);
         reason.into()
@@ -101,7 +103,7 @@ impl Environment {
 
     /// A source has no other way to say that it has connected.
     fn note_progress(&self) {
-        if messaging::lock(&self.stats.source).as_ref().is_some_and(|source| source.strong_count() > 0) {
+        if lock(&self.stats.source).as_ref().is_some_and(|source| source.strong_count() > 0) {
             self.set_error(None);
         }
     }

@@ -1,5 +1,6 @@
 //! An error with an HTTP status, from the region or for a client.
 
+use client::error::ClientError;
 #[derive(Clone, Debug)]
 pub(crate) struct ApiError {
     pub status: u16,
@@ -20,8 +21,8 @@ impl ApiError {
     }
 }
 
-impl From<messaging::Error> for ApiError {
-    fn from(error: messaging::Error) -> Self {
+impl From<ClientError> for ApiError {
+    fn from(error: ClientError) -> Self {
         match error {
             _ if error.is(wire::pulsar::ServerError::AuthorizationError) => Self::new(403, error),
             _ if error.is_permanent() => Self::invalid(error),
@@ -30,7 +31,7 @@ impl From<messaging::Error> for ApiError {
     }
 }
 
-impl From<ApiError> for messaging::Error {
+impl From<ApiError> for ClientError {
     fn from(error: ApiError) -> Self {
         Self::Failed(error.reason)
     }

@@ -1,20 +1,15 @@
 //! Reads and writes a compacted topic as a table.
 
-use crate::Position;
-use crate::connection::Handle;
-use crate::consumer::{Consumer, ConsumerOptions, last_position};
-use crate::decode::Received;
-use crate::error::Error;
-use crate::lookup::Client;
-use crate::producer::{Producer, Receipt};
-use crate::task::Task;
-use crate::transaction::Transaction;
 use base::TopicName;
+use client::error::ClientError;
+use client::pulsar::{
+    Client, Consumer, ConsumerOptions, EntryConsumer, Position, Producer, Receipt, Received, Transaction,
+};
+use client::task::Task;
 use functions::message::Output;
 use functions::name::SystemTopic;
 use functions::spec::Batching;
 use functions::state::{Change, SharedRows};
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use wire::pulsar::command_subscribe::InitialPosition;
@@ -23,54 +18,61 @@ const QUEUE_SIZE: u32 = 20_000;
 /// Longer than a transaction of a worker can hold a topic back.
 const STALL_TIME_MAX: Duration = Duration::from_secs(330);
 
-type Progress = Result<Option<Position>, Error>;
+type Progress = Result<Option<Position>, ClientError>;
 
 /// Keeps the latest values of a topic in memory.
-pub struct Follower {
+pub(crate) struct Follower {
     pub rows: SharedRows,
-    handle: Arc<Handle>,
+    partition: EntryConsumer,
     progress: watch::Receiver<Progress>,
     _task: Task,
 }
 
 impl Follower {
     /// Starts to read the keys with this prefix. It fails once they take more than `bytes_max`.
-    pub async fn open(client: &Client, topic: &SystemTopic, prefix: String, bytes_max: u64) -> Result<Self, Error> {
+    pub(crate) async fn open(
+        client: &Client,
+        topic: &SystemTopic,
+        prefix: String,
+        bytes_max: u64,
+    ) -> Result<Self, ClientError> {
         let options = ConsumerOptions { reads_compacted: true, ..ConsumerOptions::reader(InitialPosition::Earliest)? };
         let mut consumer = Consumer::new(client.clone(), options);
-        consumer.subscribe(&TopicName::parse(&topic.full_name()).map_err(Error::failed)?, QUEUE_SIZE).await?;
-        let (rows, handle, (report, progress)) = (SharedRows::default(), consumer.handle(), watch::channel(Ok(None)));
+        consumer.subscribe(&TopicName::parse(&topic.full_name()).map_err(ClientError::failed)?, QUEUE_SIZE).await?;
+        let (rows, partition, (report, progress)) =
+            (SharedRows::default(), consumer.partition(0).clone(), watch::channel(Ok(None)));
         let target = rows.clone();
         let task = Task::spawn(async move {
             let error = follow(consumer, &target, &prefix, bytes_max, &report).await;
             drop(report.send(Err(error)));
         });
-        Ok(Self { rows, handle, progress, _task: task })
+        Ok(Self { rows, partition, progress, _task: task })
     }
 
     /// Waits until the rows have every message that consumers can get now.
-    pub async fn catch_up(&self) -> Result<(), Error> {
-        self.reach(last_position(&self.handle).await?).await
+    pub(crate) async fn catch_up(&self) -> Result<(), ClientError> {
+        let last = self.partition.last_message_id().await?.last_message_id;
+        self.reach((last.entry_id != u64::MAX).then_some((last.ledger_id, last.entry_id))).await
     }
 
     /// Waits until the rows have the messages up to this one. By then, every transaction with an earlier message has ended.
-    pub async fn reach(&self, position: Option<Position>) -> Result<(), Error> {
+    pub(crate) async fn reach(&self, position: Option<Position>) -> Result<(), ClientError> {
         let mut progress = self.progress.clone();
         while progress.borrow_and_update().clone()? < position {
             let changed = tokio::time::timeout(STALL_TIME_MAX, progress.changed()).await;
             changed
-                .map_err(|_| Error::failed("a system topic of the function delivers no messages"))?
-                .map_err(Error::failed)?;
+                .map_err(|_| ClientError::failed("a system topic of the function delivers no messages"))?
+                .map_err(ClientError::failed)?;
         }
         Ok(())
     }
 
-    pub fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.progress.borrow().is_ok()
     }
 
     /// Calls `on_change` after the rows have changed, until the follower fails.
-    pub async fn watch(&self, mut on_change: impl FnMut()) -> Error {
+    pub(crate) async fn watch(&self, mut on_change: impl FnMut()) -> ClientError {
         let mut progress = self.progress.clone();
         loop {
             if let Err(error) = progress.borrow_and_update().clone() {
@@ -78,7 +80,7 @@ impl Follower {
             }
             on_change();
             if let Err(error) = progress.changed().await {
-                return Error::failed(error);
+                return ClientError::failed(error);
             }
         }
     }
@@ -90,7 +92,7 @@ async fn follow(
     prefix: &str,
     bytes_max: u64,
     report: &watch::Sender<Progress>,
-) -> Error {
+) -> ClientError {
     loop {
         if let Err(error) = consumer.wait(true).await {
             return error;
@@ -119,19 +121,19 @@ async fn follow(
 }
 
 /// Writes rows. A name is a lock: the server admits one producer of that name, and stores nothing of a previous one afterwards.
-pub struct RowWriter(Producer);
+pub(crate) struct RowWriter(Producer);
 
 impl RowWriter {
-    pub async fn open(client: &Client, topic: &SystemTopic, name: Option<&str>) -> Result<Self, Error> {
+    pub(crate) async fn open(client: &Client, topic: &SystemTopic, name: Option<&str>) -> Result<Self, ClientError> {
         Producer::open(client, topic.full_name(), name, None).await.map(Self)
     }
 
-    pub fn topic(&self) -> &str {
-        &self.0.topic
+    pub(crate) fn topic(&self) -> &str {
+        self.0.topic()
     }
 
     /// `current` has the rows that the changes replace.
-    pub fn send(
+    pub(crate) fn send(
         &mut self,
         changes: Vec<Change>,
         current: &SharedRows,
@@ -144,7 +146,7 @@ impl RowWriter {
     }
 
     /// Writes outside a transaction, and waits until the follower has the changes.
-    pub async fn write(&mut self, changes: Vec<Change>, follower: &Follower) -> Result<(), Error> {
+    pub(crate) async fn write(&mut self, changes: Vec<Change>, follower: &Follower) -> Result<(), ClientError> {
         follower.reach(Receipt::all(self.send(changes, &follower.rows, None)).await?).await
     }
 }

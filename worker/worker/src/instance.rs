@@ -21,14 +21,14 @@ mod store;
 pub(crate) use context::Instance;
 pub(crate) use inputs::{create_subscriptions, partitions_of};
 
+use base::Backoff;
+use client::error::ClientError;
 use functions::spec::Runtime;
-use messaging::Error;
 use runner::Runner;
 use session::Session;
 use std::time::Duration;
 
-const RESTART_DELAY_MIN: Duration = Duration::from_millis(100);
-const RESTART_DELAY_MAX: Duration = Duration::from_secs(5);
+const RESTART_BACKOFF: Backoff = Backoff::from_millis(100, 5_000);
 /// The end of a session of this length is not a repeated failure.
 const HEALTHY_TIME: Duration = Duration::from_secs(10);
 
@@ -50,15 +50,17 @@ pub(crate) async fn run(instance: Instance) {
 }
 
 async fn restart_sessions(instance: &Instance) {
-    let (mut runner, mut pace, mut delay) = (None, commit::Pace::default(), RESTART_DELAY_MIN);
+    let (mut runner, mut pace, mut failures) = (None, commit::Pace::default(), 0);
     loop {
         let (started, commits) = (client::clock::now(), pace.commits);
         let Err(error) = Box::pin(run_session(instance, &mut runner, &mut pace)).await else { return };
         tracing::debug!(function = %instance.function.name, instance = instance.index, "restarting: {error}");
         instance.stats.report().record_system_error(&error.to_string());
         let was_healthy = started.elapsed() > HEALTHY_TIME || pace.commits > commits;
-        delay = if was_healthy { RESTART_DELAY_MIN } else { (delay * 3 / 2).min(RESTART_DELAY_MAX) };
-        if tokio::time::timeout(delay, instance.stopped()).await.is_ok() {
+        if was_healthy {
+            failures = 0;
+        }
+        if tokio::time::timeout(RESTART_BACKOFF.record_failure(&mut failures), instance.stopped()).await.is_ok() {
             return;
         }
     }
@@ -68,7 +70,7 @@ async fn run_session<'a>(
     instance: &'a Instance,
     runner: &mut Option<Runner<'a>>,
     pace: &mut commit::Pace,
-) -> Result<(), Error> {
+) -> Result<(), ClientError> {
     instance
         .worker
         .settings

@@ -11,6 +11,7 @@ mod code;
 mod cpu;
 mod environment;
 mod error;
+mod follower;
 mod instance;
 mod project;
 mod region;
@@ -27,7 +28,7 @@ mod worker;
 
 use clap::Parser;
 use client::exit::Failure;
-use messaging::Task;
+use client::task::Task;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use settings::Settings;
 use std::path::PathBuf;

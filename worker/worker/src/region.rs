@@ -3,14 +3,16 @@
 use crate::error::ApiError;
 use base::{NamespaceName, TopicName};
 use client::access::{Caller, ClientConfig, Credentials};
+use client::error::ClientError;
 use client::exit::Failure;
 use client::http::{HttpClient, HttpResponse, encode};
+use client::pulsar::{Client, Publisher};
+use client::task::lock;
 use functions::catalog::Scope;
 use functions::message::Schema;
 use functions::name::{FunctionName, SystemTopic};
 use functions::placement::{NamespaceView, RegionView, TenantView, WorkerView};
 use functions::positions::Writer;
-use messaging::{Client, Publisher, lock};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -146,7 +148,7 @@ impl Region {
         client: &Client,
         topic: &TopicName,
         schema: Option<&Schema>,
-    ) -> Result<Publisher, messaging::Error> {
+    ) -> Result<Publisher, ClientError> {
         let mut publisher = Publisher::open(client, topic, schema).await?;
         let policy = |name: &str| {
             let path = format!("{}/{name}?applied=true", topic_path(&topic.partitioned()));
@@ -172,7 +174,7 @@ impl Region {
         let mut caller = self.config.caller.clone();
         caller.auth = token.as_deref().map_or(Credentials::Anonymous, Credentials::token);
         let http = HttpClient::new(self.config.web.clone(), caller.clone());
-        Ok(Login { token, client: Client::new(self.config.service.clone(), caller), http })
+        Ok(Login { token, client: Client::for_worker(self.config.service.clone(), caller), http })
     }
 }
 

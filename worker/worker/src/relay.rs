@@ -3,9 +3,10 @@
 use crate::api::{self, Request, Response};
 use crate::region::{random_id, transfer_client};
 use crate::worker::Worker;
+use base::Backoff;
 use base64::Engine;
 use bytes::Bytes;
-use messaging::Task;
+use client::task::Task;
 use net::http_client::http::{self, header};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use tokio::task::JoinSet;
 
 /// A poll's response can carry an upload.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(60);
-const RETRY_DELAY: Duration = Duration::from_millis(250);
+const BACKOFF: Backoff = Backoff::from_millis(100, 250);
 const WARNINGS_MAX: usize = 16;
 
 pub(crate) async fn run(worker: Arc<Worker>) {
@@ -42,7 +43,7 @@ struct Node {
 impl Node {
     /// The node bounds the requests in progress.
     async fn serve(self: Arc<Self>, start: String) {
-        let (mut handlers, mut awaited, mut failures) = (JoinSet::new(), BTreeMap::new(), 0u64);
+        let (mut handlers, mut awaited, mut failures) = (JoinSet::new(), BTreeMap::new(), 0);
         loop {
             while handlers.try_join_next().is_some() {}
             match Box::pin(self.poll(&start, &mut awaited)).await {
@@ -52,14 +53,13 @@ impl Node {
                     handlers.extend(request.map(|request| Arc::clone(&self).handle(request)));
                 }
                 Err(error) => {
-                    failures += 1;
                     if failures == 40 {
                         tracing::warn!(
                             node = self.url,
                             "cannot reach a node, which therefore serves no functions API: {error}"
                         );
                     }
-                    tokio::time::sleep(RETRY_DELAY).await;
+                    tokio::time::sleep(BACKOFF.record_failure(&mut failures)).await;
                 }
             }
         }

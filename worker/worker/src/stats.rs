@@ -1,10 +1,11 @@
 //! The status and the counters of this worker's instances.
 
+use crate::follower::Follower;
 use client::clock::wall_ms;
+use client::task::lock;
 use connectors::framework::Source;
 use functions::host::{Level, shortened};
 use functions::name::FunctionName;
-use messaging::{Follower, lock};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};

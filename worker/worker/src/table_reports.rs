@@ -1,5 +1,6 @@
 //! What this worker's tables report about themselves.
 
+use client::task::lock;
 use lake::tables::Totals;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -25,8 +26,8 @@ pub(crate) struct TableReports(pub Mutex<BTreeMap<String, Arc<Mutex<TableReport>
 impl TableReports {
     /// Of one table, or of all.
     pub(crate) fn select(&self, id: Option<&str>) -> BTreeMap<String, TableReport> {
-        let all = messaging::lock(&self.0);
+        let all = lock(&self.0);
         let selected = all.iter().filter(|(own, _)| id.is_none_or(|id| id == *own));
-        selected.map(|(id, report)| (id.clone(), messaging::lock(report).clone())).collect()
+        selected.map(|(id, report)| (id.clone(), lock(report).clone())).collect()
     }
 }

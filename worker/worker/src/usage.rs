@@ -2,7 +2,7 @@
 
 use crate::region::Region;
 use base::NamespaceName;
-use messaging::lock;
+use client::task::lock;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Mutex;

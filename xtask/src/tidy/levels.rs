@@ -38,7 +38,7 @@ const LEVELS: &[(Kind, &[&str])] = &[
     (Kind::Io, &["meridian", "xtask"]),
     // The worker's workspace is above all others, so that the server cannot depend on it.
     (Kind::Pure, &["functions"]),
-    (Kind::Io, &["messaging", "runtimes"]),
+    (Kind::Io, &["runtimes"]),
     (Kind::Io, &["connectors", "lake"]),
     (Kind::Io, &["meridian-worker"]),
 ];

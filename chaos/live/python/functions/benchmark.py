@@ -1,6 +1,6 @@
 """Measures functions beside a native loop and Pulsar's Java runtime, and prints JSON. It is not a scenario.
 
-Usage: benchmark.py OUT COPY_LOOP [ROUNDS]. COPY_LOOP is the example of worker/messaging; use release builds."""
+Usage: benchmark.py OUT COPY_LOOP [ROUNDS]. COPY_LOOP is the example of client/pulsar; use release builds."""
 
 import json
 import os

@@ -5,13 +5,14 @@ use crate::clock;
 use crate::exit::Failure;
 use crate::http::{Form, HttpClient, HttpResponse};
 use crate::notice::Notice;
+use base::Backoff;
 use serde_json::Value;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
 /// Maximum concurrent requests.
 pub const REQUESTS_MAX: usize = 16;
-const RETRY_DELAY: Duration = Duration::from_millis(250);
+const BACKOFF: Backoff = Backoff::from_millis(100, 250);
 
 #[derive(Debug)]
 pub struct Api {
@@ -35,6 +36,7 @@ impl Api {
     pub async fn request(&self, method: &str, path: &str, body: Option<&Value>) -> Result<HttpResponse, Failure> {
         let _permit = self.permits.acquire().await;
         let until = clock::now() + self.retry_for;
+        let mut failures = 0;
         loop {
             let response = Box::pin(self.http.send(method, path, body)).await;
             let is_transient = match &response {
@@ -44,7 +46,7 @@ impl Api {
             if !is_transient || clock::now() >= until {
                 return response.inspect(emit_warnings);
             }
-            tokio::time::sleep(RETRY_DELAY).await;
+            tokio::time::sleep(BACKOFF.record_failure(&mut failures)).await;
         }
     }
 

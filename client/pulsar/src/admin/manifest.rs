@@ -29,14 +29,15 @@ use crate::admin::request::Request;
 use crate::exit::Failure;
 use crate::http::encode;
 use crate::notice::Notice;
+use base::Backoff;
 use futures_util::{StreamExt, stream};
 use serde_json::json;
 use serde_json::{Map, Value};
 use std::path::Path;
-use std::time::Duration;
 
-/// The backoff for a lagging node doubles up to this: five seconds in total.
-const BACKOFF_MAX: Duration = Duration::from_secs(3);
+/// The retries for a lagging node take five seconds in total.
+const BACKOFF: Backoff = Backoff::from_millis(5, 3_000);
+const RETRIES_MAX: u32 = 10;
 const ERRORS_SHOWN_MAX: usize = 20;
 
 /// Reads the tenants and namespaces that `scope` names (see `fetch`); with null, the whole region and its resource groups.
@@ -102,13 +103,15 @@ pub async fn execute(api: &Api, steps: &mut [Step]) {
 
 /// Retries on 404, which changes nothing: a node may not yet see an object that another node just created.
 async fn send(api: &Api, request: &Request) -> Outcome {
-    let mut backoff = Duration::from_millis(5);
+    let mut failures = 0;
     loop {
         match api.request(request.method, &request.path, request.body.as_ref()).await {
-            Ok(response) if response.status == 404 && backoff < BACKOFF_MAX => tokio::time::sleep(backoff).await,
+            Ok(response) if response.status == 404 && failures < RETRIES_MAX => {
+                tokio::time::sleep(BACKOFF.delay(failures)).await
+            }
             response => return Outcome::of(response),
         }
-        backoff *= 2;
+        failures += 1;
     }
 }
 

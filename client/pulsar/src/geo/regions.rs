@@ -5,17 +5,17 @@
 
 use super::scope::namespace_path;
 use crate::access::{ClientConfig, Security, WebUrl};
+use crate::admin::api;
 use crate::exit::Failure;
 use crate::geo::scope::Scope;
 use crate::http::{HttpClient, HttpResponse, encode};
-use base::{NamespaceName, RegionName};
+use base::{Backoff, NamespaceName, RegionName};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 /// Attempts on 503, and the delay before the second one.
 const TRIES_MAX: u32 = 6;
-const BACKOFF_START: Duration = Duration::from_millis(200);
+const BACKOFF: Backoff = Backoff::from_millis(200, 30_000);
 
 /// The first region contacted, and all regions that it or the user names.
 #[derive(Debug)]
@@ -140,13 +140,12 @@ fn unknown(name: &RegionName, reason: &dyn std::fmt::Display) -> Failure {
 
 /// The strings of a JSON array.
 pub(super) fn strings(value: &Value) -> Vec<String> {
-    value.as_array().into_iter().flatten().filter_map(|item| item.as_str().map(str::to_owned)).collect()
+    api::strings(value).map(str::to_owned).collect()
 }
 
 /// A GET that must succeed.
 pub(super) async fn read(http: &HttpClient, path: &str) -> Result<Value, Failure> {
-    let response = send_with_retry(http, "GET", path, None).await?;
-    if response.is_success() { Ok(response.json()) } else { Err(Failure::refused(response.reason())) }
+    Ok(api::ensure_success(send_with_retry(http, "GET", path, None).await?)?.json())
 }
 
 /// Retries on 503, which a region returns while a topic or a node is moving or starting.
@@ -156,14 +155,13 @@ pub(super) async fn send_with_retry(
     path: &str,
     body: Option<&Value>,
 ) -> Result<HttpResponse, Failure> {
-    let mut wait = BACKOFF_START;
+    let mut failures = 0;
     for _ in 1..TRIES_MAX {
         let response = http.send(method, path, body).await?;
         if response.status != 503 {
             return Ok(response);
         }
-        tokio::time::sleep(wait).await;
-        wait *= 2;
+        tokio::time::sleep(BACKOFF.record_failure(&mut failures)).await;
     }
     http.send(method, path, body).await
 }

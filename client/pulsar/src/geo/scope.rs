@@ -2,6 +2,7 @@
 
 use crate::exit::Failure;
 use crate::http::encode;
+use crate::node::topic_path;
 use base::{NamespaceName, TenantName, TopicName};
 
 /// The parsed selection flags.
@@ -60,13 +61,6 @@ impl Scope {
 pub fn namespace_path(namespace: &NamespaceName) -> String {
     let parts: Vec<String> = namespace.to_string().split('/').map(encode).collect();
     parts.join("/")
-}
-
-/// `persistent/tenant/namespace/topic`, encoded.
-pub fn topic_path(topic: &TopicName) -> String {
-    let whole = topic.to_string();
-    let domain = whole.split("://").next().unwrap_or_default();
-    format!("{domain}/{}/{}", namespace_path(topic.namespace()), encode(topic.local()))
 }
 
 #[cfg(test)]

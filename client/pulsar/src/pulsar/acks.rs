@@ -1,11 +1,11 @@
 //! The message IDs that acknowledge a set of messages of one partition.
 
-use crate::Position;
-use crate::decode::Ticket;
+use super::Position;
+use super::decode::Ticket;
 use wire::pulsar::MessageIdData;
 
 /// `tickets` are sorted by position.
-pub(crate) fn individual(tickets: &[Ticket]) -> Vec<MessageIdData> {
+pub(super) fn individual(tickets: &[Ticket]) -> Vec<MessageIdData> {
     let mut ids = Vec::new();
     for batch in tickets.chunk_by(|a, b| a.entry.position == b.entry.position) {
         ids.extend(batch[0].entry.earlier_chunks.iter().copied().map(whole));
@@ -14,21 +14,19 @@ pub(crate) fn individual(tickets: &[Ticket]) -> Vec<MessageIdData> {
     ids
 }
 
-pub(crate) fn cumulative(last: &Ticket) -> MessageIdData {
+pub(super) fn cumulative(last: &Ticket) -> MessageIdData {
     part(last, 0..=last.index)
 }
 
-pub(crate) fn whole((ledger_id, entry_id): Position) -> MessageIdData {
+pub(super) fn whole((ledger_id, entry_id): Position) -> MessageIdData {
     MessageIdData { ledger_id, entry_id, ..MessageIdData::default() }
 }
 
 /// The set has a bit for each message that is *not* acknowledged.
 fn part(of: &Ticket, acknowledged: impl Iterator<Item = u32>) -> MessageIdData {
     let count = of.entry.messages;
-    let mut ack_set: Vec<_> =
-        (0..count).step_by(64).map(|first| (u64::MAX >> (64 - (count - first).min(64))).cast_signed()).collect();
-    acknowledged.for_each(|index| ack_set[index as usize / 64] &= !(1 << (index % 64)));
-    if ack_set.iter().all(|word| *word == 0) {
+    let ack_set = entry::batch::ack_set(count, acknowledged);
+    if ack_set.is_empty() {
         return whole(of.entry.position);
     }
     MessageIdData { ack_set, batch_size: Some(count.cast_signed()), ..whole(of.entry.position) }
@@ -37,7 +35,7 @@ fn part(of: &Ticket, acknowledged: impl Iterator<Item = u32>) -> MessageIdData {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::decode::Entry;
+    use crate::pulsar::decode::Entry;
     use std::sync::Arc;
 
     #[test]

@@ -1,31 +1,22 @@
 //! Batches of messages, and the routing of messages to partitions.
 
-use crate::clock;
 use bytes::Bytes;
+use entry::message::Outgoing;
 use std::collections::BTreeMap;
-use wire::payload::{BatchBuilder, Partitioner, build_body};
-use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
+use wire::payload::Partitioner;
 
 /// Upper bound on the encoding overhead of a message or a property in a batch.
 const OVERHEAD_BYTES: usize = 32;
 /// When unfinished batches together reach this size, all are sent.
 const QUEUED_BYTES_MAX: usize = 16 << 20;
 
-/// A message to publish.
-#[derive(Debug, Default)]
-pub struct Outgoing {
-    /// Identifies the message in its receipt.
-    pub number: u64,
-    pub key: Option<String>,
-    pub properties: Vec<KeyValue>,
-    pub payload: Bytes,
-}
-
-impl Outgoing {
-    fn bytes(&self) -> usize {
-        let properties = self.properties.iter().map(|pair| OVERHEAD_BYTES + pair.key.len() + pair.value.len());
-        OVERHEAD_BYTES + self.key.as_ref().map_or(0, String::len) + properties.sum::<usize>() + self.payload.len()
-    }
+fn encoded_bytes(message: &Outgoing) -> usize {
+    let properties: usize =
+        message.properties.iter().map(|(key, value)| OVERHEAD_BYTES + key.len() + value.len()).sum();
+    OVERHEAD_BYTES
+        + message.key.as_ref().map_or(0, String::len)
+        + properties
+        + message.value.as_ref().map_or(0, Bytes::len)
 }
 
 /// Messages sent as one entry, to one partition.
@@ -33,48 +24,16 @@ impl Outgoing {
 pub struct Batch {
     pub(super) partition: usize,
     pub(super) messages: Vec<Outgoing>,
+    /// They identify the messages in the receipt.
+    pub(super) numbers: Vec<u64>,
     bytes: usize,
 }
 
 impl Batch {
-    /// Adds a message with an optional key.
-    pub fn push(&mut self, key: Option<String>, properties: Vec<KeyValue>, payload: Bytes) {
-        self.messages.push(Outgoing { number: 0, key, properties, payload });
-    }
-
-    pub(super) fn len(&self) -> u64 {
-        u64::try_from(self.messages.len()).unwrap_or(u64::MAX)
-    }
-
-    /// Checksum, metadata and payload. A single message is sent unbatched.
-    pub(super) fn body(&self, producer_name: &str, first: u64) -> Bytes {
-        let metadata = MessageMetadata {
-            producer_name: producer_name.to_owned(),
-            sequence_id: first,
-            publish_time: clock::wall_ms(),
-            ..MessageMetadata::default()
-        };
-        if let [Outgoing { key, properties, payload, .. }] = self.messages.as_slice() {
-            let metadata = MessageMetadata { partition_key: key.clone(), properties: properties.clone(), ..metadata };
-            return build_body(&metadata, payload);
-        }
-        let mut batch = BatchBuilder::default();
-        for (sequence_id, Outgoing { key, properties, payload, .. }) in (first..).zip(&self.messages) {
-            let single = SingleMessageMetadata {
-                partition_key: key.clone(),
-                properties: properties.clone(),
-                sequence_id: Some(sequence_id),
-                ..SingleMessageMetadata::default()
-            };
-            batch.push(single, payload);
-        }
-        let metadata = MessageMetadata {
-            num_messages_in_batch: i32::try_from(batch.messages()).ok(),
-            highest_sequence_id: Some(first + self.len().saturating_sub(1)),
-            partition_key: self.messages.first().and_then(|message| message.key.clone()),
-            ..metadata
-        };
-        build_body(&metadata, &batch.finish())
+    /// One message for the first partition.
+    pub fn single(payload: Vec<u8>) -> Self {
+        let message = Outgoing { value: Some(payload.into()), ..Outgoing::default() };
+        Self { messages: vec![message], numbers: vec![0], ..Self::default() }
     }
 }
 
@@ -105,18 +64,19 @@ impl Batcher {
     }
 
     /// Adds a message, and returns the batches that are ready.
-    pub fn push(&mut self, message: Outgoing) -> Vec<Batch> {
+    pub fn push(&mut self, number: u64, message: Outgoing) -> Vec<Batch> {
         let route = |batcher: &Self| match &message.key {
             Some(key) => batcher.partitioner.partition(key, batcher.partitions),
             None => batcher.round_robin,
         };
-        let (bytes, mut ready) = (message.bytes(), Vec::new());
+        let (bytes, mut ready) = (encoded_bytes(&message), Vec::new());
         while self.unfinished.get(&route(self)).is_some_and(|batch| batch.bytes + bytes > self.bytes_max) {
             ready.extend(self.finish(route(self)));
         }
         let partition = route(self);
         let batch = self.unfinished.entry(partition).or_insert_with(|| Batch { partition, ..Batch::default() });
         batch.messages.push(message);
+        batch.numbers.push(number);
         batch.bytes += bytes;
         self.queued_bytes += bytes;
         if batch.messages.len() >= self.messages_max {
@@ -152,10 +112,10 @@ mod tests {
         let mut ready = Vec::new();
         for (number, key) in (1..).zip(keys) {
             let (key, payload) = (key.map(str::to_owned), vec![0; 100].into());
-            ready.extend(batcher.push(Outgoing { number, key, payload, ..Outgoing::default() }));
+            ready.extend(batcher.push(number, Outgoing { key, value: Some(payload), ..Outgoing::default() }));
         }
         ready.extend(batcher.flush());
-        ready.iter().map(|batch| (batch.partition, batch.messages.iter().map(|one| one.number).collect())).collect()
+        ready.iter().map(|batch| (batch.partition, batch.numbers.clone())).collect()
     }
 
     #[test]

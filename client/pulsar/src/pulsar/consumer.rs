@@ -1,29 +1,26 @@
 //! A consumer of any number of partitions.
 //!
 //! **Invariants**
-//! - I1  an Exclusive consumer returns no message twice, so a cumulative acknowledgement covers each message once.
+//! - I1  a worker's Exclusive consumer returns no message twice, so a cumulative acknowledgement covers each message once.
 
-use crate::connection::Handle;
-use crate::decode::{Decoder, Received, Ticket};
-use crate::error::Error;
-use crate::inbox::{Delivery, Inbox};
-use crate::lookup::Client;
-use crate::start::Start;
-use crate::transaction::Transaction;
-use crate::{Position, acks};
+use super::decode::{Decoder, Received, Ticket};
+use super::entry_consumer::EntryConsumer;
+use super::inbox::{Delivery, Inbox, Overflow};
+use super::lookup::Client;
+use super::settings::Mode;
+use super::start::Start;
+use super::transaction::Transaction;
+use super::{Position, acks};
+use crate::error::ClientError;
 use base::TopicName;
 use bytes::Bytes;
-use functions::message::{Message, MessageId, Schema};
+use entry::message::{Message, MessageId, Schema};
 use futures_util::future::try_join_all;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
-use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
-use wire::pulsar::{
-    CommandAck, CommandConsumerStats, CommandFlow, CommandGetLastMessageId, CommandSubscribe, CommandUnsubscribe,
-    KeyValue,
-};
+use wire::pulsar::{CommandSubscribe, KeyValue};
 
 /// Permits are chosen so that about this much is prefetched.
 const PREFETCH_BYTES: usize = 8 << 20;
@@ -32,20 +29,34 @@ const FIRST_PERMITS: u32 = 10;
 const IDS_PER_ACK: usize = 1000;
 const SCHEMAS_MAX: usize = 64;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct ConsumerOptions {
     pub subscription: String,
     pub name: String,
     pub kind: SubType,
     pub from: InitialPosition,
-    /// A durable subscription is also replicated.
+    /// [`Consumer::subscribe`] also replicates a durable subscription.
     pub durable: bool,
     pub reads_compacted: bool,
 }
 
 impl ConsumerOptions {
-    pub fn reader(from: InitialPosition) -> Result<Self, Error> {
-        let name = format!("worker-{:016x}", u64::from_le_bytes(client::secret::entropy().map_err(Error::failed)?));
+    pub(super) fn command(&self, topic: &TopicName) -> CommandSubscribe {
+        CommandSubscribe {
+            topic: topic.to_string(),
+            subscription: self.subscription.clone(),
+            sub_type: self.kind as i32,
+            consumer_name: Some(self.name.clone()).filter(|name| !name.is_empty()),
+            durable: Some(self.durable),
+            read_compacted: Some(self.reads_compacted),
+            initial_position: Some(self.from as i32),
+            ..CommandSubscribe::default()
+        }
+    }
+
+    pub fn reader(from: InitialPosition) -> Result<Self, ClientError> {
+        let name =
+            format!("worker-{:016x}", u64::from_le_bytes(crate::secret::entropy().map_err(ClientError::failed)?));
         Ok(Self {
             subscription: name.clone(),
             name,
@@ -67,15 +78,12 @@ pub struct Backlog {
 }
 
 struct Partition {
-    handle: Arc<Handle>,
+    entries: EntryConsumer,
     topic: Arc<str>,
     partitioned: TopicName,
     number: i32,
     is_persistent: bool,
-    /// The permits that the server has, or has spent on entries in the inbox.
-    granted: i64,
-    window: i64,
-    window_max: i64,
+    window_max: u32,
     last: Option<Position>,
 }
 
@@ -93,10 +101,15 @@ pub struct Consumer {
 
 impl Consumer {
     pub fn new(client: Client, options: ConsumerOptions) -> Self {
-        // The reader of a compacted topic keeps up with the socket, and could not resume after an overflow.
-        let inbox = Arc::new(Inbox::new(if options.reads_compacted { usize::MAX } else { 8 * PREFETCH_BYTES }));
+        let overflow = match client.mode() {
+            Mode::Tool => Overflow::Pause,
+            // The reader of a compacted topic keeps up with the socket, and could not resume after an overflow.
+            Mode::Worker if options.reads_compacted => Overflow::Fail(usize::MAX),
+            Mode::Worker => Overflow::Fail(8 * PREFETCH_BYTES),
+        };
+        let (inbox, decoder) = (Arc::new(Inbox::new(overflow)), Decoder::new(client.mode()));
         let (partitions, ready, schemas) = (Vec::new(), VecDeque::new(), BTreeMap::new());
-        Self { client, options, inbox, partitions, decoder: Decoder::default(), ready, ready_bytes: 0, schemas }
+        Self { client, options, inbox, partitions, decoder, ready, ready_bytes: 0, schemas }
     }
 
     /// Requests [`Ticket::stored`]. Such a consumer creates no topic.
@@ -110,59 +123,75 @@ impl Consumer {
     #[must_use]
     pub fn lenient(mut self) -> Self {
         self.decoder.is_lenient = true;
-        self.inbox = Arc::new(Inbox::new(8 * PREFETCH_BYTES));
+        self.inbox = Arc::new(Inbox::new(Overflow::Fail(8 * PREFETCH_BYTES)));
         self
     }
 
     /// Adds a partition, of which it prefetches up to `queue_size` messages. With 0, it only creates the subscription.
-    pub async fn subscribe(&mut self, topic: &TopicName, queue_size: u32) -> Result<(), Error> {
+    pub async fn subscribe(&mut self, topic: &TopicName, queue_size: u32) -> Result<(), ClientError> {
         self.subscribe_at(topic, queue_size, Start::Earliest).await
     }
 
     /// Any start but `Earliest` replaces the initial position of a non-durable subscription.
-    pub async fn subscribe_at(&mut self, topic: &TopicName, queue_size: u32, start: Start) -> Result<(), Error> {
+    pub async fn subscribe_at(&mut self, topic: &TopicName, queue_size: u32, start: Start) -> Result<(), ClientError> {
         let has_heads = self.decoder.has_heads;
         let mut metadata = vec![KeyValue { key: "application".into(), value: "pulsar-function".into() }];
         metadata.extend(has_heads.then(|| KeyValue { key: entry::with_head::CONSUMER_KEY.into(), value: "1".into() }));
-        let (name, options) = (topic.to_string(), &self.options);
-        let handle = Handle::consumer(self.client.owner(&name).await?, self.partitions.len(), Arc::clone(&self.inbox))?;
-        let request = |request_id| CommandSubscribe {
-            topic: name.clone(),
-            subscription: options.subscription.clone(),
-            sub_type: options.kind as i32,
-            consumer_id: handle.id,
-            request_id,
-            consumer_name: Some(options.name.clone()),
-            durable: Some(options.durable),
+        let command = CommandSubscribe {
             metadata,
             start_message_id: start.message_id(),
             start_message_rollback_duration_sec: start.rollback_seconds(),
             force_topic_creation: has_heads.then_some(false),
-            read_compacted: Some(options.reads_compacted),
-            initial_position: Some(options.from as i32),
-            replicate_subscription_state: (options.durable && topic.is_persistent()).then_some(true),
-            ..CommandSubscribe::default()
+            replicate_subscription_state: (self.options.durable && topic.is_persistent()).then_some(true),
+            ..self.options.command(topic)
         };
-        handle.connection.call(request).await?;
-        let mut partition = Partition {
-            handle: Arc::new(handle),
-            topic: name.into(),
-            partitioned: topic.partitioned(),
-            number: topic.partition().map_or(-1, u32::cast_signed),
-            is_persistent: topic.is_persistent(),
-            granted: 0,
-            // A non-persistent topic drops the messages for which there are no permits.
-            window: if topic.is_persistent() { queue_size.min(FIRST_PERMITS) } else { queue_size }.into(),
-            window_max: queue_size.into(),
-            last: None,
-        };
-        partition.grant();
-        self.partitions.push(partition);
+        let entries = EntryConsumer::subscribe(&self.client.owner(&command.topic).await?, command).await?;
+        self.attach(self.partitions.len(), topic, entries, queue_size);
         Ok(())
     }
 
+    /// Starts to receive from a partition. `index` is the next free one, or that of the closed partition which it replaces.
+    pub(super) fn attach(&mut self, index: usize, topic: &TopicName, mut entries: EntryConsumer, queue_size: u32) {
+        // A non-persistent topic drops the messages for which there are no permits.
+        let starts_slowly = self.client.mode() == Mode::Worker && topic.is_persistent();
+        entries.window = if starts_slowly { queue_size.min(FIRST_PERMITS) } else { queue_size };
+        let partition = Partition {
+            entries,
+            topic: topic.to_string().into(),
+            partitioned: topic.partitioned(),
+            number: topic.partition().map_or(-1, u32::cast_signed),
+            is_persistent: topic.is_persistent(),
+            window_max: queue_size,
+            last: None,
+        };
+        if let Some(closed) = self.partitions.get_mut(index) {
+            *closed = partition;
+            self.inbox.remove_partition(index);
+        } else {
+            self.partitions.push(partition);
+        }
+        let entries = &mut self.partitions[index].entries;
+        entries.deliver_to(&self.inbox, index);
+        entries.replenish(0);
+    }
+
+    /// Continues with the other partitions after [`Self::wait`] has reported that one is closed.
+    pub(super) fn dismiss_error(&self) {
+        self.inbox.dismiss_error();
+    }
+
+    /// Drops the messages that a new subscription delivers again, and all that the current partitions receive from now on.
+    pub(super) fn detach_all(&mut self) {
+        let discard = Arc::new(Inbox::new(Overflow::Discard));
+        self.partitions.iter().for_each(|partition| partition.entries.deliver_to(&discard, 0));
+        self.inbox = Arc::new(Inbox::new(Overflow::Pause));
+        if self.options.durable {
+            self.ready.clear();
+        }
+    }
+
     /// Waits for an error, or if `wants_message` until [`Self::try_next`] has work. Cancel-safe.
-    pub async fn wait(&self, wants_message: bool) -> Result<(), Error> {
+    pub async fn wait(&self, wants_message: bool) -> Result<(), ClientError> {
         if wants_message && !self.ready.is_empty() { Ok(()) } else { self.inbox.wait(wants_message).await }
     }
 
@@ -170,39 +199,40 @@ impl Consumer {
     pub fn try_next(&mut self) -> Option<Received> {
         while self.ready.is_empty() {
             let delivery = self.inbox.pop()?;
-            if let Err(reason) = self.unpack(&delivery) {
+            if let Err(error) = self.unpack(&delivery) {
                 self.ready.clear();
-                self.inbox.fail(reason.into());
+                self.inbox.fail(error);
             }
         }
         self.ready.pop_front()
     }
 
-    fn unpack(&mut self, delivery: &Delivery) -> Result<(), String> {
+    fn unpack(&mut self, delivery: &Delivery) -> Result<(), ClientError> {
+        let mode = self.client.mode();
         let budget = PREFETCH_BYTES / self.partitions.len();
         let (partition, at) = (&mut self.partitions[delivery.partition], &delivery.command.message_id);
         let id = MessageId { ledger: at.ledger_id, entry: at.entry_id, partition: partition.number, batch_index: -1 };
         let (topic, position) = (Arc::clone(&partition.topic), Some((id.ledger, id.entry)));
-        if self.options.kind == SubType::Exclusive && partition.is_persistent && position <= partition.last {
-            return Err(format!("the subscription on {topic} was rewound; subscribing again")); // I1
+        let is_ordered = self.options.kind == SubType::Exclusive && partition.is_persistent;
+        if mode == Mode::Worker && is_ordered && position <= partition.last {
+            return Err(format!("the subscription on {topic} was rewound; subscribing again").into()); // I1
         }
         let template = Message { topic, id, ..Message::default() };
-        self.ready_bytes = self.decoder.decode(delivery, &template, &mut self.ready).map_err(|reason| {
-            format!(
-                "message {id} of {} cannot be read: {reason}; drop it with `meridian admin topics skip`",
-                template.topic
-            )
-        })?;
-        let cost = delivery.command.message_permits.map_or_else(|| self.ready.len().max(1) as i64, i64::from);
-        let fitting = budget as i64 * cost / delivery.body.len().max(1) as i64;
-        partition.window = (partition.window + 4 * cost).min(fitting.max(2)).min(partition.window_max);
-        (partition.granted, partition.last) = (partition.granted - cost, position);
-        partition.grant();
+        let decoded = self.decoder.decode(delivery, &template, &mut self.ready);
+        self.ready_bytes = decoded.map_err(|defect| defect.into_error(&template, mode))?;
+        let cost = delivery.command.message_permits.unwrap_or_else(|| self.ready.len().max(1) as u32);
+        if mode == Mode::Worker {
+            let fitting = u32::try_from(budget * cost as usize / delivery.body.len().max(1)).unwrap_or(u32::MAX);
+            let grown = partition.entries.window.saturating_add(cost.saturating_mul(4));
+            partition.entries.window = grown.min(fitting.max(2)).min(partition.window_max);
+        }
+        partition.last = position;
+        partition.entries.replenish(cost);
         Ok(())
     }
 
     /// Sets the schema with which a message was written.
-    pub async fn resolve_schema(&mut self, Received { message, ticket }: &mut Received) -> Result<(), Error> {
+    pub async fn resolve_schema(&mut self, Received { message, ticket }: &mut Received) -> Result<(), ClientError> {
         let Some(version) = &ticket.entry.schema_version else { return Ok(()) };
         let key = (self.partitions[ticket.entry.partition].partitioned.clone(), Bytes::copy_from_slice(version));
         if let Some(known) = self.schemas.get(&key) {
@@ -225,12 +255,12 @@ impl Consumer {
         &self,
         mut tickets: Vec<Ticket>,
         transaction: Option<&Transaction>,
-    ) -> impl Future<Output = Result<(), Error>> + Send + use<> {
+    ) -> impl Future<Output = Result<(), ClientError>> + Send + use<> {
         // It would also cover the chunks of an incomplete message.
         let is_cumulative =
-            transaction.is_some() && self.options.kind == SubType::Exclusive && !self.decoder.has_seen_chunks;
-        let ack_type = if is_cumulative { AckType::Cumulative } else { AckType::Individual } as i32;
-        let (txnid_most_bits, txnid_least_bits) = transaction.map(|transaction| transaction.id).unzip();
+            transaction.is_some() && self.options.kind == SubType::Exclusive && !self.decoder.has_seen_chunks();
+        let ack_type = if is_cumulative { AckType::Cumulative } else { AckType::Individual };
+        let transaction = transaction.map(|transaction| transaction.id);
         tickets.retain(|ticket| self.partitions[ticket.entry.partition].is_persistent);
         tickets.sort_by_key(|ticket| (ticket.entry.partition, ticket.entry.position));
         let mut requests = Vec::new();
@@ -238,44 +268,23 @@ impl Consumer {
             let ids =
                 if is_cumulative { vec![acks::cumulative(&group[group.len() - 1])] } else { acks::individual(group) };
             for ids in ids.chunks(IDS_PER_ACK) {
-                let (handle, message_id) =
-                    (Arc::clone(&self.partitions[group[0].entry.partition].handle), ids.to_vec());
-                let ack = CommandAck {
-                    consumer_id: handle.id,
-                    ack_type,
-                    message_id,
-                    txnid_least_bits,
-                    txnid_most_bits,
-                    ..Default::default()
-                };
-                requests
-                    .push(async move { handle.connection.call(|id| CommandAck { request_id: Some(id), ..ack }).await });
+                let (entries, ids) = (self.partition(group[0].entry.partition).clone(), ids.to_vec());
+                requests.push(async move { entries.ack_in(transaction, ack_type, ids).await });
             }
         }
         async { try_join_all(requests).await.map(drop) }
     }
 
     /// Acknowledges all entries of a partition up to this one.
-    pub async fn ack_up_to(&self, partition: usize, last: Position) -> Result<(), Error> {
-        let (handle, message_id) = (&self.partitions[partition].handle, vec![acks::whole(last)]);
-        let ack = CommandAck {
-            consumer_id: handle.id,
-            ack_type: AckType::Cumulative as i32,
-            message_id,
-            ..Default::default()
-        };
-        handle.connection.call(|id| CommandAck { request_id: Some(id), ..ack }).await.map(drop)
+    pub async fn ack_up_to(&self, partition: usize, last: Position) -> Result<(), ClientError> {
+        self.partition(partition).ack(AckType::Cumulative, [acks::whole(last)]).await
     }
 
-    pub async fn backlog(&self, partition: usize) -> Result<Backlog, Error> {
-        let handle = &self.partitions[partition].handle;
-        let request = |request_id| CommandGetLastMessageId { consumer_id: handle.id, request_id };
-        let Command::GetLastMessageIdResponse(response) = handle.connection.call(request).await? else {
-            return Err(Error::unexpected());
-        };
+    pub async fn backlog(&self, partition: usize) -> Result<Backlog, ClientError> {
+        let response = self.partition(partition).last_message_id().await?;
         // The ledger or the entry is -1 in an ID that precedes all others.
         let position = |id: wire::pulsar::MessageIdData| {
-            (id.ledger_id != u64::MAX).then(|| crate::encode::in_log(id.ledger_id, id.entry_id))
+            (id.ledger_id != u64::MAX).then(|| super::encode::in_log(id.ledger_id, id.entry_id))
         };
         let acknowledged = response.consumer_mark_delete_position.and_then(position);
         let start = acknowledged.map_or((0, 0), |(ledger, entry)| (ledger, entry.wrapping_add(1)));
@@ -286,16 +295,9 @@ impl Consumer {
     }
 
     /// The unacknowledged entries of all partitions.
-    pub async fn backlog_entries(&self) -> Result<u64, Error> {
-        let mut requests = Vec::new();
-        for Partition { handle, .. } in &self.partitions {
-            requests
-                .push(handle.connection.call(|request_id| CommandConsumerStats { request_id, consumer_id: handle.id }));
-        }
-        try_join_all(requests).await?.iter().try_fold(0u64, |sum, response| match response {
-            Command::ConsumerStatsResponse(stats) => Ok(sum.saturating_add(stats.msg_backlog())),
-            _ => Err(Error::unexpected()),
-        })
+    pub async fn backlog_entries(&self) -> Result<u64, ClientError> {
+        let requests: Vec<_> = self.partitions.iter().map(|partition| partition.entries.backlog_entries()).collect();
+        Ok(try_join_all(requests).await?.into_iter().fold(0, u64::saturating_add))
     }
 
     /// Where the subscriptions start that it creates from now on.
@@ -304,12 +306,9 @@ impl Consumer {
     }
 
     /// Deletes the subscription on all partitions.
-    pub async fn unsubscribe(self) -> Result<(), Error> {
-        for Partition { handle, .. } in &self.partitions {
-            handle
-                .connection
-                .call(|request_id| CommandUnsubscribe { consumer_id: handle.id, request_id, force: None })
-                .await?;
+    pub async fn unsubscribe(self) -> Result<(), ClientError> {
+        for partition in &self.partitions {
+            partition.entries.unsubscribe().await?;
         }
         Ok(())
     }
@@ -334,35 +333,20 @@ impl Consumer {
     }
 
     /// For a consumer of one partition: the last entry of which it has returned all messages.
-    pub(crate) fn position(&self) -> Option<Position> {
+    pub fn position(&self) -> Option<Position> {
         self.partitions[0].last.filter(|_| self.ready.is_empty())
     }
 
-    pub(crate) fn has_seen_chunks(&self) -> bool {
-        self.decoder.has_seen_chunks
+    pub(super) fn has_seen_chunks(&self) -> bool {
+        self.decoder.has_seen_chunks()
     }
 
-    pub(crate) fn handle(&self) -> Arc<Handle> {
-        Arc::clone(&self.partitions[0].handle)
+    /// The last entry of a partition that it has decoded.
+    pub(super) fn last_received(&self, index: usize) -> Option<Position> {
+        self.partitions[index].last
     }
-}
 
-impl Partition {
-    fn grant(&mut self) {
-        if self.window > 0 && self.granted <= self.window / 2 {
-            let message_permits = (self.window - self.granted) as u32;
-            self.handle.connection.send(CommandFlow { consumer_id: self.handle.id, message_permits });
-            self.granted = self.window;
-        }
+    pub fn partition(&self, index: usize) -> &EntryConsumer {
+        &self.partitions[index].entries
     }
-}
-
-/// The last entry that a consumer has got or will get; `None` if there is none.
-pub(crate) async fn last_position(handle: &Handle) -> Result<Option<Position>, Error> {
-    let request = |request_id| CommandGetLastMessageId { consumer_id: handle.id, request_id };
-    let Command::GetLastMessageIdResponse(response) = handle.connection.call(request).await? else {
-        return Err(Error::unexpected());
-    };
-    let id = response.last_message_id;
-    Ok((id.entry_id != u64::MAX).then_some((id.ledger_id, id.entry_id)))
 }

@@ -1,21 +1,26 @@
 //! Turns entries into messages: joins chunks, decompresses, and splits batches.
 
-use crate::Position;
-use crate::encode::in_log;
-use crate::inbox::Delivery;
+use super::Position;
+use super::encode::in_log;
+use super::inbox::Delivery;
+use super::settings::Mode;
+use crate::error::ClientError;
+use crate::notice::Notice;
 use bytes::Bytes;
-use entry::compression::{DECOMPRESSED_BYTES_MAX, decompress};
-use functions::message::{Message, MessageId, Properties};
+use entry::batch::Batch;
+use entry::chunks::{ChunkedMessage, Joiner};
+use entry::compression::{DECOMPRESSED_BYTES_MAX, decompress_within};
+use entry::message::{Message, MessageId, Properties};
 use std::collections::VecDeque;
 use std::sync::Arc;
-use wire::payload::{BatchView, PayloadView};
+use wire::payload::PayloadView;
 use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
 
-const INCOMPLETE_MAX: usize = 100;
+/// Limit on one chunked message, also after decompression, and on all incomplete ones together.
+const CHUNKED_BYTES_MAX: usize = 256 << 20;
+pub(super) const INCOMPLETE_MAX: usize = 1000;
 /// A message whose first chunk is this much older than the current entry counts as abandoned.
 const INCOMPLETE_AGE_MAX_MS: u64 = 600_000;
-const METADATA_BYTES_MAX: usize = 1 << 20;
-const BATCH_PROPERTIES_MAX: usize = 1_000_000;
 
 pub struct Received {
     pub message: Message,
@@ -25,9 +30,9 @@ pub struct Received {
 /// What acknowledges a message.
 #[derive(Clone, Debug)]
 pub struct Ticket {
-    pub(crate) entry: Arc<Entry>,
-    pub(crate) index: u32,
-    pub(crate) ends_entry: bool,
+    pub(super) entry: Arc<Entry>,
+    pub(super) index: u32,
+    pub(super) ends_entry: bool,
 }
 
 impl Ticket {
@@ -44,6 +49,18 @@ impl Ticket {
     /// Why a lenient consumer could not read the entry. The message's value is then the whole entry.
     pub fn defect(&self) -> Option<&str> {
         self.entry.defect.as_deref()
+    }
+
+    pub fn producer_name(&self) -> &str {
+        &self.entry.producer_name
+    }
+
+    pub fn redeliveries(&self) -> u32 {
+        self.entry.redeliveries
+    }
+
+    pub fn schema_version(&self) -> Option<&[u8]> {
+        self.entry.schema_version.as_deref()
     }
 
     /// Whether the consumer returns no further message of this entry.
@@ -83,10 +100,12 @@ impl Received {
 
 /// What the messages of an entry have in common.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Entry {
+pub(super) struct Entry {
     pub partition: usize,
     pub position: Position,
     pub messages: u32,
+    pub producer_name: String,
+    pub redeliveries: u32,
     pub earlier_chunks: Vec<Position>,
     pub schema_version: Option<Bytes>,
     /// Of the first message.
@@ -94,34 +113,80 @@ pub(crate) struct Entry {
     pub defect: Option<String>,
 }
 
-#[derive(Default)]
-struct Incomplete {
-    key: (usize, String),
-    first: Option<Stored>,
-    next_chunk: i32,
-    payload: Vec<u8>,
-    positions: Vec<Position>,
+/// The entry of a chunk.
+struct Chunk {
+    /// Counts the chunks of all partitions, in order of arrival.
+    number: u64,
+    topic: Arc<str>,
+    id: MessageId,
+    stored: Option<Stored>,
+}
+
+impl Chunk {
+    fn note_skipped(&self, reason: &str) {
+        let Self { id, topic, .. } = self;
+        Notice::Note(&format!("chunked message {id} of {topic} is skipped and not acknowledged: {reason}")).emit();
+    }
+}
+
+pub(super) enum Unreadable {
+    Encrypted,
+    TooLarge,
+    Corrupt(String),
+}
+
+impl Unreadable {
+    fn reason(self) -> String {
+        match self {
+            Self::Encrypted => "it is encrypted end to end".to_owned(),
+            Self::TooLarge => format!("its chunks have more than {} MiB", CHUNKED_BYTES_MAX >> 20),
+            Self::Corrupt(reason) => reason,
+        }
+    }
+
+    pub(super) fn into_error(self, Message { id, topic, .. }: &Message, mode: Mode) -> ClientError {
+        let remedy = if mode == Mode::Worker { "; drop it with `meridian admin topics skip`" } else { "" };
+        match (self, mode) {
+            (Self::Encrypted, Mode::Tool) => ClientError::Unsupported("reading encrypted messages".to_owned()),
+            (Self::TooLarge, Mode::Tool) => ClientError::Unsupported(format!(
+                "reading a chunked message of over {} MiB ({id} of {topic})",
+                CHUNKED_BYTES_MAX >> 20
+            )),
+            (other, _) => format!("message {id} of {topic} cannot be read: {}{remedy}", other.reason()).into(),
+        }
+    }
 }
 
 #[derive(Default)]
-pub(crate) struct Decoder {
-    incomplete: VecDeque<Incomplete>,
-    pub has_seen_chunks: bool,
+pub(super) struct Decoder {
+    mode: Mode,
+    /// By partition and UUID.
+    chunks: Joiner<(usize, String), Chunk>,
+    chunks_seen: u64,
     pub has_heads: bool,
     pub is_lenient: bool,
 }
 
 impl Decoder {
+    pub(super) fn new(mode: Mode) -> Self {
+        Self { mode, ..Self::default() }
+    }
+
+    pub(super) fn has_seen_chunks(&self) -> bool {
+        self.chunks_seen > 0
+    }
+
     /// Appends the unacknowledged messages of an entry, and returns their size. `template` has the topic and the entry's ID.
-    pub(crate) fn decode(
+    pub(super) fn decode(
         &mut self,
         delivery: &Delivery,
         template: &Message,
         out: &mut VecDeque<Received>,
-    ) -> Result<usize, String> {
+    ) -> Result<usize, Unreadable> {
         let (mut template, mut body) = (template.clone(), delivery.body.clone());
         let (partition, position) = (delivery.partition, (template.id.ledger, template.id.entry));
-        let mut entry = Entry { partition, position, messages: 1, ..Entry::default() };
+        let redeliveries = delivery.command.redelivery_count();
+        let mut entry = Entry { partition, position, redeliveries, messages: 1, ..Entry::default() };
         if self.has_heads
             && let Some((head, origin, rest)) = entry::with_head::split(&delivery.body)
         {
@@ -140,8 +205,8 @@ impl Decoder {
         }
         let before = out.len();
         let bytes = match self.unpack(entry.clone(), &body, &delivery.command.ack_set, &template, out) {
-            Err(reason) if self.is_lenient => {
-                let entry = self.share(Entry { defect: Some(reason), ..entry });
+            Err(defect) if self.is_lenient => {
+                let entry = self.share(Entry { defect: Some(defect.reason()), ..entry });
                 let message = Message { value: Some(body), ..template };
                 out.truncate(before);
                 out.push_back(Received { message, ticket: Ticket { entry, index: 0, ends_entry: false } });
@@ -155,9 +220,11 @@ impl Decoder {
 
     fn share(&self, mut entry: Entry) -> Arc<Entry> {
         if let Some(stored) = &mut entry.stored {
-            let begun = self.incomplete.iter().filter(|one| one.key.0 == entry.partition && one.next_chunk > 0);
-            let open =
-                begun.filter_map(|one| one.first).filter(|at| at.time_ms + INCOMPLETE_AGE_MAX_MS > stored.time_ms);
+            let incomplete = self.chunks.incomplete().iter();
+            let begun = incomplete
+                .filter(|((partition, _), message)| *partition == entry.partition && message.has_first_chunk());
+            let starts = begun.filter_map(|(_, message)| message.entries[0].stored);
+            let open = starts.filter(|first| first.time_ms + INCOMPLETE_AGE_MAX_MS > stored.time_ms);
             stored.resume_at = open.map(|first| first.position).min().unwrap_or(stored.resume_at);
         }
         Arc::new(entry)
@@ -170,20 +237,24 @@ impl Decoder {
         unacked: &[i64],
         template: &Message,
         out: &mut VecDeque<Received>,
-    ) -> Result<usize, String> {
+    ) -> Result<usize, Unreadable> {
         let PayloadView { mut metadata, mut payload, .. } =
-            PayloadView::parse(body).map_err(|error| error.to_string())?;
+            PayloadView::parse(body).map_err(|error| Unreadable::Corrupt(error.to_string()))?;
         if !metadata.encryption_keys.is_empty() {
-            return Err("it is encrypted end to end".to_owned());
+            return Err(Unreadable::Encrypted);
         }
         entry.messages = metadata.num_messages_in_batch().unsigned_abs();
         entry.schema_version = metadata.schema_version.take().filter(|version| !version.is_empty());
         let origin = template.origin.clone().or_else(|| metadata.replicated_from.take().map(Arc::from));
+        entry.producer_name = std::mem::take(&mut metadata.producer_name);
+        let mut limit = DECOMPRESSED_BYTES_MAX;
         if metadata.num_chunks_from_msg() > 1 {
-            let Some(whole) = self.join(&entry, &metadata, &payload)? else { return Ok(0) };
-            (payload, entry.earlier_chunks) = (whole.payload.into(), whole.positions);
+            let Some(whole) = self.join(&entry, template, &metadata, &payload)? else { return Ok(0) };
+            entry.earlier_chunks = whole.entries.iter().map(|chunk| (chunk.id.ledger, chunk.id.entry)).collect();
+            (payload, limit) = (whole.payload(), CHUNKED_BYTES_MAX);
         }
-        let payload = decompress(metadata.compression(), &payload, metadata.uncompressed_size())?;
+        let payload = decompress_within(metadata.compression(), &payload, metadata.uncompressed_size(), limit)
+            .map_err(Unreadable::Corrupt)?;
         let (entry, bytes, publish_time_ms) = (self.share(entry), payload.len(), metadata.publish_time);
         let mut push = |batch_index: i32, single: SingleMessageMetadata, value: Bytes| {
             let message = Message {
@@ -199,68 +270,70 @@ impl Decoder {
                 schema: None,
                 origin: origin.clone(),
             };
-            out.push_back(Received {
-                message,
-                ticket: Ticket {
-                    entry: Arc::clone(&entry),
-                    index: batch_index.max(0).cast_unsigned(),
-                    ends_entry: false,
-                },
-            });
+            let index = batch_index.max(0).cast_unsigned();
+            out.push_back(Received { message, ticket: Ticket { entry: Arc::clone(&entry), index, ends_entry: false } });
         };
-        if metadata.num_messages_in_batch.is_none() {
-            push(-1, as_single(metadata), payload);
-            return Ok(bytes);
-        }
-        let (mut batch, mut offset, mut properties) = (BatchView::new(payload.clone(), entry.messages), 0, 0);
-        for index in 0..entry.messages as usize {
-            // The server cannot check the properties in a compressed batch, and decoded ones take many times their size.
-            let metadata_bytes = payload[offset..].first_chunk().map_or(0, |size| u32::from_be_bytes(*size) as usize);
-            if metadata_bytes > METADATA_BYTES_MAX || properties > BATCH_PROPERTIES_MAX {
-                return Err("its batch has too many properties".to_owned());
-            }
-            let Some(message) = batch.next().transpose().map_err(|error| error.to_string())? else { break };
-            offset += 4 + metadata_bytes + message.payload.len();
-            properties += message.metadata.properties.len();
-            let is_unacked = unacked.get(index / 64).map_or(unacked.is_empty(), |word| word >> (index % 64) & 1 == 1);
-            if is_unacked && !message.metadata.compacted_out() {
-                push(index as i32, message.metadata, message.payload);
+        match metadata.num_messages_in_batch {
+            None => push(-1, as_single(metadata), payload),
+            Some(0) => (),
+            Some(size) => {
+                let mut batch = Batch::new(payload, size, unacked.to_vec()).map_err(Unreadable::Corrupt)?;
+                if self.mode == Mode::Worker {
+                    batch.limit_properties();
+                }
+                while let Some(next) = batch.next() {
+                    match next {
+                        Ok((index, message)) => push(index.cast_signed(), message.metadata, message.payload),
+                        // Bytes after the last message are ignored.
+                        Err(_) if batch.is_done() => break,
+                        Err(reason) => return Err(Unreadable::Corrupt(reason)),
+                    }
+                }
             }
         }
         Ok(bytes)
     }
 
     /// Chunks that are dropped here stay unacknowledged, and are delivered to the next consumer.
-    fn join(&mut self, entry: &Entry, metadata: &MessageMetadata, chunk: &[u8]) -> Result<Option<Incomplete>, String> {
-        self.has_seen_chunks = true;
+    fn join(
+        &mut self,
+        entry: &Entry,
+        template: &Message,
+        metadata: &MessageMetadata,
+        payload: &[u8],
+    ) -> Result<Option<ChunkedMessage<Chunk>>, Unreadable> {
+        self.chunks_seen += 1;
+        if usize::try_from(metadata.total_chunk_msg_size()).is_ok_and(|size| size > CHUNKED_BYTES_MAX) {
+            // A lenient consumer goes on, and reports the message only once.
+            let is_last = metadata.chunk_id() == metadata.num_chunks_from_msg() - 1;
+            return if self.is_lenient && !is_last { Ok(None) } else { Err(Unreadable::TooLarge) };
+        }
         let key = (entry.partition, metadata.uuid().to_owned());
-        let found = self.incomplete.iter().position(|message| message.key == key);
-        let mut message = found.and_then(|at| self.incomplete.remove(at)).unwrap_or_else(|| Incomplete {
-            key,
-            first: entry.stored,
-            ..Incomplete::default()
-        });
-        // Any other chunk is one that the producer sent twice.
-        if metadata.chunk_id() == message.next_chunk {
-            message.payload.extend_from_slice(chunk);
-            message.next_chunk += 1;
+        let chunk = Chunk {
+            number: self.chunks_seen,
+            topic: Arc::clone(&template.topic),
+            id: template.id,
+            stored: entry.stored,
+        };
+        if metadata.chunk_id() != 0 && !self.chunks.incomplete().contains_key(&key) {
+            chunk.note_skipped("its first chunk was not delivered");
         }
-        if message.payload.len() + size_of_val(&message.positions[..]) > DECOMPRESSED_BYTES_MAX {
-            return Err(format!("its chunks have more than {} MiB", DECOMPRESSED_BYTES_MAX >> 20));
+        // A slice would keep the socket's whole buffer in memory.
+        let whole = self.chunks.add(key, chunk, metadata, Bytes::copy_from_slice(payload));
+        while self.chunks.incomplete().len() > INCOMPLETE_MAX || self.bytes() > CHUNKED_BYTES_MAX {
+            let latest_chunks = self.chunks.incomplete().values().filter_map(|message| message.entries.last());
+            let oldest = latest_chunks.map(|chunk| chunk.number).min();
+            let dropped = self.chunks.expire(|chunk| Some(chunk.number) == oldest);
+            if oldest == Some(self.chunks_seen) {
+                return Err(Unreadable::TooLarge);
+            }
+            dropped[0].note_skipped("too many chunked messages are incomplete");
         }
-        if message.next_chunk == metadata.num_chunks_from_msg() {
-            return Ok(Some(message));
-        }
-        message.positions.push(entry.position);
-        self.incomplete.push_back(message);
-        while self.incomplete.len() > INCOMPLETE_MAX || self.bytes() > 4 * DECOMPRESSED_BYTES_MAX {
-            self.incomplete.pop_front();
-        }
-        Ok(None)
+        Ok(whole)
     }
 
-    pub(crate) fn bytes(&self) -> usize {
-        self.incomplete.iter().map(|message| message.payload.len()).sum()
+    pub(super) fn bytes(&self) -> usize {
+        self.chunks.bytes()
     }
 }
 

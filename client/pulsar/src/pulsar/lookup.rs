@@ -1,15 +1,18 @@
 //! The connections of one identity, and the requests that find topics.
 
-use crate::connection::{Connection, Dialer};
-use crate::error::Error;
-use crate::schema;
+use super::connection::{Connection, REQUEST_TIMEOUT};
+use super::schema;
+use super::settings::{Dialer, Mode, Settings, choose_url};
+use crate::access::{Caller, Credentials, ServiceUrl};
+use crate::clock;
+use crate::error::ClientError;
 use crate::task::lock;
-use base::{NamespaceName, TopicName};
+use base::{Backoff, NamespaceName, TopicName};
 use bytes::Bytes;
-use client::access::{Caller, Credentials, Security, ServiceUrl};
-use functions::message::Schema;
+use entry::message::Schema;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use wire::payload::Partitioner;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_lookup_topic_response::LookupType;
@@ -17,182 +20,290 @@ use wire::pulsar::{
     CommandGetSchema, CommandGetTopicsOfNamespace, CommandLookupTopic, CommandPartitionedTopicMetadata, ServerError,
 };
 
-const LOOKUPS_MAX: usize = 20;
+const REDIRECTS_MAX: usize = 20;
 /// Bounds what the response of another cluster allocates.
 const PARTITIONS_MAX: u32 = 100_000;
-const THROTTLED_DELAY: Duration = Duration::from_millis(250);
+const WORKER_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// A tool's connect timeout if there is another server to try.
+const FAILOVER_TIMEOUT: Duration = Duration::from_secs(3);
+const IN_FLIGHT_MAX: usize = 100;
+const THROTTLED_BACKOFF: Backoff = Backoff::from_millis(100, 250);
+/// Throttled requests are retried until none has succeeded for this long.
+const THROTTLED_TIME_MAX: Duration = Duration::from_secs(5);
 
-/// Clones share the connections, one per node.
+/// Connects on first use. Clones share the connections, one per node.
 #[derive(Clone)]
 pub struct Client {
     url: ServiceUrl,
-    caller: Arc<Mutex<Caller>>,
-    dialer: Option<Dialer>,
-    connections: Arc<tokio::sync::Mutex<Vec<Node>>>,
+    settings: Arc<Settings>,
+    pool: Arc<tokio::sync::Mutex<Pool>>,
 }
 
-/// An address, the node behind it if it is a proxy, and the connection.
-type Node = (ServiceUrl, Option<String>, Arc<Connection>);
+#[derive(Default)]
+struct Pool {
+    connections: Vec<Arc<Connection>>,
+    /// The region of the last redirect. A reconnect tries it before the service URL.
+    primary: Option<ServiceUrl>,
+}
+
+impl Pool {
+    fn remove_closed(&mut self) {
+        for closed in self.connections.extract_if(.., |connection| !connection.is_open()) {
+            self.primary = closed.redirect().or_else(|| self.primary.take());
+        }
+    }
+}
+
+/// What a topic name stands for.
+pub(super) struct Layout {
+    /// The partitions, or the topic itself.
+    pub topics: Vec<TopicName>,
+    /// The hash by which the topic's producers route keys.
+    pub partitioner: Partitioner,
+    /// The topic is persistent and did not exist.
+    pub was_missing: bool,
+}
 
 impl Client {
-    pub fn new(url: ServiceUrl, caller: Caller) -> Self {
-        Self { url, caller: Arc::new(Mutex::new(caller)), dialer: None, connections: Arc::default() }
+    /// For a command-line tool.
+    pub fn new(url: &ServiceUrl, caller: &Caller) -> Self {
+        Self::with_mode(Mode::Tool, url.clone(), caller.clone(), None)
     }
 
-    /// For another cluster, which may be behind Pulsar's proxy.
-    #[must_use]
-    pub fn with_dialer(self, dialer: Dialer) -> Self {
-        Self { dialer: Some(dialer), ..self }
+    pub fn for_worker(url: ServiceUrl, caller: Caller) -> Self {
+        Self::with_mode(Mode::Worker, url, caller, None)
+    }
+
+    /// A worker's client of another cluster, which may be behind Pulsar's proxy.
+    pub fn with_dialer(url: ServiceUrl, caller: Caller, dialer: Dialer) -> Self {
+        Self::with_mode(Mode::Worker, url, caller, Some(dialer))
+    }
+
+    fn with_mode(mode: Mode, url: ServiceUrl, caller: Caller, dialer: Option<Dialer>) -> Self {
+        Self { url, settings: Arc::new(Settings { mode, caller: Mutex::new(caller), dialer }), pool: Arc::default() }
+    }
+
+    pub(super) fn mode(&self) -> Mode {
+        self.settings.mode
     }
 
     /// For new connections, and for open ones when their token expires.
     pub fn set_token(&self, token: &str) {
-        lock(&self.caller).auth = Credentials::token(token);
+        lock(&self.settings.caller).auth = Credentials::token(token);
     }
 
-    async fn to(&self, node: &ServiceUrl, behind: Option<String>) -> Result<Arc<Connection>, Error> {
-        let mut connections = self.connections.lock().await;
-        connections.retain(|(.., connection)| !connection.is_closed());
-        if let Some((.., connection)) = connections.iter().find(|(url, target, _)| url == node && *target == behind) {
-            return Ok(Arc::clone(connection));
+    /// An open connection to one of the servers of `url`, or a new one to the first that accepts it.
+    async fn connect_to(&self, url: &ServiceUrl, behind: Option<String>) -> Result<Arc<Connection>, ClientError> {
+        let mut pool = self.pool.lock().await;
+        pool.remove_closed();
+        if let Some(open) =
+            pool.connections.iter().find(|open| open.behind == behind && url.each().any(|node| node == *open.url()))
+        {
+            return Ok(Arc::clone(open));
         }
-        let connection =
-            Arc::new(Box::pin(Connection::open(node, behind.clone(), &self.caller, self.dialer.as_ref())).await?);
-        connections.push((node.clone(), behind, Arc::clone(&connection)));
-        Ok(connection)
-    }
-
-    async fn any(&self) -> Result<Arc<Connection>, Error> {
-        self.through_service_url(None).await
-    }
-
-    async fn through_service_url(&self, behind: Option<String>) -> Result<Arc<Connection>, Error> {
-        let open = self
-            .connections
-            .lock()
-            .await
-            .iter()
-            .find(|(url, target, connection)| {
-                *target == behind && self.url.each().any(|own| own == *url) && !connection.is_closed()
-            })
-            .cloned();
-        let mut result = open.map(|(.., connection)| connection).ok_or_else(Error::unexpected);
-        for node in self.url.each() {
-            if result.is_err() {
-                result = self.to(&node, behind.clone()).await;
+        let limit = match self.mode() {
+            Mode::Worker => WORKER_CONNECT_TIMEOUT,
+            Mode::Tool if url.has_several() => FAILOVER_TIMEOUT,
+            Mode::Tool => lock(&self.settings.caller).timeout.unwrap_or(REQUEST_TIMEOUT),
+        };
+        let mut result = Err(ClientError::Closed);
+        for node in url.each() {
+            result = Box::pin(Connection::open(&node, behind.clone(), &self.settings, limit)).await.map(Arc::new);
+            match result {
+                Ok(_) => break,
+                // A later server's error would hide the one that the user has to fix.
+                Err(ClientError::Refused(..) | ClientError::Config(_)) if self.mode() == Mode::Tool => break,
+                Err(_) => (),
             }
         }
-        result
+        result.inspect(|connection| pool.connections.push(Arc::clone(connection)))
     }
 
-    /// The connection to the node that serves a topic or partition.
-    pub(crate) async fn owner(&self, topic: &str) -> Result<Arc<Connection>, Error> {
-        let (mut connection, mut authoritative) = (self.any().await?, None);
-        let mut last = Error::Failed(format!("the lookup of {topic} was redirected too often"));
-        for _ in 0..LOOKUPS_MAX {
+    /// A connection for requests that any node can serve.
+    pub async fn connect(&self) -> Result<Arc<Connection>, ClientError> {
+        // A tool stays with the nodes that it has been sent to, which may outlive those of its service URL.
+        if self.mode() == Mode::Tool
+            && let Some(open) = self.pool.lock().await.connections.iter().find(|connection| connection.is_open())
+        {
+            return Ok(Arc::clone(open));
+        }
+        self.connect_to(&self.url, None).await
+    }
+
+    /// Replaces all connections with a new one, which closes their producers and consumers.
+    pub(super) async fn reconnect(&self, follows_redirect: bool) -> Result<(), ClientError> {
+        let mut pool = self.pool.lock().await;
+        pool.connections.iter().for_each(|connection| connection.abort());
+        pool.remove_closed();
+        let primary = pool.primary.clone().filter(|_| follows_redirect);
+        drop(pool);
+        if let Some(primary) = primary {
+            // If this fails, the service URL is next.
+            drop(tokio::time::timeout(FAILOVER_TIMEOUT, self.connect_to(&primary, None)).await);
+        }
+        self.connect().await.map(drop)
+    }
+
+    /// Whether a server has redirected a producer or consumer to another region.
+    pub(super) async fn is_redirected(&self) -> bool {
+        self.pool.lock().await.connections.iter().any(|connection| connection.redirect().is_some())
+    }
+
+    /// Keeps only the connections in use, if there are any, so that the loss of another node has no effect.
+    pub(super) async fn close_unused(&self) {
+        let connections = &mut self.pool.lock().await.connections;
+        let is_used = |connection: &Arc<Connection>| Arc::strong_count(connection) > 1;
+        if connections.iter().any(is_used) {
+            connections.retain(is_used);
+        }
+    }
+
+    /// The connection to the node that serves a topic or partition. A worker retries a throttled lookup.
+    pub async fn owner(&self, topic: &str) -> Result<Arc<Connection>, ClientError> {
+        match self.mode() {
+            Mode::Tool => Box::pin(self.look_up(topic)).await,
+            Mode::Worker => Box::pin(retry_throttled(&Mutex::new(clock::now()), || self.look_up(topic))).await,
+        }
+    }
+
+    async fn look_up(&self, topic: &str) -> Result<Arc<Connection>, ClientError> {
+        let (mut connection, mut authoritative) = (self.connect().await?, None);
+        for _ in 0..REDIRECTS_MAX {
             let request = |request_id| CommandLookupTopic {
                 topic: topic.to_owned(),
                 request_id,
                 authoritative,
                 ..Default::default()
             };
-            let response = match connection.call(request).await {
-                Ok(Command::LookupTopicResponse(response)) => response,
-                // A topic with many partitions can exceed the tenant's lookup rate.
-                Err(error) if error.is(ServerError::TooManyRequests) || error.is(ServerError::ServiceNotReady) => {
-                    last = error;
-                    tokio::time::sleep(THROTTLED_DELAY).await;
-                    continue;
-                }
-                other => return other.and_then(|_| Err(Error::unexpected())),
+            let Command::LookupTopicResponse(response) = connection.call(request).await? else {
+                return Err(ClientError::unexpected());
             };
-            if !response.proxy_through_service_url() || self.dialer.is_some() {
-                let urls = [response.broker_service_url(), response.broker_service_url_tls()];
-                let mut urls =
-                    urls.into_iter().filter(|url| !url.is_empty()).filter_map(|url| ServiceUrl::parse(url).ok());
-                // TLS is never given up, which would expose the token.
-                let url = urls.find(|url| url.security == Security::Tls || self.url.security == Security::Plaintext);
-                let url = url.ok_or_else(|| format!("the node of {topic} has no TLS port"))?;
-                connection = if response.proxy_through_service_url() {
-                    self.through_service_url(Some(url.authority())).await?
-                } else {
-                    self.to(&url, None).await?
-                };
+            let node = choose_url(
+                connection.url(),
+                response.broker_service_url_tls.as_deref(),
+                response.broker_service_url.as_deref(),
+            );
+            if !response.proxy_through_service_url() {
+                connection = self.connect_to(&node?, None).await?;
+            } else if self.settings.dialer.is_some() {
+                connection = self.connect_to(&self.url, Some(node?.authority())).await?;
             }
             if response.response() == LookupType::Connect {
                 return Ok(connection);
             }
-            authoritative = response.authoritative;
+            authoritative = response.authoritative.or(Some(true));
         }
-        Err(last)
-    }
-
-    /// Connects to the node that serves a partition.
-    pub async fn reach(&self, partition: &TopicName) -> Result<(), Error> {
-        self.owner(&partition.to_string()).await.map(drop)
+        Err(ClientError::Unsupported(format!("a lookup of {topic} with more than {REDIRECTS_MAX} redirects")))
     }
 
     /// The partitions of a topic, or the topic itself. It may be created, by the policy of its namespace.
-    pub async fn partitions(&self, topic: &TopicName) -> Result<Vec<TopicName>, Error> {
-        Ok(self.find_partitions(topic, None).await?.0)
-    }
-
-    /// Like [`Self::partitions`], with the hash by which the topic's producers route keys.
-    pub(crate) async fn routing(&self, topic: &TopicName) -> Result<(Vec<TopicName>, Partitioner), Error> {
-        self.find_partitions(topic, None).await
+    pub async fn partitions(&self, topic: &TopicName) -> Result<Vec<TopicName>, ClientError> {
+        Ok(self.layout(&topic.to_string(), true).await?.topics)
     }
 
     /// Like [`Self::partitions`], but creates no topic.
-    pub async fn existing_partitions(&self, topic: &TopicName) -> Result<Vec<TopicName>, Error> {
-        Ok(self.find_partitions(topic, Some(false)).await?.0)
+    pub async fn existing_partitions(&self, topic: &TopicName) -> Result<Vec<TopicName>, ClientError> {
+        Ok(self.layout(&topic.to_string(), false).await?.topics)
     }
 
-    async fn find_partitions(
-        &self,
-        topic: &TopicName,
-        may_create: Option<bool>,
-    ) -> Result<(Vec<TopicName>, Partitioner), Error> {
+    pub(super) async fn layout(&self, topic: &str, may_create: bool) -> Result<Layout, ClientError> {
         let request = |request_id| CommandPartitionedTopicMetadata {
-            topic: topic.to_string(),
+            topic: topic.to_owned(),
             request_id,
-            metadata_auto_creation_enabled: may_create,
+            metadata_auto_creation_enabled: Some(may_create),
             ..Default::default()
         };
-        let response = match self.any().await?.call(request).await {
+        let response = match self.connect().await?.call(request).await {
             Ok(Command::PartitionMetadataResponse(response)) => response,
-            Err(Error::Refused(code @ ServerError::TopicNotFound, _)) => {
-                return Err(Error::Refused(code, format!("topic {topic} does not exist; create it first")));
+            Err(ClientError::Refused(code @ ServerError::TopicNotFound, _)) => {
+                return Err(ClientError::Refused(code, format!("topic {topic} does not exist; create it first")));
             }
-            other => return other.and_then(|_| Err(Error::unexpected())),
+            other => return other.and_then(|_| Err(ClientError::unexpected())),
         };
-        let partitions = match response.partitions() {
-            0 => vec![topic.clone()],
-            count if count > PARTITIONS_MAX => return Err(Error::unexpected()),
-            count => (0..count).map(|index| topic.with_partition(index)).collect(),
+        let name = parse_topic(topic)?;
+        let topics = match response.partitions() {
+            0 => vec![name],
+            count if count > PARTITIONS_MAX && self.mode() == Mode::Worker => return Err(ClientError::unexpected()),
+            count => (0..count).map(|index| name.with_partition(index)).collect(),
         };
-        Ok((partitions, Partitioner::JavaString.unless_kafka(response.is_kafka_topic())))
+        Ok(Layout {
+            topics,
+            partitioner: Partitioner::JavaString.unless_kafka(response.is_kafka_topic()),
+            was_missing: false,
+        })
+    }
+
+    /// Like [`Self::layout`], but reports a missing topic. If that cannot be created, the next request fails with the reason.
+    pub(super) async fn probe(&self, topic: &str, may_create: bool) -> Result<Layout, ClientError> {
+        let query = |may_create| async move {
+            match Box::pin(self.layout(topic, may_create)).await {
+                Err(error) if error.is(ServerError::TopicNotFound) => Ok(None),
+                other => other.map(Some),
+            }
+        };
+        if let Some(existing) = query(false).await? {
+            return Ok(existing);
+        }
+        let name = parse_topic(topic)?;
+        let was_missing = name.is_persistent();
+        if may_create && let Some(created) = query(true).await? {
+            return Ok(Layout { was_missing, ..created });
+        }
+        Ok(Layout { topics: vec![name], partitioner: Partitioner::JavaString, was_missing })
     }
 
     /// The persistent topics and partitions of a namespace.
-    pub async fn topics(&self, namespace: &NamespaceName) -> Result<Vec<TopicName>, Error> {
-        let request = |request_id| CommandGetTopicsOfNamespace {
-            namespace: namespace.to_string(),
-            request_id,
-            ..Default::default()
-        };
-        let Command::GetTopicsOfNamespaceResponse(response) = self.any().await?.call(request).await? else {
-            return Err(Error::unexpected());
+    pub async fn topics(&self, namespace: &NamespaceName) -> Result<Vec<TopicName>, ClientError> {
+        self.list(CommandGetTopicsOfNamespace { namespace: namespace.to_string(), ..Default::default() }).await
+    }
+
+    pub(super) async fn list(&self, query: CommandGetTopicsOfNamespace) -> Result<Vec<TopicName>, ClientError> {
+        let request = |request_id| CommandGetTopicsOfNamespace { request_id, ..query };
+        let Command::GetTopicsOfNamespaceResponse(response) = self.connect().await?.call(request).await? else {
+            return Err(ClientError::unexpected());
         };
         Ok(response.topics.iter().filter_map(|topic| TopicName::parse(topic).ok()).collect())
     }
 
     /// A version of a topic's schema, or the latest.
-    pub async fn schema(&self, topic: &str, schema_version: Option<Bytes>) -> Result<Option<Schema>, Error> {
+    pub async fn schema(&self, topic: &str, schema_version: Option<Bytes>) -> Result<Option<Schema>, ClientError> {
         let request = |request_id| CommandGetSchema { topic: topic.to_owned(), request_id, schema_version };
         match self.owner(topic).await?.call(request).await {
             Ok(Command::GetSchemaResponse(response)) => Ok(response.schema.as_ref().map(schema::from_wire)),
             Err(error) if error.is(ServerError::TopicNotFound) => Ok(None),
-            other => other.and_then(|_| Err(Error::unexpected())),
+            other => other.and_then(|_| Err(ClientError::unexpected())),
         }
+    }
+}
+
+fn parse_topic(topic: &str) -> Result<TopicName, ClientError> {
+    TopicName::parse(topic).map_err(|error| ClientError::Refused(ServerError::InvalidTopicName, error.to_string()))
+}
+
+/// Runs the requests `0..count` concurrently, and returns their results in order. Several requests may exceed a tenant's rate
+/// limits, so those are retried.
+pub(super) async fn request_all<T, F: Future<Output = Result<T, ClientError>>>(
+    count: usize,
+    request: impl Fn(usize) -> F,
+) -> Result<Vec<T>, ClientError> {
+    if count == 1 {
+        return Ok(vec![Box::pin(request(0)).await?]);
+    }
+    let (request, last_success) = (&request, &Mutex::new(clock::now()));
+    let requests = stream::iter(0..count).map(|index| retry_throttled(last_success, move || request(index)));
+    requests.buffered(IN_FLIGHT_MAX).try_collect().await
+}
+
+async fn retry_throttled<T, F: Future<Output = Result<T, ClientError>>>(
+    last_success: &Mutex<Instant>,
+    request: impl Fn() -> F,
+) -> Result<T, ClientError> {
+    let mut failures = 0;
+    loop {
+        match request().await {
+            Err(error) if error.is_throttled() && lock(last_success).elapsed() < THROTTLED_TIME_MAX => (),
+            result => return result.inspect(|_| *lock(last_success) = clock::now()),
+        }
+        tokio::time::sleep(THROTTLED_BACKOFF.record_failure(&mut failures)).await;
     }
 }

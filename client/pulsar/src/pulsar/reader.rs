@@ -1,12 +1,12 @@
 //! Reads a partition up to the last message that it had when the reader was opened.
 
-use crate::Position;
-use crate::consumer::{Consumer, ConsumerOptions};
-use crate::decode::Received;
-use crate::encode::in_log;
-use crate::error::Error;
-use crate::lookup::Client;
-use crate::start::Start;
+use super::Position;
+use super::consumer::{Consumer, ConsumerOptions};
+use super::decode::Received;
+use super::encode::in_log;
+use super::lookup::Client;
+use super::start::Start;
+use crate::error::ClientError;
 use base::TopicName;
 use std::time::Duration;
 use wire::pulsar::command_subscribe::InitialPosition;
@@ -15,14 +15,19 @@ const QUEUE_SIZE: u32 = 50_000;
 /// After this long without a message, the reader checks whether retention or compaction has removed the rest.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Its messages have [`crate::Ticket::stored`], and may have a [`crate::Ticket::defect`].
+/// Its messages have [`super::Ticket::stored`], and may have a [`super::Ticket::defect`].
 pub struct Reader {
     consumer: Consumer,
     end: Option<Position>,
 }
 
 impl Reader {
-    pub async fn open(client: &Client, partition: &TopicName, start: Start, compacted: bool) -> Result<Self, Error> {
+    pub async fn open(
+        client: &Client,
+        partition: &TopicName,
+        start: Start,
+        compacted: bool,
+    ) -> Result<Self, ClientError> {
         let options =
             ConsumerOptions { reads_compacted: compacted, ..ConsumerOptions::reader(InitialPosition::Earliest)? };
         let mut consumer = Consumer::new(client.clone(), options).with_heads().lenient();
@@ -37,7 +42,7 @@ impl Reader {
     }
 
     /// Cancel-safe.
-    pub async fn next(&mut self) -> Result<Option<Received>, Error> {
+    pub async fn next(&mut self) -> Result<Option<Received>, ClientError> {
         while self.consumer.position().map(|(ledger, entry)| in_log(ledger, entry)) < self.end {
             if let Some(received) = self.consumer.try_next() {
                 return Ok(Some(received));

@@ -3,12 +3,12 @@
 use crate::clock;
 use crate::error::ClientError;
 use crate::notice::Notice;
+use base::Backoff;
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 use wire::pulsar::ServerError;
 
-const DELAY_MIN: Duration = Duration::from_millis(50);
-const DELAY_MAX: Duration = Duration::from_secs(1);
+const BACKOFF: Backoff = Backoff::from_millis(50, 1000);
 /// A connection that is lost sooner than this, without progress, continues the previous outage. So the timeout also bounds a
 /// server that accepts a client and closes it at once.
 const STABLE_AFTER: Duration = Duration::from_secs(2);
@@ -17,7 +17,7 @@ const STABLE_AFTER: Duration = Duration::from_secs(2);
 struct Outage {
     started: Instant,
     reconnected: Instant,
-    delay: Duration,
+    failures: u32,
 }
 
 /// Retries with exponential backoff, for a bounded time per outage.
@@ -59,14 +59,14 @@ impl Reconnector {
         let limit = limit.unwrap_or(Duration::MAX);
         self.outage.take_if(|outage| outage.reconnected.elapsed() >= STABLE_AFTER);
         let outage = self.outage.get_or_insert_with(|| {
-            Notice::Note(&format!("{cause}; reconnecting for up to {:.0?}", self.timeout.min(limit))).emit();
-            Outage { started: clock::now(), reconnected: clock::now(), delay: DELAY_MIN }
+            Notice::Note(&format!("{}; reconnecting for up to {:.0?}", cause.describe(), self.timeout.min(limit)))
+                .emit();
+            Outage { started: clock::now(), reconnected: clock::now(), failures: 0 }
         });
         let left = self.timeout.saturating_sub(outage.started.elapsed()).min(limit);
         let retry = async {
             loop {
-                sleep(outage.delay).await;
-                outage.delay = (outage.delay * 2).min(DELAY_MAX);
+                sleep(BACKOFF.record_failure(&mut outage.failures)).await;
                 match attempt().await {
                     Err(error) if is_transient(&error) || is_transient_on_reconnect(&error) => (),
                     outcome => return outcome,
@@ -80,11 +80,8 @@ impl Reconnector {
 }
 
 fn is_transient(error: &ClientError) -> bool {
-    use ClientError::{Closed, Io, Timeout, Unreachable, WriteTimeout};
     // A lookup reports a topic without an owner as `MetadataError`.
-    let codes = [ServerError::ServiceNotReady, ServerError::MetadataError, ServerError::TooManyRequests];
-    matches!(error, Unreachable { .. } | Io(_) | Closed | Timeout(_) | WriteTimeout(_))
-        || codes.into_iter().any(|code| error.has_code(code))
+    error.is_disconnect() || error.is_throttled() || error.is(ServerError::MetadataError)
 }
 
 /// The server may still count the previous connection, recover the topic, or hold producers until the backlog shrinks.
@@ -92,6 +89,6 @@ fn is_transient_on_reconnect(error: &ClientError) -> bool {
     let codes =
         [ServerError::ConsumerBusy, ServerError::PersistenceError, ServerError::ProducerBlockedQuotaExceededError];
     // A producer that an exclusive one has fenced gets `ProducerBusy` too.
-    let is_name_taken = error.has_code(ServerError::ProducerBusy) && error.to_string().contains("already connected");
-    is_name_taken || codes.into_iter().any(|code| error.has_code(code))
+    let is_name_taken = error.is(ServerError::ProducerBusy) && error.to_string().contains("already connected");
+    is_name_taken || codes.into_iter().any(|code| error.is(code))
 }

@@ -1,69 +1,85 @@
-//! A Pulsar producer for a topic or all its partitions: sends batches and tracks receipts.
+//! A producer for a topic or all its partitions that survives a reconnect.
 //!
 //! **Invariants**
-//! - I1  unconfirmed batches stay in `pending`, in order, until their receipt; [`Producer::reconnect`] resends them with
+//! - I1  unconfirmed batches stay in `pending`, in order, until their receipt; [`ResendingProducer::reconnect`] resends them with
 //!   the same sequence ids and producer name, so that a topic with deduplication stores them once.
 
-use super::connection::unexpected;
-use super::pool::Pool;
-use super::{Batch, Batcher, Incoming, MessageId, producer_command, server_error};
+use super::Position;
+use super::batch::{Batch, Batcher};
+use super::encode::EncodedEntry;
+use super::lookup::{Client, request_all};
+use super::producer::{Producer, Receipt};
 use crate::access::{Caller, ServiceUrl};
 use crate::clock;
 use crate::error::ClientError;
 use base::{Rng, TopicName};
-use bytes::{Bytes, BytesMut};
+use entry::message::MessageId;
+use futures_util::FutureExt;
 use std::collections::VecDeque;
-use wire::frame::encode_send_start;
-use wire::pulsar::base_command::Command;
-use wire::pulsar::{CommandSend, ServerError};
+use std::future::poll_fn;
+use std::task::{Context, Poll};
+use wire::payload::Partitioner;
+use wire::pulsar::ServerError;
 
-/// Limits on what waits for a receipt; see [`Producer::is_full`].
+/// Limits on what waits for a receipt; see [`ResendingProducer::is_full`].
 const UNCONFIRMED_MAX: u64 = 5_000;
 const UNCONFIRMED_BYTES_MAX: usize = 32 << 20;
 
-#[derive(Debug)]
 struct Pending {
-    sequence_id: u64,
+    entry: EncodedEntry,
     numbers: Vec<u64>,
-    frame: Bytes,
+    /// `None` once its producer is lost.
+    receipt: Option<Receipt>,
 }
 
-/// The producer of one partition. Its index is its producer id.
-#[derive(Debug)]
 struct Partition {
     topic: TopicName,
     /// The producer has been requested, so a reconnect creates it again.
     is_used: bool,
-    /// `None` until the producer is created on the partition's owner.
-    node: Option<ServiceUrl>,
-    /// `None` until the server has reported the last sequence id.
-    next_sequence: Option<u64>,
+    producer: Option<Producer>,
     pending: VecDeque<Pending>,
+}
+
+impl Partition {
+    /// Removes the oldest batch if the server has stored or rejected it.
+    fn take_settled(&mut self, cx: &mut Context<'_>) -> Option<(Pending, Result<Position, ClientError>)> {
+        let receipt = &mut self.pending.front_mut()?.receipt;
+        let Poll::Ready(outcome) = receipt.as_mut()?.poll_unpin(cx) else { return None };
+        *receipt = None;
+        let is_settled = matches!(outcome, Ok(_) | Err(ClientError::Refused(..)));
+        Some((self.pending.pop_front_if(|_| is_settled)?, outcome))
+    }
 }
 
 /// The confirmation of one batch.
 #[derive(Debug)]
-pub struct Receipt {
+pub struct BatchReceipt {
     entry: MessageId,
     numbers: Vec<u64>,
 }
 
-impl Receipt {
+impl BatchReceipt {
     /// The number and the id of each message.
     pub fn messages(&self) -> impl Iterator<Item = (u64, MessageId)> {
-        let id = |index| MessageId { batch_index: (self.numbers.len() > 1).then_some(index), ..self.entry };
+        let id = |index| MessageId { batch_index: if self.numbers.len() > 1 { index } else { -1 }, ..self.entry };
         self.numbers.iter().zip(0..).map(move |(number, index)| (*number, id(index)))
+    }
+
+    /// Whether deduplication has dropped the batch.
+    pub fn is_duplicate(&self) -> bool {
+        (self.entry.ledger, self.entry.entry) == (u64::MAX, u64::MAX)
     }
 }
 
-#[derive(Debug)]
-pub struct Producer {
-    pool: Pool,
+pub struct ResendingProducer {
+    client: Client,
     name: Option<String>,
     partitions: Vec<Partition>,
+    partitioner: Partitioner,
     /// Where round robin starts. Random, so that many short runs spread over the partitions too.
     first_partition: usize,
-    is_kafka_topic: bool,
+    /// Where the search for the next receipt starts.
+    next_polled: usize,
     unconfirmed: u64,
     unconfirmed_bytes: usize,
     /// The largest payload that the server accepts.
@@ -72,93 +88,84 @@ pub struct Producer {
     pub created_topic: bool,
 }
 
-impl Producer {
+impl ResendingProducer {
     /// Connects and creates the producer. Sequence ids continue from the server's last for `name`.
-    ///
-    /// # Errors
-    /// [`ClientError`] of any kind.
     pub async fn open(url: &ServiceUrl, caller: &Caller, topic: &str, name: Option<&str>) -> Result<Self, ClientError> {
-        let mut pool = Pool::open(url, caller).await?;
-        let layout = pool.layout(topic, true).await?;
-        let partition =
-            |topic| Partition { topic, is_used: false, node: None, next_sequence: None, pending: VecDeque::new() };
-        let partitions: Vec<_> = layout.topics.into_iter().map(partition).collect();
+        let client = Client::new(url, caller);
+        let message_bytes_max = client.connect().await?.message_bytes_max;
+        let layout = client.probe(topic, true).await?;
+        let partition = |topic| Partition { topic, is_used: false, producer: None, pending: VecDeque::new() };
         let mut producer = Self {
-            message_bytes_max: pool.any().message_bytes_max as usize,
-            pool,
+            client,
             name: name.map(str::to_owned),
-            first_partition: Rng::new(clock::wall_us()).below(partitions.len() as u64) as usize,
-            partitions,
+            first_partition: Rng::new(clock::wall_us()).below(layout.topics.len() as u64) as usize,
+            partitions: layout.topics.into_iter().map(partition).collect(),
+            partitioner: layout.partitioner,
+            next_polled: 0,
             unconfirmed: 0,
             unconfirmed_bytes: 0,
+            message_bytes_max,
             created_topic: layout.was_missing,
-            is_kafka_topic: layout.is_kafka,
         };
         producer.attach(&[producer.first_partition]).await?;
         Ok(producer)
     }
 
-    /// Creates the producers of these partitions.
+    /// Creates the producers of these partitions, and sends what they have pending (I1).
     async fn attach(&mut self, indexes: &[usize]) -> Result<(), ClientError> {
         indexes.iter().for_each(|index| self.partitions[*index].is_used = true);
-        let topics: Vec<&TopicName> = indexes.iter().map(|index| &self.partitions[*index].topic).collect();
-        let requests: Vec<_> = self.pool.locate(&topics).await?.into_iter().zip(indexes.iter().copied()).collect();
-        let build = |index: &usize, id| {
-            producer_command(*index as u64, id, &self.partitions[*index].topic.to_string(), self.name.as_deref())
+        let open = |at: usize| {
+            Producer::open(&self.client, self.partitions[indexes[at]].topic.to_string(), self.name.as_deref(), None)
         };
-        let responses = self.pool.call_all(&requests, build).await?;
-        for ((node, index), response) in requests.into_iter().zip(responses) {
-            let Command::ProducerSuccess(created) = response? else { return Err(unexpected("a producer")) };
-            let partition = &mut self.partitions[index];
-            partition.node = Some(node);
-            partition.next_sequence.get_or_insert_with(|| u64::try_from(created.last_sequence_id() + 1).unwrap_or(0));
-            self.name = Some(created.producer_name);
-        }
-        Ok(())
-    }
-
-    /// Connects again, follows a redirect to another region, and resends what is unconfirmed (I1).
-    ///
-    /// # Errors
-    /// [`ClientError`], also if the topic was deleted; the call may be repeated.
-    pub async fn reconnect(&mut self) -> Result<(), ClientError> {
-        self.pool.reconnect().await?;
-        // A producer request would create a missing topic. The owner is the first to know of a deletion.
-        let first = &self.partitions[self.first_partition].topic;
-        self.pool.locate(&[first]).await?;
-        let topic = first.partitioned().to_string();
-        if self.pool.layout(&topic, false).await?.was_missing {
-            return Err(server_error(ServerError::TopicNotFound as i32, format!("topic {topic} was deleted")));
-        }
-        self.resend().await
-    }
-
-    /// Like [`Self::reconnect`], but always connects to `url`, and creates the topic if it is missing.
-    ///
-    /// # Errors
-    /// [`ClientError`]; the producer may be reopened again.
-    pub async fn reopen(&mut self, url: &ServiceUrl, caller: &Caller) -> Result<(), ClientError> {
-        self.pool = Pool::open(url, caller).await?;
-        self.resend().await
-    }
-
-    async fn resend(&mut self) -> Result<(), ClientError> {
-        let used: Vec<_> = (0..self.partitions.len()).filter(|index| self.partitions[*index].is_used).collect();
-        self.attach(&used).await?;
-        for Partition { node, pending, .. } in &self.partitions {
-            let Some(node) = node else { continue };
-            for pending in pending {
-                self.pool.to(node).await?.send_bytes(&pending.frame).await?;
+        let producers = request_all(indexes.len(), open).await?;
+        for (index, mut producer) in indexes.iter().zip(producers) {
+            let partition = &mut self.partitions[*index];
+            if let Some(previous) = &partition.producer {
+                producer.next_sequence = previous.next_sequence;
             }
+            for pending in &mut partition.pending {
+                pending.receipt = Some(producer.send_entry(&pending.entry));
+            }
+            self.name = Some(producer.name().to_owned());
+            partition.producer = Some(producer);
         }
+        self.client.close_unused().await;
         Ok(())
+    }
+
+    /// Connects again, follows a redirect to another region, and resends what is unconfirmed.
+    ///
+    /// # Errors
+    /// Also if the topic was deleted. The call may be repeated.
+    pub async fn reconnect(&mut self) -> Result<(), ClientError> {
+        self.client.reconnect(true).await?;
+        // A producer request would create a missing topic. The owner is the first to know of a deletion, so only it stays connected.
+        let first = &self.partitions[self.first_partition].topic;
+        let _owner = self.client.owner(&first.to_string()).await?;
+        self.client.close_unused().await;
+        let topic = first.partitioned().to_string();
+        if self.client.probe(&topic, false).await?.was_missing {
+            return Err(ClientError::Refused(ServerError::TopicNotFound, format!("topic {topic} was deleted")));
+        }
+        self.attach_used().await
+    }
+
+    /// Like [`Self::reconnect`], but always connects to the service URL, and creates the topic if it is missing.
+    pub async fn reopen(&mut self) -> Result<(), ClientError> {
+        self.client.reconnect(false).await?;
+        self.attach_used().await
+    }
+
+    async fn attach_used(&mut self) -> Result<(), ClientError> {
+        let used: Vec<_> = (0..self.partitions.len()).filter(|index| self.partitions[*index].is_used).collect();
+        self.attach(&used).await
     }
 
     /// A batcher for this topic that puts up to `messages_max` messages into a batch.
     pub fn batcher(&self, messages_max: usize) -> Batcher {
         let mut batcher =
             Batcher::new(self.partitions.len(), self.first_partition, messages_max, self.message_bytes_max);
-        batcher.partitioner = batcher.partitioner.unless_kafka(self.is_kafka_topic);
+        batcher.partitioner = self.partitioner;
         batcher
     }
 
@@ -167,11 +174,11 @@ impl Producer {
     /// # Errors
     /// If the partition rejects the producer or a connection is lost; then `reconnect` creates the producer.
     pub async fn prepare(&mut self, batch: &Batch) -> Result<(), ClientError> {
-        if self.partitions[batch.partition].node.is_none() {
+        if self.partitions[batch.partition].producer.is_none() {
             // Doubles the number of producers: a short run loads few partitions, and a long one pauses only a few times.
             let total = self.partitions.len();
             let from_here = (batch.partition..total).chain(0..batch.partition);
-            let mut unattached: Vec<_> = from_here.filter(|index| self.partitions[*index].node.is_none()).collect();
+            let mut unattached: Vec<_> = from_here.filter(|index| self.partitions[*index].producer.is_none()).collect();
             unattached.truncate(total - unattached.len());
             Box::pin(self.attach(&unattached)).await?;
         }
@@ -182,66 +189,45 @@ impl Producer {
     ///
     /// # Errors
     /// If [`Self::prepare`] fails, which drops the batch, or if the connection is lost; then `reconnect` resends it.
-    pub async fn send(&mut self, batch: &Batch) -> Result<(), ClientError> {
-        self.prepare(batch).await?;
+    pub async fn send(&mut self, batch: Batch) -> Result<(), ClientError> {
+        self.prepare(&batch).await?;
         let partition = &mut self.partitions[batch.partition];
-        let (Some(node), Some(sequence_id)) = (&partition.node, partition.next_sequence) else {
-            return Err(ClientError::Closed);
-        };
-        let (count, body) = (batch.len(), batch.body(self.name.as_deref().unwrap_or_default(), sequence_id));
-        let send = CommandSend {
-            producer_id: batch.partition as u64,
-            sequence_id,
-            num_messages: i32::try_from(count).ok(),
-            highest_sequence_id: (count > 1).then(|| sequence_id + count - 1),
-            ..CommandSend::default()
-        };
-        let mut frame = BytesMut::with_capacity(body.len() + 64);
-        encode_send_start(&send, body.len(), &mut frame);
-        frame.extend_from_slice(&body);
-        let (frame, numbers) = (frame.freeze(), batch.messages.iter().map(|message| message.number).collect());
-        partition.next_sequence = Some(sequence_id + count);
-        partition.pending.push_back(Pending { sequence_id, numbers, frame: frame.clone() });
-        self.unconfirmed += count;
-        self.unconfirmed_bytes += frame.len();
-        self.pool.to(node).await?.send_bytes(&frame).await
+        let producer = partition.producer.as_mut().ok_or(ClientError::Closed)?;
+        let entry = producer.encode_batch(&batch.messages);
+        self.unconfirmed += batch.numbers.len() as u64;
+        self.unconfirmed_bytes += entry.bytes();
+        let receipt = Some(producer.send_entry(&entry));
+        partition.pending.push_back(Pending { entry, numbers: batch.numbers, receipt });
+        producer.connection().flush().await
     }
 
     /// Waits for the next receipt. Cancel-safe.
     ///
     /// # Errors
     /// [`ClientError::Refused`] if the server rejects a message; it is not resent.
-    pub async fn receipt(&mut self) -> Result<Receipt, ClientError> {
-        loop {
-            match self.pool.next().await? {
-                Incoming::Receipt { producer_id, sequence_id, id } => {
-                    // A receipt for a batch that is no longer pending is a duplicate.
-                    if let Some((topic, numbers)) = self.settle(producer_id, sequence_id) {
-                        return Ok(Receipt { entry: MessageId::of_entry(&id.unwrap_or_default(), topic), numbers });
-                    }
-                }
-                Incoming::SendError { producer_id, sequence_id, code, message } => {
-                    self.settle(producer_id, sequence_id);
-                    return Err(ClientError::Refused { code, message });
-                }
-                Incoming::Closed(_) => return Err(ClientError::Closed),
-                Incoming::Message { .. } | Incoming::Other(_) => (),
-            }
+    pub async fn receipt(&mut self) -> Result<BatchReceipt, ClientError> {
+        // Under the runtime's cooperative budget, a receipt that has arrived could look pending, and be resent.
+        tokio::task::unconstrained(poll_fn(|cx| self.poll_receipt(cx))).await
+    }
+
+    /// Reports a lost producer only after all receipts that have arrived.
+    fn poll_receipt(&mut self, cx: &mut Context<'_>) -> Poll<Result<BatchReceipt, ClientError>> {
+        for index in (self.next_polled..self.partitions.len()).chain(0..self.next_polled) {
+            let Some((Pending { entry, numbers, .. }, outcome)) = self.partitions[index].take_settled(cx) else {
+                continue;
+            };
+            self.next_polled = index + 1;
+            self.unconfirmed -= numbers.len() as u64;
+            self.unconfirmed_bytes -= entry.bytes();
+            let (ledger, entry) = outcome?;
+            let partition = self.partitions[index].topic.partition().map_or(-1, u32::cast_signed);
+            return Poll::Ready(Ok(BatchReceipt {
+                entry: MessageId { ledger, entry, partition, batch_index: -1 },
+                numbers,
+            }));
         }
-    }
-
-    /// Like [`Self::receipt`], but returns only the number of messages.
-    pub async fn confirmed(&mut self) -> Result<u64, ClientError> {
-        Ok(self.receipt().await?.numbers.len() as u64)
-    }
-
-    /// Removes a pending batch, and returns its partition and the numbers of its messages.
-    fn settle(&mut self, producer_id: u64, sequence_id: u64) -> Option<(&TopicName, Vec<u64>)> {
-        let Partition { topic, pending, .. } = self.partitions.get_mut(usize::try_from(producer_id).ok()?)?;
-        let done = pending.remove(pending.iter().position(|pending| pending.sequence_id == sequence_id)?)?;
-        self.unconfirmed -= done.numbers.len() as u64;
-        self.unconfirmed_bytes -= done.frame.len();
-        Some((topic, done.numbers))
+        let producers = self.partitions.iter().filter_map(|partition| partition.producer.as_ref());
+        producers.map(|producer| producer.poll_closed(cx).map(Err)).find(Poll::is_ready).unwrap_or(Poll::Pending)
     }
 
     /// Messages without a receipt.

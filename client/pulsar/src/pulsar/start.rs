@@ -1,9 +1,6 @@
 //! Where a reader starts.
 
-use crate::Position;
-use crate::error::Error;
-use base::TopicName;
-use client::http::{HttpClient, encode};
+use super::Position;
 use wire::pulsar::MessageIdData;
 
 /// The protocol takes a time relative to the server's clock.
@@ -20,15 +17,7 @@ pub enum Start {
 }
 
 impl Start {
-    /// At or before the entry with this offset.
-    pub async fn at_offset(http: &HttpClient, partition: &TopicName, offset: u64) -> Result<Self, Error> {
-        let (namespace, local) = (partition.namespace(), encode(partition.local()));
-        let path = format!("/admin/v2/persistent/{namespace}/{local}/getMessageIdByIndex?index={offset}");
-        let id = Box::pin(http.send("GET", &path, None)).await.map_err(|error| Error::failed(error.reason()))?.json();
-        Ok(id["ledgerId"].as_u64().zip(id["entryId"].as_u64()).map_or(Self::Earliest, Self::At))
-    }
-
-    pub(crate) fn message_id(self) -> Option<MessageIdData> {
+    pub(super) fn message_id(self) -> Option<MessageIdData> {
         let (ledger_id, entry_id) = match self {
             Self::At(position) => position,
             Self::After((ledger, entry)) => (ledger, entry.wrapping_add(1)),
@@ -37,8 +26,8 @@ impl Start {
         Some(MessageIdData { ledger_id, entry_id, ..MessageIdData::default() })
     }
 
-    pub(crate) fn rollback_seconds(self) -> Option<u64> {
+    pub(super) fn rollback_seconds(self) -> Option<u64> {
         let Self::Time(time_ms) = self else { return None };
-        Some(client::clock::wall_ms().saturating_sub(time_ms) / 1000 + CLOCK_SKEW_S)
+        Some(crate::clock::wall_ms().saturating_sub(time_ms) / 1000 + CLOCK_SKEW_S)
     }
 }

@@ -1,83 +1,27 @@
 //! A consumer of several topics and topic patterns, which also subscribes to topics and partitions that are created later.
 
-use super::connection::unexpected;
-use super::consumer::Create;
-use super::pool::{Layout, is_throttled};
-use super::{Consumer, ConsumerOptions, Received};
+use super::consumer::{Consumer, ConsumerOptions};
+use super::decode::{Received, Ticket};
+use super::entry_consumer::EntryConsumer;
+use super::lookup::{Client, Layout, request_all};
+use super::pattern::TopicPattern;
+use super::start::Start;
+use super::{Position, acks, flags};
 use crate::access::{Caller, ServiceUrl};
 use crate::clock;
 use crate::error::ClientError;
-use base::{Domain, NamespaceName, TopicName};
-use regex::Regex;
-use std::collections::BTreeMap;
+use api::request::{ONLY_EXISTING, WITH_COMPACTED};
+use base::TopicName;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
-use wire::pulsar::CommandGetTopicsOfNamespace;
-use wire::pulsar::base_command::Command;
-use wire::pulsar::command_get_topics_of_namespace::Mode;
-use wire::pulsar::command_subscribe::InitialPosition;
+use wire::pulsar::command_ack::AckType;
+use wire::pulsar::command_subscribe::{InitialPosition, SubType};
+use wire::pulsar::{CommandSubscribe, ServerError};
 
+/// Limit on the permits of all partitions together.
+const PERMITS_MAX: usize = 50_000;
 /// How often to look for new topics.
 const DISCOVERY_INTERVAL: Duration = Duration::from_secs(2);
-
-/// A regular expression for whole topic names within one namespace.
-#[derive(Debug)]
-pub struct TopicPattern {
-    domain: Domain,
-    namespace: NamespaceName,
-    local: Regex,
-    /// The same pattern for full names, with which the server shortens its list.
-    for_server: Option<String>,
-}
-
-impl TopicPattern {
-    /// Parses `REGEX`, `tenant/namespace/REGEX` or `persistent://tenant/namespace/REGEX`.
-    ///
-    /// # Errors
-    /// If the namespace or the regular expression is invalid.
-    pub fn parse(text: &str) -> Result<Self, String> {
-        let prefix = text.split_once("://").and_then(|(domain, rest)| Some((Domain::parse(domain)?, rest)));
-        let (domain, rest) = prefix.unwrap_or((Domain::Persistent, text));
-        let (namespace, local) = match rest.splitn(3, '/').collect::<Vec<_>>()[..] {
-            [tenant, namespace, local] => (NamespaceName::new(tenant, namespace), local),
-            _ => (NamespaceName::new("public", "default"), rest),
-        };
-        let namespace = namespace.map_err(|error| {
-            format!("pattern '{text}': only the part after the namespace is a regular expression: {error}")
-        })?;
-        let regex = Regex::new(local).and_then(|_| Regex::new(&format!("^(?:{local})$")));
-        let regex = regex.map_err(|error| format!("pattern '{text}' is not a regular expression: {error}"))?;
-        // Anchors and escapes could mean something else to the server.
-        let for_server = (!local.contains(['^', '$', '\\']))
-            .then(|| format!("{}://{}/({local})", domain.as_str(), namespace.to_string().replace('.', "[.]")));
-        Ok(Self { domain, namespace, local: regex, for_server })
-    }
-
-    fn matches(&self, topic: &TopicName) -> bool {
-        !topic.is_system() && self.local.is_match(topic.partitioned().local())
-    }
-
-    /// The matching topics and partitions that exist now.
-    async fn list(&self, consumer: &mut Consumer) -> Result<Vec<TopicName>, ClientError> {
-        let connection = consumer.pool.any();
-        let request_id = connection.next_request();
-        let request = CommandGetTopicsOfNamespace {
-            request_id,
-            namespace: self.namespace.to_string(),
-            mode: Some(if self.domain == Domain::Persistent { Mode::Persistent } else { Mode::NonPersistent } as i32),
-            topics_pattern: self.for_server.clone(),
-            ..CommandGetTopicsOfNamespace::default()
-        };
-        let Command::GetTopicsOfNamespaceResponse(list) = connection.call(&request.into(), request_id).await? else {
-            return Err(unexpected("a topic listing"));
-        };
-        Ok(list
-            .topics
-            .iter()
-            .filter_map(|name| TopicName::parse(name).ok())
-            .filter(|name| self.matches(name))
-            .collect())
-    }
-}
 
 /// The topics to consume.
 #[derive(Debug, Default)]
@@ -89,6 +33,8 @@ pub struct Selection {
     pub waits_for_missing: bool,
     /// Finds out whether the subscription exists, which costs a request per partition.
     pub detects_existing: bool,
+    /// Receiver queue size of each partition, in messages.
+    pub permits: u32,
 }
 
 /// What [`Subscriber::open`] found.
@@ -102,9 +48,29 @@ pub struct Subscribed {
     pub existed: bool,
 }
 
-#[derive(Debug)]
+/// What a subscribe request may create. If it may not, the topic is skipped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Create {
+    TopicAndSubscription,
+    Subscription,
+    Nothing,
+}
+
+/// It has the same index as in the [`Consumer`].
+struct Partition {
+    topic: TopicName,
+    /// The entry after which a non-durable subscription has started.
+    started_after: Option<Position>,
+    last_acked: Option<Ticket>,
+}
+
 pub struct Subscriber {
-    pub consumer: Consumer,
+    client: Client,
+    consumer: Consumer,
+    options: ConsumerOptions,
+    permits: u32,
+    partitions: Vec<Partition>,
+    indexes: BTreeMap<TopicName, usize>,
     patterns: Vec<TopicPattern>,
     /// Named topics that do not exist yet.
     awaited: Vec<String>,
@@ -124,17 +90,15 @@ impl Subscriber {
         selection: Selection,
         options: &ConsumerOptions,
     ) -> Result<(Self, Subscribed), ClientError> {
-        let Selection { topics, patterns, waits_for_missing, detects_existing } = selection;
-        let mut consumer = Consumer::connect(url, caller, options).await?;
-        // A matching topic may be deleted at any time.
-        consumer.survives_close = !patterns.is_empty();
+        let Selection { topics, patterns, waits_for_missing, detects_existing, permits } = selection;
+        let client = Client::new(url, caller);
         let (mut found, mut awaited, mut partitioned) = (Subscribed::default(), Vec::new(), BTreeMap::new());
         for topic in topics {
-            let layout = consumer.pool.layout(&topic, !waits_for_missing).await?;
+            let layout = client.probe(&topic, !waits_for_missing).await?;
             found.missing.extend(layout.was_missing.then(|| topic.clone()));
             if layout.was_missing && waits_for_missing {
                 // Fails if the namespace does not exist either.
-                consumer.pool.any().server_of(&topic).await?;
+                client.owner(&topic).await?;
                 awaited.push(topic);
             } else {
                 partitioned.extend(partition_count(&topic, &layout));
@@ -143,20 +107,106 @@ impl Subscriber {
         }
         let named = found.topics.len();
         for pattern in &patterns {
-            found.topics.extend(pattern.list(&mut consumer).await?);
+            found.topics.extend(pattern.list(&client).await?);
         }
+        let mut subscriber = Self {
+            consumer: Consumer::new(client.clone(), options.clone()),
+            client,
+            options: options.clone(),
+            permits,
+            partitions: Vec::new(),
+            indexes: BTreeMap::new(),
+            patterns,
+            awaited,
+            partitioned,
+            next_discovery: clock::now() + DISCOVERY_INTERVAL,
+        };
         if detects_existing && options.durable {
             let persistent: Vec<_> = found.topics.iter().filter(|topic| topic.is_persistent()).cloned().collect();
-            found.existed = consumer.subscribe(&persistent, options.from, Create::Nothing).await? > 0;
+            found.existed = subscriber.subscribe(&persistent, options.from, Create::Nothing).await? > 0;
         }
         let (named, matched) = found.topics.split_at(named);
-        consumer.subscribe(named, options.from, Create::TopicAndSubscription).await?;
-        consumer.subscribe(matched, options.from, Create::Subscription).await?;
-        consumer.record_start().await?;
-        Ok((
-            Self { consumer, patterns, awaited, partitioned, next_discovery: clock::now() + DISCOVERY_INTERVAL },
-            found,
-        ))
+        subscriber.subscribe(named, options.from, Create::TopicAndSubscription).await?;
+        subscriber.subscribe(matched, options.from, Create::Subscription).await?;
+        subscriber.record_start().await?;
+        Ok((subscriber, found))
+    }
+
+    /// Subscribes to those of `topics` that it does not consume yet, and returns their number.
+    async fn subscribe(
+        &mut self,
+        topics: &[TopicName],
+        from: InitialPosition,
+        create: Create,
+    ) -> Result<usize, ClientError> {
+        let mut seen = BTreeSet::new();
+        let wanted: Vec<_> = topics.iter().filter(|topic| !self.consumes(topic) && seen.insert(*topic)).collect();
+        let opened = request_all(wanted.len(), |index| self.request(wanted[index], from, create)).await?;
+        let total = self.partitions.len() + wanted.iter().filter(|topic| !self.indexes.contains_key(topic)).count();
+        let count = opened.iter().flatten().count();
+        for (topic, entries) in wanted.into_iter().zip(opened) {
+            let Some(entries) = entries else { continue };
+            let partition =
+                Partition { topic: topic.clone(), started_after: self.resume_after(topic), last_acked: None };
+            let index = *self.indexes.entry(topic.clone()).or_insert(self.partitions.len());
+            match self.partitions.get_mut(index) {
+                Some(closed) => *closed = partition,
+                None => self.partitions.push(partition),
+            }
+            self.consumer.attach(index, topic, entries, self.permits.min((PERMITS_MAX / total) as u32).max(2));
+        }
+        self.client.close_unused().await;
+        Ok(count)
+    }
+
+    fn consumes(&self, topic: &TopicName) -> bool {
+        self.indexes.get(topic).is_some_and(|index| self.consumer.partition(*index).is_open())
+    }
+
+    /// A non-durable subscription loses its position when the server closes its consumer.
+    fn resume_after(&self, topic: &TopicName) -> Option<Position> {
+        let index = *self.indexes.get(topic).filter(|_| !self.options.durable && topic.is_persistent())?;
+        self.consumer.last_received(index).or(self.partitions[index].started_after)
+    }
+
+    /// `None` if the topic or the subscription is missing, and may not be created.
+    async fn request(
+        &self,
+        topic: &TopicName,
+        from: InitialPosition,
+        create: Create,
+    ) -> Result<Option<EntryConsumer>, ClientError> {
+        let only_existing = (create == Create::Nothing).then_some(ONLY_EXISTING);
+        let with_compacted = (self.options.kind == SubType::Exclusive).then_some(WITH_COMPACTED);
+        let command = CommandSubscribe {
+            initial_position: Some(from as i32),
+            start_message_id: self.resume_after(topic).and_then(|last| Start::After(last).message_id()),
+            force_topic_creation: Some(create == Create::TopicAndSubscription),
+            metadata: flags(only_existing.into_iter().chain(with_compacted)),
+            ..self.options.command(topic)
+        };
+        match EntryConsumer::subscribe(&self.client.owner(&command.topic).await?, command).await {
+            Err(error) if create != Create::TopicAndSubscription && error.is(ServerError::TopicNotFound) => Ok(None),
+            Err(error) if create == Create::Nothing && error.is(ServerError::SubscriptionNotFound) => Ok(None),
+            other => other.map(Some),
+        }
+    }
+
+    /// Asks where non-durable subscriptions have started, so that a reconnect before their first message skips nothing.
+    async fn record_start(&mut self) -> Result<(), ClientError> {
+        if self.options.durable || self.options.from == InitialPosition::Earliest {
+            return Ok(());
+        }
+        let consumer = &self.consumer;
+        let query = |index| async move {
+            match consumer.partition(index).last_message_id().await {
+                Err(ClientError::Refused(..)) => Ok(None),
+                response => Ok(response?.consumer_mark_delete_position.map(|id| (id.ledger_id, id.entry_id))),
+            }
+        };
+        let starts = request_all(self.partitions.len(), query).await?;
+        self.partitions.iter_mut().zip(starts).for_each(|(partition, start)| partition.started_after = start);
+        Ok(())
     }
 
     /// Connects and subscribes again, and follows a redirect to another region.
@@ -164,7 +214,22 @@ impl Subscriber {
     /// # Errors
     /// [`ClientError`], also if a named topic or its subscription was deleted; the call may be repeated.
     pub async fn reconnect(&mut self) -> Result<(), ClientError> {
-        self.consumer.reconnect().await?;
+        self.consumer.detach_all();
+        self.partitions.iter_mut().for_each(|partition| partition.last_acked = None);
+        self.client.reconnect(true).await?;
+        if self.patterns.is_empty() {
+            let (persistent, others): (Vec<_>, Vec<_>) =
+                self.indexes.keys().cloned().partition(TopicName::is_persistent);
+            let create = if self.options.durable { Create::Nothing } else { Create::Subscription };
+            // Each partition has a subscription or a position to resume at, unless it is read from its start.
+            if self.subscribe(&persistent, InitialPosition::Earliest, create).await? < persistent.len()
+                && let Some(gone) = persistent.iter().find(|topic| !self.consumes(topic))
+            {
+                let reason = format!("topic {gone} or its subscription {} no longer exists", self.options.subscription);
+                return Err(ClientError::Refused(ServerError::TopicNotFound, reason));
+            }
+            self.subscribe(&others, self.options.from, Create::TopicAndSubscription).await?;
+        }
         self.discover().await
     }
 
@@ -183,9 +248,9 @@ impl Subscriber {
                 deadline = deadline.and_then(|deadline| deadline.checked_add(now.elapsed()));
             }
             let Some(wake) = deadline.into_iter().chain(is_watching.then_some(self.next_discovery)).min() else {
-                return self.consumer.next().await.map(Some);
+                return self.receive().await.map(Some);
             };
-            match tokio::time::timeout_at(wake.into(), self.consumer.next()).await {
+            match tokio::time::timeout_at(wake.into(), self.receive()).await {
                 Ok(message) => return message.map(Some),
                 Err(_) if Some(wake) == deadline => return Ok(None),
                 Err(_) => (),
@@ -193,11 +258,75 @@ impl Subscriber {
         }
     }
 
+    /// Cancel-safe.
+    async fn receive(&mut self) -> Result<Received, ClientError> {
+        loop {
+            if let Some(received) = self.consumer.try_next() {
+                return Ok(received);
+            }
+            match self.consumer.wait(true).await {
+                // A topic that matches a pattern may be deleted at any time. If it still exists, discovery finds it again.
+                Err(ClientError::Detached(_)) if !self.patterns.is_empty() && !self.client.is_redirected().await => {
+                    self.consumer.dismiss_error()
+                }
+                other => other?,
+            }
+        }
+    }
+
+    /// The topic or partition of a message.
+    pub fn topic_of(&self, ticket: &Ticket) -> &TopicName {
+        &self.partitions[ticket.partition()].topic
+    }
+
+    /// Acknowledges a message, without waiting for a response. Call it for every message, in order: an entry is acknowledged
+    /// with its last message, or in part by [`Self::close`].
+    pub async fn ack(&mut self, ticket: &Ticket) -> Result<(), ClientError> {
+        self.partitions[ticket.partition()].last_acked = Some(ticket.clone());
+        let entries = self.consumer.partition(ticket.partition());
+        if !ticket.ends_entry || !entries.is_open() {
+            return Ok(());
+        }
+        let ids =
+            ticket.entry.earlier_chunks.iter().chain([&ticket.entry.position]).copied().map(acks::whole).collect();
+        entries.ack_unconfirmed(self.ack_type(), ids).await
+    }
+
+    fn ack_type(&self) -> AckType {
+        // A cumulative acknowledgement could cover the chunks of an incomplete message.
+        match self.options.kind {
+            SubType::Exclusive | SubType::Failover if !self.consumer.has_seen_chunks() => AckType::Cumulative,
+            _ => AckType::Individual,
+        }
+    }
+
+    /// Waits until all acknowledgements are durable and the subscription is free for the next consumer.
+    pub async fn close(mut self) -> Result<(), ClientError> {
+        self.consumer.detach_all();
+        request_all(self.partitions.len(), |index| self.close_partition(index)).await.map(drop)
+    }
+
+    async fn close_partition(&self, index: usize) -> Result<(), ClientError> {
+        let (Partition { topic, last_acked, .. }, entries) = (&self.partitions[index], self.consumer.partition(index));
+        if !entries.is_open() && entries.connection().is_open() {
+            // The server has closed it.
+            return Ok(());
+        }
+        // The last acknowledgement is repeated as a request; its response covers the earlier ones too.
+        if let Some(last) = last_acked.as_ref().filter(|_| self.options.durable && topic.is_persistent()) {
+            let id = if last.ends_entry { acks::whole(last.entry.position) } else { acks::cumulative(last) };
+            entries.ack(self.ack_type(), [id]).await?;
+        }
+        // If this fails, the end of the connection closes the consumer.
+        drop(entries.close().await);
+        Ok(())
+    }
+
     /// Subscribes to new topics and partitions. They are read from the start, since all their messages are newer than this consumer.
     async fn discover(&mut self) -> Result<(), ClientError> {
         let (mut topics, mut awaited) = (Vec::new(), Vec::new());
         for topic in &self.awaited {
-            match self.consumer.pool.layout(topic, false).await? {
+            match self.client.probe(topic, false).await? {
                 layout if layout.was_missing => awaited.push(topic.clone()),
                 layout => {
                     self.partitioned.extend(partition_count(topic, &layout));
@@ -205,23 +334,23 @@ impl Subscriber {
                 }
             }
         }
-        self.consumer.subscribe(&topics, InitialPosition::Earliest, Create::TopicAndSubscription).await?;
+        self.subscribe(&topics, InitialPosition::Earliest, Create::TopicAndSubscription).await?;
         self.awaited = awaited;
-        for (topic, count) in &mut self.partitioned {
-            let added = match self.consumer.pool.layout(topic, false).await {
-                Ok(layout) => layout.topics.into_iter().skip(*count).collect::<Vec<_>>(),
+        for (topic, count) in self.partitioned.clone() {
+            let added = match self.client.probe(&topic, false).await {
+                Ok(layout) => layout.topics.into_iter().skip(count).collect::<Vec<_>>(),
                 // The next round asks again.
-                Err(error) if is_throttled(&error) => continue,
+                Err(error) if error.is_throttled() => continue,
                 Err(error) => return Err(error),
             };
             if !added.is_empty() {
-                self.consumer.subscribe(&added, InitialPosition::Earliest, Create::TopicAndSubscription).await?;
-                *count += added.len();
+                self.subscribe(&added, InitialPosition::Earliest, Create::TopicAndSubscription).await?;
+                self.partitioned.insert(topic, count + added.len());
             }
         }
-        for pattern in &self.patterns {
-            let topics = pattern.list(&mut self.consumer).await?;
-            self.consumer.subscribe(&topics, InitialPosition::Earliest, Create::Subscription).await?;
+        for index in 0..self.patterns.len() {
+            let topics = self.patterns[index].list(&self.client).await?;
+            self.subscribe(&topics, InitialPosition::Earliest, Create::Subscription).await?;
         }
         self.next_discovery = clock::now() + DISCOVERY_INTERVAL;
         Ok(())
@@ -232,26 +361,4 @@ impl Subscriber {
 fn partition_count(topic: &str, layout: &Layout) -> Option<(String, usize)> {
     let is_partitioned = layout.topics.first().is_some_and(|first| first.to_string() != topic);
     is_partitioned.then(|| (topic.to_owned(), layout.topics.len()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_pattern_matches_whole_names_and_covers_partitions() {
-        for text in ["a|b.", "^a$|^b.$", "public/default/a|b.", "persistent://public/default/(a|b[^/])"] {
-            let pattern = TopicPattern::parse(text).unwrap();
-            let matches = |name| pattern.matches(&TopicName::parse(name).unwrap());
-            assert_eq!(["a", "b1-partition-3", "ab1", "b12"].map(matches), [true, true, false, false], "{text}");
-            assert_eq!(pattern.namespace.to_string(), "public/default");
-        }
-        assert!(!TopicPattern::parse(".*").unwrap().matches(&TopicName::parse("__change_events").unwrap()));
-    }
-
-    #[test]
-    fn an_invalid_pattern_names_the_cause() {
-        assert!(TopicPattern::parse("a)(b").unwrap_err().contains("not a regular expression"));
-        assert!(TopicPattern::parse("acme/.*/a").unwrap_err().contains("after the namespace"));
-    }
 }

@@ -1,8 +1,8 @@
 //! Transactions, one at a time.
 
-use crate::connection::Connection;
-use crate::error::Error;
-use crate::lookup::Client;
+use super::connection::Connection;
+use super::lookup::Client;
+use crate::error::ClientError;
 use api::txn::{COORDINATOR_TOPIC, COORDINATORS};
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,7 @@ pub struct Coordinator {
 
 impl Coordinator {
     /// `seed` spreads clients over the coordinators.
-    pub async fn find(client: &Client, seed: u64) -> Result<Self, Error> {
+    pub async fn find(client: &Client, seed: u64) -> Result<Self, ClientError> {
         let number = seed % COORDINATORS as u64;
         Ok(Self { connection: client.owner(&format!("{COORDINATOR_TOPIC}-partition-{number}")).await?, number })
     }
@@ -33,11 +33,13 @@ impl Coordinator {
         outputs: &[String],
         subscription: &str,
         inputs: &[String],
-    ) -> Result<Transaction, Error> {
+    ) -> Result<Transaction, ClientError> {
         let (connection, txn_ttl_millis) = (&self.connection, Some(timeout.as_millis() as u64));
         let request =
             |request_id| CommandNewTxn { request_id, txn_ttl_millis, tc_id: Some(self.number), scalable: None };
-        let Command::NewTxnResponse(new) = connection.call(request).await? else { return Err(Error::unexpected()) };
+        let Command::NewTxnResponse(new) = connection.call(request).await? else {
+            return Err(ClientError::unexpected());
+        };
         let id = (new.txnid_most_bits(), new.txnid_least_bits());
         let transaction = Transaction { connection: Arc::clone(connection), id, is_open: true };
         let (txnid_most_bits, txnid_least_bits) = (Some(id.0), Some(id.1));
@@ -74,12 +76,12 @@ impl Coordinator {
 /// Dropping it aborts it, if the coordinator can be reached; otherwise it times out.
 pub struct Transaction {
     connection: Arc<Connection>,
-    pub(crate) id: (u64, u64),
+    pub(super) id: (u64, u64),
     is_open: bool,
 }
 
 impl Transaction {
-    pub async fn commit(mut self) -> Result<(), Error> {
+    pub async fn commit(mut self) -> Result<(), ClientError> {
         self.is_open = false;
         self.connection.call(|request_id| self.end(request_id, TxnAction::Commit)).await.map(drop)
     }

@@ -11,22 +11,20 @@ use super::writer::Writer;
 use crate::cut::LogSnapshot;
 use crate::manifest::{Log, Subscription};
 use crate::reader::join;
-use crate::region::{REQUESTS_MAX, RETRY_DELAY, Region, classify_error, path_of};
+use crate::region::{REQUESTS_MAX, Region, classify_error, path_of};
 use api::log_command::SEQUENCE_IDS_MAX;
 use base::{Position, SubscriptionName, TopicName};
 use client::admin::request::argument;
 use client::exit::Failure;
-use client::pulsar::{Connection, server_error};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use wire::commands;
-use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
-use wire::pulsar::{CommandAck, CommandSubscribe, MessageIdData};
+use wire::pulsar::{CommandSubscribe, MessageIdData};
 
-/// Maximum message ids plus ack-set words per command, well below the frame size limit.
-const ACK_WEIGHT_MAX: usize = 2_000;
+const COMPACTION_POLL: Duration = Duration::from_millis(50);
 
 /// Returns the number of messages published.
 pub(super) async fn log(
@@ -177,7 +175,7 @@ async fn entries(
         // A later run would remove tombstones and keyless messages that the readers of the compacted log have yet to get.
         if horizon.take_if(|horizon| walk.is_after(*horizon)).is_some() {
             writer.drain().await?;
-            writer.keep_alive_during(compact(region, topic)).await?;
+            compact(region, topic).await?;
         }
         writer.send(&body, &walk.offsets).await?;
         sent += u64::from(walk.messages);
@@ -213,43 +211,15 @@ async fn acknowledge(
     if marks == OrdinalAcks::default() {
         return Ok(());
     }
-    let mut connection = region.connect(topic).await?;
     let command =
         CommandSubscribe { topic: topic.to_string(), subscription: name.to_string(), ..CommandSubscribe::default() };
-    join(&mut connection, command).await?;
+    let consumer = join(&region.connect(topic).await?, command).await?;
     let id = |ordinal, ack_set| Some(MessageIdData { ack_set, ..commands::message_id(positions.position(ordinal)?) });
-    if let Some(last) = marks.below.checked_sub(1).and_then(|last| id(last, Vec::new())) {
-        ack(&mut connection, AckType::Cumulative, vec![last]).await?;
-    }
+    let last = marks.below.checked_sub(1).and_then(|last| id(last, Vec::new()));
+    consumer.ack(AckType::Cumulative, last).await.map_err(classify_error)?;
     let whole = marks.ranges.into_iter().flatten().map(|ordinal| (ordinal, Vec::new()));
-    let (mut ids, mut weight) = (Vec::new(), 0);
-    for one in whole.chain(marks.batches).filter_map(|(ordinal, left)| id(ordinal, left)) {
-        weight += 1 + one.ack_set.len();
-        ids.push(one);
-        if weight >= ACK_WEIGHT_MAX {
-            ack(&mut connection, AckType::Individual, std::mem::take(&mut ids)).await?;
-            weight = 0;
-        }
-    }
-    if ids.is_empty() { Ok(()) } else { ack(&mut connection, AckType::Individual, ids).await }
-}
-
-/// Waits until the acknowledgement is durable.
-async fn ack(connection: &mut Connection, kind: AckType, message_id: Vec<MessageIdData>) -> Result<(), Failure> {
-    let request_id = connection.next_request();
-    let ack = CommandAck {
-        consumer_id: 1,
-        ack_type: kind as i32,
-        message_id,
-        request_id: Some(request_id),
-        ..CommandAck::default()
-    };
-    match connection.call(&ack.into(), request_id).await.map_err(classify_error)? {
-        Command::AckResponse(response) => response
-            .error
-            .map_or(Ok(()), |code| Err(classify_error(server_error(code, response.message.unwrap_or_default())))),
-        _ => Err(Failure::refused("unexpected response to an acknowledgement")),
-    }
+    let ids = whole.chain(marks.batches).filter_map(|(ordinal, left)| id(ordinal, left));
+    consumer.ack(AckType::Individual, ids).await.map_err(classify_error)
 }
 
 /// Waits for completion: only compaction protects the newest values from retention.
@@ -259,7 +229,7 @@ async fn compact(region: &Region, topic: &TopicName) -> Result<(), Failure> {
     loop {
         let response = region.api.find(&path).await?;
         match response["status"].as_str() {
-            Some("RUNNING") => tokio::time::sleep(RETRY_DELAY / 5).await,
+            Some("RUNNING") => tokio::time::sleep(COMPACTION_POLL).await,
             Some("SUCCESS") => return Ok(()),
             Some("ERROR") => return Err(Failure::refused(format!("its compaction failed: {}", response["lastError"]))),
             _ => return Err(Failure::unreachable("its compaction was interrupted")),

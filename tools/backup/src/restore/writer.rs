@@ -9,43 +9,31 @@
 
 use super::ordinals::PositionMap;
 use crate::region::{Region, classify_error};
-use api::request::{IMPORTER, KEEPS_OFFSETS};
 use base::{Position, TopicName};
-use bytes::{Bytes, BytesMut};
-use client::clock;
+use bytes::Bytes;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::{Connection, Incoming};
+use client::pulsar::EntryWriter;
 use entry::EntryView;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::ops::Range;
-use wire::commands;
-use wire::frame::encode_send_start;
-use wire::pulsar::base_command::Command;
-use wire::pulsar::{CommandProducer, CommandSend, KeyValue};
+use wire::pulsar::ServerError;
 
-const PLAIN: u64 = 1;
-const REPLICATOR: u64 = 2;
-/// Limits on entries and bytes awaiting a receipt.
-const PENDING_MAX: usize = 4096;
-const PENDING_BYTES_MAX: usize = 8 << 20;
-const WRITE_BYTES: usize = 256 << 10;
+/// Indexes of the two producers.
+const PLAIN: usize = 0;
+const REPLICATOR: usize = 1;
 
 #[derive(Debug)]
 pub(super) struct Writer {
     /// The positions of the topic's entries.
     pub(super) positions: PositionMap,
-    connection: Connection,
+    writers: [EntryWriter; 2],
     /// `None` without deduplication.
     dedup: Option<DedupModel>,
-    producer: u64,
+    active: usize,
     sequence_id: u64,
     /// The end of the log after the entries in flight, if they keep their offsets.
     pub(super) end: Option<u64>,
-    frames: BytesMut,
-    /// The size of each entry in flight.
-    pending: VecDeque<usize>,
-    pending_bytes: usize,
 }
 
 /// Mirrors the topic's deduplication state by producer name: highest sequence id, last chunk of an incomplete message.
@@ -66,131 +54,71 @@ impl Writer {
         deduplicates: bool,
         keeps_offsets: bool,
     ) -> Result<Self, Failure> {
-        let (mut connection, mut sequence_id) = (region.connect(topic).await?, 0);
-        for (producer_id, name) in [(PLAIN, "meridian-restore"), (REPLICATOR, "pulsar.repl-meridian-restore")] {
-            let request_id = connection.next_request();
-            let keys = [IMPORTER].into_iter().chain(keeps_offsets.then_some(KEEPS_OFFSETS));
-            let command = CommandProducer {
-                topic: topic.to_string(),
-                producer_id,
-                request_id,
-                producer_name: Some(name.to_owned()),
-                user_provided_producer_name: Some(true),
-                // If encryption is required, the server still checks each message.
-                encrypted: Some(true),
-                metadata: keys.map(|key| KeyValue { key: key.to_owned(), value: "true".to_owned() }).collect(),
-                ..CommandProducer::default()
-            };
-            if let Command::ProducerSuccess(created) =
-                connection.call(&command.into(), request_id).await.map_err(producer_error)?
-            {
-                sequence_id =
-                    sequence_id.max(created.last_sequence_id.and_then(|last| u64::try_from(last).ok()).unwrap_or(0));
-            }
-        }
-        let (positions, dedup, frames) =
-            (PositionMap::default(), deduplicates.then(DedupModel::default), BytesMut::new());
+        let connection = region.connect(topic).await?;
+        let open =
+            async |name| EntryWriter::open(&connection, topic, name, keeps_offsets).await.map_err(producer_error);
+        let writers = [open("meridian-restore").await?, open("pulsar.repl-meridian-restore").await?];
         Ok(Self {
-            positions,
-            connection,
-            dedup,
-            producer: PLAIN,
+            positions: PositionMap::default(),
+            sequence_id: writers.iter().map(|writer| writer.producer.next_sequence.saturating_sub(1)).fold(0, u64::max),
+            writers,
+            dedup: deduplicates.then(DedupModel::default),
+            active: PLAIN,
             end: keeps_offsets.then_some(0),
-            sequence_id,
-            frames,
-            pending: VecDeque::new(),
-            pending_bytes: 0,
         })
     }
 
     /// Records an entry that the topic has or gets next, and returns the producer to send it with.
-    pub(super) fn record(&mut self, body: &Bytes) -> u64 {
+    pub(super) fn record(&mut self, body: &Bytes) -> usize {
         let is_new =
             self.dedup.as_mut().is_some_and(|dedup| entry::tagged::view(body).is_ok_and(|hints| dedup.push(&hints)));
         if is_new { REPLICATOR } else { PLAIN }
     }
 
     pub(super) async fn send(&mut self, body: &Bytes, offsets: &Range<u64>) -> Result<(), Failure> {
-        let producer_id = self.record(body);
-        if std::mem::replace(&mut self.producer, producer_id) != producer_id {
+        let wanted = self.record(body);
+        if self.active != wanted {
             self.drain().await?; // I1
+            self.active = wanted;
         }
         self.sequence_id += 1;
-        let (sequence_id, highest_sequence_id) = match &mut self.end {
+        let (sequence_id, offset) = match &mut self.end {
             Some(end) => (std::mem::replace(end, offsets.end), Some(offsets.start)),
             None => (self.sequence_id, None),
         };
-        let send = CommandSend { producer_id, sequence_id, highest_sequence_id, ..CommandSend::default() };
-        encode_send_start(&send, body.len(), &mut self.frames);
-        self.frames.extend_from_slice(body);
-        self.pending.push_back(body.len());
-        self.pending_bytes += body.len();
-        if self.frames.len() >= WRITE_BYTES || self.pending.len() >= PENDING_MAX {
-            self.flush().await?;
-            while self.pending.len() > PENDING_MAX / 2 || self.pending_bytes > PENDING_BYTES_MAX {
-                self.receipt().await?;
-            }
+        self.writers[self.active].send(sequence_id, offset, body.clone()).await?;
+        while self.writers[self.active].is_full() {
+            self.take_receipt().await?;
         }
         Ok(())
     }
 
     /// Waits until everything is stored.
     pub(super) async fn drain(&mut self) -> Result<(), Failure> {
-        self.flush().await?;
-        while !self.pending.is_empty() {
-            self.receipt().await?;
-        }
+        while self.take_receipt().await? {}
         Ok(())
     }
 
-    /// Answers the server's pings while `work` runs. Nothing may be in flight.
-    pub(super) async fn keep_alive_during(
-        &mut self,
-        work: impl Future<Output = Result<(), Failure>>,
-    ) -> Result<(), Failure> {
-        let mut work = std::pin::pin!(work);
-        loop {
-            tokio::select! {
-                done = &mut work => return done,
-                incoming = self.connection.next() => if let Incoming::Closed(_) = incoming? {
-                    return Err(ClientError::Closed.into());
-                },
-            }
+    /// False if nothing is in flight.
+    async fn take_receipt(&mut self) -> Result<bool, Failure> {
+        let Some(position) = self.writers[self.active].receipt().await.map_err(classify_error)? else {
+            return Ok(false);
+        };
+        if position == Position::EARLIEST || !self.positions.is_before(position) {
+            return Err(Failure::refused(
+                "the server took a message for a duplicate: turn the topic's deduplication off until it is restored",
+            ));
         }
-    }
-
-    async fn flush(&mut self) -> Result<(), Failure> {
-        self.connection.send_bytes(&self.frames).await?;
-        self.frames.clear();
-        Ok(())
-    }
-
-    async fn receipt(&mut self) -> Result<(), Failure> {
-        match self.connection.next_with_timeout(clock::now()).await? {
-            Incoming::Receipt { id, .. } => {
-                let position = id
-                    .as_ref()
-                    .map(commands::position)
-                    .filter(|at| *at != Position::EARLIEST && self.positions.is_before(*at));
-                let dropped = "the server took a message for a duplicate: turn the topic's deduplication off until it is restored";
-                self.positions.push(position.ok_or_else(|| Failure::refused(dropped))?);
-                self.pending_bytes -= self.pending.pop_front().unwrap_or(0);
-                Ok(())
-            }
-            Incoming::SendError { code, message, .. } => Err(classify_error(ClientError::Refused { code, message })),
-            Incoming::Closed(_) => Err(ClientError::Closed.into()),
-            Incoming::Message { .. } | Incoming::Other(_) => Ok(()),
-        }
+        self.positions.push(position);
+        Ok(true)
     }
 }
 
 fn producer_error(error: ClientError) -> Failure {
-    match &error {
-        ClientError::Refused { code, .. } if code == "ProducerBusy" => {
-            classify_error(error).hint("is another restore or a producer connected to the topic?")
-        }
-        _ => classify_error(error),
+    if error.is(ServerError::ProducerBusy) {
+        return classify_error(error).hint("is another restore or a producer connected to the topic?");
     }
+    classify_error(error)
 }
 
 impl DedupModel {

@@ -8,9 +8,10 @@ use crate::sides::Target;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::Connection;
+use client::pulsar::Producer;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
+use wire::pulsar::CommandProducer;
 
 pub(super) const TENANT: &str = "aggressor";
 const BYTES_PER_S: u64 = 20_000_000;
@@ -123,18 +124,21 @@ impl Aggressor {
 
     /// Sends the next request immediately, whatever the response.
     async fn storm(self, target: &Target, name: &str) -> Result<(), ClientError> {
-        let mut connection = Connection::open(&target.url, &target.caller).await?;
-        for number in 1.. {
+        let client = target.client();
+        let (connection, mut producers) = (client.connect().await?, Vec::new());
+        let command = |name: &str| CommandProducer { topic: topic(name), ..CommandProducer::default() };
+        for number in 1_u64.. {
             let result = match self {
-                Self::LookupStorm => connection.server_of(&topic(name)).await.map(drop),
+                Self::LookupStorm => client.owner(&topic(name)).await.map(drop),
                 Self::ConnectionStorm => {
-                    connection = Connection::open(&target.url, &target.caller).await?;
-                    connection.create_producer(1, &topic(name), None).await.map(drop)
+                    Producer::create(&target.client().connect().await?, command(name)).await.map(drop)
                 }
-                _ => connection.create_producer(number, &topic(&format!("{name}-{number}")), None).await.map(drop),
+                _ => Producer::create(&connection, command(&format!("{name}-{number}")))
+                    .await
+                    .map(|open| producers.push(open)),
             };
             if let Err(error) = result
-                && !matches!(error, ClientError::Refused { .. })
+                && !matches!(error, ClientError::Refused(..))
             {
                 return Err(error);
             }

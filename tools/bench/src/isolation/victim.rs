@@ -4,25 +4,22 @@ use super::fixture::Fixture;
 use crate::publish::{Load, UNTIL_DONE, body};
 use crate::report::Latencies;
 use base::Rng;
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use client::clock;
 use client::error::ClientError;
 use client::exit::Failure;
-use client::pulsar::{Connection, Incoming};
+use client::pulsar::{EntryConsumer, Producer, Receipt};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
-use wire::frame::encode_send_start;
-use wire::pulsar::{CommandFlow, CommandSend, CommandSubscribe};
+use wire::pulsar::{CommandProducer, CommandSend, CommandSubscribe};
 
 pub(super) const TENANT: &str = "victim";
 /// Messages per second.
 pub(super) const RATE: u32 = 1_000;
 /// A companion on the same connection sends this many per victim message, with a bounded window like a stock client.
-const COMPANION_TIMES: u64 = 10;
-const COMPANION_WINDOW: u64 = 1_000;
-/// The companion's first sequence id, which distinguishes its receipts from the victim's.
-const COMPANION_FIRST: u64 = 1 << 40;
+const COMPANION_TIMES: usize = 10;
+const COMPANION_WINDOW: usize = 1_000;
 
 /// Latencies from the send.
 #[derive(Debug)]
@@ -58,68 +55,82 @@ pub(super) async fn measure(
         .map_err(|error| fixture.target.failed(&format!("while the victim published to {topic}"), error))
 }
 
+/// A producer, with the send time of each message that awaits its receipt.
+struct Sender {
+    producer: Producer,
+    pending: VecDeque<(Instant, Receipt)>,
+}
+
+impl Sender {
+    fn send(&mut self, body: &Bytes) {
+        let command = CommandSend { sequence_id: self.producer.next_sequence, ..CommandSend::default() };
+        self.producer.next_sequence += 1;
+        self.pending.push_back((clock::now(), self.producer.send_body(command, body.clone())));
+    }
+
+    /// Waits for the oldest receipt, and returns its latency; `None` if nothing is pending. Cancel-safe.
+    async fn receipt(&mut self) -> Option<Result<Duration, ClientError>> {
+        let (sent, receipt) = self.pending.front_mut()?;
+        let latency = receipt.await.map(|_| sent.elapsed());
+        self.pending.pop_front();
+        Some(latency)
+    }
+}
+
 struct Victim {
-    connection: Connection,
-    remote: Option<Connection>,
+    sender: Sender,
+    companion: Option<Sender>,
+    consumer: EntryConsumer,
     body: Bytes,
-    sent: u64,
-    /// The companion's sent and acknowledged message counts.
-    companion: Option<(u64, u64)>,
 }
 
 impl Victim {
     async fn open(fixture: &Fixture, topic: &str, companion: Option<&str>) -> Result<Self, ClientError> {
-        let target = &fixture.target;
-        let mut connection = Connection::open_for_topic(&target.url, &target.caller, topic).await?;
-        for (producer_id, topic) in (1..).zip(std::iter::once(topic).chain(companion)) {
-            connection.create_producer(producer_id, topic, None).await?;
-        }
-        let mut remote = match &fixture.remote {
-            Some(remote) => Some(Connection::open_for_topic(&remote.url, &remote.caller, topic).await?),
+        let connection = fixture.target.client().owner(topic).await?;
+        let open = async |topic: &str| {
+            let command = CommandProducer { topic: topic.to_owned(), ..CommandProducer::default() };
+            Producer::create(&connection, command).await.map(|producer| Sender { producer, pending: VecDeque::new() })
+        };
+        let sender = open(topic).await?;
+        let companion = match companion {
+            Some(topic) => Some(open(topic).await?),
             None => None,
         };
-        let reading = remote.as_mut().unwrap_or(&mut connection);
-        let (request_id, topic, subscription) = (reading.next_request(), topic.to_owned(), "bench".to_owned());
-        let subscribe = CommandSubscribe { topic, subscription, consumer_id: 1, request_id, ..Default::default() };
-        reading.call(&subscribe.into(), request_id).await?;
-        reading.send(&CommandFlow { consumer_id: 1, message_permits: 1 << 30 }.into()).await?;
-        let body = body(Load::unbatched(UNTIL_DONE), &mut Rng::new(1));
-        Ok(Self { connection, remote, body, sent: 0, companion: companion.map(|_| (0, 0)) })
+        let reading = match &fixture.remote {
+            Some(remote) => remote.client().owner(topic).await?,
+            None => connection,
+        };
+        let subscribe =
+            CommandSubscribe { topic: topic.to_owned(), subscription: "bench".to_owned(), ..Default::default() };
+        let mut consumer = EntryConsumer::subscribe(&reading, subscribe).await?;
+        consumer.window = 1 << 30;
+        consumer.replenish(0);
+        Ok(Self { sender, companion, consumer, body: body(Load::unbatched(UNTIL_DONE), &mut Rng::new(1)) })
     }
 
     async fn run(&mut self, duration: Duration) -> Result<VictimStats, ClientError> {
         let mut stats = VictimStats { receipt: Latencies::new(), delivery: Latencies::new(), in_time: 0 };
-        let (mut unanswered, mut undelivered) = (VecDeque::<Instant>::new(), VecDeque::<Instant>::new());
+        let mut undelivered = VecDeque::<Instant>::new();
         let (mut due, end) = (clock::now(), clock::now() + duration);
-        while due < end || !unanswered.is_empty() || !undelivered.is_empty() {
-            let since = unanswered.front().into_iter().chain(undelivered.front()).copied().fold(due, Instant::min);
-            let incoming = tokio::select! {
+        while due < end || !self.sender.pending.is_empty() || !undelivered.is_empty() {
+            let unconfirmed = self.sender.pending.front().map(|(sent, _)| sent);
+            let since = unconfirmed.into_iter().chain(undelivered.front()).copied().fold(due, Instant::min);
+            tokio::select! {
                 biased;
-                incoming = self.connection.next_with_timeout(since) => Some(incoming?),
-                Some(incoming) = async { Some(self.remote.as_mut()?.next().await) } => Some(incoming?),
-                () = tokio::time::sleep_until(due.into()), if due < end => None,
-            };
-            let now = clock::now();
-            match incoming {
-                None => {
-                    unanswered.push_back(now);
-                    undelivered.push_back(now);
+                Some(latency) = self.sender.receipt() => {
+                    stats.receipt.record(latency?);
+                    stats.in_time += u64::from(clock::now() <= end);
+                }
+                delivery = self.consumer.connection().with_timeout(since, self.consumer.receive()) => {
+                    delivery?;
+                    undelivered.pop_front().into_iter().for_each(|sent| stats.delivery.record(sent.elapsed()));
+                }
+                Some(latency) = async { self.companion.as_mut()?.receipt().await } => latency.map(drop)?,
+                () = tokio::time::sleep_until(due.into()), if due < end => {
+                    undelivered.push_back(clock::now());
                     self.send().await?;
                     due += Duration::from_secs(1) / RATE;
                 }
-                Some(Incoming::Receipt { sequence_id, .. }) if sequence_id >= COMPANION_FIRST => {
-                    self.companion.iter_mut().for_each(|(_, answered)| *answered += 1);
-                }
-                Some(Incoming::Receipt { .. }) => {
-                    unanswered.pop_front().into_iter().for_each(|sent| stats.receipt.record(now - sent));
-                    stats.in_time += u64::from(now <= end);
-                }
-                Some(Incoming::Message { .. }) => {
-                    undelivered.pop_front().into_iter().for_each(|sent| stats.delivery.record(now - sent));
-                }
-                Some(Incoming::SendError { code, message, .. }) => return Err(ClientError::Refused { code, message }),
-                Some(Incoming::Closed(_)) => return Err(ClientError::Closed),
-                Some(Incoming::Other(_)) => (),
             }
         }
         Ok(stats)
@@ -127,19 +138,11 @@ impl Victim {
 
     /// Sends the companion's messages, then the victim's.
     async fn send(&mut self) -> Result<(), ClientError> {
-        let mut sends = Vec::new();
-        if let Some((sent, answered)) = &mut self.companion {
-            let end = (*sent + COMPANION_TIMES).min(*answered + COMPANION_WINDOW);
-            sends.extend((std::mem::replace(sent, end)..end).map(|number| (2, COMPANION_FIRST + number)));
+        if let Some(companion) = &mut self.companion {
+            (0..COMPANION_TIMES.min(COMPANION_WINDOW - companion.pending.len()))
+                .for_each(|_| companion.send(&self.body));
         }
-        sends.push((1, self.sent));
-        self.sent += 1;
-        let mut frames = BytesMut::new();
-        for (producer_id, sequence_id) in sends {
-            let command = CommandSend { producer_id, sequence_id, ..CommandSend::default() };
-            encode_send_start(&command, self.body.len(), &mut frames);
-            frames.extend_from_slice(&self.body);
-        }
-        self.connection.send_bytes(&frames).await
+        self.sender.send(&self.body);
+        self.sender.producer.connection().flush().await
     }
 }

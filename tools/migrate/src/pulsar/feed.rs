@@ -2,13 +2,14 @@
 
 use super::schemas::Schemas;
 use crate::endpoint::{Endpoint, TIMEOUT};
-use crate::reader::{Delivery, PERMITS, Reader, View};
+use crate::reader::{PERMITS, Reader, View};
 use crate::source::{Feed, Observation, Pending};
 use crate::spans::advance;
 use crate::stamped::Entry;
 use backup::shared::live_part;
 use base::{Position, TopicName};
 use client::exit::Failure;
+use client::pulsar::Delivery;
 use std::time::Duration;
 use wire::payload::PayloadView;
 
@@ -60,11 +61,11 @@ impl<'a> PulsarFeed<'a> {
                 continue;
             };
             match reader.poll(IDLE_TIMEOUT).await? {
-                Some(delivery) if delivery.position >= *end => *end = self.next,
+                Some(delivery) if delivery.position() >= *end => *end = self.next,
                 Some(delivery) => {
-                    self.received = Some(delivery.position);
-                    if delivery.position >= self.next {
-                        self.next = advance(delivery.position, 1);
+                    self.received = Some(delivery.position());
+                    if delivery.position() >= self.next {
+                        self.next = advance(delivery.position(), 1);
                         return Ok(Some(delivery));
                     }
                 }
@@ -83,7 +84,8 @@ impl<'a> PulsarFeed<'a> {
     }
 
     /// Removes what has a meaning only in the source.
-    async fn convert(&self, Delivery { position, body, live }: Delivery) -> Result<Entry, Failure> {
+    async fn convert(&self, delivery: Delivery) -> Result<Entry, Failure> {
+        let (position, body, live) = (delivery.position(), delivery.body, delivery.command.ack_set);
         let view = live_part(body, &live).and_then(|body| PayloadView::parse(&body).map_err(|error| error.to_string()));
         let mut view =
             Box::new(view.map_err(|reason| Failure::refused(format!("entry {position} of the source: {reason}")))?);

@@ -9,6 +9,7 @@ use crate::framework::{
 use crate::http::request::{HEADERS_MAX, JsonBodies, add_header, describe, remedy, retry_after};
 use crate::http::signature::{Scheme, Secret, fingerprint};
 use async_trait::async_trait;
+use base::Backoff;
 use bytes::Bytes;
 use client::clock::wall_ms;
 use functions::message::Message;
@@ -20,8 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use url::Url;
 
-const DELAY_MIN: Duration = Duration::from_millis(100);
-const DELAY_MAX: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff::from_millis(100, 30_000);
 /// After a crash, about this many requests of each connection are repeated.
 const BATCH_MESSAGES: usize = 32;
 const RESPONSE_BYTES_MAX: usize = 64 << 10;
@@ -176,7 +176,7 @@ impl Writer {
 
     async fn deliver(&self, message: &Message, body: Bytes) -> Result<(), String> {
         let Endpoint { config, host, port, .. } = &*self.endpoint;
-        let (mut delay, mut server_errors) = (DELAY_MIN, 0);
+        let (mut failures, mut server_errors) = (0, 0);
         loop {
             let (problem, wanted_delay) = match self.attempt(message, &body).await {
                 Ok(response) if response.status().is_success() => return Ok(()),
@@ -195,8 +195,7 @@ impl Writer {
             };
             self.context.warn(&problem);
             self.context.set_error(Some(&problem));
-            tokio::time::sleep(delay.max(wanted_delay.unwrap_or_default())).await;
-            delay = (delay * 3 / 2).min(DELAY_MAX);
+            tokio::time::sleep(BACKOFF.record_failure(&mut failures).max(wanted_delay.unwrap_or_default())).await;
         }
     }
 

@@ -4,9 +4,10 @@ use crate::framework::tls::{self, TlsSettings};
 use crate::framework::{Context, Error, Presence, Setting, SettingType};
 use base::TopicName;
 use client::access::{Caller, Credentials, Security, ServiceUrl};
+use client::error::ClientError;
+use client::pulsar::Client;
 use client::stream::Stream;
 use functions::message::{Message, Output};
-use messaging::Client;
 use serde::Deserialize;
 use std::sync::Arc;
 
@@ -39,10 +40,14 @@ impl Cluster {
             caller.auth = Credentials::Certificate;
         }
         let (context, settings) = (Arc::clone(context), Arc::clone(&self.tls));
-        Ok(Client::new(self.url()?, caller).with_dialer(Arc::new(move |node| {
-            let (context, settings) = (Arc::clone(&context), Arc::clone(&settings));
-            Box::pin(async move { dial(&*context, &settings, &node).await.map_err(std::io::Error::other) })
-        })))
+        Ok(Client::with_dialer(
+            self.url()?,
+            caller,
+            Arc::new(move |node| {
+                let (context, settings) = (Arc::clone(&context), Arc::clone(&settings));
+                Box::pin(async move { dial(&*context, &settings, &node).await.map_err(std::io::Error::other) })
+            }),
+        ))
     }
 }
 
@@ -66,7 +71,7 @@ pub(crate) fn persistent_topic(name: &str) -> Result<TopicName, Error> {
     if topic.is_persistent() { Ok(topic) } else { Err(format!("topic {topic} must be persistent").into()) }
 }
 
-pub(crate) fn failed(error: messaging::Error) -> Error {
+pub(crate) fn failed(error: ClientError) -> Error {
     Error(format!("the other cluster: {error}"))
 }
 

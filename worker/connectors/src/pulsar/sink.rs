@@ -14,10 +14,11 @@ use crate::framework::{
 use crate::pulsar::cluster::{self, Cluster, copy, failed, persistent_topic};
 use async_trait::async_trait;
 use base::TopicName;
+use client::error::ClientError;
+use client::pulsar::{Client, Producer};
 use functions::message::Message;
 use functions::placement::stable_hash;
 use futures_util::future::try_join_all;
-use messaging::{Client, SequencedProducer};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -91,7 +92,7 @@ impl Sink for PulsarSink {
             other => other.map_err(failed)?,
         };
         for partition in partitions {
-            client.reach(&partition).await.map_err(failed)?;
+            client.owner(&partition.to_string()).await.map_err(failed)?;
         }
         Ok(Vec::new())
     }
@@ -105,7 +106,7 @@ impl Sink for PulsarSink {
 }
 
 /// Those of one route, each with its ledger. The last one was used last.
-type Producers = Vec<(u64, SequencedProducer)>;
+type Producers = Vec<(u64, Producer)>;
 
 struct Writer {
     target: Target,
@@ -165,11 +166,7 @@ impl Target {
         format!("meridian-{}-{stream:016x}-{}", self.context.id(), id.ledger)
     }
 
-    async fn producer<'p>(
-        &self,
-        open: &'p mut Producers,
-        message: &Message,
-    ) -> Result<&'p mut SequencedProducer, messaging::Error> {
+    async fn producer<'p>(&self, open: &'p mut Producers, message: &Message) -> Result<&'p mut Producer, ClientError> {
         let (partition, name) = (&self.partitions[self.route(message).1], self.producer_name(message));
         let producer = if let Some(index) = open.iter().position(|(_, producer)| producer.name() == name) {
             open.remove(index).1
@@ -177,7 +174,8 @@ impl Target {
             while open.len() >= PRODUCERS_PER_ROUTE || open.first().is_some_and(|first| first.0 != message.id.ledger) {
                 open.remove(0).1.close().await?;
             }
-            Box::pin(SequencedProducer::open(&self.client, partition, &name, message.schema.as_deref())).await?
+            Box::pin(Producer::open(&self.client, partition.to_string(), Some(&name), message.schema.as_deref()))
+                .await?
         };
         let index = open.len();
         open.push((message.id.ledger, producer));
@@ -189,7 +187,7 @@ impl Target {
         &self,
         open: &mut Producers,
         messages: &[&'a Message],
-    ) -> Result<Vec<(&'a Message, String)>, messaging::Error> {
+    ) -> Result<Vec<(&'a Message, String)>, ClientError> {
         let runs: Vec<_> = messages.chunk_by(|a, b| a.id.ledger == b.id.ledger && a.schema == b.schema).collect();
         let mut rejected = Vec::new();
         for run in runs {
@@ -206,14 +204,14 @@ impl Target {
                     ));
                 } else if !producer.has_stored(sequence_id(message)) {
                     if bytes + size > self.entry_bytes.min(limit) {
-                        producer.send(&std::mem::take(&mut entry), last).await?; // I2
+                        producer.send_sequenced(&std::mem::take(&mut entry), last).await?; // I2
                         bytes = 0;
                     }
                     (bytes, last) = (bytes + size, sequence_id(message));
                     entry.push(output);
                 }
             }
-            producer.send(&entry, last).await?;
+            producer.send_sequenced(&entry, last).await?;
         }
         Ok(rejected)
     }

@@ -9,9 +9,10 @@ use crate::pulsar::cluster::{self, Cluster, copy, failed, persistent_topic};
 use crate::pulsar::redelivery::{Position, Verdict};
 use async_trait::async_trait;
 use base::TopicName;
+use client::error::ClientError;
+use client::pulsar::{Client, Consumer, ConsumerOptions, Received, Ticket};
 use functions::message::Output;
 use functions::placement::stable_hash;
-use messaging::{Client, Consumer, ConsumerOptions, Received, Ticket};
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
@@ -140,7 +141,7 @@ impl Source for PulsarSource {
     async fn check(&self, context: Arc<dyn Context>) -> Result<Vec<String>, Error> {
         let client = self.cluster.client(&context)?;
         for partition in self.partitions(&client).await? {
-            client.reach(&partition).await.map_err(failed)?;
+            client.owner(&partition.to_string()).await.map_err(failed)?;
         }
         Ok(Vec::new())
     }
@@ -240,7 +241,7 @@ struct Reader {
 
 impl Reader {
     /// A broker does not respond once it has closed the consumer.
-    async fn acknowledge(&self, tickets: Vec<Ticket>) -> Result<(), messaging::Error> {
+    async fn acknowledge(&self, tickets: Vec<Ticket>) -> Result<(), ClientError> {
         tokio::select! {
             biased;
             result = self.consumer.ack(tickets, None) => result,

@@ -1,5 +1,6 @@
 //! Decodes the payloads of one schema.
 
+use crate::message::Schema;
 use crate::records::column::Column;
 use crate::records::datum::Datum;
 use crate::records::framing::{PREFIX_BYTES, read_path};
@@ -9,7 +10,6 @@ use crate::records::types::{Type, Unit};
 use crate::records::{avro, avro_schema, json, json_schema, protobuf};
 use arrow_array::{ArrayRef, StructArray, make_array};
 use arrow_schema::{DataType, Field, Fields};
-use functions::message::Schema;
 use serde_json::Value;
 
 pub struct Decoder {

@@ -1,7 +1,7 @@
 //! The prefix that Confluent's serializers put before a payload.
 
+use crate::message::Schema;
 use crate::records::input::Input;
-use functions::message::Schema;
 use serde_json::json;
 
 pub(crate) const PREFIX_BYTES: usize = 5;

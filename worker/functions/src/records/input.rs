@@ -14,15 +14,8 @@ impl<'a> Input<'a> {
     }
 
     pub(crate) fn varint(&mut self) -> Result<u64, String> {
-        let mut number = 0;
-        for index in 0..10 {
-            let byte = self.0.split_off_first().ok_or(CUT_OFF)?;
-            number |= u64::from(byte & 0x7f) << (7 * index);
-            if byte & 0x80 == 0 {
-                return Ok(number);
-            }
-        }
-        Err("an integer has more than 10 bytes".to_owned())
+        let reason = if self.0.len() < 10 { CUT_OFF } else { "an integer has more than 64 bits" };
+        prost::encoding::decode_varint(&mut self.0).map_err(|_| reason.to_owned())
     }
 
     pub(crate) fn signed(&mut self) -> Result<i64, String> {

@@ -1,10 +1,10 @@
 //! Payloads of every format, intact and corrupt. The Avro and Protobuf samples were written by fastavro and Google's library.
 
+use crate::message::Schema;
 use crate::records::{Decoder, conform, registry_schema};
 use arrow_cast::display::array_value_to_string;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use functions::message::Schema;
 use serde_json::{Value, json};
 
 fn decoder(kind: &str, definition: &Value) -> Result<Decoder, String> {

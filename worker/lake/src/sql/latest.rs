@@ -4,12 +4,13 @@ use crate::sql::log::{BATCH_BYTES, LogRange, LogReader};
 use crate::tables::{
     Bounds, Columns, Converter, KEY, PARTITION, PUBLISH_TIME, REGION, Snapshot, Version, is_tombstone,
 };
+use client::error::ClientError;
+use client::pulsar::Received;
 use datafusion::arrow::array::{AsArray, BooleanArray, RecordBatch};
 use datafusion::arrow::compute::filter_record_batch;
 use datafusion::arrow::datatypes::{Int32Type, Schema, SchemaRef, TimestampMicrosecondType};
 use datafusion::error::Result;
 use futures_util::TryStreamExt;
-use messaging::{Error, Received};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -22,7 +23,7 @@ fn version(received: &Received) -> Version {
 }
 
 impl Changes {
-    pub(crate) async fn read(&mut self, range: LogRange) -> Result<(), Error> {
+    pub(crate) async fn read(&mut self, range: LogRange) -> Result<(), ClientError> {
         let (partition, mut reader) = (range.number.cast_signed(), LogReader::open(range).await?);
         while let Some(received) = reader.next_message().await? {
             // An undecodable message changes nothing, and only a conversion can tell.

@@ -1,13 +1,16 @@
 //! Reads the messages of one partition that its table lacks.
 
+use crate::schemas::Schemas;
 use crate::sql::pruning::Ranges;
 use crate::sql::topic::Topic;
 use crate::tables::{Converter, ErrorRows, is_tombstone};
 use base::{LedgerId, TopicName};
+use client::error::ClientError;
 use client::http::encode;
+use client::pulsar::{Consumer, ConsumerOptions, Position, Reader, Received, Start};
+use client::task::lock;
 use datafusion::arrow::array::RecordBatch;
 use datafusion::arrow::datatypes::SchemaRef;
-use messaging::{Consumer, ConsumerOptions, Error, Position, Reader, Received, Schemas, Start, lock};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 use wire::pulsar::command_subscribe::InitialPosition;
@@ -42,7 +45,7 @@ impl LogRange {
         (self.resolve(start).await.ok()? < found).then_some(found)
     }
 
-    async fn follows(&self, start: Start, position: Position) -> Result<bool, Error> {
+    async fn follows(&self, start: Start, position: Position) -> Result<bool, ClientError> {
         Ok(match start {
             Start::Earliest => false,
             Start::At(at) if LedgerId(at.0).region() == LedgerId(position.0).region() => at > position,
@@ -51,7 +54,7 @@ impl LogRange {
     }
 
     /// Where a reader would start now, in this region's log.
-    async fn resolve(&self, start: Start) -> Result<Position, Error> {
+    async fn resolve(&self, start: Start) -> Result<Position, ClientError> {
         let options = ConsumerOptions::reader(InitialPosition::Earliest)?;
         let mut consumer = Consumer::new(self.topic.source.client.clone(), options).with_heads();
         Box::pin(consumer.subscribe_at(&self.partition, 0, start)).await?;
@@ -72,7 +75,7 @@ pub(crate) struct LogReader {
 }
 
 impl LogReader {
-    pub(crate) async fn open(range: LogRange) -> Result<Self, Error> {
+    pub(crate) async fn open(range: LogRange) -> Result<Self, ClientError> {
         let (topic, source) = (&range.topic, &range.topic.source);
         let start = topic.start(range.number).unwrap_or(Start::Earliest);
         let later = if source.may_seek.load(SeqCst) { range.seek(start).await } else { None };
@@ -94,7 +97,7 @@ impl LogReader {
         })
     }
 
-    pub(crate) async fn next_message(&mut self) -> Result<Option<Received>, Error> {
+    pub(crate) async fn next_message(&mut self) -> Result<Option<Received>, ClientError> {
         let LogRange { topic, ranges, number, .. } = &self.range;
         let Some(reader) = &mut self.reader else { return Ok(None) };
         loop {
@@ -109,11 +112,13 @@ impl LogReader {
             if self.has_skipped && reader.has_seen_chunks() {
                 topic.source.may_seek.store(false, SeqCst);
                 topic.source.is_stale.store(true, SeqCst);
-                return Err(Error::failed("the scan may have started within a chunked message"));
+                return Err(ClientError::failed("the scan may have started within a chunked message"));
             }
             let Some(mut received) = next else { break };
-            let stored =
-                received.ticket.stored().ok_or_else(|| Error::failed("its node sends no offsets; upgrade the node"))?;
+            let stored = received
+                .ticket
+                .stored()
+                .ok_or_else(|| ClientError::failed("its node sends no offsets; upgrade the node"))?;
             if stored.offset.cast_signed() > ranges.offsets().1
                 || stored.time_ms.cast_signed() > ranges.times().1 / 1000
             {
@@ -148,7 +153,7 @@ impl LogReader {
         &mut self,
         schema: &SchemaRef,
         messages_max: usize,
-    ) -> Result<Option<Vec<RecordBatch>>, Error> {
+    ) -> Result<Option<Vec<RecordBatch>>, ClientError> {
         if self.reader.is_none() {
             return Ok(None);
         }

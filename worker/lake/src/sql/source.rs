@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use base::{TenantName, TopicName};
 use client::access::ClientConfig;
 use client::http::HttpClient;
-use messaging::Client;
+use client::pulsar::Client;
 use postgres_wire::Error;
 use std::sync::atomic::AtomicBool;
 
@@ -36,7 +36,7 @@ impl Source {
         let http = HttpClient::new(config.web, config.caller.clone()).with_keep_alive();
         Self {
             directory,
-            client: Client::new(config.service, config.caller),
+            client: Client::for_worker(config.service, config.caller),
             http,
             is_stale: false.into(),
             may_seek: true.into(),

@@ -9,9 +9,9 @@ use arrow_array::builder::{
 };
 use arrow_array::{ArrayRef, RecordBatch};
 use arrow_schema::{DataType, Field, Fields, SchemaRef};
+use client::pulsar::{Received, Stored};
 use functions::message::{MessageId, Schema};
 use functions::records::Decoder;
-use messaging::{Received, Stored};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::Arc;

@@ -4,8 +4,8 @@
 //! entry of each origin therefore describes the same set of messages everywhere.
 
 use crate::tables::error::Result;
+use client::pulsar::{Position, Received, Start, Stored};
 use iceberg::spec::{Snapshot, TableMetadata};
-use messaging::{Position, Received, Start, Stored};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;

@@ -4,6 +4,7 @@ use crate::tables::error::{Result, text};
 use base::TopicName;
 use bytes::Bytes;
 use client::access::Caller;
+use client::task::lock;
 use futures_util::future::try_join_all;
 use object::{Bucket, Driver, RetryPolicy, Service, ServiceOptions};
 use serde::{Deserialize, Serialize};
@@ -65,7 +66,7 @@ impl Warehouse {
     }
 
     fn bucket(&self) -> Result<Arc<Bucket>> {
-        let mut buckets = messaging::lock(&BUCKETS);
+        let mut buckets = lock(&BUCKETS);
         if let Some(bucket) = buckets.get(self) {
             return Ok(Arc::clone(bucket));
         }

@@ -6,14 +6,15 @@ use super::form::Form;
 use super::http::{Reply, Request, Response};
 use super::reports::placement;
 use crate::error::ApiError;
+use crate::follower::{Follower, RowWriter};
 use crate::worker::Worker;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use client::pulsar::Client;
 use functions::catalog::Function;
 use functions::name::{FunctionName, SystemTopic};
 use functions::placement::Assignment;
 use functions::state::{State, value_row};
-use messaging::{Client, Follower, RowWriter};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::sync::Arc;
@@ -73,7 +74,7 @@ async fn route(worker: &Worker, query: Query) -> Reply {
 
 pub(super) async fn query_here(worker: &Worker, Query { name, id, key, value }: Query) -> Reply {
     let (config, topic) = (&worker.region.config, SystemTopic::state(&name.namespace, &id));
-    let client = Client::new(config.service.clone(), config.caller.clone());
+    let client = Client::for_worker(config.service.clone(), config.caller.clone());
     let missing = || ApiError::new(404, format!("key '{key}' doesn't exist in the state of {name}"));
     let follower = match worker.instances.state(&name, &id).filter(|follower| follower.is_open()) {
         Some(follower) => follower,

@@ -5,10 +5,10 @@ use super::http::{Reply, Request, Response};
 use crate::error::ApiError;
 use crate::worker::Worker;
 use base::TopicName;
+use client::pulsar::{Consumer, ConsumerOptions, Publisher, Receipt, input_position};
 use functions::catalog::Function;
 use functions::message::Output;
 use functions::spec::{Batching, Input, Source};
-use messaging::{Consumer, ConsumerOptions, Publisher, Receipt, input_position};
 use std::time::Duration;
 use wire::pulsar::command_subscribe::InitialPosition;
 

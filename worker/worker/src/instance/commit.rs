@@ -9,9 +9,10 @@ use super::Instance;
 use super::outbox::Outbox;
 use super::store::Store;
 use client::clock::now;
+use client::error::ClientError;
+use client::pulsar::{Client, Consumer, Coordinator, Receipt, Ticket};
 use functions::placement::stable_hash;
 use functions::state::Change;
-use messaging::{Client, Consumer, Coordinator, Error, Receipt, Ticket};
 use std::time::Duration;
 use tokio::task::JoinSet;
 
@@ -57,7 +58,7 @@ pub(super) struct Committer<'a> {
     coordinator: Option<Coordinator>,
     pace: &'a mut Pace,
     /// Commits without state or transaction, which overlap with further work. Each returns its size.
-    in_flight: JoinSet<Result<usize, Error>>,
+    in_flight: JoinSet<Result<usize, ClientError>>,
     pub in_flight_bytes: usize,
 }
 
@@ -67,7 +68,7 @@ impl<'a> Committer<'a> {
         client: &Client,
         store: Option<Store>,
         pace: &'a mut Pace,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, ClientError> {
         let seed = stable_hash(&instance.function.record.id) ^ u64::from(instance.index);
         let coordinator =
             if instance.spec().is_transactional() { Some(Coordinator::find(client, seed).await?) } else { None };
@@ -91,7 +92,7 @@ impl<'a> Committer<'a> {
         changes: Vec<Change>,
         consumer: &Consumer,
         acks: Vec<Ticket>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), ClientError> {
         if outbox.bytes == 0 && changes.is_empty() && acks.is_empty() {
             return Ok(());
         }
@@ -123,7 +124,7 @@ impl<'a> Committer<'a> {
         changes: Vec<Change>,
         consumer: &Consumer,
         acks: Vec<Ticket>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), ClientError> {
         let Some(coordinator) = &self.coordinator else { return Ok(()) };
         let mut store = self.store.as_mut().filter(|_| !changes.is_empty());
         let mut topics = outbox.queued_partitions();
@@ -152,7 +153,7 @@ impl<'a> Committer<'a> {
     }
 
     /// Waits until a commit completes, or the state fails. Cancel-safe.
-    pub(super) async fn next_completion(&mut self) -> Result<(), Error> {
+    pub(super) async fn next_completion(&mut self) -> Result<(), ClientError> {
         let state_failure = async {
             match &self.store {
                 Some(store) => store.follower.watch(|| ()).await,
@@ -160,14 +161,14 @@ impl<'a> Committer<'a> {
             }
         };
         tokio::select! {
-            Some(done) = self.in_flight.join_next() => self.in_flight_bytes -= done.map_err(Error::failed)??,
+            Some(done) = self.in_flight.join_next() => self.in_flight_bytes -= done.map_err(ClientError::failed)??,
             error = state_failure => return Err(error),
         }
         self.pace.commits += 1;
         Ok(())
     }
 
-    pub(super) async fn drain(&mut self) -> Result<(), Error> {
+    pub(super) async fn drain(&mut self) -> Result<(), ClientError> {
         while !self.in_flight.is_empty() {
             self.next_completion().await?;
         }

@@ -5,10 +5,10 @@ use crate::cpu::Slots;
 use crate::region::Login;
 use crate::stats::InstanceStats;
 use crate::worker::Worker;
+use client::error::ClientError;
 use functions::catalog::Function;
 use functions::host::InstanceInfo;
 use functions::spec::Spec;
-use messaging::Error;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,7 +39,7 @@ impl Instance {
     }
 
     /// The token opens the state topic with this ID.
-    pub(super) async fn log_in(&self, state_id: &str) -> Result<Login, Error> {
+    pub(super) async fn log_in(&self, state_id: &str) -> Result<Login, ClientError> {
         let Function { name, record, .. } = &*self.function;
         Ok(self.worker.region.log_in(name, state_id, record.scope).await?)
     }
@@ -53,7 +53,7 @@ impl Instance {
         }
     }
 
-    pub(super) async fn code(&self) -> Result<Arc<CodeFile>, Error> {
+    pub(super) async fn code(&self) -> Result<Arc<CodeFile>, ClientError> {
         let Function { name, record, .. } = &*self.function;
         // In the same order as a deployment: first the slot, then the file.
         let _slot = self.slots.transferring.acquire().await;
@@ -61,7 +61,7 @@ impl Instance {
         Ok(self.worker.code.file(&record.code, content).await?)
     }
 
-    pub(super) async fn info(&self) -> Result<InstanceInfo, Error> {
+    pub(super) async fn info(&self) -> Result<InstanceInfo, ClientError> {
         let Function { name, record, spec } = &*self.function;
         Ok(InstanceInfo {
             tenant: name.namespace.tenant().to_string(),

@@ -4,9 +4,10 @@ use super::Instance;
 use crate::environment::Environment;
 use base::{Domain, TopicName};
 use client::clock::now;
+use client::error::ClientError;
+use client::pulsar::{Client, Publisher, Receipt, Transaction};
 use connectors::framework::{Batch, Context};
 use functions::message::{Output, Schema};
-use messaging::{Client, Error, Publisher, Receipt, Transaction};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -45,7 +46,7 @@ impl<'a> Destinations<'a> {
     }
 
     /// Opens the producers of a batch. A topic that refuses them fails the session, so its messages wait for the remedy.
-    pub(super) async fn route(&mut self, batch: &Batch) -> Result<Routes, Error> {
+    pub(super) async fn route(&mut self, batch: &Batch) -> Result<Routes, ClientError> {
         let mut routes = Routes::new();
         for Output { topic: name, .. } in &batch.messages {
             if !routes.contains_key(name) {
@@ -74,7 +75,7 @@ impl<'a> Destinations<'a> {
         }
     }
 
-    async fn open(&mut self, topic: &TopicName, schema: Option<&Arc<Schema>>) -> Result<usize, Error> {
+    async fn open(&mut self, topic: &TopicName, schema: Option<&Arc<Schema>>) -> Result<usize, ClientError> {
         let indexes = self.by_topic.entry(topic.clone()).or_default();
         if let Some(index) = indexes.iter().find(|index| self.producers[**index].schema.as_ref() == schema) {
             return Ok(*index);
@@ -112,7 +113,7 @@ impl<'a> Destinations<'a> {
         refused
     }
 
-    pub(super) async fn queue_dead_letter(&mut self, message: Output, cause: &str) -> Result<(), Error> {
+    pub(super) async fn queue_dead_letter(&mut self, message: Output, cause: &str) -> Result<(), ClientError> {
         self.environment.warn(&format!("dead letter: {cause}"));
         let mut cause = self.environment.redact(cause);
         cause.truncate(cause.floor_char_boundary(CAUSE_BYTES_MAX));
@@ -145,7 +146,7 @@ impl<'a> Destinations<'a> {
     }
 
     /// Closes the producers if one has failed or lacks new partitions. Nothing may be queued or in flight.
-    pub(super) async fn prune(&mut self) -> Result<(), Error> {
+    pub(super) async fn prune(&mut self) -> Result<(), ClientError> {
         let mut are_usable =
             self.producers.len() <= PRODUCERS_MAX && self.producers.iter().all(|one| one.publisher.is_open());
         if self.discovered.elapsed() > DISCOVERY_INTERVAL {

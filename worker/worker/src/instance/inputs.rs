@@ -7,11 +7,12 @@ use super::Instance;
 use crate::region::Login;
 use base::TopicName;
 use bytes::Bytes;
+use client::error::ClientError;
+use client::pulsar::{Client, Consumer, ConsumerOptions, Position};
 use functions::message::Message;
 use functions::placement::stable_hash;
 use functions::spec::{Input, Order, Source, Spec};
 use functions::window::WindowSpec;
-use messaging::{Client, Consumer, ConsumerOptions, Error, Position};
 use std::collections::BTreeMap;
 use wire::pulsar::ServerError;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
@@ -23,7 +24,7 @@ const QUEUE_SIZE: u32 = 20_000;
 const SHARED_QUEUE_SIZE: u32 = 1000;
 
 /// The topics and partitions that an input has now.
-pub(crate) async fn partitions_of(client: &Client, input: &Input) -> Result<Vec<TopicName>, Error> {
+pub(crate) async fn partitions_of(client: &Client, input: &Input) -> Result<Vec<TopicName>, ClientError> {
     match &input.source {
         Source::Topic(topic) => client.partitions(topic).await,
         Source::Pattern(pattern) => {
@@ -42,7 +43,7 @@ fn options(spec: &Spec, name: String, from: InitialPosition) -> ConsumerOptions 
 }
 
 /// Creates the subscriptions that the `old` settings did not have.
-pub(crate) async fn create_subscriptions(client: &Client, spec: &Spec, old: Option<&Spec>) -> Result<(), Error> {
+pub(crate) async fn create_subscriptions(client: &Client, spec: &Spec, old: Option<&Spec>) -> Result<(), ClientError> {
     let from = if spec.starts_at_earliest { InitialPosition::Earliest } else { InitialPosition::Latest };
     let mut topics = Vec::new();
     // All lookups come first, so that a forbidden input leaves no subscription on the others.
@@ -57,7 +58,7 @@ pub(crate) async fn create_subscriptions(client: &Client, spec: &Spec, old: Opti
 }
 
 /// Creates the subscription [`UNPROCESSED`], if `topic` takes the function's dead letters or late messages.
-pub(super) async fn keep_unprocessed(client: &Client, spec: &Spec, topic: &TopicName) -> Result<(), Error> {
+pub(super) async fn keep_unprocessed(client: &Client, spec: &Spec, topic: &TopicName) -> Result<(), ClientError> {
     let kept =
         [spec.dead_letters.as_ref().map(|(_, topic)| topic), spec.window.as_ref().and_then(WindowSpec::late_topic)];
     if !kept.contains(&Some(topic)) {
@@ -74,7 +75,7 @@ pub(super) async fn keep_unprocessed(client: &Client, spec: &Spec, topic: &Topic
     }
 }
 
-async fn create(client: &Client, topics: &[TopicName], options: &ConsumerOptions) -> Result<(), Error> {
+async fn create(client: &Client, topics: &[TopicName], options: &ConsumerOptions) -> Result<(), ClientError> {
     for topic in topics {
         match Consumer::new(client.clone(), options.clone()).subscribe(topic, 0).await {
             Err(error) if error.is(ServerError::ConsumerBusy) => (),
@@ -84,7 +85,7 @@ async fn create(client: &Client, topics: &[TopicName], options: &ConsumerOptions
     Ok(())
 }
 
-pub(super) async fn skip_backlog_if_wanted(instance: &Instance, login: &Login) -> Result<(), Error> {
+pub(super) async fn skip_backlog_if_wanted(instance: &Instance, login: &Login) -> Result<(), ClientError> {
     let spec = instance.spec();
     for input in spec.inputs.iter().filter(|_| spec.skip_to_latest) {
         for topic in partitions_of(&login.client, input).await? {
@@ -134,7 +135,7 @@ impl Inputs {
     }
 
     /// Subscribes to new topics and partitions, and returns them.
-    pub(super) async fn discover(&mut self, instance: &Instance) -> Result<Vec<String>, Error> {
+    pub(super) async fn discover(&mut self, instance: &Instance) -> Result<Vec<String>, ClientError> {
         let (spec, mut added) = (instance.spec(), Vec::new());
         if !std::mem::take(&mut self.may_grow) {
             return Ok(added);

@@ -2,12 +2,13 @@
 
 use super::Instance;
 use super::store::Store;
+use client::error::ClientError;
+use client::pulsar::Client;
 
 use crate::stats::Counts;
 use functions::abi;
 use functions::host::Host;
 use futures_util::FutureExt;
-use messaging::{Client, Error};
 use runtimes::process::{Broker, JavaEvent, JavaInstance, JavaStatus};
 use tokio::sync::watch;
 
@@ -18,7 +19,7 @@ const NO_STATE: &str = "0000000000000000";
 
 type Reply = Result<Option<Vec<u8>>, String>;
 
-pub(super) async fn run(instance: &Instance, client: &Client) -> Result<(), Error> {
+pub(super) async fn run(instance: &Instance, client: &Client) -> Result<(), ClientError> {
     let (worker, file, mut host) = (&instance.worker, instance.code().await?, Host::new(instance.info().await?));
     let broker = Broker {
         region: worker.region.view().region.clone(),
@@ -68,7 +69,7 @@ pub(super) async fn run(instance: &Instance, client: &Client) -> Result<(), Erro
     Ok(())
 }
 
-async fn open_store(instance: &Instance, client: &Client, host: &mut Host) -> Result<Store, Error> {
+async fn open_store(instance: &Instance, client: &Client, host: &mut Host) -> Result<Store, ClientError> {
     let (store, state) = Box::pin(Store::open(instance, client)).await?;
     host.state = state;
     Ok(store)
@@ -81,7 +82,7 @@ async fn execute(
     kept: &mut Option<Store>,
     host: &mut Host,
     calls: &[Vec<u8>],
-) -> Result<Vec<Reply>, Error> {
+) -> Result<Vec<Reply>, ClientError> {
     let mut store = match kept.take().filter(|store| store.follower.is_open()) {
         Some(store) => store,
         None => open_store(instance, client, host).await?,

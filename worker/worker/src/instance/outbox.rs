@@ -2,9 +2,10 @@
 
 use crate::region::Region;
 use base::TopicName;
+use client::error::ClientError;
+use client::pulsar::{Client, Publisher, Receipt, Transaction};
 use functions::message::{Output, Schema};
 use functions::spec::{Order, Spec};
-use messaging::{Client, Error, Publisher, Receipt, Transaction};
 use std::collections::BTreeMap;
 
 /// For one invocation. Beyond this number, producers are also closed after a commit.
@@ -15,7 +16,7 @@ pub(super) enum Refusal {
     /// The invocation fails.
     Message(String),
     /// The session ends.
-    Session(Error),
+    Session(ClientError),
 }
 
 pub(super) struct Outbox<'a> {
@@ -35,7 +36,7 @@ impl<'a> Outbox<'a> {
         region: &'a Region,
         client: &Client,
         defined: Option<Schema>,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, ClientError> {
         let mut outbox = Self {
             spec,
             region,
@@ -148,7 +149,7 @@ impl<'a> Outbox<'a> {
     }
 
     /// Closes the producers that have failed or lack new partitions. They open again on demand. Nothing may be in flight.
-    pub(super) async fn prune(&mut self) -> Result<(), Error> {
+    pub(super) async fn prune(&mut self) -> Result<(), ClientError> {
         let keeps_some = !self.has_too_many_topics();
         for (name, publisher) in std::mem::take(&mut self.publishers) {
             if keeps_some && publisher.is_open() && publisher.has_all_partitions(&self.client).await? {

@@ -1,12 +1,12 @@
 //! Failed invocations that wait for their next attempt. Their inputs stay unacknowledged.
 
+use base::Backoff;
 use bytes::Bytes;
+use client::pulsar::Ticket;
 use functions::message::Message;
-use messaging::Ticket;
 use std::collections::BTreeMap;
 
-const DELAY_MIN_MS: u64 = 100;
-const DELAY_MAX_MS: u64 = 30_000;
+const BACKOFF: Backoff = Backoff::from_millis(100, 30_000);
 /// Beyond either, the instance takes no new messages.
 const WAITING_MAX: usize = 10_000;
 const WAITING_BYTES_MAX: usize = 16 << 20;
@@ -40,7 +40,7 @@ impl Retries {
             // The copies release the rest of the message's batch.
             [value, ordering_key].into_iter().flatten().for_each(|part| *part = Bytes::copy_from_slice(part));
         }
-        let delay = (DELAY_MIN_MS << (work.failures - 1).min(16)).min(DELAY_MAX_MS);
+        let delay = BACKOFF.delay(u32::try_from(work.failures - 1).unwrap_or(u32::MAX)).as_millis() as u64;
         self.added += 1;
         self.bytes += work.bytes();
         self.waiting.insert((now_ms + delay, self.added), work);

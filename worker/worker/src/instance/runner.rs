@@ -4,11 +4,11 @@ use super::Instance;
 use super::retries::Work;
 use super::span::Span;
 use crate::code::CodeFile;
+use client::error::ClientError;
 use functions::guest::{Fault, Guest};
 use functions::host::Host;
 use functions::message::{FromInput, Output, Schema};
 use functions::spec::Runtime;
-use messaging::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ pub(super) struct Runner<'a> {
 }
 
 impl<'a> Runner<'a> {
-    pub(super) async fn start(instance: &'a Instance) -> Result<Self, Error> {
+    pub(super) async fn start(instance: &'a Instance) -> Result<Self, ClientError> {
         let (file, host) = (instance.code().await?, Host::new(instance.info().await?));
         let program = match instance.spec().runtime {
             Runtime::Wasm => Some(instance.worker.code.program(&file, &instance.slots.compiling).await?),
@@ -66,7 +66,7 @@ impl<'a> Runner<'a> {
         &mut self,
         work: &mut Work,
         outputs: &mut Vec<Output>,
-    ) -> Result<Result<(), String>, Error> {
+    ) -> Result<Result<(), String>, ClientError> {
         let guest = match &mut self.guest {
             Some(guest) => guest,
             None => {

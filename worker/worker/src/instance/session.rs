@@ -14,10 +14,11 @@ use super::retries::{Retries, Work};
 use super::runner::Runner;
 use super::store::Store;
 use client::clock::{now, wall_ms};
+use client::error::ClientError;
+use client::pulsar::{Client, Received, Ticket};
 use functions::message::{FromInput, MessageId, Output};
 use functions::spec::{Guarantee, Order};
 use functions::window::{WindowSpec, Windows};
-use messaging::{Client, Error, Received, Ticket};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -60,7 +61,7 @@ impl<'a, 'r> Session<'a, 'r> {
         client: &Client,
         runner: &'r mut Runner<'a>,
         pace: &'r mut Pace,
-    ) -> Result<Self, Error> {
+    ) -> Result<Self, ClientError> {
         let (spec, mut inputs, mut store) = (instance.spec(), Inputs::new(instance, client), None);
         let outbox = Outbox::open(spec, &instance.worker.region, client, runner.output_schema.clone()).await?;
         // Subscribing comes before loading the state: from then on, no other instance commits work on an exclusive partition.
@@ -92,7 +93,7 @@ impl<'a, 'r> Session<'a, 'r> {
         })
     }
 
-    pub(super) async fn run(mut self) -> Result<(), Error> {
+    pub(super) async fn run(mut self) -> Result<(), ClientError> {
         let mut commit_time = Duration::ZERO;
         let mut discovery = Box::pin(tokio::time::sleep(DISCOVERY_INTERVAL));
         loop {
@@ -138,7 +139,7 @@ impl<'a, 'r> Session<'a, 'r> {
         }
     }
 
-    async fn prune_producers(&mut self) -> Result<(), Error> {
+    async fn prune_producers(&mut self) -> Result<(), ClientError> {
         self.committer.drain().await?;
         Box::pin(self.outbox.prune()).await
     }
@@ -169,7 +170,7 @@ impl<'a, 'r> Session<'a, 'r> {
         }
     }
 
-    async fn process_batch(&mut self, duration: Duration) -> Result<(), Error> {
+    async fn process_batch(&mut self, duration: Duration) -> Result<(), ClientError> {
         let (started, mut input_bytes) = (now(), 0);
         let (mut slice_started, mut now_ms) = (started, wall_ms());
         loop {
@@ -207,7 +208,7 @@ impl<'a, 'r> Session<'a, 'r> {
         }
     }
 
-    async fn next_work(&mut self, now_ms: u64) -> Result<Option<Work>, Error> {
+    async fn next_work(&mut self, now_ms: u64) -> Result<Option<Work>, ClientError> {
         if !std::mem::take(&mut self.has_retried)
             && let Some(work) = self.retries.take_due(now_ms)
         {
@@ -234,7 +235,7 @@ impl<'a, 'r> Session<'a, 'r> {
         Ok(Some(Work { messages: vec![received.message], window: None, ticket, failures: 0 }))
     }
 
-    async fn receive(&mut self) -> Result<Option<Received>, Error> {
+    async fn receive(&mut self) -> Result<Option<Received>, ClientError> {
         let (spec, consumer) = (self.instance.spec(), &mut self.inputs.consumer);
         let acks_first = spec.guarantee == Guarantee::AtMostOnce;
         // The key of a message may have just moved here from an instance that changed its state.
@@ -263,7 +264,7 @@ impl<'a, 'r> Session<'a, 'r> {
         Ok(self.taken.pop_front())
     }
 
-    async fn add_to_window(&mut self, work: Work, now_ms: u64) -> Result<(), Error> {
+    async fn add_to_window(&mut self, work: Work, now_ms: u64) -> Result<(), ClientError> {
         let topic = self.instance.spec().window.as_ref().and_then(WindowSpec::late_topic);
         let late = work.messages.into_iter().filter_map(|message| self.windows.as_mut()?.add(message, now_ms));
         self.outputs
@@ -274,7 +275,7 @@ impl<'a, 'r> Session<'a, 'r> {
     }
 
     /// The inner error fails the invocation, and the outer one ends the session.
-    async fn attempt(&mut self, work: &mut Work) -> Result<Result<(), String>, Error> {
+    async fn attempt(&mut self, work: &mut Work) -> Result<Result<(), String>, ClientError> {
         let mut result = work.messages.iter().try_for_each(|message| self.inputs.check_schema(message));
         if result.is_ok() {
             result = self.runner.invoke(work, &mut self.outputs).await?;
@@ -282,7 +283,7 @@ impl<'a, 'r> Session<'a, 'r> {
         if result.is_ok() { self.publish().await } else { Ok(result) }
     }
 
-    async fn publish(&mut self) -> Result<Result<(), String>, Error> {
+    async fn publish(&mut self) -> Result<Result<(), String>, ClientError> {
         match self.outbox.add(&mut self.outputs).await {
             Ok(()) => Ok(Ok(())),
             Err(Refusal::Message(reason)) => Ok(Err(reason)),
@@ -305,7 +306,7 @@ impl<'a, 'r> Session<'a, 'r> {
         self.windows.iter_mut().for_each(Windows::complete);
     }
 
-    async fn fail(&mut self, mut work: Work, reason: &str) -> Result<(), Error> {
+    async fn fail(&mut self, mut work: Work, reason: &str) -> Result<(), ClientError> {
         // I1
         self.runner.host.roll_back();
         self.outputs.clear();

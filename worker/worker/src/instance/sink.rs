@@ -10,10 +10,12 @@ use crate::environment::Environment;
 use crate::region::Login;
 use async_trait::async_trait;
 use client::clock::{now, wall_ms};
+use client::error::ClientError;
+use client::pulsar::{Receipt, Ticket, in_log};
 use connectors::framework::{BatchLimits, Context, DeadLetters, Lag};
 use functions::message::{FromInput, Message, Output};
 use futures_util::future::BoxFuture;
-use messaging::{Error, Receipt, Schemas, Ticket};
+use lake::schemas::Schemas;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
@@ -25,11 +27,15 @@ const MESSAGES_PER_POLL: usize = 512;
 
 /// An entry, with the cause.
 type Unreadable = (Message, String);
-type Acknowledgement = BoxFuture<'static, Result<(), Error>>;
+type Acknowledgement = BoxFuture<'static, Result<(), ClientError>>;
 /// The permit is held until the messages are written.
 type Batch<'a> = (Vec<Message>, Vec<Unreadable>, Acknowledgement, SemaphorePermit<'a>);
 
-pub(super) async fn run(instance: &Instance, Login { client, http, .. }: &Login, pace: &mut Pace) -> Result<(), Error> {
+pub(super) async fn run(
+    instance: &Instance,
+    Login { client, http, .. }: &Login,
+    pace: &mut Pace,
+) -> Result<(), ClientError> {
     let Instance { worker, function, index, stats, .. } = instance;
     let environment = Environment::new(worker, function, *index, Arc::clone(stats)).await?;
     let sink = environment.sink()?;
@@ -75,7 +81,7 @@ pub(super) async fn run(instance: &Instance, Login { client, http, .. }: &Login,
             let rejected = std::mem::take(&mut dead_letters.dead_letters);
             stats.report().total.processed += ((messages.len() + unreadable.len()) as u64).saturating_sub(rejected);
             stats.report().dead_letters += rejected;
-            written.send(ack).await.map_err(Error::failed)?;
+            written.send(ack).await.map_err(ClientError::failed)?;
         }
         drop(written);
         Ok(())
@@ -109,7 +115,7 @@ impl Reader<'_> {
         &mut self,
         turn: &'t Semaphore,
         batches: mpsc::Sender<Batch<'t>>,
-    ) -> Result<Result<(), Error>, Error> {
+    ) -> Result<Result<(), ClientError>, ClientError> {
         let (mut refresh_at, mut state, mut last_bytes) = (now() + REFRESH_INTERVAL, Ok(()), 0);
         while state.is_ok() || !self.tickets.is_empty() {
             self.collect().await?;
@@ -134,7 +140,7 @@ impl Reader<'_> {
                     let ack: Acknowledgement = Box::pin(self.inputs.consumer.ack(std::mem::take(&mut self.tickets), None));
                     last_bytes = std::mem::take(&mut self.bytes);
                     let batch = (std::mem::take(&mut self.messages), std::mem::take(&mut self.unreadable), ack, permit);
-                    batches.send(batch).await.map_err(Error::failed)?;
+                    batches.send(batch).await.map_err(ClientError::failed)?;
                 }
                 () = sleep_until(self.due.into()), if has_messages && !is_due => (),
             }
@@ -146,7 +152,7 @@ impl Reader<'_> {
         self.tickets.len() >= self.limits.messages || self.bytes >= self.limits.bytes
     }
 
-    async fn collect(&mut self) -> Result<(), Error> {
+    async fn collect(&mut self) -> Result<(), ClientError> {
         let before = self.tickets.len();
         if before == 0 {
             self.due = now() + self.limits.linger;
@@ -160,7 +166,7 @@ impl Reader<'_> {
             }
             // A redelivery may have another ID, but has the same position.
             let id = &mut received.message.id;
-            (id.ledger, id.entry) = messaging::in_log(id.ledger, id.entry);
+            (id.ledger, id.entry) = in_log(id.ledger, id.entry);
             self.bytes += received.message.bytes();
             match received.ticket.defect() {
                 Some(defect) => self.unreadable.push((received.message, format!("the entry cannot be read: {defect}"))),
@@ -180,7 +186,7 @@ impl Reader<'_> {
     }
 
     /// Returns the backlog.
-    async fn refresh(&mut self) -> Result<u64, Error> {
+    async fn refresh(&mut self) -> Result<u64, ClientError> {
         self.inputs.discover(self.instance).await?;
         let backlog = self.inputs.consumer.backlog_entries().await?;
         self.environment.set_lag(Lag::Messages(backlog));
@@ -191,7 +197,8 @@ impl Reader<'_> {
 #[async_trait]
 impl DeadLetters for Destinations<'_> {
     async fn send(&mut self, rejected: Vec<(&Message, String)>) -> Result<(), connectors::framework::Error> {
-        let failed = |error: Error| connectors::framework::Error(format!("cannot publish a dead letter: {error}"));
+        let failed =
+            |error: ClientError| connectors::framework::Error(format!("cannot publish a dead letter: {error}"));
         self.prune().await.map_err(failed)?;
         for (message, cause) in rejected {
             let mut letter = Output { topic: Some(message.topic.to_string()), ..Output::copy_of(message) };

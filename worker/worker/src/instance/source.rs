@@ -13,12 +13,14 @@ use super::store::Store;
 use crate::environment::Environment;
 use async_trait::async_trait;
 use client::clock::{now, wall_ms};
+use client::error::ClientError;
+use client::pulsar::{Client, Coordinator, Receipt};
+use client::task::lock;
 use connectors::framework::{Batch, Context, Source, SourceWriter};
 use functions::message::Output;
 use functions::placement::stable_hash;
 use functions::positions::{self, COMMITTED, PARTITIONS, REPLICATED};
 use functions::state::Change;
-use messaging::{Client, Coordinator, Error, Receipt, lock};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc, watch};
@@ -27,7 +29,7 @@ use tokio::sync::{Semaphore, SemaphorePermit, mpsc, watch};
 const BUFFER_BYTES: u64 = 32 << 20;
 const QUEUED_BATCHES_MAX: usize = 4096;
 
-pub(super) async fn run(instance: &Instance, client: &Client, pace: &mut Pace) -> Result<(), Error> {
+pub(super) async fn run(instance: &Instance, client: &Client, pace: &mut Pace) -> Result<(), ClientError> {
     let Instance { worker, function, index, stats, .. } = instance;
     let environment = Environment::new(worker, function, *index, Arc::clone(stats)).await?;
     let source: Arc<dyn Source> = environment.source()?.into();
@@ -139,7 +141,7 @@ struct GroupCommit<'a, 'q> {
 }
 
 impl<'q> GroupCommit<'_, 'q> {
-    async fn run(mut self, mut batches: mpsc::Receiver<Queued<'q>>) -> Result<(), Error> {
+    async fn run(mut self, mut batches: mpsc::Receiver<Queued<'q>>) -> Result<(), ClientError> {
         loop {
             let mut next = tokio::select! {
                 biased;
@@ -156,7 +158,7 @@ impl<'q> GroupCommit<'_, 'q> {
         }
     }
 
-    async fn add(&mut self, (number, batch, permit): Queued<'q>) -> Result<(), Error> {
+    async fn add(&mut self, (number, batch, permit): Queued<'q>) -> Result<(), ClientError> {
         let routes = self.destinations.route(&batch).await?;
         if self.destinations.would_reorder(&routes) {
             Box::pin(self.commit()).await?;
@@ -178,7 +180,7 @@ impl<'q> GroupCommit<'_, 'q> {
         Ok(())
     }
 
-    async fn commit(&mut self) -> Result<(), Error> {
+    async fn commit(&mut self) -> Result<(), ClientError> {
         let (group, partitions) = (std::mem::take(&mut self.group), self.destinations.queued_partitions());
         if !partitions.is_empty() || !group.positions.is_empty() {
             let mut changes: Vec<_> =
@@ -203,7 +205,7 @@ impl<'q> GroupCommit<'_, 'q> {
         Ok(())
     }
 
-    async fn transact(&mut self, mut topics: Vec<String>, changes: Vec<Change>) -> Result<(), Error> {
+    async fn transact(&mut self, mut topics: Vec<String>, changes: Vec<Change>) -> Result<(), ClientError> {
         topics.push(self.store.writer.topic().to_owned());
         let transaction = self.coordinator.begin(self.pace.timeout(), &topics, "", &[]).await?;
         let mut receipts = self.destinations.flush(Some(&transaction));

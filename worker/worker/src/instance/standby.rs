@@ -5,14 +5,17 @@
 //! - I2  the other system may forget a batch only after that record is replicated too, since a failover returns to it.
 
 use super::Instance;
+use crate::follower::RowWriter;
 use crate::region::{topic_path, unless_missing};
 use base::TopicName;
 use bytes::Bytes;
+use client::error::ClientError;
+use client::pulsar::{Client, Receipt};
+use client::task::lock;
 use connectors::framework::Context;
 use functions::name::SystemTopic;
 use functions::positions::{self, COMMITTED, PARTITIONS, REPLICATED};
 use functions::state::SharedRows;
-use messaging::{Client, Error, Receipt, RowWriter, lock};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -71,7 +74,7 @@ impl<'a> Standby<'a> {
         self.committed.send_replace(number);
     }
 
-    pub(super) async fn follow(&self, client: &Client, context: &dyn Context) -> Result<Infallible, Error> {
+    pub(super) async fn follow(&self, client: &Client, context: &dyn Context) -> Result<Infallible, ClientError> {
         let Some(pending) = &self.pending else { return std::future::pending().await };
         let topic = SystemTopic::state(&self.instance.function.name.namespace, &self.instance.function.record.id);
         let (mut writer, mut committed) = (RowWriter::open(client, &topic, None).await?, self.committed.subscribe());
@@ -83,7 +86,7 @@ impl<'a> Standby<'a> {
             Receipt::all(writer.send(rows.into_iter().collect(), &self.rows, None)).await?;
             self.wait_for([topic.full_name()].into(), context).await; // I2
             self.replicated.send_modify(|number| *number = last_number.max(*number));
-            committed.changed().await.map_err(Error::failed)?;
+            committed.changed().await.map_err(ClientError::failed)?;
         }
     }
 

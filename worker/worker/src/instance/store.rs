@@ -5,10 +5,13 @@
 
 use super::Instance;
 use crate::catalog::put;
+use crate::follower::{Follower, RowWriter};
+use client::error::ClientError;
+use client::pulsar::Client;
+use client::task::lock;
 use functions::catalog::REGIONS;
 use functions::name::SystemTopic;
 use functions::state::State;
-use messaging::{Client, Error, Follower, RowWriter, lock};
 use std::sync::Arc;
 
 const ROWS_PER_COPY: usize = 1000;
@@ -19,7 +22,7 @@ pub(super) struct Store {
 }
 
 impl Store {
-    pub(super) async fn open(instance: &Instance, client: &Client) -> Result<(Self, State), Error> {
+    pub(super) async fn open(instance: &Instance, client: &Client) -> Result<(Self, State), ClientError> {
         let topic = SystemTopic::state(&instance.function.name.namespace, &instance.function.record.id);
         instance.worker.region.create_topic(&topic).await?;
         let limit = instance.spec().limits.memory_bytes;
@@ -50,7 +53,7 @@ async fn send_to_new_regions(
     client: &Client,
     topic: &SystemTopic,
     follower: &Follower,
-) -> Result<(), Error> {
+) -> Result<(), ClientError> {
     let sent: Option<Vec<String>> = follower.rows.lock().get(REGIONS).and_then(|row| serde_json::from_slice(row).ok());
     let Some(sent) =
         sent.filter(|sent| instance.regions.len() > 1 && !instance.regions.iter().all(|one| sent.contains(one)))

@@ -2,8 +2,8 @@
 
 use base::{NamespaceName, TenantName};
 use client::admin::value::{Kind, read};
+use client::task::lock;
 use lake::sql::{Error, sql_state};
-use messaging::lock;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Mutex;

@@ -3,7 +3,7 @@
 use super::record::Table;
 use crate::table_reports::TableReport;
 use crate::worker::Worker;
-use messaging::lock;
+use client::task::lock;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use tokio::sync::Semaphore;

@@ -6,17 +6,18 @@ use super::{lifecycle, session};
 use crate::catalog::Catalog;
 use crate::usage::Amounts;
 use crate::worker::Worker;
-use base::TenantName;
+use base::{Backoff, TenantName};
 use client::clock::now;
+use client::task::{Task, lock};
 use functions::placement::Assignment;
-use messaging::{Task, lock};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
-const FIRST_DELAY: Duration = Duration::from_millis(100);
-const DELAY_MAX: Duration = Duration::from_secs(5);
+const BACKOFF: Backoff = Backoff::from_millis(100, 5_000);
+/// A session that lasts this long resets the backoff.
+const HEALTHY_TIME: Duration = Duration::from_secs(10);
 /// One table runs on one thread at a time.
 const CPU_MILLIS: u32 = 1000;
 
@@ -77,7 +78,7 @@ async fn run_metered(context: Arc<Context>) {
 }
 
 async fn run_sessions(context: &Context) {
-    let mut delay = FIRST_DELAY;
+    let mut failures = 0;
     loop {
         let started = now();
         let result = Box::pin(session::run(context)).await;
@@ -89,7 +90,9 @@ async fn run_sessions(context: &Context) {
             }
             (report.running, report.error, report.failures) = (false, Some(error), report.failures + 1);
         }
-        delay = if started.elapsed() > 2 * DELAY_MAX { FIRST_DELAY } else { (2 * delay).min(DELAY_MAX) };
-        tokio::time::sleep(delay).await;
+        if started.elapsed() > HEALTHY_TIME {
+            failures = 0;
+        }
+        tokio::time::sleep(BACKOFF.record_failure(&mut failures)).await;
     }
 }

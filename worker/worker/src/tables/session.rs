@@ -7,10 +7,13 @@ use super::lifecycle;
 use super::topic::{self, TopicInfo};
 use base::{LedgerId, TopicName};
 use client::clock::{now, wall_ms};
+use client::error::ClientError;
 use client::http::HttpClient;
+use client::pulsar::{Client, Consumer, ConsumerOptions, Position, Reader, Received, Start};
+use client::task::lock;
 use futures_util::future::try_join_all;
+use lake::schemas::Schemas;
 use lake::tables::{Maintenance, Writer};
-use messaging::{Client, Consumer, ConsumerOptions, Error, Position, Reader, Received, Schemas, Start, lock};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -26,7 +29,7 @@ const TOPIC_CHECKS_PER_ENCRYPTION_CHECK: u64 = 15;
 /// While nothing is committed.
 const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(60);
 
-pub(super) async fn run(context: &Context) -> Result<(), Error> {
+pub(super) async fn run(context: &Context) -> Result<(), ClientError> {
     let (worker, table, region) = (&context.worker, &context.table, &context.worker.region);
     let (name, record) = (&table.topic, &table.record);
     let info = topic::describe(region, name, None).await?;
@@ -37,7 +40,7 @@ pub(super) async fn run(context: &Context) -> Result<(), Error> {
     topic::check_encryption(region, name, record.settings).await?;
     let (writer, [main, errors]) =
         Box::pin(Writer::open(&table.location(&worker.settings), record.settings, info.partitions.max(1))).await?;
-    let client = Client::new(region.config.service.clone(), region.config.caller.clone());
+    let client = Client::for_worker(region.config.service.clone(), region.config.caller.clone());
     let partitions = match info.partitions {
         0 => vec![name.clone()],
         count => (0..count).map(|index| name.with_partition(index)).collect(),
@@ -59,7 +62,7 @@ pub(super) async fn run(context: &Context) -> Result<(), Error> {
     }
 }
 
-async fn subscribe(context: &Context, client: &Client, partitions: &[TopicName]) -> Result<Consumer, Error> {
+async fn subscribe(context: &Context, client: &Client, partitions: &[TopicName]) -> Result<Consumer, ClientError> {
     let (id, name) = (&context.table.record.id, context.worker.identity.id.clone());
     let options = ConsumerOptions {
         subscription: topic::subscription(id),
@@ -93,7 +96,12 @@ async fn topic_changed(context: &Context, known: &TopicInfo) {
 }
 
 /// A file that cannot be merged or deleted does not stop the writer.
-async fn maintain(context: &Context, mut table: Maintenance, index: usize, mut commits: watch::Receiver<()>) -> Error {
+async fn maintain(
+    context: &Context,
+    mut table: Maintenance,
+    index: usize,
+    mut commits: watch::Receiver<()>,
+) -> ClientError {
     let interval =
         MAINTENANCE_INTERVAL.min(Duration::from_secs(context.table.record.settings.snapshot_retention_seconds));
     loop {
@@ -124,7 +132,7 @@ struct Session<'a> {
 }
 
 impl Session<'_> {
-    async fn run(&mut self, client: &Client, partitions: &[TopicName]) -> Result<(), Error> {
+    async fn run(&mut self, client: &Client, partitions: &[TopicName]) -> Result<(), ClientError> {
         let mut has_backlog = false;
         for (index, partition) in partitions.iter().enumerate() {
             let backlog = self.consumer.backlog(index).await?;
@@ -156,7 +164,7 @@ impl Session<'_> {
     }
 
     /// Reads what the table lacks before the subscription's backlog: a compacted history, or messages that were skipped there.
-    async fn backfill(&mut self, client: &Client, partition: &TopicName, end: Position) -> Result<(), Error> {
+    async fn backfill(&mut self, client: &Client, partition: &TopicName, end: Position) -> Result<(), ClientError> {
         let start = self.writer.positions().start(partition.partition().unwrap_or(0));
         if matches!(start, Start::At(next) if next >= end && LedgerId(next.0).region() == LedgerId(end.0).region()) {
             return Ok(());
@@ -173,7 +181,7 @@ impl Session<'_> {
         }
     }
 
-    async fn push(&mut self, mut received: Received) -> Result<(), Error> {
+    async fn push(&mut self, mut received: Received) -> Result<(), ClientError> {
         self.schemas.resolve(&mut received).await?;
         let before = self.writer.buffered_bytes();
         self.writer.push(&received)?;
@@ -200,7 +208,7 @@ impl Session<'_> {
             .set_memory(self.writer.buffered_bytes() + self.writer.cached_bytes() + self.consumer.buffered_bytes())
     }
 
-    async fn commit(&mut self) -> Result<(), Error> {
+    async fn commit(&mut self) -> Result<(), ClientError> {
         let cache_bytes_max = (self.report_memory() + self.writer.cached_bytes()) / 2;
         let totals = self.writer.commit(cache_bytes_max, wall_ms().cast_signed()).await?;
         self.due = None;

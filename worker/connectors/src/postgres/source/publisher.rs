@@ -2,8 +2,9 @@
 
 use super::progress::Progress;
 use crate::framework::{Error, SourceWriter};
+use client::task::lock;
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 /// Reached only while a standby region is far behind.
 const PENDING_MAX: usize = 4096;
@@ -20,7 +21,7 @@ impl<'a> Publisher<'a> {
     }
 
     fn batches(&self) -> MutexGuard<'_, VecDeque<(u64, u64)>> {
-        self.batches.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.batches)
     }
 
     pub(super) async fn flush(&self, progress: &mut Progress) -> Result<(), Error> {

@@ -5,9 +5,9 @@ use super::replication::Replication;
 use super::session::Session;
 use crate::framework::Error;
 use crate::postgres::server::malformed;
+use base::Backoff;
 use postgres_protocol::escape::escape_literal;
 use serde::Deserialize;
-use std::time::Duration;
 
 #[derive(Deserialize)]
 struct Slot {
@@ -91,11 +91,11 @@ async fn release(session: &Session<'_>, name: &str) -> Result<(), Error> {
         "SELECT to_json(pg_terminate_backend(active_pid)) FROM pg_replication_slots WHERE active AND slot_name = {}",
         escape_literal(name)
     );
-    for _ in 0..200 {
+    for attempt in 0..200 {
         if session.database.query::<bool>(&terminate).await?.is_empty() {
             return Ok(());
         }
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        tokio::time::sleep(Backoff::from_millis(25, 50).delay(attempt)).await;
     }
     Err(Error(format!("replication slot {name} is in use; stop its other client")))
 }

@@ -3,20 +3,21 @@
 use crate::api::http::{Reply, Request, Response};
 use crate::catalog::Catalog;
 use crate::error::ApiError;
+use crate::follower::{Follower, RowWriter};
 use crate::source_cleanup::clean_up;
 use crate::worker::Worker;
+use client::error::ClientError;
 use connectors::framework::Positions;
 use functions::catalog::Function;
 use functions::name::SystemTopic;
 use functions::positions::{self, COMMITTED, REPLICATED};
-use messaging::{Follower, RowWriter};
 use std::collections::BTreeMap;
 use wire::pulsar::ServerError;
 
 /// Of the positions that a request may add to.
 const STORED_BYTES_MAX: u64 = 32 << 20;
 
-async fn follow(catalog: &Catalog, source: &Function) -> Result<Follower, messaging::Error> {
+async fn follow(catalog: &Catalog, source: &Function) -> Result<Follower, ClientError> {
     let topic = SystemTopic::state(&source.name.namespace, &source.record.id);
     let bytes_max = 2 * (source.spec.limits.memory_bytes + STORED_BYTES_MAX);
     let follower = Follower::open(&catalog.client, &topic, String::new(), bytes_max).await?;
