@@ -217,7 +217,7 @@ impl Directory {
             self.deleted_partitioned.push_back((topic.clone(), count));
         }
         self.apply_kafka_property(&topic, kafka::Record::Partitioned, value);
-        kafka_log::apply(self, &topic, kafka::Record::Partitioned, value);
+        self.apply_kafka_log(&topic, kafka::Record::Partitioned, value);
         let result = self.in_namespace(&topic, |topics, key| set(&mut topics.partitioned, key, value));
         result.map(|()| DirectoryChange::Partitioned(topic))
     }
@@ -232,7 +232,7 @@ impl Directory {
 
     fn apply_topic(&mut self, topic: TopicName, value: Option<&[u8]>) -> DirectoryChange {
         self.apply_kafka_property(&topic, kafka::Record::Topic, value);
-        kafka_log::apply(self, &topic, kafka::Record::Topic, value);
+        self.apply_kafka_log(&topic, kafka::Record::Topic, value);
         self.in_namespace(&topic, |topics, (domain, local)| match value {
             Some(record) => topics.of_mut(domain).insert(local, groups::incarnation_of(record)),
             None => topics.of_mut(domain).remove(&local),
@@ -423,7 +423,7 @@ impl Directory {
     pub fn effective(&self, topic: &TopicName) -> Option<EffectivePolicies> {
         let own = self.topic_policies(topic).map(TopicPolicyRecord::effective).unwrap_or_default();
         let policies = self.with_kafka_defaults(topic, &own, self.resolve(topic.namespace(), &own)?);
-        let policies = services::with_rules(self, topic, functions::with_rules(self, topic, policies));
+        let policies = self.with_service_rules(topic, self.with_function_rules(topic, policies));
         Some(if topic.is_group_coordinator() { groups::without_message_policies(policies) } else { policies })
     }
 

@@ -53,13 +53,13 @@ pub use caller::{Authorization, Caller, CallerError, Interface, OwnedCaller, Pro
 pub use cluster::ClusterData;
 pub use defaults::{Balancing, BrokerDefaults, Rollover};
 pub use directory::functions::{FunctionTopic, RESTORING_FUNCTIONS, is_table_subscription};
-pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC, raised_retention};
+pub use directory::kafka::{KAFKA_RETENTION_MINUTES, KAFKA_TOPIC};
 pub use directory::kafka_cleanup::{CleanupPolicy, KAFKA_TOMBSTONE_MS, KafkaCleanup};
 pub use directory::kafka_log::{
     KAFKA_CONFIG_PREFIX, KAFKA_INHERITED_PREFIX, KAFKA_POLICY_CONFIGS, KAFKA_REPLICAS_MAX, KAFKA_REPLICATION_FACTOR,
-    KafkaLog, kafka_log,
+    KafkaLog,
 };
-pub use directory::queues::{is_retired_topic, is_temporary_topic, queue_metadata};
+pub use directory::queues::is_temporary_topic;
 pub use directory::services::{RESTORING_SERVICES, ServiceTopic};
 pub use directory::topic_ids::{TopicId, TopicInfo};
 pub use directory::{Directory, DirectoryChange, PartitionedRecord, TopicRecord};

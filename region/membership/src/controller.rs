@@ -175,10 +175,6 @@ impl Controller {
         self.due = self.deadline(now, view);
     }
 
-    pub fn is_leading(&self) -> bool {
-        self.leading.is_some()
-    }
-
     /// A stalled leader has missed its peers' traffic, so it restarts its observation period (I2).
     fn detect_stall(&mut self, now: Now) {
         if now.mono >= self.last_run + STALL_MIN

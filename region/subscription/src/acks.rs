@@ -200,7 +200,7 @@ impl Subscription {
             self.acks.submit(env);
         }
         if env.txns.as_used().is_some() {
-            transactional::drop_aborted(self, env);
+            self.drop_aborted(env);
         }
     }
 }

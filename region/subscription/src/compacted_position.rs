@@ -46,21 +46,18 @@ impl Acknowledger {
     }
 }
 
-/// Handles the completion of a read of the compacted log that this subscription has started.
-pub fn handle_compacted_read(
-    sub: &mut Subscription,
-    ticket: u64,
-    result: Result<Vec<LiveEntry>, ReadError>,
-    env: &mut Env<'_>,
-) {
-    match &mut sub.dispatcher {
-        Dispatcher::Single(single) if single.awaits_compacted(ticket) => {
-            single.handle_compacted_read(ticket, result, env.now.mono);
-            sub.dispatch(env);
-        }
-        _ => {
-            sub.acks.ops.compacted.handle_read(ticket, result, env.now.mono);
-            sub.acks.submit(env);
+impl Subscription {
+    /// Handles the completion of a read of the compacted log that this subscription has started.
+    pub fn handle_compacted_read(&mut self, ticket: u64, result: Result<Vec<LiveEntry>, ReadError>, env: &mut Env<'_>) {
+        match &mut self.dispatcher {
+            Dispatcher::Single(single) if single.awaits_compacted(ticket) => {
+                single.handle_compacted_read(ticket, result, env.now.mono);
+                self.dispatch(env);
+            }
+            _ => {
+                self.acks.ops.compacted.handle_read(ticket, result, env.now.mono);
+                self.acks.submit(env);
+            }
         }
     }
 }

@@ -90,7 +90,7 @@ impl CompactedReader {
         view
     }
 
-    /// See [`log_needed_after`]. `from` is the next position to read, and `view` the consumer's horizon.
+    /// See [`Subscription::log_needed_after`]. `from` is the next position to read, and `view` the consumer's horizon.
     pub(crate) fn log_needed_after(&self, from: Position, view: Option<Position>, chain: &Chain) -> Option<Position> {
         let after = view.unwrap_or(Position::EARLIEST).max(from.previous());
         (self.has_sent && chain.dropped_up_to() <= after).then_some(after)
@@ -155,11 +155,13 @@ impl DispatchCtx<'_> {
     }
 }
 
-/// The position after which a consumer with `read_compacted` continues in the topic's log, whatever later runs remove. `None` if
-/// there is no such consumer, or it follows the compacted log.
-pub fn log_needed_after(sub: &Subscription, chain: &Chain) -> Option<Position> {
-    let Dispatcher::Single(single) = &sub.dispatcher else { return None };
-    single.compacted.as_ref()?.log_needed_after(single.read_from(), sub.acks.ops.compacted.view(), chain)
+impl Subscription {
+    /// The position after which a consumer with `read_compacted` continues in the topic's log, whatever later runs remove. `None` if
+    /// there is no such consumer, or it follows the compacted log.
+    pub fn log_needed_after(&self, chain: &Chain) -> Option<Position> {
+        let Dispatcher::Single(single) = &self.dispatcher else { return None };
+        single.compacted.as_ref()?.log_needed_after(single.read_from(), self.acks.ops.compacted.view(), chain)
+    }
 }
 
 /// The cursor that hides superseded messages, while there is no compacted log.

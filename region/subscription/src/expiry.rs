@@ -4,19 +4,21 @@ use crate::Subscription;
 use crate::env::Env;
 use base::Position;
 
-/// Acknowledges unacknowledged entries as expired. False if too many acknowledgements wait for storage; then nothing changed.
-pub fn expire_each(sub: &mut Subscription, positions: &[Position], env: &mut Env<'_>) -> bool {
-    if sub.acks.ops.is_congested() || sub.reset.is_running() {
-        return false;
-    }
-    let mut expired = 0;
-    for position in positions {
-        if sub.acks.ops.pending_ack(*position) != Some(None) {
-            sub.acks.ops.drop_entry(*position);
-            expired += 1;
+impl Subscription {
+    /// Acknowledges unacknowledged entries as expired. False if too many acknowledgements wait for storage; then nothing changed.
+    pub fn expire_each(&mut self, positions: &[Position], env: &mut Env<'_>) -> bool {
+        if self.acks.ops.is_congested() || self.reset.is_running() {
+            return false;
         }
+        let mut expired = 0;
+        for position in positions {
+            if self.acks.ops.pending_ack(*position) != Some(None) {
+                self.acks.ops.drop_entry(*position);
+                expired += 1;
+            }
+        }
+        self.meters.record_expired(env.now, expired);
+        self.acks.submit(env);
+        true
     }
-    sub.meters.record_expired(env.now, expired);
-    sub.acks.submit(env);
-    true
 }

@@ -45,7 +45,7 @@ mod draining;
 mod due;
 mod elect;
 pub mod env;
-pub mod expiry;
+mod expiry;
 mod filter;
 mod holes;
 mod key_shared;
@@ -116,8 +116,6 @@ use api::request::{OrderedNackRequest, RedeliverRequest};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, SubscriptionName, earliest};
 pub use compacted_acks::FreedAcks;
-pub use compacted_position::handle_compacted_read;
-pub use compacted_reads::log_needed_after;
 pub use consumer::Consumers;
 use consumer::PERMITS_MAX;
 #[cfg(feature = "testing")]

@@ -401,7 +401,7 @@ fn store_start(start: LogStart, now: Now, log: &mut TopicLog) -> Step {
 /// Lets the log trim the deleted entries.
 pub(crate) fn release_deleted(now: Now, log: &mut TopicLog) {
     if let Some(start) = LogStart::of(&log.ledger) {
-        managed::end_retention(&mut log.ledger, now, start.after, &mut log.ledger_fx);
+        log.ledger.end_retention(now, start.after, &mut log.ledger_fx);
     }
 }
 

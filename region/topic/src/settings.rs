@@ -82,7 +82,7 @@ impl TopicSettings {
         // A region that was removed from the replication clusters keeps its data and exchanges nothing.
         let others = all.iter().filter(|region| all.contains(own) && *region != own);
         let remote_regions = others.cloned().collect();
-        let kafka = tenancy::kafka_log(&core.directory, name).filter(|_| !name.is_system());
+        let kafka = core.directory.kafka_log(name).filter(|_| !name.is_system());
         if let Some(kafka) = kafka {
             raise_quorums(&mut policies.storage.persistence, kafka.replicas.into());
         }

@@ -71,8 +71,7 @@ pub use effect::{
 };
 pub use error::{AddRejected, CursorError, DeleteError, OpenError, ReadError};
 pub use machine::ManagedLedger;
-pub use machine::maintenance::{awaits_groups, end_retention};
-pub use machine::offload::{OffloadInput, offload_progress, read_at_time, released_end};
+pub use machine::offload::OffloadInput;
 pub use offloading::{OffloadProgress, OffloadRule};
 pub use offsets::{IndexSearch, IndexStep, entries_around_time, first_index};
 pub use options::{CheckpointRule, FreeRule, ManagedOptions, OpenMode, Retention, SegmentLimits};

@@ -43,7 +43,6 @@ use crate::record::{CreateTxn, ManagedRecord};
 use crate::store::{RecordStore, StoreOutcome};
 use crate::trimmer::Trimmer;
 use crate::{ManagedEffect, ManagedEvent, ManagedOptions, OpenError, OpenMode};
-use attachments::with_attachments;
 use base::{LedgerId, Mono, NodeId, Now, OwnerId, RequestId, earliest};
 use meta_api::{Compare, MetaResponse, Write};
 use phase::Phase;
@@ -153,7 +152,7 @@ impl ManagedLedger {
     fn route_meta(&mut self, now: Now, id: RequestId, response: MetaResponse, fx: &mut Fx) {
         if self.attachments.as_ref().is_some_and(|attachments| attachments.owns(id)) {
             let outcome = metadata_outcome(response);
-            return with_attachments(self, now, fx, |attachments, env| attachments.handle_meta(id, outcome, env));
+            return self.with_attachments(now, fx, |attachments, env| attachments.handle_meta(id, outcome, env));
         }
         let (read_path, env) = self.read_env(now, fx);
         read_path.handle_meta(id, &response, env);
@@ -175,7 +174,7 @@ impl ManagedLedger {
             }
             Phase::Open | Phase::Closing { .. } | Phase::Deleting(_) => match response {
                 _ if self.attachments.as_ref().is_some_and(|attachments| attachments.owns(response.id())) => {
-                    with_attachments(self, now, fx, |attachments, env| attachments.handle_bookie(from, response, env));
+                    self.with_attachments(now, fx, |attachments, env| attachments.handle_bookie(from, response, env));
                 }
                 BookieResponse::Added { .. } => self.handle_added(now, from, &response, fx),
                 BookieResponse::Read { .. } => {
@@ -205,7 +204,7 @@ impl ManagedLedger {
     pub fn handle_ledger_id(&mut self, now: Now, id: RequestId, ledger: LedgerId, fx: &mut Fx) {
         if self.phase.is_running() && !self.appender.handle_ledger_id(id, ledger, &self.chain, &mut self.cx, fx) {
             self.cursors.log.handle_ledger_id(id, ledger);
-            with_attachments(self, now, fx, |attachments, env| attachments.handle_ledger_id(id, ledger, env));
+            self.with_attachments(now, fx, |attachments, env| attachments.handle_ledger_id(id, ledger, env));
         }
         self.settle(now, fx);
     }
@@ -248,7 +247,7 @@ impl ManagedLedger {
                     let (read_path, env) = self.read_env(now, fx);
                     read_path.on_deadline(env);
                 }
-                with_attachments(self, now, fx, Attachments::on_deadline);
+                self.with_attachments(now, fx, Attachments::on_deadline);
                 self.deletions.on_deadline(now, &self.cx, fx);
                 self.trimmer.recheck_if_due(now);
             }
@@ -276,7 +275,7 @@ impl ManagedLedger {
                     offloading.recheck();
                 }
                 self.trim(now, fx);
-                offload::advance(self, now, fx);
+                self.advance_offload(now, fx);
             }
             Phase::Closing { close_requested: true } => self.advance_close(now, fx),
             Phase::Deleting(removal) => {

@@ -59,41 +59,41 @@ impl Directory {
             .map(|(name, _)| name)
             .filter(|name| !is_restoring(self, name))
     }
-}
 
-/// A function topic holds a table, so no policy may drop its entries or turn its clients away. Replication, durability and
-/// the rates of the namespace and the tenant still apply.
-pub(super) fn with_rules(directory: &Directory, topic: &TopicName, policies: EffectivePolicies) -> EffectivePolicies {
-    if FunctionTopic::of(topic).is_none() {
-        return EffectivePolicies { may_have_table: directory.has_worker_catalog(topic.namespace()), ..policies };
+    /// A function topic holds a table, so no policy may drop its entries or turn its clients away. Replication, durability and
+    /// the rates of the namespace and the tenant still apply.
+    pub(super) fn with_function_rules(&self, topic: &TopicName, policies: EffectivePolicies) -> EffectivePolicies {
+        if FunctionTopic::of(topic).is_none() {
+            return EffectivePolicies { may_have_table: self.has_worker_catalog(topic.namespace()), ..policies };
+        }
+        let mut policies = self.without_restrictions(policies);
+        let is_held = is_restoring(self, topic.namespace());
+        policies.storage.retention = if is_held { Retention::new(-1, -1) } else { Retention::default() };
+        policies.storage.compaction_threshold_bytes = (!is_held).then_some(COMPACTION_THRESHOLD_BYTES);
+        policies
     }
-    let mut policies = without_restrictions(directory, policies);
-    let is_held = is_restoring(directory, topic.namespace());
-    policies.storage.retention = if is_held { Retention::new(-1, -1) } else { Retention::default() };
-    policies.storage.compaction_threshold_bytes = (!is_held).then_some(COMPACTION_THRESHOLD_BYTES);
-    policies
-}
 
-/// Removes the policies that refuse a client or expire an entry.
-pub(super) fn without_restrictions(directory: &Directory, mut policies: EffectivePolicies) -> EffectivePolicies {
-    policies.limits = EffectiveLimits {
-        producers_per_topic: None,
-        consumers_per_topic: None,
-        consumers_per_subscription: None,
-        subscriptions_per_topic: None,
-        message_bytes: directory.defaults.max_message_bytes,
-        ..policies.limits
-    };
-    policies.rates.subscribe = Rate::NONE;
-    policies.deduplication_enabled = false;
-    policies.inactive_topics.delete_while_inactive = false;
-    (policies.backlog_by_age, policies.backlog_by_bytes) = Default::default();
-    (policies.schema_validation_enforced, policies.encryption_required) = (false, false);
-    policies.auto_subscription_creation = true;
-    policies.subscription_types_enabled.clear();
-    policies.replicate_subscription_state = None;
-    policies.storage.message_ttl_s = None;
-    policies
+    /// Removes the policies that refuse a client or expire an entry.
+    pub(super) fn without_restrictions(&self, mut policies: EffectivePolicies) -> EffectivePolicies {
+        policies.limits = EffectiveLimits {
+            producers_per_topic: None,
+            consumers_per_topic: None,
+            consumers_per_subscription: None,
+            subscriptions_per_topic: None,
+            message_bytes: self.defaults.max_message_bytes,
+            ..policies.limits
+        };
+        policies.rates.subscribe = Rate::NONE;
+        policies.deduplication_enabled = false;
+        policies.inactive_topics.delete_while_inactive = false;
+        (policies.backlog_by_age, policies.backlog_by_bytes) = Default::default();
+        (policies.schema_validation_enforced, policies.encryption_required) = (false, false);
+        policies.auto_subscription_creation = true;
+        policies.subscription_types_enabled.clear();
+        policies.replicate_subscription_state = None;
+        policies.storage.message_ttl_s = None;
+        policies
+    }
 }
 
 fn is_restoring(directory: &Directory, namespace: &NamespaceName) -> bool {

@@ -2,7 +2,6 @@
 //!
 //! Kafka's consumers have no subscription that would retain messages or keep a topic in use.
 
-use super::kafka_log::kafka_log;
 use super::{Directory, TopicRecord};
 use crate::effective::EffectivePolicies;
 use crate::retention::Retention;
@@ -80,22 +79,23 @@ impl Directory {
             let set = own.retention.or_else(|| self.namespace(topic.namespace())?.retention);
             policies.storage.retention = set.unwrap_or_else(|| self.default_retention(topic));
         }
-        if let Some(raised) = own.retention.and_then(|own| raised_retention(self, topic, own)) {
+        if let Some(raised) = own.retention.and_then(|own| self.raised_retention(topic, own)) {
             policies.storage.retention = raised;
         }
         policies
     }
-}
 
-/// What applies instead of a topic's own retention, if a limit was copied from its namespace and that has risen since.
-///
-/// It never falls with the namespace's, because an admin may have meant the same value for the topic.
-pub fn raised_retention(directory: &Directory, topic: &TopicName, own: Retention) -> Option<Retention> {
-    let kafka = kafka_log(directory, topic)?;
-    let inherited = directory.namespace(topic.namespace())?.retention.filter(|policy| !policy.keeps_nothing())?;
-    let raise =
-        |own: Option<u64>, copied, inherited: Option<u64>| if own == copied { Some(own?.max(inherited?)) } else { own };
-    let ms = raise(own.ms(), kafka.inherited_ms, inherited.ms());
-    let bytes = raise(own.bytes(), kafka.inherited_bytes, inherited.bytes());
-    ((ms, bytes) != (own.ms(), own.bytes())).then(|| Retention::exact(ms, bytes))
+    /// What applies instead of a topic's own retention, if a limit was copied from its namespace and that has risen since.
+    ///
+    /// It never falls with the namespace's, because an admin may have meant the same value for the topic.
+    pub fn raised_retention(&self, topic: &TopicName, own: Retention) -> Option<Retention> {
+        let kafka = self.kafka_log(topic)?;
+        let inherited = self.namespace(topic.namespace())?.retention.filter(|policy| !policy.keeps_nothing())?;
+        let raise = |own: Option<u64>, copied, inherited: Option<u64>| {
+            if own == copied { Some(own?.max(inherited?)) } else { own }
+        };
+        let ms = raise(own.ms(), kafka.inherited_ms, inherited.ms());
+        let bytes = raise(own.bytes(), kafka.inherited_bytes, inherited.bytes());
+        ((ms, bytes) != (own.ms(), own.bytes())).then(|| Retention::exact(ms, bytes))
+    }
 }

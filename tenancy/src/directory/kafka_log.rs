@@ -68,28 +68,29 @@ impl KafkaLog {
     }
 }
 
-/// Tracks the configs in a changed record.
-pub(super) fn apply(directory: &mut Directory, topic: &TopicName, record: Record, value: Option<&[u8]>) {
-    let parsed = value.and_then(|bytes| serde_json::from_slice::<TopicRecord>(bytes).ok());
-    let configs = parsed.and_then(|parsed| KafkaLog::of(&parsed.properties));
-    if !topic.is_persistent() || configs == in_record(directory, topic, record) {
-        return;
+impl Directory {
+    /// Tracks the configs in a changed record.
+    pub(super) fn apply_kafka_log(&mut self, topic: &TopicName, record: Record, value: Option<&[u8]>) {
+        let parsed = value.and_then(|bytes| serde_json::from_slice::<TopicRecord>(bytes).ok());
+        let configs = parsed.and_then(|parsed| KafkaLog::of(&parsed.properties));
+        if !topic.is_persistent() || configs == in_record(self, topic, record) {
+            return;
+        }
+        self.generation += 1;
+        self.in_namespace(topic, |topics, (_, local)| match configs {
+            Some(configs) => topics.kafka_logs.insert((local, record), configs),
+            None => topics.kafka_logs.remove(&(local, record)),
+        });
     }
-    directory.generation += 1;
-    directory.in_namespace(topic, |topics, (_, local)| match configs {
-        Some(configs) => topics.kafka_logs.insert((local, record), configs),
-        None => topics.kafka_logs.remove(&(local, record)),
-    });
+
+    /// The configs of a topic, or of the partitioned topic that it is a partition of.
+    pub fn kafka_log(&self, topic: &TopicName) -> Option<KafkaLog> {
+        self.topics.get(topic.namespace()).filter(|topics| topic.is_persistent() && !topics.kafka_logs.is_empty())?;
+        in_record(self, &topic.partitioned(), Record::Partitioned).or_else(|| in_record(self, topic, Record::Topic))
+    }
 }
 
 fn in_record(directory: &Directory, topic: &TopicName, record: Record) -> Option<KafkaLog> {
     let topics = directory.topics.get(topic.namespace()).filter(|topics| !topics.kafka_logs.is_empty())?;
     topics.kafka_logs.get(&(topic.local().into(), record)).copied()
-}
-
-/// The configs of a topic, or of the partitioned topic that it is a partition of.
-pub fn kafka_log(directory: &Directory, topic: &TopicName) -> Option<KafkaLog> {
-    directory.topics.get(topic.namespace()).filter(|topics| topic.is_persistent() && !topics.kafka_logs.is_empty())?;
-    in_record(directory, &topic.partitioned(), Record::Partitioned)
-        .or_else(|| in_record(directory, topic, Record::Topic))
 }

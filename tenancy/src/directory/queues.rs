@@ -22,46 +22,45 @@ pub fn is_temporary_topic(topic: &TopicName) -> bool {
     topic.is_persistent() && topic.local().starts_with(TEMPORARY_QUEUE_PREFIX)
 }
 
-pub fn is_retired_topic(directory: &Directory, topic: &TopicName) -> bool {
-    topic.partition().is_none()
-        && directory.topic_policies(topic).is_some_and(|record| record.policies.is_retired == Some(true))
-}
-
-/// For the AMQP service with this state topic.
-pub fn queue_metadata(directory: &Directory, state_topic: &TopicName) -> Metadata {
-    let namespace = state_topic.namespace();
-    let records = directory.topics.get(namespace).into_iter().flat_map(|topics| &topics.policies);
-    let limits = records.filter(|((domain, _), _)| *domain == Domain::Persistent).filter_map(|((_, name), record)| {
-        record.effective().max_message_size.and_then(positive).map(|bytes| (name.to_string(), bytes))
-    });
-    Metadata {
-        state_id: directory.incarnation(state_topic),
-        message_bytes_max: directory.effective_of_namespace(namespace).map(|policies| policies.limits.message_bytes),
-        topic_message_bytes_max: limits.collect(),
+impl Directory {
+    pub(super) fn with_queue_rules(&self, topic: &TopicName, mut policies: EffectivePolicies) -> EffectivePolicies {
+        let seconds = if is_temporary_topic(topic) && self.has_state_topic(Kind::Amqp, topic.namespace()) {
+            let primary = self.primary(topic.namespace()).and_then(|record| record.home.as_ref());
+            let is_standby = primary.is_some_and(|primary| *primary != self.cluster);
+            policies.replication_clusters.retain(|region| *region == self.cluster);
+            (policies.geo_durability, policies.storage.retention) = (GeoDurability::Async, Retention::default());
+            policies.storage.compaction_threshold_bytes = None;
+            if is_standby { UNUSED_SECONDS } else { UNUSED_SECONDS_WHILE_SERVED }
+        } else if self.is_retired_topic(topic) {
+            UNUSED_SECONDS
+        } else {
+            return policies;
+        };
+        policies.inactive_topics = InactiveTopics {
+            inactive_topic_delete_mode: InactiveTopicDeleteMode::DeleteWhenNoSubscriptions,
+            max_inactive_duration_seconds: seconds,
+            delete_while_inactive: true,
+        };
+        policies
     }
-}
 
-pub(super) fn with_rules(
-    directory: &Directory,
-    topic: &TopicName,
-    mut policies: EffectivePolicies,
-) -> EffectivePolicies {
-    let seconds = if is_temporary_topic(topic) && directory.has_state_topic(Kind::Amqp, topic.namespace()) {
-        let primary = directory.primary(topic.namespace()).and_then(|record| record.home.as_ref());
-        let is_standby = primary.is_some_and(|primary| *primary != directory.cluster);
-        policies.replication_clusters.retain(|region| *region == directory.cluster);
-        (policies.geo_durability, policies.storage.retention) = (GeoDurability::Async, Retention::default());
-        policies.storage.compaction_threshold_bytes = None;
-        if is_standby { UNUSED_SECONDS } else { UNUSED_SECONDS_WHILE_SERVED }
-    } else if is_retired_topic(directory, topic) {
-        UNUSED_SECONDS
-    } else {
-        return policies;
-    };
-    policies.inactive_topics = InactiveTopics {
-        inactive_topic_delete_mode: InactiveTopicDeleteMode::DeleteWhenNoSubscriptions,
-        max_inactive_duration_seconds: seconds,
-        delete_while_inactive: true,
-    };
-    policies
+    pub fn is_retired_topic(&self, topic: &TopicName) -> bool {
+        topic.partition().is_none()
+            && self.topic_policies(topic).is_some_and(|record| record.policies.is_retired == Some(true))
+    }
+
+    /// For the AMQP service with this state topic.
+    pub fn queue_metadata(&self, state_topic: &TopicName) -> Metadata {
+        let namespace = state_topic.namespace();
+        let records = self.topics.get(namespace).into_iter().flat_map(|topics| &topics.policies);
+        let limits =
+            records.filter(|((domain, _), _)| *domain == Domain::Persistent).filter_map(|((_, name), record)| {
+                record.effective().max_message_size.and_then(positive).map(|bytes| (name.to_string(), bytes))
+            });
+        Metadata {
+            state_id: self.incarnation(state_topic),
+            message_bytes_max: self.effective_of_namespace(namespace).map(|policies| policies.limits.message_bytes),
+            topic_message_bytes_max: limits.collect(),
+        }
+    }
 }

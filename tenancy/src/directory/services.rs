@@ -53,27 +53,27 @@ impl Directory {
     pub fn is_restoring_services(&self, namespace: &NamespaceName) -> bool {
         self.namespace(namespace).is_some_and(|policies| policies.properties.contains_key(RESTORING_SERVICES))
     }
-}
 
-/// Only the service removes entries from its topics. They have one writer, so they are replicated only with a primary region.
-pub(super) fn with_rules(directory: &Directory, topic: &TopicName, policies: EffectivePolicies) -> EffectivePolicies {
-    let Some(own) = ServiceTopic::of(topic) else { return queues::with_rules(directory, topic, policies) };
-    let backlog_quotas = (policies.backlog_by_age, policies.backlog_by_bytes);
-    let mut policies = functions::without_restrictions(directory, policies);
-    match own {
-        ServiceTopic::State(_) => {
-            policies.geo_durability = GeoDurability::Async;
-            (policies.rates.topic_dispatch, policies.rates.subscription_dispatch) = Default::default();
+    /// Only the service removes entries from its topics. They have one writer, so they are replicated only with a primary region.
+    pub(super) fn with_service_rules(&self, topic: &TopicName, policies: EffectivePolicies) -> EffectivePolicies {
+        let Some(own) = ServiceTopic::of(topic) else { return self.with_queue_rules(topic, policies) };
+        let backlog_quotas = (policies.backlog_by_age, policies.backlog_by_bytes);
+        let mut policies = self.without_restrictions(policies);
+        match own {
+            ServiceTopic::State(_) => {
+                policies.geo_durability = GeoDurability::Async;
+                (policies.rates.topic_dispatch, policies.rates.subscription_dispatch) = Default::default();
+            }
+            ServiceTopic::Data(_) => (policies.backlog_by_age, policies.backlog_by_bytes) = backlog_quotas,
         }
-        ServiceTopic::Data(_) => (policies.backlog_by_age, policies.backlog_by_bytes) = backlog_quotas,
+        let primary = self.primary(topic.namespace()).and_then(|record| record.home.as_ref());
+        if !primary.is_some_and(|primary| policies.replication_clusters.contains(primary)) {
+            policies.replication_clusters.retain(|region| *region == self.cluster);
+            policies.geo_durability = GeoDurability::Async;
+        }
+        let (storage, is_held) = (&mut policies.storage, self.is_restoring_services(topic.namespace()));
+        storage.retention = if is_held { Retention::new(-1, -1) } else { Retention::default() };
+        (storage.compaction_threshold_bytes, storage.subscription_expiration_minutes) = (None, None);
+        policies
     }
-    let primary = directory.primary(topic.namespace()).and_then(|record| record.home.as_ref());
-    if !primary.is_some_and(|primary| policies.replication_clusters.contains(primary)) {
-        policies.replication_clusters.retain(|region| *region == directory.cluster);
-        policies.geo_durability = GeoDurability::Async;
-    }
-    let (storage, is_held) = (&mut policies.storage, directory.is_restoring_services(topic.namespace()));
-    storage.retention = if is_held { Retention::new(-1, -1) } else { Retention::default() };
-    (storage.compaction_threshold_bytes, storage.subscription_expiration_minutes) = (None, None);
-    policies
 }

@@ -111,7 +111,7 @@ pub(crate) fn requested<'a>(
 }
 
 fn applied_retention(context: &Context<'_>, topic: &TopicName, own: &TopicPolicies) -> Option<tenancy::Retention> {
-    own.retention.map(|own| tenancy::raised_retention(context.directory(), topic, own).unwrap_or(own))
+    own.retention.map(|own| context.directory().raised_retention(topic, own).unwrap_or(own))
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {

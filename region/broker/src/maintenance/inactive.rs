@@ -90,7 +90,7 @@ pub(crate) fn handle_topic_gone(name: &TopicName, router: &mut TopicRouter<'_>) 
 /// non-persistent topics of a name share schemas. All regions delete a retired topic, so its policies go too.
 fn owned_key_deletions(name: &TopicName, core: &BrokerContext) -> Vec<Write> {
     if name.partition().is_some() || core.is_replicated(name) {
-        let is_retired = tenancy::is_retired_topic(&core.directory, name);
+        let is_retired = core.directory.is_retired_topic(name);
         return is_retired.then(|| Write::Delete { key: keys::topic_policies_key(name) }).into_iter().collect();
     }
     let is_shared = core.directory.exists_in_other_domain(name);

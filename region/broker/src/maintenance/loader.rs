@@ -141,8 +141,8 @@ impl BackgroundLoader {
         }
         let policies = router.core.directory.effective(name)?;
         // Kafka's configs start compactions without new records.
-        let is_kafka_compacted = policies.storage.compaction_threshold_bytes.is_some()
-            && tenancy::kafka_log(&router.core.directory, name).is_some();
+        let is_kafka_compacted =
+            policies.storage.compaction_threshold_bytes.is_some() && router.core.directory.kafka_log(name).is_some();
         if !is_kafka_compacted && !has_work(&policies, router.core) {
             return None;
         }

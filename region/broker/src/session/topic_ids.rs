@@ -11,7 +11,7 @@ pub(crate) fn handle(conn: ConnId, request_id: u64, query: TopicQuery, env: &mut
     let event = match find(conn, query, env) {
         Ok((name, info)) => {
             let core = &env.router.core;
-            let factor = tenancy::kafka_log(&core.directory, &name).map_or(1, |kafka| kafka.replicas);
+            let factor = core.directory.kafka_log(&name).map_or(1, |kafka| kafka.replicas);
             let replicas = Replicas::new(factor.into(), core.nodes, core.bookies.len());
             ClientEvent::FoundTopic(Box::new(FoundTopic { request_id, name, info, replicas }))
         }

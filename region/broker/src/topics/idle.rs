@@ -147,7 +147,7 @@ impl Inactivity {
         let last = topic.log.ledger.chain().last_confirmed();
         let before = self.topic.filter(|(_, then)| *then == last);
         let is_unused = topic.is_unused();
-        self.is_retired = is_unused && tenancy::is_retired_topic(&core.directory, &topic.log.name);
+        self.is_retired = is_unused && core.directory.is_retired_topic(&topic.log.name);
         self.suspended_by.retain(|region| core.is_region_up(region));
         // A region that returns gets the policy record, and deletes it only with a replica that a link has created.
         let awaits_region =

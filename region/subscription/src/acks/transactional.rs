@@ -164,31 +164,34 @@ fn has(cursor: &Cursor, ack: &TxnAck, ledger: &ManagedLedger) -> bool {
     !chain.contains(position) || (has_entry && has_earlier)
 }
 
-/// Acknowledges the next aborted entries, so that they leave no backlog even without consumers. The completion continues it.
-pub(super) fn drop_aborted(sub: &mut Subscription, env: &mut Env<'_>) {
-    sub.acks.ops.cancel_sweep();
-    let (Some(txns), Some(own)) = (env.txns.as_used(), env.ledger.cursor(sub.cursor())) else { return };
-    let (chain, ops) = (env.ledger.chain(), &mut sub.acks.ops);
-    let is_held = sub.reset.is_running() || ops.is_waiting() || !env.ledger.is_open();
-    if txns.aborted().last().is_none_or(|last| last <= own.mark_delete()) || is_held {
-        return;
+impl Subscription {
+    /// Acknowledges the next aborted entries, so that they leave no backlog even without consumers. The completion continues it.
+    pub(super) fn drop_aborted(&mut self, env: &mut Env<'_>) {
+        self.acks.ops.cancel_sweep();
+        let (Some(txns), Some(own)) = (env.txns.as_used(), env.ledger.cursor(self.cursor())) else { return };
+        let (chain, ops) = (env.ledger.chain(), &mut self.acks.ops);
+        let is_held = self.reset.is_running() || ops.is_waiting() || !env.ledger.is_open();
+        if txns.aborted().last().is_none_or(|last| last <= own.mark_delete()) || is_held {
+            return;
+        }
+        if let Some(run) = txns.aborted().run_of(chain.next(own.mark_delete())) {
+            return self.acks.start_move(Op::Advance { up_to: run.end(), expired: 0 }, MoveReply::Ignore, env);
+        }
+        if own.kind() == CursorKind::Volatile || own.holes() >= env.ledger.options().cursor_ranges_max / 2 {
+            return; // I2
+        }
+        // Entries after the stable position may still become aborted.
+        let (from, end) =
+            (ops.swept().max(own.mark_delete()).next(), txns.first_unstable().unwrap_or(Position::LATEST));
+        let runs = txns.aborted().runs_from(from).flat_map(|run| {
+            let first = if run.ledger == from.ledger { run.first.max(from.entry.0) } else { run.first };
+            (first..=run.last).map(move |entry| Position::new(run.ledger, entry))
+        });
+        let slice: Vec<Position> = runs.take_while(|position| *position < end).take(OP_COST_MAX / 2).collect();
+        let Some(&last) = slice.last() else { return };
+        slice.iter().filter(|position| !own.is_acked(**position)).for_each(|position| ops.drop_entry(*position));
+        ops.set_swept(last, (slice.len() == OP_COST_MAX / 2).then_some(env.now.mono));
+        env.out.work.add(slice.len() as u64);
+        self.acks.submit(env);
     }
-    if let Some(run) = txns.aborted().run_of(chain.next(own.mark_delete())) {
-        return sub.acks.start_move(Op::Advance { up_to: run.end(), expired: 0 }, MoveReply::Ignore, env);
-    }
-    if own.kind() == CursorKind::Volatile || own.holes() >= env.ledger.options().cursor_ranges_max / 2 {
-        return; // I2
-    }
-    // Entries after the stable position may still become aborted.
-    let (from, end) = (ops.swept().max(own.mark_delete()).next(), txns.first_unstable().unwrap_or(Position::LATEST));
-    let runs = txns.aborted().runs_from(from).flat_map(|run| {
-        let first = if run.ledger == from.ledger { run.first.max(from.entry.0) } else { run.first };
-        (first..=run.last).map(move |entry| Position::new(run.ledger, entry))
-    });
-    let slice: Vec<Position> = runs.take_while(|position| *position < end).take(OP_COST_MAX / 2).collect();
-    let Some(&last) = slice.last() else { return };
-    slice.iter().filter(|position| !own.is_acked(**position)).for_each(|position| ops.drop_entry(*position));
-    ops.set_swept(last, (slice.len() == OP_COST_MAX / 2).then_some(env.now.mono));
-    env.out.work.add(slice.len() as u64);
-    sub.acks.submit(env);
 }

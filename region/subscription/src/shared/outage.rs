@@ -72,7 +72,7 @@ impl Outage {
 
     /// The position up to which entries cannot be read now.
     pub(super) fn unreadable_up_to(&self, env: &Env<'_>) -> Option<Position> {
-        self.is_down().then(|| managed::released_end(env.ledger)).flatten()
+        self.is_down().then(|| env.ledger.released_end()).flatten()
     }
 }
 
@@ -84,7 +84,7 @@ fn starts_by(from: Position, end: Position, env: &Env<'_>) -> bool {
 impl Shared {
     /// Starts to watch a read in flight, if one needs the store.
     pub(super) fn watch_store(&mut self, env: &Env<'_>) {
-        let (State::Up, Some(end)) = (self.outage.state, managed::released_end(env.ledger)) else { return };
+        let (State::Up, Some(end)) = (self.outage.state, env.ledger.released_end()) else { return };
         let mut reads = self.active_read().into_iter().chain(self.due.reads());
         if let Some((read, from)) = reads.find(|(_, from)| starts_by(*from, end, env)) {
             let until = env.now.mono + WAIT_MIN * (1 << self.outage.slow_reads.min(16));
@@ -143,7 +143,7 @@ impl Shared {
     /// Gives up the reads of released ledgers (I1).
     fn begin_outage(&mut self, from: Position, probe: Probe, env: &Env<'_>) {
         self.outage.state = State::Down { from, probe };
-        let Some(end) = managed::released_end(env.ledger) else { return };
+        let Some(end) = env.ledger.released_end() else { return };
         if self.active_read().is_some_and(|(_, from)| starts_by(from, end, env)) {
             self.reading = None;
         }

@@ -18,7 +18,6 @@ use entry::EntryView;
 use managed::{Cursor, Entry, LedgerInfo, Read, ReadError, ReadId};
 use std::time::Duration;
 use subscription::env::SubId;
-use subscription::expiry::expire_each;
 use tenancy::BacklogPolicy;
 
 /// Checks of one entry against one cursor in one step.
@@ -204,7 +203,7 @@ impl Sweep {
         }
         let mut is_congested = false;
         for (id, own) in expired {
-            is_congested |= subs.with_sub(id, log, env, |sub, sub_env| expire_each(sub, &own, sub_env)) == Some(false);
+            is_congested |= subs.with_sub(id, log, env, |sub, sub_env| sub.expire_each(&own, sub_env)) == Some(false);
         }
         let Some(last) = entries.last().filter(|_| !is_congested) else { return Progress::Waits };
         self.next = last.position.next();

@@ -51,7 +51,7 @@ impl LaggingReaders {
             self.hold = self.hold.max(reached);
         }
         let chain = log.ledger.chain();
-        let needs = subs.by_id.values().filter_map(|sub| subscription::log_needed_after(sub, chain));
+        let needs = subs.by_id.values().filter_map(|sub| sub.log_needed_after(chain));
         let is_waited_for = |after: &Position| (self.hold.next()..=horizon).contains(&chain.next(*after));
         match needs.filter(is_waited_for).min() {
             Some(slowest) => {

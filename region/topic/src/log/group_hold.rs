@@ -108,7 +108,7 @@ pub(crate) fn settle(is_watched: bool, log: &mut TopicLog, env: &mut TopicEnv<'_
     let Some(hold) = log.kafka.hold_mut() else { return };
     let (chain, now) = (log.ledger.chain(), env.now.mono);
     let end = (is_watched && chain.entries() > 0).then(|| chain.last_confirmed());
-    let demand = Demand { removable: managed::awaits_groups(&log.ledger), end };
+    let demand = Demand { removable: log.ledger.awaits_groups(), end };
     if demand.removable.is_none() && demand.end.is_none() {
         *hold = GroupHold::default();
         return;

@@ -136,7 +136,7 @@ impl TopicLog {
     fn continue_replay(&mut self, env: &TopicEnv<'_>) -> ReplayProgress {
         loop {
             let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return ReplayProgress::Waiting };
-            if let Some(end) = managed::released_end(&self.ledger).filter(|end| *end >= replay.next) {
+            if let Some(end) = self.ledger.released_end().filter(|end| *end >= replay.next) {
                 replay.next = self.ledger.chain().next(end); // I2
             }
             if replay.next > replay.until || replay.until.entry == base::EntryId::NONE {

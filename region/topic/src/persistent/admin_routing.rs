@@ -80,7 +80,7 @@ impl Topic {
             TopicOp::Delayed(op) => self.delayed.handle_admin(id, op, path, env),
             TopicOp::Transactions => self.transactions.admin_stats(id, path, env),
             TopicOp::Coordinator(op) => self.coordinator.handle(CoordinatorInput::Admin(id, op), env),
-            TopicOp::Kafka(op) => super::kafka_admin::handle(self, id, *op, env),
+            TopicOp::Kafka(op) => self.handle_kafka_admin(id, *op, env),
             TopicOp::Compact => compaction.admin_compact(id, path.log, env),
             TopicOp::Compaction => reply(env.out, id, AdminReply::Compaction(compaction.status())),
         }

@@ -46,7 +46,7 @@ impl Topic {
             call.reject(code, &reason, env.out);
         }
         self.admin.fail_all(&reason, env.out);
-        features::end(self, &reason, env);
+        self.end_features(&reason, env);
         self.log.cursor_replies.fail_all(&reason, env.out);
         for creating in
             std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(PendingSubscriptions::iter_mut)

@@ -33,10 +33,10 @@ impl Topic {
             let id = StorageRequests::owner(ticket);
             if id != SubId(0) {
                 self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| {
-                    subscription::handle_compacted_read(sub, ticket, result, sub_env);
+                    sub.handle_compacted_read(ticket, result, sub_env);
                 });
             } else if !self.subs.searches.awaits_compacted(ticket) {
-                features::complete(self, Completion::Compacted { ticket, result }, env);
+                self.complete(Completion::Compacted { ticket, result }, env);
             } else if let Some((outcome, purpose)) =
                 self.subs.handle_compacted_search(ticket, result, &mut self.log, env)
             {

@@ -33,7 +33,7 @@ impl Topic {
             compaction: Some(compaction).filter(|metrics| *metrics != CompactionMetrics::default()),
             delays: delays.map(|index| DelayMetrics { pending: index.held().len(), index_memory_bytes: index.bytes() }),
             offload: self.log.meters.offload().map(|meters| {
-                let progress = managed::offload_progress(&self.log.ledger);
+                let progress = self.log.ledger.offload_progress();
                 OffloadMetrics {
                     pending_bytes: progress.pending_bytes,
                     is_failing: progress.error.is_some(),
@@ -46,86 +46,88 @@ impl Topic {
 
     pub fn handle_job_done(&mut self, done: JobDone, env: &mut TopicEnv<'_>) {
         if self.log.is_ready() {
-            complete(self, Completion::Job(done), env);
+            self.complete(Completion::Job(done), env);
         }
     }
-}
 
-pub(super) fn open(topic: &mut Topic, env: &mut TopicEnv<'_>) {
-    topic.backlog.open(&topic.log);
-    let path = &mut data_path!(topic);
-    crate::offsets::release_deleted(env.now, path.log);
-    warn_of_missing_replicas(path.log, env);
-    topic.legacy_groups.open(path.log, env);
-    topic.delayed.open(path, env);
-    topic.coordinator.open(path, env);
-    topic.groups.open(path, env);
-}
-
-pub(super) fn settle(topic: &mut Topic, env: &mut TopicEnv<'_>) {
-    for call in topic.transactions.take_resumed() {
-        topic.handle_call(call, env);
+    pub(super) fn open_features(&mut self, env: &mut TopicEnv<'_>) {
+        self.backlog.open(&self.log);
+        let path = &mut data_path!(self);
+        crate::offsets::release_deleted(env.now, path.log);
+        warn_of_missing_replicas(path.log, env);
+        self.legacy_groups.open(path.log, env);
+        self.delayed.open(path, env);
+        self.coordinator.open(path, env);
+        self.groups.open(path, env);
     }
-    topic.settle_compacted(env);
-    let path = &mut data_path!(topic);
-    topic.groups.settle(path, env); // It ends transactions.
-    topic.transactions.settle(path, env);
-    path.log.apply_offload(env);
-    topic.delayed.settle(path, env);
-    if path.log.is_ready() {
-        topic.offsets.settle(path.log, env);
-        path.replication.replicated.settle_freeing(path.log, path.subs, &path.replication.links, env);
+
+    pub(super) fn settle_features(&mut self, env: &mut TopicEnv<'_>) {
+        for call in self.transactions.take_resumed() {
+            self.handle_call(call, env);
+        }
+        self.settle_compacted(env);
+        let path = &mut data_path!(self);
+        self.groups.settle(path, env); // It ends transactions.
+        self.transactions.settle(path, env);
+        path.log.apply_offload(env);
+        self.delayed.settle(path, env);
+        if path.log.is_ready() {
+            self.offsets.settle(path.log, env);
+            path.replication.replicated.settle_freeing(path.log, path.subs, &path.replication.links, env);
+        }
+        self.coordinator.settle(path, env);
+        self.offset_sync.settle(path.log, &path.replication.links, env);
+        self.checkpointing.checkpoint_oldest_ledger(&mut self.log, &self.subs, &self.replication, env);
+        if self.log.kafka.hold().is_some() {
+            let is_watched = crate::backlog::has_backlog_limit(&self.log) || self.is_unused_by_clients();
+            group_hold::settle(is_watched, &mut self.log, env);
+        }
     }
-    topic.coordinator.settle(path, env);
-    topic.offset_sync.settle(path.log, &path.replication.links, env);
-    topic.checkpointing.checkpoint_oldest_ledger(&mut topic.log, &topic.subs, &topic.replication, env);
-    if topic.log.kafka.hold().is_some() {
-        let is_watched =
-            crate::backlog::has_backlog_limit(&topic.log) || super::inactivity::is_unused_by_clients(topic);
-        group_hold::settle(is_watched, &mut topic.log, env);
+
+    /// Offers a completion to each component until one takes it.
+    pub(super) fn complete(&mut self, done: Completion, env: &mut TopicEnv<'_>) -> Option<Completion> {
+        let mut done = Some(done);
+        self.complete_compacted(&mut done, env);
+        let path = &mut data_path!(self);
+        self.transactions.complete(&mut done, path, env);
+        self.legacy_groups.complete(&mut done, env.now.mono);
+        self.locator.complete(&mut done, path.log, env);
+        group_hold::complete(&mut done, path.log, env);
+        self.delayed.complete(&mut done, path, env);
+        self.coordinator.complete(&mut done, path, env);
+        self.groups.complete(&mut done, path, env);
+        self.offsets.complete(&mut done, path.log, env);
+        self.compaction.complete(&mut done, path.log, env);
+        done
     }
-}
 
-/// Offers a completion to each component until one takes it.
-pub(super) fn complete(topic: &mut Topic, done: Completion, env: &mut TopicEnv<'_>) -> Option<Completion> {
-    let mut done = Some(done);
-    topic.complete_compacted(&mut done, env);
-    let path = &mut data_path!(topic);
-    topic.transactions.complete(&mut done, path, env);
-    topic.legacy_groups.complete(&mut done, env.now.mono);
-    topic.locator.complete(&mut done, path.log, env);
-    group_hold::complete(&mut done, path.log, env);
-    topic.delayed.complete(&mut done, path, env);
-    topic.coordinator.complete(&mut done, path, env);
-    topic.groups.complete(&mut done, path, env);
-    topic.offsets.complete(&mut done, path.log, env);
-    topic.compaction.complete(&mut done, path.log, env);
-    done
-}
+    pub(super) fn end_features(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
+        self.transactions.end(reason, &mut self.log, env);
+        self.legacy_groups = Default::default();
+        self.locator.end(reason, env);
+        self.delayed.end(reason, env);
+        self.coordinator.end(reason, env);
+        self.groups.end(env);
+        self.offsets.end(reason, env);
+        self.compaction.end(reason, env);
+    }
 
-pub(super) fn end(topic: &mut Topic, reason: &str, env: &mut TopicEnv<'_>) {
-    topic.transactions.end(reason, &mut topic.log, env);
-    topic.legacy_groups = Default::default();
-    topic.locator.end(reason, env);
-    topic.delayed.end(reason, env);
-    topic.coordinator.end(reason, env);
-    topic.groups.end(env);
-    topic.offsets.end(reason, env);
-    topic.compaction.end(reason, env);
-}
+    pub(super) fn features_deadline(&self) -> Option<Mono> {
+        let transactions = earliest(self.transactions.next_deadline(), self.coordinator.next_deadline());
+        let groups = earliest(self.groups.next_deadline(), self.legacy_groups.next_deadline());
+        let groups =
+            earliest(earliest(groups, group_hold::next_deadline(&self.log)), self.offsets.next_deadline(&self.log));
+        earliest(
+            earliest(transactions, self.offset_sync.next_deadline()),
+            earliest(self.delayed.next_deadline(), groups),
+        )
+    }
 
-pub(super) fn next_deadline(topic: &Topic) -> Option<Mono> {
-    let transactions = earliest(topic.transactions.next_deadline(), topic.coordinator.next_deadline());
-    let groups = earliest(topic.groups.next_deadline(), topic.legacy_groups.next_deadline());
-    let groups =
-        earliest(earliest(groups, group_hold::next_deadline(&topic.log)), topic.offsets.next_deadline(&topic.log));
-    earliest(earliest(transactions, topic.offset_sync.next_deadline()), earliest(topic.delayed.next_deadline(), groups))
-}
-
-pub(super) fn on_deadline(topic: &mut Topic, env: &mut TopicEnv<'_>) {
-    let path = &mut data_path!(topic);
-    topic.legacy_groups.on_deadline(path.log, env);
-    topic.delayed.on_deadline(path, env);
-    topic.coordinator.on_deadline(path, env);
-    topic.groups.on_deadline(path, env);
+    pub(super) fn on_features_deadline(&mut self, env: &mut TopicEnv<'_>) {
+        let path = &mut data_path!(self);
+        self.legacy_groups.on_deadline(path.log, env);
+        self.delayed.on_deadline(path, env);
+        self.coordinator.on_deadline(path, env);
+        self.groups.on_deadline(path, env);
+    }
 }

@@ -12,34 +12,34 @@ impl Topic {
     }
 
     pub fn is_unused(&self) -> bool {
-        is_unused_by_clients(self) && group_hold::is_caught_up(&self.log)
+        self.is_unused_by_clients() && group_hold::is_caught_up(&self.log)
     }
-}
 
-/// Whether only Kafka's groups may still need the topic.
-pub(super) fn is_unused_by_clients(topic: &Topic) -> bool {
-    let policy = topic.log.settings.policies.inactive_topics;
-    let are_caught_up = || {
-        policy.inactive_topic_delete_mode == InactiveTopicDeleteMode::DeleteWhenSubscriptionsCaughtUp
-            && topic.subs.index.consumers() == 0
-            && !topic.subs.index.has_volatile()
-            && topic
-                .subs
-                .slowest(&topic.log.ledger)
-                .take(1)
-                .all(|(mark, _)| topic.log.ledger.chain().entries_after(mark) == 0)
-    };
-    policy.delete_while_inactive
-        && !topic.coordinator.is_hosted()
-        && topic.publishing.producers.is_empty()
-        && topic.publishing.producers.waiting() == 0
-        && topic.publishing.awaiting_epoch.is_empty()
-        && topic.log.ledger.appender().pending() == 0
-        && topic.log.txns.open().len() == 0
-        && topic.subs.creating.is_empty()
-        && topic.clients.waiters.is_empty()
-        && topic.subs.searches.is_empty()
-        && !topic.log.keeps_latest_values()
-        && !topic.compaction.is_running()
-        && (topic.subs.by_id.is_empty() || are_caught_up())
+    /// Whether only Kafka's groups may still need the topic.
+    pub(super) fn is_unused_by_clients(&self) -> bool {
+        let policy = self.log.settings.policies.inactive_topics;
+        let are_caught_up = || {
+            policy.inactive_topic_delete_mode == InactiveTopicDeleteMode::DeleteWhenSubscriptionsCaughtUp
+                && self.subs.index.consumers() == 0
+                && !self.subs.index.has_volatile()
+                && self
+                    .subs
+                    .slowest(&self.log.ledger)
+                    .take(1)
+                    .all(|(mark, _)| self.log.ledger.chain().entries_after(mark) == 0)
+        };
+        policy.delete_while_inactive
+            && !self.coordinator.is_hosted()
+            && self.publishing.producers.is_empty()
+            && self.publishing.producers.waiting() == 0
+            && self.publishing.awaiting_epoch.is_empty()
+            && self.log.ledger.appender().pending() == 0
+            && self.log.txns.open().len() == 0
+            && self.subs.creating.is_empty()
+            && self.clients.waiters.is_empty()
+            && self.subs.searches.is_empty()
+            && !self.log.keeps_latest_values()
+            && !self.compaction.is_running()
+            && (self.subs.by_id.is_empty() || are_caught_up())
+    }
 }

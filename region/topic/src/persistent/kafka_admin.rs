@@ -11,29 +11,30 @@ use api::io::{AdminId, ConnId};
 use api::offsets::OffsetQuery;
 use api::share_group::ShareOp;
 
-pub(super) fn handle(topic: &mut Topic, id: AdminId, op: KafkaOp, env: &mut TopicEnv<'_>) {
+impl Topic {
+pub(super) fn handle_kafka_admin(&mut self, id: AdminId, op: KafkaOp, env: &mut TopicEnv<'_>) {
     let (conn, request_id) = (ConnId::ADMIN, id.0);
     let (group, op) = match op {
         KafkaOp::Offsets { time_ms } => {
             let query = time_ms.map_or(OffsetQuery::Bounds, OffsetQuery::Time);
-            return topic.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
+            return self.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
         }
         KafkaOp::DeleteBefore { offset } => {
             let query = OffsetQuery::DeleteBefore(Some(offset));
-            return topic.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
+            return self.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
         }
         KafkaOp::ImportBounds { start, end } => {
             let call = OffsetsCall { conn, request_id, query: OffsetQuery::Bounds };
-            return topic.offsets.import_bounds(call, &(start..end), &mut topic.publishing.queue, &mut topic.log, env);
+            return self.offsets.import_bounds(call, &(start..end), &mut self.publishing.queue, &mut self.log, env);
         }
-        KafkaOp::Locate { offset } => return topic.locator.start(id, offset, &mut topic.log, env),
-        KafkaOp::Migrate(Migration::Request) => return topic.legacy_groups.handle_request(&topic.log, env),
-        KafkaOp::Migrate(Migration::Rows(rows)) => return topic.groups.import(&rows, &topic.log.name, env),
-        KafkaOp::Migrate(Migration::Stored) => return topic.legacy_groups.clean_up(&topic.log, env),
+        KafkaOp::Locate { offset } => return self.locator.start(id, offset, &mut self.log, env),
+        KafkaOp::Migrate(Migration::Request) => return self.legacy_groups.handle_request(&self.log, env),
+        KafkaOp::Migrate(Migration::Rows(rows)) => return self.groups.import(&rows, &self.log.name, env),
+        KafkaOp::Migrate(Migration::Stored) => return self.legacy_groups.clean_up(&self.log, env),
         KafkaOp::Hold(HoldMessage { request_id, lowest: Some(lowest), .. }) => {
-            return group_hold::handle_response(request_id, &lowest, &mut topic.log, env);
+            return group_hold::handle_response(request_id, &lowest, &mut self.log, env);
         }
-        KafkaOp::Hold(request) => return topic.groups.handle_hold(request, env),
+        KafkaOp::Hold(request) => return self.groups.handle_hold(request, env),
         KafkaOp::Inspect(selection) => (String::new(), GroupOp::Inspect(selection)),
         KafkaOp::Delete { group, is_share: true } => (group, GroupOp::Share(ShareOp::Delete)),
         KafkaOp::Delete { group, is_share: false } => (group, GroupOp::Delete),
@@ -47,7 +48,8 @@ pub(super) fn handle(topic: &mut Topic, id: AdminId, op: KafkaOp, env: &mut Topi
             (group, GroupOp::Commit { member: Member::default(), generation: -1, offsets: offsets.collect() })
         }
     };
-    let namespace = topic.log.name.namespace().clone();
+    let namespace = self.log.name.namespace().clone();
     let request = GroupRequest { request_id, namespace, group, op, isolation: Isolation::None };
-    topic.handle_call(TopicCall::Group(Box::new(GroupCall { conn, request, caller: None })), env);
+    self.handle_call(TopicCall::Group(Box::new(GroupCall { conn, request, caller: None })), env);
+}
 }

@@ -177,7 +177,7 @@ impl Topic {
         if load.options != self.log.settings.subscription_options() {
             self.subs.apply_subscription_options(&mut self.log, env);
         }
-        features::open(self, env);
+        self.open_features(env);
         self.publishing.queue.apply_durability(&self.log, env);
         self.checkpointing.init_dedup(&mut self.log, &self.subs, &self.replication, env);
         self.replication.replicated.refresh_all_replicated(&self.log, &mut self.subs, env);

@@ -62,7 +62,7 @@ impl Topic {
                     continue;
                 }
                 if self.log.is_ready() {
-                    features::settle(self, env);
+                    self.settle_features(env);
                     self.replication.replicated.settle_id_claims(
                         &mut self.log,
                         &mut self.subs,
@@ -147,7 +147,7 @@ impl Topic {
             ManagedEvent::ReadDone { read, result } => self.handle_read(read, result, env),
             ManagedEvent::CursorDone { ctx, result } => self.handle_cursor_done(ctx, result, env),
             ManagedEvent::Attachment { ctx, result } => {
-                features::complete(self, Completion::Attachment { ctx, result }, env);
+                self.complete(Completion::Attachment { ctx, result }, env);
             }
             ManagedEvent::Checkpointed { ctx } => {
                 self.checkpointing.handle_done(ctx);
@@ -203,7 +203,7 @@ impl Topic {
             let result = result.map(|entries| self.log.cut_unstable(entries));
             self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.handle_read_done(read, result, sub_env));
         } else {
-            features::complete(self, Completion::Read { read, result }, env);
+            self.complete(Completion::Read { read, result }, env);
         }
     }
 
@@ -232,8 +232,7 @@ impl Topic {
         if id != SubId(0) {
             self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.handle_cursor_done(ctx, result, sub_env));
         } else if !self.log.cursor_replies.complete(ctx, &result, env.out)
-            && let Some(Completion::Cursor { result, .. }) =
-                features::complete(self, Completion::Cursor { ctx, result }, env)
+            && let Some(Completion::Cursor { result, .. }) = self.complete(Completion::Cursor { ctx, result }, env)
         {
             self.replication.handle_link_cursor_done(ctx, &result, &mut self.log, &mut self.subs, env);
         }
@@ -269,7 +268,7 @@ impl Topic {
             next,
             earliest(self.replication.links.next_deadline(), self.replication.replicated.drain_deadline(&self.subs)),
         );
-        next = earliest(next, earliest(self.admin.next_deadline(), features::next_deadline(self)));
+        next = earliest(next, earliest(self.admin.next_deadline(), self.features_deadline()));
         next = earliest(next, earliest(self.publishing.queue.next_deadline(), self.stats_requests.next_deadline()));
 
         next =
@@ -308,7 +307,7 @@ impl Topic {
         self.stats_requests.continue_collecting(&mut data_path!(self), &self.compaction, env);
         self.stats_requests.expire_age_requests(now, &self.log, env);
         self.publishing.on_dedup_deadline(&mut self.log, env);
-        features::on_deadline(self, env);
+        self.on_features_deadline(env);
         self.compaction.on_compaction_deadline(&mut self.log, &self.subs, env);
         let Self { log, subs, compaction, account, replication, checkpointing, .. } = self;
         self.admin.on_truncation_deadline((log, subs, compaction, account, replication, checkpointing), env);

@@ -33,7 +33,7 @@ impl Subscriptions {
         // A reader that was connected before a run gets the log's last message, or has it queued, also if that was removed.
         let newest = log.last_message_id();
         let reads_log = reader.is_some_and(|sub| {
-            let stays = subscription::log_needed_after(sub, log.ledger.chain()).is_some();
+            let stays = sub.log_needed_after(log.ledger.chain()).is_some();
             (stays && sub.acks.compacted_view() < Some(newest.position))
                 || (sub.consumers.read_by_offset()
                     && log.ledger.chain().contains(newest.position)

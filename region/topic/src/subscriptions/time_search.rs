@@ -146,7 +146,7 @@ impl Subscriptions {
             };
             let low = log.ledger.chain().position_at(search.first, search.low).filter(|_| search.scans > 0);
             let (ledger, fx) = (&mut log.ledger, &mut log.ledger_fx);
-            let skipping = low.and_then(|low| managed::read_at_time(ledger, env.now, low, search.target_ms, fx));
+            let skipping = low.and_then(|low| ledger.read_at_time(env.now, low, search.target_ms, fx));
             search.is_skipping = skipping.is_some();
             match skipping.unwrap_or_else(|| ledger.read(env.now, position, entries, bytes, fx)) {
                 Read::Ready(entries) => search.narrow(&entries),

@@ -14,19 +14,19 @@ impl ManagedLedger {
             return complete(ctx, Err(AttachmentError::NotOpen { state: self.phase.name() }), fx);
         }
         self.attachments.get_or_insert_default();
-        with_attachments(self, now, fx, |attachments, env| attachments.request(ctx, request, env));
+        self.with_attachments(now, fx, |attachments, env| attachments.request(ctx, request, env));
         self.settle(now, fx);
     }
-}
 
-/// Calls `run` if the log has attachments in use.
-pub(super) fn with_attachments(
-    log: &mut ManagedLedger,
-    now: Now,
-    fx: &mut Fx,
-    run: impl FnOnce(&mut Attachments, &mut AttachmentEnv<'_>),
-) {
-    if let Some(attachments) = &mut log.attachments {
-        run(attachments, &mut AttachmentEnv { now, cx: &mut log.cx, store: &mut log.store, fx });
+    /// Calls `run` if the log has attachments in use.
+    pub(super) fn with_attachments(
+        &mut self,
+        now: Now,
+        fx: &mut Fx,
+        run: impl FnOnce(&mut Attachments, &mut AttachmentEnv<'_>),
+    ) {
+        if let Some(attachments) = &mut self.attachments {
+            run(attachments, &mut AttachmentEnv { now, cx: &mut self.cx, store: &mut self.store, fx });
+        }
     }
 }

@@ -1,6 +1,5 @@
 //! Log maintenance: trimming, rollover, close and delete, and the handling of metadata commits.
 
-use super::attachments::with_attachments;
 use super::{ManagedLedger, Phase};
 use crate::attachments::Attachments;
 use crate::context::Fx;
@@ -36,7 +35,7 @@ impl ManagedLedger {
             self.handle_writer(now, events, fx);
             let outcomes = self.cursors.log.set_available(now, &mut self.store, &self.cx, fx);
             self.handle_log(now, outcomes, fx);
-            with_attachments(self, now, fx, Attachments::set_available);
+            self.with_attachments(now, fx, Attachments::set_available);
         }
         self.settle(now, fx);
     }
@@ -123,7 +122,7 @@ impl ManagedLedger {
                 self.store.clear_queued()
             }
             (StoreOutcome::AttachedRefused { changes, reason }, _) => {
-                with_attachments(self, now, fx, |attachments, env| {
+                self.with_attachments(now, fx, |attachments, env| {
                     changes.into_iter().for_each(|change| attachments.handle_change(change, Err(&reason), env));
                 })
             }
@@ -183,9 +182,9 @@ impl ManagedLedger {
                 fx.push(ManagedEffect::Event(ManagedEvent::Trimmed { first: self.chain.first() }));
             }
             Change::Attached(change) => {
-                with_attachments(self, now, fx, |attachments, env| attachments.handle_change(change, Ok(version), env));
+                self.with_attachments(now, fx, |attachments, env| attachments.handle_change(change, Ok(version), env));
             }
-            Change::Offload(change) => super::offload::handle_change(self, now, &change, fx),
+            Change::Offload(change) => self.handle_offload_change(now, &change, fx),
             Change::TakeOver | Change::DropNextCursorLedger | Change::Remove => (),
         }
     }
@@ -249,15 +248,15 @@ impl ManagedLedger {
         self.phase = Phase::Deleting(Removal::new(to_delete));
         self.settle(now, fx);
     }
-}
 
-/// From now on, retention does not keep the entries up to `last`; cursors and holds still do. Not durable.
-pub fn end_retention(log: &mut ManagedLedger, now: Now, last: Position, fx: &mut Fx) {
-    log.trimmer.end_retention(last);
-    log.trim_now(now, fx);
-}
+    /// From now on, retention does not keep the entries up to `last`; cursors and holds still do. Not durable.
+    pub fn end_retention(&mut self, now: Now, last: Position, fx: &mut Fx) {
+        self.trimmer.end_retention(last);
+        self.trim_now(now, fx);
+    }
 
-/// The end of the ledgers that only [`crate::TrimHolder::Groups`] keeps, if there are any.
-pub fn awaits_groups(log: &ManagedLedger) -> Option<Position> {
-    log.trimmer.awaits_groups().filter(|last| !log.chain.is_dropped(*last))
+    /// The end of the ledgers that only [`crate::TrimHolder::Groups`] keeps, if there are any.
+    pub fn awaits_groups(&self) -> Option<Position> {
+        self.trimmer.awaits_groups().filter(|last| !self.chain.is_dropped(*last))
+    }
 }

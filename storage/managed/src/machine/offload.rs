@@ -44,45 +44,45 @@ impl ManagedLedger {
         }
         self.settle(now, fx);
     }
-}
 
-/// The state of a log's offloading.
-pub fn offload_progress(log: &ManagedLedger) -> OffloadProgress {
-    let unused = Offloading::default();
-    log.offloading.as_deref().unwrap_or(&unused).progress(&log.chain, &log.store)
-}
+    /// The state of a log's offloading.
+    pub fn offload_progress(&self) -> OffloadProgress {
+        let unused = Offloading::default();
+        self.offloading.as_deref().unwrap_or(&unused).progress(&self.chain, &self.store)
+    }
 
-/// The position up to which entries can be read only from the object store; `None` if no ledger was released.
-pub fn released_end(log: &ManagedLedger) -> Option<Position> {
-    let released = log.store.record().offloaded().released;
-    (released != LedgerId::default()).then(|| Position::new(released, i64::MAX))
-}
+    /// The position up to which entries can be read only from the object store; `None` if no ledger was released.
+    pub fn released_end(&self) -> Option<Position> {
+        let released = self.store.record().offloaded().released;
+        (released != LedgerId::default()).then(|| Position::new(released, i64::MAX))
+    }
 
-/// Reads one entry from `from` on, and skips only entries whose seek time is before `time_ms`. `None` unless the ledger of
-/// `from` has an index of times, which released ledgers have unless they are encrypted.
-pub fn read_at_time(log: &mut ManagedLedger, now: Now, from: Position, time_ms: u64, fx: &mut Fx) -> Option<Read> {
-    (log.is_open() && has_time_index(log.store.record(), from.ledger)).then(|| {
-        let (read_path, env) = log.read_env(now, fx);
-        read_path.read_at_time(from, time_ms, env)
-    })
-}
+    /// Reads one entry from `from` on, and skips only entries whose seek time is before `time_ms`. `None` unless the ledger of
+    /// `from` has an index of times, which released ledgers have unless they are encrypted.
+    pub fn read_at_time(&mut self, now: Now, from: Position, time_ms: u64, fx: &mut Fx) -> Option<Read> {
+        (self.is_open() && has_time_index(self.store.record(), from.ledger)).then(|| {
+            let (read_path, env) = self.read_env(now, fx);
+            read_path.read_at_time(from, time_ms, env)
+        })
+    }
 
-/// Starts the uploads, verifications and commits that are due.
-pub(super) fn advance(log: &mut ManagedLedger, now: Now, fx: &mut Fx) {
-    let Some(offloading) = &mut log.offloading else { return };
-    let checkpoint = match log.cx.options.checkpoint {
-        CheckpointRule::Unused => Position::LATEST,
-        CheckpointRule::Required => log.cursors.log.checkpoint_floor(),
-    };
-    let (cx, chain, store, stable) = (&mut log.cx, &log.chain, &mut log.store, log.trimmer.stable());
-    offloading.advance(&mut OffloadEnv { now, cx, chain, store, stable, checkpoint, fx });
-}
+    /// Starts the uploads, verifications and commits that are due.
+    pub(super) fn advance_offload(&mut self, now: Now, fx: &mut Fx) {
+        let Some(offloading) = &mut self.offloading else { return };
+        let checkpoint = match self.cx.options.checkpoint {
+            CheckpointRule::Unused => Position::LATEST,
+            CheckpointRule::Required => self.cursors.log.checkpoint_floor(),
+        };
+        let (cx, chain, store, stable) = (&mut self.cx, &self.chain, &mut self.store, self.trimmer.stable());
+        offloading.advance(&mut OffloadEnv { now, cx, chain, store, stable, checkpoint, fx });
+    }
 
-/// Handles a committed change of the marks, and deletes the replicas of released ledgers.
-pub(super) fn handle_change(log: &mut ManagedLedger, now: Now, change: &OffloadChange, fx: &mut Fx) {
-    log.offloading.iter_mut().for_each(|offloading| offloading.handle_change(change, &log.chain));
-    let OffloadChange::Released(ledgers) = change else { return };
-    let record = log.store.record();
-    let replicas = |(ledger, _): &(LedgerId, u64)| Some((*ledger, record.ledger(*ledger)?.bookies.to_vec()));
-    log.deletions.start_all(now, ledgers.iter().filter_map(replicas).collect(), &mut log.cx, fx);
+    /// Handles a committed change of the marks, and deletes the replicas of released ledgers.
+    pub(super) fn handle_offload_change(&mut self, now: Now, change: &OffloadChange, fx: &mut Fx) {
+        self.offloading.iter_mut().for_each(|offloading| offloading.handle_change(change, &self.chain));
+        let OffloadChange::Released(ledgers) = change else { return };
+        let record = self.store.record();
+        let replicas = |(ledger, _): &(LedgerId, u64)| Some((*ledger, record.ledger(*ledger)?.bookies.to_vec()));
+        self.deletions.start_all(now, ledgers.iter().filter_map(replicas).collect(), &mut self.cx, fx);
+    }
 }

@@ -383,7 +383,7 @@ fn open_session(conn: ConnId, service: &ServiceId, env: &mut SessionEnv<'_>) {
 
 fn metadata_of(kind: Kind, state_topic: &TopicName, core: &BrokerContext) -> Metadata {
     match kind {
-        Kind::Amqp => tenancy::queue_metadata(&core.directory, state_topic),
+        Kind::Amqp => core.directory.queue_metadata(state_topic),
         Kind::Mqtt => Metadata::default(),
     }
 }

@@ -85,10 +85,10 @@ fn a_ledger_is_offloaded_at_its_age_or_on_request() {
     let (mut t, ledgers) = log_with(9);
     apply(&mut t, OffloadRule { threshold_age: Some(MINUTE), ..rule(None, Duration::MAX) });
     t.log.handle_offload(t.now, crate::OffloadInput::Before(Position::new(ledgers[1], 3)), &mut t.fx);
-    let progress = crate::offload_progress(&t.log);
+    let progress = t.log.offload_progress();
     assert_eq!((progress.is_running, progress.pending_bytes), (true, LEDGER_BYTES));
     t.drive();
-    assert_eq!((counts(&t), crate::offload_progress(&t.log).is_running), ((1, 0), false));
+    assert_eq!((counts(&t), t.log.offload_progress().is_running), ((1, 0), false));
     t.advance_time(MINUTE);
     assert_eq!(counts(&t), (2, 0));
 }
@@ -114,10 +114,10 @@ fn i3_replicas_stay_while_the_store_is_down_and_a_lost_object_is_uploaded_again(
     let (mut t, ledgers) = log_with(5);
     t.storage.objects.is_down = true;
     apply(&mut t, rule(Some(0), MINUTE));
-    assert!(crate::offload_progress(&t.log).error.unwrap().contains("the object store is down"));
+    assert!(t.log.offload_progress().error.unwrap().contains("the object store is down"));
     t.storage.objects.is_down = false;
     t.advance_time(Duration::from_secs(1));
-    assert_eq!((counts(&t), crate::offload_progress(&t.log).error), ((1, 0), None));
+    assert_eq!((counts(&t), t.log.offload_progress().error), ((1, 0), None));
     t.storage.objects.objects.clear();
     t.advance_time(MINUTE);
     assert_eq!((counts(&t), t.storage.stored_ledgers()), ((1, 0), ledgers));
