@@ -1,7 +1,7 @@
 //! A lazily allocated box, for state that most topics never use.
 
 use std::collections::BTreeMap;
-use std::ops::{Deref, DerefMut};
+use std::ops::Deref;
 
 /// A state with one shared, immutable default value.
 pub trait Untouched: Default + 'static {
@@ -27,11 +27,16 @@ macro_rules! untouched {
     };
 }
 
-/// Dereferences to a `T`. The first mutable borrow allocates it, so code that every topic runs uses [`LazyBox::if_used`].
+/// Dereferences to a `T`, which is the shared default until [`LazyBox::or_default`] allocates one.
 #[derive(Debug, Default)]
 pub struct LazyBox<T>(Option<Box<T>>);
 
-impl<T> LazyBox<T> {
+impl<T: Default> LazyBox<T> {
+    /// Allocates the value unless it exists. Code that every topic runs uses [`Self::if_used`] instead.
+    pub fn or_default(&mut self) -> &mut T {
+        self.0.get_or_insert_default()
+    }
+
     pub fn if_used(&mut self) -> Option<&mut T> {
         self.0.as_deref_mut()
     }
@@ -50,11 +55,5 @@ impl<T: Untouched> Deref for LazyBox<T> {
             Some(used) => used,
             None => T::untouched(),
         }
-    }
-}
-
-impl<T: Untouched> DerefMut for LazyBox<T> {
-    fn deref_mut(&mut self) -> &mut T {
-        self.0.get_or_insert_default()
     }
 }

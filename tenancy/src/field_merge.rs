@@ -101,7 +101,8 @@ impl FieldVersions {
     /// A record does not serialize to JSON.
     pub(crate) fn record_changes<T: Serialize>(
         &mut self,
-        (before, after): (&T, &T),
+        before: &T,
+        after: &T,
         now: &FieldVersion,
         modes: MergeModes,
     ) -> Result<(), Error> {

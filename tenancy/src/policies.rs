@@ -284,7 +284,7 @@ impl PolicyRecord {
     pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
         (self.version, self.writer) = (before.version + 1, Some(region.clone()));
         let (mut fields, now) = (before.fields(), FieldVersion(self.version, self.writer.clone()));
-        let recorded = fields.record_changes((&before.policies, &self.policies), &now, merge_mode);
+        let recorded = fields.record_changes(&before.policies, &self.policies, &now, merge_mode);
         self.fields = recorded.ok().map(|()| fields);
         self
     }

@@ -105,7 +105,7 @@ impl TenantInfo {
     pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
         let mut fields = before.fields.clone().unwrap_or_default();
         let now = FieldVersion(fields.newest().0 + 1, Some(region.clone()));
-        let recorded = fields.record_changes((before, &self), &now, merge_mode);
+        let recorded = fields.record_changes(before, &self, &now, merge_mode);
         self.fields = recorded.ok().map(|()| fields).filter(|fields| !fields.is_uniform());
         self
     }

@@ -158,7 +158,7 @@ impl TopicPolicyRecord {
     pub fn versioned(mut self, before: &Self, region: &RegionName) -> Self {
         (self.version, self.writer) = (before.version + 1, Some(region.clone()));
         let (mut fields, now) = (before.fields(), FieldVersion(self.version, self.writer.clone()));
-        let recorded = fields.record_changes((&before.policies, &self.policies), &now, merge_mode);
+        let recorded = fields.record_changes(&before.policies, &self.policies, &now, merge_mode);
         self.fields = recorded.ok().map(|()| fields);
         self.local = self.local.filter(|local| !local.is_empty());
         self.pinned = self.pinned.filter(|pinned| !pinned.is_empty());

@@ -255,7 +255,7 @@ impl TopicRouter<'_> {
         for (name, slot) in open {
             let stays = matches!(self.core.owner_of(&name), Owner::Local { epoch, .. } if epoch == part_epoch);
             match self.core.guard_of(&name).filter(|_| stays) {
-                Some(guard) => self.with_persistent(slot, |topic, _| topic.log.ledger.context_mut().set_guard(guard)),
+                Some(guard) => self.with_persistent(slot, |topic, _| topic.log.set_guard(guard)),
                 None => self.with_topic(slot, |topic, env| topic.abort(LOST, env)),
             };
         }

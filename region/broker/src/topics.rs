@@ -255,7 +255,7 @@ impl Topics {
             return;
         }
         let Some(topic) = self.by_slot.get_mut(&slot) else { return };
-        self.largest_touched.offer(topic.subs.by_id.len() + topic.publishing.producers.len(), &topic.log.name);
+        self.largest_touched.offer(topic.subs.by_id.len() + topic.publishing.producers.len(), topic.log.name());
         mqtt_subscription::align_replication(topic, env);
         for id in topic.settle(env).ledger_ids {
             if let Some(ledger) = self.ledger_ids.take(slot, id) {
@@ -269,19 +269,20 @@ impl Topics {
             self.touched.insert(slot);
         }
         topic.account.report_account(env.now.mono, &mut self.accountant, &mut self.sweep, &mut topic.log);
-        let reads = topic.log.ledger.read_path_mut().take_counts();
-        if reads.hit_entries + reads.miss_entries > 0 {
-            topic.log.meters.entries_read.record(env.now.mono, reads.hit_entries + reads.miss_entries);
-        }
-        self.totals.add(env.now.mono, topic.log.meters.take_publishes(), reads);
-        let in_flight = if topic.is_gone() { 0 } else { topic.log.ledger.appender().pending_bytes() };
-        env.limits.shares.observe(env.now.mono, topic.log.name.tenant(), slot, in_flight);
+        let reads = topic.log.take_read_counts(env.now.mono);
+        self.totals.add(env.now.mono, topic.log.meters_mut().take_publishes(), reads);
+        let in_flight = if topic.is_gone() { 0 } else { topic.log.ledger().appender().pending_bytes() };
+        env.limits.shares.observe(env.now.mono, topic.log.name().tenant(), slot, in_flight);
         if topic.is_gone() {
             self.forget(slot, env);
         } else {
             self.timers.set(slot, topic.next_deadline());
             let classes = &env.limits.classes;
-            self.cache.record(slot, classes.share(classes.of_topic(slot)), topic.log.ledger.read_path().cache_bytes());
+            self.cache.record(
+                slot,
+                classes.share(classes.of_topic(slot)),
+                topic.log.ledger().read_path().cache_bytes(),
+            );
             if !std::mem::replace(&mut topic.has_spare_capacity, true) {
                 self.bound_spare_capacity(slot, classes);
             }
@@ -295,7 +296,7 @@ impl Topics {
             && let Some(slot) = self.cache.next_victim()
         {
             if let Some(topic) = self.by_slot.get_mut(&slot) {
-                topic.log.ledger.read_path_mut().evict_to(0);
+                topic.log.evict_cache();
             }
             self.cache.forget(slot);
         }
@@ -306,13 +307,13 @@ impl Topics {
         let oldest = if self.unshrunk.len() < UNSHRUNK_MAX { None } else { self.unshrunk.pop_front() };
         if let Some(topic) = oldest.and_then(|oldest| self.by_slot.get_mut(&oldest)) {
             topic.has_spare_capacity = false;
-            let cached = topic.log.ledger.read_path().cache_bytes();
+            let cached = topic.log.ledger().read_path().cache_bytes();
             topic.shrink();
-            if topic.log.ledger.read_path().cache_bytes() != cached {
+            if topic.log.ledger().read_path().cache_bytes() != cached {
                 self.cache.record(
-                    topic.log.slot,
-                    classes.share(classes.of_topic(topic.log.slot)),
-                    topic.log.ledger.read_path().cache_bytes(),
+                    topic.log.slot(),
+                    classes.share(classes.of_topic(topic.log.slot())),
+                    topic.log.ledger().read_path().cache_bytes(),
                 );
             }
         }
@@ -334,8 +335,8 @@ impl Topics {
         if let Some(mut topic) = self.by_slot.remove(&slot) {
             self.namespace_counters.end(slot, &topic.counters(env), env.core);
             self.retired.push(env.now.mono, std::mem::take(&mut topic.subs));
-            self.by_name.remove(&topic.log.name);
-            self.creating.end(&topic.log.name);
+            self.by_name.remove(topic.log.name());
+            self.creating.end(topic.log.name());
             self.timers.set(slot, None);
             self.cache.forget(slot);
             self.touched.remove(&slot);

@@ -204,12 +204,13 @@ impl Keyring {
     /// When the master keys do not allow it.
     pub fn rotate(
         &self,
-        (tenant, record): (&TenantName, &KeyRecord),
+        tenant: &TenantName,
+        record: &KeyRecord,
         view: Option<&View>,
         wall_ms: u64,
     ) -> Result<(KeyRecord, Compare, Option<Write>), KeyringError> {
         let (local, master) = (self.local()?, self.master_in_use(view)?);
-        let record = record.rotated(tenant.as_str(), (&local.masters, master), &local.entropy, wall_ms)?;
+        let record = record.rotated(tenant.as_str(), &local.masters, master, &local.entropy, wall_ms)?;
         let first = self.region_master().is_none().then(|| put_region_master(master.id()));
         Ok((record, self.master_unchanged(), first)) // I3
     }
@@ -220,7 +221,8 @@ impl Keyring {
     /// Also when this node lacks the master key that wraps it now.
     pub fn import(
         &self,
-        (tenant, record): (&TenantName, &KeyRecord),
+        tenant: &TenantName,
+        record: &KeyRecord,
         view: Option<&View>,
     ) -> Result<(KeyRecord, Compare, Option<Write>), KeyringError> {
         let record = self.rewrap(tenant, record, view)?;
@@ -247,7 +249,7 @@ impl Keyring {
         view: Option<&View>,
     ) -> Result<KeyRecord, KeyringError> {
         let (local, master) = (self.local()?, self.master_in_use(view)?);
-        Ok(record.rewrapped(tenant.as_str(), (&local.masters, master), &local.entropy)?)
+        Ok(record.rewrapped(tenant.as_str(), &local.masters, master, &local.entropy)?)
     }
 
     /// A compare that the region's master key is still the one known to this node.

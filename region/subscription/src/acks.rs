@@ -50,7 +50,7 @@ impl Subscription {
     }
 
     fn apply_ack(&mut self, key: ConsumerKey, ack: AckRequest, env: &mut Env<'_>) {
-        self.meters.traffic.last_acked_ms = env.now.wall_ms;
+        self.meters.or_default().traffic.last_acked_ms = env.now.wall_ms;
         let (conn, consumer_id) = (key.conn, key.consumer_id);
         let reply = ack.request_id.map(|request_id| AckReply { conn, consumer_id, request_id });
         let outcome = match &ack.acked {
@@ -84,7 +84,7 @@ impl Subscription {
 
     /// Acknowledges individual entries for a client without a consumer, and responds once that is durable.
     pub fn handle_ack_for(&mut self, ids: &[AckedId], reply: MoveReply, env: &mut Env<'_>) {
-        self.meters.traffic.last_acked_ms = env.now.wall_ms;
+        self.meters.or_default().traffic.last_acked_ms = env.now.wall_ms;
         match self.ack_each(ids, env).1 {
             Ok(()) => self.acks.ops.wait_each_for(reply),
             Err(error) => reply.reject(error, env),
@@ -112,7 +112,7 @@ impl Subscription {
         if let (Dispatcher::Single(_), Some(consumer)) = (&self.dispatcher, self.consumers.get_mut(key)) {
             let messages = entries * consumer.meters.messages_per_entry();
             consumer.meters.record_acked(env.now, messages);
-            self.meters.traffic.record_acked(env.now, messages);
+            self.meters.or_default().traffic.record_acked(env.now, messages);
         }
     }
 
@@ -172,7 +172,7 @@ impl Subscription {
     /// Records when the mark-delete position moved, and drops the redelivery counts that it covers.
     fn record_mark_delete(&mut self, env: &Env<'_>) {
         if let Some(now_at) = self.acks.take_moved_mark_delete(env) {
-            self.meters.last_mark_delete_ms = env.now.wall_ms;
+            self.meters.or_default().last_mark_delete_ms = env.now.wall_ms;
             self.redeliveries.forget_up_to(now_at);
             self.acks.ops.forget_skipped(now_at);
         }

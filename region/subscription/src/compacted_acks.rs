@@ -23,6 +23,7 @@ use managed::{AckSet, CursorId, CursorKind};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use storage_index::compacted::{CompactedLog, CompactedRead, LiveEntry, ReadError};
+use txn::participant::Remaining;
 use txn::participant::TxnAck;
 
 const ACKS_MAX: usize = 100_000;
@@ -201,12 +202,10 @@ impl CompactedAcks {
         self.is_read == Some(true) && last.is_some_and(|last| self.mark(cursor_mark) < last)
     }
 
-    /// What is left of an entry that the topic's log no longer has: `None` for all of it, `Some(None)` for nothing.
-    pub(crate) fn left_of_freed(&self, position: Position) -> Option<Option<&AckSet>> {
-        match self.freed.as_ref().filter(|freed| freed.tracks(position)) {
-            Some(freed) => freed.acked.get(&position).map(Option::as_ref),
-            None => Some(None),
-        }
+    /// The unacknowledged messages of an entry that the topic's log no longer has.
+    pub(crate) fn remaining_of_freed(&self, position: Position) -> Remaining {
+        let Some(freed) = self.freed.as_ref().filter(|freed| freed.tracks(position)) else { return Remaining::Nothing };
+        freed.acked.get(&position).map_or(Remaining::All, |left| Remaining::after_ack(left.as_ref()))
     }
 
     /// Records an individual acknowledgement, which leaves `left` of its batch. True if the entry is tracked here.
@@ -339,14 +338,13 @@ impl CompactedAcks {
     /// Whether all live messages of an entry are acknowledged.
     fn is_acked(&self, position: Position, live: Option<&AckSet>, id: CursorId, env: &Env<'_>) -> bool {
         let left = match cursor(env, id).filter(|_| env.ledger.chain().contains(position)) {
-            Some(cursor) if cursor.is_acked(position) => Some(None),
-            Some(cursor) => cursor.batch_ack(position).map(Some),
-            None => self.left_of_freed(position),
+            Some(cursor) => Remaining::in_cursor(cursor, position),
+            None => self.remaining_of_freed(position),
         };
-        match (left, live) {
-            (Some(None), _) => true,
-            (Some(left @ Some(_)), Some(_)) => intersect(left, live).is_none(),
-            (None, _) | (Some(Some(_)), None) => false,
+        match left {
+            Remaining::Nothing => true,
+            Remaining::Some(left) => live.is_some_and(|live| left.intersect(live).is_empty()),
+            Remaining::All => false,
         }
     }
 
@@ -374,8 +372,8 @@ impl Sweep {
 /// Reads the compacted log. The topic passes the result of a pending read to the subscription that owns the ticket.
 pub(crate) fn read_compacted(env: &mut Env<'_>, sub: SubId, from: Position) -> (u64, CompactedRead) {
     let ticket = env.requests.context(sub);
-    let read = env.compacted.read(from, ticket, &mut |request| {
-        let ctx = env.requests.context(SubId(0));
+    let read = env.compacted.or_default().read(from, ticket, &mut |request| {
+        let ctx = env.requests.context(SubId::TOPIC);
         env.ledger.attachment(env.now, ctx, request, env.ledger_fx);
         ctx
     });

@@ -12,7 +12,7 @@ impl Acknowledger {
     /// Adopts the position of a subscription that was just created or loaded.
     pub fn restore_freed(&mut self, freed: Option<FreedAcks>) {
         if let Some(freed) = freed {
-            self.ops.compacted.restore(freed);
+            self.ops.compacted.or_default().restore(freed);
         }
     }
 
@@ -55,7 +55,7 @@ impl Subscription {
                 self.dispatch(env);
             }
             _ => {
-                self.acks.ops.compacted.handle_read(ticket, result, env.now.mono);
+                self.acks.ops.compacted.or_default().handle_read(ticket, result, env.now.mono);
                 self.acks.submit(env);
             }
         }

@@ -19,6 +19,7 @@ use base::Position;
 use managed::{AckSet, Chain, Entry};
 use std::collections::VecDeque;
 use storage_index::compacted::{CompactedRead, LiveEntry};
+use txn::participant::Remaining;
 
 /// Where a dispatcher gets its next entry from.
 #[derive(Debug)]
@@ -45,7 +46,7 @@ pub(crate) struct CompactedReader {
 impl CompactedReader {
     /// Starts at the first unacknowledged entry, whose position it returns too.
     pub(crate) fn new(members: &mut DispatchCtx<'_>, env: &Env<'_>) -> (Self, Position) {
-        members.ops.compacted.set_read(true);
+        members.ops.compacted.or_default().set_read(true);
         let from = members.ops.compacted.mark(mark_delete(env, members.cursor)).next();
         (Self { ahead: VecDeque::new(), horizon: None, reading: None, has_sent: false }, from)
     }
@@ -83,7 +84,7 @@ impl CompactedReader {
             false if members.prefers_log() => horizon.min(Some(env.ledger.chain().dropped_up_to())),
             false => horizon,
         };
-        members.ops.compacted.set_view(view);
+        members.ops.compacted.or_default().set_view(view);
         if view != before {
             members.submit_acks(env); // Starts the sweep.
         }
@@ -134,9 +135,10 @@ impl DispatchCtx<'_> {
             let unacked = self.unacked(env, &entry)?.within(live.live.as_ref())?;
             return Some((entry, unacked));
         }
-        let unacked = match self.ops.compacted.left_of_freed(entry.position) {
-            Some(left) => all.within(Some(left?))?,
-            None => all,
+        let unacked = match self.ops.compacted.remaining_of_freed(entry.position) {
+            Remaining::All => all,
+            Remaining::Some(left) => all.within(Some(&left))?,
+            Remaining::Nothing => return None,
         };
         if self.filter.is_out_of_range(&entry) {
             return None;
@@ -144,7 +146,7 @@ impl DispatchCtx<'_> {
         if !self.filter.accepts(&entry) {
             self.filter.record_dropped(unacked.messages);
             // If there is no room for it, the entry is filtered again after the next rewind.
-            let _ = self.ops.compacted.ack_one(entry.position, None, env.compacted);
+            let _ = self.ops.compacted.or_default().ack_one(entry.position, None, env.compacted);
             return None;
         }
         Some((entry, unacked))

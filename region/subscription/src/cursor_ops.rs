@@ -28,7 +28,7 @@ use base::{ErrorClass, Mono, Position, SubscriptionName};
 use managed::{AckSet, CursorError, CursorId};
 use std::collections::BTreeMap;
 use std::time::Duration;
-use txn::participant::intersect;
+use txn::participant::{Remaining, intersect};
 
 /// Maximum acknowledgement operations in flight.
 pub(crate) const ACK_OPS_MAX: usize = 8;
@@ -160,11 +160,6 @@ impl Op {
     }
 }
 
-/// What remains of an entry after a cumulative ack up to `last` that leaves `left`; `None` if it is not covered.
-fn left_up_to(position: Position, last: Position, left: Option<&AckSet>) -> Option<Option<AckSet>> {
-    (position <= last).then(|| left.filter(|_| position == last).cloned())
-}
-
 impl CursorOps {
     /// Queues an individual acknowledgement; `left` is the unacknowledged rest of a batch.
     ///
@@ -202,23 +197,23 @@ impl CursorOps {
         self.queued.each.insert(position, merged);
     }
 
-    /// What queued and in-flight acks will leave of this entry: `Some(None)` for nothing, `None` if no ack covers it. In-flight
+    /// The messages of an entry that no queued or in-flight ack covers. In-flight
     /// acks count because the cursor is unaware of one that a busy log rejects. Those are retried while the topic is open (I3),
     /// so an entry skipped on this basis is eventually acknowledged.
-    pub(super) fn pending_ack(&self, position: Position) -> Option<Option<AckSet>> {
+    pub(super) fn remaining_after_pending(&self, position: Position) -> Remaining {
         let in_flight = self.in_flight.values().filter(|in_flight| in_flight.outcome.is_none());
-        let in_flight = in_flight.filter_map(|in_flight| match &in_flight.op {
-            Op::AckEach(acks) => {
-                let found = acks.binary_search_by_key(&position, |(acked, _)| *acked).ok()?;
-                acks.get(found).map(|(_, left)| left.clone())
-            }
-            Op::AckUpTo(last, left) => left_up_to(position, *last, left.as_ref()),
-            _ => None,
+        let in_flight = in_flight.map(|in_flight| match &in_flight.op {
+            Op::AckEach(acks) => match acks.binary_search_by_key(&position, |(acked, _)| *acked) {
+                Ok(found) => Remaining::after_ack(acks[found].1.as_ref()),
+                Err(_) => Remaining::All,
+            },
+            Op::AckUpTo(last, left) => Remaining::after_cumulative_ack(position, *last, left.as_ref()),
+            _ => Remaining::All,
         });
-        let each = self.queued.each.get(&position).cloned();
+        let each = self.queued.each.get(&position).map(|left| Remaining::after_ack(left.as_ref()));
         let up_to = self.queued.up_to.as_ref();
-        let up_to = up_to.and_then(|(last, left)| left_up_to(position, *last, left.as_ref()));
-        in_flight.chain(each).chain(up_to).reduce(intersect)
+        let up_to = up_to.map(|(last, left)| Remaining::after_cumulative_ack(position, *last, left.as_ref()));
+        in_flight.chain(each).chain(up_to).fold(Remaining::All, Remaining::intersect)
     }
 
     /// The entries that queued acks cover completely: a cumulative position, and individual positions.
@@ -260,13 +255,21 @@ impl CursorOps {
         assert!(above, "CursorOps I1: contexts increase");
         let (now, cursor, log, fx) = (env.now, at.cursor, &mut *env.ledger, &mut *env.ledger_fx);
         let mut outcome = None;
-        std::mem::take(&mut self.dropped).into_iter().for_each(|position| env.outflow.record_dropped(cursor, position));
+        std::mem::take(&mut self.dropped)
+            .into_iter()
+            .for_each(|position| env.outflow.or_default().record_dropped(cursor, position));
         match &op {
             Op::AckEach(acks) if acks.is_empty() => outcome = Some(Ok(())),
-            Op::AckEach(acks) => env.outflow.ack_each(LogAccess { now, ledger: log, fx }, cursor, acks, ctx),
-            Op::AckUpTo(position, left) => {
-                env.outflow.ack_up_to(LogAccess { now, ledger: log, fx }, cursor, *position, left.clone(), ctx)
+            Op::AckEach(acks) => {
+                env.outflow.or_default().ack_each(LogAccess { now, ledger: log, fx }, cursor, acks, ctx)
             }
+            Op::AckUpTo(position, left) => env.outflow.or_default().ack_up_to(
+                LogAccess { now, ledger: log, fx },
+                cursor,
+                *position,
+                left.clone(),
+                ctx,
+            ),
             Op::Advance { up_to, .. } => log.ack_up_to(now, cursor, *up_to, None, ctx, fx),
             Op::Reset { to, .. } => log.reset_cursor(now, cursor, *to, ctx, fx),
             Op::ResetPartial { next, left } => log.ack_each(now, cursor, &[(*next, left.clone())], ctx, fx),
@@ -304,7 +307,7 @@ impl CursorOps {
             self.start(at, op, waiters, env);
         }
         if self.compacted.as_used().is_some() && self.unfinished() < ACK_OPS_MAX {
-            for write in self.compacted.settle(at.sub, at.cursor, env).into_iter().flatten() {
+            for write in self.compacted.or_default().settle(at.sub, at.cursor, env).into_iter().flatten() {
                 let op = match write {
                     CursorWrite::Property => Op::StoreCompacted,
                     CursorWrite::Advance(up_to) => Op::Advance { up_to, expired: 0 },

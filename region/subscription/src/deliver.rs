@@ -28,7 +28,7 @@ use base::{Now, Position, RegionName};
 use entry::{EntryFormat, EntryView, with_head};
 use link::cursors::IdMapping;
 use managed::{AckSet, Cursor, CursorId, CursorKind, Entry};
-use txn::participant::{Participant, intersect};
+use txn::participant::{Participant, Remaining};
 use wire::stored::StoredHead;
 
 /// The parts of a subscription that its dispatcher borrows.
@@ -47,14 +47,6 @@ pub(crate) struct DispatchCtx<'a> {
     pub meters: &'a mut LazyBox<SubscriptionMeters>,
     pub ops: &'a mut CursorOps,
     pub filter: &'a mut Filter,
-}
-
-/// The part of an entry that neither the cursor nor a pending acknowledgement covers.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Remaining {
-    All,
-    Some(AckSet),
-    Nothing,
 }
 
 /// The part of an entry to send.
@@ -76,8 +68,8 @@ pub(crate) fn skip_acked(read_from: Position, id: CursorId, env: &Env<'_>) -> Po
 impl DispatchCtx<'_> {
     /// Whether I1 allows sending to this consumer.
     pub(super) fn can_take(&self, env: &Env<'_>, key: ConsumerKey) -> bool {
-        let takes = self.consumers.get(key).is_some_and(|consumer| consumer.permits > 0);
-        !self.paused && takes && env.out.writable(key.conn) && !self.awaits_merge(env)
+        let has_permits = self.consumers.get(key).is_some_and(|consumer| consumer.permits > 0);
+        !self.paused && has_permits && env.out.writable(key.conn) && !self.awaits_merge(env)
     }
 
     /// Whether acknowledgements of another region have to be merged before anything is sent.
@@ -104,7 +96,7 @@ impl DispatchCtx<'_> {
             return None; // I5
         }
         let messages = messages_of(entry);
-        let unacked = match self.left(env, entry.position) {
+        let unacked = match self.remaining(env, entry.position) {
             Remaining::Nothing => return None,
             Remaining::Some(left) => Unacked { messages: within(&left, messages), left: left.to_wire() },
             Remaining::All => Unacked { messages, left: Vec::new() },
@@ -123,15 +115,16 @@ impl DispatchCtx<'_> {
 
     /// Whether the entry is aborted, or acknowledged only thanks to open transactions.
     fn is_withheld(&mut self, txns: &Participant, env: &Env<'_>, entry: &Entry) -> bool {
-        let (position, Some(cursor)) = (entry.position, cursor(env, self.cursor)) else { return false };
+        let Some(cursor) = cursor(env, self.cursor) else { return false };
+        let position = entry.position;
         if txns.is_aborted(entry) {
-            if cursor.kind() == CursorKind::Durable && self.ops.left(cursor, position) != Some(None) {
+            if cursor.kind() == CursorKind::Durable && self.ops.remaining(cursor, position) != Remaining::Nothing {
                 self.ops.drop_entry(position);
                 self.filter.record_dropped(0);
             }
             return true;
         }
-        let is_held = txns.acks().left(self.cursor, position).is_some() && self.is_acked(env, position);
+        let is_held = txns.acks().remaining(self.cursor, position) != Remaining::All && self.is_acked(env, position);
         let is_shared = |kind| matches!(kind, SubType::Shared | SubType::KeyShared);
         if is_held && self.consumers.iter().next().is_some_and(|one| is_shared(one.spec.sub_type)) {
             self.ops.record_skipped(position, &EntryView::of(&entry.data).unwrap_or_default());
@@ -141,30 +134,27 @@ impl DispatchCtx<'_> {
 
     /// Whether the entry is fully acknowledged, counting pending acknowledgements.
     pub(super) fn is_acked(&self, env: &Env<'_>, position: Position) -> bool {
-        self.left(env, position) == Remaining::Nothing
+        self.remaining(env, position) == Remaining::Nothing
     }
 
     /// An upper bound of the unacknowledged messages of an entry.
     pub(super) fn messages_left(&self, env: &Env<'_>, position: Position) -> u32 {
-        match self.left(env, position) {
+        match self.remaining(env, position) {
             Remaining::All => u32::MAX,
             Remaining::Some(left) => left.unacked(),
             Remaining::Nothing => 0,
         }
     }
 
-    fn left(&self, env: &Env<'_>, position: Position) -> Remaining {
+    /// The messages of an entry that neither the cursor, a pending operation nor an open transaction has acknowledged.
+    fn remaining(&self, env: &Env<'_>, position: Position) -> Remaining {
         let Some(cursor) = cursor(env, self.cursor) else { return Remaining::Nothing };
-        let in_txns = env.txns.as_used().and_then(|txns| txns.acks().left(self.cursor, position));
-        match self.ops.left(cursor, position).into_iter().chain(in_txns).reduce(intersect) {
-            None => Remaining::All,
-            Some(None) => Remaining::Nothing,
-            Some(Some(left)) => Remaining::Some(left),
-        }
+        let in_txns = env.txns.as_used().map_or(Remaining::All, |txns| txns.acks().remaining(self.cursor, position));
+        self.ops.remaining(cursor, position).intersect(in_txns)
     }
 
     pub(super) fn record_acked(&mut self, now: Now, key: ConsumerKey, messages: u64) {
-        self.meters.traffic.record_acked(now, messages);
+        self.meters.or_default().traffic.record_acked(now, messages);
         if let Some(consumer) = self.consumers.get_mut(key) {
             consumer.meters.record_acked(now, messages);
         }
@@ -175,7 +165,7 @@ impl DispatchCtx<'_> {
         if self.redeliveries.count(position) > 0 {
             return; // `send` will count it.
         }
-        self.meters.traffic.redelivered.record(now.mono, messages);
+        self.meters.or_default().traffic.redelivered.record(now.mono, messages);
         if let Some(consumer) = self.consumers.get_mut(key) {
             consumer.meters.redelivered.record(now.mono, messages);
         }
@@ -193,15 +183,22 @@ impl DispatchCtx<'_> {
         self.filter.record_sent(unacked.messages);
         let sent = Sent { messages: unacked.messages, bytes: entry.data.body.len() as u64, redeliveries };
         consumer.meters.record_sent(env.now, sent);
-        self.meters.traffic.record_sent(env.now, sent);
+        self.meters.or_default().traffic.record_sent(env.now, sent);
         env.limit.charge(env.now.mono, sent.messages, sent.bytes);
         if !consumer.spec.is_backup {
-            env.outflow.count_delivery(env.ledger, self.cursor, consumer.spec.sub_type, entry, sent.messages);
+            env.outflow.or_default().count_delivery(
+                env.ledger,
+                self.cursor,
+                consumer.spec.sub_type,
+                entry,
+                sent.messages,
+            );
         }
         crate::spans::delivered(env, &consumer.spec, entry, &unacked.left, redeliveries);
-        // A wire protocol has no frame for an entry's head.
+        // Consumers that read by offset get the entry as stored. Only the internal API can carry its head.
         if consumer.spec.metadata.contains_key(BY_OFFSET) && env.out.wire_protocol(key.conn).is_none() {
-            let (Entry { position, data }, Unacked { messages: permits, left: live }) = (entry.clone(), unacked);
+            let Entry { position, data } = entry.clone();
+            let Unacked { messages: permits, left: live } = unacked;
             let is_whole = env.ledger.chain().dropped_up_to() == Position::EARLIEST;
             let log_start = match cursor(env, self.cursor).map(Cursor::kind) {
                 Some(CursorKind::Durable) => log_start::deleted_before(env.ledger),

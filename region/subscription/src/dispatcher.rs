@@ -14,6 +14,7 @@ use api::event::ErrorCode;
 use api::insight::DeliveryStage;
 use base::{Position, SubscriptionName};
 use managed::{CursorId, ManagedLedger};
+use txn::participant::Remaining;
 
 /// How entries are given to consumers.
 #[derive(Debug)]
@@ -108,7 +109,9 @@ impl Dispatcher {
             Self::Shared(shared) => match shared.pending.holder(position) {
                 Some(key) => (DeliveryStage::Delivered, Some(key)),
                 None if shared.replay.slot(position).is_some() => (DeliveryStage::Waiting, None),
-                None if ops.pending_ack(position) == Some(None) => (DeliveryStage::Acknowledged, None),
+                None if ops.remaining_after_pending(position) == Remaining::Nothing => {
+                    (DeliveryStage::Acknowledged, None)
+                }
                 None => (DeliveryStage::Delayed, None),
             },
         }

@@ -20,6 +20,7 @@ use managed::{Entry, Read, ReadId};
 use std::collections::VecDeque;
 use std::ops::Range;
 use storage_index::delay::Released;
+use txn::participant::Remaining;
 
 /// Entries at most this far apart are fetched by one read.
 const GROUP_GAP_MAX: i64 = 4;
@@ -73,7 +74,7 @@ pub(super) fn withhold(
     let due_ms = env.delays.due_ms(position, deliver_at_ms);
     let is_early = members.options.delayed_delivery && due_ms > env.now.wall_ms;
     if is_early {
-        env.delays.hold(position, due_ms, env.now.wall_ms);
+        env.delays.or_default().hold(position, due_ms, env.now.wall_ms);
     }
     is_early
 }
@@ -175,8 +176,9 @@ impl DueQueue {
             };
             *left -= 1;
             // An entry that a transaction has acknowledged must be offered, so that an abort redelivers it.
-            let is_in_txn =
-                || env.txns.as_used().is_some_and(|txns| txns.acks().left(members.cursor, position).is_some());
+            let is_in_txn = || {
+                env.txns.as_used().is_some_and(|txns| txns.acks().remaining(members.cursor, position) != Remaining::All)
+            };
             if position < read_from && !is_taken(position) && (!members.is_acked(env, position) || is_in_txn()) {
                 self.queue.push_back((position, Fetch::Unread));
             }

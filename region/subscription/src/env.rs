@@ -8,9 +8,14 @@ use context::outbox::Outbox;
 use managed::{Cursor, CursorId, ManagedEffect, ManagedLedger, Read, ReadId};
 use std::collections::BTreeMap;
 
-/// A subscription's number within its topic, from 1; 0 is the topic itself. Never reused while the topic is loaded.
+/// A subscription's number within its topic, from 1. Never reused while the topic is loaded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SubId(pub u32);
+
+impl SubId {
+    /// Owns the requests that belong to no subscription.
+    pub const TOPIC: Self = Self(0);
+}
 
 /// Allocates context ids for storage calls and maps pending reads to subscriptions.
 ///

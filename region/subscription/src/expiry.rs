@@ -3,6 +3,7 @@
 use crate::Subscription;
 use crate::env::Env;
 use base::Position;
+use txn::participant::Remaining;
 
 impl Subscription {
     /// Acknowledges unacknowledged entries as expired. False if too many acknowledgements wait for storage; then nothing changed.
@@ -12,12 +13,12 @@ impl Subscription {
         }
         let mut expired = 0;
         for position in positions {
-            if self.acks.ops.pending_ack(*position) != Some(None) {
+            if self.acks.ops.remaining_after_pending(*position) != Remaining::Nothing {
                 self.acks.ops.drop_entry(*position);
                 expired += 1;
             }
         }
-        self.meters.record_expired(env.now, expired);
+        self.meters.or_default().record_expired(env.now, expired);
         self.acks.submit(env);
         true
     }

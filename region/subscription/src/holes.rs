@@ -16,6 +16,7 @@ use api::event::{BrokerError, ErrorCode};
 use base::{Mono, Position};
 use managed::{Cursor, CursorId, ManagedLedger};
 use std::time::Duration;
+use txn::participant::Remaining;
 
 const REJECT_FACTOR: usize = 2;
 /// The shortest time between two warnings of one subscription.
@@ -46,8 +47,10 @@ pub(super) fn admit(
     is_partial: bool,
 ) -> Result<(), BrokerError> {
     let Some(cursor) = at_limit(ledger, id, REJECT_FACTOR) else { return Ok(()) };
-    let is_acked = |at: Position| cursor.is_acked(at) || ops.pending_ack(at) == Some(None);
-    let is_known = is_acked(position) || cursor.batch_ack(position).is_some() || ops.pending_ack(position).is_some();
+    let is_acked = |at: Position| cursor.is_acked(at) || ops.remaining_after_pending(at) == Remaining::Nothing;
+    let is_known = is_acked(position)
+        || cursor.batch_ack(position).is_some()
+        || ops.remaining_after_pending(position) != Remaining::All;
     let is_oldest = ledger.chain().next(cursor.mark_delete()) == position;
     let joins = || is_oldest || is_acked(ledger.chain().previous(position)) || is_acked(ledger.chain().next(position));
     if is_known || (!is_partial && joins()) {

@@ -301,7 +301,7 @@ impl Subscription {
         }
         consumer.permits = held + i64::from(permits);
         consumer.meters.record_flow(env.now);
-        self.meters.traffic.last_flow_ms = env.now.wall_ms;
+        self.meters.or_default().traffic.last_flow_ms = env.now.wall_ms;
         if let Dispatcher::Shared(shared) = &mut self.dispatcher {
             shared.resume(key);
         }

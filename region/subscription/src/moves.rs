@@ -45,7 +45,7 @@ impl Subscription {
             Durability::NonDurable => FreedAcks::after(to, CursorKind::Volatile, env.compacted).filter(|_| is_used),
         };
         if is_used || freed.is_some() {
-            self.acks.ops.compacted.reset(freed.map(|freed| freed.with_partial(to.next(), of_freed)));
+            self.acks.ops.compacted.or_default().reset(freed.map(|freed| freed.with_partial(to.next(), of_freed)));
             self.acks.submit(env);
         }
         partial
@@ -67,7 +67,7 @@ impl Subscription {
     pub(super) fn handle_advanced(&mut self, expired: u64, env: &mut Env<'_>) {
         let mark_delete = mark_delete(env, self.cursor());
         if expired > 0 {
-            self.meters.record_expired(env.now, expired);
+            self.meters.or_default().record_expired(env.now, expired);
         }
         if let super::Dispatcher::Shared(shared) = &mut self.dispatcher {
             shared.forget_up_to(mark_delete);

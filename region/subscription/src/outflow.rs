@@ -47,9 +47,30 @@ pub struct OutflowRecord {
     /// The last counted position per region (I2).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     links: BTreeMap<RegionName, Position>,
-    /// Owed ranges, each with the receiving region, or `None` for a subscription.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    owed: Vec<(Span, Option<RegionName>)>,
+    owed: Vec<OwedRange>,
+}
+
+/// Acknowledged entries that must be read before they can be counted. Stored as `[[first, last], region]`.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(from = "(Span, Option<RegionName>)", into = "(Span, Option<RegionName>)")]
+struct OwedRange {
+    first: Position,
+    last: Position,
+    /// The receiving region; `None` for a subscription.
+    region: Option<RegionName>,
+}
+
+impl From<(Span, Option<RegionName>)> for OwedRange {
+    fn from(((first, last), region): (Span, Option<RegionName>)) -> Self {
+        Self { first, last, region }
+    }
+}
+
+impl From<OwedRange> for (Span, Option<RegionName>) {
+    fn from(range: OwedRange) -> Self {
+        ((range.first, range.last), range.region)
+    }
 }
 
 /// Counts one topic's outgoing traffic.
@@ -74,27 +95,28 @@ impl OutflowRecord {
 
     /// The oldest owed entry.
     pub fn oldest_owed(&self) -> Option<Position> {
-        self.owed.iter().map(|((first, _), _)| *first).min()
+        self.owed.iter().map(|range| range.first).min()
     }
 
     /// The next owed range to read.
     pub fn next_owed(&self) -> Option<Span> {
-        self.owed.first().map(|(span, _)| *span)
+        self.owed.first().map(|range| (range.first, range.last))
     }
 
     fn add(&mut self, region: Option<&RegionName>, amount: Amount) {
-        *(if region.is_some() { &mut self.passed.replicated } else { &mut self.passed.out }) += amount;
+        let total = if region.is_some() { &mut self.passed.replicated } else { &mut self.passed.out };
+        *total += amount;
     }
 
     fn add_owed(&mut self, (first, last): Span, region: Option<&RegionName>, ledger: &ManagedLedger) {
-        let before = self
-            .owed
-            .last_mut()
-            .filter(|((_, end), own)| own.as_ref() == region && *end < first && ledger.chain().next(*end) == first);
-        if let Some(((_, end), _)) = before {
-            *end = last;
+        if let Some(previous) = self.owed.last_mut()
+            && previous.region.as_ref() == region
+            && previous.last < first
+            && ledger.chain().next(previous.last) == first
+        {
+            previous.last = last;
         } else if self.owed.len() < OWED_MAX {
-            self.owed.push(((first, last), region.cloned())); // I3
+            self.owed.push(OwedRange { first, last, region: region.cloned() }); // I3
         }
     }
 }
@@ -163,8 +185,8 @@ impl Outflow {
     /// Takes the egress and the traffic to readers since the last call.
     pub fn take_unmarked(&mut self) -> Usage {
         let mut usage = Usage::default();
-        (usage[Meter::Egress], usage[Meter::Out]) =
-            (std::mem::take(&mut self.egress), std::mem::take(&mut self.reader_out));
+        usage[Meter::Egress] = std::mem::take(&mut self.egress);
+        usage[Meter::Out] = std::mem::take(&mut self.reader_out);
         usage
     }
 
@@ -197,10 +219,10 @@ impl Outflow {
     /// Cumulative ack on a link's cursor: its region has everything up to `last`.
     pub fn ack_link(&mut self, log: LogAccess<'_>, region: &RegionName, id: CursorId, last: Position, ctx: u64) {
         let passed = log.ledger.cursor(id).map(Cursor::mark_delete).max(self.record.links.get(region).copied()); // I2
-        let span = (log.ledger.chain().next(passed.unwrap_or(last)), last);
+        let first = log.ledger.chain().next(passed.unwrap_or(last));
         log.ledger.hold_records();
         log.ledger.ack_up_to(log.now, id, last, None, ctx, log.fx);
-        self.count(log, id, Some(region), Some(span).filter(|(first, last)| first <= last).into_iter().collect());
+        self.count(log, id, Some(region), if first <= last { vec![(first, last)] } else { Vec::new() });
     }
 
     /// Counts the spans that the cursor has acknowledged by now (I1), and releases the held cursor record.
@@ -232,17 +254,16 @@ impl Outflow {
 
     /// Counts the first owed range up to `through`; `entries` are those of its entries that the log still has.
     pub fn count_owed(&mut self, log: LogAccess<'_>, entries: &[Entry], through: Position) {
-        let Some(((_, last), region)) = self.record.owed.first().cloned() else { return };
+        let Some(OwedRange { last, region, .. }) = self.record.owed.first().cloned() else { return };
         let is_sent = |entry: &&Entry| {
             let is_own = || StoredHead::decode(&entry.data.head).is_ok_and(|head| head.origin.is_none());
             region.as_ref().is_none_or(|region| is_own() && forward_to(entry, region) == Forward::Yes)
         };
-        entries
-            .iter()
-            .filter(is_sent)
-            .for_each(|entry| self.record.add(region.as_ref(), Amount::of_entry(&entry.data)));
+        for entry in entries.iter().filter(is_sent) {
+            self.record.add(region.as_ref(), Amount::of_entry(&entry.data));
+        }
         if through < last {
-            self.record.owed[0].0.0 = through.next();
+            self.record.owed[0].first = through.next();
         } else {
             self.record.owed.remove(0);
         }

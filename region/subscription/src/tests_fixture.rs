@@ -192,7 +192,7 @@ impl Fixture {
     /// Sets the subscription's selector.
     pub(super) fn set_rule(&mut self, rule: &str) {
         let properties = BTreeMap::from([(selector::RULE_PROPERTY.to_owned(), rule.to_owned())]);
-        let ctx = self.requests.context(SubId(0));
+        let ctx = self.requests.context(SubId::TOPIC);
         self.log.set_cursor_properties(self.now, self.sub.cursor(), properties, ctx, &mut self.fx);
         self.act(|sub, env| sub.reload_filter(env));
         self.settle();

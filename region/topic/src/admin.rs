@@ -20,6 +20,8 @@ use crate::checkpoint::Checkpointing;
 use crate::clients::seek::reset_subscription;
 use crate::clients::unsubscribe::delete_subscription;
 use crate::log::TopicLog;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose};
@@ -29,11 +31,11 @@ use api::properties::is_own_property;
 use base::lazy_box::LazyBox;
 use base::{FixedMap, Mono, Position, SubscriptionName, untouched};
 use context::outbox::Outbox;
-use managed::{Cursor, Entry, Read, ReadError, ReadId};
+use managed::{Entry, Read, ReadId};
 use meta_api::Write;
 use std::collections::BTreeMap;
+use subscription::MoveReply;
 use subscription::env::SubId;
-use subscription::{MoveReply, Subscription};
 use wire::stored::StoredHead;
 
 /// Runs the admin operations of a topic.
@@ -64,7 +66,7 @@ untouched!(AdminPending);
 
 impl Admin {
     pub(crate) fn expect_unload(&mut self, id: AdminId) {
-        self.pending.unloading.push(id);
+        self.pending.or_default().unloading.push(id);
     }
 
     /// Whether the topic is being deleted for inactivity.
@@ -77,22 +79,22 @@ impl Admin {
     }
 
     pub(crate) fn unloaded(&mut self, out: &mut Outbox) {
-        for id in std::mem::take(&mut self.pending.unloading) {
+        for id in std::mem::take(&mut self.pending.or_default().unloading) {
             reply(out, id, AdminReply::Done);
         }
     }
 
     /// Fails all pending requests because the topic has ended.
     pub(crate) fn fail_all(&mut self, reason: &str, out: &mut Outbox) {
-        let mut ids: Vec<AdminId> = self.pending.reads.drain().map(|(_, id)| id).collect();
-        ids.extend(self.pending.digests.drain().map(|(_, (id, _))| id));
-        ids.extend(self.pending.entry_queries.drain().map(|(_, (id, _))| id));
-        ids.extend(self.pending.truncation.take().map(|truncation| truncation.id));
-        ids.extend(self.pending.record_waiters.drain(..).map(|(_, id)| id));
+        let mut ids: Vec<AdminId> = self.pending.or_default().reads.drain().map(|(_, id)| id).collect();
+        ids.extend(self.pending.or_default().digests.drain().map(|(_, (id, _))| id));
+        ids.extend(self.pending.or_default().entry_queries.drain().map(|(_, (id, _))| id));
+        ids.extend(self.pending.or_default().truncation.take().map(|truncation| truncation.id));
+        ids.extend(self.pending.or_default().record_waiters.drain(..).map(|(_, id)| id));
         ids.sort_unstable();
-        ids.extend(std::mem::take(&mut self.pending.unloading));
-        ids.extend(std::mem::take(&mut self.pending.deleting));
-        ids.extend(std::mem::take(&mut self.pending.terminating));
+        ids.extend(std::mem::take(&mut self.pending.or_default().unloading));
+        ids.extend(std::mem::take(&mut self.pending.or_default().deleting));
+        ids.extend(std::mem::take(&mut self.pending.or_default().terminating));
         for id in ids {
             fail(out, id, FailureKind::Unavailable, reason);
         }
@@ -108,7 +110,7 @@ impl Admin {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(sub) = subs.named(name) else { return no_such_subscription(id, name, log, env) };
-        match subscription::backlog::nth_unacked(sub.cursor(), nth, &log.ledger) {
+        match subscription::backlog::nth_unacked(sub.cursor(), nth, log.ledger()) {
             Some(position) => self.admin_entry(id, position, log, env),
             None => {
                 let reason =
@@ -119,42 +121,34 @@ impl Admin {
     }
 
     pub(crate) fn admin_entry(&mut self, id: AdminId, position: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if !log.ledger.chain().contains(position) {
-            let reason = format!("Message not found: topic {} holds no entry {position}", log.name);
+        if !log.chain().contains(position) {
+            let reason = format!("Message not found: topic {} holds no entry {position}", log.name());
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
         if let Some(reason) = log.hidden_reason(position) {
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
-        match log.ledger.read(env.now, position, 1, 1, &mut log.ledger_fx) {
+        match log.read(Requester::AdminEntry, env.now, position, 1, 1) {
             Read::Ready(entries) => respond_entry(id, entries.into_iter().next(), env.out),
             Read::Pending(read) => {
-                self.pending.reads.insert(read, id);
+                self.pending.or_default().reads.insert(read, id);
             }
             Read::AtTail => fail(env.out, id, FailureKind::NotFound, format!("Message not found: {position}")),
             Read::Busy => fail(env.out, id, FailureKind::Unavailable, "the log is busy; try again"),
         }
     }
 
-    /// Handles a read for an admin request; false if none started it.
-    pub(crate) fn handle_admin_read(
-        &mut self,
-        read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let Some(id) = self.pending.if_used().and_then(|admin| admin.reads.remove(&read)) else { return false };
-        match result.take() {
-            Some(Ok(entries)) => respond_entry(id, entries.into_iter().next(), env.out),
-            Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
-            None => (),
+    pub(crate) fn handle_entry_read(&mut self, read: ReadId, result: ReadResult, env: &mut TopicEnv<'_>) {
+        let Some(id) = self.pending.or_default().reads.remove(&read) else { return };
+        match result {
+            Ok(entries) => respond_entry(id, entries.into_iter().next(), env.out),
+            Err(error) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
         }
-        true
     }
 }
 
 pub(crate) fn no_such_subscription(id: AdminId, name: &SubscriptionName, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    let reason = format!("Subscription {name} not found on topic {}", log.name);
+    let reason = format!("Subscription {name} not found on topic {}", log.name());
     fail(env.out, id, FailureKind::NotFound, reason);
 }
 
@@ -225,13 +219,10 @@ pub(crate) fn set_properties(
     subs: &mut Subscriptions,
     env: &mut TopicEnv<'_>,
 ) {
-    let Some(cursor) = subs.by_id.get(&id).map(Subscription::cursor) else { return };
-    let mut all = log.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
-    all.retain(|name, _| is_own_property(name));
-    all.extend(properties.into_iter().filter(|(name, _)| !is_own_property(name)));
-    let ctx = log.requests.context(SubId(0));
-    log.cursor_replies.expect(ctx, reply);
-    log.ledger.set_cursor_properties(env.now, cursor, all, ctx, &mut log.ledger_fx);
+    subs.edit_cursor_properties(id, reply, log, env, |all| {
+        all.retain(|name, _| is_own_property(name));
+        all.extend(properties.into_iter().filter(|(name, _)| !is_own_property(name)));
+    });
     subs.with_sub(id, log, env, |sub, sub_env| {
         sub.reload_filter(sub_env);
         sub.wake(sub_env);
@@ -276,7 +267,7 @@ pub(crate) fn admin_expire(
 
 /// Responds to an admin request for the first message at a given time.
 pub(crate) fn respond_found(outcome: SearchOutcome, id: AdminId, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    let last = log.ledger.chain().last_confirmed();
+    let last = log.chain().last_confirmed();
     let after_last = if last == Position::EARLIEST { last } else { last.next() };
     match outcome {
         Ok(found) => respond_position(id, found.unwrap_or(after_last), log, env),

@@ -19,6 +19,8 @@ use crate::backlog::delayed::DelayedBacklog;
 use crate::backlog::inherited::{InheritedScan, is_delayed};
 use crate::call::reply::respond_move;
 use crate::call::takeover::PendingTakeovers;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use crate::log::{TopicLog, group_hold};
 use crate::publishing::Publishing;
 use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose, broker_ms};
@@ -27,7 +29,7 @@ use api::client::Durability;
 use base::lazy_box::LazyBox;
 use base::{LedgerId, Mono, Position, earliest, untouched};
 use context::work::SUBSCRIPTION_UNITS;
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Entry, Read, ReadId};
 use std::collections::VecDeque;
 use std::time::Duration;
 use subscription::env::SubId;
@@ -80,8 +82,8 @@ struct ExpireAll {
 impl BacklogGuard {
     /// Called when the topic has become ready, before anything is published.
     pub(crate) fn open(&mut self, log: &TopicLog) {
-        if log.ledger.chain().entries() > 0 {
-            self.state.inherited = log.ledger.chain().last_confirmed().ledger;
+        if log.chain().entries() > 0 {
+            self.state.or_default().inherited = log.chain().last_confirmed().ledger;
         }
     }
 
@@ -100,13 +102,13 @@ impl BacklogGuard {
     /// Schedules a check because the log grew or the policies changed.
     pub(crate) fn arm_backlog(&mut self, log: &TopicLog, subs: &Subscriptions, env: &TopicEnv<'_>) {
         if self.state.if_used().and_then(|backlog| backlog.idle_at.take()).is_some() {
-            self.state.due = self.state.due.filter(|due| *due < env.now.mono + CHECK_INTERVAL);
+            self.state.or_default().due = self.state.due.filter(|due| *due < env.now.mono + CHECK_INTERVAL);
         }
         if self.state.due.is_none()
             && has_backlog_limit(log)
             && (!subs.by_id.is_empty() || group_hold::mark(log).is_some())
         {
-            self.state.due = Some(env.now.mono + CHECK_INTERVAL); // I1
+            self.state.or_default().due = Some(env.now.mono + CHECK_INTERVAL); // I1
         }
     }
 
@@ -120,7 +122,7 @@ impl BacklogGuard {
         env: &mut TopicEnv<'_>,
     ) {
         if log.is_ready() && has_backlog_limit(log) {
-            self.state.due = Some(env.now.mono);
+            self.state.or_default().due = Some(env.now.mono);
             self.on_backlog_deadline(log, subs, publishing, takeovers, env);
         }
     }
@@ -136,7 +138,7 @@ impl BacklogGuard {
         if self.state.due.is_none_or(|due| due > env.now.mono) {
             return;
         }
-        (self.state.due, self.state.idle_at) = (None, None);
+        self.schedule(None, None);
         if !self.has_delayed(log) {
             self.refresh_oldest(log, subs, env);
             if let Some(target) = self.state.scan.as_ref().map(|scan| scan.target) {
@@ -160,25 +162,24 @@ impl BacklogGuard {
                 }
             }
         }
-        if let Some(ttl) = log.settings.policies.storage.message_ttl_s
+        if let Some(ttl) = log.settings().policies.storage.message_ttl_s
             && self.oldest_age_s(env.now.wall_ms) > u64::from(ttl)
         {
             self.expire_older_than(u64::from(ttl), log, subs, env);
         }
-        let Some(mark_delete) =
-            backlog_start(log, subs).filter(|position| log.ledger.chain().entries_after(*position) > 0)
+        let Some(mark_delete) = backlog_start(log, subs).filter(|position| log.chain().entries_after(*position) > 0)
         else {
             return;
         };
         match self.time_within_limits(mark_delete, log, subs, env) {
-            Some(time) => (self.state.due, self.state.idle_at) = (Some(env.now.mono + time), Some(mark_delete)),
+            Some(time) => self.schedule(Some(env.now.mono + time), Some(mark_delete)),
             None => self.arm_backlog(log, subs, env),
         }
     }
 
     fn has_delayed(&self, log: &TopicLog) -> bool {
         self.state.delayed.is_some()
-            || log.delays.as_used().is_some()
+            || log.delays().as_used().is_some()
             || self.state.scan.as_ref().is_some_and(|scan| scan.has_found)
     }
 
@@ -197,7 +198,7 @@ impl BacklogGuard {
         env: &TopicEnv<'_>,
     ) -> Option<Position> {
         let (mark, _) = subs.slowest_mark(log).filter(|(mark, _)| mark.ledger <= self.state.inherited)?;
-        let state = &mut *self.state;
+        let state = self.state.or_default();
         let scan = state.scan.get_or_insert_with(|| Box::new(InheritedScan::new(mark)));
         scan.target = target.min(Position::new(state.inherited, i64::MAX));
         if scan.advance(mark, env.now, log) {
@@ -227,13 +228,13 @@ impl BacklogGuard {
         if let Some(last) = excess.and_then(|bytes| last_to_evict(bytes, log)) {
             group_hold::expire_up_to(last, log);
         }
-        let wait = self.state.delayed.get_or_insert_default().advance(excess, log, subs, env);
+        let wait = self.state.or_default().delayed.get_or_insert_default().advance(excess, log, subs, env);
         let slowest = backlog_start(log, subs);
-        if has_backlog_limit(log) && slowest.is_some_and(|position| log.ledger.chain().entries_after(position) > 0) {
-            self.state.due = Some(env.now.mono + wait.min(IDLE_CHECK_INTERVAL));
-            self.state.idle_at = slowest.filter(|_| wait > CHECK_INTERVAL);
+        if has_backlog_limit(log) && slowest.is_some_and(|position| log.chain().entries_after(position) > 0) {
+            self.state.or_default().due = Some(env.now.mono + wait.min(IDLE_CHECK_INTERVAL));
+            self.state.or_default().idle_at = slowest.filter(|_| wait > CHECK_INTERVAL);
         } else {
-            self.state.delayed = None;
+            self.state.or_default().delayed = None;
         }
     }
 
@@ -245,11 +246,11 @@ impl BacklogGuard {
         subs: &Subscriptions,
         env: &TopicEnv<'_>,
     ) -> Option<Duration> {
-        let (_, broker_ms) = self.state.oldest.filter(|(known, _)| *known == log.ledger.chain().next(mark_delete))?;
+        let (_, broker_ms) = self.state.oldest.filter(|(known, _)| *known == log.chain().next(mark_delete))?;
         if !has_backlog_limit(log) || self.check_backlog_quota(log, subs, env) != BacklogAction::Within {
             return None;
         }
-        let policies = &log.settings.policies;
+        let policies = &log.settings().policies;
         let limits_s = policies.backlog_by_age.limit_s.into_iter().chain(policies.storage.message_ttl_s.map(u64::from));
         let age = Duration::from_millis(env.now.wall_ms.saturating_sub(broker_ms));
         // Ages count in whole seconds, and one that equals a limit is within it.
@@ -263,7 +264,7 @@ impl BacklogGuard {
         if self.state.due.is_none()
             && has_backlog_limit(log)
             && log.is_ready()
-            && backlog_start(log, subs).is_some_and(|position| log.ledger.chain().entries_after(position) > 0)
+            && backlog_start(log, subs).is_some_and(|position| log.chain().entries_after(position) > 0)
         {
             self.arm_backlog(log, subs, env);
         }
@@ -271,61 +272,54 @@ impl BacklogGuard {
             self.arm_backlog(log, subs, env);
         }
         if self.state.idle_at.is_some_and(|still| backlog_start(log, subs).is_none_or(|position| position != still)) {
-            (self.state.due, self.state.idle_at) = (Some(env.now.mono + CHECK_INTERVAL), None);
+            self.schedule(Some(env.now.mono + CHECK_INTERVAL), None);
         }
     }
 
     /// Reads the timestamp of the oldest unacknowledged entry if that entry changed.
     fn refresh_oldest(&mut self, log: &mut TopicLog, subs: &Subscriptions, env: &mut TopicEnv<'_>) {
         let Some(mark_delete) = backlog_start(log, subs) else {
-            self.state.oldest = None;
+            self.state.or_default().oldest = None;
             return;
         };
-        let next = log.ledger.chain().next(mark_delete);
-        if log.ledger.chain().entries_after(mark_delete) == 0 {
-            self.state.oldest = None;
+        let next = log.chain().next(mark_delete);
+        if log.chain().entries_after(mark_delete) == 0 {
+            self.state.or_default().oldest = None;
         } else if self.state.oldest.is_none_or(|(known, _)| known != next) {
-            match log.ledger.read(env.now, next, 1, 1, &mut log.ledger_fx) {
+            match log.read(Requester::Backlog, env.now, next, 1, 1) {
                 Read::Ready(entries) => self.record_oldest(&entries, log),
-                Read::Pending(read) => self.state.reading = Some(read),
+                Read::Pending(read) => self.state.or_default().reading = Some(read),
                 Read::AtTail | Read::Busy => (),
             }
         }
     }
 
-    /// Handles a completed read; false if the backlog check did not start it.
-    pub(crate) fn handle_oldest_read(
-        &mut self,
-        read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
-        log: &TopicLog,
-    ) -> bool {
-        if let Some(BacklogState { delayed, scan, due, idle_at, .. }) = self.state.if_used()
-            && (delayed.as_mut().is_some_and(|delayed| delayed.handle_read(read, result))
-                || scan.as_mut().is_some_and(|scan| scan.handle_read(read, result, log)))
-        {
-            (*due, *idle_at) = (Some(Mono(0)), None);
+    /// Handles a read of the oldest entry, the sweep or the scan. A failed one is repeated at the next check.
+    pub(crate) fn handle_read(&mut self, read: ReadId, result: ReadResult, log: &TopicLog) {
+        let (state, entries) = (self.state.or_default(), result.unwrap_or_default());
+        if state.reading.take_if(|own| *own == read).is_some() {
+            return self.record_oldest(&entries, log);
         }
-        if result.is_none() {
-            return true;
+        let can_continue = state.scan.as_mut().is_some_and(|scan| scan.handle_read(read, &entries, log))
+            || state.delayed.as_mut().is_some_and(|delayed| delayed.handle_read(read, entries));
+        if can_continue {
+            self.schedule(Some(Mono(0)), None);
         }
-        if self.state.reading != Some(read) {
-            return false;
-        }
-        self.state.reading = None;
-        if let Some(Ok(entries)) = result.take() {
-            self.record_oldest(&entries, log);
-        }
-        true
+    }
+
+    fn schedule(&mut self, due: Option<Mono>, idle_at: Option<Position>) {
+        let state = self.state.or_default();
+        state.due = due;
+        state.idle_at = idle_at;
     }
 
     fn record_oldest(&mut self, entries: &[Entry], log: &TopicLog) {
         if let Some(entry) = entries.first()
             && let Some(taken_ms) = arrival_ms(entry, log)
         {
-            self.state.oldest = Some((entry.position, taken_ms));
+            self.state.or_default().oldest = Some((entry.position, taken_ms));
             if is_delayed(entry, log) {
-                self.state.delayed.get_or_insert_default();
+                self.state.or_default().delayed.get_or_insert_default();
             }
         }
     }
@@ -334,7 +328,7 @@ impl BacklogGuard {
         if self.state.expiring {
             return;
         }
-        self.state.expiring = true;
+        self.state.or_default().expiring = true;
         let target = env.now.wall_ms.saturating_sub(age_s * 1000);
         self.expire_stored_before(target, ExpiryTarget { sub: None, reply: MoveReply::Ignore }, log, subs, env);
     }
@@ -365,14 +359,14 @@ impl BacklogGuard {
         env: &mut TopicEnv<'_>,
     ) {
         if expire.reply == MoveReply::Ignore {
-            self.state.expiring = false;
+            self.state.or_default().expiring = false;
         }
         if expire.reply == MoveReply::Ignore && expire.sub.is_none() && self.has_delayed(log) {
             return; // The first delayed message arrived during the search.
         }
         let up_to = match outcome {
-            Ok(Some(position)) => log.ledger.chain().previous(position),
-            Ok(None) => log.ledger.chain().last_confirmed(),
+            Ok(Some(position)) => log.chain().previous(position),
+            Ok(None) => log.chain().last_confirmed(),
             Err(text) => return respond_move(expire.reply, Err(text), env.out),
         };
         match expire.sub {
@@ -384,7 +378,12 @@ impl BacklogGuard {
             None if expire.reply == MoveReply::Ignore => self.expire_checked(up_to, log, subs, env),
             None => {
                 let remaining = subs.by_id.keys().copied().collect::<Vec<_>>().into_iter();
-                self.state.expiries.push_back(ExpireAll { up_to, remaining, due: env.now.mono, reply: expire.reply });
+                self.state.or_default().expiries.push_back(ExpireAll {
+                    up_to,
+                    remaining,
+                    due: env.now.mono,
+                    reply: expire.reply,
+                });
                 self.continue_expiry(log, subs, env);
             }
         }
@@ -397,8 +396,8 @@ impl BacklogGuard {
         for id in expiry.remaining.by_ref() {
             let is_behind = |sub: &Subscription| {
                 sub.durability() == Durability::Durable
-                    && !log.settings.is_table(sub)
-                    && log.ledger.cursor(sub.cursor()).is_some_and(|cursor| cursor.mark_delete() < up_to)
+                    && !log.settings().is_table(sub)
+                    && log.ledger().cursor(sub.cursor()).is_some_and(|cursor| cursor.mark_delete() < up_to)
             };
             if subs.by_id.get(&id).is_some_and(is_behind) {
                 subs.with_sub(id, log, env, |sub, sub_env| sub.acks.expire_up_to(up_to, MoveReply::Ignore, sub_env));
@@ -411,7 +410,7 @@ impl BacklogGuard {
         if expiry.remaining.as_slice().is_empty() {
             respond_move(expiry.reply, Ok(()), env.out);
         } else {
-            self.state.expiries.push_front(ExpireAll { due: env.now.mono, ..expiry });
+            self.state.or_default().expiries.push_front(ExpireAll { due: env.now.mono, ..expiry });
         }
     }
 
@@ -428,9 +427,9 @@ impl BacklogGuard {
         subs: &Subscriptions,
         env: &TopicEnv<'_>,
     ) -> BacklogAction {
-        let policies = &log.settings.policies;
+        let policies = &log.settings().policies;
         let bytes = if self.has_delayed(log) { delayed::backlog_bytes(log, subs) } else { subs.backlog_bytes(log) };
-        let bytes = bytes.max(group_hold::mark(log).map_or(0, |mark| log.ledger.chain().bytes_after(mark)));
+        let bytes = bytes.max(group_hold::mark(log).map_or(0, |mark| log.chain().bytes_after(mark)));
         let backlog = Backlog { bytes, oldest_age_s: self.oldest_age_s(env.now.wall_ms) };
         tenancy::check_backlog(&policies.backlog_by_bytes, &policies.backlog_by_age, backlog)
     }
@@ -442,7 +441,7 @@ fn backlog_start(log: &TopicLog, subs: &Subscriptions) -> Option<Position> {
 }
 
 pub(crate) fn has_backlog_limit(log: &TopicLog) -> bool {
-    let policies = &log.settings.policies;
+    let policies = &log.settings().policies;
     policies.backlog_by_bytes.limit_bytes.is_some()
         || policies.backlog_by_age.limit_s.is_some()
         || policies.storage.message_ttl_s.is_some()
@@ -456,15 +455,14 @@ fn close_producers_over_quota(publishing: &mut Publishing, takeovers: &mut Pendi
 
 /// The first entry after which at most `bytes` remain.
 fn last_to_evict(bytes: u64, log: &TopicLog) -> Option<Position> {
-    let first = log.ledger.chain().first();
-    let (mut low, mut high) = (0, log.ledger.chain().entries());
+    let first = log.chain().first();
+    let (mut low, mut high) = (0, log.chain().entries());
     while low < high {
         let middle = low + (high - low) / 2;
-        let fits =
-            log.ledger.chain().position_at(first, middle).is_none_or(|p| log.ledger.chain().bytes_after(p) <= bytes);
+        let fits = log.chain().position_at(first, middle).is_none_or(|p| log.chain().bytes_after(p) <= bytes);
         if fits { high = middle } else { low = middle + 1 }
     }
-    log.ledger.chain().position_at(first, low)
+    log.chain().position_at(first, low)
 }
 
 fn expire_slowest_up_to(position: Position, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
@@ -478,5 +476,5 @@ fn expire_slowest_up_to(position: Position, log: &mut TopicLog, subs: &mut Subsc
 
 /// When this topic got the entry, at the earliest. So a restore does not expire the messages that it has just brought back.
 fn arrival_ms(entry: &Entry, log: &TopicLog) -> Option<u64> {
-    broker_ms(entry).map(|stored_ms| stored_ms.max(log.record.value.created_ms))
+    broker_ms(entry).map(|stored_ms| stored_ms.max(log.record().created_ms))
 }

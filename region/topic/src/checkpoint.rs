@@ -13,6 +13,8 @@ mod dedup_policy;
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
+use crate::log::requests::Ticket;
 use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
 use api::io::AdminId;
@@ -20,7 +22,6 @@ use base::{Mono, Position, earliest};
 use managed::{Checkpoint, CheckpointRule};
 use std::time::Duration;
 use subscription::MoveReply;
-use subscription::env::SubId;
 
 const ENTRIES: u64 = 20_000;
 /// Caps the configured entry count, to keep restarts fast.
@@ -72,17 +73,16 @@ impl Checkpointing {
         // An offloaded ledger keeps its replicas until a checkpoint covers it, even if there is no state to save yet.
         let delays_release = || {
             env.core.options.offload.is_some()
-                && log.settings.derives_state()
-                && log.state.observed() > Position::EARLIEST
+                && log.settings().derives_state()
+                && log.state().observed() > Position::EARLIEST
         };
-        if !log.state.needs_checkpoint() && !delays_release() {
+        if !log.state().needs_checkpoint() && !delays_release() {
             return;
         }
         let since = self.saved.unwrap_or(Position::EARLIEST);
         let entries_max = env.core.options.sim_overrides.map(|rehearsal| rehearsal.checkpoint_entries);
         let entries_max = entries_max.unwrap_or_else(|| self.checkpoint_entries(log, env));
-        let is_due =
-            log.ledger.chain().entries_after(since) >= entries_max || log.ledger.chain().bytes_after(since) >= BYTES; // I2
+        let is_due = log.chain().entries_after(since) >= entries_max || log.chain().bytes_after(since) >= BYTES; // I2
         if is_due {
             self.save_checkpoint(log, subs, replication, env);
         } else if self.due.is_none() {
@@ -99,7 +99,7 @@ impl Checkpointing {
         replication: &Replication,
         env: &mut TopicEnv<'_>,
     ) {
-        if log.state.has_idempotent_producers() && log.ledger.options().checkpoint == CheckpointRule::Unused {
+        if log.state().has_idempotent_producers() && log.ledger().options().checkpoint == CheckpointRule::Unused {
             log.apply_checkpoint_rule(env);
             self.checkpoint_change(log, subs, replication, env);
         }
@@ -107,7 +107,7 @@ impl Checkpointing {
 
     fn checkpoint_entries(&self, log: &TopicLog, env: &TopicEnv<'_>) -> u64 {
         let wanted = u64::from(env.core.directory.defaults().deduplication_entries_interval);
-        let entries = if log.settings.policies.deduplication_enabled { wanted.clamp(1, ENTRIES_MAX) } else { ENTRIES };
+        let entries = if log.is_dedup_enabled() { wanted.clamp(1, ENTRIES_MAX) } else { ENTRIES };
         if env.core.nodes > 1 { entries.min(self.takeover_entries()) } else { entries } // I3
     }
 
@@ -119,7 +119,7 @@ impl Checkpointing {
         replication: &Replication,
         env: &mut TopicEnv<'_>,
     ) {
-        if log.state.observed() != Position::EARLIEST && self.saved != Some(log.state.observed()) {
+        if log.state().observed() != Position::EARLIEST && self.saved != Some(log.state().observed()) {
             let due = checkpoint_delay(log).map(|delay| env.now.mono + delay);
             self.due = earliest(self.due, due);
             self.consider_checkpoint(log, subs, replication, env);
@@ -147,7 +147,7 @@ impl Checkpointing {
         replication: &Replication,
         env: &mut TopicEnv<'_>,
     ) {
-        if log.state.observed() == Position::EARLIEST {
+        if log.state().observed() == Position::EARLIEST {
             return; // An empty log has no derived state to save.
         }
         self.saved = None;
@@ -161,7 +161,7 @@ impl Checkpointing {
 
     /// Saves a change that is not in the log, and that a crash may lose.
     pub(crate) fn checkpoint_later(&mut self, log: &TopicLog, now: Mono) {
-        let observed = log.state.observed();
+        let observed = log.state().observed();
         if observed != Position::EARLIEST {
             self.saved = self.saved.map(|saved| saved.min(observed.previous()));
             self.due.get_or_insert(now + IDLE);
@@ -183,7 +183,7 @@ impl Checkpointing {
     /// Responds to an admin request when the checkpoint of [`Self::checkpoint_now`] is durable.
     pub(crate) fn respond_when_saved(&self, id: AdminId, log: &mut TopicLog) {
         if let Some((ctx, _)) = self.in_flight {
-            log.cursor_replies.expect(ctx, MoveReply::Admin(id));
+            log.expect(Ticket::Context(ctx), Requester::Reply(MoveReply::Admin(id)));
         }
     }
 
@@ -197,9 +197,7 @@ impl Checkpointing {
         env: &mut TopicEnv<'_>,
     ) {
         let is_behind = self.saved.is_none_or(|saved| saved < position);
-        if is_behind
-            && log.ledger.options().checkpoint == CheckpointRule::Required
-            && log.ledger.chain().contains(position)
+        if is_behind && log.ledger().options().checkpoint == CheckpointRule::Required && log.chain().contains(position)
         {
             self.save_checkpoint(log, subs, replication, env);
         }
@@ -213,12 +211,12 @@ impl Checkpointing {
         replication: &Replication,
         env: &mut TopicEnv<'_>,
     ) {
-        if !log.is_ready() || (log.settings.kafka.is_none() && !log.state.has_idempotent_producers()) {
+        if !log.is_ready() || (log.settings().kafka.is_none() && !log.state().has_idempotent_producers()) {
             return;
         }
-        let chain = log.ledger.chain();
+        let chain = log.chain();
         let end = chain.ledgers().next().and_then(|oldest| chain.end_of_closed(oldest.ledger));
-        if let Some(end) = end.filter(|end| *end > log.ledger.cursors().durable_checkpoint()) {
+        if let Some(end) = end.filter(|end| *end > log.ledger().cursors().durable_checkpoint()) {
             self.checkpoint_up_to(end, log, subs, replication, env);
         }
     }
@@ -230,26 +228,24 @@ impl Checkpointing {
         replication: &Replication,
         env: &mut TopicEnv<'_>,
     ) {
-        let position = log.state.observed();
+        let position = log.state().observed();
         if self.in_flight.is_some() || self.saved == Some(position) {
             // I1
             return;
         }
-        let ctx = log.requests.context(SubId(0));
-        self.in_flight = Some((ctx, position));
         self.due = None;
         replication.replicated.trim_origin_index(log, subs, &replication.links);
-        let checkpoint = Checkpoint { position, bytes: log.state.save() };
+        let checkpoint = Checkpoint { position, bytes: log.state().save() };
         self.bytes = u32::try_from(checkpoint.bytes.len()).unwrap_or(u32::MAX);
-        log.ledger.checkpoint(env.now, checkpoint, ctx, &mut log.ledger_fx);
+        self.in_flight = Some((log.checkpoint(env.now, checkpoint), position));
     }
 }
 
 /// How long a change may stay unsaved; `None`: until the entry or byte limit is reached.
 fn checkpoint_delay(log: &TopicLog) -> Option<Duration> {
-    let policies = &log.settings.policies;
+    let policies = &log.settings().policies;
     let wanted = policies.deduplication_snapshot_interval_s.map(|seconds| Duration::from_secs(u64::from(seconds)));
-    match (policies.deduplication_enabled, log.settings.remote_regions.is_empty()) {
+    match (policies.deduplication_enabled, log.settings().remote_regions.is_empty()) {
         (true, true) => wanted,
         (true, false) => Some(wanted.unwrap_or(IDLE).min(IDLE)),
         (false, _) => Some(IDLE),

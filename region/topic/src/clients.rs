@@ -33,8 +33,8 @@ pub struct Clients {
 /// A tenant at its quota must be able to delete functions, and to consume through a service. The worker refuses uploads instead.
 fn is_held_to_storage_quota(log: &TopicLog) -> bool {
     use tenancy::FunctionTopic;
-    !matches!(FunctionTopic::of(&log.name), Some(FunctionTopic::Catalog | FunctionTopic::Code))
-        && !tenancy::ServiceTopic::is_state(&log.name)
+    !matches!(FunctionTopic::of(log.name()), Some(FunctionTopic::Catalog | FunctionTopic::Code))
+        && !tenancy::ServiceTopic::is_state(log.name())
 }
 
 impl Clients {
@@ -105,14 +105,14 @@ impl Clients {
 
     /// Handles a call that cannot be served now: it waits if the topic is opening.
     pub(crate) fn queue_or_reject(&mut self, call: TopicCall, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        match &log.phase {
+        match log.phase() {
             Phase::Opening(_) if self.waiters.len() < WAITERS_MAX => self.waiters.push(call),
             Phase::Opening(_) => {
-                let reason = format!("{WAITERS_MAX} requests already wait for topic {} to open; try again", log.name);
+                let reason = format!("{WAITERS_MAX} requests already wait for topic {} to open; try again", log.name());
                 call.reject(ErrorCode::TooMany, &reason, env.out);
             }
             Phase::Ready | Phase::Closing | Phase::Deleting => {
-                let reason = format!("topic {} is closing; look it up again", log.name);
+                let reason = format!("topic {} is closing; look it up again", log.name());
                 call.reject(ErrorCode::NotReady, &reason, env.out);
             }
             Phase::Gone { code, reason } => {
@@ -135,7 +135,7 @@ impl Clients {
         if subs.take_departure() {
             self.takeovers.record_departure();
         }
-        self.takeovers.add(log.slot, call, busy, probed, env.out);
+        self.takeovers.add(log.slot(), call, busy, probed, env.out);
     }
 
     /// A probed connection is alive: rejects the takeovers that wait for it.

@@ -24,7 +24,8 @@ use crate::compaction::cleanup::Cause;
 use crate::compaction::host::TopicHost;
 use crate::compaction::readers::LaggingReaders;
 use crate::compaction::trigger::{Due, Trigger};
-use crate::log::completion::Completion;
+use crate::log::requests::Completion;
+use crate::log::requests::Ticket;
 use crate::log::{COMPACTION_CURSOR, TopicLog};
 use crate::settings::TopicSettings;
 use crate::subscriptions::Subscriptions;
@@ -36,7 +37,6 @@ use managed::{SetName, TrimHolder};
 use std::time::Duration;
 use storage_index::keys::{Engine, Event};
 use subscription::MoveReply;
-use subscription::env::SubId;
 use tenancy::CleanupPolicy;
 
 const FORMAT_CHECK: Duration = Duration::from_secs(5);
@@ -110,11 +110,9 @@ impl Compaction {
 
     /// Called when the topic becomes ready, before anything can be trimmed.
     pub(crate) fn open(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) {
-        let cursor = log.ledger.cursors().iter().find(|(_, cursor)| cursor.name() == COMPACTION_CURSOR);
-        log.compaction_cursor = cursor.map(|(id, _)| id);
         if log.is_compacted() {
             let state = self.state(env.now.mono);
-            state.readers = LaggingReaders::at(log.compacted.horizon());
+            state.readers = LaggingReaders::at(log.compacted().horizon());
             state.protect(log, env);
         }
     }
@@ -125,7 +123,7 @@ impl Compaction {
             let retention = settings.kafka_cleanup().map(|_| settings.retention());
             (settings.policies.storage.compaction_threshold_bytes, settings.kafka_cleanup(), retention)
         };
-        if log.is_ready() && rules(before) != rules(&log.settings) && (self.state.is_some() || trigger::is_needed(log))
+        if log.is_ready() && rules(before) != rules(log.settings()) && (self.state.is_some() || trigger::is_needed(log))
         {
             self.state(now).trigger.record_change(now);
         }
@@ -151,13 +149,13 @@ impl Compaction {
     pub(crate) fn admin_compact(&mut self, id: AdminId, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let state = self.state(env.now.mono);
         if state.requested_ms.is_some() {
-            let reason = format!("topic {} is being compacted already", log.name);
+            let reason = format!("topic {} is being compacted already", log.name());
             return fail(env.out, id, FailureKind::AlreadyExists, reason); // I1
         }
         if log.is_compacted() {
             reply(env.out, id, AdminReply::Done);
         } else {
-            create_cursor(id, log, env); // I2
+            log.create_compaction_cursor(MoveReply::Admin(id), env.now, host::REQUEST_PROPERTY); // I2
         }
         state.request_run(Cause::Request, log, env);
         state.advance(log, env);
@@ -166,7 +164,7 @@ impl Compaction {
     pub(crate) fn get_key(&mut self, id: AdminId, key: Vec<u8>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let state = self.state(env.now.mono);
         if state.engine.is_none() && !env.core.is_format_6_enabled() {
-            let reason = format!("topic {} has no key index until every node of the region is upgraded", log.name);
+            let reason = format!("topic {} has no key index until every node of the region is upgraded", log.name());
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
         let engine = state.engine.get_or_insert_with(|| new_engine(log, env));
@@ -177,17 +175,18 @@ impl Compaction {
     /// Undoes compaction, for a request to delete the subscription `__compaction`.
     pub(crate) fn delete_compaction(&mut self, id: AdminId, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         if !log.is_compacted() && !self.is_running() {
-            let reason = format!("Subscription {COMPACTION_CURSOR} not found: topic {} was never compacted", log.name);
+            let reason =
+                format!("Subscription {COMPACTION_CURSOR} not found: topic {} was never compacted", log.name());
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
         let state = self.state(env.now.mono);
         if state.is_truncating || state.is_resetting() {
             let reason =
-                format!("the compacted log of topic {} is being deleted; try again when that is done", log.name);
+                format!("the compacted log of topic {} is being deleted; try again when that is done", log.name());
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
         state.deletion = Some(id);
-        if state.engine.is_some() || log.compacted.horizon().is_some() {
+        if state.engine.is_some() || log.compacted().horizon().is_some() {
             state.engine(log, env).reset(None);
         } else {
             state.finish_deletion(Ok(()), log, env);
@@ -206,26 +205,29 @@ impl Compaction {
         let (state, end) = (self.state(env.now.mono), end.min(log.stable_position()));
         // A compacted log that remains from an earlier `cleanup.policy` is removed, so that retention applies again.
         let is_remainder = log.cleanup_policy() == Some(CleanupPolicy::Delete);
-        let horizon = log.compacted.horizon().filter(|_| !is_remainder).map(|horizon| horizon.max(end));
-        let is_done = match log.compacted.summary() {
+        let horizon = log.compacted().horizon().filter(|_| !is_remainder).map(|horizon| horizon.max(end));
+        let is_done = match log.compacted().summary() {
             Some(summary) => !is_remainder && summary.entries == 0 && summary.horizon >= end,
-            None => log.ledger.store().attached(SetName::Keys).is_none(),
+            None => log.ledger().store().attached(SetName::Keys).is_none(),
         };
         if !is_done {
             state.engine(log, env).reset(horizon);
             state.advance(log, env);
         } else if horizon.is_some() {
-            state.readers = LaggingReaders::at(log.compacted.horizon());
+            state.readers = LaggingReaders::at(log.compacted().horizon());
             state.protect(log, env);
         }
         is_done
     }
 
-    /// Handles a completion if it is this component's, and then takes it.
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+    pub(crate) fn complete(&mut self, done: Completion, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let Some(state) = &mut self.state else { return };
         let Some(engine) = &mut state.engine else { return };
-        if let Some((ticket, completion)) = host::take_completion(done, engine) {
+        let ticket = match done.ticket() {
+            Ticket::Read(read) => storage_index::keys::Ticket::Read(read),
+            Ticket::Context(ctx) => storage_index::keys::Ticket::Context(ctx),
+        };
+        if let Some(completion) = host::for_engine(done).filter(|_| engine.owns(ticket)) {
             engine.complete(ticket, completion);
             state.advance(log, env);
         }
@@ -266,7 +268,7 @@ impl State {
 
     /// Sets what the log keeps for compaction (I2, I3), and deletes the old cursor once it is superseded (I4).
     fn protect(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) {
-        let horizon = log.compacted.horizon();
+        let horizon = log.compacted().horizon();
         self.has_compacted_log = horizon.is_some();
         let before_first_run = if self.requested_ms.is_some() { Position::EARLIEST } else { Position::LATEST };
         let hold = horizon.map_or(before_first_run, |horizon| horizon.min(self.readers.hold()));
@@ -274,10 +276,10 @@ impl State {
         if horizon.is_none() {
             log.apply_retention(env);
         }
-        log.ledger.hold_trim(env.now, TrimHolder::Compaction, hold, &mut log.ledger_fx);
+        log.hold_trim(env.now, TrimHolder::Compaction, hold);
         if horizon.is_some() {
             log.apply_retention(env);
-            delete_cursor(None, log, env);
+            log.delete_compaction_cursor(MoveReply::Ignore, env);
         }
     }
 
@@ -297,7 +299,7 @@ impl State {
         let events = engine.poll(&mut TopicHost { log, env, trigger: &self.trigger });
         if engine.is_idle(env.now.mono) {
             self.engine = None;
-            env.limits.key_indexes.remove(log.slot);
+            env.limits.key_indexes.remove(log.slot());
         }
         for event in events {
             match event {
@@ -333,8 +335,8 @@ impl State {
             self.request_run(cause, log, env);
         }
         // With Kafka's configs, a run also removes what has expired.
-        let has_no_growth = log.compacted.horizon().is_some_and(|horizon| horizon >= log.stable_position());
-        if has_no_growth && log.settings.kafka_cleanup().is_none() {
+        let has_no_growth = log.compacted().horizon().is_some_and(|horizon| horizon >= log.stable_position());
+        if has_no_growth && log.settings().kafka_cleanup().is_none() {
             self.finish_run(Ok(0), log, env);
         } else if env.core.is_format_6_enabled() {
             self.engine(log, env).compact();
@@ -360,13 +362,13 @@ impl State {
                 self.totals.removed_messages += removed;
             }
             Err(error) => {
-                self.failure = Some(format!("topic {} cannot be compacted: {error}", log.name));
+                self.failure = Some(format!("topic {} cannot be compacted: {error}", log.name()));
                 self.stats.last_compaction_failed_timestamp = now_ms;
                 self.totals.failed += 1;
             }
         }
         self.check_at = Some(env.now.mono);
-        env.limits.key_indexes.end_run(log.slot);
+        env.limits.key_indexes.end_run(log.slot());
         self.readers.handle_run_ended(env.now.mono);
         self.protect(log, env);
     }
@@ -383,44 +385,26 @@ impl State {
         }
         if let Some(id) = self.deletion.take() {
             (self.requested_ms, self.failure, self.stats) = (None, None, CompactionStats::default());
-            env.limits.key_indexes.end_run(log.slot);
+            env.limits.key_indexes.end_run(log.slot());
             match result {
-                Ok(()) if log.compaction_cursor.is_some() => delete_cursor(Some(id), log, env),
+                Ok(()) if log.compaction_cursor().is_some() => log.delete_compaction_cursor(MoveReply::Admin(id), env),
                 Ok(()) => reply(env.out, id, AdminReply::Done),
                 Err(error) => {
-                    let reason = format!("the compacted log of topic {} cannot be deleted: {error}", log.name);
+                    let reason = format!("the compacted log of topic {} cannot be deleted: {error}", log.name());
                     fail(env.out, id, FailureKind::Unavailable, reason);
                 }
             }
         }
-        (self.check_at, self.readers) = (Some(env.now.mono), LaggingReaders::at(log.compacted.horizon()));
+        (self.check_at, self.readers) = (Some(env.now.mono), LaggingReaders::at(log.compacted().horizon()));
         self.protect(log, env);
     }
 }
 
 fn new_engine(log: &mut TopicLog, env: &TopicEnv<'_>) -> Box<Engine> {
-    let mut engine = Box::new(Engine::new(&log.ledger, [log.rng.next_u64(), log.rng.next_u64()]));
+    let hash_key = log.new_hash_key();
+    let mut engine = Box::new(Engine::new(log.ledger(), hash_key));
     if let Some(rows) = env.core.options.sim_overrides.and_then(|overrides| overrides.index_records) {
         engine.limit_rows(rows);
     }
     engine
-}
-
-/// Creates the cursor before the first entry, and replies once it is durable.
-fn create_cursor(requester: AdminId, log: &mut TopicLog, env: &TopicEnv<'_>) {
-    let (ctx, properties) =
-        (log.requests.context(SubId(0)), [(host::REQUEST_PROPERTY.to_owned(), "1".to_owned())].into());
-    log.cursor_replies.expect(ctx, MoveReply::Admin(requester));
-    let start = Position::EARLIEST;
-    log.compaction_cursor =
-        Some(log.ledger.create_cursor(env.now, COMPACTION_CURSOR, start, properties, ctx, &mut log.ledger_fx));
-}
-
-/// Deletes the cursor, if there is one.
-fn delete_cursor(requester: Option<AdminId>, log: &mut TopicLog, env: &TopicEnv<'_>) {
-    let Some(cursor) = log.compaction_cursor.take() else { return };
-    log.apply_retention(env); // I3
-    let ctx = log.requests.context(SubId(0));
-    log.cursor_replies.expect(ctx, requester.map_or(MoveReply::Ignore, MoveReply::Admin));
-    log.ledger.delete_cursor(env.now, cursor, ctx, &mut log.ledger_fx);
 }

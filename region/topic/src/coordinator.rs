@@ -5,7 +5,8 @@
 use crate::call::reply::{fail, reply};
 use crate::call::txn::{Action, CoordinatorCall, respond, respond_moved, respond_to_producer};
 use crate::data_path::DataPath;
-use crate::log::completion::Completion;
+use crate::log::requests;
+use crate::log::requests::Completion;
 use crate::table_log::{TableLoad, TableWriter};
 use crate::{TopicEnv, WAITERS_MAX};
 use api::admin_command::{AdminReply, FailureKind};
@@ -62,8 +63,14 @@ impl CoordinatorHost {
     }
 
     pub(crate) fn open(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let loading = |id| Box::new(State::Loading { id, load: TableLoad::new(env), waiting: Vec::new() });
-        self.0 = api::txn::coordinator_of(&path.log.name).map(loading);
+        let loading = |id| {
+            Box::new(State::Loading {
+                id,
+                load: TableLoad::new(requests::Requester::TxnCoordinator, env),
+                waiting: Vec::new(),
+            })
+        };
+        self.0 = api::txn::coordinator_of(path.log.name()).map(loading);
     }
 
     pub(crate) fn handle(&mut self, input: CoordinatorInput, env: &mut TopicEnv<'_>) {
@@ -110,7 +117,7 @@ impl CoordinatorHost {
         }
     }
 
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, _: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn complete(&mut self, done: Completion, env: &mut TopicEnv<'_>) {
         if let Some(State::Loading { id, load, .. }) = self.0.as_deref_mut()
             && let Err(error) = load.complete(done, env.now.mono)
         {

@@ -50,7 +50,7 @@ impl DataPath<'_> {
         if !self.log.is_ready() {
             return; // No client is attached yet; waiting ones are checked once the topic is ready.
         }
-        let (core, namespace) = (env.core, self.log.name.namespace().clone());
+        let (core, namespace) = (env.core, self.log.name().namespace().clone());
         match core.producer_routing(&namespace) {
             Routing::Local => (),
             Routing::Remote(to) => self.redirect_producers(Some(to), env),
@@ -160,7 +160,7 @@ impl DataPath<'_> {
             Err(error) => {
                 let text = format!(
                     "acknowledgements from region {from} for a subscription of {} cannot be read: {error}",
-                    self.log.name
+                    self.log.name()
                 );
                 env.out.effect(BrokerEffect::Alarm { text });
             }

@@ -17,7 +17,8 @@ use crate::delayed::admin::AdminRequests;
 use crate::delayed::regions::EditExchange;
 use crate::delayed::scan::Scanner;
 use crate::log::TopicLog;
-use crate::log::completion::Completion;
+use crate::log::requests::Completion;
+use crate::log::requests::Requester;
 use api::delayed::DelayedOp;
 use api::io::{AdminId, BrokerEffect};
 use base::{Mono, RegionName};
@@ -25,7 +26,6 @@ use managed::SetName;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use storage_index::delay::{DelayStore, EditFrame, StoreEvent, Token};
-use subscription::env::SubId;
 
 const LOAD_RETRY: Duration = Duration::from_secs(5);
 /// A timer that is this late shows that the process was suspended. The topic may have a new owner by now, which may have cancelled
@@ -60,7 +60,7 @@ struct Active {
 impl Delayed {
     /// Called once, when the topic has become ready and before any waiting call is handled.
     pub(crate) fn open(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        if path.log.ledger.store().attached(SetName::Delay).is_some() {
+        if path.log.ledger().store().attached(SetName::Delay).is_some() {
             self.activate(path.log, env);
         }
     }
@@ -84,32 +84,31 @@ impl Delayed {
 
     /// Called whenever the log has no effects left.
     pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        if path.log.delays.as_used().is_some() && path.log.is_ready() {
+        if path.log.delays().as_used().is_some() && path.log.is_ready() {
             self.activate(path.log, env).settle(path, env);
-            if !path.log.ledger.options().has_dense_holes && env.core.is_format_6_enabled() {
-                path.log.ledger.context_mut().allow_dense_holes();
+            if !path.log.ledger().options().has_dense_holes && env.core.is_format_6_enabled() {
+                path.log.allow_dense_holes();
             }
         }
     }
 
-    /// Handles a completion if it is this component's, and then takes it.
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn complete(&mut self, done: Completion, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         let (Some(active), log) = (&mut self.0, &mut *path.log) else { return };
-        match done.take() {
-            Some(Completion::Read { read, result }) if active.scanner.awaits(read) => {
+        match done {
+            Completion::Read { read, result } if active.scanner.awaits(read) => {
                 active.scanner.handle_read(result, &mut active.store, log, env);
             }
-            Some(Completion::Read { read, result }) if active.admin.awaits(read) => {
+            Completion::Read { read, result } if active.admin.awaits(read) => {
                 active.admin.handle_read(read, result, &mut active.store, log, env);
             }
-            Some(Completion::Attachment { ctx, result }) if active.tokens.contains_key(&ctx) => {
-                let was_loading = log.delays.is_loading();
-                if let Some(token) = active.tokens.remove(&ctx) {
-                    active.store.handle(token, result, &mut log.delays, &log.ledger, env.now.mono);
+            Completion::Attachment { ctx, result } if let Some(token) = active.tokens.remove(&ctx) => {
+                let was_loading = log.delays().is_loading();
+                log.with_delays(|index, ledger| active.store.handle(token, result, index, ledger, env.now.mono));
+                if was_loading && !log.delays().is_loading() {
+                    log.request_wake();
                 }
-                log.has_grown |= was_loading && !log.delays.is_loading();
             }
-            other => return *done = other,
+            _ => return, // The scan or the request was abandoned.
         }
         active.polled = None;
     }
@@ -174,10 +173,11 @@ impl Delayed {
 }
 
 fn open_store(log: &mut TopicLog, env: &TopicEnv<'_>) -> DelayStore {
-    log.is_indexing_delays = true;
+    log.set_indexing_delays(true);
     let simulated = env.core.options.sim_overrides.and_then(|overrides| overrides.index_records);
     let small = simulated.map(|records| env.settings.delay_budget.with_target(16 * records));
-    DelayStore::open(&mut log.delays, &log.ledger, small.as_ref().unwrap_or(&env.settings.delay_budget), env.now.mono)
+    let budget = small.as_ref().unwrap_or(&env.settings.delay_budget);
+    log.with_delays(|index, ledger| DelayStore::open(index, ledger, budget, env.now.mono))
 }
 
 impl Active {
@@ -191,10 +191,12 @@ impl Active {
         } else if self.resume_at.is_some() {
             return;
         }
-        if self.scanner.advance(&mut self.store, path, env) || self.polled != Some(path.log.delays.changes()) {
+        if self.scanner.advance(&mut self.store, path, env) || self.polled != Some(path.log.delays().changes()) {
             self.poll(path, env);
         }
-        path.log.is_indexing_delays &= self.store.scanned < scan::scan_end(path.log) && !path.log.delays.is_full();
+        if self.store.scanned >= scan::scan_end(path.log) || path.log.delays().is_full() {
+            path.log.set_indexing_delays(false);
+        }
         self.regions.settle(path, env);
         if std::mem::take(&mut self.regions.unmapped) > 0 {
             let problem =
@@ -206,14 +208,16 @@ impl Active {
     fn poll(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         let log = &mut *path.log;
         self.admin.start(&mut self.store, log, env);
-        let records = self.store.poll(&mut log.delays, &log.ledger, env.now, || env.core.is_format_6_enabled());
+        let records =
+            log.with_delays(|index, ledger| self.store.poll(index, ledger, env.now, || env.core.is_format_6_enabled()));
         env.out.work.add(records / 4);
-        self.polled = Some(log.delays.changes());
-        log.has_grown |= std::mem::replace(&mut self.releases, log.delays.releases()) != self.releases;
+        self.polled = Some(log.delays().changes());
+        if self.releases != log.delays().releases() {
+            self.releases = log.delays().releases();
+            log.request_wake();
+        }
         for (token, request) in self.store.take_requests() {
-            let ctx = log.requests.context(SubId(0));
-            self.tokens.insert(ctx, token);
-            log.ledger.attachment(env.now, ctx, request, &mut log.ledger_fx);
+            self.tokens.insert(log.request_attachment(Requester::Delayed, env.now, request), token);
         }
         for event in self.store.take_events() {
             self.handle_event(event, path, env);
@@ -233,7 +237,9 @@ impl Active {
             }
             StoreEvent::WriteFailed { reason } => format!("cannot be written, and stays in memory meanwhile: {reason}"),
             StoreEvent::Lost { reason } => {
-                (self.scanner, path.log.has_grown, path.log.is_indexing_delays) = (Scanner::default(), true, true);
+                self.scanner = Scanner::default();
+                path.log.set_indexing_delays(true);
+                path.log.request_wake();
                 format!("cannot be read, and is rebuilt from the log: {reason}")
             }
             StoreEvent::Unavailable { reason } => {
@@ -248,7 +254,7 @@ impl Active {
     fn warn(&mut self, problem: &str, log: &TopicLog, env: &mut TopicEnv<'_>) {
         if env.now.mono >= self.quiet_until {
             self.quiet_until = env.now.mono + WARN_EVERY;
-            let text = format!("the index of delayed messages of topic {} {problem}", log.name);
+            let text = format!("the index of delayed messages of topic {} {problem}", log.name());
             env.out.effect(BrokerEffect::Alarm { text });
         }
     }

@@ -11,7 +11,7 @@ use crate::call::group::{GroupCall, respond};
 use crate::data_path::DataPath;
 use crate::group_migration::{self, GroupsLoad};
 use crate::log::TopicLog;
-use crate::log::completion::Completion;
+use crate::log::requests::Completion;
 use crate::table_log::TableWriter;
 use api::admin_command::TopicDrain;
 use api::group::{GroupError, GroupOp, GroupRequest, Isolation, Partition, coordinator_topic};
@@ -44,11 +44,11 @@ pub(crate) struct GroupHost(Option<Box<State>>);
 impl GroupHost {
     pub(crate) fn open(&mut self, path: &DataPath<'_>, env: &TopicEnv<'_>) {
         let loading = || Box::new(State::Loading { load: GroupsLoad::new(env), waiting: Vec::new() });
-        self.0 = path.log.name.is_group_coordinator().then(loading);
+        self.0 = path.log.name().is_group_coordinator().then(loading);
     }
 
     pub(crate) fn handle(&mut self, call: GroupCall, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        if regions::role(log.name.namespace(), env.core) != RegionRole::Serving
+        if regions::role(log.name().namespace(), env.core) != RegionRole::Serving
             && !matches!(call.request.op, GroupOp::Inspect(_))
         {
             return call.fail(GroupError::NotCoordinator, env.out);
@@ -64,7 +64,7 @@ impl GroupHost {
                     (Isolation::InTransaction(producer), _) => {
                         let owner = caller.filter(|_| env.core.authorization != Authorization::Off);
                         let role = owner.map(|caller| caller.original.unwrap_or(caller.principal).role.as_str());
-                        let txn = log.txns.check_producer(producer, Access::Acknowledge, role).ok();
+                        let txn = log.txns().check_producer(producer, Access::Acknowledge, role).ok();
                         txns.add(txn, (to, group, op), coordinator, &catalog, env.now);
                     }
                     (Isolation::Stable, GroupOp::FetchOffsets { partitions: wanted, .. })
@@ -103,20 +103,20 @@ impl GroupHost {
     /// Applies a transaction's outcome to its offsets. While the table loads it is dropped, and its sender repeats it.
     pub(crate) fn end_txn(&mut self, txn: TxnId, outcome: Outcome, log: &TopicLog, env: &TopicEnv<'_>) {
         if let Some(State::Running { coordinator, txns, .. }) = self.0.as_deref_mut() {
-            let catalog = Namespace { name: log.name.namespace(), caller: None, core: env.core };
+            let catalog = Namespace { name: log.name().namespace(), caller: None, core: env.core };
             txns.end(txn, outcome, coordinator, &catalog, env.now);
         }
     }
 
     pub(crate) fn handle_frame(&mut self, frame: (RegionId, &[u8]), log: &TopicLog, env: &mut TopicEnv<'_>) {
         if let Some(State::Running { coordinator, replication, .. }) = self.0.as_deref_mut() {
-            regions::exchange((replication, coordinator), log.name.namespace(), Some(frame), env);
+            regions::exchange((replication, coordinator), log.name().namespace(), Some(frame), env);
         }
     }
 
     /// What a switchover waits for; `None` in other topics. Members count as a producer until this node has seen it begin.
     pub(crate) fn drain_status(&self, log: &TopicLog, core: &BrokerContext) -> Option<TopicDrain> {
-        let target = regions::switchover_target(log.name.namespace(), core);
+        let target = regions::switchover_target(log.name().namespace(), core);
         let (has_members, is_behind) = match self.0.as_deref()? {
             State::Running { coordinator, replication, .. } => {
                 (replication.serves_members(coordinator), target.is_some_and(|to| replication.is_behind(to)))
@@ -126,7 +126,7 @@ impl GroupHost {
         Some(TopicDrain {
             producers: has_members.into(),
             untold: is_behind.into(),
-            unacked: log.txns.open().len() as u64,
+            unacked: log.txns().open().len() as u64,
             ..TopicDrain::default()
         })
     }
@@ -136,13 +136,13 @@ impl GroupHost {
         let Some(State::Running { coordinator, txns, writer, replication }) = self.0.as_deref_mut() else { return };
         writer.confirm(coordinator.table_mut(), path.log, env);
         // Only now may the topic tell the transaction's coordinator that it has ended.
-        txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| path.log.txns.end(txn, outcome));
-        regions::exchange((replication, coordinator), path.log.name.namespace(), None, env);
+        txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| path.log.participant().end(txn, outcome));
+        regions::exchange((replication, coordinator), path.log.name().namespace(), None, env);
         writer.append(coordinator.table_mut(), path, env);
         coordinator.take_responses().into_iter().for_each(|(to, outcome)| respond(to, outcome, env.out));
     }
 
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, path: &DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn complete(&mut self, done: Completion, path: &DataPath<'_>, env: &mut TopicEnv<'_>) {
         if let Some(State::Loading { load, .. }) = self.0.as_deref_mut()
             && let Err(error) = load.complete(done, env.now.mono)
         {
@@ -196,7 +196,7 @@ impl GroupHost {
                 writer: TableWriter::default(),
             },
             Err(error) => {
-                let namespace = path.log.name.namespace();
+                let namespace = path.log.name().namespace();
                 let text = format!(
                     "the consumer groups of namespace {namespace} cannot be loaded: {error}; run the newest version on \
                      every node"

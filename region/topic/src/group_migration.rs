@@ -10,7 +10,8 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::completion::Completion;
+use crate::log::requests::Completion;
+use crate::log::requests::Requester;
 use crate::table_log::{CURSOR, TableLoad, find_cursor};
 use api::admin_command::{Force, TopicOp};
 use api::group::coordinator_topic;
@@ -47,14 +48,14 @@ pub(crate) struct GroupsLoad {
 
 impl GroupsLoad {
     pub(crate) fn new(env: &TopicEnv<'_>) -> Self {
-        Self { load: TableLoad::new(env), waiting: None, is_imported: false }
+        Self { load: TableLoad::new(Requester::GroupCoordinator, env), waiting: None, is_imported: false }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.waiting.as_ref().map(|(_, due)| *due).or_else(|| self.load.next_deadline())
     }
 
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, now: Mono) -> Result<(), CorruptEntry> {
+    pub(crate) fn complete(&mut self, done: Completion, now: Mono) -> Result<(), CorruptEntry> {
         self.load.complete(done, now)
     }
 
@@ -69,7 +70,7 @@ impl GroupsLoad {
             None => self.load.advance(log, env)?,
         };
         let Some(table) = table else { return Ok(None) };
-        let old = legacy_topic(log.name.namespace()).filter(|old| env.core.directory.has_topic(old));
+        let old = legacy_topic(log.name().namespace()).filter(|old| env.core.directory.has_topic(old));
         if old.is_none() || self.is_imported || table.get(OPENED_KEY).is_some() {
             return Ok(Some(table)); // I1
         }
@@ -99,8 +100,8 @@ pub(crate) struct LegacyGroups(Option<Box<Export>>);
 
 impl LegacyGroups {
     pub(crate) fn open(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if log.name.local() == TopicName::LEGACY_GROUPS {
-            self.0 = Some(Box::new(Export::Loading(TableLoad::new(env))));
+        if log.name().local() == TopicName::LEGACY_GROUPS {
+            self.0 = Some(Box::new(Export::Loading(TableLoad::new(Requester::LegacyGroups, env))));
             // At once: the namespace's message TTL applies to the table's cursor now.
             self.on_deadline(log, env);
         }
@@ -113,7 +114,7 @@ impl LegacyGroups {
         }
     }
 
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, now: Mono) {
+    pub(crate) fn complete(&mut self, done: Completion, now: Mono) {
         if let Some(Export::Loading(load)) = self.0.as_deref_mut()
             && load.complete(done, now).is_err()
         {
@@ -148,20 +149,20 @@ impl LegacyGroups {
             Some(Export::Offering { rows, .. }) => rows.clone(),
             None => Migration::Rows([].into()),
         };
-        send(coordinator_topic(log.name.namespace()), rows, env);
+        send(coordinator_topic(log.name().namespace()), rows, env);
     }
 
     /// I2. If it fails, the next load of the topic repeats it.
     pub(crate) fn clean_up(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
         let Some(Export::Offering { entries, .. }) = self.0.as_deref() else { return };
         let Ok(name) = SubscriptionName::parse(CURSOR) else { return };
-        let is_only_table = *entries == log.ledger.chain().entries()
-            && log.ledger.cursors().iter().count() == 1
+        let is_only_table = *entries == log.chain().entries()
+            && log.ledger().cursors().iter().count() == 1
             && !log.is_compacted()
-            && !env.core.is_replicated(&log.name);
+            && !env.core.is_replicated(log.name());
         let force = Force::No;
         let op = if is_only_table { TopicOp::Delete { force } } else { TopicOp::DeleteSubscription { name, force } };
-        env.out.notify(TopicEvent::Command { topic: log.name.clone(), op: Box::new(op) });
+        env.out.notify(TopicEvent::Command { topic: log.name().clone(), op: Box::new(op) });
         self.0 = None;
     }
 }

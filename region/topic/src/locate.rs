@@ -8,13 +8,15 @@
 use crate::TopicEnv;
 use crate::call::reply::{fail, reply};
 use crate::log::TopicLog;
-use crate::log::completion::Completion;
+use crate::log::requests::Completion;
+use crate::log::requests::Requester;
+use crate::log::requests::Ticket;
 use api::admin_command::{AdminReply, FailureKind};
 use api::group_admin::{KafkaReply, RecordPosition};
 use api::io::AdminId;
 use base::lazy_box::LazyBox;
 use base::{LedgerId, Position};
-use managed::{Entry, IndexSearch, IndexStep, Read, ReadId};
+use managed::{Entry, IndexSearch, IndexStep, Read};
 use std::collections::BTreeMap;
 use storage_index::compacted::{CompactedRead, LiveEntry};
 use wire::stored::StoredHead;
@@ -23,17 +25,8 @@ const PENDING_MAX: usize = 64;
 const READ_BYTES: u64 = 1 << 20;
 
 #[derive(Debug, Default)]
-pub(crate) struct Locator(LazyBox<Pending>);
-
-#[derive(Debug, Default)]
-struct Pending(BTreeMap<Awaited, Search>);
-
-base::untouched!(Pending);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Awaited {
-    Read(ReadId),
-    Compacted(u64),
+pub(crate) struct Locator {
+    pending: LazyBox<BTreeMap<Ticket, Search>>,
 }
 
 #[derive(Debug)]
@@ -54,7 +47,7 @@ enum Step {
     Entries(Vec<Entry>),
     ReadCompacted,
     Live(Vec<LiveEntry>),
-    Wait(Awaited),
+    Wait(Ticket),
     Done(RecordPosition),
     Failed(String),
 }
@@ -65,10 +58,10 @@ fn before(entry: Position) -> Step {
 
 impl Locator {
     pub(crate) fn start(&mut self, id: AdminId, offset: u64, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let high = log.state.observed().max(log.ledger.chain().dropped_up_to()).next();
-        let step = if offset >= log.state.next_index {
+        let high = log.state().observed().max(log.chain().dropped_up_to()).next();
+        let step = if offset >= log.state().next_index {
             before(high)
-        } else if self.0.0.len() >= PENDING_MAX {
+        } else if self.pending.len() >= PENDING_MAX {
             Step::Failed(format!("{PENDING_MAX} searches are under way"))
         } else {
             Step::Entries(Vec::new())
@@ -77,24 +70,18 @@ impl Locator {
         self.run(search, step, log, env);
     }
 
-    /// Handles a completion if it is this component's, and then takes it.
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let awaited = match done {
-            Some(Completion::Read { read, .. }) => Awaited::Read(*read),
-            Some(Completion::Compacted { ticket, .. }) => Awaited::Compacted(*ticket),
-            _ => return,
-        };
-        let Some(search) = self.0.if_used().and_then(|pending| pending.0.remove(&awaited)) else { return };
-        let step = match done.take() {
-            Some(Completion::Read { result: Ok(entries), .. }) if !entries.is_empty() => Step::Entries(entries),
-            Some(Completion::Compacted { result: Ok(entries), .. }) => Step::Live(entries),
+    pub(crate) fn complete(&mut self, done: Completion, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let Some(search) = self.pending.or_default().remove(&done.ticket()) else { return };
+        let step = match done {
+            Completion::Read { result: Ok(entries), .. } if !entries.is_empty() => Step::Entries(entries),
+            Completion::Compacted { result: Ok(entries), .. } => Step::Live(entries),
             _ => Step::Failed("a read has failed".to_owned()),
         };
         self.run(search, step, log, env);
     }
 
     pub(crate) fn end(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        for search in self.0.if_used().into_iter().flat_map(|pending| std::mem::take(&mut pending.0).into_values()) {
+        for search in std::mem::take(&mut self.pending).values() {
             fail(env.out, search.id, FailureKind::Unavailable, reason);
         }
     }
@@ -103,28 +90,31 @@ impl Locator {
         loop {
             step = match step {
                 Step::Read { from, entries } => {
-                    match log.ledger.read_sparse(env.now, from, entries, READ_BYTES, &mut log.ledger_fx) {
+                    match log.read_sparse(Requester::Locator, env.now, from, entries, READ_BYTES) {
                         Read::Ready(entries) if !entries.is_empty() => Step::Entries(entries),
-                        Read::Pending(read) => Step::Wait(Awaited::Read(read)),
+                        Read::Pending(read) => Step::Wait(Ticket::Read(read)),
                         Read::Ready(_) | Read::AtTail | Read::Busy => Step::Failed("the log is busy".to_owned()),
                     }
                 }
                 Step::Entries(entries) => search.in_log(&entries, log),
-                Step::ReadCompacted => match log.read_compacted(env.now, search.probe.unwrap_or(search.low)) {
-                    (_, CompactedRead::Ready(entries)) => Step::Live(entries),
-                    (_, CompactedRead::End) => Step::Live(Vec::new()),
-                    (ticket, CompactedRead::Pending) => Step::Wait(Awaited::Compacted(ticket)),
-                },
+                Step::ReadCompacted => {
+                    match log.read_compacted(Requester::Locator, env.now, search.probe.unwrap_or(search.low)) {
+                        (_, CompactedRead::Ready(entries)) => Step::Live(entries),
+                        (_, CompactedRead::End) => Step::Live(Vec::new()),
+                        (ticket, CompactedRead::Pending) => Step::Wait(Ticket::Context(ticket)),
+                    }
+                }
                 Step::Live(entries) => search.in_compacted(&entries),
                 Step::Wait(awaited) => {
-                    self.0.0.insert(awaited, search);
+                    self.pending.or_default().insert(awaited, search);
                     return;
                 }
                 Step::Done(found) => return reply(env.out, search.id, AdminReply::Kafka(KafkaReply::Located(found))),
                 Step::Failed(reason) => {
                     let text = format!(
                         "offset {} of topic {} cannot be found now; try again: {reason}",
-                        search.offset, log.name
+                        search.offset,
+                        log.name()
                     );
                     return fail(env.out, search.id, FailureKind::Unavailable, text);
                 }
@@ -146,13 +136,13 @@ impl Search {
             let skip = own.and_then(|entry| self.skip(&entry.data.head)).unwrap_or(0);
             return Step::Done(RecordPosition { entry: found, skip, skip_live: 0 });
         }
-        let chain = log.ledger.chain();
-        match self.index.step(chain, log.ledger.store().record(), entries) {
+        let chain = log.chain();
+        match self.index.step(chain, log.ledger().store().record(), entries) {
             IndexStep::Read { from, entries } => Step::Read { from, entries },
             IndexStep::Found(from) => Step::Read { from: *self.probe.insert(from), entries: 1 },
             IndexStep::Absent => {
                 self.low = self.index.last_before(chain).map_or(Position::EARLIEST, Position::next);
-                if log.compacted.horizon().is_some() { Step::ReadCompacted } else { before(self.low) }
+                if log.compacted().horizon().is_some() { Step::ReadCompacted } else { before(self.low) }
             }
         }
     }

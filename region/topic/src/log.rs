@@ -1,10 +1,10 @@
 //! The base that all components of a topic share: its identity, phase, settings, metadata record and log.
 //!
+//! Components read its state through accessors, and change it through the operations of this module and its children.
 //! It calls no component. Where it cannot continue, it returns the reason to its caller.
 
+pub(crate) mod appends;
 mod compacted;
-pub(crate) mod completion;
-mod cursor_replies;
 pub mod dedup;
 mod dispatch_rates;
 pub mod foreign_ids;
@@ -12,11 +12,15 @@ pub(crate) mod group_hold;
 mod idempotence;
 pub(crate) mod imported;
 mod kafka;
+mod lifecycle;
+mod maintenance;
 pub mod meters;
 mod offload_meters;
 pub(crate) mod origin_offset;
+mod outgoing;
 pub mod record;
 pub mod replay;
+pub mod requests;
 pub mod state;
 pub(crate) mod time_index;
 pub(crate) mod time_rule;
@@ -24,15 +28,16 @@ mod tombstones;
 mod visibility;
 
 use crate::TopicEnv;
-use crate::log::cursor_replies::CursorReplies;
 use crate::log::dispatch_rates::PublishRateSample;
 use crate::log::meters::TopicMeters;
 use crate::log::record::{RecordStore, TopicRecord};
 use crate::log::replay::{CreateTopic, Opening};
+use crate::log::requests::{Requester, Ticket};
 use crate::log::state::LogState;
 use crate::settings::{TopicSettings, log_retention};
 use api::admin_command::MessageIdView;
 use api::event::{BrokerError, ErrorCode};
+use base::Now;
 use base::lazy_box::LazyBox;
 use base::{Effects, LedgerId, Mono, NodeId, OwnerId, Position, RequestId, Rng, TopicName};
 use managed::{CheckpointRule, CursorId, ManagedEffect, ManagedLedger, OpenMode};
@@ -41,43 +46,48 @@ use offload::{OffloadRequest, OffloadResult, TopicDescription};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use storage_index::compacted::CompactedLog;
+use storage_index::delay::DelayIndex;
 use subscription::env::StorageRequests;
+use subscription::env::SubId;
 use subscription::outflow::Outflow;
+use txn::participant::Participant;
 use wire::bookie::BookieResponse;
 
 /// A topic's log, with the state that is derived from it or needed to use it.
 pub struct TopicLog {
-    pub slot: OwnerId,
-    pub name: TopicName,
-    pub phase: Phase,
-    pub(crate) record: Box<RecordStore>,
-    pub settings: Arc<TopicSettings>,
-    pub ledger: ManagedLedger,
-    pub ledger_fx: Effects<ManagedEffect>,
-    pub(crate) state: LogState,
-    /// An entry became durable since subscriptions and links were last woken.
-    pub(crate) has_grown: bool,
+    slot: OwnerId,
+    name: TopicName,
+    phase: Phase,
+    record: Box<RecordStore>,
+    settings: Arc<TopicSettings>,
+    ledger: ManagedLedger,
+    ledger_fx: Effects<ManagedEffect>,
+    state: LogState,
+    /// Entries became readable since subscriptions and links were last woken.
+    needs_wake: bool,
     /// The offload rule is to be derived again when the topic settles.
-    pub(crate) is_offload_stale: bool,
-    pub(crate) terminated: Option<Box<Position>>,
+    is_offload_stale: bool,
+    terminated: Option<Box<Position>>,
     /// The termination is not stored yet.
-    pub(crate) is_terminating: bool,
+    is_terminating: bool,
     /// When deduplication next expires idle producer names.
-    pub(crate) dedup_expiry: Option<Mono>,
+    dedup_expiry: Option<Mono>,
     /// The cursor with which an earlier version has hidden superseded messages, until a compacted log replaces it.
-    pub compaction_cursor: Option<CursorId>,
-    pub compacted: LazyBox<storage_index::compacted::CompactedLog>,
-    pub delays: LazyBox<storage_index::delay::DelayIndex>,
+    compaction_cursor: Option<CursorId>,
+    compacted: LazyBox<CompactedLog>,
+    delays: LazyBox<DelayIndex>,
     /// `delays` is catching up with the log after it was created or loaded.
-    pub(crate) is_indexing_delays: bool,
-    pub txns: LazyBox<txn::participant::Participant>,
-    pub(crate) kafka: kafka::KafkaReaders,
-    pub(crate) requests: StorageRequests,
-    pub(crate) cursor_replies: CursorReplies,
-    pub meters: TopicMeters,
-    pub(crate) outflow: LazyBox<Outflow>,
-    pub(crate) publish_rate: LazyBox<PublishRateSample>,
-    pub(crate) rng: Rng,
+    is_indexing_delays: bool,
+    txns: LazyBox<Participant>,
+    kafka: kafka::KafkaReaders,
+    requests: StorageRequests,
+    /// The pending requests of components other than subscriptions, which `requests` has.
+    requesters: LazyBox<BTreeMap<Ticket, Requester>>,
+    meters: TopicMeters,
+    outflow: LazyBox<Outflow>,
+    publish_rate: LazyBox<PublishRateSample>,
+    rng: Rng,
 }
 
 impl TopicLog {
@@ -108,7 +118,7 @@ impl TopicLog {
             ledger,
             ledger_fx,
             state: LogState::new(env.core.options.region),
-            has_grown: false,
+            needs_wake: false,
             is_offload_stale: true,
             terminated: None,
             is_terminating: false,
@@ -120,7 +130,7 @@ impl TopicLog {
             txns: LazyBox::default(),
             kafka: kafka::KafkaReaders::default(),
             requests: StorageRequests::default(),
-            cursor_replies: CursorReplies::default(),
+            requesters: LazyBox::default(),
             meters: TopicMeters::default(),
             outflow: LazyBox::default(),
             publish_rate: LazyBox::default(),
@@ -132,6 +142,78 @@ impl TopicLog {
         log
     }
 
+    pub fn slot(&self) -> OwnerId {
+        self.slot
+    }
+
+    pub fn name(&self) -> &TopicName {
+        &self.name
+    }
+
+    pub fn phase(&self) -> &Phase {
+        &self.phase
+    }
+
+    pub(crate) fn record(&self) -> &TopicRecord {
+        &self.record.value
+    }
+
+    pub fn settings(&self) -> &TopicSettings {
+        &self.settings
+    }
+
+    pub fn ledger(&self) -> &ManagedLedger {
+        &self.ledger
+    }
+
+    pub fn chain(&self) -> &managed::Chain {
+        self.ledger.chain()
+    }
+
+    pub(crate) fn state(&self) -> &LogState {
+        &self.state
+    }
+
+    pub(crate) fn terminated(&self) -> Option<Position> {
+        self.terminated.as_deref().copied()
+    }
+
+    pub(crate) fn dedup_expiry(&self) -> Option<Mono> {
+        self.dedup_expiry
+    }
+
+    pub fn compaction_cursor(&self) -> Option<CursorId> {
+        self.compaction_cursor
+    }
+
+    pub fn compacted(&self) -> &CompactedLog {
+        &self.compacted
+    }
+
+    pub(crate) fn delays(&self) -> &LazyBox<DelayIndex> {
+        &self.delays
+    }
+
+    pub(crate) fn is_indexing_delays(&self) -> bool {
+        self.is_indexing_delays
+    }
+
+    pub(crate) fn txns(&self) -> &LazyBox<Participant> {
+        &self.txns
+    }
+
+    pub(crate) fn meters(&self) -> &TopicMeters {
+        &self.meters
+    }
+
+    pub(crate) fn outflow(&self) -> &Outflow {
+        &self.outflow
+    }
+
+    pub(crate) fn needs_wake(&self) -> bool {
+        self.needs_wake
+    }
+
     pub(crate) fn last_message_id(&self) -> MessageIdView {
         let (position, batch_index) = self.last_visible().unwrap_or((Position::EARLIEST, None));
         MessageIdView { position, partition: self.partition(), batch_index: batch_index.unwrap_or(-1) }
@@ -140,7 +222,7 @@ impl TopicLog {
     /// The last entry that may be read: no transaction is open at or before it.
     pub fn stable_position(&self) -> Position {
         let chain = self.ledger.chain();
-        let unstable = self.txns.as_used().and_then(txn::participant::Participant::first_unstable);
+        let unstable = self.txns.as_used().and_then(Participant::first_unstable);
         unstable.map_or_else(|| chain.last_confirmed(), |first| chain.previous(first))
     }
 
@@ -156,7 +238,62 @@ impl TopicLog {
     /// Creates the index of delayed messages unless it exists. It then follows the log.
     pub(crate) fn ensure_delay_index(&mut self) {
         self.is_indexing_delays |= self.delays.as_used().is_none();
-        let _created: &mut storage_index::delay::DelayIndex = &mut self.delays;
+        self.delays.or_default();
+    }
+
+    pub(crate) fn set_indexing_delays(&mut self, is_indexing: bool) {
+        self.is_indexing_delays = is_indexing;
+    }
+
+    /// Runs `act` on the index of delayed messages, which subscriptions share with `delayed`. Creates it if necessary.
+    pub(crate) fn with_delays<R>(&mut self, act: impl FnOnce(&mut DelayIndex, &ManagedLedger) -> R) -> R {
+        act(self.delays.or_default(), &self.ledger)
+    }
+
+    /// The transaction participant, which subscriptions share with `transactions`. Creates it if necessary.
+    pub(crate) fn participant(&mut self) -> &mut Participant {
+        self.txns.or_default()
+    }
+
+    /// Writes the participant's queued records.
+    pub(crate) fn write_txn_records(&mut self, now: Now) {
+        let next_ctx = || self.requests.context(SubId::TOPIC);
+        self.txns.or_default().write(now, &mut self.ledger, next_ctx, &mut self.ledger_fx);
+    }
+
+    pub fn meters_mut(&mut self) -> &mut TopicMeters {
+        &mut self.meters
+    }
+
+    pub(crate) fn fork_rng(&self, label: &str) -> Rng {
+        self.rng.fork(label)
+    }
+
+    pub(crate) fn new_hash_key(&mut self) -> [u64; 2] {
+        [self.rng.next_u64(), self.rng.next_u64()]
+    }
+
+    /// Makes the topic wake its subscriptions and links when it next settles.
+    pub(crate) fn request_wake(&mut self) {
+        self.needs_wake = true;
+    }
+
+    pub(crate) fn take_wake_request(&mut self) -> bool {
+        std::mem::take(&mut self.needs_wake)
+    }
+
+    pub(crate) fn has_effects(&self) -> bool {
+        !self.ledger_fx.is_empty()
+    }
+
+    pub(crate) fn take_effects(&mut self) -> Vec<ManagedEffect> {
+        self.ledger_fx.take()
+    }
+
+    pub(crate) fn on_deadline(&mut self, now: Now) {
+        if self.ledger.next_deadline().is_some_and(|at| at <= now.mono) {
+            self.ledger.on_deadline(now, &mut self.ledger_fx);
+        }
     }
 
     /// Called when the policies change and when [`Self::is_compacted`] does.
@@ -287,12 +424,7 @@ impl TopicLog {
     }
 
     /// Creates the records of the topic and its log; for a partition, only while its partitioned topic exists.
-    pub(crate) fn create_record(
-        &mut self,
-        properties: BTreeMap<String, String>,
-        is_partition: bool,
-        env: &mut TopicEnv<'_>,
-    ) {
+    fn create_record(&mut self, properties: BTreeMap<String, String>, is_partition: bool, env: &mut TopicEnv<'_>) {
         let record = TopicRecord {
             created_ms: env.now.wall_ms,
             incarnation: self.rng.range(1, u64::MAX >> 11),

@@ -54,21 +54,22 @@ impl OffsetSync {
     }
 
     pub(crate) fn settle(&mut self, log: &mut TopicLog, links: &Links, env: &mut TopicEnv<'_>) {
-        if log.settings.remote_regions.is_empty() || !origin_offset::is_tracked(log, env.core) {
+        if log.settings().remote_regions.is_empty() || !origin_offset::is_tracked(log, env.core) {
             return self.0 = LazyBox::default();
         }
-        let (state, end) = (&mut *self.0, log.state.track_offsets().layout().end());
-        let epoch = leader_epoch::current(env.core.directory.primary(log.name.namespace()));
+        let (state, end) = (self.0.or_default(), log.track_offsets().layout().end());
+        let epoch = leader_epoch::current(env.core.directory.primary(log.name().namespace()));
         let numbers = || links.incoming.values().map(|receiver| receiver.link());
         let is_urgent = epoch != state.epoch || !numbers().eq(state.links.iter().copied());
         let has_changed = is_urgent || end != state.end;
-        let interval = match env.core.producer_routing(log.name.namespace()) {
+        let interval = match env.core.producer_routing(log.name().namespace()) {
             _ if is_urgent => Duration::ZERO,
             Routing::Switchover(..) => SWITCHOVER_INTERVAL,
             _ => INTERVAL,
         };
         state.due = (has_changed || state.repeats).then(|| state.sent_at + interval);
-        let Some(map) = log.state.offsets.as_ref().filter(|_| state.due.is_some_and(|due| due <= env.now.mono)) else {
+        let Some(map) = log.state().offsets.as_ref().filter(|_| state.due.is_some_and(|due| due <= env.now.mono))
+        else {
             return;
         };
         let (sent_at, due) = (env.now.mono, has_changed.then(|| env.now.mono + INTERVAL));
@@ -76,7 +77,7 @@ impl OffsetSync {
         for ((region, origin), receiver) in links.incoming.iter() {
             if env.core.region_number(region) == Some(*origin) {
                 let report =
-                    Report { layout: Cow::Borrowed(map.layout()), watermark: log.state.origins.durable(*origin) };
+                    Report { layout: Cow::Borrowed(map.layout()), watermark: log.state().origins.durable(*origin) };
                 let payload = [vec![MARKER], serde_json::to_vec(&report).unwrap_or_default()].concat().into();
                 send(env.out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload });
             }
@@ -97,29 +98,29 @@ pub(crate) fn handle_report(
     };
     let sent = links.out.get(from).and_then(|link| Some(link.sender.as_ref()?.resume()));
     let complete = sent.filter(|sent| sent.last_forwarded <= report.watermark).map_or(0, |sent| sent.messages_done);
-    if let Some((map, region)) = log.state.offsets.as_mut().zip(core.region_number(from)) {
-        map.handle_report(region, report.layout.into_owned(), complete);
+    if let Some(region) = core.region_number(from) {
+        log.record_remote_offsets(region, report.layout.into_owned(), complete);
     }
     true
 }
 
 pub(crate) fn leader_epochs(log: &TopicLog, core: &BrokerContext) -> LeaderEpochs {
     LeaderEpochs {
-        current: leader_epoch::current(core.directory.primary(log.name.namespace())),
+        current: leader_epoch::current(core.directory.primary(log.name().namespace())),
         region: core.options.region,
-        sync_points: log.state.offsets.as_ref().map(|map| map.layout().sync_points().to_vec()).unwrap_or_default(),
+        sync_points: log.state().offsets.as_ref().map(|map| map.layout().sync_points().to_vec()).unwrap_or_default(),
     }
 }
 
 /// The offset beyond which a consumer with this leader epoch must go back, if it has come from another region.
 pub(crate) fn epoch_end(epoch: i32, start: u64, log: &TopicLog, core: &BrokerContext) -> Option<u64> {
-    let map = log.state.offsets.as_ref()?;
+    let map = log.state().offsets.as_ref()?;
     let end = |(region, points): (RegionId, usize)| map.divergence(region, points, start);
     match leader_epoch::source(epoch) {
         Some(source) => (source.0 != core.options.region).then(|| end(source)),
         // It last read before the namespace had a primary region, and after a failover it may be from anywhere.
-        None if epoch == 0 && core.directory.primary(log.name.namespace())?.term > 0 => {
-            log.settings.remote_regions.iter().filter_map(|name| Some(end((core.region_number(name)?, 0)))).min()
+        None if epoch == 0 && core.directory.primary(log.name().namespace())?.term > 0 => {
+            log.settings().remote_regions.iter().filter_map(|name| Some(end((core.region_number(name)?, 0)))).min()
         }
         None => None,
     }

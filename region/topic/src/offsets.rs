@@ -14,26 +14,26 @@ mod retention;
 
 use crate::TopicEnv;
 use crate::call::offsets::OffsetsCall;
-use crate::log::completion::Completion;
+use crate::log::requests::Completion;
+use crate::log::requests::Requester;
+use crate::log::requests::Ticket;
 use crate::log::{TopicLog, imported, origin_offset, time_rule};
 use crate::offset_sync::{epoch_end, leader_epochs};
 use crate::publishing::queue::PublishQueue;
 use api::admin_command::AdminReply;
 use api::event::ErrorCode;
-use api::io::{BrokerEffect, ConnId};
-use api::job::Job;
+use api::io::ConnId;
 use api::log_command::LogOffsets;
 use api::offsets::{LogBounds, OffsetQuery, Offsets, ProducerInfo, TimedOffset};
 use base::lazy_box::LazyBox;
 use base::{Mono, Now, Position, RegionId};
 use context::BrokerContext;
-use managed::{Entry, IndexSearch, IndexStep, Read, ReadId};
+use managed::{Entry, IndexSearch, IndexStep, Read};
 use record_time::{JobOutput, RecordSearch, TimeStep};
 use retention::RetentionCheck;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use storage_index::compacted::{CompactedRead, LiveEntry};
-use subscription::env::SubId;
 use subscription::log_start::{self, LogStart};
 use wire::stored::StoredHead;
 
@@ -50,20 +50,13 @@ pub(crate) struct OffsetQueries {
 
 #[derive(Debug, Default)]
 struct State {
-    pending: BTreeMap<Awaited, Query>,
+    pending: BTreeMap<Ticket, Query>,
     /// The first entry of an open transaction, and its first offset.
     unstable: Option<(Position, u64)>,
     retention: Option<RetentionCheck>,
 }
 
 base::untouched!(State);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Awaited {
-    Read(ReadId),
-    /// A read of the compacted log, a job, or a write of the start.
-    Ticket(u64),
-}
 
 #[derive(Debug)]
 struct Query {
@@ -94,7 +87,7 @@ enum Step {
     Time(TimeStep),
     /// The query's offset follows this position.
     Located(Position),
-    Wait(Awaited),
+    Wait(Ticket),
     Done {
         start_after: Option<Position>,
         found: Option<TimedOffset>,
@@ -112,24 +105,22 @@ impl OffsetQueries {
             && log.keeps_latest_values()
             && !log.expires_latest_values()
         {
-            let text = format!("topic {} is compacted; delete its records with tombstones", log.name);
+            let text = format!("topic {} is compacted; delete its records with tombstones", log.name());
             return call.respond(Err((ErrorCode::NotAllowed, text)), env.out);
         }
         let mut query = Query { call, bounds: LogBounds::default(), last: Position::EARLIEST, stage: Stage::End };
         // After a restart the state has not observed the entries that were trimmed.
-        let last = log.state.observed().max(log.ledger.chain().dropped_up_to());
-        let unstable = log.txns.as_used().and_then(|txns| txns.first_unstable()).filter(|first| *first <= last);
+        let last = log.state().observed().max(log.chain().dropped_up_to());
+        let unstable = log.txns().as_used().and_then(|txns| txns.first_unstable()).filter(|first| *first <= last);
         let unstable =
             unstable.filter(|_| !matches!(call.query, OffsetQuery::DurableBounds | OffsetQuery::EpochEnd(_)));
         let step = match (unstable, self.state.unstable) {
-            (None, _) => query.begin(log.state.next_index, last, log),
-            (Some(first), Some((known, end))) if first == known => {
-                query.begin(end, log.ledger.chain().previous(first), log)
-            }
+            (None, _) => query.begin(log.state().next_index, last, log),
+            (Some(first), Some((known, end))) if first == known => query.begin(end, log.chain().previous(first), log),
             (Some(from), _) => Step::Read { from, entries: 1 },
         };
         if self.state.pending.len() >= PENDING_MAX && !matches!(step, Step::Done { .. }) {
-            let text = format!("{PENDING_MAX} searches for offsets are under way in topic {}; try again", log.name);
+            let text = format!("{PENDING_MAX} searches for offsets are under way in topic {}; try again", log.name());
             return call.respond(Err((ErrorCode::TooMany, text)), env.out); // I1
         }
         self.run(query, step, log, env);
@@ -148,29 +139,28 @@ impl OffsetQueries {
             return call.respond(Err(error), env.out);
         }
         if wanted.start > wanted.end {
-            let text = format!("topic {} cannot start after its end; use at most {}", log.name, wanted.end);
+            let text = format!("topic {} cannot start after its end; use at most {}", log.name(), wanted.end);
             return call.respond(Err((ErrorCode::NotAllowed, text)), env.out);
         }
-        if queue.next_index != log.state.next_index || self.state.pending.len() >= PENDING_MAX {
-            let text = format!("topic {} is in use; stop its clients, and try again", log.name);
+        if queue.next_index != log.state().next_index || self.state.pending.len() >= PENDING_MAX {
+            let text = format!("topic {} is in use; stop its clients, and try again", log.name());
             return call.respond(Err((ErrorCode::NotReady, text)), env.out);
         }
-        let (change, ctx) = (imported::change(wanted, log), log.requests.context(SubId(0)));
-        let stored = log.ledger.write_owner_records(env.now, vec![change], ctx, &mut log.ledger_fx);
+        let stored = log.write_owner_records(Requester::Offsets, env.now, vec![imported::change(wanted, log)]);
         if stored.is_ok() {
             queue.next_index = queue.next_index.max(wanted.end);
-            log.state.next_index = queue.next_index;
+            log.skip_to_offset(queue.next_index);
         }
         let bounds = LogBounds { start: start_offset(log).min(queue.next_index), end: queue.next_index };
         let query = Query { call, bounds, last: Position::EARLIEST, stage: Stage::End };
-        self.run(query, stored.map_or_else(failed, |()| Step::Wait(Awaited::Ticket(ctx))), log, env);
+        self.run(query, stored.map_or_else(failed, Step::Wait), log, env);
     }
 
     /// Runs after every input of a ready topic.
     pub(crate) fn settle(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let rule = time_rule::settle(env.now, log);
         if rule != self.state.retention.as_ref().map(|check| check.rule) {
-            self.state.retention = rule.map(RetentionCheck::new);
+            self.state.or_default().retention = rule.map(RetentionCheck::new);
         }
         if let Some(check) = self.retention() {
             check.settle(log, env);
@@ -185,21 +175,15 @@ impl OffsetQueries {
         self.state.if_used()?.retention.as_mut()
     }
 
-    /// Handles a completion if it is this component's, and then takes it.
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let awaited = match done {
-            Some(Completion::Read { read, .. }) => Awaited::Read(*read),
-            Some(Completion::Compacted { ticket, .. }) => Awaited::Ticket(*ticket),
-            Some(Completion::Cursor { ctx, .. }) => Awaited::Ticket(*ctx),
-            Some(Completion::Job(job)) => Awaited::Ticket(job.ctx),
-            _ => return,
+    pub(crate) fn complete(&mut self, done: Completion, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let Some(mut query) = self.state.or_default().pending.remove(&done.ticket()) else {
+            if let Some(check) = self.retention() {
+                check.complete(done, log, env);
+            }
+            return;
         };
-        if let Some(check) = self.retention() {
-            check.complete(awaited, done, log, env);
-        }
-        let Some(mut query) = self.take(awaited) else { return };
         let search = if let Stage::Time(search) = &mut query.stage { Some(&mut **search) } else { None };
-        let step = step_after(done.take(), search, env.now, log);
+        let step = step_after(done, search, env.now, log);
         self.run(query, step, log, env);
     }
 
@@ -209,10 +193,6 @@ impl OffsetQueries {
         {
             query.call.respond(Err((ErrorCode::NotReady, reason.to_owned())), env.out);
         }
-    }
-
-    fn take(&mut self, awaited: Awaited) -> Option<Query> {
-        self.state.if_used()?.pending.remove(&awaited)
     }
 
     /// Advances a query until it waits or has its response.
@@ -227,7 +207,7 @@ impl OffsetQueries {
                 Step::Located(after) => Step::Done { start_after: Some(after), found: None },
                 Step::Entries(entries) => self.apply(&mut query, entries, log, env),
                 Step::Wait(awaited) => {
-                    self.state.pending.insert(awaited, query);
+                    self.state.or_default().pending.insert(awaited, query);
                     return;
                 }
                 Step::Done { start_after, found } => {
@@ -238,11 +218,11 @@ impl OffsetQueries {
                     let producers =
                         if query.call.query == OffsetQuery::Producers { producers_of(log) } else { Vec::new() };
                     env.out.work.add(producers.len() as u64);
-                    let (durable_end, epochs) = (log.state.next_index, leader_epochs(log, env.core));
+                    let (durable_end, epochs) = (log.state().next_index, leader_epochs(log, env.core));
                     break Ok(Offsets { bounds, durable_end, producers, start_after, found, epochs });
                 }
                 Step::Failed(reason) => {
-                    let text = format!("the offsets of topic {} cannot be read now; try again: {reason}", log.name);
+                    let text = format!("the offsets of topic {} cannot be read now; try again: {reason}", log.name());
                     break Err((ErrorCode::NotReady, text));
                 }
             };
@@ -258,8 +238,8 @@ impl OffsetQueries {
             (Stage::Time(search), _) => feed_time_search(search, entries, env.now, log),
             (_, None) => failed("an entry is missing or damaged"),
             (Stage::End, Some((position, offset))) => {
-                self.state.unstable = first;
-                query.begin(offset, log.ledger.chain().previous(position), log)
+                self.state.or_default().unstable = first;
+                query.begin(offset, log.chain().previous(position), log)
             }
             (Stage::Index(search), _) => search_index(search, &entries, log),
         }
@@ -274,7 +254,7 @@ impl Query {
         match self.call.query {
             OffsetQuery::DurableBounds | OffsetQuery::Producers => BOUNDS_ONLY,
             // A consumer may start behind an open transaction, and waits for its end.
-            OffsetQuery::Offset(offset) if (end..=log.state.next_index).contains(&offset) => {
+            OffsetQuery::Offset(offset) if (end..=log.state().next_index).contains(&offset) => {
                 Step::Done { start_after: Some(last), found: None }
             }
             OffsetQuery::Offset(offset) if (start..end).contains(&offset) => self.locate(offset, log),
@@ -311,10 +291,10 @@ fn failed(reason: impl ToString) -> Step {
 
 fn producers_of(log: &TopicLog) -> Vec<ProducerInfo> {
     let info = |(producer, last_sequence)| {
-        let is_in_transaction = log.txns.of_producer(producer).is_some_and(|txn| log.txns.has_entries(txn));
+        let is_in_transaction = log.txns().of_producer(producer).is_some_and(|txn| log.txns().has_entries(txn));
         ProducerInfo { producer, last_sequence, is_in_transaction }
     };
-    log.state.idempotence.last_sequences().map(info).collect()
+    log.state().idempotence.last_sequences().map(info).collect()
 }
 
 fn first_offset_of(entry: &Entry) -> Option<u64> {
@@ -322,23 +302,23 @@ fn first_offset_of(entry: &Entry) -> Option<u64> {
 }
 
 fn read_log(from: Position, entries: u32, now: Now, log: &mut TopicLog) -> Step {
-    match log.ledger.read_sparse(now, from, entries, READ_BYTES, &mut log.ledger_fx) {
+    match log.read_sparse(Requester::Offsets, now, from, entries, READ_BYTES) {
         Read::Ready(entries) => Step::Entries(entries),
         Read::AtTail => Step::Entries(Vec::new()),
-        Read::Pending(read) => Step::Wait(Awaited::Read(read)),
+        Read::Pending(read) => Step::Wait(Ticket::Read(read)),
         Read::Busy => failed("the log is busy"),
     }
 }
 
-fn step_after(done: Option<Completion>, search: Option<&mut RecordSearch>, now: Now, log: &mut TopicLog) -> Step {
+fn step_after(done: Completion, search: Option<&mut RecordSearch>, now: Now, log: &mut TopicLog) -> Step {
     match done {
-        Some(Completion::Read { result, .. }) => result.map_or_else(failed, Step::Entries),
-        Some(Completion::Compacted { result, .. }) => result.map_or_else(failed, live_entries),
-        Some(Completion::Cursor { result, .. }) => result.map_or_else(failed, |()| {
-            release_deleted(now, log);
-            Step::Done { start_after: LogStart::of(&log.ledger).map(|start| start.after), found: None }
+        Completion::Read { result, .. } => result.map_or_else(failed, Step::Entries),
+        Completion::Compacted { result, .. } => result.map_or_else(failed, live_entries),
+        Completion::Cursor { result, .. } => result.map_or_else(failed, |()| {
+            log.release_deleted(now);
+            Step::Done { start_after: LogStart::of(log.ledger()).map(|start| start.after), found: None }
         }),
-        Some(Completion::Job(job)) => match (search, job.output.downcast::<JobOutput>()) {
+        Completion::Job(job) => match (search, job.output.downcast::<JobOutput>()) {
             (Some(search), Ok(output)) => Step::Time(search.handle_job(*output, now, log)),
             _ => failed("the search of a batch has failed"),
         },
@@ -353,61 +333,49 @@ fn feed_time_search(search: &mut RecordSearch, entries: Vec<Entry>, now: Now, lo
 fn continue_time_search(step: TimeStep, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Step {
     match step {
         TimeStep::ReadLog(from) => Step::Read { from, entries: SCAN_ENTRIES },
-        TimeStep::ReadCompacted(from) => match log.read_compacted(env.now, from) {
+        TimeStep::ReadCompacted(from) => match log.read_compacted(Requester::Offsets, env.now, from) {
             (_, CompactedRead::Ready(entries)) => live_entries(entries),
-            (ticket, CompactedRead::Pending) => Step::Wait(Awaited::Ticket(ticket)),
+            (ticket, CompactedRead::Pending) => Step::Wait(Ticket::Context(ticket)),
             (_, CompactedRead::End) => Step::Entries(Vec::new()),
         },
-        TimeStep::Search(search) => {
-            let ctx = log.requests.context(SubId(0));
-            env.out.effect(BrokerEffect::Job(Job::new(log.slot, ctx, search)));
-            Step::Wait(Awaited::Ticket(ctx))
-        }
+        TimeStep::Search(search) => Step::Wait(Ticket::Context(log.spawn(Requester::Offsets, search, env))),
         TimeStep::Done(found) => Step::Done { start_after: None, found },
     }
 }
 
 /// Responds with the offset here of a consumer that is at `offset` in another region.
 pub(crate) fn translate(from: RegionId, offset: u64, log: &TopicLog, core: &BrokerContext) -> AdminReply {
-    let start = start_offset(log).min(log.state.next_index);
-    let offset = log.state.offsets.as_ref().map_or(start, |map| map.translate(from, offset, start));
+    let start = start_offset(log).min(log.state().next_index);
+    let offset = log.state().offsets.as_ref().map_or(start, |map| map.translate(from, offset, start));
     AdminReply::Translated { offset, leader_epoch: leader_epochs(log, core).at(offset) }
 }
 
 fn start_offset(log: &TopicLog) -> u64 {
     // A replica or an imported log may begin with a gap, and a consumer in that gap has missed nothing.
     let imported = imported::bounds(log);
-    let is_copy = log.state.offsets.is_some() || imported.is_some();
-    let is_whole = is_copy && log.ledger.chain().dropped_up_to() == Position::EARLIEST;
-    log_start::start_offset(&log.ledger, &log.compacted, is_whole).max(imported.map_or(0, |bounds| bounds.start))
+    let is_copy = log.state().offsets.is_some() || imported.is_some();
+    let is_whole = is_copy && log.chain().dropped_up_to() == Position::EARLIEST;
+    log_start::start_offset(log.ledger(), log.compacted(), is_whole).max(imported.map_or(0, |bounds| bounds.start))
 }
 
 /// `None` if the log cannot import offsets.
 pub(crate) fn describe(log: &TopicLog, core: &BrokerContext) -> Option<LogOffsets> {
     imported::check_offset(0, log, core).is_ok().then(|| LogOffsets {
-        start: start_offset(log).min(log.state.next_index),
-        end: log.state.next_index,
-        uses_kafka: core.serves_kafka() || core.directory.uses_kafka(log.name.namespace()),
+        start: start_offset(log).min(log.state().next_index),
+        end: log.state().next_index,
+        uses_kafka: core.serves_kafka() || core.directory.uses_kafka(log.name().namespace()),
         has_one_writer: origin_offset::has_one_writer(log, core),
     })
 }
 
 fn store_start(start: LogStart, now: Now, log: &mut TopicLog) -> Step {
-    let (change, ctx) = (start.change(&log.ledger, now.wall_ms), log.requests.context(SubId(0)));
-    let stored = log.ledger.write_owner_records(now, vec![change], ctx, &mut log.ledger_fx);
-    stored.map_or_else(failed, |()| Step::Wait(Awaited::Ticket(ctx)))
-}
-
-/// Lets the log trim the deleted entries.
-pub(crate) fn release_deleted(now: Now, log: &mut TopicLog) {
-    if let Some(start) = LogStart::of(&log.ledger) {
-        log.ledger.end_retention(now, start.after, &mut log.ledger_fx);
-    }
+    let stored = log.write_owner_records(Requester::Offsets, now, vec![start.change(log.ledger(), now.wall_ms)]);
+    stored.map_or_else(failed, Step::Wait)
 }
 
 fn search_index(search: &mut IndexSearch, entries: &[Entry], log: &TopicLog) -> Step {
-    let chain = log.ledger.chain();
-    let start_after = match search.step(chain, log.ledger.store().record(), entries) {
+    let chain = log.chain();
+    let start_after = match search.step(chain, log.ledger().store().record(), entries) {
         IndexStep::Read { from, entries } => return Step::Read { from, entries },
         // Not the previous readable entry, which may precede freed ledgers whose compacted entries would be repeated.
         IndexStep::Found(position) => position.previous(),
@@ -421,5 +389,5 @@ fn live_entries(entries: Vec<LiveEntry>) -> Step {
 }
 
 pub(crate) fn deleted_before(log: &TopicLog) -> u64 {
-    log_start::deleted_before(&log.ledger)
+    log_start::deleted_before(log.ledger())
 }

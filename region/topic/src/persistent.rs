@@ -11,7 +11,7 @@
 
 mod admin_routing;
 mod close;
-mod compacted;
+mod completions;
 mod encryption;
 mod features;
 mod inactivity;

@@ -10,12 +10,12 @@ mod spans;
 
 use crate::TopicEnv;
 use crate::call::spec::send_close_producer;
-use crate::log::dedup::{DedupResult, Sequence};
-use crate::log::replay::Opening;
+use crate::log::dedup::Sequence;
 use crate::log::state::{has_pulsar_sequence, sequence_of};
-use crate::log::{Phase, TopicLog, imported};
+use crate::log::{TopicLog, imported};
 use crate::publishing::confirmation::PendingProducers;
-use crate::publishing::dedup_geo::was_delayed;
+use crate::publishing::dedup_geo::deduplicate;
+use crate::publishing::producers::Producer;
 use crate::publishing::producers::Producers;
 use crate::publishing::queue::NewEntry;
 use crate::publishing::queue::{OwnedSequence, PublishQueue, REPLICATOR_PREFIX, Source, check};
@@ -66,7 +66,7 @@ impl Publishing {
     /// Removes a producer and starts the idle time of its name.
     pub(crate) fn drop_producer(&mut self, key: ProducerKey, log: &mut TopicLog, env: &TopicEnv<'_>) {
         if let Some(producer) = self.producers.get(key) {
-            log.state.dedup.record_disconnect(&producer.spec.name, env.now.wall_ms);
+            log.mark_producer_idle(&producer.spec.name, env.now);
             log.schedule_dedup_expiry(env);
         }
         self.producers.remove(key);
@@ -98,12 +98,6 @@ impl Publishing {
         }
     }
 
-    pub(crate) fn open_log(&mut self, log: &mut TopicLog) {
-        log.phase = Phase::Opening(Opening::Log);
-        log.terminated = log.record.value.terminated.map(Box::new);
-        self.producers = Producers::with_epoch(log.record.value.epoch);
-    }
-
     /// Validates, admits and deduplicates a message; `None` if it is not to be stored.
     ///
     /// # Errors
@@ -128,14 +122,14 @@ impl Publishing {
                 return Ok(None);
             }
         };
-        if hints.format == EntryFormat::Kafka
+        let is_kafka_producer = hints.format == EntryFormat::Kafka
             && request.txn.is_none_or(|txn| txn == TXN_OF_PRODUCER)
-            && env.out.wire_protocol(key.conn).is_none()
-        {
+            && env.out.wire_protocol(key.conn).is_none();
+        if is_kafka_producer {
             return self.accept_kafka(key, (request, &hints), charge, log, links, env);
         }
         if let Some(txn) = request.txn
-            && let Err(error) = log.txns.check(txn, Access::Publish, self.role_of(key))
+            && let Err(error) = log.txns().check(txn, Access::Publish, self.role_of(key))
         {
             self.reject_transactional(key, request, error, log, links, env);
             return Ok(None);
@@ -144,24 +138,19 @@ impl Publishing {
         self.admit_publish(key, (hints.num_messages, bytes), false, charge, log, env)?;
         self.count_publish(key, &hints, bytes, log, env);
         notice_delay(&hints, log, env);
-        let (sequence_id, highest_sequence_id) = (request.sequence_id, request.highest_sequence_id);
-        let (only, is_transactional) = (self.queue.named_regions(&hints, log), request.txn.is_some());
-        let source = Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional };
-        let producer = self.producers.get(key);
-        let is_import = producer.as_ref().is_some_and(|producer| producer.spec.metadata.contains_key(IMPORTER));
-        let producer = producer.filter(|_| log.is_dedup_enabled() && has_pulsar_sequence(&hints));
-        let has_reconnected = producer.as_ref().is_some_and(|producer| producer.spec.epoch > 0);
-        let sequence = producer.map(|producer| sequence_of_send(&producer.spec.name, request, &hints));
-        if let Some(sequence) = sequence.filter(|_| has_reconnected && !links.out.is_empty()) {
-            log.state.dedup.rewind_if_reused(sequence, |arrival| was_delayed(links, arrival));
-        }
-        let is_conflict = sequence.is_some_and(|sequence| log.state.dedup.detect_name_conflict(sequence));
-        if let Some(sequence) = sequence
-            && log.state.dedup.push(sequence) == DedupResult::Duplicate
-        {
-            match request.txn.filter(|txn| !log.txns.has_entries(*txn)) {
+        let PublishRequest { sequence_id, highest_sequence_id, .. } = *request;
+        let only = self.queue.named_regions(&hints, log);
+        let source =
+            Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional: request.txn.is_some() };
+        let Some(Producer { spec, .. }) = self.producers.get(key) else { return Ok(None) };
+        let is_deduplicated = log.is_dedup_enabled() && has_pulsar_sequence(&hints);
+        let sequence = is_deduplicated.then(|| sequence_of_send(&spec.name, request, &hints));
+        let dedup = sequence.map(|sequence| deduplicate(sequence, spec, log, links)).unwrap_or_default();
+        if dedup.is_duplicate {
+            match request.txn.filter(|txn| !log.txns().has_entries(*txn)) {
                 None => self.queue.respond_in_order(source, bytes, log, links, env),
-                // This is no resend, and the first message with the id may be aborted: a receipt would lose this one.
+                // The transaction has no entry yet, so this is not a resend. The earlier message with this id may have been
+                // aborted, and a receipt would then lose this one.
                 Some(txn) => {
                     queue::release(&source, bytes, env);
                     let text = format!(
@@ -172,11 +161,16 @@ impl Publishing {
             }
             return Ok(None);
         }
-        start_idle_time(sequence.filter(|_| is_import), log, env);
+        let is_import = spec.metadata.contains_key(IMPORTER);
+        if is_import && let Some(sequence) = sequence {
+            // Otherwise the name's idle time would start at the old publish time of the imported message.
+            log.mark_producer_idle(sequence.producer, env.now);
+        }
         let sequence = sequence.map(|sequence| OwnedSequence::of_send(sequence, &hints));
         let mut entry = NewEntry::new(request.body.clone(), &hints, sequence, request.txn, log, env.core);
-        (entry.imported_ms, entry.imported_offset) = (is_import.then_some(hints.publish_time_ms), imported_offset);
-        Ok(Some(AcceptedPublish { source, entry, is_conflict }))
+        entry.imported_ms = is_import.then_some(hints.publish_time_ms);
+        entry.imported_offset = imported_offset;
+        Ok(Some(AcceptedPublish { source, entry, is_conflict: dedup.has_name_conflict }))
     }
 
     /// Also returns the first offset, if the producer chooses it ([`KEEPS_OFFSETS`]).
@@ -192,7 +186,7 @@ impl Publishing {
             return Ok((hints, None));
         }
         if request.sequence_id != end {
-            let (topic, expected) = (&log.name, request.sequence_id);
+            let (topic, expected) = (log.name(), request.sequence_id);
             let text = format!(
                 "topic {topic} ends at offset {end}, and the import expects {expected}; stop its other producers"
             );
@@ -263,22 +257,15 @@ impl Publishing {
     ) {
         let messages = hints.num_messages;
         env.ingress.charge(key.conn, bytes, env.out);
-        log.meters.record_in(env.now.mono, messages, bytes);
+        log.meters_mut().record_in(env.now.mono, messages, bytes);
         if let Some(producer) = self.producers.get(key) {
             producer.messages.record(env.now.mono, u64::from(messages));
             producer.bytes.record(env.now.mono, bytes);
             if let Some(chunk) = &hints.chunk {
-                log.meters.record_chunk();
+                log.meters_mut().record_chunk();
                 producer.chunked.get_or_insert_default().record(env.now.mono, u64::from(chunk.id == 0));
             }
         }
-    }
-}
-
-/// The name in an imported message is idle from now on, and not from the old time under which the message is stored.
-fn start_idle_time(imported: Option<Sequence<'_>>, log: &mut TopicLog, env: &TopicEnv<'_>) {
-    if let Some(sequence) = imported {
-        log.state.dedup.record_disconnect(sequence.producer, env.now.wall_ms);
     }
 }
 
@@ -290,8 +277,8 @@ fn notice_delay(hints: &EntryView, log: &mut TopicLog, env: &TopicEnv<'_>) {
 }
 
 fn check_publish(request: &PublishRequest, core: &BrokerContext, log: &TopicLog) -> Result<EntryView, BrokerError> {
-    if log.terminated.is_some() {
-        return Err((ErrorCode::Terminated, format!("topic {} is terminated", log.name)));
+    if log.terminated().is_some() {
+        return Err((ErrorCode::Terminated, format!("topic {} is terminated", log.name())));
     }
     if core.is_log_full() {
         return Err((ErrorCode::Storage, LOG_FULL.to_owned()));
@@ -300,13 +287,13 @@ fn check_publish(request: &PublishRequest, core: &BrokerContext, log: &TopicLog)
         return Err((ErrorCode::Storage, reason));
     }
     core.check_format(request.format).map_err(|reason| (ErrorCode::NotAllowed, reason))?;
-    let hints = check(request, log.settings.policies.limits.message_bytes)?;
-    if log.settings.policies.encryption_required && !hints.has_encryption_keys {
-        let text = format!("namespace {} requires encrypted messages", log.name.namespace());
+    let hints = check(request, log.settings().policies.limits.message_bytes)?;
+    if log.settings().policies.encryption_required && !hints.has_encryption_keys {
+        let text = format!("namespace {} requires encrypted messages", log.name().namespace());
         return Err((ErrorCode::Invalid, text));
     }
     if let Some(deliver_at_ms) = hints.deliver_at_ms {
-        log.settings.check_delay(deliver_at_ms.saturating_sub_unsigned(hints.publish_time_ms))?;
+        log.settings().check_delay(deliver_at_ms.saturating_sub_unsigned(hints.publish_time_ms))?;
     }
     Ok(hints)
 }

@@ -58,28 +58,28 @@ pub(crate) fn stats_with(
         sum.non_contiguous_deleted_messages_ranges_serialized_size +=
             one.backlog.non_contiguous_deleted_messages_ranges_serialized_size;
     }
-    stats.traffic = log.meters.traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
+    stats.traffic = log.meters().traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
     stats.traffic.waiting_publishers = publishing.producers.waiting() as u64;
     stats.replication = replicator_stats(now, log, links).into_iter().collect();
     stats.transactions = transaction_counts(log);
-    stats.pending_adds = log.ledger.appender().pending();
+    stats.pending_adds = log.ledger().appender().pending();
     stats.compaction = compaction.stats();
-    let home = env.core.primary_record(log.name.namespace()).and_then(|record| record.home.as_ref());
+    let home = env.core.primary_record(log.name().namespace()).and_then(|record| record.home.as_ref());
     stats.home = home.map(ToString::to_string);
-    let dedup = if log.settings.policies.deduplication_enabled { "Enabled" } else { "Disabled" };
+    let dedup = if log.is_dedup_enabled() { "Enabled" } else { "Disabled" };
     stats.deduplication_status = dedup.to_owned();
     stats.publishing_held = publishing.queue.blocked_reason(log, env);
     let url = env.core.options.http_url.as_str();
     stats.owner_broker = Some(url.split_once("://").map_or(url, |(_, name)| name).to_owned());
     stats.topic_epoch = publishing.producers.epoch();
-    stats.topic_creation_time_stamp = log.record.value.created_ms;
-    stats.last_publish_time_stamp = log.meters.last_publish_ms.max(log.state.last.map_or(0, |last| last.broker_ms));
+    stats.topic_creation_time_stamp = log.record().created_ms;
+    stats.last_publish_time_stamp = log.meters().last_publish_ms.max(log.state().last.map_or(0, |last| last.broker_ms));
     stats
 }
 
 /// The open transactions, and those that have ended since the topic was loaded.
-fn transaction_counts(log: &TopicLog) -> api::stats::TransactionCounts {
-    let (open, totals) = (log.txns.open().len() as u64, log.txns.totals());
+pub(crate) fn transaction_counts(log: &TopicLog) -> api::stats::TransactionCounts {
+    let (open, totals) = (log.txns().open().len() as u64, log.txns().totals());
     api::stats::TransactionCounts {
         ongoing_txn_count: open,
         aborted_txn_count: totals.aborted,
@@ -97,18 +97,18 @@ pub(crate) fn metrics(
     let now = env.now.mono;
     let mut subscriptions = Vec::with_capacity(subs.by_id.len());
     subscriptions.extend(subs.by_id.values().map(|sub| {
-        let mut metrics = sub.metrics(&log.ledger, now);
-        sub.count_delayed(&log.ledger, &log.delays, &mut metrics.backlog);
+        let mut metrics = sub.metrics(log.ledger(), now);
+        sub.count_delayed(log.ledger(), log.delays(), &mut metrics.backlog);
         metrics
     }));
-    let traffic = log.meters.traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
+    let traffic = log.meters().traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
     TopicMetrics {
         storage: storage_stats(log, subs),
-        entries: log.meters.entries(now),
+        entries: log.meters().entries(now),
         producers: publishing.producers.len() as u64,
         is_publishing_held: publishing.queue.blocked_reason(log, env).is_some(),
-        cache_bytes: log.ledger.read_path().cache_bytes(),
-        ledger_work: log.ledger.activity(),
+        cache_bytes: log.ledger().read_path().cache_bytes(),
+        ledger_work: log.ledger().activity(),
         subscriptions,
         ..metrics_with(traffic, env.now, log, links)
     }
@@ -117,12 +117,12 @@ pub(crate) fn metrics(
 /// Only the metrics that the namespace's counters need, which cost little per subscription.
 pub(crate) fn counters(log: &TopicLog, subs: &Subscriptions, links: &Links, env: &TopicEnv<'_>) -> TopicMetrics {
     let now = env.now.mono;
-    let traffic = log.meters.traffic(now, subs.by_id.values().map(|sub| sub.meters.traffic(now)));
+    let traffic = log.meters().traffic(now, subs.by_id.values().map(|sub| sub.meters.traffic(now)));
     metrics_with(traffic, env.now, log, links)
 }
 
 fn metrics_with(traffic: TopicTraffic, now: Now, log: &TopicLog, links: &Links) -> TopicMetrics {
-    let mut figures = TopicMetrics::new(log.name.clone(), traffic);
+    let mut figures = TopicMetrics::new(log.name().clone(), traffic);
     figures.replication = replicator_stats(now, log, links);
     figures.counters.link_repairs = figures.replication.iter().map(|(_, link)| link.link_repairs).sum();
     figures
@@ -130,18 +130,18 @@ fn metrics_with(traffic: TopicTraffic, now: Now, log: &TopicLog, links: &Links) 
 
 fn storage_stats(log: &TopicLog, subs: &Subscriptions) -> TopicStorage {
     let limit = |limit: Option<u64>| limit.and_then(|limit| i64::try_from(limit).ok()).unwrap_or(-1);
-    let (offloaded, meters) = (log.ledger.store().record().offloaded(), log.meters.offload());
+    let (offloaded, meters) = (log.ledger().store().record().offloaded(), log.meters().offload());
     TopicStorage {
-        storage_size: log.ledger.chain().bytes() + log.ledger.store().record().attached_bytes(),
+        storage_size: log.chain().bytes() + log.ledger().store().record().attached_bytes(),
         backlog_size: subs.backlog_bytes(log),
         offloaded_storage_size: offloaded.bytes,
         last_offload_ledger_id: offloaded.stored.0,
         last_offload_success_time_stamp: meters.map_or(0, |meters| meters.last_success_ms),
         last_offload_failure_time_stamp: meters.map_or(0, |meters| meters.last_failure_ms),
-        backlog_quota_limit_size: limit(log.settings.policies.backlog_by_bytes.limit_bytes),
-        backlog_quota_limit_time: limit(log.settings.policies.backlog_by_age.limit_s),
+        backlog_quota_limit_size: limit(log.settings().policies.backlog_by_bytes.limit_bytes),
+        backlog_quota_limit_time: limit(log.settings().policies.backlog_by_age.limit_s),
         oldest_backlog_message_age_seconds: -1,
-        delayed_message_index_size_in_bytes: log.delays.bytes(),
+        delayed_message_index_size_in_bytes: log.delays().bytes(),
         ..TopicStorage::default()
     }
 }
@@ -153,23 +153,23 @@ fn replicator_stats(now: Now, log: &TopicLog, links: &Links) -> Vec<(String, Rep
     for (region, link) in &links.out {
         if all.iter().all(|(unwanted, _)| unwanted != region.as_str()) {
             let state = link.sender.as_ref().map(|sender| replicator(sender, now, log)).unwrap_or_default();
-            all.push((region.to_string(), log.meters.with_traffic(now.mono, region, state)));
+            all.push((region.to_string(), log.meters().with_traffic(now.mono, region, state)));
         }
     }
     all
 }
 
 pub(crate) fn internal_stats(cursors: BTreeMap<String, CursorInternals>, log: &TopicLog) -> InternalStats {
-    let ledgers: Vec<_> = log.ledger.chain().ledgers().collect();
+    let ledgers: Vec<_> = log.chain().ledgers().collect();
     let mut stats = InternalStats {
-        entries_added_counter: log.meters.entries_written_total,
-        last_ledger_created_timestamp: log.ledger.appender().open_ledger_created_ms().map(iso_time),
-        properties: log.record.value.properties.clone(),
-        number_of_entries: log.ledger.chain().entries(),
-        total_size: log.ledger.chain().bytes(),
-        pending_add_entries_count: log.ledger.appender().pending() as u64,
-        last_confirmed_entry: log.ledger.chain().last_confirmed().to_string(),
-        state: if log.terminated.is_some() { "Terminated" } else { "LedgerOpened" }.to_owned(),
+        entries_added_counter: log.meters().entries_written_total,
+        last_ledger_created_timestamp: log.ledger().appender().open_ledger_created_ms().map(iso_time),
+        properties: log.record().properties.clone(),
+        number_of_entries: log.chain().entries(),
+        total_size: log.chain().bytes(),
+        pending_add_entries_count: log.ledger().appender().pending() as u64,
+        last_confirmed_entry: log.chain().last_confirmed().to_string(),
+        state: if log.terminated().is_some() { "Terminated" } else { "LedgerOpened" }.to_owned(),
         ..InternalStats::default()
     };
     if let Some(current) = ledgers.last() {
@@ -177,12 +177,12 @@ pub(crate) fn internal_stats(cursors: BTreeMap<String, CursorInternals>, log: &T
         stats.current_ledger_size = current.bytes;
     }
     stats.ledgers = ledgers.iter().map(|info| ledger_internals(info.ledger, info.entries, info.bytes)).collect();
-    let marks = log.ledger.store().record().offloaded();
+    let marks = log.ledger().store().record().offloaded();
     for (shown, info) in stats.ledgers.iter_mut().zip(&ledgers) {
         (shown.offloaded, shown.bookkeeper_deleted) = (info.ledger <= marks.stored, info.ledger <= marks.released);
     }
     for name in SetName::ALL {
-        let Some(set) = log.ledger.store().attached(name) else { continue };
+        let Some(set) = log.ledger().store().attached(name) else { continue };
         let shown = |ledger: &AttachedLedger| ledger_internals(ledger.id, ledger.entries, ledger.bytes);
         stats.attached_ledgers.insert(name.to_string(), set.ledgers.iter().map(shown).collect());
         if let Some(first) = set.ledgers.first().filter(|_| name == SetName::Compacted) {
@@ -201,19 +201,22 @@ pub(crate) fn cursor_internals(cursor: &Cursor, log: &TopicLog) -> CursorInterna
         .take(RANGES_LISTED_MAX)
         .map(|(ledger, first, last)| format!("({ledger}:{}..{ledger}:{last}]", first - 1))
         .collect();
-    let written = log.ledger.cursors().open_ledger();
+    let written = log.ledger().cursors().open_ledger();
     CursorInternals {
         mark_delete_position: cursor.mark_delete().to_string(),
-        read_position: log.ledger.chain().next(cursor.mark_delete()).to_string(),
+        read_position: log.chain().next(cursor.mark_delete()).to_string(),
         total_non_contiguous_deleted_messages_range: cursor.range_count() as u64,
         individually_deleted_messages: format!("[{}]", ranges.join(",")),
-        messages_consumed_counter: log.meters.entries_written_total.saturating_sub(cursor.backlog_entries(&log.ledger)),
-        cursor_ledger: log.ledger.store().cursor_ledger().map_or(-1, |ledger| signed(ledger.0)),
+        messages_consumed_counter: log
+            .meters()
+            .entries_written_total
+            .saturating_sub(cursor.backlog_entries(log.ledger())),
+        cursor_ledger: log.ledger().store().cursor_ledger().map_or(-1, |ledger| signed(ledger.0)),
         cursor_ledger_last_entry: written.map_or(-1, |(_, last)| last.0),
-        last_ledger_switch_timestamp: iso_time(written.map_or(log.record.value.created_ms, |(at_ms, _)| at_ms)),
+        last_ledger_switch_timestamp: iso_time(written.map_or(log.record().created_ms, |(at_ms, _)| at_ms)),
         state: "Open".to_owned(),
         active: true,
-        number_of_entries_since_first_not_acked_message: log.ledger.chain().entries_after(cursor.mark_delete()),
+        number_of_entries_since_first_not_acked_message: log.chain().entries_after(cursor.mark_delete()),
         properties: cursor.properties().iter().filter_map(|(k, v)| Some((k.clone(), v.parse().ok()?))).collect(),
         ..CursorInternals::default()
     }

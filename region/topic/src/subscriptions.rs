@@ -9,12 +9,14 @@ pub mod time_search;
 use crate::TopicEnv;
 use crate::call::reply::respond_move;
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
 use crate::subscriptions::creation::PendingSubscriptions;
 use crate::subscriptions::index::SubscriptionIndex;
 use crate::subscriptions::time_search::TimeSearches;
 use api::client::Durability;
 use base::lazy_box::LazyBox;
 use base::{Now, Position, SmallMap, SubscriptionName};
+use context::limits::DispatchLimit;
 use context::limits::{SubscriptionDispatch, Unlimited};
 use context::primary::is_served_everywhere;
 use context::work::SUBSCRIPTION_UNITS;
@@ -51,7 +53,7 @@ impl Subscriptions {
     }
 
     pub(crate) fn insert(&mut self, sub: Subscription) {
-        self.index.add(&sub);
+        self.index.or_default().add(&sub);
         self.by_name.insert(sub.name().clone(), sub.id());
         self.by_id.insert(sub.id(), sub);
     }
@@ -59,7 +61,7 @@ impl Subscriptions {
     pub fn remove(&mut self, id: SubId) -> Option<Subscription> {
         let sub = self.by_id.remove(&id)?;
         self.by_name.remove(sub.name());
-        self.index.remove(&sub);
+        self.index.or_default().remove(&sub);
         Some(sub)
     }
 
@@ -78,8 +80,8 @@ impl Subscriptions {
 
     /// Those of [`Self::slowest`] that backlog quotas and TTL apply to. A table neither holds producers back nor loses messages.
     pub(crate) fn slowest_limited(&self, log: &TopicLog) -> impl Iterator<Item = (Position, SubId)> {
-        let is_table = |sub: &Subscription| log.settings.is_table(sub);
-        self.slowest(&log.ledger).filter(move |(_, id)| !self.by_id.get(id).is_some_and(is_table))
+        let is_table = |sub: &Subscription| log.settings().is_table(sub);
+        self.slowest(log.ledger()).filter(move |(_, id)| !self.by_id.get(id).is_some_and(is_table))
     }
 
     /// The subscription that owns a cursor; links and compaction have cursors too.
@@ -111,7 +113,7 @@ impl Subscriptions {
 
     /// Bytes after the slowest durable subscription's mark-delete.
     pub(crate) fn backlog_bytes(&self, log: &TopicLog) -> u64 {
-        self.slowest_mark(log).map_or(0, |(position, _)| log.ledger.chain().bytes_after(position))
+        self.slowest_mark(log).map_or(0, |(position, _)| log.chain().bytes_after(position))
     }
 
     /// Runs `act` on one subscription with its environment; `None` if it does not exist.
@@ -122,48 +124,33 @@ impl Subscriptions {
         env: &mut TopicEnv<'_>,
         act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
     ) -> Option<R> {
-        let partition = log.partition();
         let sub = self.by_id.get_mut(&id)?;
-        let rate = log.settings.rate_of_subscription(sub.name());
+        let rate = log.settings().rate_of_subscription(sub.name());
         let mut published = PublishRates::default();
-        if log.settings.has_relative_rate(rate) {
-            published = log.publish_rate.at(env.now.mono, &log.meters);
-            log.settings.apply_relative_rate(log.slot, published, env.limits);
+        if log.settings().has_relative_rate(rate) {
+            published = log.sample_publish_rate(env.now.mono);
+            log.settings().apply_relative_rate(log.slot(), published, env.limits);
         }
         let mut own = sub.limiter.take(env.now.mono, rate.rate_above(published));
-        let mut limit = SubscriptionDispatch::new(env.limits.dispatch(log.slot), own.as_deref_mut());
-        let mut sub_env = Env {
-            now: env.now,
-            ledger: &mut log.ledger,
-            ledger_fx: &mut log.ledger_fx,
-            out: &mut *env.out,
-            requests: &mut log.requests,
-            limit: if sub.is_backup() { &mut Unlimited } else { &mut limit },
-            outflow: &mut log.outflow,
-            regions: &env.core.region_names,
-            compaction_cursor: log.compaction_cursor,
-            compacted: &mut log.compacted,
-            delays: &mut log.delays,
-            txns: &mut log.txns,
-            partition,
-            traced: env.core.options.traces.then(|| (&log.name, sub.name().clone())),
-        };
+        let mut limit = SubscriptionDispatch::new(env.limits.dispatch(log.slot()), own.as_deref_mut());
+        let applied: &mut dyn DispatchLimit = if sub.is_backup() { &mut Unlimited } else { &mut limit };
+        let mut sub_env = log.subscription_env(sub.name(), env.now, env.core, env.out, applied);
         let before = sub.consumers.len();
         let done = act(sub, &mut sub_env);
-        let has_unread = |next| log.ledger.chain().entries_after(log.ledger.chain().previous(next)) > 0;
+        let has_unread = |next| log.chain().entries_after(log.chain().previous(next)) > 0;
         if limit.was_throttled && sub.read_position().is_some_and(has_unread) {
             let until = own.as_ref().map(|own| own.wait_until(env.now.mono));
-            env.limits.record_dispatch_throttled(env.now, log.slot, &log.name, until);
+            env.limits.record_dispatch_throttled(env.now, log.slot(), log.name(), until);
         }
         sub.limiter.restore(own);
-        if let Some(warning) = sub.acks.take_warning(env.now.mono, &log.ledger) {
-            let text = format!("subscription '{}' of topic {} {warning}", sub.name(), log.name);
+        if let Some(warning) = sub.acks.take_warning(env.now.mono, log.ledger()) {
+            let text = format!("subscription '{}' of topic {} {warning}", sub.name(), log.name());
             env.out.effect(api::io::BrokerEffect::Alarm { text });
         }
         if sub.merger.is_replicated() {
             self.active.insert(id);
         }
-        self.index.update(sub, before);
+        self.index.or_default().update(sub, before);
         let has_yielded = sub.next_deadline() == Some(env.now.mono);
         env.out.work.add(if has_yielded { CALL_ENTRIES_MAX.into() } else { SUBSCRIPTION_UNITS });
         self.has_departure |= sub.consumers.len() < before;
@@ -172,7 +159,7 @@ impl Subscriptions {
 
     /// Messages and bytes per second, in and out.
     pub fn traffic(&self, now: Now, log: &TopicLog) -> (f64, f64) {
-        let own = (log.meters.messages_in.rate(now.mono), log.meters.bytes_in.rate(now.mono));
+        let own = (log.meters().messages_in.rate(now.mono), log.meters().bytes_in.rate(now.mono));
         self.by_id.values().fold(own, |(messages, bytes), sub| {
             let (more, larger) = sub.meters.sent_rates(now);
             (messages + more, bytes + larger)
@@ -184,12 +171,12 @@ impl Subscriptions {
     }
 
     pub(crate) fn serves_everywhere(&self, id: SubId, log: &TopicLog) -> bool {
-        let cursor = self.by_id.get(&id).and_then(|sub| log.ledger.cursor(sub.cursor()));
+        let cursor = self.by_id.get(&id).and_then(|sub| log.ledger().cursor(sub.cursor()));
         cursor.is_some_and(|cursor| is_served_everywhere(cursor.properties()))
     }
 
     pub(crate) fn cursor_property<'a>(&self, id: SubId, name: &str, log: &'a TopicLog) -> Option<&'a str> {
-        let cursor = log.ledger.cursor(self.by_id.get(&id)?.cursor())?;
+        let cursor = log.ledger().cursor(self.by_id.get(&id)?.cursor())?;
         cursor.properties().get(name).map(String::as_str)
     }
 
@@ -203,11 +190,9 @@ impl Subscriptions {
         change: impl FnOnce(&mut BTreeMap<String, String>),
     ) {
         let Some(cursor) = self.by_id.get(&id).map(|sub| sub.cursor()) else { return };
-        let mut properties = log.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
+        let mut properties = log.ledger().cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
         change(&mut properties);
-        let ctx = log.requests.context(SubId(0));
-        log.cursor_replies.expect(ctx, reply);
-        log.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut log.ledger_fx);
+        log.set_cursor_properties(Requester::Reply(reply), env.now, cursor, properties);
     }
 
     pub(crate) fn sub_named(&self, name: &str) -> Option<SubId> {
@@ -215,7 +200,7 @@ impl Subscriptions {
     }
 
     pub(crate) fn apply_subscription_options(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let options = log.settings.subscription_options();
+        let options = log.settings().subscription_options();
         let subs: Vec<subscription::env::SubId> = self.by_id.keys().copied().collect();
         for id in subs {
             self.with_sub(id, log, env, |sub, sub_env| sub.set_options(options, sub_env));
@@ -249,9 +234,8 @@ impl Subscriptions {
     fn remove_subscription(&mut self, id: SubId, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         self.with_sub(id, log, env, Subscription::end);
         if let Some(sub) = self.remove(id) {
-            log.meters.retain_sent(&sub.meters.traffic(env.now.mono));
-            let ctx = log.requests.context(SubId(0));
-            log.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut log.ledger_fx);
+            log.meters_mut().retain_sent(&sub.meters.traffic(env.now.mono));
+            log.delete_cursor(Requester::Log, env.now, sub.cursor());
         }
     }
 }
@@ -259,7 +243,7 @@ impl Subscriptions {
 /// Responds with an error if an operation could not start because the subscription was deleted meanwhile.
 pub(crate) fn fail_if_deleted(started: Option<()>, reply: MoveReply, log: &TopicLog, env: &mut TopicEnv<'_>) {
     if started.is_none() {
-        let text = format!("the subscription was deleted meanwhile from topic {}", log.name);
+        let text = format!("the subscription was deleted meanwhile from topic {}", log.name());
         respond_move(reply, Err(text), env.out);
     }
 }

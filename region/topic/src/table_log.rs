@@ -8,12 +8,12 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::log::completion::Completion;
+use crate::log::requests::Completion;
+use crate::log::requests::Requester;
 use base::{Mono, Position, TopicName};
-use managed::{CursorId, Entry, Read, ReadId};
+use managed::{CursorId, Entry, Read};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
-use subscription::env::SubId;
 use table::{CorruptEntry, LogEntry, Table, Version};
 
 pub(crate) const CURSOR: &str = "__table";
@@ -30,15 +30,8 @@ pub(crate) fn is_table_cursor(topic: &TopicName, cursor: &str) -> bool {
 }
 
 pub(crate) fn find_cursor(log: &TopicLog) -> Option<(CursorId, Position)> {
-    let found = log.ledger.cursors().iter().find(|(_, cursor)| cursor.name() == CURSOR);
+    let found = log.ledger().cursors().iter().find(|(_, cursor)| cursor.name() == CURSOR);
     found.map(|(id, cursor)| (id, cursor.mark_delete()))
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Wait {
-    Cursor(u64),
-    Read(ReadId),
-    Until(Mono),
 }
 
 /// Replays a table.
@@ -50,11 +43,13 @@ pub(crate) struct TableLoad {
     /// The table's entries among them, and their size.
     pub entries: u64,
     pub bytes: usize,
-    wait: Wait,
+    requester: Requester,
+    /// The time of the next step; `None` while a request is pending.
+    due: Option<Mono>,
 }
 
 impl TableLoad {
-    pub(crate) fn new(env: &TopicEnv<'_>) -> Self {
+    pub(crate) fn new(requester: Requester, env: &TopicEnv<'_>) -> Self {
         let snapshot_bytes =
             env.core.options.sim_overrides.map_or(table::SNAPSHOT_BYTES_MIN, |_| SIMULATED_SNAPSHOT_BYTES);
         Self {
@@ -62,12 +57,13 @@ impl TableLoad {
             replayed: Position::EARLIEST,
             entries: 0,
             bytes: 0,
-            wait: Wait::Until(env.now.mono),
+            requester,
+            due: Some(env.now.mono),
         }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        if let Wait::Until(due) = self.wait { Some(due) } else { None }
+        self.due
     }
 
     /// Takes the next step if it is due. Returns the table once it is complete.
@@ -76,34 +72,26 @@ impl TableLoad {
             return Ok(None);
         }
         let Some((_, start)) = find_cursor(log) else {
-            let ctx = log.requests.context(SubId(0));
-            log.ledger.create_cursor(env.now, CURSOR, Position::EARLIEST, BTreeMap::new(), ctx, &mut log.ledger_fx);
-            self.wait = Wait::Cursor(ctx);
+            log.create_cursor(self.requester, env.now, CURSOR, Position::EARLIEST, BTreeMap::new());
+            self.due = None;
             return Ok(None);
         };
-        let from = log.ledger.chain().next(if self.replayed == Position::EARLIEST { start } else { self.replayed });
-        match log.ledger.read(env.now, from, READ_ENTRIES, READ_BYTES, &mut log.ledger_fx) {
+        let from = log.chain().next(if self.replayed == Position::EARLIEST { start } else { self.replayed });
+        match log.read(self.requester, env.now, from, READ_ENTRIES, READ_BYTES) {
             Read::Ready(entries) => self.replay(&entries)?,
-            Read::Pending(read) => self.wait = Wait::Read(read),
-            Read::Busy => self.wait = Wait::Until(env.now.mono + RETRY_AFTER),
+            Read::Pending(_) => self.due = None,
+            Read::Busy => self.due = Some(env.now.mono + RETRY_AFTER),
             Read::AtTail => return Ok(Some(std::mem::replace(&mut self.table, Table::new(0)))),
         }
         Ok(None)
     }
 
-    /// Takes the completion if the load waits for it.
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, now: Mono) -> Result<(), CorruptEntry> {
-        let is_awaited = |done: &mut Completion| match done {
-            Completion::Cursor { ctx, .. } => self.wait == Wait::Cursor(*ctx),
-            Completion::Read { read, .. } => self.wait == Wait::Read(*read),
-            _ => false,
-        };
-        let Some(done) = done.take_if(is_awaited) else { return Ok(()) };
-        self.wait = Wait::Until(now);
+    pub(crate) fn complete(&mut self, done: Completion, now: Mono) -> Result<(), CorruptEntry> {
+        self.due = Some(now);
         match done {
             Completion::Read { result: Ok(entries), .. } => self.replay(&entries)?,
             Completion::Cursor { result: Ok(()), .. } => (),
-            _ => self.wait = Wait::Until(now + RETRY_AFTER),
+            _ => self.due = Some(now + RETRY_AFTER),
         }
         Ok(())
     }
@@ -142,14 +130,13 @@ pub(crate) struct TableWriter {
 impl TableWriter {
     /// Confirms the entries that have become durable.
     pub(crate) fn confirm(&mut self, table: &mut Table, log: &mut TopicLog, env: &TopicEnv<'_>) {
-        while let Some(done) = self.in_flight.pop_front_if(|first| first.end_index <= log.state.next_index) {
+        while let Some(done) = self.in_flight.pop_front_if(|first| first.end_index <= log.state().next_index) {
             table.confirm(done.version);
-            if let Some(position) = done.frees.filter(|position| log.ledger.chain().contains(*position))
+            if let Some(position) = done.frees.filter(|position| log.chain().contains(*position))
                 && let Some((cursor, _)) = find_cursor(log)
             {
                 // If this fails, the next snapshot moves the cursor.
-                let ctx = log.requests.context(SubId(0));
-                log.ledger.ack_up_to(env.now, cursor, position, None, ctx, &mut log.ledger_fx);
+                log.ack_up_to(env.now, cursor, position);
             }
         }
     }
@@ -160,7 +147,7 @@ impl TableWriter {
             && let Some(LogEntry { version, bytes, starts_snapshot, ends_snapshot }) = table.take_entry()
         {
             if starts_snapshot {
-                self.before_snapshot = Some(path.log.ledger.chain().last_confirmed());
+                self.before_snapshot = Some(path.log.chain().last_confirmed());
             }
             match path.publishing.append_internal(
                 entry::internal::encode(PRODUCER, env.now.wall_ms, &bytes),

@@ -15,7 +15,7 @@ use crate::TopicEnv;
 use crate::call::TopicCall;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::log::completion::Completion;
+use crate::log::requests::ReadResult;
 use api::client::ConsumerKey;
 use api::event::{ClientEvent, ErrorCode};
 use api::io::AdminId;
@@ -59,13 +59,13 @@ impl Transactions {
         let (log, txn) = (&mut *path.log, message.txn);
         match message.signal {
             Signal::Register(wanted) => {
-                let (access, last) = (wanted.access, log.ledger.chain().last_confirmed());
-                if let Err(reason) = log.txns.register(txn, wanted, last, env.now) {
-                    let refusal = Some(format!("topic {} refuses the transaction: {reason}", log.name));
+                let (access, last) = (wanted.access, log.chain().last_confirmed());
+                if let Err(reason) = log.participant().register(txn, wanted, last, env.now) {
+                    let refusal = Some(format!("topic {} refuses the transaction: {reason}", log.name()));
                     send(txn, Signal::Registered { access, refusal }, log, env);
                 }
             }
-            Signal::End(outcome) => log.txns.end(txn, outcome),
+            Signal::End(outcome) => log.participant().end(txn, outcome),
             Signal::Registered { .. } | Signal::Ended | Signal::Resolve | Signal::Request(_) | Signal::Response(..) => {
             }
         }
@@ -73,28 +73,31 @@ impl Transactions {
 
     /// Called whenever the log has no effects left.
     pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        if path.log.txns.as_used().is_some() && path.log.is_ready() {
-            self.state.settle(path, env);
+        if path.log.txns().as_used().is_some() && path.log.is_ready() {
+            self.state.or_default().settle(path, env);
         }
     }
 
-    /// Handles a completion if it is this component's, and then takes it.
-    pub(crate) fn complete(&mut self, done: &mut Option<Completion>, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let (Some(state), Some(txns)) = (self.state.if_used(), path.log.txns.if_used()) else { return };
-        match done {
-            // After an error the log has stopped, and the topic ends.
-            Some(Completion::Cursor { ctx, result: Ok(()) }) if txns.handle_durable(*ctx) => state.report(path, env),
-            Some(Completion::Read { read, result }) if state.last_message.awaits(*read) => {
-                state.last_message.handle_read(result.as_deref(), path.log, env);
-            }
-            _ => return,
+    /// Handles a durable cursor operation, which may be a write of the participant.
+    pub(crate) fn handle_durable(&mut self, ctx: u64, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+        if let Some(state) = self.state.if_used()
+            && path.log.participant().handle_durable(ctx)
+        {
+            state.report(path, env);
         }
-        *done = None;
+    }
+
+    pub(crate) fn handle_read(&mut self, result: ReadResult, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        self.state.or_default().last_message.handle_read(result.as_deref(), log, env);
     }
 
     /// Returns `call`, unless it asks for the last message id and that needs a read first.
     pub(crate) fn admit(&mut self, call: TopicCall, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Option<TopicCall> {
-        if log.txns.as_used().is_none() { Some(call) } else { self.state.last_message.admit(call, log, env) }
+        if log.txns().as_used().is_none() {
+            Some(call)
+        } else {
+            self.state.or_default().last_message.admit(call, log, env)
+        }
     }
 
     /// The calls that [`Self::admit`] held back and that can be handled now.
@@ -105,7 +108,10 @@ impl Transactions {
     /// The topic is gone: fails the requests that wait.
     pub(crate) fn end(&mut self, reason: &str, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         self.state.if_used().into_iter().for_each(|state| state.last_message.reject_all(reason, env));
-        for notice in log.txns.if_used().into_iter().flat_map(|txns| txns.take_waiting()) {
+        if log.txns().as_used().is_none() {
+            return;
+        }
+        for notice in log.participant().take_waiting() {
             if let Notice::Acked { consumer: ConsumerKey { conn, consumer_id }, request_id } = notice {
                 let outcome = Err((ErrorCode::NotReady, reason.to_owned()));
                 env.out.emit(conn, ClientEvent::Acked { consumer_id, request_id, outcome });
@@ -127,34 +133,36 @@ impl State {
     fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         let has_ended = continue_ending(path, env);
         let log = &mut *path.log;
-        while let Some(txn) = log.txns.pop_resolve(env.now) {
+        while let Some(txn) = log.participant().pop_resolve(env.now) {
             send(txn, Signal::Resolve, log, env);
         }
-        log.txns.write(env.now, &mut log.ledger, || log.requests.context(SubId(0)), &mut log.ledger_fx);
+        log.write_txn_records(env.now);
         self.report(path, env);
         let log = &mut *path.log;
         let (queue, now) = (&path.publishing.queue, env.now);
         for (txn, _) in self.replicating.extract_if(.., |_, position| queue.is_replicated(*position, now)) {
             send(txn, Signal::Ended, log, env);
         }
-        let hold = log.txns.oldest_entry().map(Position::previous);
+        let hold = log.txns().oldest_entry().map(Position::previous);
         if std::mem::replace(&mut self.held, hold) != hold {
             let position = hold.unwrap_or(Position::LATEST);
-            log.ledger.hold_trim(env.now, TrimHolder::Transactions, position, &mut log.ledger_fx); // I1
+            log.hold_trim(env.now, TrimHolder::Transactions, position); // I1
         }
         self.wake_for_aborted(path, env);
         let is_unfinished = !has_ended || !self.to_wake.is_empty();
-        self.due = earliest(path.log.txns.next_deadline(), is_unfinished.then_some(env.now.mono));
+        self.due = earliest(path.log.txns().next_deadline(), is_unfinished.then_some(env.now.mono));
     }
 
     /// Sends the replies whose changes are durable.
     fn report(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         let log = &mut *path.log;
-        while let Some(notice) = log.txns.pop_notice() {
+        while let Some(notice) = log.participant().pop_notice() {
             match notice {
                 Notice::Registered { txn, access } => send(txn, Signal::Registered { access, refusal: None }, log, env),
                 Notice::Ended { txn, outcome, first } => {
-                    log.has_grown |= first.is_some();
+                    if first.is_some() {
+                        log.request_wake();
+                    }
                     let position = log.last_stable_entry();
                     if outcome == Outcome::Abort || path.publishing.queue.is_replicated(position, env.now) {
                         send(txn, Signal::Ended, log, env);
@@ -172,9 +180,9 @@ impl State {
     /// Wakes the subscriptions without consumers when there may be aborted entries that they have not acknowledged.
     fn wake_for_aborted(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         let DataPath { log, subs, .. } = path;
-        let Some(last) = log.txns.aborted().last() else { return };
-        let stable = log.txns.oldest_entry().filter(|first| *first <= last);
-        let state = Some((log.txns.totals().aborted, stable, subs.by_id.len()));
+        let Some(last) = log.txns().aborted().last() else { return };
+        let stable = log.txns().oldest_entry().filter(|first| *first <= last);
+        let state = Some((log.txns().totals().aborted, stable, subs.by_id.len()));
         if self.to_wake.is_empty() && std::mem::replace(&mut self.swept_for, state) != state {
             self.to_wake = subs.by_id.values().filter(|sub| !sub.is_active()).map(|sub| sub.id()).collect();
         }
@@ -187,11 +195,11 @@ impl State {
 /// Works on the transactions that have their decision; false if the step's budget ended first.
 fn continue_ending(path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> bool {
     let mut previous = None;
-    while let Some(txn) = path.log.txns.next_ending(previous) {
+    while let Some(txn) = path.log.txns().next_ending(previous) {
         if env.out.work.is_spent() {
             return false;
         }
-        match path.log.txns.continue_ending(txn) {
+        match path.log.participant().continue_ending(txn) {
             EndStep::Wait | EndStep::Done => previous = Some(txn),
             EndStep::Hidden => env.out.work.add(HIDE_UNITS),
             EndStep::Commit(cursor, acks) => {
@@ -199,14 +207,14 @@ fn continue_ending(path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> bool {
                     previous = Some(txn);
                 } else {
                     env.out.work.add(acks.len() as u64);
-                    path.log.txns.release_acks(txn, cursor);
-                    path.log.has_grown = true; // A dispatcher may wait for it.
+                    path.log.participant().release_acks(txn, cursor);
+                    path.log.request_wake(); // A dispatcher may wait for it.
                 }
             }
             EndStep::Redeliver(cursor, acks) => {
                 with_acks(cursor, path, env, |sub, sub_env| sub.txn_acks().abort(&acks, sub_env));
                 env.out.work.add(acks.len() as u64);
-                path.log.has_grown = true;
+                path.log.request_wake();
             }
         }
     }
@@ -220,10 +228,10 @@ fn with_acks<R>(
     env: &mut TopicEnv<'_>,
     act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
 ) -> Option<R> {
-    let id = path.subs.of_cursor(&path.log.ledger, cursor)?.id();
+    let id = path.subs.of_cursor(path.log.ledger(), cursor)?.id();
     path.subs.with_sub(id, path.log, env, act)
 }
 
 fn send(txn: TxnId, signal: Signal, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    env.out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn, topic: log.name.clone(), signal })));
+    env.out.notify(TopicEvent::Txn(Box::new(TxnMessage { txn, topic: log.name().clone(), signal })));
 }

@@ -25,7 +25,7 @@ mod recovery;
 #[cfg(test)]
 mod tests;
 
-pub use acks::{PendingAcks, TxnAck, intersect};
+pub use acks::{PendingAcks, Remaining, TxnAck, intersect};
 pub use journal::Notice;
 pub use positions::{PositionSet, Run};
 
@@ -36,7 +36,7 @@ use api::producer_txn::ProducerEpoch;
 use api::txn::{Access, OpenTxn, Outcome, Registration};
 use base::{Effects, Mono, Now, Position, TxnId, earliest};
 use journal::Journal;
-use managed::{AckSet, Chain, CursorId, Entry, ManagedEffect, ManagedLedger};
+use managed::{Chain, CursorId, Entry, ManagedEffect, ManagedLedger};
 use open::{Open, RESOLVE_AFTER};
 use records::Record;
 use std::collections::{BTreeMap, BTreeSet};
@@ -294,8 +294,8 @@ impl Participant {
 
     // ---- acknowledging ----
 
-    /// Adds acknowledgements of a checked transaction, all or none. `acked` says what plain acknowledgements leave of an entry,
-    /// if they cover it. With `reply`, a consumer and its request id, [`Notice::Acked`] follows.
+    /// Adds acknowledgements of a checked transaction, all or none. `remaining` gives an entry's messages that are not
+    /// acknowledged outside transactions. With `reply`, a consumer and its request id, [`Notice::Acked`] follows.
     ///
     /// # Errors
     /// A conflict, or a limit.
@@ -304,7 +304,7 @@ impl Participant {
         txn: TxnId,
         cursor: CursorId,
         acks: Vec<TxnAck>,
-        acked: impl Fn(Position) -> Option<Option<AckSet>>,
+        remaining: impl Fn(Position) -> Remaining,
         reply: Option<(ConsumerKey, u64)>,
     ) -> Result<(), BrokerError> {
         let cost = acks.iter().map(TxnAck::cost).sum::<usize>();
@@ -316,7 +316,7 @@ impl Participant {
             return Err((ErrorCode::NotAllowed, text));
         }
         for ack in &acks {
-            let text = match self.acks.check(txn, cursor, ack, acked(ack.position)) {
+            let text = match self.acks.check(txn, cursor, ack, remaining(ack.position)) {
                 Ok(()) => continue,
                 Err(Conflict::Acknowledged) => "it is already acknowledged".to_owned(),
                 Err(Conflict::Held(other)) => format!("transaction {other} has acknowledged it and is still open"),

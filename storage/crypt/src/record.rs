@@ -74,7 +74,8 @@ impl KeyRecord {
     pub fn rotated(
         &self,
         owner: &str,
-        (masters, new_master): (&[MasterKey], &MasterKey),
+        masters: &[MasterKey],
+        new_master: &MasterKey,
         entropy: &Entropy,
         wall_ms: u64,
     ) -> Result<Self, KeyError> {
@@ -96,7 +97,8 @@ impl KeyRecord {
     pub fn rewrapped(
         &self,
         owner: &str,
-        (masters, new_master): (&[MasterKey], &MasterKey),
+        masters: &[MasterKey],
+        new_master: &MasterKey,
         entropy: &Entropy,
     ) -> Result<Self, KeyError> {
         let secrets = self.secrets(owner, masters)?;

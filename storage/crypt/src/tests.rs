@@ -20,7 +20,7 @@ fn master(byte: u8) -> MasterKey {
 }
 
 fn rotate(record: &KeyRecord, owner: &str, entropy: &Entropy) -> KeyRecord {
-    record.rotated(owner, (&[master(1)], &master(1)), entropy, 5).unwrap()
+    record.rotated(owner, &[master(1)], &master(1), entropy, 5).unwrap()
 }
 
 fn keys(record: &KeyRecord, owner: &str) -> LogKeys {
@@ -92,7 +92,7 @@ fn a_rotation_writes_under_the_new_version_and_reads_the_old_under_any_master() 
     let first = rotate(&KeyRecord::default(), "acme", &entropy);
     let old = keys(&first, "acme").current_params().unwrap();
     let stored = keys(&first, "acme").cipher(LOG, LEDGER, old).unwrap().encrypt(EntryId(0), &plain());
-    let moved = rotate(&first, "acme", &entropy).rewrapped("acme", (&[master(1)], &master(3)), &entropy).unwrap();
+    let moved = rotate(&first, "acme", &entropy).rewrapped("acme", &[master(1)], &master(3), &entropy).unwrap();
     let moved: KeyRecord = serde_json::from_slice(&serde_json::to_vec(&moved).unwrap()).unwrap();
     assert_eq!(moved.unwrapped("acme", &[master(1)], 0).unwrap_err(), KeyError::NoMaster(master(3).id().clone()));
 
@@ -107,7 +107,7 @@ fn a_rotation_writes_under_the_new_version_and_reads_the_old_under_any_master() 
 fn i1_a_deleted_key_leaves_no_secret_and_its_versions_are_not_given_again() {
     let entropy = Entropy::new(secret(2));
     let record = rotate(&KeyRecord::default(), "acme", &entropy);
-    let deleted = record.rewrapped("acme", (&[master(1)], &master(3)), &entropy).unwrap().with_keys_deleted(6);
+    let deleted = record.rewrapped("acme", &[master(1)], &master(3), &entropy).unwrap().with_keys_deleted(6);
     assert_eq!((deleted.master(), keys(&deleted, "acme").current_params()), (None, None));
     assert_eq!(deleted.deletion().unwrap().once_wrapped_by, [master(1).id().clone(), master(3).id().clone()].into());
     assert_eq!(deleted.with_keys_deleted(7), deleted);
@@ -131,7 +131,7 @@ fn versions_are_bounded() {
     let versions = vec![r#"{"version":1,"createdMs":0}"#; VERSIONS_MAX].join(",");
     let record: KeyRecord = serde_json::from_str(&format!(r#"{{"versions":[{versions}]}}"#)).unwrap();
     let under = master(1);
-    assert_eq!(record.rotated("acme", (from_ref(&under), &under), &Entropy::new(secret(2)), 0), Err(KeyError::Full));
+    assert_eq!(record.rotated("acme", from_ref(&under), &under, &Entropy::new(secret(2)), 0), Err(KeyError::Full));
 }
 
 #[test]

@@ -58,7 +58,7 @@ impl ReadPath {
         }
         let read = match self.cache.get(rank, limits.entries_max, limits.bytes_max) {
             Some(entries) => Read::Ready(entries),
-            None => self.reads.read(rank, limits, &mut env.with_cache(&self.cache)),
+            None => self.reads.or_default().read(rank, limits, &mut env.with_cache(&self.cache)),
         };
         if let Read::Ready(entries) = &read {
             self.hits.0 += entries.len() as u64;
@@ -68,7 +68,7 @@ impl ReadPath {
     }
 
     pub(crate) fn read_at_time(&mut self, from: Position, time_ms: u64, env: ReadEnv<'_>) -> Read {
-        self.reads.read_at_time(from, time_ms, &mut env.with_cache(&self.cache))
+        self.reads.or_default().read_at_time(from, time_ms, &mut env.with_cache(&self.cache))
     }
 
     // ---- inputs ----

@@ -1,6 +1,6 @@
 //! The system topics of the MQTT and AMQP services (ADR 0031): their names, and the policies that do not apply to them.
 
-use super::{Directory, functions, queues};
+use super::Directory;
 use crate::effective::EffectivePolicies;
 use crate::geo_durability::GeoDurability;
 use crate::retention::Retention;

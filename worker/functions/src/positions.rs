@@ -17,7 +17,7 @@ const WRITER: &str = "writer";
 #[derive(Serialize, Deserialize)]
 pub struct Writer {
     pub region: String,
-    /// Of its namespace.
+    /// The regions to which its namespace is replicated.
     pub regions: Vec<String>,
     /// A failover raises it, and a switchover does not.
     pub term: u64,

@@ -70,7 +70,7 @@ pub(crate) fn import(_context: &Context<'_>, call: Call) -> Next {
         let (core, key) = (context.core, keys::tenant_keys_key(&tenant));
         let not_its_key = || ApiError::bad_value(format!("the body is not an exported key of tenant {tenant}"));
         given.master().ok_or_else(not_its_key)?;
-        let imported = core.keyring.import((&tenant, &given), core.cluster.view());
+        let imported = core.keyring.import(&tenant, &given, core.cluster.view());
         let (record, master_unchanged, first) =
             imported.map_err(|error| if error == KeyringError::Corrupt { not_its_key() } else { error.into() })?;
         let writes = match found.map(|found| decode::<KeyRecord>(found, &key)).transpose()? {
@@ -137,7 +137,7 @@ fn change(tenant: TenantName, action: KeyAction) -> Next {
             (KeyAction::Delete, false) => vec![put_json(key, &record.with_keys_deleted(context.now.wall_ms))?],
             (KeyAction::Enable, true) | (KeyAction::Rotate, false) => {
                 let (record, master_unchanged, first) =
-                    core.keyring.rotate((&tenant, &record), core.cluster.view(), context.now.wall_ms)?;
+                    core.keyring.rotate(&tenant, &record, core.cluster.view(), context.now.wall_ms)?;
                 compare.push((master_unchanged, conflict()));
                 first.into_iter().chain([put_json(key, &record)?]).collect()
             }

@@ -113,7 +113,7 @@ impl KeyMaintenance {
                 continue;
             }
             // The error is reported to the clients that open a topic.
-            let fresh = keyring.rotate((tenant, &KeyRecord::default()), core.cluster.view(), now.wall_ms);
+            let fresh = keyring.rotate(tenant, &KeyRecord::default(), core.cluster.view(), now.wall_ms);
             let Ok((fresh, master_unchanged, first)) = fresh else { break };
             // Reuse the proposed key if possible: an earlier attempt may still commit, and is then recognized as ours.
             let record =

@@ -57,7 +57,7 @@ pub(crate) struct LoadSample(BTreeMap<BundleId, BundleLoad>);
 
 impl LoadSample {
     pub(crate) fn take(now: Now, topics: &Topics, core: &BrokerContext) -> Self {
-        let persistent = topics.by_slot.values().map(|topic| (&topic.log.name, topic.subs.traffic(now, &topic.log)));
+        let persistent = topics.by_slot.values().map(|topic| (topic.log.name(), topic.subs.traffic(now, &topic.log)));
         let non_persistent = topics.non_persistent.values().map(|topic| (&topic.name, topic.traffic(now)));
         let mut loads: BTreeMap<BundleId, BundleLoad> = BTreeMap::new();
         for (name, (messages, bytes)) in persistent.chain(non_persistent) {

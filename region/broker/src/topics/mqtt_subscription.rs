@@ -11,8 +11,8 @@ use topic::{Topic, TopicEnv};
 
 /// Called before a topic settles, which is when it sends acknowledgements to other regions.
 pub(super) fn align_replication(topic: &mut Topic, env: &mut TopicEnv<'_>) -> Option<()> {
-    let log = &topic.log.name;
-    if !log.local().starts_with(MQTT_TOPIC) || topic.log.settings.remote_regions.is_empty() || !topic.is_ready() {
+    let log = topic.log.name();
+    if !log.local().starts_with(MQTT_TOPIC) || topic.log.settings().remote_regions.is_empty() || !topic.is_ready() {
         return None;
     }
     let (name, on) = (SubscriptionName::parse(MQTT_TOPIC).ok()?, env.core.primary_record(log.namespace()).is_some());

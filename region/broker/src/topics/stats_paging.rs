@@ -43,7 +43,7 @@ impl Topics {
     pub(crate) fn stats_page(&mut self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
         let (slots, last) = self.slots_after(after, env.now.mono);
         let stats = |slot| {
-            let stored = self.by_slot.get(slot).map(|topic| (topic.log.name.clone(), topic.stats(env)));
+            let stored = self.by_slot.get(slot).map(|topic| (topic.log.name().clone(), topic.stats(env)));
             stored.or_else(|| self.non_persistent.get(slot).map(|topic| (topic.name.clone(), topic.stats(env))))
         };
         AdminReply::Topics { list: slots.iter().filter_map(stats).collect(), last }

@@ -40,7 +40,7 @@ impl Topics {
 
     fn update_of(&mut self, slot: OwnerId) -> Option<(TopicName, MarkUpdate)> {
         if let Some(topic) = self.by_slot.get_mut(&slot) {
-            return topic.account.take_mark_update(&topic.log).map(|update| (topic.log.name.clone(), update));
+            return topic.account.take_mark_update(&topic.log).map(|update| (topic.log.name().clone(), update));
         }
         let all = &mut self.accountant.unloaded;
         let unloaded = all.get(&slot)?;

@@ -21,14 +21,13 @@ pub(crate) fn apply(tenant: &TenantName, router: &mut TopicRouter<'_>) {
     router.with_persistent_topics(
         |name| name.tenant() == tenant,
         |topic, env| {
-            let options = topic.log.ledger.options();
+            let options = topic.log.ledger().options();
             let mut age = ManagedOptions::new(options.region, options.replication).consumed_age_min;
             if is_full {
                 topic.enforce_storage_quota(env);
                 age = CONSUMED_AGE_WHEN_FULL;
             }
-            topic.log.ledger.context_mut().set_consumed_age(age);
-            topic.log.ledger.trim_now(env.now, &mut topic.log.ledger_fx);
+            topic.log.set_consumed_age(env.now, age);
         },
     );
 }

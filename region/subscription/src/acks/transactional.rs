@@ -39,7 +39,7 @@ impl TxnAcks<'_> {
     ) -> Result<(), BrokerError> {
         let Self(sub) = self;
         let ids = hold(sub, key, ack.txn.unwrap_or_default(), ack, role, env)?;
-        sub.meters.traffic.last_acked_ms = env.now.wall_ms;
+        sub.meters.or_default().traffic.last_acked_ms = env.now.wall_ms;
         sub.credit_entries(key, ids.len() as u64, env);
         if let (Dispatcher::Shared(shared), mut members) = sub.split() {
             for id in ids {
@@ -148,10 +148,10 @@ fn hold<'a>(
         acks.push(TxnAck { position: id.position, left: crate::acknowledger::ack_set(id)?, is_cumulative });
     }
     let acked = |position| match env.ledger.chain().contains(position) {
-        true => sub.acks.ops.left(own, position),
-        false => sub.acks.ops.compacted.left_of_freed(position).map(Option::<&_>::cloned),
+        true => sub.acks.ops.remaining(own, position),
+        false => sub.acks.ops.compacted.remaining_of_freed(position),
     };
-    env.txns.acknowledge(txn, sub.cursor(), acks, acked, ack.request_id.map(|id| (key, id)))?;
+    env.txns.or_default().acknowledge(txn, sub.cursor(), acks, acked, ack.request_id.map(|id| (key, id)))?;
     Ok(ids)
 }
 

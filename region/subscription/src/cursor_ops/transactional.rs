@@ -1,10 +1,11 @@
 //! What a subscription remembers because of transactions, and the queries that `acks::transactional` needs.
 
-use super::{CursorOps, intersect};
+use super::CursorOps;
 use base::{Mono, Position};
 use entry::EntryView;
-use managed::{AckSet, Cursor};
+use managed::Cursor;
 use std::collections::BTreeMap;
+use txn::participant::Remaining;
 use txn::participant::TxnAck;
 use wire::payload::{key_hash, sticky_key_slot};
 
@@ -26,13 +27,12 @@ pub(super) struct TxnState {
 }
 
 impl CursorOps {
-    /// What the cursor and the pending operations leave of an entry: `Some(None)` for nothing, `None` for all of it.
-    pub(crate) fn left(&self, cursor: &Cursor, position: Position) -> Option<Option<AckSet>> {
-        if cursor.is_acked(position) {
-            return Some(None);
+    /// The messages of an entry that neither the cursor nor a pending operation has acknowledged.
+    pub(crate) fn remaining(&self, cursor: &Cursor, position: Position) -> Remaining {
+        match Remaining::in_cursor(cursor, position) {
+            Remaining::Nothing => Remaining::Nothing,
+            stored => stored.intersect(self.remaining_after_pending(position)),
         }
-        let stored = cursor.batch_ack(position).cloned().map(Some);
-        stored.into_iter().chain(self.pending_ack(position)).reduce(intersect)
     }
 
     pub(crate) fn record_skipped(&mut self, position: Position, view: &EntryView) {

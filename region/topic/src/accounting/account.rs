@@ -14,14 +14,16 @@ use crate::TopicEnv;
 use crate::accounting::accountant::{Accountant, UnloadedTopic};
 use crate::accounting::mark::{LogSummary, MarkUpdate, PendingUsage, UpdateOutcome, UsageMark, offloaded_amount};
 use crate::accounting::sweep::Sweep;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use crate::log::{Phase, TopicLog};
 use api::io::BrokerEffect;
 use api::usage::Amount;
 use base::{EntryId, Epoch, LedgerId, Mono, Position, earliest};
-use managed::{Entry, Read, ReadError, ReadId, TrimHolder};
+use managed::{Entry, Read, ReadId, TrimHolder};
 use meta_api::{MetaResponse, Write};
 use std::time::Duration;
-use subscription::outflow::{LogAccess, OutflowRecord, OutflowTotals, Span};
+use subscription::outflow::{OutflowRecord, OutflowTotals, Span};
 use wire::stored::StoredHead;
 
 const DELETE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -109,16 +111,14 @@ impl Account {
 
     /// Called when the log is open, before any add or acknowledgement.
     pub(crate) fn open_account(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if let Some(record) = OutflowRecord::durable(&log.ledger) {
-            (log.outflow.may_owe, log.outflow.record) = (record.oldest_owed().is_some(), record);
-        }
-        let last = log.ledger.chain().last_confirmed();
+        log.restore_outflow();
+        let last = log.chain().last_confirmed();
         self.pending.position = last;
         // A new log skips reading the mark: its first update finds any mark of an earlier log of this name. With a quota, that
         // mark's bytes could block producers.
         let has_quota =
-            env.core.directory.tenant(log.name.tenant()).is_some_and(|info| info.max_stored_bytes.is_some());
-        if last == Position::EARLIEST && log.ledger.store().epoch() == Epoch(1) && !has_quota {
+            env.core.directory.tenant(log.name().tenant()).is_some_and(|info| info.max_stored_bytes.is_some());
+        if last == Position::EARLIEST && log.ledger().store().epoch() == Epoch(1) && !has_quota {
             self.stage = Stage::Current;
             return;
         }
@@ -134,14 +134,15 @@ impl Account {
         };
         let mut mark = match &found {
             Some(found) => UsageMark::decode(&found.value, last),
-            None if log.ledger.store().is_metered() => UsageMark::default(),
+            None if log.ledger().store().is_metered() => UsageMark::default(),
             None => UsageMark { position: last, ..UsageMark::default() },
         };
         if mark.position > last {
             mark.position = Position::EARLIEST; // The mark belongs to an earlier log of this name.
         }
         // Restored entries are stored bytes, but no traffic.
-        if let Some(restored) = log.ledger.store().record().restored().filter(|restored| restored.last > mark.position)
+        if let Some(restored) =
+            log.ledger().store().record().restored().filter(|restored| restored.last > mark.position)
         {
             (mark.position, mark.tail) = (restored.last, 0);
         }
@@ -162,36 +163,33 @@ impl Account {
             return;
         };
         *sum += bytes;
-        if log.ledger.chain().end_of_closed(*ledger) == Some(position) {
-            log.ledger.correct_bytes(env.now, *ledger, *sum, &mut log.ledger_fx);
+        if log.chain().end_of_closed(*ledger) == Some(position) {
+            log.correct_bytes(env.now, *ledger, *sum);
         }
     }
 
     /// Makes all possible progress; true if the topic was loaded only to be counted and can be unloaded now.
     pub(crate) fn settle_account(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> bool {
-        if self.stage == Stage::Inactive || !matches!(log.phase, Phase::Ready | Phase::Deleting) {
+        if self.stage == Stage::Inactive || !matches!(log.phase(), Phase::Ready | Phase::Deleting) {
             return false;
         }
-        if self.work.is_some() || log.outflow.record.next_owed().is_some() {
+        if self.work.is_some() || log.outflow().record.next_owed().is_some() {
             self.advance_account(log, env);
         }
         let mut kept = self.pending.mark.position;
-        if log.outflow.may_owe {
-            let durable = OutflowRecord::durable(&log.ledger).and_then(|record| record.oldest_owed());
-            let oldest = durable.into_iter().chain(log.outflow.record.oldest_owed()).min();
-            log.outflow.may_owe = oldest.is_some();
-            kept = oldest.map_or(kept, |oldest| kept.min(oldest.previous()));
+        if let Some(oldest) = log.refresh_oldest_owed() {
+            kept = kept.min(oldest.previous());
         }
-        log.ledger.hold_trim(env.now, TrimHolder::Usage, kept, &mut log.ledger_fx); // I1
+        log.hold_trim(env.now, TrimHolder::Usage, kept); // I1
         let delete_by = self.work.as_ref().and_then(|work| work.delete_by);
         if delete_by.is_some_and(|by| by <= env.now.mono || self.is_counted(log)) {
             self.keeps_mark = !self.is_counted(log); // I2
             (self.stage, self.work) = (Stage::Inactive, None);
-            log.ledger.delete(env.now, &mut log.ledger_fx);
-        } else if self.is_sweep_load && self.is_counted(log) && log.ledger.store().is_idle() {
+            log.delete_ledgers(env.now);
+        } else if self.is_sweep_load && self.is_counted(log) && log.ledger().store().is_idle() {
             self.is_sweep_load = false;
-            return !env.core.keeps_loaded(log.ledger.chain().entries(), log.ledger.store().cursor_ledger())
-                && !context::offload_rules::has_work(env.core, log.ledger.store().record());
+            return !env.core.keeps_loaded(log.chain().entries(), log.ledger().store().cursor_ledger())
+                && !context::offload_rules::has_work(env.core, log.ledger().store().record());
         }
         false
     }
@@ -206,23 +204,19 @@ impl Account {
             work.retry_at = None;
             if self.stage == Stage::AwaitsMark {
                 work.retry_at = Some(now + RETRY_AFTER);
-                return env.out.request_mark(log.slot, &log.name);
+                return env.out.request_mark(log.slot(), log.name());
             }
-            let Some((first, last)) = work.gap.or_else(|| log.outflow.record.next_owed()) else {
+            let Some((first, last)) = work.gap.or_else(|| log.outflow().record.next_owed()) else {
                 self.work.take_if(|work| work.delete_by.is_none());
                 return;
             };
-            let wanted = log
-                .ledger
-                .chain()
-                .entries_after(first.previous())
-                .saturating_sub(log.ledger.chain().entries_after(last));
+            let wanted = log.chain().entries_after(first.previous()).saturating_sub(log.chain().entries_after(last));
             let entries = u32::try_from(wanted).unwrap_or(u32::MAX).min(READ_ENTRIES);
             if entries == 0 {
                 self.count_read(&[], last, log, env);
                 continue;
             }
-            match log.ledger.read(env.now, first, entries, READ_BYTES, &mut log.ledger_fx) {
+            match log.read(Requester::Account, env.now, first, entries, READ_BYTES) {
                 Read::Ready(entries) => self.apply_account_read(Ok(entries), log, env),
                 Read::Pending(read) => work.reading = Some(read),
                 Read::AtTail | Read::Busy => work.retry_at = Some(now + RETRY_AFTER),
@@ -230,29 +224,15 @@ impl Account {
         }
     }
 
-    /// Handles a completed read; false if accounting did not start it.
-    pub(crate) fn handle_account_read(
-        &mut self,
-        read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let is_own = self.work.as_mut().and_then(|work| work.reading.take_if(|own| *own == read)).is_some();
-        if let Some(result) = result.take_if(|_| is_own) {
+    pub(crate) fn handle_read(&mut self, result: ReadResult, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        if self.work.as_mut().and_then(|work| work.reading.take()).is_some() {
             self.apply_account_read(result, log, env);
         }
-        is_own
     }
 
-    fn apply_account_read(
-        &mut self,
-        result: Result<Vec<Entry>, ReadError>,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
+    fn apply_account_read(&mut self, result: ReadResult, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let Some(work) = &mut self.work else { return };
-        let Some((first, last)) = work.gap.or_else(|| log.outflow.record.next_owed()) else { return };
+        let Some((first, last)) = work.gap.or_else(|| log.outflow().record.next_owed()) else { return };
         match result {
             Ok(entries) => {
                 work.failures = 0;
@@ -264,11 +244,11 @@ impl Account {
             }
             Err(error) => {
                 work.failures = 0;
-                let first = log.ledger.chain().next(first.previous());
-                let through = log.ledger.chain().end_of_closed(first.ledger).map_or(last, |end| end.min(last));
+                let first = log.chain().next(first.previous());
+                let through = log.chain().end_of_closed(first.ledger).map_or(last, |end| end.min(last));
                 let text = format!(
                     "entries {first} to {through} of {} could not be read and are missing in its usage: {error}",
-                    log.name
+                    log.name()
                 );
                 env.out.effect(BrokerEffect::Alarm { text });
                 self.count_read(&[], through, log, env);
@@ -279,9 +259,7 @@ impl Account {
     /// Counts `entries`, which cover the pending range up to `through`.
     fn count_read(&mut self, entries: &[Entry], through: Position, log: &mut TopicLog, env: &TopicEnv<'_>) {
         let Some(gap) = self.work.as_mut().map(|work| &mut work.gap).filter(|gap| gap.is_some()) else {
-            let sent: Vec<Entry> = entries.iter().filter(|entry| !log.is_aborted(entry.position)).cloned().collect();
-            let access = LogAccess { now: env.now, ledger: &mut log.ledger, fx: &mut log.ledger_fx };
-            return log.outflow.count_owed(access, &sent, through);
+            return log.count_owed(env.now, entries, through);
         };
         *gap = gap.filter(|(_, last)| through < *last).map(|(_, last)| (through.next(), last));
         if gap.is_none() {
@@ -296,15 +274,15 @@ impl Account {
     }
 
     fn log_summary(&self, outflow: Option<OutflowTotals>, log: &TopicLog) -> LogSummary {
-        let (chain, record) = (log.ledger.chain(), log.ledger.store().record());
-        let (stored, offloaded) = match log.phase {
+        let (chain, record) = (log.chain(), log.ledger().store().record());
+        let (stored, offloaded) = match log.phase() {
             Phase::Deleting => Default::default(),
             _ => (Amount(chain.entries(), chain.bytes() + record.attached_bytes()), offloaded_amount(record)),
         };
-        let sealed = log.ledger.cursors().sealed_ledger().filter(|_| !log.outflow.may_owe);
-        let tail = log.ledger.chain().bytes_of(self.pending.position.ledger);
+        let sealed = log.ledger().cursors().sealed_ledger().filter(|_| !log.outflow().may_owe);
+        let tail = log.chain().bytes_of(self.pending.position.ledger);
         LogSummary {
-            log_version: Some(log.ledger.store().committed_version()),
+            log_version: Some(log.ledger().store().committed_version()),
             tail,
             stored,
             offloaded,
@@ -314,37 +292,37 @@ impl Account {
     }
 
     fn durable_summary(&self, log: &TopicLog) -> LogSummary {
-        self.log_summary(OutflowRecord::durable(&log.ledger).map(|record| record.passed), log)
+        self.log_summary(OutflowRecord::durable(log.ledger()).map(|record| record.passed), log)
     }
 
     /// Whether the mark needs an update, now or once the cursors are durable.
     fn has_unwritten_usage(&self, log: &TopicLog) -> bool {
-        let passed = Some(log.outflow.record.passed).filter(|passed| passed.series != 0);
+        let passed = Some(log.outflow().record.passed).filter(|passed| passed.series != 0);
         self.is_current() && self.pending.next_update(&self.log_summary(passed, log)).is_some()
     }
 
     fn is_counted(&self, log: &TopicLog) -> bool {
         self.is_current()
             && self.write != WriteState::InFlight
-            && !log.outflow.may_owe
+            && !log.outflow().may_owe
             && !self.has_unwritten_usage(log)
     }
 
     /// Queues unwritten usage with the accountant. Called after the topic has settled.
     pub fn report_account(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep, log: &mut TopicLog) {
-        if let Some(outflow) = log.outflow.if_used() {
-            accountant.add(now, log.name.namespace(), outflow.take_unmarked());
+        if let Some(usage) = log.take_unmarked_usage() {
+            accountant.add(now, log.name().namespace(), usage);
         }
         if log.is_gone() {
             return self.hand_over_account(now, accountant, sweep, log);
         }
 
-        let is_awaited = self.is_urgent || self.is_sweep_load || matches!(log.phase, Phase::Deleting);
+        let is_awaited = self.is_urgent || self.is_sweep_load || matches!(log.phase(), Phase::Deleting);
         let wanted = if is_awaited { WriteState::Urgent } else { WriteState::Scheduled };
         // A closing log reports its final usage once it is closed.
         if self.write >= wanted
-            || self.outdated_version == log.ledger.store().committed_version()
-            || !log.ledger.is_open()
+            || self.outdated_version == log.ledger().store().committed_version()
+            || !log.ledger().is_open()
         {
             return;
         }
@@ -353,30 +331,28 @@ impl Account {
             return;
         }
         self.write = wanted;
-        if is_awaited { accountant.schedule_now(log.slot) } else { accountant.schedule(now, log.slot) }
+        if is_awaited { accountant.schedule_now(log.slot()) } else { accountant.schedule(now, log.slot()) }
     }
 
     fn hand_over_account(&mut self, now: Mono, accountant: &mut Accountant, sweep: &mut Sweep, log: &TopicLog) {
-        let is_closed = log.ledger.chain().ledgers_from(base::LedgerId(0)).all(|ledger| ledger.closed_ms.is_some())
-            && log.ledger.cursors().sealed_ledger() == log.ledger.store().cursor_ledger();
-        let is_whole = self.is_current() && is_closed && !log.outflow.may_owe;
-        let has_work = !is_whole || log.ledger.store().record().awaits_offload(false);
+        let is_closed = log.chain().ledgers_from(base::LedgerId(0)).all(|ledger| ledger.closed_ms.is_some())
+            && log.ledger().cursors().sealed_ledger() == log.ledger().store().cursor_ledger();
+        let is_whole = self.is_current() && is_closed && !log.outflow().may_owe;
+        let has_work = !is_whole || log.ledger().store().record().awaits_offload(false);
         if self.keeps_mark || (self.stage != Stage::Inactive && has_work) {
             sweep.schedule(now);
         }
         // An aborted topic may have missed the confirmation of its last entries.
-        if self.is_current()
-            && self.pending.position == log.ledger.chain().last_confirmed()
-            && log.ledger.store().is_idle()
+        if self.is_current() && self.pending.position == log.chain().last_confirmed() && log.ledger().store().is_idle()
         {
             let (summary, pending) = (self.durable_summary(log), std::mem::take(&mut self.pending));
-            accountant.adopt_unloaded(log.slot, UnloadedTopic { name: log.name.clone(), pending, summary });
+            accountant.adopt_unloaded(log.slot(), UnloadedTopic { name: log.name().clone(), pending, summary });
         }
     }
 
     /// Called by the accountant. If no update is possible now, the event that the topic waits for queues it again.
     pub fn take_mark_update(&mut self, log: &TopicLog) -> Option<MarkUpdate> {
-        let is_allowed = self.is_current() && log.ledger.is_open() && log.ledger.store().is_idle();
+        let is_allowed = self.is_current() && log.ledger().is_open() && log.ledger().store().is_idle();
         let update = is_allowed.then(|| self.pending.next_update(&self.durable_summary(log))).flatten();
         self.write = if update.is_some() { WriteState::InFlight } else { WriteState::Idle };
         self.is_urgent &= update.is_none();
@@ -391,17 +367,15 @@ impl Account {
             UpdateOutcome::Outdated => self.outdated_version = update.log_version.unwrap_or(0),
             UpdateOutcome::MarkConflict(_) | UpdateOutcome::Retry => self.request_flush(),
         }
-        if let Some(outflow) = log.outflow.if_used() {
-            outflow.prune(&log.ledger);
-        }
+        log.prune_outflow();
     }
 
     /// Starts the deletion, which waits for accounting (I2). All clients are disconnected.
     pub(crate) fn delete_when_counted(&mut self, log: &mut TopicLog, env: &TopicEnv<'_>) {
-        log.phase = Phase::Deleting;
+        log.begin_deletion();
         if self.stage == Stage::Inactive {
             self.keeps_mark = true; // Its encryption key is missing, so nothing can be read.
-            return log.ledger.delete(env.now, &mut log.ledger_fx);
+            return log.delete_ledgers(env.now);
         }
         self.work.get_or_insert_default().delete_by = Some(env.now.mono + DELETE_TIMEOUT);
     }
@@ -409,6 +383,6 @@ impl Account {
     /// The write that deletes the mark together with the topic's record.
     pub(crate) fn mark_deletion(&self, log: &TopicLog) -> Option<Write> {
         let is_deleted = self.pending.version.is_some() && !self.keeps_mark;
-        is_deleted.then(|| Write::Delete { key: tenancy::keys::usage_mark_key(&log.name) })
+        is_deleted.then(|| Write::Delete { key: tenancy::keys::usage_mark_key(log.name()) })
     }
 }

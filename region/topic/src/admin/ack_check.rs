@@ -78,7 +78,7 @@ fn ack_claims(
             break;
         }
     }
-    let regions = log.settings.remote_regions.iter();
+    let regions = log.settings().remote_regions.iter();
     let is_synced = |region: &&base::RegionName| {
         replicated.inspect_shared(sub, log, subs, |shared, _| shared.is_streaming_to(region)) == Some(true)
     };
@@ -102,7 +102,7 @@ fn missing_acks(
         Some(AckDiff::DifferentEpoch) => MissingAcks::Seek,
         Some(AckDiff::Entries { count: 0, .. }) => MissingAcks::Nothing,
         Some(AckDiff::Entries { count, first }) => {
-            let name = first.and_then(|first| log.state.origin_index.origin_of(first));
+            let name = first.and_then(|first| log.state().origin_index.origin_of(first));
             MissingAcks::Entries { count, first: name.map(|name| (name.ledger.region(), name)) }
         }
     }

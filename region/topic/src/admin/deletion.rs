@@ -25,11 +25,12 @@ impl Admin {
     ) {
         let connected = path.subs.by_id.values().any(|sub| sub.is_active());
         if force == Force::No && (!path.publishing.producers.is_empty() || connected) {
-            let reason = format!("Topic {} has active producers/subscriptions; close them or use force", path.log.name);
+            let reason =
+                format!("Topic {} has active producers/subscriptions; close them or use force", path.log.name());
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
-        if let Some((open, _)) = path.log.txns.oldest().filter(|_| force == Force::No) {
-            let (topic, txn) = (&path.log.name, open.txn);
+        if let Some((open, _)) = path.log.txns().oldest().filter(|_| force == Force::No) {
+            let (topic, txn) = (path.log.name(), open.txn);
             let reason = format!("Topic {topic} has messages of the open transaction {txn}; wait for it or use force");
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
@@ -38,38 +39,35 @@ impl Admin {
                 .into_iter()
                 .find(|link| link.lag.messages > 0)
         {
-            let failure = AdminFailure::not_replicated(&path.log.name, link.region.as_str(), link.lag.messages);
+            let failure = AdminFailure::not_replicated(path.log.name(), link.region.as_str(), link.lag.messages);
             return reply(env.out, id, AdminReply::Failed(failure));
         }
         clients.disconnect_all(path, env);
         path.replication.links.stop("the topic is deleted", env.out);
-        self.pending.deleting.push(id);
+        self.pending.or_default().deleting.push(id);
         account.delete_when_counted(path.log, env);
     }
 
     /// The log is deleted; next are the topic's record and the metadata that only this topic uses.
     pub(crate) fn handle_log_deleted(&self, log: &mut TopicLog, account: &Account, env: &mut TopicEnv<'_>) {
         // The tombstone comes first, so that no reader sees the topic deleted without it.
-        let mut more = env.core.tombstone_topic(env.now, &log.name, None);
+        let mut more = env.core.tombstone_topic(env.now, log.name(), None);
         // A partitioned topic of the same name keeps the policies.
-        if env.core.directory.partitions(&log.name).is_none() {
-            more.push(Write::Delete { key: tenancy::keys::topic_policies_key(&log.name) });
+        if env.core.directory.partitions(log.name()).is_none() {
+            more.push(Write::Delete { key: tenancy::keys::topic_policies_key(log.name()) });
         }
         let mut writes = self.pending.inactive.clone().unwrap_or(more);
         writes.extend(account.mark_deletion(log));
-        let (id, request) = log.record.delete(log.ledger.create_txn(), writes);
-        env.out.effect(BrokerEffect::Meta { id, request });
+        log.delete_record(writes, env);
     }
 
     /// The record is deleted: responds to the requesters. False while the topic must stay loaded.
     pub(crate) fn finish_deletion(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> bool {
-        if self.pending.inactive.is_some() && env.core.directory.has_topic(&log.name) {
+        if self.pending.inactive.is_some() && env.core.directory.has_topic(log.name()) {
             return false; // `upkeep::inactive` I1
         }
-        if let Some(claim) = log.record.value.id_claim.take() {
-            env.out.notify(context::outbox::TopicEvent::ClaimedTopicDeleted { topic: log.name.clone(), claim: *claim });
-        }
-        for id in std::mem::take(&mut self.pending.deleting) {
+        log.release_id_claim(env);
+        for id in std::mem::take(&mut self.pending.or_default().deleting) {
             reply(env.out, id, AdminReply::Done);
         }
         true
@@ -84,10 +82,10 @@ impl Admin {
         env: &mut TopicEnv<'_>,
     ) {
         let text =
-            format!("topic {} is deleted: it was inactive for the time set in its inactiveTopicPolicies", log.name);
+            format!("topic {} is deleted: it was inactive for the time set in its inactiveTopicPolicies", log.name());
         env.out.effect(BrokerEffect::Alarm { text });
         links.stop("the topic is deleted", env.out);
-        self.pending.inactive = Some(extra_writes);
+        self.pending.or_default().inactive = Some(extra_writes);
         account.delete_when_counted(log, env);
     }
 }

@@ -13,11 +13,13 @@ use crate::TopicEnv;
 use crate::admin::Admin;
 use crate::call::reply::{fail, reply};
 use crate::log::TopicLog;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use crate::replication::links::unsent;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{EntryId, FixedMap, Position};
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Entry, Read, ReadId};
 use parity::{Digest, DigestPage, DigestRequest, DigestRules};
 use std::collections::BTreeMap;
 
@@ -52,36 +54,31 @@ impl Admin {
             return respond_throttled(id, *request, rest_ms, log, env);
         }
         // Ledgers before a freed one are left out, like trimmed ones: the comparison needs a log without gaps.
-        let complete_from = log.ledger.chain().next(log.ledger.chain().dropped_up_to());
+        let complete_from = log.chain().next(log.chain().dropped_up_to());
         let from = request.from.map_or(complete_from, |from| from.max(complete_from));
         // I1
-        match log.ledger.read(env.now, from, PAGE_ENTRIES, PAGE_BYTES, &mut log.ledger_fx) {
+        match log.read(Requester::Digest, env.now, from, PAGE_ENTRIES, PAGE_BYTES) {
             Read::Ready(entries) => respond_digest(id, *request, &entries, log, env),
             Read::AtTail => respond_digest(id, *request, &[], log, env),
             Read::Pending(read) => {
-                self.pending.digests.insert(read, (id, request));
+                self.pending.or_default().digests.insert(read, (id, request));
             }
             Read::Busy => respond_throttled(id, *request, BUSY_MS, log, env),
         }
     }
 
-    /// Handles a completed read; false if no digest request started it.
     pub(crate) fn handle_digest_read(
         &mut self,
         read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        result: ReadResult,
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let Some((id, request)) = self.pending.if_used().and_then(|admin| admin.digests.remove(&read)) else {
-            return false;
-        };
-        match result.take() {
-            Some(Ok(entries)) => respond_digest(id, *request, &entries, log, env),
-            Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
-            None => (),
+    ) {
+        let Some((id, request)) = self.pending.or_default().digests.remove(&read) else { return };
+        match result {
+            Ok(entries) => respond_digest(id, *request, &entries, log, env),
+            Err(error) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
         }
-        true
     }
 }
 
@@ -116,9 +113,9 @@ fn respond_throttled(id: AdminId, request: DigestRequest, rest_ms: u64, log: &To
 fn empty_page(request: &DigestRequest, log: &TopicLog, env: &TopicEnv<'_>) -> DigestPage {
     let number = |region: &base::RegionName| Some((region.clone(), env.core.region_number(region)?));
     let numbers: BTreeMap<_, _> = request.among.iter().filter_map(number).collect();
-    let trimmed = Some(log.ledger.chain().dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
+    let trimmed = Some(log.chain().dropped_up_to()).filter(|trimmed| *trimmed > Position::EARLIEST);
     let end = Some(log.stable_position()).filter(|end| end.entry > EntryId::NONE);
-    let compacted = log.compacted.summary().map_or(0, |summary| summary.messages);
+    let compacted = log.compacted().summary().map_or(0, |summary| summary.messages);
     let lacking_compacted = unsent::regions(log).filter(|region| request.among.contains(region)).collect();
     let region = env.core.options.region;
     DigestPage { numbers, region, compacted, lacking_compacted, trimmed, end, ..DigestPage::default() }

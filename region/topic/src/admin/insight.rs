@@ -37,7 +37,7 @@ impl Admin {
         (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
         env: &mut TopicEnv<'_>,
     ) {
-        let (first, last) = (log.ledger.chain().first(), log.ledger.chain().last_confirmed());
+        let (first, last) = (log.chain().first(), log.chain().last_confirmed());
         let hint = match log.find_by_id(message_id) {
             OriginLookup::At(position)
                 if let Some(reason) = log.hidden_reason(position)
@@ -45,7 +45,7 @@ impl Admin {
             {
                 return fail(env.out, id, FailureKind::NotFound, reason);
             }
-            OriginLookup::At(position) if log.ledger.chain().contains(position) => {
+            OriginLookup::At(position) if log.chain().contains(position) => {
                 return self.start_query(
                     id,
                     EntryQuery::Trace { position, index },
@@ -58,13 +58,13 @@ impl Admin {
             _ if link::cursors::IdRange::of(message_id).is_none() => "no region issues such an id".to_owned(),
             // Ledger ids are shared by all topics, so the topic of a deleted ledger is unknown.
             OriginLookup::At(position) if position < first && position <= last => TRIMMED_HINT.to_owned(),
-            OriginLookup::At(_) if log.ledger.chain().entries() == 0 => "it is empty".to_owned(),
+            OriginLookup::At(_) if log.chain().entries() == 0 => "it is empty".to_owned(),
             OriginLookup::At(_) => {
                 format!("it has {first} to {last}; name the topic or the partition that issued this id")
             }
             OriginLookup::Before(_) | OriginLookup::Within(..) => FOREIGN_ID_HINT.to_owned(),
         };
-        let reason = format!("Message not found: topic {} holds no entry {message_id}: {hint}", log.name);
+        let reason = format!("Message not found: topic {} holds no entry {message_id}: {hint}", log.name());
         fail(env.out, id, FailureKind::NotFound, reason);
     }
 }
@@ -107,7 +107,7 @@ pub(crate) fn respond_trace(
     let regions = replication_states(entry, &publication, log, links);
     let ids = subs.by_id.values();
     let subscriptions =
-        ids.map(|sub| (sub.name().to_string(), sub.entry_status(position, index, &log.ledger, &log.txns))).collect();
+        ids.map(|sub| (sub.name().to_string(), sub.entry_status(position, index, log.ledger(), log.txns()))).collect();
     let journey = MessageTrace { position, publication, regions, subscriptions };
     reply(env.out, id, AdminReply::Journey(Box::new(journey)));
 }
@@ -133,7 +133,7 @@ fn is_confirmed_by(region: &RegionName, position: Position, log: &TopicLog, link
     let sender = links.out.get(region).and_then(|link| link.sender.as_ref());
     let is_link_cursor = |name: &str| name.strip_prefix(CURSOR_PREFIX) == Some(region.as_str());
     sender.is_some_and(|sender| position <= sender.resume().mark_delete)
-        || log.ledger.cursors().iter().any(|(_, cursor)| is_link_cursor(cursor.name()) && cursor.is_acked(position))
+        || log.ledger().cursors().iter().any(|(_, cursor)| is_link_cursor(cursor.name()) && cursor.is_acked(position))
 }
 
 fn publication(entry: &Entry, log: &TopicLog, env: &TopicEnv<'_>) -> Option<PublishInfo> {
@@ -145,7 +145,7 @@ fn publication(entry: &Entry, log: &TopicLog, env: &TopicEnv<'_>) -> Option<Publ
         sequence_id: hints.sequence_id,
         published_at: hints.publish_time_ms,
         stored_at: head.broker_timestamp_ms,
-        deliver_at: hints.deliver_at_ms.filter(|at| *at >= 0).map(|at| log.delays.due_ms(entry.position, Some(at))),
+        deliver_at: hints.deliver_at_ms.filter(|at| *at >= 0).map(|at| log.delays().due_ms(entry.position, Some(at))),
         messages: head.messages,
         bytes: entry.data.body.len() as u64,
         origin_position: head.origin.map(|origin| origin.position),

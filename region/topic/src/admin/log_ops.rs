@@ -11,11 +11,11 @@ use crate::call::reply::{fail, reply};
 use crate::checkpoint::Checkpointing;
 use crate::compaction::Compaction;
 use crate::log::TopicLog;
-use crate::log::dedup::{NAME_BYTES_MAX, Sequence};
+use crate::log::dedup::NAME_BYTES_MAX;
 use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind, StartAt};
-use api::io::{AdminId, BrokerEffect};
+use api::io::AdminId;
 use api::log_command::{CompactedLayout, CursorLayout, LedgerLayout, LogEnd, LogLayout, LogOp, PropertyChange};
 use api::topic_configs::ChangedConfigs;
 use base::{LedgerId, Position, SubscriptionName};
@@ -48,7 +48,7 @@ impl Admin {
     ) {
         match op {
             LogOp::Shape => {
-                let ranges_max = RANGES_SHOWN_MAX / log.ledger.cursors().iter().count().max(1);
+                let ranges_max = RANGES_SHOWN_MAX / log.ledger().cursors().iter().count().max(1);
                 reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, ranges_max, 0, log))));
             }
             LogOp::WholeShape => {
@@ -56,7 +56,7 @@ impl Admin {
             }
             LogOp::ShapePage(from) => respond_page(id, from, log, env),
             LogOp::BytesFrom(start) => {
-                reply(env.out, id, AdminReply::Size(log.ledger.chain().bytes_after(log.mark_delete_for(start))));
+                reply(env.out, id, AdminReply::Size(log.chain().bytes_after(log.mark_delete_for(start))));
             }
             LogOp::Examine { from, nth } => self.examine(id, from, nth, log, env),
             LogOp::FindIndex(index) => self.find_index(id, index, log, subs, replication, env),
@@ -75,10 +75,15 @@ impl Admin {
             LogOp::StartOffset(name) => self.find_start_offset(id, name, (log, subs, replication), env),
             LogOp::FindOffset(offset) => match log.check_share_offset(offset) {
                 Err(reason) => fail(env.out, id, FailureKind::Precondition, reason),
-                Ok(()) if log.ledger.chain().entries() == 0 => respond_position(id, Position::EARLIEST, log, env),
-                Ok(()) => {
-                    self.find_index(id, offset.min(log.state.next_index.saturating_sub(1)), log, subs, replication, env)
-                }
+                Ok(()) if log.chain().entries() == 0 => respond_position(id, Position::EARLIEST, log, env),
+                Ok(()) => self.find_index(
+                    id,
+                    offset.min(log.state().next_index.saturating_sub(1)),
+                    log,
+                    subs,
+                    replication,
+                    env,
+                ),
             },
             LogOp::ResetToOffset { name, position, offset } => self.start_query(
                 id,
@@ -89,9 +94,9 @@ impl Admin {
                 env,
             ),
             LogOp::Trim => {
-                checkpointing.checkpoint_up_to(log.ledger.chain().last_confirmed(), log, subs, replication, env);
+                checkpointing.checkpoint_up_to(log.chain().last_confirmed(), log, subs, replication, env);
                 account.request_flush();
-                log.ledger.trim_now(env.now, &mut log.ledger_fx);
+                log.trim_now(env.now);
                 reply(env.out, id, AdminReply::Done);
             }
             LogOp::Truncate => self.truncate(id, (log, subs, compaction, account, replication, checkpointing), env),
@@ -109,13 +114,14 @@ impl Admin {
     }
 
     fn examine(&mut self, id: AdminId, from: LogEnd, nth: u64, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let entries = log.ledger.chain().entries();
+        let entries = log.chain().entries();
         let before = match from {
             LogEnd::Earliest => nth.min(entries).saturating_sub(1),
             LogEnd::Latest => entries.saturating_sub(nth.max(1)),
         };
-        let Some(position) = log.ledger.chain().position_at(log.ledger.chain().first(), before) else {
-            let reason = format!("Could not examine messages due to the total message is zero: {} is empty", log.name);
+        let Some(position) = log.chain().position_at(log.chain().first(), before) else {
+            let reason =
+                format!("Could not examine messages due to the total message is zero: {} is empty", log.name());
             return fail(env.out, id, FailureKind::Precondition, reason);
         };
         self.admin_entry(id, position, log, env);
@@ -129,20 +135,15 @@ impl Admin {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        match change.applied_to(log.record.value.properties.clone()) {
-            Ok(mut properties) => {
-                if let Some(configs) = configs {
-                    configs.merge_properties(&log.record.value.properties, &mut properties, env.now.wall_ms);
-                }
-                log.record.value.properties = properties;
-            }
+        let mut properties = match change.applied_to(log.record().properties.clone()) {
+            Ok(properties) => properties,
             Err(reason) => return fail(env.out, id, FailureKind::TooMany, reason),
+        };
+        if let Some(configs) = configs {
+            configs.merge_properties(&log.record().properties, &mut properties, env.now.wall_ms);
         }
-        let (change, request) = log.record.changed();
-        if let Some((id, request)) = request {
-            env.out.effect(BrokerEffect::Meta { id, request });
-        }
-        self.pending.record_waiters.push((change, id));
+        let change = log.update_record(env, |record| record.properties = properties);
+        self.pending.or_default().record_waiters.push((change, id));
     }
 
     /// The record is durable up to `change`.
@@ -161,7 +162,7 @@ fn raise_sequence_ids(
     env: &mut TopicEnv<'_>,
 ) {
     if !log.is_dedup_enabled() {
-        let reason = format!("topic {} keeps no sequence IDs: enable its deduplication first", log.name);
+        let reason = format!("topic {} keeps no sequence IDs: enable its deduplication first", log.name());
         return fail(env.out, id, FailureKind::Precondition, reason);
     }
     if let Some(name) = ids.keys().find(|name| name.len() > NAME_BYTES_MAX) {
@@ -169,7 +170,7 @@ fn raise_sequence_ids(
         return fail(env.out, id, FailureKind::Precondition, reason);
     }
     for (producer, &highest) in ids {
-        log.state.dedup.observe(Sequence { producer, highest, published_ms: 0, chunk: None }, env.now.wall_ms);
+        log.raise_sequence_id(producer, highest, env.now);
     }
     log.schedule_dedup_expiry(env);
     checkpointing.checkpoint_now(log, subs, replication, env);
@@ -177,29 +178,30 @@ fn raise_sequence_ids(
 }
 
 fn aborted_from(from: Position, log: &TopicLog) -> impl Iterator<Item = Run> {
-    log.txns.aborted().runs_from(from).filter(move |run| run.start() >= from)
+    log.txns().aborted().runs_from(from).filter(move |run| run.start() >= from)
 }
 
 fn respond_page(id: AdminId, from: Position, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    if log.delays.is_loading() {
-        let reason = format!("the index of delayed messages of topic {} is loading; try again", log.name);
+    if log.delays().is_loading() {
+        let reason = format!("the index of delayed messages of topic {} is loading; try again", log.name());
         return fail(env.out, id, FailureKind::Unavailable, reason);
     }
-    let listed = || log.ledger.cursors().iter().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from);
+    let listed =
+        || log.ledger().cursors().iter().filter(|(_, cursor)| cursor.holes() > 0 && cursor.last_acked() >= from);
     let size = PAGE_RANGES / listed().count().max(1);
     let other_ends = [
         aborted_from(from, log).nth(PAGE_RANGES).map(Run::start),
-        log.delays.cancelled_from(from).nth(PAGE_RANGES),
-        log.delays.rescheduled_from(from).nth(PAGE_RANGES).map(|(position, _)| position),
+        log.delays().cancelled_from(from).nth(PAGE_RANGES),
+        log.delays().rescheduled_from(from).nth(PAGE_RANGES).map(|(position, _)| position),
     ];
     let ends = listed().map(|(_, cursor)| cursor.page_end(from, size)).chain(other_ends.into_iter().flatten());
     let page = from..ends.min().unwrap_or(ALL.end);
-    let rescheduled = log.delays.rescheduled_from(from).take_while(|(position, _)| *position < page.end);
-    let cancelled = log.delays.cancelled_from(from).take_while(|position| *position < page.end);
+    let rescheduled = log.delays().rescheduled_from(from).take_while(|(position, _)| *position < page.end);
+    let cancelled = log.delays().cancelled_from(from).take_while(|position| *position < page.end);
     let edits = rescheduled.map(|(position, due_ms)| (position, Some(due_ms))).chain(cancelled.map(|at| (at, None)));
     let mut shape = LogLayout { delay_edits: edits.collect(), ..log_shape(page.clone(), usize::MAX, usize::MAX, log) };
     if from == Position::new(LedgerId(0), 0) {
-        shape.sequence_ids = log.state.dedup.all_persisted();
+        shape.sequence_ids = log.state().dedup.all_persisted();
         shape.offsets = crate::offsets::describe(log, env.core);
     }
     reply(env.out, id, AdminReply::Shape(Box::new(shape)));
@@ -212,7 +214,7 @@ fn cursor_shape(
     batches_max: usize,
     log: &TopicLog,
 ) -> CursorLayout {
-    let dropped = log.ledger.chain().dropped_up_to();
+    let dropped = log.chain().dropped_up_to();
     let compacted_mark_delete = FreedAcks::mark_of(cursor.properties()).filter(|mark| *mark < dropped);
     let is_listed = compacted_mark_delete.is_some() && batches_max > 0 && page.start <= Position::EARLIEST.next();
     let freed = is_listed.then(|| FreedAcks::of(cursor.properties())).flatten().map(|acks| acks.acked_up_to(dropped));
@@ -223,7 +225,7 @@ fn cursor_shape(
         compacted_mark_delete,
         compacted_until,
         compacted_acked: compacted_acked.unwrap_or_default(),
-        backlog: cursor.backlog_entries(&log.ledger),
+        backlog: cursor.backlog_entries(log.ledger()),
         acked: cursor.acked_within(page.clone()).take(ranges_max).collect(),
         batches: batches.map(|(at, left)| (at, left.to_wire())).collect(),
     }
@@ -231,33 +233,33 @@ fn cursor_shape(
 
 /// The limits apply per cursor.
 fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: &TopicLog) -> LogLayout {
-    let ledgers = log.ledger.chain().ledgers().map(|info| LedgerLayout {
+    let ledgers = log.chain().ledgers().map(|info| LedgerLayout {
         id: info.ledger,
         entries: info.entries,
         bytes: info.bytes,
         closed_ms: info.closed_ms,
-        is_offloaded: info.ledger <= log.ledger.store().record().offloaded().stored,
+        is_offloaded: info.ledger <= log.ledger().store().record().offloaded().stored,
     });
     let shape_of = |cursor| cursor_shape(cursor, &page, ranges_max, batches_max, log);
-    let durable = log.ledger.cursors().iter().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
+    let durable = log.ledger().cursors().iter().filter(|(_, cursor)| cursor.kind() == CursorKind::Durable);
     let aborted = aborted_from(page.start, log).take_while(|run| run.start() < page.end).take(ranges_max);
     LogLayout {
-        stable: Some(log.stable_position()).filter(|stable| log.ledger.chain().entries_after(*stable) > 0),
+        stable: Some(log.stable_position()).filter(|stable| log.chain().entries_after(*stable) > 0),
         aborted: aborted.map(|run| (run.ledger, run.first, run.last)).collect(),
         deleted_before: crate::offsets::deleted_before(log),
-        deletions: Some(subscription::log_start::deletions(&log.ledger)),
+        deletions: Some(subscription::log_start::deletions(log.ledger())),
         delay_edits: Vec::new(),
         sequence_ids: BTreeMap::new(),
         offsets: None,
-        created_ms: log.record.value.created_ms,
-        properties: log.record.value.properties.clone(),
-        terminated: log.terminated.as_deref().copied(),
-        trimmed: Some(log.ledger.store().trimmed_up_to()),
+        created_ms: log.record().created_ms,
+        properties: log.record().properties.clone(),
+        terminated: log.terminated(),
+        trimmed: Some(log.ledger().store().trimmed_up_to()),
         ledgers: ledgers.collect(),
-        cursor_ledger: log.ledger.store().cursor_ledger(),
+        cursor_ledger: log.ledger().store().cursor_ledger(),
         cursors: durable.map(|(_, cursor)| (cursor.name().to_owned(), shape_of(cursor))).collect(),
         next_page: (page.end < ALL.end).then_some(page.end),
-        compacted: log.compacted.summary().map(|summary| CompactedLayout {
+        compacted: log.compacted().summary().map(|summary| CompactedLayout {
             horizon: summary.horizon,
             last_entry: summary.last.map(|(position, _)| position),
             entries: summary.entries,
@@ -273,13 +275,13 @@ fn expire_before(
     subs: &mut Subscriptions,
     env: &mut TopicEnv<'_>,
 ) {
-    let last = log.ledger.chain().last_confirmed();
+    let last = log.chain().last_confirmed();
     let is_beyond = matches!(log.local_start(place), StartAt::After(position) if position > last);
     if (is_beyond || place == StartAt::Latest) && subs.by_name.contains_key(name) {
         let reason = format!(
             "Expire message by position not issued on topic {}: the id is after its last message, {last}; \
                  name one that exists, or clear the backlog",
-            log.name
+            log.name()
         );
         return fail(env.out, id, FailureKind::AlreadyExists, reason);
     }

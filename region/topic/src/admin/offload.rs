@@ -11,7 +11,7 @@ use context::offload_rules;
 
 /// Offloads the closed ledgers before that of `place`.
 pub(super) fn trigger(id: AdminId, place: StartAt, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-    if let Err(reason) = log.settings.offload_rule(&log.name, env.core) {
+    if let Err(reason) = log.settings().offload_rule(log.name(), env.core) {
         return fail(env.out, id, FailureKind::Precondition, cannot_offload(log, &reason));
     }
     let position = match log.local_start(place) {
@@ -19,32 +19,31 @@ pub(super) fn trigger(id: AdminId, place: StartAt, log: &mut TopicLog, env: &mut
         StartAt::Latest => Position::LATEST,
         StartAt::Earliest | StartAt::Time(_) => Position::EARLIEST,
     };
-    let (progress, marks) = (log.ledger.offload_progress(), log.ledger.store().record().offloaded());
+    let (progress, marks) = (log.ledger().offload_progress(), log.ledger().store().record().offloaded());
     if progress.is_running && progress.error.is_none() && progress.requested > Some(marks.stored) {
-        let reason = format!("Offload already in progress for {}: wait for it with offload-status", log.name);
+        let reason = format!("Offload already in progress for {}: wait for it with offload-status", log.name());
         return fail(env.out, id, FailureKind::AlreadyExists, reason);
     }
-    log.ledger.handle_offload(env.now, managed::OffloadInput::Before(position), &mut log.ledger_fx);
-    log.meters.offload_mut().was_requested = true;
+    log.offload_before(env.now, position);
     reply(env.out, id, AdminReply::Done);
 }
 
 /// Covers offloading by a threshold too.
 pub(super) fn status(log: &TopicLog, env: &TopicEnv<'_>) -> OffloadStatus {
-    let (progress, marks) = (log.ledger.offload_progress(), log.ledger.store().record().offloaded());
+    let (progress, marks) = (log.ledger().offload_progress(), log.ledger().store().record().offloaded());
     let is_wanted =
-        progress.pending_bytes > 0 || offload_rules::is_automatic(env.core, &log.settings.policies.storage.offload);
+        progress.pending_bytes > 0 || offload_rules::is_automatic(env.core, &log.settings().policies.storage.offload);
     let is_table =
-        log.name.is_coordinator() || log.name.is_group_coordinator() || tenancy::ServiceTopic::is_state(&log.name);
-    let blocked = log.settings.offload_rule(&log.name, env.core).err().filter(|_| is_wanted && !is_table);
-    let has_run = marks.stored > LedgerId(0) || log.meters.offload().is_some_and(|meters| meters.was_requested);
+        log.name().is_coordinator() || log.name().is_group_coordinator() || tenancy::ServiceTopic::is_state(log.name());
+    let blocked = log.settings().offload_rule(log.name(), env.core).err().filter(|_| is_wanted && !is_table);
+    let has_run = marks.stored > LedgerId(0) || log.meters().offload().is_some_and(|meters| meters.was_requested);
     let state = match blocked.map(|reason| cannot_offload(log, &reason)).or(progress.error) {
         Some(reason) => OffloadState::Failed { reason },
         None if progress.is_running || progress.pending_bytes > 0 => OffloadState::Running,
         None if has_run => OffloadState::Done,
         None => OffloadState::NotRun,
     };
-    let chain = log.ledger.chain();
+    let chain = log.chain();
     let next = chain.ledgers_from(LedgerId(marks.stored.0 + 1)).next().map(|info| Position::new(info.ledger, 0));
     OffloadStatus {
         state,
@@ -60,5 +59,5 @@ pub(super) fn status(log: &TopicLog, env: &TopicEnv<'_>) -> OffloadStatus {
 }
 
 fn cannot_offload(log: &TopicLog, reason: &str) -> String {
-    format!("{} cannot be offloaded: {reason}", log.name)
+    format!("{} cannot be offloaded: {reason}", log.name())
 }

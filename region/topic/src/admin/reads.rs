@@ -9,12 +9,14 @@ use crate::admin::{Admin, no_such_subscription};
 use crate::call::reply::{fail, reply};
 use crate::clients::seek::reset_subscription;
 use crate::log::TopicLog;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind, MessageIdView, StartAt};
 use api::io::AdminId;
 use base::{Position, SubscriptionName};
-use managed::{AckSet, Cursor, Entry, IndexSearch, IndexStep, Read, ReadError, ReadId};
+use managed::{AckSet, Cursor, Entry, IndexSearch, IndexStep, Read, ReadId};
 use subscription::{MoveReply, analyze};
 use wire::stored::StoredHead;
 
@@ -43,8 +45,8 @@ impl Admin {
         replication: &mut Replication,
         env: &mut TopicEnv<'_>,
     ) {
-        if index >= log.state.next_index || log.ledger.chain().entries() == 0 {
-            let reason = format!("Message not found for index {index} in topic {}", log.name);
+        if index >= log.state().next_index || log.chain().entries() == 0 {
+            let reason = format!("Message not found for index {index} in topic {}", log.name());
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
         self.search_index(id, IndexSearch::new(index), &[], (log, subs, replication), env);
@@ -60,7 +62,7 @@ impl Admin {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(cursor) = cursor_named(&name, log, subs) else { return no_such_subscription(id, &name, log, env) };
-        let first = log.ledger.chain().next(log.mark_delete_for(from).max(cursor.mark_delete()));
+        let first = log.chain().next(log.mark_delete_for(from).max(cursor.mark_delete()));
         let first = cursor.acked_through(first).map_or(first, Position::next);
         let entries = u32::try_from(entries_max).unwrap_or(u32::MAX).clamp(1, READ_ENTRIES);
         self.start_query(id, EntryQuery::Analysis(name), first, entries, (log, subs, replication), env);
@@ -74,9 +76,9 @@ impl Admin {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(sub) = subs.named(&name) else { return no_such_subscription(id, &name, log, env) };
-        match subscription::backlog::nth_unacked(sub.cursor(), 1, &log.ledger) {
+        match subscription::backlog::nth_unacked(sub.cursor(), 1, log.ledger()) {
             Some(first) => self.start_query(id, EntryQuery::StartOffset(name), first, 1, (log, subs, replication), env),
-            None => reply(env.out, id, AdminReply::Size(log.state.next_index)),
+            None => reply(env.out, id, AdminReply::Size(log.state().next_index)),
         }
     }
 
@@ -92,24 +94,20 @@ impl Admin {
         self.start_query(id, EntryQuery::Reset { name, position, passed }, position, 1, (log, subs, replication), env);
     }
 
-    /// Handles a completed read; false if no query started it.
     pub(crate) fn handle_query_read(
         &mut self,
         read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        result: ReadResult,
         log: &mut TopicLog,
         subs: &mut Subscriptions,
         replication: &mut Replication,
         env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let waiting = self.pending.if_used().and_then(|admin| admin.entry_queries.remove(&read));
-        let Some((id, query)) = waiting else { return false };
-        match result.take() {
-            Some(Ok(entries)) => self.resume_query(id, query, &entries, (log, subs, replication), env),
-            Some(Err(error)) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
-            None => (),
+    ) {
+        let Some((id, query)) = self.pending.or_default().entry_queries.remove(&read) else { return };
+        match result {
+            Ok(entries) => self.resume_query(id, query, &entries, (log, subs, replication), env),
+            Err(error) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
         }
-        true
     }
 
     pub(crate) fn start_query(
@@ -121,10 +119,10 @@ impl Admin {
         (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
         env: &mut TopicEnv<'_>,
     ) {
-        match log.ledger.read(env.now, from, entries, READ_BYTES, &mut log.ledger_fx) {
+        match log.read(Requester::AdminQuery, env.now, from, entries, READ_BYTES) {
             Read::Ready(entries) => self.resume_query(id, query, &entries, (log, subs, replication), env),
             Read::AtTail => self.resume_query(id, query, &[], (log, subs, replication), env),
-            Read::Pending(read) => drop(self.pending.entry_queries.insert(read, (id, query))),
+            Read::Pending(read) => drop(self.pending.or_default().entry_queries.insert(read, (id, query))),
             Read::Busy => fail(env.out, id, FailureKind::Unavailable, "the log is busy; try again"),
         }
     }
@@ -169,17 +167,17 @@ impl Admin {
                     return no_such_subscription(id, &name, log, env);
                 };
                 let mut analysis = analyze(cursor, entries);
-                analysis.next = analysis.next.filter(|next| *next <= log.ledger.chain().last_confirmed());
+                analysis.next = analysis.next.filter(|next| *next <= log.chain().last_confirmed());
                 reply(env.out, id, AdminReply::Analysis(Box::new(analysis)));
             }
             EntryQuery::Reset { name, position, passed } => {
                 let Some(&sub) = subs.by_name.get(&name) else { return no_such_subscription(id, &name, log, env) };
-                let (start, left) =
-                    match first.filter(|(read, _)| *read == position && log.ledger.chain().contains(position)) {
-                        Some((_, head)) if passed >= head.messages => (StartAt::After(position), None),
-                        Some((_, head)) => (StartAt::Position(position), Some(unacked_after(head.messages, passed))),
-                        None => (StartAt::Position(position), None),
-                    };
+                let (start, left) = match first.filter(|(read, _)| *read == position && log.chain().contains(position))
+                {
+                    Some((_, head)) if passed >= head.messages => (StartAt::After(position), None),
+                    Some((_, head)) => (StartAt::Position(position), Some(unacked_after(head.messages, passed))),
+                    None => (StartAt::Position(position), None),
+                };
                 reset_subscription(
                     sub,
                     start,
@@ -200,14 +198,14 @@ impl Admin {
         (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
         env: &mut TopicEnv<'_>,
     ) {
-        match search.step(log.ledger.chain(), log.ledger.store().record(), read) {
+        match search.step(log.chain(), log.ledger().store().record(), read) {
             IndexStep::Read { from, entries } => {
                 self.start_query(id, EntryQuery::Index(search), from, entries, (log, subs, replication), env)
             }
             IndexStep::Found(position) => respond_position(id, position, log, env),
             // The index is in a gap, or trimmed; a seek to this position starts at the next remaining message.
             IndexStep::Absent => {
-                let chain = log.ledger.chain();
+                let chain = log.chain();
                 let next = search.last_before(chain).map(|before| chain.next(before).min(chain.last_confirmed()));
                 respond_position(id, next.unwrap_or(Position::EARLIEST), log, env)
             }
@@ -221,7 +219,7 @@ pub(crate) fn respond_position(id: AdminId, position: Position, log: &TopicLog, 
 }
 
 fn fail_unreadable(id: AdminId, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    let reason = format!("an entry of topic {} could not be read; try again", log.name);
+    let reason = format!("an entry of topic {} could not be read; try again", log.name());
     fail(env.out, id, FailureKind::Unavailable, reason);
 }
 
@@ -236,7 +234,7 @@ fn first_unacked(cursor: &Cursor, (position, head): &(Position, StoredHead)) -> 
 }
 
 fn cursor_named<'a>(name: &SubscriptionName, log: &'a TopicLog, subs: &Subscriptions) -> Option<&'a Cursor> {
-    log.ledger.cursor(subs.by_id.get(subs.by_name.get(name)?)?.cursor())
+    log.ledger().cursor(subs.by_id.get(subs.by_name.get(name)?)?.cursor())
 }
 
 /// The ack set of a batch whose first `passed` messages are acknowledged.

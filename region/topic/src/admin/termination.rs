@@ -8,7 +8,7 @@ use crate::publishing::Publishing;
 use crate::replication::links::Links;
 use crate::subscriptions::Subscriptions;
 use api::admin_command::AdminReply;
-use api::io::{AdminId, BrokerEffect};
+use api::io::AdminId;
 use subscription::env::SubId;
 
 impl Admin {
@@ -23,9 +23,8 @@ impl Admin {
             let last = log.last_message_id();
             return reply(env.out, id, AdminReply::MessageId(last));
         }
-        log.terminated.get_or_insert_with(|| Box::new(log.ledger.chain().last_confirmed()));
-        self.pending.terminating.push(id);
-        log.is_terminating = true;
+        log.begin_termination();
+        self.pending.or_default().terminating.push(id);
         self.settle_termination(log, publishing, env);
     }
 
@@ -42,14 +41,7 @@ impl Admin {
         }
         // Producers get the error when they reconnect: some clients do not understand it as a send error.
         publishing.disconnect_producers(env);
-        log.ledger.roll_over(env.now, &mut log.ledger_fx); // Only a closed ledger can be offloaded or trimmed.
-        log.record.value.terminated = Some(log.ledger.chain().last_confirmed());
-        log.terminated = log.record.value.terminated.map(Box::new);
-        let (change, request) = log.record.changed();
-        if let Some((id, request)) = request {
-            env.out.effect(BrokerEffect::Meta { id, request });
-        }
-        self.pending.termination = Some(change);
+        self.pending.or_default().termination = Some(log.store_termination(env));
     }
 
     /// The record is durable up to `change`.
@@ -64,10 +56,10 @@ impl Admin {
         if self.pending.termination.is_none_or(|waits| waits > change) {
             return;
         }
-        self.pending.termination = None;
-        log.is_terminating = false;
+        self.pending.or_default().termination = None;
+        log.handle_termination_stored();
         let last = log.last_message_id();
-        for id in std::mem::take(&mut self.pending.terminating) {
+        for id in std::mem::take(&mut self.pending.or_default().terminating) {
             reply(env.out, id, AdminReply::MessageId(last));
         }
         let ids: Vec<SubId> = subs.by_id.keys().copied().collect();

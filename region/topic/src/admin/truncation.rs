@@ -55,15 +55,16 @@ impl Admin {
         (log, subs, compaction, account, replication, checkpointing): Parts<'_>,
         env: &mut TopicEnv<'_>,
     ) {
-        let last = log.ledger.chain().last_confirmed();
+        let last = log.chain().last_confirmed();
         if self.pending.truncation.is_some() || compaction.is_running() {
-            let reason = format!("topic {} is being truncated or compacted; try again when that is done", log.name);
+            let reason = format!("topic {} is being truncated or compacted; try again when that is done", log.name());
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
-        if let Some((open, _)) = log.txns.oldest() {
+        if let Some((open, _)) = log.txns().oldest() {
             let reason = format!(
                 "topic {} is not truncated: transaction {} is open on it; wait for it or abort it",
-                log.name, open.txn
+                log.name(),
+                open.txn
             );
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
@@ -71,12 +72,12 @@ impl Admin {
             let reason = format!(
                 "topic {} is not truncated: region {region} lacks messages of it and is not connected; wait for it, or \
                  take it out of the replication clusters",
-                log.name
+                log.name()
             );
             return fail(env.out, id, FailureKind::Precondition, reason); // I1
         }
         compaction.set_truncating(true, env.now.mono);
-        log.ledger.roll_over(env.now, &mut log.ledger_fx);
+        log.roll_over(env.now);
         self.advance_truncation(
             Truncation { id, last, due: env.now.mono, until: env.now.mono + TIMEOUT },
             (log, subs, compaction, account, replication, checkpointing),
@@ -98,8 +99,8 @@ impl Admin {
         env: &mut TopicEnv<'_>,
     ) {
         let Truncation { id, last, until, .. } = truncation;
-        let is_trimmed = log.ledger.store().trimmed_up_to() >= last;
-        let end = log.ledger.chain().end_of_closed(last.ledger);
+        let is_trimmed = log.ledger().store().trimmed_up_to() >= last;
+        let end = log.chain().end_of_closed(last.ledger);
         let is_empty = end.or_else(|| is_trimmed.then_some(last)).is_some_and(|end| compaction.truncate(end, log, env));
         if is_trimmed && is_empty {
             compaction.set_truncating(false, env.now.mono);
@@ -114,15 +115,15 @@ impl Admin {
             };
             let reason = format!(
                 "topic {} still holds messages, which its subscriptions may have skipped: {cause}; truncate it again",
-                log.name
+                log.name()
             );
             return fail(env.out, id, FailureKind::Unavailable, reason);
         }
         if let Some(end) = end {
             advance_all_to(end, log, subs, account, replication, checkpointing, env);
-            log.ledger.trim_despite_retention(env.now, end, &mut log.ledger_fx);
+            log.trim_despite_retention(env.now, end);
         }
-        self.pending.truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
+        self.pending.or_default().truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
     }
 }
 
@@ -136,12 +137,11 @@ fn advance_all_to(
     checkpointing: &mut Checkpointing,
     env: &mut TopicEnv<'_>,
 ) {
-    let is_behind = |id| log.ledger.cursor(id).is_some_and(|cursor| cursor.mark_delete() < end);
+    let is_behind = |id| log.ledger().cursor(id).is_some_and(|cursor| cursor.mark_delete() < end);
     let behind = subs.by_id.values().filter(|sub| is_behind(sub.cursor()));
     let ids: Vec<SubId> = behind.map(Subscription::id).collect();
-    if let Some(cursor) = log.compaction_cursor.filter(|id| is_behind(*id)) {
-        let ctx = log.requests.context(SubId(0));
-        log.ledger.ack_up_to(env.now, cursor, end, None, ctx, &mut log.ledger_fx);
+    if let Some(cursor) = log.compaction_cursor().filter(|id| is_behind(*id)) {
+        log.ack_up_to(env.now, cursor, end);
     }
     for sub in ids {
         subs.with_sub(sub, log, env, |sub, sub_env| sub.acks.mark_delete_to(end, MoveReply::Ignore, sub_env));
@@ -152,6 +152,6 @@ fn advance_all_to(
 
 /// The regions whose links have not passed a position.
 fn regions_behind(position: Position, log: &TopicLog) -> impl Iterator<Item = RegionName> + '_ {
-    let behind = log.ledger.cursors().iter().filter(move |(_, cursor)| cursor.mark_delete() < position);
+    let behind = log.ledger().cursors().iter().filter(move |(_, cursor)| cursor.mark_delete() < position);
     behind.filter_map(|(_, cursor)| RegionName::parse(cursor.name().strip_prefix(CURSOR_PREFIX)?).ok())
 }

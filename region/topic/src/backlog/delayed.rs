@@ -12,10 +12,11 @@
 use crate::TopicEnv;
 use crate::backlog::arrival_ms;
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
 use crate::subscriptions::Subscriptions;
 use base::{Mono, Position};
 use entry::EntryView;
-use managed::{Cursor, Entry, LedgerInfo, Read, ReadError, ReadId};
+use managed::{Cursor, Entry, LedgerInfo, Read, ReadId};
 use std::time::Duration;
 use subscription::env::SubId;
 use tenancy::BacklogPolicy;
@@ -77,7 +78,7 @@ struct AgeLimits {
 
 impl AgeLimits {
     fn of(log: &TopicLog) -> Self {
-        let (quota, ttl_s) = (&log.settings.policies.backlog_by_age, log.settings.policies.storage.message_ttl_s);
+        let (quota, ttl_s) = (&log.settings().policies.backlog_by_age, log.settings().policies.storage.message_ttl_s);
         let evicts = quota.limit_s.filter(|_| quota.policy == BacklogPolicy::ConsumerBacklogEviction);
         let with_ttl = |limit_s: Option<u64>| limit_s.into_iter().chain(ttl_s.map(u64::from)).min();
         Self { expiry_s: with_ttl(evicts), lowest_s: with_ttl(quota.limit_s) }
@@ -100,12 +101,12 @@ impl DelayedBacklog {
     ) -> Duration {
         let (now, limits) = (env.now, AgeLimits::of(log));
         // An eviction would count the waiting messages that the index does not have yet.
-        let awaits_index = down_to_bytes.is_some() && log.is_indexing_delays;
-        if log.delays.is_loading() || awaits_index || now.mono < self.paused_until {
+        let awaits_index = down_to_bytes.is_some() && log.is_indexing_delays();
+        if log.delays().is_loading() || awaits_index || now.mono < self.paused_until {
             return PAUSE.max(self.paused_until.since(now.mono));
         }
         if self.sweep.is_none() && self.is_outdated(log) {
-            (self.oldest_ms, self.rewinds) = (0, log.ledger.cursors().rewinds());
+            (self.oldest_ms, self.rewinds) = (0, log.ledger().cursors().rewinds());
         }
         let wait_ms = exceeds_at_ms(self.oldest_ms, limits.lowest_s).saturating_sub(now.wall_ms);
         if self.sweep.is_none() && wait_ms > 0 && down_to_bytes.is_none() {
@@ -132,13 +133,13 @@ impl DelayedBacklog {
 
     /// Whether a subscription was created or moved back since the last sweep began, which can add old entries.
     pub(super) fn is_outdated(&self, log: &TopicLog) -> bool {
-        self.rewinds != log.ledger.cursors().rewinds()
+        self.rewinds != log.ledger().cursors().rewinds()
     }
 
     /// Takes the result of a read if the sweep started it. Returns whether the sweep can continue now.
-    pub(super) fn handle_read(&mut self, read: ReadId, result: &mut Option<Result<Vec<Entry>, ReadError>>) -> bool {
+    pub(super) fn handle_read(&mut self, read: ReadId, entries: Vec<Entry>) -> bool {
         let Some(sweep) = self.sweep.as_mut().filter(|sweep| sweep.reading == Some(read)) else { return false };
-        (sweep.reading, sweep.entries) = (None, result.take().and_then(Result::ok).unwrap_or_default());
+        (sweep.reading, sweep.entries) = (None, entries);
         !sweep.entries.is_empty()
     }
 }
@@ -160,12 +161,11 @@ impl Sweep {
         let cursors: Vec<&Cursor> = cursors(log, subs).map(|(_, cursor)| cursor).collect();
         let is_found;
         (self.next, is_found) = skip_settled(self.next, &cursors, log);
-        if self.next > log.ledger.chain().last_confirmed() {
+        if self.next > log.chain().last_confirmed() {
             return Progress::Done(u64::MAX);
         }
         let entries_max = u32::try_from((CHECKS_MAX / cursors.len().max(1)).clamp(1, READ_ENTRIES)).unwrap_or(1);
-        match is_found.then(|| log.ledger.read_sparse(env.now, self.next, entries_max, READ_BYTES, &mut log.ledger_fx))
-        {
+        match is_found.then(|| log.read_sparse(Requester::Backlog, env.now, self.next, entries_max, READ_BYTES)) {
             None => return Progress::Continues,
             Some(Read::Ready(entries)) => self.entries = entries,
             Some(Read::Pending(read)) => self.reading = Some(read),
@@ -184,12 +184,13 @@ impl Sweep {
     ) -> Progress {
         let (now_ms, entries) = (env.now.wall_ms, std::mem::take(&mut self.entries));
         let is_due =
-            |entry: &&Entry| log.ledger.chain().contains(entry.position) && !log.delays.held().contains(entry.position);
+            |entry: &&Entry| log.chain().contains(entry.position) && !log.delays().held().contains(entry.position);
         let starts = entries.iter().filter(is_due).map(|entry| (entry.position, start_ms(entry, log)));
         let starts: Vec<_> = starts.filter(|(_, start_ms)| *start_ms <= now_ms).collect(); // I1
         let mut expired: Vec<(SubId, Vec<Position>)> = Vec::new();
         for (id, cursor) in cursors(log, subs) {
-            let eviction = self.eviction.filter(|eviction| cursor.backlog_entries(&log.ledger) >= eviction.entries_min);
+            let eviction =
+                self.eviction.filter(|eviction| cursor.backlog_entries(log.ledger()) >= eviction.entries_min);
             let mut own = Vec::new();
             for &(position, start_ms) in starts.iter().filter(|(position, _)| !cursor.is_acked(*position)) {
                 let is_evicted = eviction.is_some_and(|eviction| position <= eviction.up_to);
@@ -218,19 +219,19 @@ impl Sweep {
 /// The time from which the age of an entry counts.
 fn start_ms(entry: &Entry, log: &TopicLog) -> u64 {
     let deliver_at_ms = EntryView::of(&entry.data).ok().and_then(|view| view.deliver_at_ms);
-    let deliver_at_ms = deliver_at_ms.filter(|_| log.settings.policies.delayed_delivery.active);
-    arrival_ms(entry, log).unwrap_or(0).max(log.delays.due_ms(entry.position, deliver_at_ms))
+    let deliver_at_ms = deliver_at_ms.filter(|_| log.settings().policies.delayed_delivery.active);
+    arrival_ms(entry, log).unwrap_or(0).max(log.delays().due_ms(entry.position, deliver_at_ms))
 }
 
 /// The durable subscriptions with their cursors.
 fn cursors<'a>(log: &'a TopicLog, subs: &'a Subscriptions) -> impl Iterator<Item = (SubId, &'a Cursor)> {
-    subs.slowest_limited(log).filter_map(|(_, id)| Some((id, log.ledger.cursor(subs.by_id.get(&id)?.cursor())?)))
+    subs.slowest_limited(log).filter_map(|(_, id)| Some((id, log.ledger().cursor(subs.by_id.get(&id)?.cursor())?)))
 }
 
 /// Skips the entries that are held or acknowledged by all cursors (I2). Returns where it stopped, and whether that is an
 /// entry to read.
 fn skip_settled(mut at: Position, cursors: &[&Cursor], log: &TopicLog) -> (Position, bool) {
-    let (chain, mut checked) = (log.ledger.chain(), None);
+    let (chain, mut checked) = (log.chain(), None);
     for _ in 0..(CHECKS_MAX / cursors.len().max(1)).max(2) {
         let Some(from) = chain.position_at(at, 0) else { return (Position::LATEST, false) };
         let info = chain.ledgers_from(from.ledger).next().filter(|_| checked.replace(from.ledger) != Some(from.ledger));
@@ -239,7 +240,7 @@ fn skip_settled(mut at: Position, cursors: &[&Cursor], log: &TopicLog) -> (Posit
             at = Position::new(info.ledger, info.entries.cast_signed());
             continue;
         }
-        let due = log.delays.held().next_absent(from);
+        let due = log.delays().held().next_absent(from);
         let first_unacked =
             |cursor: &&Cursor| cursor.acked_through(due).map_or(due, Position::next).max(cursor.mark_delete().next());
         at = cursors.iter().map(first_unacked).min().unwrap_or(Position::LATEST);
@@ -253,7 +254,7 @@ fn skip_settled(mut at: Position, cursors: &[&Cursor], log: &TopicLog) -> (Posit
 /// The entries of one ledger that a cursor has not acknowledged, with or without those that are held.
 fn unacked_in(info: LedgerInfo, cursor: &Cursor, counts_held: bool, log: &TopicLog) -> u64 {
     let unacked = info.entries.saturating_sub(cursor.acked_in(info.ledger));
-    let (held, mark) = (log.delays.held(), cursor.mark_delete());
+    let (held, mark) = (log.delays().held(), cursor.mark_delete());
     match (counts_held, info.ledger == mark.ledger) {
         (true, _) => unacked,
         (false, false) => unacked.saturating_sub(held.count_in(info.ledger)),
@@ -270,23 +271,23 @@ fn bytes_of(entries: u64, info: LedgerInfo) -> u64 {
 }
 
 fn largest<'a>(log: &'a TopicLog, subs: &'a Subscriptions) -> Option<&'a Cursor> {
-    cursors(log, subs).map(|(_, cursor)| cursor).max_by_key(|cursor| cursor.backlog_entries(&log.ledger))
+    cursors(log, subs).map(|(_, cursor)| cursor).max_by_key(|cursor| cursor.backlog_entries(log.ledger()))
 }
 
 /// The size of the largest backlog. Held entries count unless the quota evicts, because evicting others would not remove them.
 pub(super) fn backlog_bytes(log: &TopicLog, subs: &Subscriptions) -> u64 {
-    let quota = &log.settings.policies.backlog_by_bytes;
+    let quota = &log.settings().policies.backlog_by_bytes;
     let Some(cursor) = quota.limit_bytes.and_then(|_| largest(log, subs)) else { return 0 };
     let counts_held = quota.policy != BacklogPolicy::ConsumerBacklogEviction;
-    let ledgers = log.ledger.chain().ledgers_from(cursor.mark_delete().ledger);
+    let ledgers = log.chain().ledgers_from(cursor.mark_delete().ledger);
     ledgers.map(|info| bytes_of(unacked_in(info, cursor, counts_held, log), info)).sum()
 }
 
 /// The eviction that leaves at most `bytes` of the largest backlog.
 fn plan_eviction(bytes: u64, log: &TopicLog, subs: &Subscriptions) -> Option<Eviction> {
-    let (cursor, held) = (largest(log, subs)?, log.delays.held());
+    let (cursor, held) = (largest(log, subs)?, log.delays().held());
     let (mut room, mut kept) = (bytes, 0);
-    for info in log.ledger.chain().ledgers_from(cursor.mark_delete().ledger).rev() {
+    for info in log.chain().ledgers_from(cursor.mark_delete().ledger).rev() {
         let unacked = unacked_in(info, cursor, false, log);
         if bytes_of(unacked, info) <= room {
             (room, kept) = (room - bytes_of(unacked, info), kept + unacked);

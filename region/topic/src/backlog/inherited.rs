@@ -7,9 +7,10 @@
 
 use crate::backlog::arrival_ms;
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
 use base::{Now, Position};
 use entry::EntryView;
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Entry, Read, ReadId};
 
 const READ_ENTRIES: u32 = 2_000;
 const READ_BYTES: u64 = 1 << 20;
@@ -32,7 +33,7 @@ impl InheritedScan {
 
     /// `None` once the target is reached.
     pub(super) fn unchecked_after(&self, log: &TopicLog) -> Option<Position> {
-        let chain = log.ledger.chain();
+        let chain = log.chain();
         (chain.entries_after(self.checked) > chain.entries_after(self.target)).then_some(self.checked)
     }
 
@@ -43,8 +44,8 @@ impl InheritedScan {
         }
         (self.mark, self.checked) = (mark, self.checked.max(mark));
         let Some(after) = self.unchecked_after(log).filter(|_| self.reading.is_none()) else { return false };
-        let from = log.ledger.chain().next(after);
-        match log.ledger.read(now, from, READ_ENTRIES, READ_BYTES, &mut log.ledger_fx) {
+        let from = log.chain().next(after);
+        match log.read(Requester::Backlog, now, from, READ_ENTRIES, READ_BYTES) {
             Read::Ready(entries) => return self.check(&entries, log),
             Read::Pending(read) => self.reading = Some(read),
             Read::AtTail | Read::Busy => (),
@@ -53,14 +54,8 @@ impl InheritedScan {
     }
 
     /// Takes the result of a read if the scan started it. Returns whether it has checked a slice.
-    pub(super) fn handle_read(
-        &mut self,
-        read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
-        log: &TopicLog,
-    ) -> bool {
-        self.reading.take_if(|own| *own == read).is_some()
-            && self.check(&result.take().and_then(Result::ok).unwrap_or_default(), log)
+    pub(super) fn handle_read(&mut self, read: ReadId, entries: &[Entry], log: &TopicLog) -> bool {
+        self.reading.take_if(|own| *own == read).is_some() && self.check(entries, log)
     }
 
     fn check(&mut self, entries: &[Entry], log: &TopicLog) -> bool {

@@ -30,7 +30,7 @@ impl Checkpointing {
             return self.reschedule_checkpoint(log, subs, replication, env); // The snapshot interval may have become shorter.
         }
         log.apply_checkpoint_rule(env);
-        log.state.dedup.clear();
+        log.clear_sequence_ids();
         self.checkpoint_change(log, subs, replication, env); // So that a restart neither restores the cleared state nor replays the whole log.
     }
 
@@ -42,12 +42,11 @@ impl Checkpointing {
         replication: &Replication,
         env: &mut TopicEnv<'_>,
     ) {
-        if !log.is_dedup_enabled() && !log.state.dedup.is_empty() {
-            log.state.dedup.clear();
+        if !log.is_dedup_enabled() && !log.state().dedup.is_empty() {
+            log.clear_sequence_ids();
             self.checkpoint_change(log, subs, replication, env);
         }
         self.start_for_idempotence(log, subs, replication, env);
-        log.state.dedup.record_all_disconnected(env.now.wall_ms);
-        log.schedule_dedup_expiry(env);
+        log.mark_all_producers_idle(env);
     }
 }

@@ -34,16 +34,16 @@ impl Clients {
         if path.replication.replicated.redirect_new_producer(&spec, path.log, env) {
             return;
         }
-        if let Err(text) = env.core.check_storage_quota(path.log.name.tenant())
+        if let Err(text) = env.core.check_storage_quota(path.log.name().tenant())
             && super::is_held_to_storage_quota(path.log)
         {
-            env.limits.throttles.record(env.now, &path.log.name, ThrottleReason::Stored, env.now.mono);
+            env.limits.throttles.record(env.now, path.log.name(), ThrottleReason::Stored, env.now.mono);
             return reject_producer(&spec, ErrorCode::BacklogQuotaExceeded, &text, env);
         }
         if let Err((code, text)) = check_producer(&spec, path.log, path.subs, &path.publishing.producers, backlog, env)
         {
             if matches!(code, ErrorCode::BacklogQuotaHold | ErrorCode::BacklogQuotaExceeded) {
-                env.limits.throttles.record(env.now, &path.log.name, ThrottleReason::Backlog, env.now.mono);
+                env.limits.throttles.record(env.now, path.log.name(), ThrottleReason::Backlog, env.now.mono);
             }
             return reject_producer(&spec, code, &text, env);
         }
@@ -52,12 +52,12 @@ impl Clients {
         {
             return reject_producer(&spec, ErrorCode::NotAllowed, &text, env);
         }
-        path.publishing.producers.raise_epoch_floor(env.core.epoch_floor(path.log.name.namespace()));
+        path.publishing.producers.raise_epoch_floor(env.core.epoch_floor(path.log.name().namespace()));
         match path.publishing.producers.check(&spec) {
             Err(busy) => self.try_takeover(TopicCall::Produce(Box::new(spec)), busy, probed, path.log, path.subs, env),
             Ok(Admission::Queued) => {
                 // Probe the producers ahead of it: if their connections are dead, it is next.
-                self.takeovers.probe_holders(path.log.slot, &path.publishing.producers.holders_to_probe(), env.out);
+                self.takeovers.probe_holders(path.log.slot(), &path.publishing.producers.holders_to_probe(), env.out);
                 let queued = ClientEvent::ProducerQueued { request_id: spec.request_id, name: spec.name.clone() };
                 env.out.emit(spec.key.conn, queued);
                 path.publishing.producers.enqueue(spec);
@@ -113,7 +113,7 @@ impl Clients {
         publishing: &mut Publishing,
         env: &mut TopicEnv<'_>,
     ) {
-        env.debug(&log.name, format_args!("producer left ({key:?})"));
+        env.debug(log.name(), format_args!("producer left ({key:?})"));
         publishing.drop_producer(key, log, env);
         publishing.queue.forget_receipts_of(key, log, env);
         if let Some(pending) = publishing.awaiting_epoch.if_used() {
@@ -158,16 +158,16 @@ fn check_producer(
     backlog: &BacklogGuard,
     env: &TopicEnv<'_>,
 ) -> Result<(), BrokerError> {
-    if log.terminated.is_some() {
-        return Err((ErrorCode::Terminated, format!("topic {} is terminated", log.name)));
+    if log.terminated().is_some() {
+        return Err((ErrorCode::Terminated, format!("topic {} is terminated", log.name())));
     }
-    let limit = log.settings.policies.limits.producers_per_topic;
+    let limit = log.settings().policies.limits.producers_per_topic;
     if limit.is_some_and(|max| producers.len() >= max as usize) {
-        let text = format!("topic {} has reached its limit of {} producers", log.name, limit.unwrap_or(0));
+        let text = format!("topic {} has reached its limit of {} producers", log.name(), limit.unwrap_or(0));
         return Err((ErrorCode::ProducerBusy, text));
     }
-    if log.settings.policies.encryption_required && !spec.encrypted {
-        let text = format!("namespace {} requires encryption; use an encrypting producer", log.name.namespace());
+    if log.settings().policies.encryption_required && !spec.encrypted {
+        let text = format!("namespace {} requires encryption; use an encrypting producer", log.name().namespace());
         return Err((ErrorCode::Invalid, text));
     }
     if env.core.is_log_full() {
@@ -179,11 +179,11 @@ fn check_producer(
     }
     match backlog.check_backlog_quota(log, subs, env) {
         BacklogAction::HoldProducers(excess) => {
-            let text = format!("topic {}: {excess}", log.name);
+            let text = format!("topic {}: {excess}", log.name());
             Err((ErrorCode::BacklogQuotaHold, text))
         }
         BacklogAction::RejectProducers(excess) => {
-            let text = format!("ProducerBlockedQuotaExceededException: topic {}: {excess}", log.name);
+            let text = format!("ProducerBlockedQuotaExceededException: topic {}: {excess}", log.name());
             Err((ErrorCode::BacklogQuotaExceeded, text))
         }
         BacklogAction::Within | BacklogAction::Evict { .. } => Ok(()),

@@ -55,7 +55,7 @@ pub(crate) fn reset_subscription(
         }
         start => {
             let to = log.mark_delete_for(start);
-            let is_freed = to < log.ledger.chain().dropped_up_to() && start == StartAt::Position(to.next());
+            let is_freed = to < log.chain().dropped_up_to() && start == StartAt::Position(to.next());
             let partial = partial.filter(|_| is_freed || log.named_start(start, to).is_some());
             replicated.record_reset(sub, to, log, subs);
             subs.with_sub(sub, log, env, |sub, sub_env| sub.begin_reset(to, partial, reply, sub_env));

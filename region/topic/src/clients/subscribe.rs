@@ -41,7 +41,7 @@ impl Clients {
             return self.handle_subscribe(*spec, &ConnSet::new(), path, env);
         }
         self.waiters.push(TopicCall::Subscribe(spec));
-        path.subs.index.joins_due.get_or_insert(env.now.mono);
+        path.subs.index.or_default().joins_due.get_or_insert(env.now.mono);
     }
 
     /// Serves at least one waiting consumer, and more while the step's budget lasts.
@@ -63,7 +63,7 @@ impl Clients {
             }
         }
         self.waiters.extend(waiting);
-        path.subs.index.joins_due = (!self.waiters.is_empty()).then_some(env.now.mono);
+        path.subs.index.or_default().joins_due = (!self.waiters.is_empty()).then_some(env.now.mono);
     }
 
     /// Handles a subscribe request.
@@ -131,19 +131,15 @@ impl Clients {
         }
     }
 
-    /// The outcome of a cursor's creation; false when `id` is not being created.
+    /// Handles the outcome of a cursor's creation.
     pub(crate) fn handle_created(
         &mut self,
         id: SubId,
-        ctx: u64,
         result: &Result<(), CursorError>,
         (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
         env: &mut TopicEnv<'_>,
-    ) -> bool {
-        if !subs.creating.is_created_by(id, ctx) {
-            return false;
-        }
-        let Some(creating) = subs.creating.remove(id) else { return false };
+    ) {
+        let Some(creating) = subs.creating.or_default().remove(id) else { return };
         match (result, creating.cursor) {
             (Ok(()), Some(cursor)) => {
                 // I1
@@ -167,7 +163,7 @@ impl Clients {
                 }
                 if !deferred.is_empty() {
                     self.waiters.splice(..0, deferred); // I3
-                    subs.index.joins_due.get_or_insert(env.now.mono);
+                    subs.index.or_default().joins_due.get_or_insert(env.now.mono);
                 }
             }
             (Err(error), _) => {
@@ -180,7 +176,6 @@ impl Clients {
             }
             (Ok(()), None) => creating.reject(ErrorCode::Failed, "the cursor was never created", env.out),
         }
-        true
     }
 
     fn add_volatile(
@@ -194,10 +189,10 @@ impl Clients {
     ) {
         let id = subs.fresh_id();
         let properties = spec.properties.clone();
-        let cursor = log.ledger.create_volatile_cursor(spec.name.as_str(), mark_delete, properties);
+        let cursor = log.create_volatile_cursor(spec.name.as_str(), mark_delete, properties);
         let mut sub = make_subscription(id, spec.name.clone(), cursor, Durability::NonDurable, log);
         if spec.consumer.read_compacted {
-            sub.acks.restore_freed(FreedAcks::after(mark_delete, CursorKind::Volatile, &log.compacted));
+            sub.acks.restore_freed(FreedAcks::after(mark_delete, CursorKind::Volatile, log.compacted()));
         }
         subs.insert(sub);
         replicated.continue_ids_above(id, spec.start, log, subs, env);
@@ -234,7 +229,7 @@ impl Clients {
         match added {
             Some(Ok(())) => {
                 let (name, key) = (&spec.consumer.name, spec.consumer.key);
-                env.debug(&log.name, format_args!("consumer '{name}' joined '{}' ({key:?})", spec.name));
+                env.debug(log.name(), format_args!("consumer '{name}' joined '{}' ({key:?})", spec.name));
             }
             Some(Err(error)) => {
                 let keys = subs.by_id.get(&id).map(|sub| sub.conflicting_consumers(&spec.consumer, &error));

@@ -3,6 +3,7 @@
 use crate::TopicEnv;
 use crate::checkpoint::Checkpointing;
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
 use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::consume::no_consumer;
@@ -40,7 +41,7 @@ pub(crate) fn expire_subscription(
     let text = format!(
         "subscription {:?} of topic {} is deleted: it had no consumer for its subscriptionExpirationTime",
         name.as_str(),
-        log.name
+        log.name()
     );
     env.out.effect(BrokerEffect::Alarm { text });
     delete_subscription(id, MoveReply::Ignore, None, (log, subs, replication, checkpointing), env);
@@ -90,8 +91,6 @@ pub(crate) fn delete_subscription(
         checkpointing.checkpoint_now(log, subs, replication, env);
     }
     let Some(sub) = subs.remove(id) else { return };
-    log.meters.retain_sent(&sub.meters.traffic(env.now.mono));
-    let ctx = log.requests.context(SubId(0));
-    log.cursor_replies.expect(ctx, reply);
-    log.ledger.delete_cursor(env.now, sub.cursor(), ctx, &mut log.ledger_fx);
+    log.meters_mut().retain_sent(&sub.meters.traffic(env.now.mono));
+    log.delete_cursor(Requester::Reply(reply), env.now, sub.cursor());
 }

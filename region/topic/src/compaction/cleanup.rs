@@ -56,8 +56,8 @@ pub(super) struct Cleanup<'a> {
 impl<'a> Cleanup<'a> {
     /// `None` unless a Kafka client has created or configured the topic.
     pub(super) fn of(log: &'a TopicLog, arrivals: &'a Arrivals, now_ms: u64) -> Option<Self> {
-        let configs = log.settings.kafka_cleanup()?;
-        let retention = match log.settings.policies.storage.retention {
+        let configs = log.settings().kafka_cleanup()?;
+        let retention = match log.settings().policies.storage.retention {
             _ if !log.expires_latest_values() => Retention::new(-1, -1),
             // Only subscriptions retain messages, which Kafka's configs cannot express.
             own if own.keeps_nothing() => Retention::new(KAFKA_RETENTION_MINUTES, -1),
@@ -74,7 +74,7 @@ impl<'a> Cleanup<'a> {
     }
 
     pub(super) fn next(mut self) -> Next {
-        let (policy, summary) = (self.log.cleanup_policy(), self.log.compacted.summary());
+        let (policy, summary) = (self.log.cleanup_policy(), self.log.compacted().summary());
         if policy == Some(CleanupPolicy::Delete) && summary.is_some_and(|summary| summary.entries == 0) {
             return Next::RemoveCompactedLog;
         }
@@ -109,7 +109,7 @@ impl<'a> Cleanup<'a> {
             }
         };
         // The empty log of a cancelled first run is removed again.
-        let stays_kafka = is_cancelled && self.log.compacted.summary().is_none_or(|summary| summary.kafka.is_some());
+        let stays_kafka = is_cancelled && self.log.compacted().summary().is_none_or(|summary| summary.kafka.is_some());
         let expiry = Expiry { before_ms: self.now_ms.saturating_sub(self.retention_ms), bytes };
         RunPlan { scope, expiry, kafka: (policy.is_some() || stays_kafka).then(|| self.start()) }
     }
@@ -120,10 +120,10 @@ impl<'a> Cleanup<'a> {
             return KafkaState::empty(start, start_offset);
         }
         let (ledger, has_values) =
-            (&self.log.ledger, self.log.compacted.summary().is_some_and(|summary| summary.entries > 0));
+            (self.log.ledger(), self.log.compacted().summary().is_some_and(|summary| summary.entries > 0));
         let start_offset = match ledger.chain() {
             chain if has_values || chain.dropped_up_to() == Position::EARLIEST => 0,
-            chain if chain.entries() == 0 => self.log.state.next_index,
+            chain if chain.entries() == 0 => self.log.state().next_index,
             chain => managed::first_index(chain, ledger.store().record()).unwrap_or(0),
         };
         KafkaState::empty(Position::EARLIEST, start_offset)
@@ -139,7 +139,7 @@ impl<'a> Cleanup<'a> {
         }
         let (old, next_ms) = self.arrivals.older_than(self.min_lag_ms(), self.now_ms);
         self.wake_ms = next_ms.unwrap_or(u64::MAX).min(self.wake_ms);
-        let chain = self.log.ledger.chain();
+        let chain = self.log.chain();
         let ends = chain.ledgers_from(self.horizon().ledger).map_while(|info| chain.end_of_closed(info.ledger));
         let beyond_retention = ends.take_while(|end| self.bytes_after(*end) >= self.retention_bytes).last();
         beyond_retention.map_or(old, |end| end.max(old)).min(self.log.stable_position()).max(self.horizon())
@@ -153,7 +153,7 @@ impl<'a> Cleanup<'a> {
         let KafkaCleanup { max_lag_ms, dirty_ppm, segment_ms, segment_bytes, .. } = self.configs;
         let (clean, slack_bytes) = (self.clean_bytes(), self.retention_bytes / RETENTION_SLACK_DIVISOR);
         let stored = clean + self.bytes_after(self.horizon());
-        let not_before_ms = if oldest.is_estimate { self.log.record.value.created_ms } else { oldest.first_ms };
+        let not_before_ms = if oldest.is_estimate { self.log.record().created_ms } else { oldest.first_ms };
         let is_worthwhile = u128::from(dirty) * 1_000_000 > u128::from(dirty_ppm) * u128::from(clean + dirty);
         (is_worthwhile && (dirty >= threshold.min(segment_bytes) || self.has_passed(oldest.first_ms, segment_ms)))
             || self.has_passed(not_before_ms, max_lag_ms)
@@ -170,7 +170,7 @@ impl<'a> Cleanup<'a> {
     /// One run removes all tombstones, when the newest has expired. A run for dirty entries removes those that have by then.
     fn are_tombstones_due(&mut self) -> bool {
         let is_compacted = self.log.cleanup_policy().is_some_and(|policy| policy != CleanupPolicy::Delete);
-        match self.log.compacted.summary().filter(|_| is_compacted).map(|summary| summary.kafka) {
+        match self.log.compacted().summary().filter(|_| is_compacted).map(|summary| summary.kafka) {
             Some(Some(state)) => {
                 state.tombstone_ms > 0 && self.has_passed(state.tombstone_ms, self.configs.tombstone_ms)
             }
@@ -199,18 +199,18 @@ impl<'a> Cleanup<'a> {
     }
 
     fn threshold(&self) -> Option<u64> {
-        self.log.settings.policies.storage.compaction_threshold_bytes
+        self.log.settings().policies.storage.compaction_threshold_bytes
     }
 
     fn horizon(&self) -> Position {
-        self.log.compacted.horizon().unwrap_or(Position::EARLIEST)
+        self.log.compacted().horizon().unwrap_or(Position::EARLIEST)
     }
 
     fn clean_bytes(&self) -> u64 {
-        self.log.compacted.summary().map_or(0, |summary| summary.kafka.map_or(summary.bytes, |state| state.bytes))
+        self.log.compacted().summary().map_or(0, |summary| summary.kafka.map_or(summary.bytes, |state| state.bytes))
     }
 
     fn bytes_after(&self, position: Position) -> u64 {
-        self.log.ledger.chain().bytes_after(position)
+        self.log.chain().bytes_after(position)
     }
 }

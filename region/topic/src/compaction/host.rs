@@ -2,15 +2,13 @@
 
 use crate::TopicEnv;
 use crate::compaction::trigger::Trigger;
-use crate::log::completion::Completion;
+use crate::log::requests::Completion;
+use crate::log::requests::Requester;
 use crate::log::{TopicLog, origin_offset};
-use api::io::BrokerEffect;
-use api::job::Job;
 use base::{Mono, Now, Position, RegionId};
 use managed::{AttachmentRequest, ManagedLedger, Read};
 use storage_index::compacted::{CompactedRead, Summary};
-use storage_index::keys::{Engine, Ticket};
-use subscription::env::SubId;
+use storage_index::keys;
 use tenancy::CleanupPolicy;
 
 /// Marks a cursor `__compaction` that only records a request for the first run.
@@ -32,29 +30,29 @@ impl storage_index::keys::Host for TopicHost<'_, '_> {
     }
 
     fn is_replicated(&self) -> bool {
-        !self.log.settings.remote_regions.is_empty()
+        !self.log.settings().remote_regions.is_empty()
     }
 
     fn key_rules(&self) -> storage_index::keys::KeyRules {
-        let tombstone_ms = self.log.settings.kafka_cleanup().map(|cleanup| cleanup.tombstone_ms);
-        let cursor = self.log.compaction_cursor.and_then(|id| self.log.ledger.cursor(id));
+        let tombstone_ms = self.log.settings().kafka_cleanup().map(|cleanup| cleanup.tombstone_ms);
+        let cursor = self.log.compaction_cursor().and_then(|id| self.log.ledger().cursor(id));
         storage_index::keys::KeyRules {
             tombstone_ms: tombstone_ms.unwrap_or(0),
             kafka_tombstone_ms: tombstone_ms.unwrap_or(tenancy::KAFKA_TOMBSTONE_MS),
-            has_byte_keys: self.log.settings.kafka_cleanup().is_some(),
+            has_byte_keys: self.log.settings().kafka_cleanup().is_some(),
             // Not `is_kafka_compacted`, because a restore compacts without a threshold.
-            keeps_keyless: self.log.settings.kafka_cleanup().is_some_and(|own| own.policy != CleanupPolicy::Delete),
+            keeps_keyless: self.log.settings().kafka_cleanup().is_some_and(|own| own.policy != CleanupPolicy::Delete),
             has_one_writer: origin_offset::has_one_writer(self.log, self.env.core),
             has_hiding_cursor: cursor.is_some_and(|cursor| !cursor.properties().contains_key(REQUEST_PROPERTY)),
         }
     }
 
     fn log(&self) -> &ManagedLedger {
-        &self.log.ledger
+        self.log.ledger()
     }
 
     fn stable(&self) -> Position {
-        self.log.stable_position().min(self.log.ledger.chain().last_confirmed())
+        self.log.stable_position().min(self.log.chain().last_confirmed())
     }
 
     fn is_aborted(&self, position: Position) -> bool {
@@ -62,7 +60,7 @@ impl storage_index::keys::Host for TopicHost<'_, '_> {
     }
 
     fn compacted(&self) -> Option<Summary> {
-        self.log.compacted.summary().copied()
+        self.log.compacted().summary().copied()
     }
 
     fn adopt_compacted(&mut self) {
@@ -70,35 +68,31 @@ impl storage_index::keys::Host for TopicHost<'_, '_> {
     }
 
     fn roll_over(&mut self) {
-        self.log.ledger.roll_over(self.env.now, &mut self.log.ledger_fx);
+        self.log.roll_over(self.env.now);
     }
 
     fn submit(&mut self, request: AttachmentRequest) -> u64 {
-        let ctx = self.log.requests.context(SubId(0));
-        self.log.ledger.attachment(self.env.now, ctx, request, &mut self.log.ledger_fx);
-        ctx
+        self.log.request_attachment(Requester::Compaction, self.env.now, request)
     }
 
     fn read_log(&mut self, from: Position, entries_max: u32, bytes_max: u64) -> Read {
-        self.log.ledger.read(self.env.now, from, entries_max, bytes_max, &mut self.log.ledger_fx)
+        self.log.read(Requester::Compaction, self.env.now, from, entries_max, bytes_max)
     }
 
     fn get_log(&mut self, position: Position) -> Read {
-        self.log.ledger.read_sparse(self.env.now, position, 1, 1, &mut self.log.ledger_fx)
+        self.log.read_sparse(Requester::Compaction, self.env.now, position, 1, 1)
     }
 
     fn scan_compacted(&mut self, from: Position) -> (u64, CompactedRead) {
-        self.log.scan_compacted(self.env.now, from)
+        self.log.scan_compacted(Requester::Compaction, self.env.now, from)
     }
 
     fn get_compacted(&mut self, position: Position) -> (u64, CompactedRead) {
-        self.log.get_compacted(self.env.now, position)
+        self.log.get_compacted(Requester::Compaction, self.env.now, position)
     }
 
     fn spawn(&mut self, work: storage_index::keys::Work) -> u64 {
-        let ctx = self.log.requests.context(SubId(0));
-        self.env.out.effect(BrokerEffect::Job(Job::new(self.log.slot, ctx, work)));
-        ctx
+        self.log.spawn(Requester::Compaction, work, self.env)
     }
 
     fn charge(&mut self, bytes: u64) -> Mono {
@@ -106,38 +100,23 @@ impl storage_index::keys::Host for TopicHost<'_, '_> {
     }
 
     fn memory_allowance(&mut self, used: usize) -> usize {
-        self.env.limits.key_indexes.allowance(self.log.slot, used)
+        self.env.limits.key_indexes.allowance(self.log.slot(), used)
     }
 
     fn admit_run(&mut self) -> Result<storage_index::keys::RunPlan, Mono> {
         let plan = self.trigger.plan(self.log, self.env.now)?;
-        self.env.limits.key_indexes.admit_run(self.env.now.mono, self.log.slot).map(|()| plan)
+        self.env.limits.key_indexes.admit_run(self.env.now.mono, self.log.slot()).map(|()| plan)
     }
 }
 
-/// Takes a completion that the engine waits for.
-pub(super) fn take_completion(
-    done: &mut Option<Completion>,
-    engine: &Engine,
-) -> Option<(Ticket, storage_index::keys::Completion)> {
-    let ticket = match done.as_ref()? {
-        Completion::Read { read, .. } => Ticket::Read(*read),
-        Completion::Attachment { ctx, .. } | Completion::Compacted { ticket: ctx, .. } => Ticket::Context(*ctx),
-        Completion::Job(job) => Ticket::Context(job.ctx),
-        Completion::Cursor { .. } => return None,
-    };
-    let completion = match done.take_if(|_| engine.owns(ticket))? {
-        Completion::Read { result, .. } => storage_index::keys::Completion::Entries(
-            result.map(storage_index::keys::whole_entries).map_err(|error| error.to_string()),
-        ),
-        Completion::Compacted { result, .. } => {
-            storage_index::keys::Completion::Entries(result.map_err(|error| error.to_string()))
+pub(super) fn for_engine(done: Completion) -> Option<keys::Completion> {
+    Some(match done {
+        Completion::Read { result, .. } => {
+            keys::Completion::Entries(result.map(keys::whole_entries).map_err(|error| error.to_string()))
         }
-        Completion::Attachment { result, .. } => storage_index::keys::Completion::Attachment(result),
-        Completion::Job(job) => {
-            storage_index::keys::Completion::Job(*job.output.downcast::<storage_index::keys::Output>().ok()?)
-        }
+        Completion::Compacted { result, .. } => keys::Completion::Entries(result.map_err(|error| error.to_string())),
+        Completion::Attachment { result, .. } => keys::Completion::Attachment(result),
+        Completion::Job(job) => keys::Completion::Job(*job.output.downcast::<keys::Output>().ok()?),
         Completion::Cursor { .. } => return None,
-    };
-    Some((ticket, completion))
+    })
 }

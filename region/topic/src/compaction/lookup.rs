@@ -7,7 +7,6 @@ use crate::log::TopicLog;
 use api::admin_command::{AdminReply, FailureKind, MessageIdView};
 use api::io::AdminId;
 use api::key_lookup::{KEY_BYTES_MAX, KeyValue};
-use api::usage::Amount;
 use context::limits::DispatchLimit;
 use std::sync::Arc;
 use storage_index::keys::{Engine, Found, LookupError, Value};
@@ -19,9 +18,9 @@ pub(super) fn start(id: AdminId, key: &[u8], engine: &mut Engine, host: TopicHos
         let reason = format!("the key has {} bytes, and a lookup accepts at most {KEY_BYTES_MAX}", key.len());
         return fail(env.out, id, FailureKind::Precondition, reason);
     }
-    if env.limits.dispatch(log.slot).blocked_until(env.now.mono).is_some() {
-        env.limits.record_dispatch_throttled(env.now, log.slot, &log.name, None);
-        let reason = format!("topic {} has reached a dispatch rate limit; try again, or raise the limit", log.name);
+    if env.limits.dispatch(log.slot()).blocked_until(env.now.mono).is_some() {
+        env.limits.record_dispatch_throttled(env.now, log.slot(), log.name(), None);
+        let reason = format!("topic {} has reached a dispatch rate limit; try again, or raise the limit", log.name());
         return fail(env.out, id, FailureKind::TooMany, reason);
     }
     if let Err(error) = engine.get(id.0, key, &TopicHost { log, env, trigger }) {
@@ -30,7 +29,7 @@ pub(super) fn start(id: AdminId, key: &[u8], engine: &mut Engine, host: TopicHos
 }
 
 pub(super) fn respond(id: AdminId, result: Result<Found, LookupError>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-    let is_kept = |value: &Arc<Value>| value.offset.is_none_or(|offset| offset >= deleted_before(&log.ledger));
+    let is_kept = |value: &Arc<Value>| value.offset.is_none_or(|offset| offset >= deleted_before(log.ledger()));
     let found = match result {
         Ok(found) => found.filter(is_kept).map(Arc::unwrap_or_clone),
         Err(error) => {
@@ -39,13 +38,12 @@ pub(super) fn respond(id: AdminId, result: Result<Found, LookupError>, log: &mut
                 LookupError::Behind | LookupError::Failed(_) => FailureKind::Unavailable,
                 LookupError::Unreadable(_) | LookupError::Sealed(_) => FailureKind::Precondition,
             };
-            return fail(env.out, id, kind, format!("cannot look up a key in topic {}: {error}", log.name));
+            return fail(env.out, id, kind, format!("cannot look up a key in topic {}: {error}", log.name()));
         }
     };
     if let Some(payload) = found.as_ref().and_then(|value| value.payload.as_ref()) {
-        env.limits.dispatch(log.slot).charge(env.now.mono, 1, payload.len() as u64);
-        log.meters.record_lookup(payload.len() as u64);
-        log.outflow.count_lookup(Amount::of(1, payload.len()));
+        env.limits.dispatch(log.slot()).charge(env.now.mono, 1, payload.len() as u64);
+        log.count_lookup(payload.len());
     }
     reply(env.out, id, AdminReply::Key(found.map(|value| Box::new(key_value(value, log.partition())))));
 }

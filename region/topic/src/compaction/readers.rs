@@ -44,13 +44,13 @@ impl LaggingReaders {
 
     /// Moves the hold to the slowest reader if a check is due; false if none is.
     pub(super) fn check(&mut self, log: &TopicLog, subs: &Subscriptions, now: Mono) -> bool {
-        let (Some(_), Some(horizon)) = (self.due.take_if(|due| *due <= now), log.compacted.horizon()) else {
+        let (Some(_), Some(horizon)) = (self.due.take_if(|due| *due <= now), log.compacted().horizon()) else {
             return false;
         };
         if let Some((_, reached)) = self.expiry.take_if(|(at, _)| *at <= now) {
             self.hold = self.hold.max(reached);
         }
-        let chain = log.ledger.chain();
+        let chain = log.chain();
         let needs = subs.by_id.values().filter_map(|sub| sub.log_needed_after(chain));
         let is_waited_for = |after: &Position| (self.hold.next()..=horizon).contains(&chain.next(*after));
         match needs.filter(is_waited_for).min() {

@@ -59,13 +59,13 @@ impl Trigger {
     /// Notes when the log's new entries were stored.
     pub(super) fn observe(&mut self, log: &TopicLog, now: Now) {
         let Some(cleanup) = Cleanup::of(log, &self.arrivals, now.wall_ms) else { return };
-        let (horizon, lag_ms) = (log.compacted.horizon().unwrap_or(Position::EARLIEST), cleanup.min_lag_ms());
-        self.arrivals.update(log.ledger.chain(), horizon, lag_ms, now.wall_ms);
+        let (horizon, lag_ms) = (log.compacted().horizon().unwrap_or(Position::EARLIEST), cleanup.min_lag_ms());
+        self.arrivals.update(log.chain(), horizon, lag_ms, now.wall_ms);
     }
 
     pub(super) fn due(&self, log: &TopicLog, now: Now) -> Due {
         let due = match Cleanup::of(log, &self.arrivals, now.wall_ms).map(Cleanup::next) {
-            _ if log.compaction_cursor.is_some() => Due::Run(Cause::Request),
+            _ if log.compaction_cursor().is_some() => Due::Run(Cause::Request),
             Some(Next::Run(cause)) => Due::Run(cause),
             Some(Next::RemoveCompactedLog) => Due::RemoveCompactedLog,
             Some(Next::Wait(at_ms)) => {
@@ -75,7 +75,7 @@ impl Trigger {
             None if has_reached_threshold(log) => Due::Run(Cause::Request),
             None => return Due::Later(None),
         };
-        let summary = log.compacted.summary().filter(|_| log.compaction_cursor.is_none());
+        let summary = log.compacted().summary().filter(|_| log.compaction_cursor().is_none());
         let at = self.due_for(growth(log), summary.map_or(0, |summary| summary.bytes)).max(self.settled_at);
         if at > now.mono { Due::Later(Some(at)) } else { due }
     }
@@ -100,19 +100,19 @@ impl Trigger {
 
 /// Whether the topic needs a [`Trigger`] now. Kafka's configs also start runs after some time.
 pub(super) fn is_needed(log: &TopicLog) -> bool {
-    match log.settings.kafka_cleanup() {
-        Some(_) => log.settings.policies.storage.compaction_threshold_bytes.is_some(),
+    match log.settings().kafka_cleanup() {
+        Some(_) => log.settings().policies.storage.compaction_threshold_bytes.is_some(),
         None => has_reached_threshold(log),
     }
 }
 
 fn has_reached_threshold(log: &TopicLog) -> bool {
-    log.settings.policies.storage.compaction_threshold_bytes.is_some_and(|threshold| growth(log) >= threshold.max(1))
+    log.settings().policies.storage.compaction_threshold_bytes.is_some_and(|threshold| growth(log) >= threshold.max(1))
 }
 
 /// The bytes between the horizon and the stable position.
 fn growth(log: &TopicLog) -> u64 {
-    let (chain, horizon) = (log.ledger.chain(), log.compacted.horizon().unwrap_or(Position::EARLIEST));
+    let (chain, horizon) = (log.chain(), log.compacted().horizon().unwrap_or(Position::EARLIEST));
     chain.bytes_after(horizon).saturating_sub(chain.bytes_after(log.stable_position()))
 }
 

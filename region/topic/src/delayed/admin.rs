@@ -10,6 +10,8 @@ use crate::call::reply::{fail, reply};
 use crate::data_path::DataPath;
 use crate::delayed::scan::scan_end;
 use crate::log::TopicLog;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use api::admin_command::{AdminReply, FailureKind};
 use api::client::{Durability, SubType};
 use api::delayed::{DelayedMessage, DelayedOp, DelayedPage, PAGE_MAX};
@@ -18,7 +20,7 @@ use api::request::AckedId;
 use api::stats::iso_time;
 use base::Position;
 use entry::EntryView;
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Entry, Read, ReadId};
 use std::collections::BTreeMap;
 use storage_index::delay::{DelayStore, Page, RESCHEDULED_MAX, Record};
 use subscription::MoveReply;
@@ -54,7 +56,7 @@ impl AdminRequests {
     pub(super) fn accept(&mut self, id: AdminId, op: DelayedOp, log: &TopicLog, env: &mut TopicEnv<'_>) {
         if self.waiting.len() + self.reading.len() + self.saving.len() >= REQUESTS_MAX {
             let text =
-                format!("topic {} has {REQUESTS_MAX} requests for delayed messages in progress; retry", log.name);
+                format!("topic {} has {REQUESTS_MAX} requests for delayed messages in progress; retry", log.name());
             return fail(env.out, id, FailureKind::TooMany, text);
         }
         self.waiting.push((id, op, scan_end(log)));
@@ -62,15 +64,15 @@ impl AdminRequests {
 
     /// Starts the requests that need not wait any longer.
     pub(super) fn start(&mut self, store: &mut DelayStore, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if log.delays.is_loading() {
+        if log.delays().is_loading() {
             return;
         }
         for (id, op, end) in std::mem::take(&mut self.waiting) {
             let (named, due_ms) = match op {
                 DelayedOp::Cancel { id } => (id, None),
                 DelayedOp::Reschedule { id, due_ms } => (id, Some(due_ms)),
-                DelayedOp::List { .. } if log.delays.is_full() => {
-                    let text = format!("the index of delayed messages of topic {} cannot be written now", log.name);
+                DelayedOp::List { .. } if log.delays().is_full() => {
+                    let text = format!("the index of delayed messages of topic {} cannot be written now", log.name());
                     fail(env.out, id, FailureKind::Unavailable, text);
                     continue;
                 }
@@ -78,7 +80,7 @@ impl AdminRequests {
                     let after = after.map(|last| Record { due_ms: last.due_ms, position: last.id });
                     self.last_listing += 1;
                     self.listing.insert(self.last_listing, id);
-                    DelayStore::prune(&mut log.delays, &log.ledger, env.now.wall_ms);
+                    log.with_delays(|index, ledger| DelayStore::prune(index, ledger, env.now.wall_ms));
                     store.list(self.last_listing, after, limit.min(PAGE_MAX) as usize);
                     continue;
                 }
@@ -94,11 +96,11 @@ impl AdminRequests {
     fn read(&mut self, edit: Edit, store: &mut DelayStore, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let entries = match check_request(edit, log, env) {
             Err(failure) => Err(failure),
-            Ok(()) if edit.due_ms.is_none() && log.delays.is_cancelled(edit.position) => {
+            Ok(()) if edit.due_ms.is_none() && log.delays().is_cancelled(edit.position) => {
                 return self.await_save(edit, store, log);
             }
-            Ok(()) if !log.ledger.chain().contains(edit.position) => Ok(Vec::new()),
-            Ok(()) => match log.ledger.read_sparse(env.now, edit.position, 1, 1, &mut log.ledger_fx) {
+            Ok(()) if !log.chain().contains(edit.position) => Ok(Vec::new()),
+            Ok(()) => match log.read_sparse(Requester::Delayed, env.now, edit.position, 1, 1) {
                 Read::Ready(entries) => Ok(entries),
                 Read::Pending(read) => {
                     self.reading.insert(read, edit);
@@ -118,7 +120,7 @@ impl AdminRequests {
     pub(super) fn handle_read(
         &mut self,
         read: ReadId,
-        result: Result<Vec<Entry>, ReadError>,
+        result: ReadResult,
         store: &mut DelayStore,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
@@ -139,14 +141,14 @@ impl AdminRequests {
         let (position, now_ms) = (edit.position, env.now.wall_ms);
         let original_ms = entries.and_then(|entries| check_entry(edit, &entries, log, now_ms));
         let applied = original_ms.and_then(|original_ms| match edit.due_ms {
-            Some(due_ms) if !log.delays.reschedule(position, original_ms, due_ms, now_ms) => {
+            Some(due_ms) if !log.with_delays(|index, _| index.reschedule(position, original_ms, due_ms, now_ms)) => {
                 let text =
                     format!("the limit is {RESCHEDULED_MAX} rescheduled messages; cancel it and publish it again");
                 Err((FailureKind::TooMany, text))
             }
             Some(_) => Ok(()),
             None => {
-                log.delays.cancel(position);
+                log.with_delays(|index, _| index.cancel(position));
                 Ok(())
             }
         });
@@ -154,7 +156,7 @@ impl AdminRequests {
             Ok(()) => self.await_save(edit, store, log),
             Err((kind, reason)) => {
                 let verb = if edit.due_ms.is_some() { "rescheduled" } else { "cancelled" };
-                let text = format!("message {position} of topic {} cannot be {verb}: {reason}", log.name);
+                let text = format!("message {position} of topic {} cannot be {verb}: {reason}", log.name());
                 fail(env.out, edit.id, kind, text);
             }
         }
@@ -162,7 +164,7 @@ impl AdminRequests {
 
     fn await_save(&mut self, edit: Edit, store: &mut DelayStore, log: &TopicLog) {
         store.request_save();
-        self.saving.push((log.delays.changes(), edit)); // I2
+        self.saving.push((log.delays().changes(), edit)); // I2
     }
 
     pub(super) fn handle_saved(
@@ -175,7 +177,7 @@ impl AdminRequests {
         let mut cancelled = Vec::new();
         for (_, edit) in self.saving.extract_if(.., |(included, _)| *included <= changes) {
             if let Err(reason) = result {
-                let (position, name) = (edit.position, &path.log.name);
+                let (position, name) = (edit.position, path.log.name());
                 let text = format!("the change of message {position} of topic {name} is not stored; retry: {reason}");
                 fail(env.out, edit.id, FailureKind::Unavailable, text);
                 continue;
@@ -197,11 +199,11 @@ impl AdminRequests {
         match result {
             Ok(Page { records, has_more }) => {
                 let message = |record: Record| DelayedMessage { due_ms: record.due_ms, id: record.position };
-                let (messages, total) = (records.into_iter().map(message).collect(), log.delays.held().len());
+                let (messages, total) = (records.into_iter().map(message).collect(), log.delays().held().len());
                 reply(env.out, id, AdminReply::Delayed(Box::new(DelayedPage { messages, has_more, total })));
             }
             Err(reason) => {
-                let text = format!("the delayed messages of topic {} cannot be listed: {reason}", log.name);
+                let text = format!("the delayed messages of topic {} cannot be listed: {reason}", log.name());
                 fail(env.out, id, FailureKind::Unavailable, text);
             }
         }
@@ -235,11 +237,11 @@ fn check_request(edit: Edit, log: &TopicLog, env: &TopicEnv<'_>) -> Result<(), F
     if !env.core.is_format_6_enabled() {
         return Err((FailureKind::Precondition, "a node of this region runs an older version; upgrade it".to_owned()));
     }
-    if !log.settings.policies.delayed_delivery.active {
+    if !log.settings().policies.delayed_delivery.active {
         return Err((FailureKind::Precondition, "the policy delayedDelivery is not active".to_owned()));
     }
     let delay_ms = edit.due_ms.map_or(0, |due_ms| due_ms.saturating_sub(env.now.wall_ms));
-    let checked = log.settings.check_delay(i64::try_from(delay_ms).unwrap_or(i64::MAX));
+    let checked = log.settings().check_delay(i64::try_from(delay_ms).unwrap_or(i64::MAX));
     checked.map_err(|(_, reason)| (FailureKind::Precondition, reason))
 }
 
@@ -255,10 +257,10 @@ fn check_entry(edit: Edit, entries: &[Entry], log: &TopicLog, now_ms: u64) -> Re
         ));
     };
     let view = EntryView::of(&entry.data).unwrap_or_default();
-    let due_ms = log.delays.due_ms(position, view.deliver_at_ms);
+    let due_ms = log.delays().due_ms(position, view.deliver_at_ms);
     Err(match view.deliver_at_ms {
         None => (FailureKind::NotFound, "it has no delivery time".to_owned()),
-        Some(_) if log.delays.is_cancelled(position) && edit.due_ms.is_some() => {
+        Some(_) if log.delays().is_cancelled(position) && edit.due_ms.is_some() => {
             (FailureKind::NotFound, "it is cancelled".to_owned())
         }
         Some(_) if due_ms <= now_ms => (FailureKind::NotFound, format!("it has been due since {}", iso_time(due_ms))),

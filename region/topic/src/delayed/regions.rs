@@ -36,23 +36,23 @@ impl EditExchange {
     /// Sends the edits that are due.
     pub(super) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
         let (log, links) = (&mut *path.log, &path.replication.links);
-        let edited = log.delays.take_edited();
-        let is_loading = log.delays.is_loading();
+        let edited = log.with_delays(|index, _| index.take_edited());
+        let is_loading = log.delays().is_loading();
         let has_edits =
-            log.delays.has_edits() || (is_loading && log.ledger.store().attached(SetName::DelayEdits).is_some());
+            log.delays().has_edits() || (is_loading && log.ledger().store().attached(SetName::DelayEdits).is_some());
         let is_served = |region: &RegionName| has_edits && !links.declined.contains(region);
-        self.senders.retain(|region, _| is_served(region) && log.settings.remote_regions.contains(region));
-        for region in log.settings.remote_regions.iter().filter(|region| is_served(region)) {
+        self.senders.retain(|region, _| is_served(region) && log.settings().remote_regions.contains(region));
+        for region in log.settings().remote_regions.iter().filter(|region| is_served(region)) {
             let sender = self.senders.entry(region.clone()).or_default();
             edited.iter().for_each(|position| sender.queue(*position));
             let link = links.out.get(region).and_then(|link| link.sender.as_ref()?.streaming_link());
             let origin_of = |local| {
-                let origin = log.state.origin_index.origin_of(local);
+                let origin = log.state().origin_index.origin_of(local);
                 self.unmapped += u64::from(origin.is_none());
                 origin
             };
             if let Some((frame, link)) =
-                sender.poll(link.filter(|_| !is_loading), &log.delays, origin_of, env.now.mono).zip(link)
+                sender.poll(link.filter(|_| !is_loading), log.delays(), origin_of, env.now.mono).zip(link)
             {
                 send_sync(env.out, region, link, frame.encode());
             }
@@ -60,7 +60,7 @@ impl EditExchange {
         let first = self.senders.values().filter_map(EditSender::first_unconfirmed).min();
         if std::mem::replace(&mut self.kept_from, first) != first {
             let after = first.map_or(Position::LATEST, Position::previous);
-            log.ledger.hold_trim(env.now, TrimHolder::Delay, after, &mut log.ledger_fx); // I2
+            log.hold_trim(env.now, TrimHolder::Delay, after); // I2
         }
     }
 
@@ -79,12 +79,12 @@ impl EditExchange {
                     sender.handle_confirmed(request, &missing, env.now.mono);
                 }
             }
-            EditFrame::Edits { .. } if path.log.delays.is_loading() || !env.core.is_format_6_enabled() => (),
+            EditFrame::Edits { .. } if path.log.delays().is_loading() || !env.core.is_format_6_enabled() => (),
             EditFrame::Edits { request, edits } => {
                 let confirmed = EditFrame::Confirmed { request, missing: self.apply(edits, path, env) };
-                if path.log.delays.has_unsaved_edits() {
+                if path.log.delays().has_unsaved_edits() {
                     store.request_save();
-                    self.unsaved.insert(from.clone(), (path.log.delays.changes(), link, confirmed)); // I1
+                    self.unsaved.insert(from.clone(), (path.log.delays().changes(), link, confirmed)); // I1
                 } else {
                     send_sync_reply(env.out, from, link, confirmed.encode());
                 }
@@ -102,9 +102,9 @@ impl EditExchange {
         let (log, mut missing, mut cancelled) = (&mut *path.log, Vec::new(), Vec::new());
         env.out.work.add(edits.len() as u64);
         for (origin, edit) in edits {
-            match log.state.origin_index.find(origin) {
-                OriginLookup::At(local) if log.ledger.chain().contains(local) => {
-                    let is_new = log.delays.merge(local, edit);
+            match log.state().origin_index.find(origin) {
+                OriginLookup::At(local) if log.chain().contains(local) => {
+                    let is_new = log.with_delays(|index, _| index.merge(local, edit));
                     cancelled.extend((is_new && edit == Edit::Cancelled).then_some(local));
                 }
                 OriginLookup::Before(None) => missing.push(origin),

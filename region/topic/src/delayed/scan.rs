@@ -8,9 +8,11 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use base::{Mono, Position};
 use entry::EntryView;
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Read, ReadId};
 use std::time::Duration;
 use storage_index::delay::DelayStore;
 
@@ -28,7 +30,7 @@ pub(super) struct Scanner {
 
 /// The last position that the scan may reach now (I1).
 pub(super) fn scan_end(log: &TopicLog) -> Position {
-    log.stable_position().min(log.ledger.chain().last_confirmed())
+    log.stable_position().min(log.chain().last_confirmed())
 }
 
 impl Scanner {
@@ -47,21 +49,21 @@ impl Scanner {
     /// Scans one slice of the log; false if it could not or need not.
     pub(super) fn advance(&mut self, store: &mut DelayStore, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> bool {
         let (end, log) = (scan_end(path.log), &mut *path.log);
-        let is_waiting = self.reading.is_some() || self.resume_at.is_some() || log.delays.is_loading();
+        let is_waiting = self.reading.is_some() || self.resume_at.is_some() || log.delays().is_loading();
         if store.scanned >= end || is_waiting {
             return false;
         }
         if store.scanned == Position::EARLIEST {
             store.scanned = path.subs.slowest_mark(log).map_or(Position::EARLIEST, |(mark, _)| mark.min(end));
         }
-        if log.delays.is_full() {
+        if log.delays().is_full() {
             self.resume_at = Some(env.now.mono + RETRY);
             return false;
         }
-        let from = log.delays.held().next_absent(log.ledger.chain().next(store.scanned));
+        let from = log.delays().held().next_absent(log.chain().next(store.scanned));
         store.scanned = store.scanned.max(from.previous().min(end));
         if store.scanned < end {
-            match log.ledger.read(env.now, from, READ_ENTRIES, READ_BYTES, &mut log.ledger_fx) {
+            match log.read(Requester::Delayed, env.now, from, READ_ENTRIES, READ_BYTES) {
                 Read::Ready(entries) => self.handle_read(Ok(entries), store, log, env),
                 Read::Pending(read) => self.reading = Some(read),
                 Read::AtTail => store.scanned = end,
@@ -73,7 +75,7 @@ impl Scanner {
 
     pub(super) fn handle_read(
         &mut self,
-        result: Result<Vec<Entry>, ReadError>,
+        result: ReadResult,
         store: &mut DelayStore,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
@@ -87,9 +89,9 @@ impl Scanner {
                 break;
             }
             let deliver_at_ms = EntryView::of(&entry.data).ok().and_then(|view| view.deliver_at_ms);
-            let due_ms = log.delays.due_ms(entry.position, deliver_at_ms);
+            let due_ms = log.delays().due_ms(entry.position, deliver_at_ms);
             if due_ms > now_ms && !log.is_aborted(entry.position) {
-                log.delays.hold(entry.position, due_ms, now_ms);
+                log.with_delays(|index, _| index.hold(entry.position, due_ms, now_ms));
             }
         }
         env.out.work.add(entries.len() as u64);

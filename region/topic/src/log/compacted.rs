@@ -1,11 +1,17 @@
 //! Access to the topic's compacted log, and start positions in it.
 
+use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::requests::Completion;
+use crate::log::requests::Requester;
+use crate::log::requests::Ticket;
 use api::admin_command::StartAt;
 use api::event::{BrokerError, ErrorCode};
 use base::{Now, Position};
 use managed::SetName;
+use managed::{AttachmentError, AttachmentResponse};
 use storage_index::compacted::{CompactedLog, CompactedRead, KafkaState, Submit};
+use subscription::MoveReply;
 use subscription::env::SubId;
 use tenancy::{CleanupPolicy, KafkaCleanup};
 
@@ -76,9 +82,9 @@ impl TopicLog {
     }
 
     /// Runs `act` on the compacted log, with a function that sends its requests.
-    pub(crate) fn with_compacted<R>(&mut self, now: Now, act: impl FnOnce(&mut CompactedLog, Submit<'_>) -> R) -> R {
-        act(&mut self.compacted, &mut |request| {
-            let ctx = self.requests.context(SubId(0));
+    fn with_compacted<R>(&mut self, now: Now, act: impl FnOnce(&mut CompactedLog, Submit<'_>) -> R) -> R {
+        act(self.compacted.or_default(), &mut |request| {
+            let ctx = self.requests.context(SubId::TOPIC);
             self.ledger.attachment(now, ctx, request, &mut self.ledger_fx);
             ctx
         })
@@ -90,30 +96,66 @@ impl TopicLog {
         if set.is_some() || self.compacted.as_used().is_some() {
             let before = self.compacted.summary().copied();
             self.with_compacted(now, |log, submit| log.adopt(set.as_ref(), submit));
-            self.has_grown |= self.compacted.summary().copied() != before; // Wakes the consumers.
+            self.needs_wake |= self.compacted.summary().copied() != before; // Wakes the consumers.
         }
     }
 
-    /// Starts a read with a fresh ticket, and returns both. A pending read ends as `Completion::Compacted`.
-    pub(crate) fn start_compacted_read(
+    /// Handles the response to a request of the compacted log.
+    pub(crate) fn handle_attachment(
         &mut self,
         now: Now,
-        read: impl FnOnce(&mut CompactedLog, u64, Submit<'_>) -> CompactedRead,
+        ctx: u64,
+        result: Result<AttachmentResponse, AttachmentError>,
+    ) {
+        if self.compacted.owns(ctx) {
+            self.with_compacted(now, |log, submit| log.handle(ctx, result, submit));
+        }
+    }
+
+    pub(crate) fn take_compacted_read(&mut self) -> Option<Completion> {
+        let (ticket, result) = self.compacted.if_used()?.take_completed()?;
+        Some(Completion::Compacted { ticket, result })
+    }
+
+    /// Starts a read with a fresh ticket, and returns both. A pending read ends as [`Completion::Compacted`].
+    pub(crate) fn start_compacted_read(
+        &mut self,
+        by: Requester,
+        now: Now,
+        start: impl FnOnce(&mut CompactedLog, u64, Submit<'_>) -> CompactedRead,
     ) -> (u64, CompactedRead) {
-        let ticket = self.requests.context(SubId(0));
-        (ticket, self.with_compacted(now, |log, submit| read(log, ticket, submit)))
+        let ticket = self.requests.context(SubId::TOPIC);
+        let read = self.with_compacted(now, |log, submit| start(log, ticket, submit));
+        if matches!(read, CompactedRead::Pending) {
+            self.expect(Ticket::Context(ticket), by);
+        }
+        (ticket, read)
     }
 
-    pub fn scan_compacted(&mut self, now: Now, from: Position) -> (u64, CompactedRead) {
-        self.start_compacted_read(now, |log, ticket, submit| log.scan(from, ticket, submit))
+    pub(crate) fn scan_compacted(&mut self, by: Requester, now: Now, from: Position) -> (u64, CompactedRead) {
+        self.start_compacted_read(by, now, |log, ticket, submit| log.scan(from, ticket, submit))
     }
 
-    pub fn get_compacted(&mut self, now: Now, position: Position) -> (u64, CompactedRead) {
-        self.start_compacted_read(now, |log, ticket, submit| log.get(position, ticket, submit))
+    pub(crate) fn get_compacted(&mut self, by: Requester, now: Now, position: Position) -> (u64, CompactedRead) {
+        self.start_compacted_read(by, now, |log, ticket, submit| log.get(position, ticket, submit))
     }
 
-    pub fn read_compacted(&mut self, now: Now, from: Position) -> (u64, CompactedRead) {
-        self.start_compacted_read(now, |log, ticket, submit| log.read(from, ticket, submit))
+    pub(crate) fn read_compacted(&mut self, by: Requester, now: Now, from: Position) -> (u64, CompactedRead) {
+        self.start_compacted_read(by, now, |log, ticket, submit| log.read(from, ticket, submit))
+    }
+
+    /// Creates the compaction cursor before the first entry, with one flag as its property.
+    pub(crate) fn create_compaction_cursor(&mut self, reply: MoveReply, now: Now, flag: &str) {
+        let (by, properties) = (Requester::Reply(reply), [(flag.to_owned(), "1".to_owned())].into());
+        let (cursor, _) = self.create_cursor(by, now, super::COMPACTION_CURSOR, Position::EARLIEST, properties);
+        self.compaction_cursor = Some(cursor);
+    }
+
+    /// Deletes the compaction cursor, if there is one.
+    pub(crate) fn delete_compaction_cursor(&mut self, reply: MoveReply, env: &TopicEnv<'_>) {
+        let Some(cursor) = self.compaction_cursor.take() else { return };
+        self.apply_retention(env); // `compaction` I3
+        self.delete_cursor(Requester::Reply(reply), env.now, cursor);
     }
 
     /// The mark-delete that makes a local `start` the next entry read, if that lies in the compacted log.

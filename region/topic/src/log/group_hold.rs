@@ -11,7 +11,8 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::completion::Completion;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use api::group::coordinator_topic;
 use api::group_admin::HoldMessage;
 use base::{Mono, Position, RegionId};
@@ -69,7 +70,7 @@ fn is_needed(log: &TopicLog, env: &TopicEnv<'_>) -> bool {
 pub(super) fn begin_if_needed(log: &mut TopicLog, env: &TopicEnv<'_>) {
     if log.kafka.hold().is_none() && is_needed(log, env) {
         log.kafka.parts().hold = Some(GroupHold::default());
-        log.ledger.hold_trim(env.now, TrimHolder::Groups, Position::EARLIEST, &mut log.ledger_fx); // I1
+        log.hold_trim(env.now, TrimHolder::Groups, Position::EARLIEST); // I1
     }
 }
 
@@ -77,7 +78,7 @@ pub(super) fn begin_if_needed(log: &mut TopicLog, env: &TopicEnv<'_>) {
 pub(super) fn end_unless_needed(log: &mut TopicLog, env: &TopicEnv<'_>) {
     if log.kafka.hold().is_some() && !is_needed(log, env) {
         log.kafka.parts().hold = None;
-        log.ledger.hold_trim(env.now, TrimHolder::Groups, Position::LATEST, &mut log.ledger_fx);
+        log.hold_trim(env.now, TrimHolder::Groups, Position::LATEST);
     }
 }
 
@@ -89,7 +90,7 @@ pub(crate) fn mark(log: &TopicLog) -> Option<Position> {
 
 /// Whether it is known that no group has unread records.
 pub(crate) fn is_caught_up(log: &TopicLog) -> bool {
-    let chain = log.ledger.chain();
+    let chain = log.chain();
     log.kafka.hold().is_none_or(|hold| hold.slowest.is_some() || chain.entries() == 0)
         && mark(log).is_none_or(|mark| chain.entries_after(mark) == 0)
 }
@@ -143,34 +144,35 @@ pub(crate) fn handle_response(
     match lowest.iter().map(local).min() {
         None => apply(None, log, env),
         Some(offset) if offset >= end => {
-            apply(Some(Slowest { offset: end, mark: log.ledger.chain().last_confirmed() }), log, env);
+            apply(Some(Slowest { offset: end, mark: log.chain().last_confirmed() }), log, env);
         }
         Some(offset) if known.is_some_and(|known| known.offset == offset) => apply(known, log, env),
         Some(offset) => locate(IndexSearch::new(offset), offset, Vec::new(), log, env),
     }
 }
 
-/// Handles a completion if it is this component's, and then takes it.
-pub(crate) fn complete(done: &mut Option<Completion>, log: &mut TopicLog, env: &TopicEnv<'_>) {
-    let (Some(Completion::Read { read, .. }), Some(hold)) = (&*done, log.kafka.hold_mut()) else { return };
-    let Some((_, search, offset)) = hold.search.take_if(|(own, ..)| own == read) else { return };
+pub(crate) fn handle_read(read: ReadId, result: ReadResult, log: &mut TopicLog, env: &TopicEnv<'_>) {
+    let Some(hold) = log.kafka.hold_mut() else { return };
+    let Some((_, search, offset)) = hold.search.take_if(|(own, ..)| *own == read) else { return };
     // After a failure, the next response starts the search again.
-    if let Some(Completion::Read { result: Ok(entries), .. }) = done.take()
-        && !entries.is_empty()
-    {
+    if let Some(entries) = result.ok().filter(|entries| !entries.is_empty()) {
         locate(search, offset, entries, log, env);
     }
 }
 
+pub(crate) fn is_active(log: &TopicLog) -> bool {
+    log.kafka.hold().is_some()
+}
+
 fn locate(mut search: IndexSearch, offset: u64, mut entries: Vec<Entry>, log: &mut TopicLog, env: &TopicEnv<'_>) {
     let mark = loop {
-        let chain = log.ledger.chain();
+        let chain = log.chain();
         let (from, count) = match search.step(chain, log.ledger.store().record(), &entries) {
             IndexStep::Read { from, entries } => (from, entries),
             IndexStep::Found(position) => break position.previous(),
             IndexStep::Absent => break search.last_before(chain).unwrap_or(Position::EARLIEST),
         };
-        match log.ledger.read_sparse(env.now, from, count, READ_BYTES, &mut log.ledger_fx) {
+        match log.read_sparse(Requester::GroupHold, env.now, from, count, READ_BYTES) {
             Read::Ready(found) if !found.is_empty() => entries = found,
             Read::Pending(read) => {
                 return log.kafka.hold_mut().into_iter().for_each(|hold| hold.search = Some((read, search, offset)));
@@ -188,6 +190,6 @@ fn apply(slowest: Option<Slowest>, log: &mut TopicLog, env: &TopicEnv<'_>) {
     }
     if let Some(removable) = hold.asked.and_then(|(demand, _)| demand.removable) {
         let last = mark(log).map_or(removable, |mark| mark.min(removable)); // I1
-        log.ledger.hold_trim(env.now, TrimHolder::Groups, last, &mut log.ledger_fx);
+        log.hold_trim(env.now, TrimHolder::Groups, last);
     }
 }

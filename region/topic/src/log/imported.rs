@@ -44,7 +44,7 @@ pub(crate) fn check_offset(offset: u64, log: &TopicLog, core: &BrokerContext) ->
 
 /// Whether a message id is from the original, so that its order among the ids here means nothing.
 pub(crate) fn is_original_id(id: Position, log: &TopicLog) -> bool {
-    let chain = log.ledger.chain();
+    let chain = log.chain();
     id.entry.0 >= 0
         && id.ledger > chain.dropped_up_to().ledger
         && link::cursors::IdRange::of(id).is_some()

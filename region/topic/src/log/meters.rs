@@ -82,12 +82,12 @@ impl TopicMeters {
     }
 
     pub(crate) fn offload_mut(&mut self) -> &mut OffloadMeters {
-        self.rare.offload.get_or_insert_default()
+        self.rare.or_default().offload.get_or_insert_default()
     }
 
     pub(crate) fn count_rate_limited(&mut self, is_limited: bool) {
         if is_limited {
-            self.rare.publish_rate_limited += 1;
+            self.rare.or_default().publish_rate_limited += 1;
         }
     }
 
@@ -110,24 +110,24 @@ impl TopicMeters {
     }
 
     pub(crate) fn record_chunk(&mut self) {
-        self.rare.has_chunks = true;
+        self.rare.or_default().has_chunks = true;
     }
 
     /// Keeps the traffic of a removed subscription in the topic's totals.
     pub(crate) fn retain_sent(&mut self, sent: &SubscriptionTraffic) {
         if sent.msg_out_counter > 0 {
-            self.rare.messages_out += sent.msg_out_counter;
-            self.rare.bytes_out += sent.bytes_out_counter;
+            self.rare.or_default().messages_out += sent.msg_out_counter;
+            self.rare.or_default().bytes_out += sent.bytes_out_counter;
         }
     }
 
     pub(crate) fn record_lookup(&mut self, bytes: u64) {
-        self.rare.messages_out += 1;
-        self.rare.bytes_out += bytes;
+        self.rare.or_default().messages_out += 1;
+        self.rare.or_default().bytes_out += bytes;
     }
 
     pub(crate) fn link(&mut self, region: &RegionName) -> &mut LinkMeters {
-        let links = &mut self.rare.links;
+        let links = &mut self.rare.or_default().links;
         let index = links.iter().position(|link| link.region == *region).unwrap_or(links.len());
         if index == links.len() {
             links.reserve_exact(1);

@@ -9,11 +9,14 @@
 //!   durable, and its tail is replayed. Until that checkpoint, no other message follows such a batch.
 
 use crate::TopicEnv;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
+use crate::log::requests::Ticket;
 use crate::log::state::{LogState, Track};
 use crate::log::{Phase, TopicLog};
 use base::{Mono, Position};
 use entry::{EntryView, kafka};
-use managed::{Checkpoint, Entry, Read, ReadError, ReadId};
+use managed::{Checkpoint, Entry, Read};
 use txn::participant::Participant;
 use wire::stored::StoredHead;
 
@@ -66,7 +69,6 @@ pub enum CreateTopic {
 pub struct Replay {
     next: Position,
     until: Position,
-    reading: Option<ReadId>,
     mode: ReplayMode,
 }
 
@@ -111,7 +113,7 @@ impl TopicLog {
         // The checkpoint may cover everything, but it never describes the last entry.
         let (next, mode) = if next > until { (until, ReplayMode::LastOnly) } else { (next, mode) };
         let next = restored.map_or(next, |restored| next.max(restored.last.next())); // I2
-        let replay = Replay { next, until, reading: None, mode };
+        let replay = Replay { next, until, mode };
         self.phase = Phase::Opening(Opening::Replay(replay));
         self.continue_replay(env)
     }
@@ -145,7 +147,7 @@ impl TopicLog {
                 }
                 match Participant::recover(&self.ledger, env.now) {
                     Ok(None) => return ReplayProgress::Done,
-                    Ok(Some(txns)) => *self.txns = txns,
+                    Ok(Some(txns)) => *self.txns.or_default() = txns,
                     Err(key) => return ReplayProgress::Corrupt(format!("transaction record {key} is damaged")),
                 }
                 let first = self.txns.scan_from().map(|from| self.ledger.chain().next(from.previous()));
@@ -159,7 +161,7 @@ impl TopicLog {
                     }
                 }
                 Read::Pending(id) => {
-                    replay.reading = Some(id);
+                    self.expect(Ticket::Read(id), Requester::Replay);
                     return ReplayProgress::Waiting;
                 }
                 // The last confirmed entry may be trimmed: then there is nothing left to observe.
@@ -169,20 +171,12 @@ impl TopicLog {
         }
     }
 
-    /// Handles a completed read; `None` if the replay did not start it.
-    pub(crate) fn handle_replay_read(
-        &mut self,
-        id: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
-        env: &TopicEnv<'_>,
-    ) -> Option<ReplayProgress> {
-        let Phase::Opening(Opening::Replay(replay)) = &mut self.phase else { return None };
-        replay.reading.take_if(|reading| *reading == id)?;
-        Some(match result.take()?.map(|entries| self.observe_replayed(entries, env)) {
+    pub(crate) fn handle_replay_read(&mut self, result: ReadResult, env: &TopicEnv<'_>) -> ReplayProgress {
+        match result.map(|entries| self.observe_replayed(entries, env)) {
             Ok(Ok(())) => self.continue_replay(env),
             Ok(Err(reason)) => ReplayProgress::Corrupt(reason),
             Err(error) => ReplayProgress::Unreadable(format!("the log cannot be replayed: {error}")),
-        })
+        }
     }
 
     fn observe_replayed(&mut self, entries: Vec<Entry>, env: &TopicEnv<'_>) -> Result<(), String> {
@@ -215,12 +209,12 @@ impl TopicLog {
                         && kafka::sequence_of(head.format, &entry.data.body).is_some() =>
                 {
                     let (next, until) = (self.replay_start_without_checkpoint(), entry.position);
-                    let replay = Replay { next, until, reading: None, mode: ReplayMode::All };
+                    let replay = Replay { next, until, mode: ReplayMode::All };
                     self.phase = Phase::Opening(Opening::Replay(replay));
                     break;
                 }
                 ReplayMode::LastOnly => self.state.skip_to(&entry, &head, &hints),
-                ReplayMode::Transactions => self.txns.scan(&entry, env.now.wall_ms),
+                ReplayMode::Transactions => self.txns.or_default().scan(&entry, env.now.wall_ms),
             }
         }
         Ok(())

@@ -14,6 +14,7 @@ use crate::log::dedup::{Arrival, Chunk, Dedup, Sequence};
 use crate::log::idempotence::Idempotence;
 use crate::log::origin_offset;
 use crate::log::tombstones::Tombstones;
+use base::TxnId;
 use base::lazy_box::LazyBox;
 use base::{Position, RegionId};
 use base64::Engine;
@@ -114,15 +115,16 @@ impl LogState {
         });
         let mut remote_indexes = LazyBox::<BTreeMap<_, _>>::default();
         for pair in decoded {
-            remote_indexes.extend([pair?]);
+            remote_indexes.or_default().extend([pair?]);
         }
         let (next_index, dedup) = (saved.next_index, saved.dedup);
-        let (mut idempotence, mut tombstones) = (LazyBox::default(), LazyBox::default());
+        let mut idempotence = LazyBox::<Idempotence>::default();
+        let mut tombstones = LazyBox::<Tombstones>::default();
         if !saved.ended.is_empty() {
-            *tombstones = saved.ended;
+            *tombstones.or_default() = saved.ended;
         }
         if !saved.idempotence.is_empty() {
-            *idempotence = saved.idempotence;
+            *idempotence.or_default() = saved.idempotence;
         }
         Some(Self {
             next_index,
@@ -180,8 +182,8 @@ impl LogState {
 
     fn observe_idempotent(&mut self, batch: Option<ProducerSequence>, head: &StoredHead) {
         match (batch, head.origin) {
-            (Some(batch), None) => self.idempotence.observe(batch, head.index),
-            (Some(batch), Some(_)) => self.idempotence.observe_replicated(batch, head.index),
+            (Some(batch), None) => self.idempotence.or_default().observe(batch, head.index),
+            (Some(batch), Some(_)) => self.idempotence.or_default().observe_replicated(batch, head.index),
             (None, _) => (),
         }
     }
@@ -212,7 +214,7 @@ impl LogState {
         if let Some(origin) = head.origin {
             self.origins.observe(origin);
             self.origin_index.observe(origin.position, entry.position);
-            self.received_ms.insert(origin.region, head.broker_timestamp_ms);
+            self.received_ms.or_default().insert(origin.region, head.broker_timestamp_ms);
         }
         self.observe_idempotent(kafka::sequence_of(head.format, &entry.data.body), head);
         if track == Track::Nothing || !has_pulsar_sequence(hints) {
@@ -240,7 +242,7 @@ impl LogState {
         if let Some(origin) = stored.head.origin {
             self.origins.persisted(origin);
             self.origin_index.observe(origin.position, position);
-            self.received_ms.insert(origin.region, broker_ms);
+            self.received_ms.or_default().insert(origin.region, broker_ms);
         }
         self.observe_idempotent(stored.idempotent, &stored.head);
         if let Some(sequence) = stored.sequence {
@@ -275,6 +277,11 @@ pub struct StoredEntry<'a> {
     pub sequence: Option<Sequence<'a>>,
     pub idempotent: Option<ProducerSequence>,
     pub origin_offset: Option<u64>,
+    pub txn: Option<TxnId>,
+    pub bytes: u64,
+    /// An upper bound of its messages' timestamps.
+    pub latest_ms: u64,
+    pub latency: std::time::Duration,
 }
 
 /// Whether deduplication by producer name applies. Kafka's producers have no names.

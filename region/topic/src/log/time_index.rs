@@ -10,11 +10,11 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
 use base::{LedgerId, Now, Position};
 use bytes::{Buf, BufMut, Bytes};
 use entry::{EntryFormat, EntryView};
 use managed::RecordChange;
-use subscription::env::SubId;
 
 const PREFIX: &[u8] = b"r";
 /// The size at which a span ends. An entry counts [`ENTRY_BYTES`] more than its body.
@@ -61,7 +61,8 @@ pub(crate) fn spans(log: &TopicLog) -> impl Iterator<Item = Span> {
 
 /// Indexes an entry that has become durable.
 pub(crate) fn observe(
-    (position, format): (Position, EntryFormat),
+    position: Position,
+    format: EntryFormat,
     max_ms: u64,
     bytes: u64,
     log: &mut TopicLog,
@@ -97,15 +98,14 @@ impl Span {
 
     /// Adds the span to the index, and bounds the index. A failure leaves a gap (I1).
     pub(crate) fn store(self, now: Now, log: &mut TopicLog) {
-        let (stored, first) = (Vec::from_iter(spans(log)), log.ledger.chain().first());
+        let (stored, first) = (Vec::from_iter(spans(log)), log.chain().first());
         let is_trimmed = |span: &&Self| span.last < first && log.compacted.horizon().is_none();
         let mut changes: Vec<_> = stored.iter().take_while(is_trimmed).take(REMOVED_MAX).map(Self::removal).collect();
         if changes.is_empty() && stored.len() >= SPANS_MAX {
             changes.extend(merge_smallest(&stored).into_iter().flatten());
         }
         changes.push(self.put());
-        let ctx = log.requests.context(SubId(0));
-        _ = log.ledger.write_owner_records(now, changes, ctx, &mut log.ledger_fx);
+        _ = log.write_owner_records(Requester::Log, now, changes);
     }
 
     fn key(&self) -> Bytes {

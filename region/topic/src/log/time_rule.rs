@@ -5,10 +5,10 @@
 //! **Tests**  `region/broker/src/topic_tests/kafka_produce/configs.rs`.
 
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
 use base::{Now, Position};
 use bytes::Bytes;
 use managed::{RecordChange, Retention, TrimHolder};
-use subscription::env::SubId;
 
 /// An owner record that marks a topic without Kafka's configs that has had a Kafka batch. If it is missing after a crash or an
 /// upgrade, the last entry or an idempotent producer shows the same.
@@ -55,9 +55,8 @@ pub(crate) fn settle(now: Now, log: &mut TopicLog) -> Option<TimeRule> {
     let retains = || !log.settings.policies.storage.retention.keeps_nothing();
     if log.kafka.has_batches() && log.settings.kafka.is_none() && retains() && !is_marked(log) {
         let mark = RecordChange::Put { key: Bytes::from_static(MARK), value: Bytes::new() };
-        let ctx = log.requests.context(SubId(0));
         // After a failure, the next input tries again.
-        _ = log.ledger.write_owner_records(now, vec![mark], ctx, &mut log.ledger_fx);
+        _ = log.write_owner_records(Requester::Log, now, vec![mark]);
     }
     rule
 }
@@ -66,6 +65,6 @@ fn set(rule: Option<TimeRule>, now: Now, log: &mut TopicLog) {
     if rule != log.kafka.time_rule() {
         log.kafka.parts().time_rule = rule;
         let held = if rule.is_some() { Position::EARLIEST } else { Position::LATEST };
-        log.ledger.hold_trim(now, TrimHolder::Timestamps, held, &mut log.ledger_fx);
+        log.hold_trim(now, TrimHolder::Timestamps, held);
     }
 }

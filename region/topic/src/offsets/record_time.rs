@@ -92,15 +92,15 @@ impl RecordSearch {
 
     /// Finds the largest timestamp that has not expired, in the ledger that ends at `last`.
     pub(super) fn for_retention(last: Position, rule: TimeRule, now: Now, log: &TopicLog) -> Self {
-        let search = Self::between(Position::new(last.ledger, -1), last, None, deleted_before(&log.ledger), log);
+        let search = Self::between(Position::new(last.ledger, -1), last, None, deleted_before(log.ledger()), log);
         let floor_ms = now.wall_ms.saturating_sub(rule.retention_ms) + 1;
         let min_ms = if search.min_ms < floor_ms { 0 } else { search.min_ms }; // No span is worth a pass of its own.
         Self { floor_ms, min_ms, is_kafka_only: rule.is_kafka_only, ..search }
     }
 
     fn between(after: Position, last: Position, target_ms: Option<u64>, start_offset: u64, log: &TopicLog) -> Self {
-        let dropped = log.compacted.horizon().is_none().then(|| log.ledger.chain().dropped_up_to());
-        let first = dropped.max(LogStart::of(&log.ledger).map(|start| start.after)).unwrap_or(after).max(after);
+        let dropped = log.compacted().horizon().is_none().then(|| log.chain().dropped_up_to());
+        let first = dropped.max(LogStart::of(log.ledger()).map(|start| start.after)).unwrap_or(after).max(after);
         let bounds = spans(log).filter(|span| span.last > first && span.after < last).map(|span| span.max_ms);
         let min_ms = target_ms.or_else(|| bounds.max()).unwrap_or(0);
         let (gap, horizon, best, candidates) = (None, None, None, VecDeque::new());
@@ -189,7 +189,7 @@ impl RecordSearch {
                 continue;
             }
             let is_compacted = log.kafka_horizon() > Some(self.at);
-            is_gap = span.after > self.at && (is_compacted || log.ledger.chain().next(self.at) <= span.after);
+            is_gap = span.after > self.at && (is_compacted || log.chain().next(self.at) <= span.after);
             if is_gap || (span.max_ms >= self.min_ms && self.is_better(span.max_ms, self.at.next())) {
                 until = if is_gap { span.after } else { span.last };
                 break;
@@ -208,7 +208,7 @@ impl RecordSearch {
         }
         let end = match entries.last() {
             Some(entry) => entry.position.min(self.horizon.unwrap_or(Position::LATEST)),
-            None if self.horizon.is_none() && log.ledger.chain().entries_after(self.at) > 0 => return None,
+            None if self.horizon.is_none() && log.chain().entries_after(self.at) > 0 => return None,
             None => self.horizon.unwrap_or(self.until),
         };
         let end = end.min(self.until);

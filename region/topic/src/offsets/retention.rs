@@ -9,10 +9,10 @@
 //! **Tests**  `region/broker/src/topic_tests/kafka_produce/configs.rs`.
 
 use super::record_time::RecordSearch;
-use super::{Awaited, Step, continue_time_search, feed_time_search, read_log, step_after};
+use super::{Step, Ticket, continue_time_search, feed_time_search, read_log, step_after};
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::completion::Completion;
+use crate::log::requests::Completion;
 use crate::log::time_rule::TimeRule;
 use api::io::BrokerEffect;
 use base::{Mono, Position};
@@ -41,7 +41,7 @@ struct LedgerCheck {
     is_searched: bool,
     /// `None` during the search.
     due: Option<Mono>,
-    search: Option<(Awaited, Box<RecordSearch>)>,
+    search: Option<(Ticket, Box<RecordSearch>)>,
 }
 
 impl RetentionCheck {
@@ -56,7 +56,7 @@ impl RetentionCheck {
     /// Searches or releases at most one ledger.
     pub(super) fn settle(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let now = env.now;
-        if self.ledger.as_ref().is_none_or(|ledger| !log.ledger.chain().contains(ledger.last)) {
+        if self.ledger.as_ref().is_none_or(|ledger| !log.chain().contains(ledger.last)) {
             self.ledger = LedgerCheck::after(self.expired, now.mono, log);
         }
         let Some(ledger) = &mut self.ledger else { return };
@@ -68,7 +68,7 @@ impl RetentionCheck {
             ledger.due = Some(now.mono + Duration::from_millis(left_ms).min(WAIT_MAX));
         } else if ledger.is_searched {
             self.expired = ledger.last;
-            log.ledger.hold_trim(now, TrimHolder::Timestamps, self.expired, &mut log.ledger_fx); // I1
+            log.hold_trim(now, TrimHolder::Timestamps, self.expired); // I1
             self.ledger = LedgerCheck::after(self.expired, now.mono, log);
         } else {
             let mut search = Box::new(RecordSearch::for_retention(ledger.last, self.rule, now, log));
@@ -77,24 +77,18 @@ impl RetentionCheck {
         }
     }
 
-    /// Handles a completion if the search waits for it, and then takes it.
-    pub(super) fn complete(
-        &mut self,
-        awaited: Awaited,
-        done: &mut Option<Completion>,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
+    /// Handles a completion if the search waits for it.
+    pub(super) fn complete(&mut self, done: Completion, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let Some(ledger) = &mut self.ledger else { return };
-        let Some((_, mut search)) = ledger.search.take_if(|(own, _)| *own == awaited) else { return };
-        let step = step_after(done.take(), Some(&mut search), env.now, log);
+        let Some((_, mut search)) = ledger.search.take_if(|(own, _)| *own == done.ticket()) else { return };
+        let step = step_after(done, Some(&mut search), env.now, log);
         ledger.run(search, step, log, env);
     }
 }
 
 impl LedgerCheck {
     fn after(expired: Position, now: Mono, log: &TopicLog) -> Option<Self> {
-        let chain = log.ledger.chain();
+        let chain = log.chain();
         let info = chain.ledgers_from(expired.ledger).find(|info| info.ledger > expired.ledger && info.entries > 0)?;
         let (start_ms, last) = (info.closed_ms?, chain.end_of_closed(info.ledger)?);
         Some(Self { last, start_ms, is_searched: false, due: Some(now), search: None })
@@ -119,11 +113,12 @@ impl LedgerCheck {
                 }
                 Step::Failed(reason) => {
                     self.due = Some(env.now.mono + RETRY);
-                    if log.is_ready() && log.ledger.chain().contains(self.last) {
+                    if log.is_ready() && log.chain().contains(self.last) {
                         let text = format!(
                             "retention keeps ledger {} of topic {} until its record timestamps can be read; if it is lost, \
                              remove it with DeleteRecords: {reason}",
-                            self.last.ledger, log.name
+                            self.last.ledger,
+                            log.name()
                         );
                         env.out.effect(BrokerEffect::Alarm { text });
                     }

@@ -22,7 +22,7 @@ impl Topic {
         let path = &mut data_path!(self);
         match op {
             TopicOp::Create { .. } => {
-                fail(env.out, id, FailureKind::AlreadyExists, format!("topic {} exists already", path.log.name));
+                fail(env.out, id, FailureKind::AlreadyExists, format!("topic {} exists already", path.log.name()));
             }
             TopicOp::Delete { force } => admin.admin_delete(id, force, path, account, clients, env),
             TopicOp::Unload => {

@@ -2,7 +2,6 @@
 
 use crate::data_path::data_path;
 use crate::log::Phase;
-use crate::persistent::features;
 use crate::subscriptions::creation::PendingSubscriptions;
 use crate::{Topic, TopicEnv};
 use api::event::ErrorCode;
@@ -13,19 +12,17 @@ impl Topic {
     /// Ends the topic once its record is deleted.
     pub fn handle_record_deleted(&mut self, env: &mut TopicEnv<'_>) {
         if self.admin.finish_deletion(&mut self.log, env) {
-            self.end(ErrorCode::TopicNotFound, format!("topic {} was deleted", self.log.name), env);
+            self.end(ErrorCode::TopicNotFound, format!("topic {} was deleted", self.log.name()), env);
         }
     }
 
     /// Frees memory that only a busy topic needs, and the cache if there are no consumers or links.
     pub fn shrink(&mut self) {
         if self.replication.links.out.is_empty() && self.subs.index.consumers() == 0 {
-            self.log.ledger.read_path_mut().evict_to(0);
+            self.log.evict_cache();
         }
-        self.log.ledger.shrink();
+        self.log.shrink();
         self.publishing.queue.shrink();
-        self.log.outflow.if_used().into_iter().for_each(|outflow| outflow.prune(&self.log.ledger));
-        self.log.compacted.if_used().into_iter().for_each(storage_index::compacted::CompactedLog::shrink);
         self.subs.shrink();
     }
 
@@ -47,7 +44,7 @@ impl Topic {
         }
         self.admin.fail_all(&reason, env.out);
         self.end_features(&reason, env);
-        self.log.cursor_replies.fail_all(&reason, env.out);
+        self.log.fail_replies(&reason, env.out);
         for creating in
             std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(PendingSubscriptions::iter_mut)
         {
@@ -58,16 +55,15 @@ impl Topic {
         self.replication.replicated.reject_forwarded(&reason, env.out);
         self.stats_requests.expire_age_requests(Mono(u64::MAX), &self.log, env);
         self.publishing.queue.forget_receipts(|_| true, &self.log, env);
-        env.debug(&self.log.name, format_args!("topic closed: {reason}"));
-        self.log.phase = Phase::Gone { code, reason };
-        self.log.ledger_fx.take(); // `Topic` I2
-        env.out.notify(TopicEvent::TopicChanged { slot: self.log.slot });
+        env.debug(self.log.name(), format_args!("topic closed: {reason}"));
+        self.log.end(code, reason);
+        env.out.notify(TopicEvent::TopicChanged { slot: self.log.slot() });
     }
 
     /// Starts a graceful close: consumers are closed at once, and the log finishes pending adds. Producers are closed after their
     /// last receipts, so that they do not resend stored messages.
     pub fn begin_close(&mut self, env: &mut TopicEnv<'_>) {
-        match self.log.phase {
+        match self.log.phase() {
             Phase::Ready => {
                 self.publishing.disconnect_waiting_producers(env);
                 self.clients.disconnect_consumers(&mut self.log, &mut self.subs, &mut self.replication.replicated, env);
@@ -83,17 +79,14 @@ impl Topic {
     pub(crate) fn close_log(&mut self, env: &mut TopicEnv<'_>) {
         self.replication.save_link_cursors(&mut self.log, &mut self.subs, env);
         self.replication.links.stop("the topic is unloaded", env.out);
-        self.log.phase = Phase::Closing;
-        self.log.ledger.begin_close(&mut self.log.ledger_fx);
+        self.log.begin_close();
         // A log with pending adds bypasses the close limiter: it may wait for bookies and would block other topics.
-        if self.log.ledger.appender().pending() > 0 || env.close_limiter.try_begin(self.log.slot) {
+        if self.log.ledger().appender().pending() > 0 || env.close_limiter.try_begin(self.log.slot()) {
             self.handle_close_permit(env);
         }
     }
 
     pub fn handle_close_permit(&mut self, env: &mut TopicEnv<'_>) {
-        if matches!(self.log.phase, Phase::Closing) {
-            self.log.ledger.close(env.now, &mut self.log.ledger_fx);
-        }
+        self.log.close(env.now);
     }
 }

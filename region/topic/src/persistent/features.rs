@@ -1,8 +1,8 @@
 //! Passes inputs to the components that most topics never use: transactions, the compacted log, indexes and the coordinator.
 
 use crate::data_path::data_path;
-use crate::log::completion::Completion;
 use crate::log::group_hold;
+use crate::log::requests::Completion;
 use crate::publishing::kafka::warn_of_missing_replicas;
 use crate::{Topic, TopicEnv};
 use api::job::JobDone;
@@ -12,7 +12,7 @@ use base::{Mono, earliest};
 impl Topic {
     /// `None` for a topic that uses none of the features.
     pub fn feature_metrics(&self, now: Mono) -> Option<Box<FeatureMetrics>> {
-        let (runs, compacted) = (self.compaction.totals(), self.log.compacted.summary());
+        let (runs, compacted) = (self.compaction.totals(), self.log.compacted().summary());
         let compaction = CompactionMetrics {
             succeeded: runs.succeeded,
             failed: runs.failed,
@@ -22,18 +22,14 @@ impl Topic {
             bytes: compacted.map_or(0, |summary| summary.bytes),
             index_memory_bytes: runs.index_memory_bytes,
         };
-        let (txns, delays) = (&self.log.txns, self.log.delays.as_used());
-        let transactions = TransactionCounts {
-            ongoing_txn_count: txns.open().len() as u64,
-            aborted_txn_count: txns.totals().aborted,
-            committed_txn_count: txns.totals().committed,
-        };
+        let delays = self.log.delays().as_used();
+        let transactions = crate::stats::transaction_counts(&self.log);
         let features = FeatureMetrics {
             transactions: Some(transactions).filter(|counts| *counts != TransactionCounts::default()),
             compaction: Some(compaction).filter(|metrics| *metrics != CompactionMetrics::default()),
             delays: delays.map(|index| DelayMetrics { pending: index.held().len(), index_memory_bytes: index.bytes() }),
-            offload: self.log.meters.offload().map(|meters| {
-                let progress = self.log.ledger.offload_progress();
+            offload: self.log.meters().offload().map(|meters| {
+                let progress = self.log.ledger().offload_progress();
                 OffloadMetrics {
                     pending_bytes: progress.pending_bytes,
                     is_failing: progress.error.is_some(),
@@ -53,7 +49,7 @@ impl Topic {
     pub(super) fn open_features(&mut self, env: &mut TopicEnv<'_>) {
         self.backlog.open(&self.log);
         let path = &mut data_path!(self);
-        crate::offsets::release_deleted(env.now, path.log);
+        path.log.release_deleted(env.now);
         warn_of_missing_replicas(path.log, env);
         self.legacy_groups.open(path.log, env);
         self.delayed.open(path, env);
@@ -65,7 +61,9 @@ impl Topic {
         for call in self.transactions.take_resumed() {
             self.handle_call(call, env);
         }
-        self.settle_compacted(env);
+        while let Some(done) = self.log.take_compacted_read() {
+            self.complete(done, env);
+        }
         let path = &mut data_path!(self);
         self.groups.settle(path, env); // It ends transactions.
         self.transactions.settle(path, env);
@@ -78,27 +76,10 @@ impl Topic {
         self.coordinator.settle(path, env);
         self.offset_sync.settle(path.log, &path.replication.links, env);
         self.checkpointing.checkpoint_oldest_ledger(&mut self.log, &self.subs, &self.replication, env);
-        if self.log.kafka.hold().is_some() {
+        if group_hold::is_active(&self.log) {
             let is_watched = crate::backlog::has_backlog_limit(&self.log) || self.is_unused_by_clients();
             group_hold::settle(is_watched, &mut self.log, env);
         }
-    }
-
-    /// Offers a completion to each component until one takes it.
-    pub(super) fn complete(&mut self, done: Completion, env: &mut TopicEnv<'_>) -> Option<Completion> {
-        let mut done = Some(done);
-        self.complete_compacted(&mut done, env);
-        let path = &mut data_path!(self);
-        self.transactions.complete(&mut done, path, env);
-        self.legacy_groups.complete(&mut done, env.now.mono);
-        self.locator.complete(&mut done, path.log, env);
-        group_hold::complete(&mut done, path.log, env);
-        self.delayed.complete(&mut done, path, env);
-        self.coordinator.complete(&mut done, path, env);
-        self.groups.complete(&mut done, path, env);
-        self.offsets.complete(&mut done, path.log, env);
-        self.compaction.complete(&mut done, path.log, env);
-        done
     }
 
     pub(super) fn end_features(&mut self, reason: &str, env: &mut TopicEnv<'_>) {

@@ -34,7 +34,7 @@ impl Topic {
     pub fn handle_update_outcome(&mut self, update: &MarkUpdate, outcome: &UpdateOutcome, env: &mut TopicEnv<'_>) {
         self.account.apply_update_outcome(update, outcome, &mut self.log);
         // Covers a producer that was being admitted when the tenant reached its limit.
-        if !self.publishing.producers.is_empty() && env.core.check_storage_quota(self.log.name.tenant()).is_err() {
+        if !self.publishing.producers.is_empty() && env.core.check_storage_quota(self.log.name().tenant()).is_err() {
             self.clients.enforce_storage_quota(&self.log, &mut self.publishing, env);
         }
     }
@@ -47,7 +47,7 @@ impl Topic {
         name: &SubscriptionName,
         env: &mut TopicEnv<'_>,
     ) {
-        if matches!(self.log.phase, Phase::Opening(_)) || self.log.txns.as_used().is_some() {
+        if matches!(self.log.phase(), Phase::Opening(_)) || self.log.txns().as_used().is_some() {
             let subscription = name.clone();
             return self.handle_call(TopicCall::LastMessage { key, request_id, subscription }, env);
         }
@@ -69,9 +69,9 @@ impl Topic {
         };
         let Some(mut receiver) = self.replication.links.incoming.remove(&key) else { return };
         // Termination stops producers only, but it is stored only once no append is in flight.
-        if self.log.is_ready() && (self.log.terminated.is_none() || self.log.is_terminated_durably()) {
+        if self.log.is_ready() && (self.log.terminated().is_none() || self.log.is_terminated_durably()) {
             let mut fx = Effects::new();
-            let action = receiver.handle_entry(env.now, &self.log.state.origins, previous, position, &data, &mut fx);
+            let action = receiver.handle_entry(env.now, &self.log.state().origins, previous, position, &data, &mut fx);
             if action == EntryAction::Store {
                 let origin = Origin { region: receiver.region(), position };
                 let is_added =
@@ -80,9 +80,9 @@ impl Topic {
                         false
                     });
                 if is_added {
-                    receiver.handle_added(&mut self.log.state.origins, position, &data);
+                    self.log.accept_replicated(&mut receiver, position, &data);
                     let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
-                    self.log.meters.link(from).received.record(env.now.mono, messages, data.body.len() as u64);
+                    self.log.meters_mut().link(from).received.record(env.now.mono, messages, data.body.len() as u64);
                 } else {
                     receiver.handle_refused(env.now);
                 }
@@ -168,7 +168,7 @@ impl Topic {
                 self.coordinator.handle(CoordinatorInput::Message(*message), env)
             }
             TopicCall::Txn(message) => match message.signal {
-                api::txn::Signal::End(outcome) if self.log.name.is_group_coordinator() => {
+                api::txn::Signal::End(outcome) if self.log.name().is_group_coordinator() => {
                     self.groups.end_txn(message.txn, outcome, &self.log, env)
                 }
                 _ => self.transactions.handle_message(*message, &mut data_path!(self), env),

@@ -12,44 +12,44 @@ use api::offsets::OffsetQuery;
 use api::share_group::ShareOp;
 
 impl Topic {
-pub(super) fn handle_kafka_admin(&mut self, id: AdminId, op: KafkaOp, env: &mut TopicEnv<'_>) {
-    let (conn, request_id) = (ConnId::ADMIN, id.0);
-    let (group, op) = match op {
-        KafkaOp::Offsets { time_ms } => {
-            let query = time_ms.map_or(OffsetQuery::Bounds, OffsetQuery::Time);
-            return self.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
-        }
-        KafkaOp::DeleteBefore { offset } => {
-            let query = OffsetQuery::DeleteBefore(Some(offset));
-            return self.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
-        }
-        KafkaOp::ImportBounds { start, end } => {
-            let call = OffsetsCall { conn, request_id, query: OffsetQuery::Bounds };
-            return self.offsets.import_bounds(call, &(start..end), &mut self.publishing.queue, &mut self.log, env);
-        }
-        KafkaOp::Locate { offset } => return self.locator.start(id, offset, &mut self.log, env),
-        KafkaOp::Migrate(Migration::Request) => return self.legacy_groups.handle_request(&self.log, env),
-        KafkaOp::Migrate(Migration::Rows(rows)) => return self.groups.import(&rows, &self.log.name, env),
-        KafkaOp::Migrate(Migration::Stored) => return self.legacy_groups.clean_up(&self.log, env),
-        KafkaOp::Hold(HoldMessage { request_id, lowest: Some(lowest), .. }) => {
-            return group_hold::handle_response(request_id, &lowest, &mut self.log, env);
-        }
-        KafkaOp::Hold(request) => return self.groups.handle_hold(request, env),
-        KafkaOp::Inspect(selection) => (String::new(), GroupOp::Inspect(selection)),
-        KafkaOp::Delete { group, is_share: true } => (group, GroupOp::Share(ShareOp::Delete)),
-        KafkaOp::Delete { group, is_share: false } => (group, GroupOp::Delete),
-        KafkaOp::Commit { group, offsets } => {
-            let offsets = offsets.into_iter().map(|GroupOffset { topic, partition, offset, metadata, .. }| {
-                (
-                    Partition { topic, index: partition },
-                    CommittedOffset { offset, metadata, ..CommittedOffset::default() },
-                )
-            });
-            (group, GroupOp::Commit { member: Member::default(), generation: -1, offsets: offsets.collect() })
-        }
-    };
-    let namespace = self.log.name.namespace().clone();
-    let request = GroupRequest { request_id, namespace, group, op, isolation: Isolation::None };
-    self.handle_call(TopicCall::Group(Box::new(GroupCall { conn, request, caller: None })), env);
-}
+    pub(super) fn handle_kafka_admin(&mut self, id: AdminId, op: KafkaOp, env: &mut TopicEnv<'_>) {
+        let (conn, request_id) = (ConnId::ADMIN, id.0);
+        let (group, op) = match op {
+            KafkaOp::Offsets { time_ms } => {
+                let query = time_ms.map_or(OffsetQuery::Bounds, OffsetQuery::Time);
+                return self.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
+            }
+            KafkaOp::DeleteBefore { offset } => {
+                let query = OffsetQuery::DeleteBefore(Some(offset));
+                return self.handle_call(TopicCall::Offsets(OffsetsCall { conn, request_id, query }), env);
+            }
+            KafkaOp::ImportBounds { start, end } => {
+                let call = OffsetsCall { conn, request_id, query: OffsetQuery::Bounds };
+                return self.offsets.import_bounds(call, &(start..end), &mut self.publishing.queue, &mut self.log, env);
+            }
+            KafkaOp::Locate { offset } => return self.locator.start(id, offset, &mut self.log, env),
+            KafkaOp::Migrate(Migration::Request) => return self.legacy_groups.handle_request(&self.log, env),
+            KafkaOp::Migrate(Migration::Rows(rows)) => return self.groups.import(&rows, self.log.name(), env),
+            KafkaOp::Migrate(Migration::Stored) => return self.legacy_groups.clean_up(&self.log, env),
+            KafkaOp::Hold(HoldMessage { request_id, lowest: Some(lowest), .. }) => {
+                return group_hold::handle_response(request_id, &lowest, &mut self.log, env);
+            }
+            KafkaOp::Hold(request) => return self.groups.handle_hold(request, env),
+            KafkaOp::Inspect(selection) => (String::new(), GroupOp::Inspect(selection)),
+            KafkaOp::Delete { group, is_share: true } => (group, GroupOp::Share(ShareOp::Delete)),
+            KafkaOp::Delete { group, is_share: false } => (group, GroupOp::Delete),
+            KafkaOp::Commit { group, offsets } => {
+                let offsets = offsets.into_iter().map(|GroupOffset { topic, partition, offset, metadata, .. }| {
+                    (
+                        Partition { topic, index: partition },
+                        CommittedOffset { offset, metadata, ..CommittedOffset::default() },
+                    )
+                });
+                (group, GroupOp::Commit { member: Member::default(), generation: -1, offsets: offsets.collect() })
+            }
+        };
+        let namespace = self.log.name().namespace().clone();
+        let request = GroupRequest { request_id, namespace, group, op, isolation: Isolation::None };
+        self.handle_call(TopicCall::Group(Box::new(GroupCall { conn, request, caller: None })), env);
+    }
 }

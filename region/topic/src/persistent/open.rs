@@ -11,9 +11,9 @@ use crate::clients::Clients;
 use crate::compaction::Compaction;
 use crate::log::record::RecordEvent;
 use crate::log::replay::{CreateTopic, Opening, ReplayProgress};
-use crate::log::{COMPACTION_CURSOR, Phase, TopicLog, time_rule};
-use crate::persistent::features;
+use crate::log::{COMPACTION_CURSOR, Phase, TopicLog};
 use crate::publishing::Publishing;
+use crate::publishing::producers::Producers;
 use crate::publishing::queue::PublishQueue;
 use crate::replication::Replication;
 use crate::replication::links::CURSOR_PREFIX;
@@ -23,11 +23,13 @@ use crate::subscriptions::creation::make_subscription;
 use crate::{Topic, TopicEnv};
 use api::client::Durability;
 use api::event::ErrorCode;
-use base::{Effects, OwnerId, RequestId, Rng, SubscriptionName, TopicName};
+use base::{OwnerId, RequestId, Rng, SubscriptionName, TopicName};
 use context::outbox::TopicEvent;
 use context::work::{STEP_UNITS_MAX, SUBSCRIPTIONS_PER_STEP};
+use managed::SetName;
 use managed::{Cursor, CursorId};
 use meta_api::MetaResponse;
+use storage_index::compacted::CompactedLog;
 use subscription::SubscriptionOptions;
 
 /// The subscriptions built from the log's cursors so far. Kept separate until the topic is ready, so that no request finds them.
@@ -69,23 +71,12 @@ impl Topic {
 
     /// Handles a metadata response for the topic's own record.
     pub fn handle_record(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
-        let Some((event, next)) = self.log.record.handle_response(id, response) else { return };
-        if let Some((id, request)) = next {
-            env.out.effect(api::io::BrokerEffect::Meta { id, request });
-        }
+        let Some(event) = self.log.handle_record(id, response, env) else { return };
         match event {
-            RecordEvent::Loaded => self.publishing.open_log(&mut self.log),
-            RecordEvent::Created { log_version } => {
-                self.publishing.open_log(&mut self.log);
-                self.log.ledger_fx = Effects::new(); // A new log does not need to read its record.
-                self.log.ledger.open_created(env.now, log_version, &mut self.log.ledger_fx);
+            RecordEvent::Loaded | RecordEvent::Created { .. } => {
+                self.publishing.producers = Producers::with_epoch(self.log.record().epoch)
             }
-            RecordEvent::LogExists => {
-                let namespace = tenancy::keys::namespace_key(self.log.name.namespace());
-                let guard = crate::log::non_partitioned_guard(&self.log.name, env.core);
-                let (id, request) = self.log.record.create_alone(namespace, guard);
-                env.out.effect(api::io::BrokerEffect::Meta { id, request });
-            }
+            RecordEvent::LogExists => (),
             RecordEvent::Stored { change } => {
                 self.publishing.confirm_stored_epochs(change, &self.log, env);
                 self.admin.handle_terminated_stored(
@@ -99,35 +90,29 @@ impl Topic {
                 self.replication.replicated.handle_id_claim_stored(change, &mut self.log, &mut self.subs, env);
             }
             RecordEvent::Deleted => self.handle_record_deleted(env),
-            RecordEvent::Lost { reason } => self.handle_record_lost(reason, env),
+            RecordEvent::Lost { reason } if matches!(self.log.phase(), Phase::Opening(Opening::Record { .. })) => {
+                self.end(ErrorCode::TopicNotFound, format!("topic {} cannot be opened: {reason}", self.log.name()), env)
+            }
             RecordEvent::Rejected { reason } => {
-                self.end(ErrorCode::NotAllowed, format!("topic {} cannot be created: {reason}", self.log.name), env)
+                self.end(ErrorCode::NotAllowed, format!("topic {} cannot be created: {reason}", self.log.name()), env)
             }
-            RecordEvent::Retry { reason } => self.abort(reason, env),
-        }
-    }
-
-    fn handle_record_lost(&mut self, reason: String, env: &mut TopicEnv<'_>) {
-        let Phase::Opening(Opening::Record { create, is_partition }) = &mut self.log.phase else {
-            return self.abort(reason, env);
-        };
-        let is_partition = *is_partition;
-        match std::mem::replace(create, CreateTopic::Never) {
-            CreateTopic::IfAbsent { properties } => self.log.create_record(properties, is_partition, env),
-            CreateTopic::Never => {
-                let reason = format!("topic {} cannot be opened: {reason}", self.log.name);
-                self.end(ErrorCode::TopicNotFound, reason, env);
-            }
+            RecordEvent::Lost { reason } | RecordEvent::Retry { reason } => self.abort(reason, env),
         }
     }
 
     pub(crate) fn handle_replay(&mut self, progress: ReplayProgress, env: &mut TopicEnv<'_>) {
         match progress {
             ReplayProgress::Waiting => (),
-            ReplayProgress::Done if self.end_if_compacted_is_unreadable(env) => (),
             ReplayProgress::Done => {
-                let remaining = self.log.ledger.cursors().iter().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
-                let options = self.log.settings.subscription_options();
+                // A topic is not served if this version cannot read its compacted log.
+                if let Some(Err(error)) =
+                    self.log.ledger().store().attached(SetName::Compacted).map(CompactedLog::check)
+                {
+                    let reason = format!("topic {} cannot be opened: {error}", self.log.name());
+                    return self.end(ErrorCode::Storage, reason, env);
+                }
+                let remaining = self.log.ledger().cursors().iter().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
+                let options = self.log.settings().subscription_options();
                 self.loading = Some(Box::new(SubscriptionLoad { subs: Subscriptions::default(), remaining, options }));
                 self.load_subscriptions(env);
             }
@@ -138,12 +123,12 @@ impl Topic {
 
     /// Runs the next step of loading the subscriptions, if the topic is at that stage.
     pub(crate) fn load_subscriptions(&mut self, env: &mut TopicEnv<'_>) {
-        let Some(mut load) = self.loading.take().filter(|_| matches!(self.log.phase, Phase::Opening(_))) else {
+        let Some(mut load) = self.loading.take().filter(|_| matches!(self.log.phase(), Phase::Opening(_))) else {
             return;
         };
         for cursor in load.remaining.by_ref().take(SUBSCRIPTIONS_PER_STEP) {
-            let name = self.log.ledger.cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
-            let name = name.filter(|name| !crate::table_log::is_table_cursor(&self.log.name, name));
+            let name = self.log.ledger().cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
+            let name = name.filter(|name| !crate::table_log::is_table_cursor(self.log.name(), name));
             if let Some(name) = name.and_then(|name| SubscriptionName::parse(name).ok()) {
                 let id = load.subs.fresh_id();
                 load.subs.insert(make_subscription(id, name, cursor, Durability::Durable, &self.log));
@@ -153,28 +138,24 @@ impl Topic {
             self.become_ready(*load, env);
         } else {
             env.out.work.add(STEP_UNITS_MAX);
-            self.log.phase = Phase::Opening(Opening::Subscriptions { due: env.now.mono });
+            self.log.resume_loading_at(env.now.mono);
             self.loading = Some(load);
         }
     }
 
     fn become_ready(&mut self, load: SubscriptionLoad, env: &mut TopicEnv<'_>) {
-        env.debug(&self.log.name, format_args!("topic loaded"));
-        self.log.phase = Phase::Ready;
-        let imported_end = crate::log::imported::bounds(&self.log).map_or(0, |bounds| bounds.end);
-        self.log.state.next_index = self.log.ledger.resume_index(self.log.state.next_index.max(imported_end));
-        self.log.adopt_compacted(env.now);
-        time_rule::open(env.now, &mut self.log);
+        env.debug(self.log.name(), format_args!("topic loaded"));
+        self.log.become_ready(env.now);
         self.compaction.open(&mut self.log, env);
         self.account.open_account(&mut self.log, env);
-        self.publishing.queue = PublishQueue::after(self.log.state.next_index, self.log.state.last);
+        self.publishing.queue = PublishQueue::after(self.log.state().next_index, self.log.state().last);
         self.subs = load.subs;
-        for (id, cursor) in self.log.ledger.cursors().iter() {
+        for (id, cursor) in self.log.ledger().cursors().iter() {
             if let Some(region) = cursor.name().strip_prefix(CURSOR_PREFIX) {
                 self.replication.links.recovered(region, id);
             }
         }
-        if load.options != self.log.settings.subscription_options() {
+        if load.options != self.log.settings().subscription_options() {
             self.subs.apply_subscription_options(&mut self.log, env);
         }
         self.open_features(env);
@@ -187,7 +168,7 @@ impl Topic {
             // An earlier call may be an unload, after which the others must repeat the lookup.
             self.handle_call(call, env);
         }
-        env.out.notify(TopicEvent::TopicChanged { slot: self.log.slot });
+        env.out.notify(TopicEvent::TopicChanged { slot: self.log.slot() });
     }
 }
 

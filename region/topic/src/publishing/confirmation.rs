@@ -6,7 +6,6 @@ use crate::log::TopicLog;
 use crate::publishing::Publishing;
 use api::client::ProducerKey;
 use api::event::{ErrorCode, ProducerReady};
-use api::io::BrokerEffect;
 use base::TopicName;
 use std::collections::VecDeque;
 
@@ -44,17 +43,13 @@ impl Publishing {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        if log.record.value.epoch == Some(epoch) {
+        if log.record().epoch == Some(epoch) {
             return self.admit(spec, Some(epoch), log, env);
         }
-        log.record.value.epoch = Some(epoch);
-        let (change, request) = log.record.changed();
-        if let Some((id, request)) = request {
-            env.out.effect(BrokerEffect::Meta { id, request });
-        }
-        log.state.dedup.producer_connected(&spec.name);
+        let change = log.update_record(env, |record| record.epoch = Some(epoch));
+        log.mark_producer_connected(&spec.name);
         self.producers.add(spec.clone(), Some(epoch));
-        self.awaiting_epoch.list.push_back((change, Box::new(spec)));
+        self.awaiting_epoch.or_default().list.push_back((change, Box::new(spec)));
     }
 
     /// The record is durable up to `change`.
@@ -65,20 +60,20 @@ impl Publishing {
     }
 
     pub(crate) fn admit(&mut self, spec: ProducerSpec, epoch: Option<u64>, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        log.state.dedup.producer_connected(&spec.name);
+        log.mark_producer_connected(&spec.name);
         self.producers.add(spec.clone(), epoch);
         self.confirm_or_wait(0, Box::new(spec), log, env);
     }
 
     pub(crate) fn confirm_pending_producers(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        for (change, spec) in std::mem::take(&mut self.awaiting_epoch.list) {
+        for (change, spec) in std::mem::take(&mut self.awaiting_epoch.or_default().list) {
             self.confirm_or_wait(change, spec, log, env);
         }
     }
 
     fn confirm_or_wait(&mut self, change: u64, spec: Box<ProducerSpec>, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        if change > self.awaiting_epoch.stored || log.state.dedup.is_in_flight(&spec.name) {
-            self.awaiting_epoch.list.push_back((change, spec));
+        if change > self.awaiting_epoch.stored || log.state().dedup.is_in_flight(&spec.name) {
+            self.awaiting_epoch.or_default().list.push_back((change, spec));
         } else {
             self.send_ready(&spec, log, env);
         }
@@ -88,7 +83,7 @@ impl Publishing {
         if self.producers.get(spec.key).is_none() {
             return; // It disconnected while its epoch was being stored.
         }
-        let last = log.state.dedup.last_persisted(&spec.name).filter(|_| log.settings.policies.deduplication_enabled);
+        let last = log.state().dedup.last_persisted(&spec.name).filter(|_| log.is_dedup_enabled());
         let ready = ProducerReady {
             request_id: spec.request_id,
             name: spec.name.clone(),
@@ -109,7 +104,7 @@ impl Publishing {
         env: &mut TopicEnv<'_>,
     ) -> bool {
         let waits = self.awaiting_epoch.list.iter().any(|(_, spec)| spec.key == key);
-        let Some(producer) = self.producers.get(key).filter(|_| !waits && log.name == *name) else { return false };
+        let Some(producer) = self.producers.get(key).filter(|_| !waits && log.name() == name) else { return false };
         let spec = ProducerSpec { request_id, ..producer.spec.clone() };
         self.send_ready(&spec, log, env);
         true
@@ -122,7 +117,7 @@ impl Publishing {
     }
 
     pub(crate) fn reject_pending_producers(&mut self, text: &str, env: &mut TopicEnv<'_>) {
-        for (_, spec) in std::mem::take(&mut self.awaiting_epoch.list) {
+        for (_, spec) in std::mem::take(&mut self.awaiting_epoch.or_default().list) {
             self.producers.remove(spec.key);
             reject_producer(&spec, ErrorCode::NotReady, text, env);
         }

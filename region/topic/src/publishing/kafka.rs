@@ -33,7 +33,7 @@ impl Publishing {
         let sequence = kafka::sequence_of(request.format, &request.body);
         let txn = request.txn.map(|_| {
             let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch });
-            log.txns.check_producer(producer.unwrap_or_default(), Access::Publish, self.role_of(key))
+            log.txns().check_producer(producer.unwrap_or_default(), Access::Publish, self.role_of(key))
         });
         let result = sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core));
         let result = check_replicas(log, env.core).and(result).and_then(|result| match result {
@@ -50,14 +50,14 @@ impl Publishing {
         let bytes = request.body.len() as u64;
         self.admit_publish(key, (hints.num_messages, bytes), sequence.is_some(), charge, log, env)?;
         self.count_publish(key, hints, bytes, log, env);
-        let has_append_time = log.settings.kafka.is_some_and(|configs| configs.uses_append_time);
+        let has_append_time = log.settings().kafka.is_some_and(|configs| configs.uses_append_time);
         let source = Source::Kafka { key, sequence, is_transactional: txn.is_some(), has_append_time };
         if result == DedupResult::Duplicate {
             self.queue.respond_in_order(source, bytes, log, links, env);
             return Ok(None);
         }
         if let Some(sequence) = sequence {
-            log.state.idempotence.push(sequence);
+            log.reserve_kafka_sequence(sequence);
         }
         // The same time as in the entry's head, so it never decreases.
         let append_ms = has_append_time.then(|| self.queue.broker_ms.max(env.now.wall_ms));
@@ -74,8 +74,8 @@ fn check_configs(
     log: &TopicLog,
     env: &TopicEnv<'_>,
 ) -> Result<(), BrokerError> {
-    let topic = &log.name;
-    if log.settings.is_kafka_compacted() && request.highest_sequence_id == Some(HAS_KEYLESS_RECORD) {
+    let topic = log.name();
+    if log.settings().is_kafka_compacted() && request.highest_sequence_id == Some(HAS_KEYLESS_RECORD) {
         let text = format!(
             "{topic} is compacted, and compaction removes records without a key; give every record a key, or set \
              cleanup.policy=delete"
@@ -90,8 +90,8 @@ fn check_configs(
         );
         return Err((ErrorCode::TooLarge, text));
     }
-    let Some(configs) = log.settings.kafka else { return Ok(()) };
-    let (bytes, bytes_max) = (request.body.len(), log.settings.policies.limits.message_bytes);
+    let Some(configs) = log.settings().kafka else { return Ok(()) };
+    let (bytes, bytes_max) = (request.body.len(), log.settings().policies.limits.message_bytes);
     if configs.limits_batches && bytes > bytes_max as usize {
         let text = format!(
             "a batch of {bytes} bytes exceeds max.message.bytes={bytes_max} of {topic}; send smaller batches or raise it"
@@ -117,8 +117,8 @@ fn check_configs(
 
 /// Also for a duplicate, which a new owner may have recovered from fewer replicas.
 fn check_replicas(log: &TopicLog, core: &BrokerContext) -> Result<(), BrokerError> {
-    let (required, writable) = ((log.settings.acks_min() as usize).min(core.nodes), core.bookies.len());
-    let topic = &log.name;
+    let (required, writable) = ((log.settings().acks_min() as usize).min(core.nodes), core.bookies.len());
+    let topic = log.name();
     if required > 1 && writable < required {
         let text = format!(
             "{topic} needs {required} replicas in sync, and {writable} nodes take writes; start the others or lower \
@@ -131,13 +131,13 @@ fn check_replicas(log: &TopicLog, core: &BrokerContext) -> Result<(), BrokerErro
 
 /// Warns if the region has too few nodes for a topic's replicas. Kafka refuses such a topic, but older versions accepted it.
 pub(crate) fn warn_of_missing_replicas(log: &TopicLog, env: &mut TopicEnv<'_>) {
-    let Some(configs) = log.settings.kafka.filter(|_| log.partition() <= 0) else { return };
-    let stored = log.settings.replication(env.core).write_quorum();
+    let Some(configs) = log.settings().kafka.filter(|_| log.partition() <= 0) else { return };
+    let stored = log.settings().replication(env.core).write_quorum();
     if u32::from(configs.replicas) > stored {
         let text = format!(
             "topic {} has replication factor {} and min.insync.replicas={}, but this region can store only {stored} of its \
              replicas, and acknowledges records without the others; add nodes",
-            log.name.partitioned(),
+            log.name().partitioned(),
             configs.replicas,
             configs.min_insync
         );
@@ -151,9 +151,9 @@ fn check_sequence(
     log: &TopicLog,
     core: &BrokerContext,
 ) -> Result<DedupResult, BrokerError> {
-    let is_unplanned = || core.primary_record(log.name.namespace()).is_none_or(|record| record.step == 0);
-    match log.state.idempotence.check(batch) {
-        Err(_) if log.state.idempotence.continues_remote(batch) && is_unplanned() => Ok(DedupResult::New),
+    let is_unplanned = || core.primary_record(log.name().namespace()).is_none_or(|record| record.step == 0);
+    match log.state().idempotence.check(batch) {
+        Err(_) if log.state().idempotence.continues_remote(batch) && is_unplanned() => Ok(DedupResult::New),
         checked => checked,
     }
 }

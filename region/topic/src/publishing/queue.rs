@@ -27,7 +27,7 @@ use crate::accounting::account::Account;
 use crate::log::dedup::{Chunk, Sequence};
 use crate::log::state::batch_index;
 use crate::log::state::{LastEntry, StoredEntry, sequence_of};
-use crate::log::{TopicLog, origin_offset, time_index};
+use crate::log::{TopicLog, origin_offset};
 use crate::publishing::Publishing;
 use crate::publishing::queue::geo_durability::{ProducerResponse, ResponseKind};
 use crate::publishing::receipts::Receipts;
@@ -268,10 +268,7 @@ impl PublishQueue {
             Source::Kafka { .. } => kafka::verified_entry(encoded, body),
             _ => EntryData::new(encoded, body),
         };
-        if let Some(txn) = txn {
-            log.txns.begin_append(txn, log.ledger.chain().last_confirmed());
-        }
-        if let Err(refused) = log.ledger.add(env.now, ctx, data, &mut log.ledger_fx) {
+        if let Err(refused) = log.add(env.now, ctx, data, txn) {
             // The log's limits exceed what clients and other regions can have pending, so the log has stopped. Clients reconnect
             // and resend; none of these messages got a response.
             release(&source, bytes, env);
@@ -343,7 +340,7 @@ impl PublishQueue {
             Source::Kafka { key, sequence, is_transactional, has_append_time } => {
                 let (offset, time_ms) =
                     pending.stored.map(|own| (own.head.first_index(), own.head.broker_timestamp_ms)).unzip();
-                let offset = offset.or_else(|| log.state.idempotence.as_used()?.offset_of(sequence?));
+                let offset = offset.or_else(|| log.state().idempotence.as_used()?.offset_of(sequence?));
                 let kind = ResponseKind::Offset {
                     position,
                     offset,
@@ -387,43 +384,37 @@ impl Publishing {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(pending) = self.queue.pending.pop_front() else { return };
-        let stored = pending.stored.as_ref();
-        let expected = stored.map(|stored| stored.ctx);
-        assert_eq!(expected, Some(ctx), "PublishQueue I1: the log confirms in the order of the adds");
-        let is_dedup_on = log.settings.policies.deduplication_enabled;
-        if let Some(stored) = stored {
-            let now = StoredEntry {
-                head: stored.head,
-                batch_index: stored.batch_index,
-                // Skip if deduplication was disabled meanwhile.
-                sequence: stored.sequence.as_ref().filter(|_| is_dedup_on).map(OwnedSequence::as_ref),
-                idempotent: stored.idempotent,
-                origin_offset: stored.origin_offset,
-            };
-            log.state.observe_stored(position, &now);
-            if let Some(txns) = log.txns.if_used() {
-                txns.observe(position, pending.bytes, stored.txn, env.now.wall_ms);
-            }
-            account.count_stored(position, &stored.head, pending.bytes);
-            time_index::observe((position, stored.head.format), stored.latest_ms, pending.bytes, log, env);
-            if let Some(traced) = &stored.traced {
-                traced.stored(&log.name, position, &stored.head, env.now.mono.since(pending.since), env);
-            }
+        let Some(stored) = pending.stored.as_ref().filter(|stored| stored.ctx == ctx) else {
+            panic!("PublishQueue I1: the log confirms in the order of the adds, but {ctx} is not the oldest")
+        };
+        let entry = StoredEntry {
+            head: stored.head,
+            batch_index: stored.batch_index,
+            // Skip if deduplication was disabled meanwhile.
+            sequence: stored.sequence.as_ref().filter(|_| log.is_dedup_enabled()).map(OwnedSequence::as_ref),
+            idempotent: stored.idempotent,
+            origin_offset: stored.origin_offset,
+            txn: stored.txn,
+            bytes: pending.bytes,
+            latest_ms: stored.latest_ms,
+            latency: env.now.mono.since(pending.since),
+        };
+        log.handle_stored(position, &entry, env);
+        account.count_stored(position, &entry.head, entry.bytes);
+        if let Some(traced) = &stored.traced {
+            traced.stored(log.name(), position, &entry.head, entry.latency, env);
         }
-        log.meters.record_written(env.now.mono, env.now.mono.since(pending.since), pending.bytes);
-        log.meters.last_publish_ms = env.now.wall_ms;
-        let name = stored.and_then(|stored| stored.sequence.as_ref()).filter(|_| !self.awaiting_epoch.is_empty());
-        let is_last_of_name = name.is_some_and(|sequence| !log.state.dedup.is_in_flight(&sequence.producer));
+        // A new producer waits until no message under its name is in flight.
+        let is_last_of_name = !self.awaiting_epoch.is_empty()
+            && stored.sequence.as_ref().is_some_and(|sequence| !log.state().dedup.is_in_flight(&sequence.producer));
         self.queue.respond(pending, Some(position), log, links, env); // I2
         if is_last_of_name {
             self.confirm_pending_producers(log, env);
         }
-        while self.queue.pending.front().is_some_and(|next| next.stored.is_none()) {
-            if let Some(unstored) = self.queue.pending.pop_front() {
-                self.queue.respond(unstored, None, log, links, env);
-            }
+        // Duplicates and rejected messages that waited behind this entry get their responses now.
+        while let Some(unstored) = self.queue.pending.pop_front_if(|next| next.stored.is_none()) {
+            self.queue.respond(unstored, None, log, links, env);
         }
-        log.has_grown = true;
     }
 
     /// The outcome of the pending adds is unknown, so they get no response: clients resend and links rewind. A closing producer
@@ -435,10 +426,7 @@ impl Publishing {
                 env.out.emit(key.conn, *then);
             }
         }
-        log.state.dedup.forget_unpersisted();
-        if let Some(idempotence) = log.state.idempotence.if_used() {
-            idempotence.forget_unpersisted();
-        }
+        log.release_reserved_sequences();
         self.reject_pending_producers("the topic is reloading; look it up again", env);
     }
 }

@@ -22,6 +22,7 @@ pub(crate) mod unsent;
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
 use crate::replication::links::backfill::BackfillLinks;
 use crate::replication::links::declined::DeclinedRegions;
 use crate::replication::links::replicas::Replicas;
@@ -33,8 +34,6 @@ use context::outbox::Outbox;
 use link::{BackfillRetention, LinkEffect, LinkReceiver, LinkResume, LinkSender, LogView, ReceiverEffect};
 use managed::{CursorId, ReadId};
 use std::collections::BTreeMap;
-use subscription::env::SubId;
-use subscription::outflow::LogAccess;
 use wire::region::RegionFrame;
 
 /// Durable cursors of links are named by this prefix and the remote region.
@@ -142,12 +141,11 @@ impl Links {
     }
 
     pub(crate) fn create_link(&mut self, region: RegionName, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let ctx = log.requests.context(SubId(0));
-        let start = log.ledger.chain().previous(log.ledger.chain().first());
+        let start = log.chain().previous(log.chain().first());
         let name = format!("{CURSOR_PREFIX}{region}");
-        let is_catching_up = log.ledger.chain().entries() > 0;
+        let is_catching_up = log.chain().entries() > 0;
         let properties = catching_up_property(is_catching_up).into_iter().chain(unsent::new_property(log)).collect();
-        let cursor = log.ledger.create_cursor(env.now, &name, start, properties, ctx, &mut log.ledger_fx);
+        let (cursor, ctx) = log.create_cursor(Requester::Link, env.now, &name, start, properties);
         self.out.insert(region, OutLink { is_catching_up, ..OutLink::new(cursor, Some(ctx)) });
     }
 
@@ -166,42 +164,27 @@ impl Links {
         let reports = link.reports_positions.then(|| (REPORTS_POSITIONS.to_owned(), "1".to_owned()));
         let awaited =
             Some(link.awaited.to_text()).filter(|text| !text.is_empty()).map(|text| (AWAITED.to_owned(), text));
-        let unsent = log.ledger.cursor(cursor).and_then(unsent::property);
+        let unsent = log.ledger().cursor(cursor).and_then(unsent::property);
         let optional = [catching_up_property(link.is_catching_up), reports, awaited, unsent];
         let properties = properties.chain(optional.into_iter().flatten()).collect();
-        let ctx = log.requests.context(SubId(0));
-        log.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut log.ledger_fx);
-        let ctx = log.requests.context(SubId(0));
-        let at = log.ledger.cursor(cursor).map(managed::Cursor::mark_delete);
-        match at {
-            Some(at) if resume.mark_delete < at => {
-                log.ledger.reset_cursor(env.now, cursor, resume.mark_delete, ctx, &mut log.ledger_fx);
-            }
-            Some(at) => {
-                let mark_delete = resume.mark_delete.min(needed); // I3
-                if mark_delete > at {
-                    let access = LogAccess { now: env.now, ledger: &mut log.ledger, fx: &mut log.ledger_fx };
-                    log.outflow.ack_link(access, region, cursor, mark_delete, ctx);
-                }
-            }
-            None => (),
-        }
+        log.set_cursor_properties(Requester::Log, env.now, cursor, properties);
+        log.move_link_cursor(env.now, region, cursor, resume.mark_delete, needed); // I3
     }
 
     /// The position up to which the region has all entries of third regions. A region that never reports them is not waited for.
     fn retention_limit(&mut self, region: &RegionName, core: &BrokerContext, log: &TopicLog) -> Position {
-        let remote = core.region_number(region).and_then(|number| log.state.remote_indexes.get(&number));
+        let remote = core.region_number(region).and_then(|number| log.state().remote_indexes.get(&number));
         let Some(link) = self.out.get_mut(region) else { return Position::LATEST };
         let Some(remote) = remote else {
             return if link.reports_positions { Position::EARLIEST } else { Position::LATEST };
         };
         link.awaited.record_arrival(remote.own(), Position::LATEST); // A region has all of its own entries.
-        for origin in log.state.origins.iter() {
+        for origin in log.state().origins.iter() {
             if let Some(up_to) = remote.last_origin(origin.region) {
                 link.awaited.record_arrival(origin.region, up_to);
             }
         }
-        link.awaited.first_retained().map_or(Position::LATEST, |first| log.ledger.chain().previous(first))
+        link.awaited.first_retained().map_or(Position::LATEST, |first| log.chain().previous(first))
     }
 
     /// Called when a region reported its entries of other regions: its cursor may advance, or it may need a backfill.
@@ -211,7 +194,7 @@ impl Links {
         }
         let link = self.out.get(region);
         if let Some((link, sender)) = link.and_then(|link| Some((link, link.sender.as_ref()?))) {
-            let (cursor, resume) = (log.ledger.cursor(link.cursor), sender.resume());
+            let (cursor, resume) = (log.ledger().cursor(link.cursor), sender.resume());
             if cursor.is_some_and(|cursor| cursor.mark_delete() < resume.mark_delete) {
                 self.move_link_cursor(region, resume, log, env);
             }
@@ -236,9 +219,9 @@ pub fn send_all(out: &mut Outbox, to: &RegionName, mut fx: Effects<ReceiverEffec
 
 /// The log as a sender sees it (I4).
 pub(crate) fn log_view(log: &TopicLog) -> LogView {
-    let trimmed_up_to = log.ledger.store().trimmed_up_to();
-    let freed_up_to = log.ledger.chain().dropped_up_to();
-    LogView { trimmed_up_to, freed_up_to, last_confirmed: log.stable_position(), messages_end: log.state.next_index }
+    let trimmed_up_to = log.ledger().store().trimmed_up_to();
+    let freed_up_to = log.chain().dropped_up_to();
+    LogView { trimmed_up_to, freed_up_to, last_confirmed: log.stable_position(), messages_end: log.state().next_index }
 }
 
 /// Whether a region is connected.

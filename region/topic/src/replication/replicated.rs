@@ -129,8 +129,8 @@ impl ReplicatedSubs {
         subs: &mut Subscriptions,
         act: impl FnOnce(&mut ReplicatedCursor<RegionName>, &LocalCursor<'_>) -> R,
     ) -> Option<R> {
-        let cursor = log.ledger.cursor(subs.by_id.get(&id)?.cursor());
-        let view = LocalCursor { ledger: &log.ledger, names: &log.state.origin_index, cursor };
+        let cursor = log.ledger().cursor(subs.by_id.get(&id)?.cursor());
+        let view = LocalCursor { ledger: log.ledger(), names: &log.state().origin_index, cursor };
         let shared = self.state.if_used()?.by_sub.get_mut(&id)?;
         subs.active.insert(id);
         Some(act(shared, &view))
@@ -144,8 +144,8 @@ impl ReplicatedSubs {
         subs: &Subscriptions,
         see: impl FnOnce(&ReplicatedCursor<RegionName>, &LocalCursor<'_>) -> R,
     ) -> Option<R> {
-        let cursor = log.ledger.cursor(subs.by_id.get(&id)?.cursor());
-        let view = LocalCursor { ledger: &log.ledger, names: &log.state.origin_index, cursor };
+        let cursor = log.ledger().cursor(subs.by_id.get(&id)?.cursor());
+        let view = LocalCursor { ledger: log.ledger(), names: &log.state().origin_index, cursor };
         Some(see(self.state.by_sub.get(&id)?, &view))
     }
 
@@ -177,32 +177,32 @@ impl ReplicatedSubs {
         subs: &mut Subscriptions,
         env: &TopicEnv<'_>,
     ) {
-        let policy = log.settings.policies.replicate_subscription_state == Some(true);
+        let policy = log.settings().policies.replicate_subscription_state == Some(true);
         let wanted = subs.cursor_property(id, REPLICATED, log).map_or(policy, |payload| payload == "1");
         let durable = subs.by_id.get(&id).is_some_and(|sub| sub.durability() == Durability::Durable);
-        let wanted = wanted && durable && log.name.is_persistent();
+        let wanted = wanted && durable && log.name().is_persistent();
         let Some(sub) = subs.by_id.get_mut(&id) else { return };
-        sub.merger.set_replicated(wanted, sub.cursor(), &log.ledger);
-        subs.index.changed.push(id);
+        sub.merger.set_replicated(wanted, sub.cursor(), log.ledger());
+        subs.index.or_default().changed.push(id);
         let was = self.state.by_sub.contains_key(&id);
         if was && !wanted {
-            self.state.by_sub.remove(&id);
+            self.state.or_default().by_sub.remove(&id);
         } else if wanted && !was {
             if sub.is_active() {
-                self.state.id_claims.record_replicated(id);
+                self.state.or_default().id_claims.record_replicated(id);
             }
             let cursor = sub.cursor();
             let standing = epoch_start_of(id, log, subs);
             let mut shared = ReplicatedCursor::new(env.core.options.region, standing, &cursor_view(Some(cursor), log));
             self.state.links.keys().for_each(|region| shared.link_up(env.now.mono, region.clone()));
-            self.state.by_sub.insert(id, shared);
+            self.state.or_default().by_sub.insert(id, shared);
             subs.active.insert(id);
         }
     }
 
     /// Records a local seek or reset, which other regions follow if the subscription is replicated.
     pub(crate) fn record_reset(&mut self, id: SubId, to: Position, log: &TopicLog, subs: &mut Subscriptions) {
-        let names = &log.state.origin_index;
+        let names = &log.state().origin_index;
         if let Some(standing) = self.state.by_sub.get(&id).map(|shared| shared.state_after_seek(to, names)) {
             self.store_epoch_start(id, &standing, log, subs);
         }
@@ -216,10 +216,10 @@ impl ReplicatedSubs {
         subs: &mut Subscriptions,
     ) {
         let Some(sub) = subs.by_id.get_mut(&id).filter(|sub| !sub.reset.is_running()) else { return };
-        let mut properties = log.ledger.cursor(sub.cursor()).map(Cursor::properties).cloned().unwrap_or_default();
+        let mut properties = log.ledger().cursor(sub.cursor()).map(Cursor::properties).cloned().unwrap_or_default();
         properties.insert(EPOCH_START.to_owned(), standing.to_text());
         sub.reset.set_properties(properties);
-        self.state.resetting.insert(id);
+        self.state.or_default().resetting.insert(id);
     }
 
     /// Resends all acks after a region disconnected, because only some regions may have received its last ones.
@@ -232,10 +232,10 @@ impl ReplicatedSubs {
     }
 
     fn report_positions(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        let replicated = &mut *self.state;
+        let replicated = self.state.or_default();
         for (region, placing) in &mut replicated.position_sync {
             if let (Some(placed), Some(link)) =
-                (placing.step(env.now.mono, &log.state.origin_index), replicated.links.get(region).copied())
+                (placing.step(env.now.mono, &log.state().origin_index), replicated.links.get(region).copied())
             {
                 let frame = RegionFrame::AckSync { link, payload: placed.encode().into() };
                 env.out.effect(BrokerEffect::Region { to: region.clone(), group: link::link_number(link), frame });
@@ -263,7 +263,7 @@ impl ReplicatedSubs {
 
     /// Drops the deferred ack syncs of closed links, and returns the keys of those whose cursors are ready.
     pub(crate) fn ready_syncs(&mut self, subs: &Subscriptions, links: &Links) -> Vec<(SubscriptionName, RegionName)> {
-        self.state.deferred.retain(|(_, from), (link, _)| links.is_receiving(from, *link));
+        self.state.or_default().deferred.retain(|(_, from), (link, _)| links.is_receiving(from, *link));
         let ready = |name: &SubscriptionName| {
             let id = subs.by_name.get(name)?;
             Some(!subs.by_id.get(id)?.reset.is_running())
@@ -272,7 +272,7 @@ impl ReplicatedSubs {
     }
 
     pub(crate) fn take_deferred(&mut self, key: &(SubscriptionName, RegionName)) -> Option<(u64, AckSync)> {
-        self.state.deferred.remove(key)
+        self.state.or_default().deferred.remove(key)
     }
 
     /// Updates the set of open links.
@@ -289,21 +289,21 @@ impl ReplicatedSubs {
         let changed: Vec<(RegionName, Option<u64>)> = changed.map(|region| (region.clone(), open(region))).collect();
         for (region, open_link) in changed {
             let ahead = self.acked_ahead_of(&region, log, subs, links);
-            self.state.barriers.raise(env.now.mono, &region, ahead); // I3
-            self.state.forwarder.resend(env.now.mono);
-            let by_sub = &mut self.state.by_sub;
+            self.state.or_default().barriers.raise(env.now.mono, &region, ahead); // I3
+            self.state.or_default().forwarder.resend(env.now.mono);
+            let by_sub = &mut self.state.or_default().by_sub;
             subs.active.extend(by_sub.keys());
             let shared = by_sub.values_mut();
             match open_link {
                 Some(link) => {
                     shared.for_each(|shared| shared.link_up(env.now.mono, region.clone()));
-                    self.state.position_sync.insert(region.clone(), PositionSender::default());
-                    self.state.links.insert(region, link);
+                    self.state.or_default().position_sync.insert(region.clone(), PositionSender::default());
+                    self.state.or_default().links.insert(region, link);
                 }
                 None => {
                     shared.for_each(|shared| shared.link_down(&region));
-                    self.state.position_sync.remove(&region);
-                    self.state.links.remove(&region);
+                    self.state.or_default().position_sync.remove(&region);
+                    self.state.or_default().links.remove(&region);
                 }
             }
         }
@@ -316,7 +316,7 @@ impl ReplicatedSubs {
         {
             return;
         }
-        for (to, link, reply) in self.state.pending_replies.remove(&id).unwrap_or_default() {
+        for (to, link, reply) in self.state.or_default().pending_replies.remove(&id).unwrap_or_default() {
             send_sync_reply(env.out, &to, link, reply.encode());
         }
     }
@@ -334,19 +334,19 @@ impl ReplicatedSubs {
             return; // Which subscriptions are replicated is not known yet.
         }
         let wanted = |region: &&RegionName| !links.declined.contains(region);
-        let regions: Vec<&RegionName> = log.settings.remote_regions.iter().filter(wanted).collect();
+        let regions: Vec<&RegionName> = log.settings().remote_regions.iter().filter(wanted).collect();
         let is_synced = |id| subs.by_id.get(id).is_none_or(|sub| !sub.merger.has_new_acks());
         let mut all = self.state.by_sub.iter();
         if all.all(|(id, shared)| is_synced(id) && regions.iter().all(|region| shared.is_confirmed_by(region))) {
-            log.state.origin_index.trim(log.ledger.chain().first());
+            log.forget_trimmed_origins();
         }
     }
 
     pub(crate) fn settle_each(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        self.state.suspended.resume(env.now.mono, log.ledger.chain().last_confirmed(), &mut subs.active);
+        self.state.or_default().suspended.resume(env.now.mono, log.chain().last_confirmed(), &mut subs.active);
         for id in subs.active.iter().copied().collect::<Vec<_>>() {
             let is_caught_up = self.settle_one(id, log, subs, env);
-            let SyncState { by_sub, suspended, .. } = &mut *self.state;
+            let SyncState { by_sub, suspended, .. } = self.state.or_default();
             let shared = by_sub.get(&id).filter(|_| subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running()));
             let has_pending = shared.is_some_and(ReplicatedCursor::has_pending_acks);
             suspended.set(id, shared.and_then(ReplicatedCursor::next_deadline), has_pending);
@@ -359,18 +359,18 @@ impl ReplicatedSubs {
     /// True if all received acks for entries in the log are applied.
     fn settle_one(&mut self, id: SubId, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) -> bool {
         let Some(sub) = subs.by_id.get_mut(&id) else {
-            self.state.by_sub.remove(&id);
-            self.state.pending_replies.remove(&id);
-            self.state.in_compacted.remove(&id);
+            self.state.or_default().by_sub.remove(&id);
+            self.state.or_default().pending_replies.remove(&id);
+            self.state.or_default().in_compacted.remove(&id);
             return true;
         };
         if sub.reset.is_running() {
             return false;
         }
         let now = env.now.mono;
-        let (new_acks, can_merge) = (sub.take_new_acks(&log.ledger), sub.can_merge(now));
+        let (new_acks, can_merge) = (sub.take_new_acks(log.ledger()), sub.can_merge(now));
         self.resend_after_compacted(id, sub.cursor(), now, log);
-        let moved = self.state.resetting.remove(&id);
+        let moved = self.state.or_default().resetting.remove(&id);
         let kept = moved.then(|| epoch_start_of(id, log, subs));
         let ready = self.with_shared(id, log, subs, |shared, view| {
             if let Some(kept) = kept.filter(|kept| kept != shared.epoch_state()) {
@@ -393,10 +393,10 @@ impl ReplicatedSubs {
             }
         }
         let has_pending = self.state.by_sub.get(&id).is_some_and(ReplicatedCursor::has_pending_acks);
-        let last = log.ledger.chain().last_confirmed();
+        let last = log.chain().last_confirmed();
         let is_released =
             subs.by_id.get_mut(&id).is_some_and(|sub| sub.merger.limit_dispatch(has_pending, is_behind, last));
-        if is_released && !log.has_grown {
+        if is_released && !log.needs_wake() {
             subs.with_sub(id, log, env, |sub, sub_env| sub.wake(sub_env));
         }
         self.send_pending_replies(id, subs, env);
@@ -406,7 +406,7 @@ impl ReplicatedSubs {
 
     /// Acks of freed entries are not streamed, so all acks are sent again once a subscription has passed those entries.
     fn resend_after_compacted(&mut self, id: SubId, cursor: managed::CursorId, now: Mono, log: &TopicLog) {
-        let SyncState { in_compacted, by_sub, links, .. } = &mut *self.state;
+        let SyncState { in_compacted, by_sub, links, .. } = self.state.or_default();
         if cursor_view(Some(cursor), log).freed_mark().is_some() {
             in_compacted.insert(id);
         } else if let Some(shared) = by_sub.get_mut(&id).filter(|_| in_compacted.remove(&id)) {
@@ -437,12 +437,12 @@ pub fn send_sync_reply(out: &mut Outbox, to: &RegionName, link: u64, payload: Ve
 }
 
 pub(crate) fn cursor_view(cursor: Option<CursorId>, log: &TopicLog) -> LocalCursor<'_> {
-    let cursor = cursor.and_then(|id| log.ledger.cursor(id));
-    LocalCursor { ledger: &log.ledger, names: &log.state.origin_index, cursor }
+    let cursor = cursor.and_then(|id| log.ledger().cursor(id));
+    LocalCursor { ledger: log.ledger(), names: &log.state().origin_index, cursor }
 }
 
 /// The mark-delete position that skips the entries before the epoch's base, as exactly as one position can.
 pub(crate) fn mark_delete_before(first: Option<Position>, log: &TopicLog) -> Position {
-    let mark = first.map_or_else(|| log.ledger.chain().last_confirmed(), |first| log.ledger.chain().previous(first));
-    log.ledger.chain().clamp(mark)
+    let mark = first.map_or_else(|| log.chain().last_confirmed(), |first| log.chain().previous(first));
+    log.chain().clamp(mark)
 }

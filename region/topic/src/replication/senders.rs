@@ -4,6 +4,8 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use crate::replication::Replication;
 use crate::replication::links::filter::to_link_entries;
 use crate::replication::links::rates::charge_link;
@@ -15,17 +17,16 @@ use api::io::BrokerEffect;
 use base::{Effects, Mono, Now, Position, RegionName, RequestId};
 use context::outbox::TopicEvent;
 use link::{BackfillRetention, LinkAlarm, LinkEffect, LinkOptions, LinkResume, LinkSender, ReadFailed};
-use managed::{CursorError, Entry, Read, ReadError, ReadId};
-use subscription::env::SubId;
+use managed::{CursorError, Read, ReadId};
 use wire::region::RegionFrame;
 
 impl Replication {
     /// Starts and stops links to match the policies.
     pub(crate) fn reconcile_links(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        if !log.name.is_persistent() || !log.is_ready() {
+        if !log.name().is_persistent() || !log.is_ready() {
             return;
         }
-        let mut wanted = log.settings.remote_regions.clone();
+        let mut wanted = log.settings().remote_regions.clone();
         wanted.retain(|region| !self.links.declined.contains(region));
         let stale: Vec<RegionName> = self.links.out.keys().filter(|r| !wanted.contains(*r)).cloned().collect();
         for region in stale {
@@ -51,14 +52,13 @@ impl Replication {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(link) = self.links.out.remove(region) else { return };
-        env.debug(&log.name, format_args!("replication to region {region} ended"));
+        env.debug(log.name(), format_args!("replication to region {region} ended"));
         if let Some(mut sender) = link.sender {
             let mut fx = Effects::new();
             sender.close("the namespace no longer replicates to this region", &mut fx);
             self.run_link(region, fx, log, subs, env);
         }
-        let ctx = log.requests.context(SubId(0));
-        log.ledger.delete_cursor(env.now, link.cursor, ctx, &mut log.ledger_fx);
+        log.delete_cursor(Requester::Log, env.now, link.cursor);
     }
 
     fn start_sender(
@@ -70,7 +70,7 @@ impl Replication {
     ) {
         let view = log_view(log);
         let Some(link) = self.links.out.get_mut(region).filter(|link| !link.is_suspended) else { return };
-        let Some(cursor) = log.ledger.cursor(link.cursor) else { return };
+        let Some(cursor) = log.ledger().cursor(link.cursor) else { return };
         let resume = LinkResume::from_properties(cursor.mark_delete(), |name| {
             cursor.properties().get(name).and_then(|text| text.parse().ok())
         });
@@ -83,10 +83,10 @@ impl Replication {
         if self.links.group == 0 {
             self.links.group = number;
         }
-        env.out.notify(TopicEvent::LinkStarted { slot: log.slot, number });
-        let rng = log.rng.fork(region.as_str());
+        env.out.notify(TopicEvent::LinkStarted { slot: log.slot(), number });
+        let rng = log.fork_rng(region.as_str());
         let mut sender =
-            LinkSender::new(log.slot, number, log.name.clone(), resume, view, LinkOptions::standard(), rng);
+            LinkSender::new(log.slot(), number, log.name().clone(), resume, view, LinkOptions::standard(), rng);
         #[cfg(feature = "seeded-bugs")]
         if let Some(bug) = env.core.options.sim_overrides.and_then(|rehearsal| rehearsal.link) {
             sender.plant_bug(bug);
@@ -179,7 +179,7 @@ impl Replication {
                         if let (LinkAlarm::RemoteReplaced { .. }, Some(link)) = (&alarm, self.links.out.get(region)) {
                             unsent::record(link.cursor, env.now, log);
                         }
-                        let text = format!("link of {} to region {region}: {alarm}", log.name);
+                        let text = format!("link of {} to region {region}: {alarm}", log.name());
                         env.out.effect(BrokerEffect::Alarm { text });
                     }
                 }
@@ -200,7 +200,7 @@ impl Replication {
             return;
         };
 
-        let read = log.ledger.read(env.now, from, entries_max, bytes_max, &mut log.ledger_fx);
+        let read = log.read(Requester::Link, env.now, from, entries_max, bytes_max);
         let Some(link) = self.links.out.get_mut(region) else { return };
         let result = match read {
             Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited, log)),
@@ -211,35 +211,30 @@ impl Replication {
                 return;
             }
         };
-        log.outflow.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
+        log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
         if let Some(sender) = &mut link.sender {
             sender.handle_read(env.now, id, result, fx);
         }
     }
 
-    /// Handles a completed read; false if no link started it.
+    /// Handles a completed read, unless its link has ended meanwhile.
     pub(crate) fn handle_link_read(
         &mut self,
         read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        result: ReadResult,
         log: &mut TopicLog,
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
-    ) -> bool {
-        if self.links.handle_backfill_read(read, result, log, env) {
-            return true;
-        }
-        let found = self.links.out.iter().find(|(_, link)| link.reading.is_some_and(|(id, _)| id == read));
-        let Some(region) = found.map(|(region, _)| region.clone()) else { return false };
-        let Some(link) = self.links.out.get_mut(&region) else { return false };
-        let Some((_, id)) = link.reading.take() else { return false };
-        let result = match result.take() {
-            Some(Ok(entries)) => Ok(to_link_entries(entries, &region, &mut link.awaited, log)),
-            Some(Err(_)) | None => Err(ReadFailed),
-        };
-        log.outflow.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
+    ) {
+        let found = self.links.out.iter_mut().find_map(|(region, link)| {
+            let (_, id) = link.reading.take_if(|(own, _)| *own == read)?;
+            Some((region.clone(), link, id))
+        });
+        let Some((region, link, id)) = found else { return };
+        let result =
+            result.map(|entries| to_link_entries(entries, &region, &mut link.awaited, log)).map_err(|_| ReadFailed);
+        log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
         self.with_sender(&region, log, subs, env, |sender, now, fx| sender.handle_read(now, id, result, fx));
-        true
     }
 
     /// Handles a completed operation on a link's cursor.
@@ -262,7 +257,7 @@ impl Replication {
                 self.start_sender(&region, log, subs, env);
             }
             Err(error) => {
-                let text = format!("link of {} to region {region} cannot start: {error}", log.name);
+                let text = format!("link of {} to region {region} cannot start: {error}", log.name());
                 env.out.effect(BrokerEffect::Alarm { text });
                 self.links.out.remove(&region);
             }
@@ -295,7 +290,7 @@ impl Replication {
         for ((region, _), receiver) in &mut self.links.incoming {
             if due(receiver.next_deadline()) {
                 let mut fx = Effects::new();
-                receiver.on_deadline(env.now, &log.state.origins, &mut fx);
+                receiver.on_deadline(env.now, &log.state().origins, &mut fx);
                 send_all(env.out, region, fx);
             }
         }

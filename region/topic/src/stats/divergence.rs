@@ -59,10 +59,10 @@ pub(crate) fn switchover_blockers(
         .filter(|link| link.is_diverged || is_stopped(&link.region));
     let mut blockers: BTreeMap<_, _> = blocked.filter_map(|link| Some((link.region, link.error?))).collect();
     let kept = &core.options.region_name;
-    let regions = core.directory.namespace(log.name.namespace()).map(|policies| &policies.replication_clusters);
+    let regions = core.directory.namespace(log.name().namespace()).map(|policies| &policies.replication_clusters);
     for excluded in regions.into_iter().flatten().filter(|region| *region != kept) {
-        if !log.settings.replicates_with(excluded) && !needed_up_to(None, log, subs).is_zero() {
-            blockers.insert(excluded.clone(), Divergence::Excluded { excluded, kept }.explain(&log.name));
+        if !log.settings().replicates_with(excluded) && !needed_up_to(None, log, subs).is_zero() {
+            blockers.insert(excluded.clone(), Divergence::Excluded { excluded, kept }.explain(log.name()));
         }
     }
     blockers
@@ -77,12 +77,12 @@ fn find_divergence(
     replication: &Replication,
 ) -> Option<(String, Lag)> {
     let (own, remote) = (&core.options.region_name, &link.region);
-    let found = |divergence: Divergence<'_>, lag| Some((divergence.explain(&log.name), lag));
-    if log.name.partition().is_none() && core.directory.partitions(&log.name).is_some() {
+    let found = |divergence: Divergence<'_>, lag| Some((divergence.explain(log.name()), lag));
+    if log.name().partition().is_none() && core.directory.partitions(log.name()).is_some() {
         return found(Divergence::BothKinds { region: own }, Lag::default());
     }
     if link.is_deleted_there {
-        if matches!(FunctionTopic::of(&log.name), Some(FunctionTopic::State(_))) {
+        if matches!(FunctionTopic::of(log.name()), Some(FunctionTopic::State(_))) {
             return None; // Its function is deleted, and its ID is never used again.
         }
         let needed = Some(needed_up_to(None, log, subs)).filter(|needed| !needed.is_zero())?;
@@ -93,14 +93,14 @@ fn find_divergence(
         Replica::Open { state, .. } => state,
     };
     if let Some(OriginLookup::At(last) | OriginLookup::Within(last, _)) =
-        state.deleted_up_to.map(|name| log.state.origin_index.find(name))
+        state.deleted_up_to.map(|name| log.state().origin_index.find(name))
     {
         let needed = needed_up_to(Some(last), log, subs);
         if !needed.is_zero() {
             return found(Divergence::Recreated { recreated: remote, kept: own }, needed);
         }
     }
-    if core.primary_record(log.name.namespace()).is_some_and(|record| record.home.as_ref() == Some(own))
+    if core.primary_record(log.name().namespace()).is_some_and(|record| record.home.as_ref() == Some(own))
         && let Some(sub) = replication.replicated.subscription_deleted_in(remote, subs)
     {
         let subscription = sub.name().as_str();
@@ -120,18 +120,18 @@ fn find_unsent_values(
     log: &TopicLog,
     replication: &Replication,
 ) -> Option<(String, Lag)> {
-    let cursor = log.ledger.cursor(replication.links.out.get(&link.region)?.cursor)?;
+    let cursor = log.ledger().cursor(replication.links.out.get(&link.region)?.cursor)?;
     let messages = Some(unsent::entries(cursor, log)).filter(|entries| *entries > 0)?;
     let divergence = Divergence::CompactedValues { lacking: &link.region, kept: &core.options.region_name };
-    Some((divergence.explain(&log.name), Lag { messages, ..Lag::default() }))
+    Some((divergence.explain(log.name()), Lag { messages, ..Lag::default() }))
 }
 
 /// The entries up to `last`, or all, that a subscription, retention or compaction keeps. A batch counts as one message.
 fn needed_up_to(last: Option<Position>, log: &TopicLog, subs: &Subscriptions) -> Lag {
-    let (ledger, retention) = (&log.ledger, log.settings.policies.storage.retention);
+    let (ledger, retention) = (log.ledger(), log.settings().policies.storage.retention);
     // The compacted log counts a part of itself only approximately, which could report a difference for ever.
     let freed =
-        last.map_or_else(|| log.compacted.entries_between(Position::EARLIEST, ledger.chain().dropped_up_to()), |_| 0);
+        last.map_or_else(|| log.compacted().entries_between(Position::EARLIEST, ledger.chain().dropped_up_to()), |_| 0);
     let last = last.unwrap_or_else(|| ledger.chain().last_confirmed());
     let durable = subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
     let oldest = durable.filter_map(|sub| ledger.cursor(sub.cursor())).map(managed::Cursor::mark_delete).min();

@@ -22,15 +22,15 @@ pub(crate) fn drain_status(
     env: &TopicEnv<'_>,
 ) -> TopicDrain {
     let replicated = subs.by_id.values().filter(|sub| sub.merger.is_replicated());
-    let is_replicated = |cursor| subs.of_cursor(&log.ledger, cursor).is_some_and(|sub| sub.merger.is_replicated());
-    let in_txns = log.txns.open().filter(|txn| log.txns.acks().of(*txn).any(|(cursor, ..)| is_replicated(cursor)));
+    let is_replicated = |cursor| subs.of_cursor(log.ledger(), cursor).is_some_and(|sub| sub.merger.is_replicated());
+    let in_txns = log.txns().open().filter(|txn| log.txns().acks().of(*txn).any(|(cursor, ..)| is_replicated(cursor)));
     let behind = lags(env.now, log, &replication.links, &publishing.queue)
         .into_iter()
         .map(|link| (link.region, (link.lag.messages, link.lag.bytes)));
     TopicDrain {
         producers: (publishing.producers.len() + publishing.producers.waiting()) as u64,
         publishing: publishing.queue.unanswered(),
-        unacked: replicated.map(|sub| sub.unacked(&log.ledger)).sum::<u64>() + in_txns.count() as u64,
+        unacked: replicated.map(|sub| sub.unacked(log.ledger())).sum::<u64>() + in_txns.count() as u64,
         behind: behind.collect(),
         untold: unsynced_subscriptions(log, subs, &replication.replicated, env),
         blockers: switchover_blockers(env.now, env.core, log, subs, replication, &publishing.queue),
@@ -44,16 +44,16 @@ fn unsynced_subscriptions(
     replicated: &ReplicatedSubs,
     env: &TopicEnv<'_>,
 ) -> u64 {
-    let to = env.core.primary_record(log.name.namespace()).and_then(|record| record.to.as_ref());
+    let to = env.core.primary_record(log.name().namespace()).and_then(|record| record.to.as_ref());
     let matters = |region: &&RegionName| to.map_or_else(|| env.core.is_region_up(region), |to| to == *region);
-    log.settings.remote_regions.iter().filter(matters).map(|region| replicated.unsynced_to(region, subs)).sum()
+    log.settings().remote_regions.iter().filter(matters).map(|region| replicated.unsynced_to(region, subs)).sum()
 }
 
 /// How far this replica has received each other region's entries.
 pub(crate) fn origin_watermarks(log: &TopicLog, env: &TopicEnv<'_>) -> Vec<OriginWatermark> {
-    let origins = log.state.origins.iter().filter_map(|origin| {
+    let origins = log.state().origins.iter().filter_map(|origin| {
         let from = env.core.region_names.get(&origin.region)?.clone();
-        let stored_ms = log.state.received_ms.get(&origin.region).copied();
+        let stored_ms = log.state().received_ms.get(&origin.region).copied();
         Some(OriginWatermark { from, up_to: origin.position, stored_ms })
     });
     origins.collect()

@@ -37,11 +37,11 @@ pub(crate) struct StatsJob {
 }
 
 pub(super) fn sub_stats(sub: &Subscription, log: &TopicLog, now: Now) -> SubscriptionStats {
-    let mut stats = sub.stats(&log.ledger, now);
-    let compacted = sub.acks.compacted_backlog(&log.ledger, &log.compacted);
+    let mut stats = sub.stats(log.ledger(), now);
+    let compacted = sub.acks.compacted_backlog(log.ledger(), log.compacted());
     stats.backlog.msg_backlog += compacted;
     stats.backlog.msg_backlog_no_delayed += compacted;
-    sub.count_delayed(&log.ledger, &log.delays, &mut stats.backlog);
+    sub.count_delayed(log.ledger(), log.delays(), &mut stats.backlog);
     stats
 }
 
@@ -58,7 +58,7 @@ impl StatsJob {
         now: Now,
         work: &mut WorkMeter,
     ) -> bool {
-        let ledger = &log.ledger;
+        let ledger = log.ledger();
         let left = self.left.get_or_insert_with(|| ledger.cursors().iter().map(|(id, _)| id).collect());
         while let Some(id) = left.pop() {
             let Some(cursor) = ledger.cursor(id) else { continue };

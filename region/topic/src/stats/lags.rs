@@ -20,8 +20,8 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
     let blocks_publishing = queue.is_blocked_by(region, now);
     let Some(sender) = &link.sender else {
         // Unless the link is suspended, its cursor is being created and everything is still to be sent.
-        let messages = if log.ledger.chain().entries() > 0 { log.state.next_index } else { 0 };
-        let lag = Lag { messages, bytes: log.ledger.chain().bytes(), age_ms: 0 };
+        let messages = if log.chain().entries() > 0 { log.state().next_index } else { 0 };
+        let lag = Lag { messages, bytes: log.chain().bytes(), age_ms: 0 };
         return TopicLink {
             region: region.clone(),
             lag: if link.is_suspended { Lag::default() } else { lag },
@@ -34,12 +34,12 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
     };
     let (mut behind, done) = (lag_with_age(sender, now, log), sender.resume().mark_delete);
     // The sender does not see what an open transaction holds back, but the region lacks that too.
-    if let Some(txns) = log.txns.as_used().filter(|txns| txns.oldest_entry().is_some()) {
-        behind.messages = log.state.next_index.saturating_sub(sender.resume().messages_done);
+    if let Some(txns) = log.txns().as_used().filter(|txns| txns.oldest_entry().is_some()) {
+        behind.messages = log.state().next_index.saturating_sub(sender.resume().messages_done);
         let age_ms = txns.oldest().map_or(0, |(_, since_ms)| now.wall_ms.saturating_sub(since_ms));
         behind.oldest_ms = behind.oldest_ms.max(age_ms);
     }
-    let bytes = if behind.messages > 0 { log.ledger.chain().bytes_after(done) } else { 0 };
+    let bytes = if behind.messages > 0 { log.chain().bytes_after(done) } else { 0 };
     let error = match sender.health(now) {
         LinkHealth::Unhealthy(error) => Some(error),
         LinkHealth::Healthy | LinkHealth::Pending => None,
@@ -62,7 +62,7 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
 fn lag_with_age(sender: &LinkSender, now: Now, log: &TopicLog) -> LinkLag {
     let mut lag = sender.lag(now);
     if lag.messages > 0 && sender.waiting_since_ms().is_none() {
-        let chain = log.ledger.chain();
+        let chain = log.chain();
         let ledger = chain.ledgers_from(chain.next(sender.resume().mark_delete).ledger).next();
         lag.oldest_ms = ledger.and_then(|ledger| ledger.closed_ms).map_or(0, |ms| now.wall_ms.saturating_sub(ms));
     }

@@ -10,6 +10,8 @@ use crate::call::reply::{fail, reply};
 use crate::compaction::Compaction;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use crate::stats::job::{Collected, StatsJob};
 use crate::stats::{cursor_internals, internal_stats, stats_with};
 use crate::subscriptions::Subscriptions;
@@ -21,7 +23,7 @@ use api::stats::{BacklogAgeScope, TopicStats};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, SubscriptionName, untouched};
 use entry::EntryView;
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Entry, Read, ReadId};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -104,7 +106,7 @@ impl StatsRequests {
         if self.pending.collecting.is_empty() {
             self.collect(job, path, compaction, env);
         } else {
-            self.pending.collecting.push_back((job, env.now.mono));
+            self.pending.or_default().collecting.push_back((job, env.now.mono));
         }
     }
 
@@ -122,7 +124,7 @@ impl StatsRequests {
     fn collect(&mut self, mut job: StatsJob, path: &mut DataPath<'_>, compaction: &Compaction, env: &mut TopicEnv<'_>) {
         if !job.advance((path.subs, path.log), |cursor| cursor_internals(cursor, path.log), env.now, &mut env.out.work)
         {
-            return self.pending.collecting.push_front((job, env.now.mono));
+            return self.pending.or_default().collecting.push_front((job, env.now.mono));
         }
         match job.collected {
             Collected::Internal(all) => {
@@ -165,8 +167,8 @@ impl StatsRequests {
         let behind = subs
             .by_id
             .values()
-            .filter(|sub| sub.backlog(&log.ledger) > 0)
-            .filter_map(|sub| Some((log.ledger.chain().next(log.ledger.cursor(sub.cursor())?.mark_delete()), sub)));
+            .filter(|sub| sub.backlog(log.ledger()) > 0)
+            .filter_map(|sub| Some((log.chain().next(log.ledger().cursor(sub.cursor())?.mark_delete()), sub)));
         let behind: Vec<_> = behind.collect();
         let durable = behind.iter().filter(|(_, sub)| sub.durability() == Durability::Durable);
         let slowest = durable.min_by_key(|(first, _)| *first);
@@ -181,30 +183,19 @@ impl StatsRequests {
         self.read_times(AgeRequest { id, dated, until, stats, oldest, unread }, log, env);
     }
 
-    /// Handles a completed read; false if no stats request started it.
-    pub(crate) fn handle_age_read(
-        &mut self,
-        read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let Some(index) = self.pending.waiting.iter().position(|(own, _)| *own == read) else { return false };
-        let (_, mut request) = self.pending.waiting.remove(index);
-        match result.take() {
-            Some(Ok(entries)) => {
-                self.record_times(&mut request, times_of(&entries), env);
-                self.read_times(request, log, env);
-            }
-            Some(Err(_)) | None => respond_with_ages(request, log, env),
-        }
-        true
+    /// Handles a completed read, unless its request has timed out.
+    pub(crate) fn handle_read(&mut self, read: ReadId, result: ReadResult, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
+        let Some(index) = self.pending.waiting.iter().position(|(own, _)| *own == read) else { return };
+        let (_, mut request) = self.pending.or_default().waiting.remove(index);
+        let Ok(entries) = result else { return respond_with_ages(request, log, env) };
+        self.record_times(&mut request, times_of(&entries), env);
+        self.read_times(request, log, env);
     }
 
     /// Responds to the requests whose deadline is at or before `by` (I1).
     pub(crate) fn expire_age_requests(&mut self, by: Mono, log: &TopicLog, env: &mut TopicEnv<'_>) {
         while let Some(index) = self.pending.waiting.iter().position(|(_, request)| request.until <= by) {
-            let (_, request) = self.pending.waiting.remove(index);
+            let (_, request) = self.pending.or_default().waiting.remove(index);
             respond_with_ages(request, log, env);
         }
     }
@@ -213,9 +204,9 @@ impl StatsRequests {
         while let Some(first) = request.unread.keys().next().copied() {
             let times = match self.pending.cached {
                 Some((known, times)) if known == first => Some(times),
-                Some(_) | None => match log.ledger.read(env.now, first, 1, 1, &mut log.ledger_fx) {
+                Some(_) | None => match log.read(Requester::Stats, env.now, first, 1, 1) {
                     Read::Ready(entries) => times_of(&entries),
-                    Read::Pending(read) => return self.pending.waiting.push((read, request)), // I2
+                    Read::Pending(read) => return self.pending.or_default().waiting.push((read, request)), // I2
                     Read::AtTail => None,
                     Read::Busy => break,
                 },
@@ -229,7 +220,7 @@ impl StatsRequests {
     fn record_times(&mut self, request: &mut AgeRequest, times: Option<EntryTimes>, env: &TopicEnv<'_>) {
         let (Some((first, names)), Some(times)) = (request.unread.pop_first(), times) else { return };
         if request.oldest == Some(first) {
-            self.pending.cached = Some((first, times));
+            self.pending.or_default().cached = Some((first, times));
             let (storage, age_s) = (&mut request.stats.storage, env.now.wall_ms.saturating_sub(times.broker_ms) / 1000);
             storage.oldest_backlog_message_age_seconds = i64::try_from(age_s).unwrap_or(i64::MAX);
             if request.dated == BacklogAgeScope::Each {
@@ -246,7 +237,7 @@ impl StatsRequests {
 
 fn respond_with_ages(request: AgeRequest, log: &TopicLog, env: &mut TopicEnv<'_>) {
     if request.dated == BacklogAgeScope::Each && !request.unread.is_empty() {
-        let name = &log.name;
+        let name = log.name();
         let reason =
             format!("the backlog of {name} cannot be read now: try again, or without getEarliestTimeInBacklog");
         return fail(env.out, request.id, FailureKind::Unavailable, reason);

@@ -73,7 +73,7 @@ impl Subscriptions {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(id) = self.by_name.get(name).copied() else {
-            let text = format!("topic {} has no subscription {name}: nothing was acknowledged", log.name);
+            let text = format!("topic {} has no subscription {name}: nothing was acknowledged", log.name());
             return env.out.reject(conn, request_id, (ErrorCode::SubscriptionNotFound, text));
         };
         let reply = MoveReply::Client { conn, request_id };
@@ -115,7 +115,7 @@ impl Subscriptions {
 
     pub(crate) fn mark_delete_of(&self, name: &SubscriptionName, log: &TopicLog) -> Option<Position> {
         let sub = self.by_id.get(self.by_name.get(name)?)?;
-        Some(log.ledger.cursor(sub.cursor())?.mark_delete())
+        Some(log.ledger().cursor(sub.cursor())?.mark_delete())
     }
 
     /// Whether this consumer has joined the subscription.
@@ -132,7 +132,7 @@ impl Subscriptions {
         log: &TopicLog,
     ) -> Option<ConsumerReport> {
         let sub = self.by_id.get(self.by_name.get(name)?)?;
-        sub.consumer_stats(key, &log.ledger, now)
+        sub.consumer_stats(key, log.ledger(), now)
     }
 
     /// The entry that `start` names is delivered under the client's id for it, if it is the first one after `mark_delete` (`foreign_ids` I3).
@@ -140,7 +140,7 @@ impl Subscriptions {
         if let (StartAt::Position(start_id), Some(position)) = (start, log.named_start(start, mark_delete))
             && let Some(sub) = self.by_id.get_mut(&id)
         {
-            sub.ids.start_at(position, start_id);
+            sub.ids.or_default().start_at(position, start_id);
         }
     }
 
@@ -176,9 +176,9 @@ impl Subscriptions {
             let text = format!("subscription {} exists and is {:?}; use another name", spec.name, sub.durability());
             return Err((ErrorCode::NotAllowed, text));
         }
-        let limits = &log.settings.policies.limits;
+        let limits = &log.settings().policies.limits;
         if !spec.consumer.is_backup && self.is_at_limit(limits.consumers_per_topic, self.index.consumers()) {
-            return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", log.name)));
+            return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", log.name())));
         }
         if limits.consumers_per_subscription.is_some_and(|max| sub.consumers.len() >= max as usize) {
             return Err((
@@ -191,7 +191,7 @@ impl Subscriptions {
 
     /// Removes a consumer that closed or lost its connection.
     pub fn remove_consumer(&mut self, id: SubId, key: ConsumerKey, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        env.debug(&log.name, format_args!("consumer left ({key:?})"));
+        env.debug(log.name(), format_args!("consumer left ({key:?})"));
         self.with_sub(id, log, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
         self.drop_volatile_if_idle(id, log, env);
     }

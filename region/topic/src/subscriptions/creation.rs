@@ -7,6 +7,7 @@
 use crate::TopicEnv;
 use crate::call::failure_kind;
 use crate::call::spec::{SubscribeSpec, reject_consumer};
+use crate::log::requests::Requester;
 use crate::log::{COMPACTION_CURSOR, TopicLog};
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarget};
@@ -132,7 +133,7 @@ impl Subscriptions {
         env: &mut TopicEnv<'_>,
     ) -> Result<(), String> {
         let name = SubscriptionName::parse(&name).map_err(|error| error.to_string())?;
-        if !log.settings.policies.auto_subscription_creation {
+        if !log.settings().policies.auto_subscription_creation {
             return Err(format!("subscription {name} cannot be created: automatic creation is off in this namespace"));
         }
         self.create_subscription_if_absent(name, log, env);
@@ -153,19 +154,20 @@ impl Subscriptions {
             ));
         }
         self.check_subscription_limit(log)?;
-        if durability == Durability::Durable && !(may_create && log.settings.policies.auto_subscription_creation) {
+        if durability == Durability::Durable && !(may_create && log.settings().policies.auto_subscription_creation) {
             let rule = if may_create { "automatic creation is off" } else { "this client joins only one that exists" };
-            let text = format!("subscription {name} does not exist on topic {} and {rule}; create it first", log.name);
+            let text =
+                format!("subscription {name} does not exist on topic {} and {rule}; create it first", log.name());
             return Err((ErrorCode::SubscriptionNotFound, text));
         }
         Ok(())
     }
 
     fn check_subscription_limit(&self, log: &TopicLog) -> Result<(), BrokerError> {
-        let limit = log.settings.policies.limits.subscriptions_per_topic;
+        let limit = log.settings().policies.limits.subscriptions_per_topic;
         let count = self.by_id.len() + self.creating.len();
         if self.is_at_limit(limit, count) {
-            let text = format!("topic {} has reached its limit of {} subscriptions", log.name, limit.unwrap_or(0));
+            let text = format!("topic {} has reached its limit of {} subscriptions", log.name(), limit.unwrap_or(0));
             return Err((ErrorCode::NotAllowed, text));
         }
         Ok(())
@@ -182,7 +184,7 @@ impl Subscriptions {
     ) {
         let id = self.fresh_id();
         let creating = PendingSubscription { name, cursor: None, ctx: 0, properties, waiting: vec![waiter] };
-        self.creating.insert(id, creating);
+        self.creating.or_default().insert(id, creating);
         match start {
             StartAt::Time(ms) => {
                 if let Some((outcome, _)) =
@@ -196,15 +198,14 @@ impl Subscriptions {
     }
 
     fn create_cursor(&mut self, id: SubId, mark_delete: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let ctx = log.requests.context(id);
-        let Some(mut creating) = self.creating.remove(id) else { return };
+        let Some(mut creating) = self.creating.or_default().remove(id) else { return };
         let (name, mut properties) = (creating.name.as_str(), std::mem::take(&mut creating.properties));
         init_cursor_properties(name, mark_delete, &mut properties, log);
-        if let Some(freed) = FreedAcks::after(mark_delete, CursorKind::Durable, &log.compacted) {
+        if let Some(freed) = FreedAcks::after(mark_delete, CursorKind::Durable, log.compacted()) {
             properties.insert(COMPACTED_POSITION.to_owned(), freed.to_text());
         }
-        let cursor = log.ledger.create_cursor(env.now, name, mark_delete, properties, ctx, &mut log.ledger_fx);
-        self.creating.insert(id, PendingSubscription { ctx, cursor: Some(cursor), ..creating });
+        let (cursor, ctx) = log.create_cursor(Requester::Subscription(id), env.now, name, mark_delete, properties);
+        self.creating.or_default().insert(id, PendingSubscription { ctx, cursor: Some(cursor), ..creating });
     }
 
     /// Drops a consumer that closed while it waited for its cursor; the subscription is still created.
@@ -255,7 +256,7 @@ impl Subscriptions {
     ) {
         properties.retain(|name, _| !is_internal_property(name));
         if self.has_subscription(&name) || name.as_str() == COMPACTION_CURSOR {
-            let reason = format!("subscription {name} exists already on topic {}", log.name);
+            let reason = format!("subscription {name} exists already on topic {}", log.name());
             let failure = AdminFailure::new(FailureKind::AlreadyExists, reason);
             return env.out.effect(BrokerEffect::Admin { id, reply: AdminReply::Failed(failure) });
         }
@@ -280,7 +281,7 @@ impl Subscriptions {
         match checked {
             Ok(found) => self.create_cursor(id, log.mark_delete_for_found(found), log, env),
             Err((code, text)) => {
-                if let Some(creating) = self.creating.remove(id) {
+                if let Some(creating) = self.creating.or_default().remove(id) {
                     creating.reject(code, &text, env.out);
                 }
             }
@@ -295,8 +296,8 @@ pub(crate) fn make_subscription(
     durability: Durability,
     log: &TopicLog,
 ) -> Subscription {
-    let mut sub = Subscription::new(id, name, cursor, durability, log.settings.subscription_options());
-    sub.acks.restore_freed(log.ledger.cursor(cursor).and_then(|cursor| FreedAcks::of(cursor.properties())));
+    let mut sub = Subscription::new(id, name, cursor, durability, log.settings().subscription_options());
+    sub.acks.restore_freed(log.ledger().cursor(cursor).and_then(|cursor| FreedAcks::of(cursor.properties())));
     if log.is_terminated_durably() {
         sub.mark_terminated();
     }
@@ -310,19 +311,19 @@ fn init_cursor_properties(
     properties: &mut BTreeMap<String, String>,
     log: &TopicLog,
 ) {
-    let generation = log.state.tombstones.next_generation(name);
-    if properties.contains_key(EPOCH_START) || (generation == 0 && log.settings.remote_regions.is_empty()) {
+    let generation = log.state().tombstones.next_generation(name);
+    if properties.contains_key(EPOCH_START) || (generation == 0 && log.settings().remote_regions.is_empty()) {
         return;
     }
-    let base = log.state.origin_index.floors(mark_delete);
+    let base = log.state().origin_index.floors(mark_delete);
     let standing = EpochState { epoch: Epoch::first_of(generation), start: base.clone(), base };
     properties.insert(EPOCH_START.to_owned(), standing.to_text());
-    if properties.contains_key(REPLICATED) || log.settings.policies.replicate_subscription_state == Some(true) {
+    if properties.contains_key(REPLICATED) || log.settings().policies.replicate_subscription_state == Some(true) {
         mark_unconfirmed(properties, log);
     }
 }
 
 /// Replication of a subscription begins: no other region has confirmed it yet.
 pub(crate) fn mark_unconfirmed(properties: &mut BTreeMap<String, String>, log: &TopicLog) {
-    set_unconfirmed(properties, log.settings.remote_regions.iter().map(RegionName::as_str));
+    set_unconfirmed(properties, log.settings().remote_regions.iter().map(RegionName::as_str));
 }

@@ -33,14 +33,14 @@ impl Subscriptions {
         // A reader that was connected before a run gets the log's last message, or has it queued, also if that was removed.
         let newest = log.last_message_id();
         let reads_log = reader.is_some_and(|sub| {
-            let stays = sub.log_needed_after(log.ledger.chain()).is_some();
+            let stays = sub.log_needed_after(log.chain()).is_some();
             (stays && sub.acks.compacted_view() < Some(newest.position))
                 || (sub.consumers.read_by_offset()
-                    && log.ledger.chain().contains(newest.position)
+                    && log.chain().contains(newest.position)
                     && log.kafka_horizon() < Some(newest.position))
         });
         let mut last = if reads_log { newest } else { last_message(reader.is_some(), log) };
-        let acknowledged = reader.map(|sub| sub.acks.compacted_mark(&log.ledger));
+        let acknowledged = reader.map(|sub| sub.acks.compacted_mark(log.ledger()));
         let mut acknowledged = acknowledged.or_else(|| self.mark_delete_of(name, log)).unwrap_or(Position::EARLIEST);
         // Clients compare the two, and aborted or removed entries that follow the last message are acknowledged.
         if last.position != Position::EARLIEST && (reader.is_some() || log.is_aborted(acknowledged)) {
@@ -56,9 +56,9 @@ impl Subscriptions {
 /// I1
 fn last_message(reads_compacted: bool, log: &TopicLog) -> MessageIdView {
     let last = log.last_message_id();
-    let is_stored = log.ledger.chain().contains(last.position);
-    let hidden = || hidden_by(log.ledger.cursor(log.compaction_cursor?)?.properties()).filter(|_| is_stored);
-    let compacted = log.compacted.summary().map(|summary| (summary.horizon, summary.last)).or_else(hidden);
+    let is_stored = log.chain().contains(last.position);
+    let hidden = || hidden_by(log.ledger().cursor(log.compaction_cursor()?)?.properties()).filter(|_| is_stored);
+    let compacted = log.compacted().summary().map(|summary| (summary.horizon, summary.last)).or_else(hidden);
     let found = match compacted.filter(|_| reads_compacted) {
         Some((horizon, kept)) if last.position <= horizon || !is_stored => kept,
         _ => is_stored.then_some((last.position, last.batch_index)),

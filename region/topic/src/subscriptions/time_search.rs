@@ -22,11 +22,13 @@
 use crate::TopicEnv;
 use crate::call::spec::SubscribeSpec;
 use crate::log::TopicLog;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use crate::subscriptions::Subscriptions;
 use api::client::ConsumerKey;
 use base::Position;
 use entry::{CLOCK_SKEW_MAX_MS, seek_time_ms};
-use managed::{Chain, Entry, Read, ReadError, ReadId};
+use managed::{Chain, Entry, Read, ReadId};
 use storage_index::compacted::{CompactedRead, LiveEntry};
 use subscription::MoveReply;
 use subscription::env::SubId;
@@ -85,10 +87,6 @@ impl TimeSearches {
         self.list.is_empty()
     }
 
-    pub(crate) fn awaits_compacted(&self, ticket: u64) -> bool {
-        self.list.iter().any(|search| search.ticket == Some(ticket))
-    }
-
     /// Cancels the search of a consumer that has closed.
     pub(crate) fn forget(&mut self, key: ConsumerKey) {
         self.list.retain(|search| match &search.purpose {
@@ -111,18 +109,15 @@ impl Subscriptions {
         log: &mut TopicLog,
         env: &TopicEnv<'_>,
     ) -> Finished {
-        let first = log.ledger.chain().first();
+        let first = log.chain().first();
 
         if self.searches.list.len() >= SEARCHES_MAX {
             return Some((Err(format!("{SEARCHES_MAX} searches by time are under way; try again")), purpose));
         }
         let scans = if matches!(purpose, SearchPurpose::Expire(_)) { 0 } else { SCANS_MAX };
         let skew_ms = if scans > 0 { CLOCK_SKEW_MAX_MS } else { 0 };
-        let std::ops::Range { start: low, end: high } = managed::entries_around_time(
-            log.ledger.chain(),
-            log.ledger.store().record(),
-            target_ms.saturating_sub(skew_ms),
-        );
+        let std::ops::Range { start: low, end: high } =
+            managed::entries_around_time(log.chain(), log.ledger().store().record(), target_ms.saturating_sub(skew_ms));
         let search = Search {
             target_ms,
             first,
@@ -140,20 +135,19 @@ impl Subscriptions {
 
     fn advance_search(&mut self, mut search: Search, log: &mut TopicLog, env: &TopicEnv<'_>) -> Finished {
         while let Some((entries, bytes)) = search.next_read() {
-            let Some(position) = log.ledger.chain().position_at(search.first, search.probe()) else {
+            let Some(position) = log.chain().position_at(search.first, search.probe()) else {
                 search.narrow(&[]);
                 continue;
             };
-            let low = log.ledger.chain().position_at(search.first, search.low).filter(|_| search.scans > 0);
-            let (ledger, fx) = (&mut log.ledger, &mut log.ledger_fx);
-            let skipping = low.and_then(|low| ledger.read_at_time(env.now, low, search.target_ms, fx));
+            let low = log.chain().position_at(search.first, search.low).filter(|_| search.scans > 0);
+            let skipping = low.and_then(|low| log.read_at_time(Requester::TimeSearch, env.now, low, search.target_ms));
             search.is_skipping = skipping.is_some();
-            match skipping.unwrap_or_else(|| ledger.read(env.now, position, entries, bytes, fx)) {
+            match skipping.unwrap_or_else(|| log.read(Requester::TimeSearch, env.now, position, entries, bytes)) {
                 Read::Ready(entries) => search.narrow(&entries),
                 Read::Pending(id) => {
                     search.reading = Some(id);
-                    search.bounds = [search.low, search.high].map(|n| log.ledger.chain().position_at(search.first, n));
-                    self.searches.list.push(search);
+                    search.bounds = [search.low, search.high].map(|n| log.chain().position_at(search.first, n));
+                    self.searches.or_default().list.push(search);
                     return None;
                 }
                 Read::AtTail => search.narrow(&[]),
@@ -164,14 +158,15 @@ impl Subscriptions {
             }
         }
         let is_for_consumer = matches!(search.purpose, SearchPurpose::Start(_));
-        if search.low == 0 && log.compacted.horizon().is_some() && is_for_consumer {
+        if search.low == 0 && log.compacted().horizon().is_some() && is_for_consumer {
             search.scans = SCANS_MAX;
             let earliest_ms = search.target_ms.saturating_sub(CLOCK_SKEW_MAX_MS);
-            let read =
-                log.start_compacted_read(env.now, |log, ticket, submit| log.read_at_time(earliest_ms, ticket, submit));
+            let read = log.start_compacted_read(Requester::TimeSearch, env.now, |log, ticket, submit| {
+                log.read_at_time(earliest_ms, ticket, submit)
+            });
             return self.scan_compacted(search, read, log, env);
         }
-        let position = log.ledger.chain().position_at(search.first, search.low);
+        let position = log.chain().position_at(search.first, search.low);
         Some((Ok(position), search.purpose))
     }
 
@@ -188,7 +183,7 @@ impl Subscriptions {
                 (_, CompactedRead::Ready(entries)) => entries,
                 (_, CompactedRead::End) => break None,
                 (ticket, CompactedRead::Pending) => {
-                    self.searches.list.push(Search { ticket: Some(ticket), ..search });
+                    self.searches.or_default().list.push(Search { ticket: Some(ticket), ..search });
                     return None;
                 }
             };
@@ -199,9 +194,9 @@ impl Subscriptions {
             if search.scans == 0 {
                 break Some(last.position.next()); // I2
             }
-            read = log.scan_compacted(env.now, last.position.next());
+            read = log.scan_compacted(Requester::TimeSearch, env.now, last.position.next());
         };
-        let in_log = log.ledger.chain().position_at(search.first, 0);
+        let in_log = log.chain().position_at(search.first, 0);
         Some((Ok(found.into_iter().chain(in_log).min()), search.purpose))
     }
 
@@ -214,29 +209,29 @@ impl Subscriptions {
         env: &TopicEnv<'_>,
     ) -> Finished {
         let index = self.searches.list.iter().position(|search| search.ticket == Some(ticket))?;
-        let search = self.searches.list.swap_remove(index);
+        let search = self.searches.or_default().list.swap_remove(index);
         match result {
             Ok(entries) => self.scan_compacted(search, (ticket, CompactedRead::Ready(entries)), log, env),
             Err(error) => Some((Err(error.to_string()), search.purpose)),
         }
     }
 
-    /// Takes the result of a completed read if a search started it.
+    /// Continues the search that waits for this read, unless it was cancelled.
     pub(crate) fn handle_search_read(
         &mut self,
         id: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        result: ReadResult,
         log: &mut TopicLog,
         env: &TopicEnv<'_>,
     ) -> Finished {
         let index = self.searches.list.iter().position(|search| search.reading == Some(id))?;
-        let mut search = self.searches.list.swap_remove(index);
+        let mut search = self.searches.or_default().list.swap_remove(index);
         search.reading = None;
-        match result.take()? {
+        match result {
             Ok(entries) => {
-                let has_moved = search.follow_removed(log.ledger.chain());
+                let has_moved = search.follow_removed(log.chain());
                 match entries.first() {
-                    Some(entry) if search.is_skipping => search.skip_to(entry, log.ledger.chain()),
+                    Some(entry) if search.is_skipping => search.skip_to(entry, log.chain()),
                     _ if has_moved => (),
                     _ => search.narrow(&entries),
                 }

@@ -4,17 +4,18 @@
 
 use crate::call::TopicCall;
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
 use crate::log::state::batch_index;
 use crate::{TopicEnv, WAITERS_MAX};
 use api::admin_command::TopicOp;
 use api::event::ErrorCode;
 use base::Position;
 use entry::EntryView;
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Entry, Read, ReadError};
 
 #[derive(Debug, Default)]
 pub(super) struct LastMessageCalls {
-    reading: Option<(ReadId, Position)>,
+    reading: Option<Position>,
     waiting: Vec<TopicCall>,
 }
 
@@ -25,13 +26,13 @@ impl LastMessageCalls {
         }
         let Some((position, None)) = log.last_visible() else { return Some(call) };
         if self.reading.is_none() {
-            match log.ledger.read(env.now, position, 1, 1, &mut log.ledger_fx) {
+            match log.read(Requester::LastMessage, env.now, position, 1, 1) {
                 Read::Ready(entries) => {
                     remember(position, &entries, log);
                     return Some(call);
                 }
                 Read::AtTail => return Some(call),
-                Read::Pending(read) => self.reading = Some((read, position)),
+                Read::Pending(_) => self.reading = Some(position),
                 Read::Busy => (),
             }
         }
@@ -43,10 +44,6 @@ impl LastMessageCalls {
         None
     }
 
-    pub(super) fn awaits(&self, read: ReadId) -> bool {
-        self.reading.is_some_and(|(own, _)| own == read)
-    }
-
     pub(super) fn handle_read(
         &mut self,
         result: Result<&[Entry], &ReadError>,
@@ -54,7 +51,7 @@ impl LastMessageCalls {
         env: &mut TopicEnv<'_>,
     ) {
         match (self.reading.take(), result) {
-            (Some((_, position)), Ok(entries)) => remember(position, entries, log),
+            (Some(position), Ok(entries)) => remember(position, entries, log),
             (_, Err(error)) => self.reject_all(&error.to_string(), env),
             (None, Ok(_)) => (),
         }
@@ -72,5 +69,5 @@ impl LastMessageCalls {
 fn remember(position: Position, entries: &[Entry], log: &mut TopicLog) {
     let view =
         entries.first().filter(|entry| entry.position == position).and_then(|entry| EntryView::of(&entry.data).ok());
-    log.txns.last_batch_index = Some((position, view.map_or(-1, |view| batch_index(&view))));
+    log.participant().last_batch_index = Some((position, view.map_or(-1, |view| batch_index(&view))));
 }

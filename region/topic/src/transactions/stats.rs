@@ -13,16 +13,16 @@ const LISTED_MAX: usize = 1_000;
 
 pub(super) fn respond(id: AdminId, log: &TopicLog, subs: &Subscriptions, env: &mut TopicEnv<'_>) {
     let describe = |txn| {
-        let acks = log.txns.acks().of(txn).filter_map(|(cursor, up_to, each)| {
+        let acks = log.txns().acks().of(txn).filter_map(|(cursor, up_to, each)| {
             Some(PendingAcks {
-                subscription: subs.of_cursor(&log.ledger, cursor)?.name().clone(),
+                subscription: subs.of_cursor(log.ledger(), cursor)?.name().clone(),
                 cumulative: up_to.map(|ack| ack.position),
                 individual: each.iter().take(LISTED_MAX).copied().collect(),
             })
         });
-        Some(OpenTxn { acks: acks.collect(), ..log.txns.describe(txn)? })
+        Some(OpenTxn { acks: acks.collect(), ..log.txns().describe(txn)? })
     };
-    let open = log.txns.open().filter_map(describe).collect();
-    let stats = ParticipantStats { stable: log.stable_position(), open, aborted: log.txns.totals().aborted };
+    let open = log.txns().open().filter_map(describe).collect();
+    let stats = ParticipantStats { stable: log.stable_position(), open, aborted: log.txns().totals().aborted };
     reply(env.out, id, AdminReply::Participant(Box::new(stats)));
 }

@@ -7,11 +7,56 @@
 //! - I2  at most one transaction holds a cumulative acknowledgement of a cursor.
 
 use base::{Position, TxnId};
-use managed::{AckSet, CursorId};
+use managed::{AckSet, Cursor, CursorId};
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 const TXN_MIN: TxnId = TxnId { coordinator: 0, sequence: 0 };
 const TXN_MAX: TxnId = TxnId { coordinator: u64::MAX, sequence: u64::MAX };
+
+/// The messages of an entry that are still unacknowledged.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Remaining {
+    /// No acknowledgement covers the entry.
+    All,
+    /// These messages of a batch.
+    Some(AckSet),
+    Nothing,
+}
+
+impl Remaining {
+    /// According to the acknowledgements that a cursor has.
+    pub fn in_cursor(cursor: &Cursor, position: Position) -> Self {
+        if cursor.is_acked(position) {
+            return Self::Nothing;
+        }
+        cursor.batch_ack(position).cloned().map_or(Self::All, Self::Some)
+    }
+
+    /// After one acknowledgement of the entry, with this ack set.
+    pub fn after_ack(left: Option<&AckSet>) -> Self {
+        left.cloned().map_or(Self::Nothing, Self::Some)
+    }
+
+    /// For the entry at `position`, after a cumulative acknowledgement of `last` with this ack set.
+    pub fn after_cumulative_ack(position: Position, last: Position, left: Option<&AckSet>) -> Self {
+        match position.cmp(&last) {
+            Ordering::Less => Self::Nothing,
+            Ordering::Equal => Self::after_ack(left),
+            Ordering::Greater => Self::All,
+        }
+    }
+
+    /// The messages that remain in both.
+    #[inline]
+    pub fn intersect(self, other: Self) -> Self {
+        match (self, other) {
+            (Self::All, only) | (only, Self::All) => only,
+            (Self::Nothing, _) | (_, Self::Nothing) => Self::Nothing,
+            (Self::Some(one), Self::Some(other)) => intersect(Some(one), Some(other)).map_or(Self::Nothing, Self::Some),
+        }
+    }
+}
 
 /// One acknowledgement of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,9 +73,9 @@ impl TxnAck {
         cost(self.left.as_ref())
     }
 
-    /// What it leaves of the entry at `position`; `None` if it does not cover it.
-    fn left_of(&self, position: Position) -> Option<Option<&AckSet>> {
-        (position <= self.position).then(|| self.left.as_ref().filter(|_| position == self.position))
+    /// The ack set that this cumulative acknowledgement has for an entry that it covers. Only its last entry can have one.
+    fn ack_set_at(&self, position: Position) -> Option<&AckSet> {
+        self.left.as_ref().filter(|_| position == self.position)
     }
 }
 
@@ -52,15 +97,17 @@ pub struct PendingAcks {
 }
 
 impl PendingAcks {
-    /// What open transactions leave of this entry: `Some(None)` for nothing, `None` if none has acknowledged it.
-    pub fn left(&self, cursor: CursorId, position: Position) -> Option<Option<AckSet>> {
-        self.holders(cursor, position).map(|(_, left)| left.cloned()).reduce(intersect)
+    /// The messages of an entry that no open transaction has acknowledged.
+    pub fn remaining(&self, cursor: CursorId, position: Position) -> Remaining {
+        let each = self.holders(cursor, position).map(|(_, left)| Remaining::after_ack(left));
+        each.fold(Remaining::All, Remaining::intersect)
     }
 
-    /// The transactions that have acknowledged this entry, with what each leaves.
+    /// The transactions that have acknowledged this entry, each with its ack set.
     pub fn holders(&self, cursor: CursorId, position: Position) -> impl Iterator<Item = (TxnId, Option<&AckSet>)> {
         let each = self.each.range((cursor, position, TXN_MIN)..=(cursor, position, TXN_MAX));
-        let up_to = self.up_to.get(&cursor).and_then(|(txn, ack)| Some((*txn, ack.left_of(position)?)));
+        let up_to = self.up_to.get(&cursor).filter(|(_, ack)| position <= ack.position);
+        let up_to = up_to.map(|(txn, ack)| (*txn, ack.ack_set_at(position)));
         each.map(|((_, _, txn), left)| (*txn, left.as_ref())).chain(up_to)
     }
 
@@ -86,7 +133,7 @@ impl PendingAcks {
         self.cost
     }
 
-    /// Checks I1 and I2. `acked` is what plain acknowledgements leave of the entry, if they cover it.
+    /// Checks I1 and I2. `before` has the messages of the entry that are not acknowledged outside transactions.
     ///
     /// Ack sets do not say how long a batch is, and Go's client repeats the indexes that it acknowledged earlier. So an overlap
     /// with finished acknowledgements conflicts only if nothing else is acknowledged.
@@ -95,23 +142,24 @@ impl PendingAcks {
         txn: TxnId,
         cursor: CursorId,
         ack: &TxnAck,
-        acked: Option<Option<AckSet>>,
+        mut before: Remaining,
     ) -> Result<(), Conflict> {
-        let adds_nothing = |before: &Option<AckSet>| intersect(before.clone(), ack.left.clone()) == *before;
-        if acked.as_ref().is_some_and(adds_nothing) {
+        let adds_nothing =
+            |before: &Remaining| Remaining::after_ack(ack.left.as_ref()).intersect(before.clone()) == *before;
+        if adds_nothing(&before) {
             return Err(Conflict::Acknowledged);
         }
-        let mut before = acked;
         for (other, left) in self.holders(cursor, ack.position).filter(|(other, _)| *other != txn) {
-            before = before.into_iter().chain([left.cloned()]).reduce(intersect);
-            if overlap(left, ack.left.as_ref()) || before.as_ref().is_some_and(adds_nothing) {
+            before = before.intersect(Remaining::after_ack(left));
+            if overlap(left, ack.left.as_ref()) || adds_nothing(&before) {
                 return Err(Conflict::Held(other));
             }
         }
         if !ack.is_cumulative {
             // The consumer has the message twice, as after the redelivery of its batch, and would process it twice.
             let own = self.each.get(&(cursor, ack.position, txn));
-            return if own.is_some_and(adds_nothing) { Err(Conflict::Acknowledged) } else { Ok(()) };
+            let is_repeated = own.is_some_and(|own| adds_nothing(&Remaining::after_ack(own.as_ref())));
+            return if is_repeated { Err(Conflict::Acknowledged) } else { Ok(()) };
         }
         let earlier = self.each.range((cursor, Position::EARLIEST, TXN_MIN)..(cursor, ack.position, TXN_MIN));
         let mut holders = self.up_to.get(&cursor).map(|(txn, _)| *txn).into_iter().chain(earlier.map(|(key, _)| key.2));
@@ -122,8 +170,9 @@ impl PendingAcks {
     pub(super) fn insert(&mut self, txn: TxnId, cursor: CursorId, mut ack: TxnAck) -> Option<TxnAck> {
         let positions = self.by_txn.entry((txn, cursor)).or_default();
         if ack.is_cumulative {
-            let before = self.up_to.get(&cursor).and_then(|(_, before)| before.left_of(ack.position));
-            if let Some(before) = before.map(Option::<&AckSet>::cloned) {
+            if let Some((_, earlier)) = self.up_to.get(&cursor).filter(|(_, earlier)| ack.position <= earlier.position)
+            {
+                let before = earlier.ack_set_at(ack.position).cloned();
                 ack.left = Some(intersect(before.clone(), ack.left)).filter(|left| *left != before)?;
             }
             self.up_to.insert(cursor, (txn, ack.clone()));

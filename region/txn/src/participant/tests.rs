@@ -4,6 +4,7 @@ use super::*;
 use api::io::ConnId;
 use base::{EntryData, Rng};
 use bytes::{Bytes, BytesMut};
+use managed::AckSet;
 use managed::testing::Fixture;
 use managed::{ManagedEvent, ManagedOptions, Read, TrimHolder};
 use std::collections::VecDeque;
@@ -80,8 +81,7 @@ impl Rig {
         self.own.check(txn, Access::Acknowledge, Some("app")).map_err(|error| error.0)?;
         let ack = TxnAck { position, left: left.map(|word| AckSet::from_wire(&[word])), is_cumulative };
         let cursor = self.log.log.cursor(self.cursor).unwrap();
-        let stored = |at| cursor.batch_ack(at).cloned().map(Some);
-        let acked = |at| if cursor.is_acked(at) { Some(None) } else { stored(at) };
+        let acked = |at| Remaining::in_cursor(cursor, at);
         let reply = Some((CONSUMER, position.entry.0.cast_unsigned()));
         self.own.acknowledge(txn, self.cursor, vec![ack], acked, reply).map_err(|error| error.0)
     }
@@ -330,8 +330,8 @@ fn acknowledgements_conflict_with_other_transactions_and_with_finished_ones() {
     assert_eq!(rig.ack(one, at[3], Some(0b1100), false), conflict);
     rig.drive();
     rig.crash();
-    assert_eq!(rig.own.acks().left(rig.cursor, at[3]), Some(Some(AckSet::from_wire(&[0b0110]))));
-    assert_eq!(rig.own.acks().left(rig.cursor, at[0]), Some(None));
+    assert_eq!(rig.own.acks().remaining(rig.cursor, at[3]), Remaining::Some(AckSet::from_wire(&[0b0110])));
+    assert_eq!(rig.own.acks().remaining(rig.cursor, at[0]), Remaining::Nothing);
     rig.end(one, Outcome::Commit);
     assert_eq!((rig.ack(two, at[2], None, false), rig.ack(two, at[3], Some(0b0111), false)), (conflict, conflict));
     rig.end(two, Outcome::Abort);

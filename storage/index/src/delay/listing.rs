@@ -45,7 +45,8 @@ impl Listing {
     /// Examines records while `budget` lasts; returns the outcome once the listing has ended.
     pub(crate) fn advance(
         &mut self,
-        (index, runs): (&DelayIndex, &RunSet),
+        index: &DelayIndex,
+        runs: &RunSet,
         budget: &mut u64,
         requests: &mut Requests,
     ) -> Option<Result<Page, String>> {

@@ -72,7 +72,9 @@ impl Saver {
     /// Starts a save if one is due; otherwise returns when it will be.
     pub(crate) fn poll(
         &mut self,
-        (index, runs, scanned): (&DelayIndex, &RunSet, Position),
+        index: &DelayIndex,
+        runs: &RunSet,
+        scanned: Position,
         log: &ManagedLedger,
         now: Now,
         requests: &mut Requests,

@@ -164,12 +164,12 @@ impl DelayStore {
         self.is_writable = self.is_writable || may_write();
         if self.is_writable {
             self.runs.start_rewrites(index, self.share.buffer_max(), now.mono, requests);
-            self.deadline = self.saver.poll((index, &self.runs, self.scanned), log, now, requests);
+            self.deadline = self.saver.poll(index, &self.runs, self.scanned, log, now, requests);
         }
         let copied = self.runs.advance_rewrites(index, COPY_MAX, requests);
         let mut budget = COPY_MAX;
         self.listings.retain_mut(|listing| {
-            let Some(result) = listing.advance((index, &self.runs), &mut budget, requests) else { return true };
+            let Some(result) = listing.advance(index, &self.runs, &mut budget, requests) else { return true };
             self.events.push(StoreEvent::Listed { id: listing.id, result });
             false
         });

@@ -45,7 +45,7 @@ fn record(fixture: &TestBroker) -> KeyRecord {
 }
 
 fn rotate(fixture: &mut TestBroker) {
-    let (record, _, first) = fixture.broker.core.keyring.rotate((&acme(), &record(fixture)), None, 0).unwrap();
+    let (record, _, first) = fixture.broker.core.keyring.rotate(&acme(), &record(fixture), None, 0).unwrap();
     first.into_iter().for_each(|write| fixture.write(write));
     fixture.put(keys::tenant_keys_key(&acme()), &record);
 }
@@ -162,7 +162,7 @@ fn i3_a_node_with_another_master_key_than_the_regions_makes_no_key() {
     let id = record(&fixture).master().unwrap().clone();
     master.set(2);
     fixture.restart();
-    let made = fixture.broker.core.keyring.rotate((&acme(), &KeyRecord::default()), None, 0);
+    let made = fixture.broker.core.keyring.rotate(&acme(), &KeyRecord::default(), None, 0);
     assert_eq!(made.unwrap_err(), KeyringError::MissingMaster(id));
 }
 

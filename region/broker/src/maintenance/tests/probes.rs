@@ -51,7 +51,7 @@ pub(super) fn acknowledged_messages_stay(broker: &mut TestBroker) -> bool {
     publish(broker, 2);
     broker.ack(2, &[0, 1], None);
     broker.advance(1_800 * SECOND);
-    loaded(broker).log.ledger.chain().entries() == 2
+    loaded(broker).log.chain().entries() == 2
 }
 
 pub(super) fn subscription_expires(broker: &mut TestBroker) -> bool {

@@ -29,22 +29,22 @@ impl Publishing {
         env: &mut TopicEnv<'_>,
     ) -> Result<(), Throttle> {
         let Some(producer) = self.producers.get(key) else { return Ok(()) };
-        let (rate, own) = (log.settings.policies.rates.producer_publish, &mut producer.limiter);
-        let publish = PublishCharge { slot: log.slot, topic: &log.name, rate, own, messages, bytes };
+        let (rate, own) = (log.settings().policies.rates.producer_publish, &mut producer.limiter);
+        let publish = PublishCharge { slot: log.slot(), topic: log.name(), rate, own, messages, bytes };
         if let Err(wait) = env.limits.charge_publish(env.now, publish, charge) {
-            log.meters.count_rate_limited(charge == Charge::Due);
+            log.meters_mut().count_rate_limited(charge == Charge::Due);
             return Err(wait);
         }
-        if log.ledger.appender().pending() >= PENDING_ENTRIES_MAX
-            || log.ledger.appender().pending_bytes() >= PENDING_BYTES_MAX
+        if log.ledger().appender().pending() >= PENDING_ENTRIES_MAX
+            || log.ledger().appender().pending_bytes() >= PENDING_BYTES_MAX
             || (!is_idempotent && log.awaits_first_checkpoint())
         {
             return Err(Throttle::Capacity(env.now.mono + PENDING_RETRY));
         }
-        let weight = log.settings.policies.rates.share_weight;
-        let claim = ShareClaim { tenant: log.name.tenant(), weight, slot: log.slot, producer: key, bytes };
+        let weight = log.settings().policies.rates.share_weight;
+        let claim = ShareClaim { tenant: log.name().tenant(), weight, slot: log.slot(), producer: key, bytes };
         if !env.limits.shares.try_take(env.now.mono, env.core.directory.defaults().shared_window_bytes, &claim) {
-            env.limits.throttles.record(env.now, &log.name, ThrottleReason::Share, env.now.mono);
+            env.limits.throttles.record(env.now, log.name(), ThrottleReason::Share, env.now.mono);
             return Err(Throttle::Share);
         }
         Ok(())

@@ -102,8 +102,9 @@ impl PublishQueue {
     /// Applies the geo durability policy immediately, after the policies were reloaded.
     pub(crate) fn apply_durability(&mut self, log: &TopicLog, env: &TopicEnv<'_>) {
         let last = log.last_position();
-        let policy = if log.name.is_persistent() { log.settings.policies.geo_durability } else { GeoDurability::Async };
-        self.receipts.set_policy(env.now.mono, policy, &log.settings.remote_regions, last);
+        let policy =
+            if log.name().is_persistent() { log.settings().policies.geo_durability } else { GeoDurability::Async };
+        self.receipts.set_policy(env.now.mono, policy, &log.settings().remote_regions, last);
     }
 
     /// The target regions of a message, if its producer named them and receipts wait for regions.
@@ -112,7 +113,7 @@ impl PublishQueue {
             return None;
         }
         let named = |region: &&RegionName| hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
-        Some(log.settings.remote_regions.iter().filter(named).cloned().collect())
+        Some(log.settings().remote_regions.iter().filter(named).cloned().collect())
     }
 
     /// Responds to a client's message that is locally durable or a duplicate.
@@ -140,7 +141,7 @@ impl PublishQueue {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        env.debug(&log.name, format_args!("producer '{}' joined ({key:?})", ready.name));
+        env.debug(log.name(), format_args!("producer '{}' joined ({key:?})", ready.name));
         if ready.last_sequence_id.is_none() {
             return env.out.emit(key.conn, ClientEvent::ProducerReady(ready));
         }
@@ -177,7 +178,7 @@ impl PublishQueue {
         };
         let key = response.key;
         env.ingress.hold_receipt(key.conn, env.out);
-        let follows = |earlier: &ProducerResponse| earlier.key == key || log.txns.as_used().is_none();
+        let follows = |earlier: &ProducerResponse| earlier.key == key || log.txns().as_used().is_none();
         self.receipts.insert(env.now.mono, Receipt { response, position, only }, follows);
     }
 
@@ -237,7 +238,7 @@ impl PublishQueue {
         for response in self.receipts.take_if(|response| target(response.key)) {
             env.ingress.release_receipt(response.key.conn, env.out);
             if let ResponseKind::Ready(ready) = response.kind {
-                let text = format!("topic {} is closing; look it up again", log.name);
+                let text = format!("topic {} is closing; look it up again", log.name());
                 env.out.reject(response.key.conn, ready.request_id, (ErrorCode::NotReady, text));
             }
             if let Some(then) = response.on_close {
@@ -293,16 +294,16 @@ impl PublishQueue {
             }
             BlockReason::TooFew { regions } => format!("it is replicated to {regions} other regions"),
         };
-        let own = env.core.directory.topic_policies(&log.name);
+        let own = env.core.directory.topic_policies(log.name());
         let (noun, target) = match own.is_some_and(|own| own.policies.geo_durability.is_some()) {
-            true => ("topics", log.name.partitioned().to_string()),
-            false => ("namespaces", log.name.namespace().to_string()),
+            true => ("topics", log.name().partitioned().to_string()),
+            false => ("namespaces", log.name().namespace().to_string()),
         };
         format!(
             "publishing to {} waits for other regions: {cause}, and geoDurability is {}. Publishing resumes when \
              they have confirmed; to continue without them: meridian admin {noun} set-geo-durability {target} --mode \
              async",
-            log.name,
+            log.name(),
             self.receipts.policy()
         )
     }

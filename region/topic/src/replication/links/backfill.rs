@@ -11,6 +11,8 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::requests::ReadResult;
+use crate::log::requests::Requester;
 use crate::replication::links::{Links, send};
 use api::io::BrokerEffect;
 use api::usage::Amount;
@@ -20,7 +22,7 @@ use context::outbox::{Outbox, TopicEvent};
 use link::{
     LinkEffect, LinkEntry, LinkOptions, LinkResume, LinkSender, LogView, ReadFailed, backfill_source, link_number,
 };
-use managed::{Entry, Read, ReadError, ReadId};
+use managed::{Entry, Read, ReadId};
 use std::collections::{BTreeMap, BTreeSet};
 use subscription::outflow::forward_to;
 use wire::region::RegionFrame;
@@ -90,11 +92,11 @@ impl Links {
     fn needed_backfills(&self, core: &BrokerContext, log: &TopicLog) -> BTreeSet<BackfillKey> {
         let mut wanted = BTreeSet::new();
         let is_wanted = |region: &&RegionName| core.is_region_up(region) && !self.declined.contains(region);
-        let reachable = log.settings.remote_regions.iter().filter(is_wanted);
+        let reachable = log.settings().remote_regions.iter().filter(is_wanted);
         let reachable: Vec<(&RegionName, RegionId)> =
             reachable.filter_map(|region| Some((region, core.region_number(region)?))).collect();
-        for origin in log.state.origins.iter().filter(|origin| !core.is_region_id_up(origin.region)) {
-            let has = |region: RegionId| log.state.remote_indexes.get(&region)?.last_origin(origin.region);
+        for origin in log.state().origins.iter().filter(|origin| !core.is_region_id_up(origin.region)) {
+            let has = |region: RegionId| log.state().remote_indexes.get(&region)?.last_origin(origin.region);
             let ours = (core.options.region, origin.position);
             for (to, number) in &reachable {
                 let others = reachable.iter().filter(|(_, other)| other != number);
@@ -109,11 +111,11 @@ impl Links {
 
     fn start_backfill(&mut self, key: BackfillKey, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let number = env.core.next_link_number();
-        env.out.notify(TopicEvent::LinkStarted { slot: log.slot, number });
-        let rng = log.rng.fork(&format!("{} of {}", key.0, key.1.0));
+        env.out.notify(TopicEvent::LinkStarted { slot: log.slot(), number });
+        let rng = log.fork_rng(&format!("{} of {}", key.0, key.1.0));
         let resume = LinkResume::starting_after(Position::EARLIEST, 0);
-        let (name, view) = (log.name.clone(), origin_view(key.1, log));
-        let sender = LinkSender::new(log.slot, number, name, resume, view, LinkOptions::standard(), rng);
+        let (name, view) = (log.name().clone(), origin_view(key.1, log));
+        let sender = LinkSender::new(log.slot(), number, name, resume, view, LinkOptions::standard(), rng);
         let link = BackfillLink { sender: sender.for_backfill(key.1), reading: None };
         self.backfill.0.insert(key.clone(), link);
         self.with_backfill(&key, log, env, LinkSender::handle_connected);
@@ -135,7 +137,7 @@ impl Links {
                 match effect {
                     LinkEffect::Send(frame) => {
                         if let RegionFrame::Entry { data, .. } = &frame {
-                            log.outflow.count_egress(Amount::of_entry(data));
+                            log.count_egress(Amount::of_entry(data));
                         }
                         send(env.out, &key.0, frame);
                     }
@@ -147,7 +149,8 @@ impl Links {
                     LinkEffect::Acked(_) | LinkEffect::Rewound(_) => (),
                     LinkEffect::Alarm(alarm) => {
                         let origin = env.core.region_names.get(&key.1).map_or("unknown", RegionName::as_str);
-                        let text = format!("entries of region {origin} in {} for region {}: {alarm}", log.name, key.0);
+                        let text =
+                            format!("entries of region {origin} in {} for region {}: {alarm}", log.name(), key.0);
                         env.out.effect(BrokerEffect::Alarm { text });
                     }
                 }
@@ -165,7 +168,7 @@ impl Links {
         env: &mut TopicEnv<'_>,
     ) {
         let first = Position::new(LedgerId::compose(key.1, 0), 0);
-        match log.state.origin_index.first_from(reading.from.max(first)) {
+        match log.state().origin_index.first_from(reading.from.max(first)) {
             Some(at) => self.scan_backfill(key, reading, at, fx, log, env),
             None => self.complete_backfill_read(key, reading.id, Ok(Vec::new()), fx, env.now),
         }
@@ -182,7 +185,7 @@ impl Links {
         env: &mut TopicEnv<'_>,
     ) {
         loop {
-            let read = log.ledger.read(env.now, at, reading.entries_max, reading.bytes_max, &mut log.ledger_fx);
+            let read = log.read(Requester::Backfill, env.now, at, reading.entries_max, reading.bytes_max);
             let result = match read {
                 Read::Pending(read) => {
                     if let Some(link) = self.backfill.0.get_mut(key) {
@@ -219,23 +222,19 @@ impl Links {
         }
     }
 
-    /// Handles a completed read; false if no backfill link started it.
     pub(crate) fn handle_backfill_read(
         &mut self,
         read: ReadId,
-        result: &mut Option<Result<Vec<Entry>, ReadError>>,
+        result: ReadResult,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
-    ) -> bool {
+    ) {
         let is_for = |link: &BackfillLink| link.reading.is_some_and(|reading| reading.read == Some(read));
         let found = self.backfill.0.iter_mut().find(|(_, link)| is_for(link));
         let Some((key, reading)) = found.and_then(|(key, link)| Some((key.clone(), link.reading.take()?))) else {
-            return false;
+            return;
         };
-        let entries = match result.take() {
-            Some(Ok(entries)) => Ok(entries),
-            Some(Err(_)) | None => Err(ReadFailed),
-        };
+        let entries = result.map_err(|_| ReadFailed);
         let last = entries.as_ref().ok().and_then(|entries| entries.last()).map(|entry| entry.position);
         let found = entries.map(|entries| entries_of(&key, reading.from, entries));
         let mut fx = Effects::new();
@@ -244,7 +243,6 @@ impl Links {
             None => self.complete_backfill_read(&key, reading.id, found, &mut fx, env.now),
         }
         self.with_backfill(&key, log, env, |_, _, all| fx.take().into_iter().for_each(|effect| all.push(effect)));
-        true
     }
 
     /// Handles a response frame; false if it is not for a backfill link.
@@ -280,9 +278,9 @@ impl Links {
 
 /// The part of the log that `origin` published, in origin positions.
 fn origin_view(origin: RegionId, log: &TopicLog) -> LogView {
-    let trimmed_up_to = log.state.origin_index.trimmed_up_to(origin, log.ledger.store().trimmed_up_to());
-    let last_confirmed = log.state.origins.durable(origin).unwrap_or(Position::EARLIEST);
-    LogView { trimmed_up_to, freed_up_to: trimmed_up_to, last_confirmed, messages_end: log.state.next_index }
+    let trimmed_up_to = log.state().origin_index.trimmed_up_to(origin, log.ledger().store().trimmed_up_to());
+    let last_confirmed = log.state().origins.durable(origin).unwrap_or(Position::EARLIEST);
+    LogView { trimmed_up_to, freed_up_to: trimmed_up_to, last_confirmed, messages_end: log.state().next_index }
 }
 
 /// The entries that `origin` published, starting at `from`, under their origin positions.

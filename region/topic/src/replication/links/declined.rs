@@ -93,9 +93,9 @@ impl Replication {
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let text = format!("topic {} is no longer replicated to region {region}: {reason}", log.name);
+        let text = format!("topic {} is no longer replicated to region {region}: {reason}", log.name());
         let decline = Decline { reason, retry_at: env.now.mono + RETRY_AFTER, is_retrying: false };
-        if self.links.declined.by_region.insert(region.clone(), decline).is_none() {
+        if self.links.declined.or_default().by_region.insert(region.clone(), decline).is_none() {
             env.out.effect(BrokerEffect::Alarm { text });
         }
         self.drop_link(region, log, subs, env);
@@ -122,7 +122,7 @@ impl Replication {
         env: &mut TopicEnv<'_>,
     ) {
         if self.links.declined.next_deadline().is_some_and(|at| at <= env.now.mono) {
-            let declines = self.links.declined.by_region.values_mut();
+            let declines = self.links.declined.or_default().by_region.values_mut();
             declines.for_each(|decline| decline.is_retrying |= decline.retry_at <= env.now.mono);
             self.reconcile_links(log, subs, env);
         }

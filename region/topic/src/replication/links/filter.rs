@@ -15,7 +15,7 @@ pub(crate) fn to_link_entries(
     log: &TopicLog,
 ) -> Vec<LinkEntry> {
     let entries = log.cut_unstable(entries).into_iter().map(|entry| to_link_entry(entry, region, awaited));
-    let decided = entries.map(|entry| match log.txns.as_used() {
+    let decided = entries.map(|entry| match log.txns().as_used() {
         None => entry,
         Some(txns) if txns.is_aborted_at(entry.position) => LinkEntry { forward: Forward::Skip, ..entry },
         Some(_) => LinkEntry { data: without_txn(entry.data), ..entry },

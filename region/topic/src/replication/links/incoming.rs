@@ -9,11 +9,10 @@ use crate::log::TopicLog;
 use crate::replication::Replication;
 use crate::replication::links::{Links, send, send_all};
 use crate::subscriptions::Subscriptions;
-use api::io::BrokerEffect;
 use base::{Effects, RegionId, RegionName};
 use bytes::Bytes;
 use context::outbox::TopicEvent;
-use link::cursors::{OriginIndex, PositionMap, PositionMapAck};
+use link::cursors::{PositionMap, PositionMapAck};
 use link::{LinkReceiver, ReceiverOptions};
 use wire::region::RegionFrame;
 
@@ -27,15 +26,11 @@ impl Links {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let (Ok(PositionMap(stretches)), Some(region)) = (PositionMap::decode(payload), env.core.region_number(from))
-        else {
-            return;
-        };
-        let remote = log.state.remote_indexes.entry(region).or_insert_with(|| OriginIndex::new(region));
-        stretches.into_iter().for_each(|stretch| remote.observe_range(stretch));
+        let Ok(positions) = PositionMap::decode(payload) else { return };
+        let Some(region) = env.core.region_number(from) else { return };
+        let remote = log.record_remote_positions(region, positions);
         let payload = PositionMapAck(remote.last_local()).encode().into();
-        let frame = RegionFrame::AckSyncReply { link, payload };
-        env.out.effect(BrokerEffect::Region { to: from.clone(), group: link::link_number(link), frame });
+        send(env.out, from, RegionFrame::AckSyncReply { link, payload });
         self.apply_remote_positions(from, log, env);
     }
 
@@ -50,7 +45,7 @@ impl Links {
     pub(crate) fn handle_link_stored(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
         for ((from, _), receiver) in &mut self.incoming {
             let mut fx = Effects::new();
-            receiver.handle_persisted(&log.state.origins, &mut fx);
+            receiver.handle_persisted(&log.state().origins, &mut fx);
             send_all(env.out, from, fx);
         }
     }
@@ -86,20 +81,20 @@ impl Replication {
             let reason = "this region does not accept its own entries from another region".to_owned();
             return send(env.out, &from, RegionFrame::Refused { link: number, retry: false, reason });
         }
-        if !log.settings.replicates_with(&from) {
-            let reason = format!("namespace {} does not replicate with region {from} here", log.name.namespace());
+        if !log.settings().replicates_with(&from) {
+            let reason = format!("namespace {} does not replicate with region {from} here", log.name().namespace());
             return send(env.out, &from, RegionFrame::Refused { link: number, retry: true, reason });
         }
         let mut fx = Effects::new();
-        let incarnation = log.record.value.incarnation;
+        let incarnation = log.record().incarnation;
         let options = ReceiverOptions::standard();
-        let receiver = LinkReceiver::open(number, region, incarnation, options, &log.state.origins, &mut fx);
+        let receiver = LinkReceiver::open(number, region, incarnation, options, &log.state().origins, &mut fx);
         receiver.announce_formats(env.core.entry_formats(), &mut fx);
         #[cfg(feature = "seeded-bugs")]
         let receiver = with_bug(receiver, env.core);
         self.links.incoming.insert(key, receiver);
         env.out.notify(TopicEvent::LinkAccepted {
-            slot: log.slot,
+            slot: log.slot(),
             from: from.clone(),
             link: link::link_number(number),
         });

@@ -32,7 +32,7 @@ impl Replication {
             return None;
         }
         let rates = replication_path(env.now.mono, log);
-        let Some(limit) = env.limits.replication(log.slot, &log.name, region, rates) else {
+        let Some(limit) = env.limits.replication(log.slot(), log.name(), region, rates) else {
             return Some((entries_max, bytes_max));
         };
         if let Some(until) = limit.blocked_until(env.now.mono) {
@@ -49,12 +49,12 @@ impl Replication {
 }
 
 fn replication_path(now: Mono, log: &mut TopicLog) -> PathRates {
-    let rates = &log.settings.policies.rates;
-    let path = rates.replication_path();
-    if !rates.replicator_dispatch.relative_to_publish_rate {
+    let rates = &log.settings().policies.rates;
+    let (path, rate) = (rates.replication_path(), rates.replicator_dispatch);
+    if !rate.relative_to_publish_rate {
         return path;
     }
-    PathRates { topic: rates.replicator_dispatch.rate_above(log.publish_rate.at(now, &log.meters)), ..path }
+    PathRates { topic: rate.rate_above(log.sample_publish_rate(now)), ..path }
 }
 
 /// Counts an entry sent to a region and charges it to the rate limit.
@@ -62,9 +62,9 @@ pub(crate) fn charge_link(region: &RegionName, frame: &RegionFrame, log: &mut To
     let RegionFrame::Entry { data, .. } = frame else { return };
     let rates = replication_path(env.now.mono, log);
     let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
-    log.meters.link(region).sent.record(env.now.mono, messages, data.body.len() as u64);
-    log.outflow.count_egress(Amount::of(messages, data.body.len()));
-    if let Some(mut limit) = env.limits.replication(log.slot, &log.name, region, rates) {
+    log.meters_mut().link(region).sent.record(env.now.mono, messages, data.body.len() as u64);
+    log.count_egress(Amount::of(messages, data.body.len()));
+    if let Some(mut limit) = env.limits.replication(log.slot(), log.name(), region, rates) {
         limit.charge(env.now.mono, messages, data.body.len() as u64);
     }
 }

@@ -13,7 +13,6 @@
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::replication::links::{Links, send};
-use api::io::BrokerEffect;
 use base::{Position, RegionName, untouched};
 use context::outbox::{Outbox, TopicEvent};
 use link::{LinkPhase, link_number};
@@ -89,7 +88,7 @@ impl Links {
         let is_opening = |link: &u64| self.sender_phase(region, *link) == Some(LinkPhase::Opening);
         match frame {
             RegionFrame::Refused { link, reason, .. } if is_opening(link) => {
-                self.replicas.set(region, Replica::Rejected(reason.clone()));
+                self.replicas.or_default().set(region, Replica::Rejected(reason.clone()));
             }
             RegionFrame::Opened { link, watermark, .. } if is_opening(link) => {
                 if !matches!(self.replicas.get(region), Some(Replica::Open { link: known, .. }) if known == link) {
@@ -98,7 +97,7 @@ impl Links {
                 match watermark {
                     Some(watermark) => self.detect_recreation(region, *watermark, log, env),
                     None => {
-                        env.out.notify(TopicEvent::ReplicaIsNew { topic: log.name.clone(), region: region.clone() })
+                        env.out.notify(TopicEvent::ReplicaIsNew { topic: log.name().clone(), region: region.clone() })
                     }
                 }
             }
@@ -109,38 +108,35 @@ impl Links {
     /// Records the state that `region` reported on `link`.
     pub fn handle_replica_state(&mut self, region: &RegionName, link: u64, state: ReplicaState) {
         if self.sender_phase(region, link).is_some() {
-            self.replicas.set(region, Replica::Open { link, state });
+            self.replicas.or_default().set(region, Replica::Open { link, state });
         }
     }
 
     /// If `region` has entries of this region from before the log began, the topic was deleted here and created again. That is stored,
     /// because it cannot be derived once the log is trimmed or the watermark has advanced.
     fn detect_recreation(&self, region: &RegionName, watermark: Position, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        let ledger = &log.ledger;
+        let ledger = log.ledger();
         let precedes_log = ledger.chain().dropped_up_to() == Position::EARLIEST
             && (ledger.chain().entries() == 0 || watermark < ledger.chain().first());
-        if !precedes_log {
+        let known = log.record().predecessor.as_ref().and_then(|known| known.last_entries.get(region));
+        if !precedes_log || known == Some(&watermark) {
             return;
         }
-        let predecessor = log.record.value.predecessor.get_or_insert_default();
-        if predecessor.last_entries.insert(region.clone(), watermark) == Some(watermark) {
-            return;
-        }
-        if let (_, Some((id, request))) = log.record.changed() {
-            env.out.effect(BrokerEffect::Meta { id, request });
-        }
+        log.update_record(env, |record| {
+            record.predecessor.get_or_insert_default().last_entries.insert(region.clone(), watermark);
+        });
         self.report_replica_state(|to| to == region, env.out, log);
     }
 
     /// Sends the state of the local replica on the incoming links of the `wanted` regions.
     pub(crate) fn report_replica_state(&self, wanted: impl Fn(&RegionName) -> bool, out: &mut Outbox, log: &TopicLog) {
-        let predecessor = log.record.value.predecessor.as_ref();
+        let predecessor = log.record().predecessor.as_ref();
         for ((region, _), receiver) in self.incoming.iter().filter(|((region, _), _)| wanted(region)) {
             let last = predecessor.and_then(|known| known.last_entries.get(region).copied());
             let state = ReplicaState {
                 terminated: log.is_terminated_durably(),
                 // A former owner with an empty log may have mistaken its successor's entries for old ones.
-                deleted_up_to: last.filter(|last| !log.ledger.chain().contains(*last)),
+                deleted_up_to: last.filter(|last| !log.chain().contains(*last)),
             };
             if state != ReplicaState::default() {
                 send(out, region, RegionFrame::AckSyncReply { link: receiver.link(), payload: state.encode().into() });

@@ -8,13 +8,13 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
+use crate::log::requests::Requester;
 use crate::replication::Replication;
 use crate::replication::links::Links;
 use crate::subscriptions::Subscriptions;
 use base::RegionName;
 use link::LinkPhase;
 use managed::CursorError;
-use subscription::env::SubId;
 use wire::region::RegionFrame;
 
 /// An `Opened` frame that waits for the cursor write with this context.
@@ -33,15 +33,14 @@ impl Links {
         env: &TopicEnv<'_>,
     ) -> bool {
         let RegionFrame::Opened { watermark: Some(watermark), .. } = frame else { return false };
-        if *watermark <= log.ledger.chain().dropped_up_to() || log.ledger.chain().contains(*watermark) {
+        if *watermark <= log.chain().dropped_up_to() || log.chain().contains(*watermark) {
             return false;
         }
         let Some(link) = self.out.get_mut(region) else { return false };
         let is_opening = link.sender.as_ref().is_some_and(|sender| sender.phase() == LinkPhase::Opening);
-        if let Some(cursor) = log.ledger.cursor(link.cursor).filter(|_| is_opening) {
-            let (properties, ctx) = (cursor.properties().clone(), log.requests.context(SubId(0)));
+        if let Some(cursor) = log.ledger().cursor(link.cursor).filter(|_| is_opening) {
+            let ctx = log.set_cursor_properties(Requester::Link, env.now, link.cursor, cursor.properties().clone());
             link.check = Some(Box::new(OwnershipCheck { ctx, opened: frame.clone() }));
-            log.ledger.set_cursor_properties(env.now, link.cursor, properties, ctx, &mut log.ledger_fx);
         }
         true
     }

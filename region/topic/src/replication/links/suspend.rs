@@ -14,8 +14,8 @@ impl Links {
     /// Whether a link is still active although every region has all entries.
     pub fn may_suspend_links(&self, log: &TopicLog) -> bool {
         let is_done = |link: &OutLink| {
-            let cursor = log.ledger.cursor(link.cursor).filter(|_| link.creating.is_none());
-            cursor.is_some_and(|cursor| log.ledger.chain().entries_after(cursor.mark_delete()) == 0)
+            let cursor = log.ledger().cursor(link.cursor).filter(|_| link.creating.is_none());
+            cursor.is_some_and(|cursor| log.chain().entries_after(cursor.mark_delete()) == 0)
         };
         self.out.values().any(|link| !link.is_suspended) && self.out.values().all(is_done)
     }
@@ -23,7 +23,7 @@ impl Links {
     /// Whether all other regions are reachable and no link to or from them is active.
     pub fn has_no_active_links(&self, core: &BrokerContext, log: &TopicLog) -> bool {
         self.incoming.is_empty()
-            && log.settings.remote_regions.iter().all(|region| {
+            && log.settings().remote_regions.iter().all(|region| {
                 let is_idle = self.out.get(region).is_some_and(|link| link.is_suspended);
                 core.is_region_up(region) && (is_idle || self.declined.contains(region))
             })

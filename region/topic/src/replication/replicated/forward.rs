@@ -58,7 +58,7 @@ impl ReplicatedSubs {
         let (name, properties) = (spec.name.to_string(), spec.properties.clone());
         let subscription = NewSubscription { name, start, replicated: spec.replicated, properties };
         let deadline = env.now.mono + if has_replica { TIMEOUT_WITH_REPLICA } else { TIMEOUT };
-        self.state.forwarder.add(env.now.mono, deadline, subscription, spec.clone());
+        self.state.or_default().forwarder.add(env.now.mono, deadline, subscription, spec.clone());
     }
 
     fn has_replica(&self, name: &SubscriptionName, subs: &Subscriptions) -> bool {
@@ -76,10 +76,10 @@ impl ReplicatedSubs {
             return Vec::new();
         }
         let core = env.core;
-        let Routing::Remote(primary) = core.consumer_routing(log.name.namespace()) else {
-            return self.state.forwarder.take_all();
+        let Routing::Remote(primary) = core.consumer_routing(log.name().namespace()) else {
+            return self.state.or_default().forwarder.take_all();
         };
-        let due = self.state.forwarder.poll(env.now.mono);
+        let due = self.state.or_default().forwarder.poll(env.now.mono);
         if let Some(link) = self.state.links.get(primary).copied() {
             let probe = due.probe.then(|| PositionMap(Vec::new()).encode());
             for frame in due.requests.iter().map(ControlFrame::encode).chain(probe) {
@@ -104,7 +104,8 @@ impl ReplicatedSubs {
         let text = format!(
             "subscription {} of topic {} must be created in the primary region {primary}, which does not respond: try again, or \
              connect to region {primary}",
-            spec.name, log.name
+            spec.name,
+            log.name()
         );
         reject_consumer(&spec.consumer, ErrorCode::NotReady, &text, env.out); // I1
     }
@@ -117,12 +118,13 @@ impl ReplicatedSubs {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        if self.state.forwarder.is_empty() || env.core.consumer_routing(log.name.namespace()) != Routing::Remote(from) {
+        if self.state.forwarder.is_empty() || env.core.consumer_routing(log.name().namespace()) != Routing::Remote(from)
+        {
             return;
         }
         let waiters = match &response {
-            Some((request, status)) => self.state.forwarder.handle_status(env.now.mono, *request, status),
-            None => self.state.forwarder.handle_probe_response(),
+            Some((request, status)) => self.state.or_default().forwarder.handle_status(env.now.mono, *request, status),
+            None => self.state.or_default().forwarder.handle_probe_response(),
         };
         for SubscribeSpec { consumer, .. } in waiters {
             match response.as_ref().map(|(_, status)| status) {
@@ -183,7 +185,7 @@ fn create_as_requested(
     if subs.has_subscription(&name) {
         return CreateStatus::Creating;
     }
-    let tenant = log.name.tenant();
+    let tenant = log.name().tenant();
     if env.core.directory.tenant(tenant).is_some_and(tenancy::TenantInfo::is_suspended) {
         return CreateStatus::Refused(format!("tenant {tenant} is suspended in its primary region"));
     }

@@ -24,29 +24,23 @@ impl ReplicatedSubs {
         env: &TopicEnv<'_>,
     ) {
         if log.keeps_latest_values() {
-            return set_rule(FreeRule::Never, log, env); // I2
+            return log.set_free_rule(env.now, FreeRule::Never); // I2
         }
         if self.state.by_sub.is_empty() {
-            return set_rule(FreeRule::Acknowledged, log, env);
+            return log.set_free_rule(env.now, FreeRule::Acknowledged);
         }
         let has_new_acks = |id| subs.by_id.get(id).is_some_and(|sub| sub.merger.has_new_acks());
-        if !log.ledger.cursors().has_freeable_ledgers() {
-            self.state.freeable_at = None;
+        if !log.ledger().cursors().has_freeable_ledgers() {
+            self.state.or_default().freeable_at = None;
         } else if self.state.freeable_at.is_none() && !self.state.by_sub.keys().any(has_new_acks) {
-            self.state.freeable_at = Some(env.now.mono);
+            self.state.or_default().freeable_at = Some(env.now.mono);
         }
-        let mut regions = log.settings.remote_regions.iter().filter(|region| !links.declined.contains(region));
+        let mut regions = log.settings().remote_regions.iter().filter(|region| !links.declined.contains(region));
         let is_confirmed = |at| regions.all(|to| self.state.by_sub.values().all(|sub| sub.has_confirmed_until(to, at)));
         if self.state.freeable_at.is_some_and(is_confirmed) {
-            self.state.freeable_at = None;
-            set_rule(FreeRule::Acknowledged, log, env); // I1
+            self.state.or_default().freeable_at = None;
+            log.set_free_rule(env.now, FreeRule::Acknowledged); // I1
         }
-        set_rule(FreeRule::Paused, log, env);
-    }
-}
-
-fn set_rule(rule: FreeRule, log: &mut TopicLog, env: &TopicEnv<'_>) {
-    if log.ledger.context_mut().set_free_rule(rule) {
-        log.ledger.trim_now(env.now, &mut log.ledger_fx);
+        log.set_free_rule(env.now, FreeRule::Paused);
     }
 }

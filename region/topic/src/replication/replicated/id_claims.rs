@@ -14,6 +14,7 @@
 //! **Tests**  `region/broker/src/topic_tests/message_ids.rs`
 
 use crate::TopicEnv;
+use crate::log::requests::Requester;
 use crate::log::{TopicLog, imported};
 use crate::replication::links::Links;
 use crate::replication::replicated::ReplicatedSubs;
@@ -26,8 +27,8 @@ use base::{Mono, RegionName};
 use link::cursors::{Announcement, Announcer, IdClaim, IdRange};
 use managed::Cursor;
 use std::collections::BTreeMap;
+use subscription::Subscription;
 use subscription::env::SubId;
-use subscription::{MoveReply, Subscription};
 use wire::region::RegionFrame;
 
 /// In-memory state that accompanies the claim in the topic's record.
@@ -65,12 +66,12 @@ impl ReplicatedSubs {
     ) -> bool {
         let (StartAt::Position(start_id) | StartAt::After(start_id)) = start else { return false };
         let (Some(range), Some(sub)) = (IdRange::of(start_id), subs.by_id.get_mut(&id)) else { return false };
-        let region = log.state.origin_index.own();
+        let region = log.state().origin_index.own();
         let is_original = range.region == region && imported::is_original_id(link::cursors::decode_id(start_id).1, log);
         let range = IdRange { generation: range.generation + u32::from(is_original), ..range };
         if sub.durability() == Durability::NonDurable {
             // A reader names its last id whenever it reconnects, so nothing needs to be stored.
-            sub.ids.generation = range.continued_in(region).generation;
+            sub.ids.or_default().generation = range.continued_in(region).generation;
             return true;
         }
         range <= IdRange { generation: sub.ids.generation, region } || self.claim_ids_above(id, range, log, subs, env)
@@ -80,12 +81,8 @@ impl ReplicatedSubs {
         if claim == id_claim(log) {
             return;
         }
-        log.record.value.id_claim = Some(Box::new(claim));
-        let (change, request) = log.record.changed();
-        if let Some((id, request)) = request {
-            env.out.effect(BrokerEffect::Meta { id, request });
-        }
-        self.state.id_claims.unstored = Some(change);
+        let change = log.update_record(env, |record| record.id_claim = Some(Box::new(claim)));
+        self.state.or_default().id_claims.unstored = Some(change);
     }
 
     /// A consumer of this type is about to join.
@@ -106,7 +103,7 @@ impl ReplicatedSubs {
     }
 
     fn claim_ids(&mut self, id: SubId, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        let term = env.core.directory.primary(log.name.namespace()).map_or(0, |home| home.term);
+        let term = env.core.directory.primary(log.name().namespace()).map_or(0, |home| home.term);
         let claim = id_claim(log).taken_by(env.core.options.region, term);
         self.store_id_claim(claim, log, env);
         let (generation, is_stored) = (claim.range.generation, self.state.id_claims.unstored.is_none());
@@ -114,11 +111,11 @@ impl ReplicatedSubs {
             return;
         }
         if !is_stored {
-            self.state.id_claims.waiting.push(id);
+            self.state.or_default().id_claims.waiting.push(id);
         }
         subs.with_sub(id, log, env, |sub, sub_env| {
             sub.disconnect_all(sub_env); // I2
-            sub.ids.generation = generation;
+            sub.ids.or_default().generation = generation;
             sub.wait_for_ids(!is_stored, sub_env); // I1
         });
     }
@@ -136,11 +133,9 @@ impl ReplicatedSubs {
         let cursor = subs.by_id.get(&id).map(Subscription::cursor);
         let (Some(claim), Some(cursor)) = (id_claim(log).covering(range), cursor) else { return false };
         self.store_id_claim(claim, log, env);
-        let mut properties = log.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
+        let mut properties = log.ledger().cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
         if properties.insert(FOLLOWS_CLAIM.to_owned(), "1".to_owned()).is_none() {
-            let ctx = log.requests.context(SubId(0));
-            log.cursor_replies.expect(ctx, MoveReply::Ignore);
-            log.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut log.ledger_fx);
+            log.set_cursor_properties(Requester::Log, env.now, cursor, properties);
         }
         true
     }
@@ -156,8 +151,8 @@ impl ReplicatedSubs {
         if self.state.id_claims.unstored.is_none_or(|unstored| unstored > change) {
             return;
         }
-        self.state.id_claims.unstored = None;
-        for id in std::mem::take(&mut self.state.id_claims.waiting) {
+        self.state.or_default().id_claims.unstored = None;
+        for id in std::mem::take(&mut self.state.or_default().id_claims.waiting) {
             subs.with_sub(id, log, env, |sub, sub_env| sub.wait_for_ids(false, sub_env));
         }
     }
@@ -176,9 +171,9 @@ impl ReplicatedSubs {
                 self.claim_ids(id, log, subs, env);
             }
         }
-        let Some(claim) = log.record.value.id_claim.as_deref().copied() else { return };
+        let Some(claim) = log.record().id_claim.as_deref().copied() else { return };
         let open = |region: &RegionName| links.out.get(region)?.sender.as_ref()?.streaming_link();
-        let announcers = &mut self.state.id_claims.announcers;
+        let announcers = &mut self.state.or_default().id_claims.announcers;
         announcers.retain(|region, (link, _)| open(region) == Some(*link));
         for (region, link) in links.out.keys().filter_map(|region| Some((region, open(region)?))) {
             let (_, announcer) = announcers.entry(region.clone()).or_insert_with(|| (link, Announcer::default()));
@@ -227,12 +222,12 @@ impl ReplicatedSubs {
 }
 
 fn id_claim(log: &TopicLog) -> IdClaim {
-    log.record.value.id_claim.as_deref().copied().unwrap_or_default()
+    log.record().id_claim.as_deref().copied().unwrap_or_default()
 }
 
 /// Only Exclusive and Failover consumers acknowledge cumulatively; the others keep plain ids unless a seek needs more.
 fn follows_claim(sub: &Subscription, kind: SubType, log: &TopicLog) -> bool {
     let is_marked = |cursor: &Cursor| cursor.properties().contains_key(FOLLOWS_CLAIM);
     sub.merger.is_replicated() && matches!(kind, SubType::Exclusive | SubType::Failover)
-        || sub.durability() == Durability::Durable && log.ledger.cursor(sub.cursor()).is_some_and(is_marked)
+        || sub.durability() == Durability::Durable && log.ledger().cursor(sub.cursor()).is_some_and(is_marked)
 }

@@ -44,10 +44,11 @@ impl ReplicatedSubs {
     ) -> bool {
         let Some(sub) = subs.by_id.get(&id) else { return false };
         let was_replicated = sub.merger.is_replicated() || subs.cursor_property(id, REPLICATED, log).is_some();
-        let has_peers = subs.cursor_property(id, EPOCH_START, log).is_some() || !log.settings.remote_regions.is_empty();
+        let has_peers =
+            subs.cursor_property(id, EPOCH_START, log).is_some() || !log.settings().remote_regions.is_empty();
         if was_replicated && has_peers {
             let generation = epoch_start_of(id, log, subs).epoch.generation();
-            log.state.tombstones.insert(sub.name().as_str(), generation);
+            log.record_subscription_deleted(sub.name().as_str(), generation);
             // Otherwise a region learns of it only when it has new acknowledgements to send.
             let declined = ControlFrame::Declined { subscription: sub.name().to_string(), deleted: Some(generation) };
             for ((region, _), receiver) in links.incoming.iter() {
@@ -75,7 +76,7 @@ impl ReplicatedSubs {
         let declined = |deleted| ControlFrame::Declined { subscription: name.to_string(), deleted }.encode();
         let Some(id) = subs.by_name.get(&name).copied() else {
             if !subs.has_subscription(&name) {
-                match log.state.tombstones.generation(name.as_str()).filter(|deleted| *deleted >= generation) {
+                match log.state().tombstones.generation(name.as_str()).filter(|deleted| *deleted >= generation) {
                     Some(deleted) => {
                         send_sync_reply(env.out, from, link, declined(Some(deleted))); // I1
                         return None;
@@ -112,7 +113,7 @@ impl ReplicatedSubs {
                 if reply.epoch == sync.epoch_state.epoch && (sync.up_to.is_some() || !sync.acked.is_empty()) {
                     record_confirmed(id, from, log, subs, env); // These acknowledgements must not move on to a later generation.
                 }
-                self.state.pending_replies.entry(id).or_default().push((from.clone(), link, reply));
+                self.state.or_default().pending_replies.entry(id).or_default().push((from.clone(), link, reply));
             }
             // The cursor could not be reset; the region will resend.
             Some(SyncAction::Seek { .. }) if attempt == Attempt::Retry => (),
@@ -135,27 +136,27 @@ impl ReplicatedSubs {
         env: &mut TopicEnv<'_>,
     ) {
         let Some(sub) = subs.by_id.get(&id) else { return };
-        let (core, namespace) = (env.core, log.name.namespace());
+        let (core, namespace) = (env.core, log.name().namespace());
         let is_primary = core.primary_record(namespace).is_some() && core.consumer_routing(namespace) == Routing::Local;
         let is_recreation = standing.epoch == Epoch::first_of(standing.epoch.generation());
         if is_recreation && (is_primary || sub.is_active()) {
             let view = cursor_view(Some(sub.cursor()), log);
             let base = standing.base.clone();
-            standing.limit_base(&log.state.origin_index.floors(view.mark_delete())); // I3
+            standing.limit_base(&log.state().origin_index.floors(view.mark_delete())); // I3
             if is_primary && standing.base != base {
                 standing.epoch = standing.epoch.after(core.options.region);
             }
             first = first_after(&standing.base, &view);
         }
         let to = start_of_epoch(&standing, first, log);
-        self.store_epoch_start(id, &standing.started_at(to, &log.state.origin_index), log, subs);
+        self.store_epoch_start(id, &standing.started_at(to, &log.state().origin_index), log, subs);
         subs.with_sub(id, log, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
     }
 
     /// Defers a region's latest ack sync until the cursor is ready; the region resends the earlier ones.
     fn wait_for_cursor(&mut self, name: SubscriptionName, from: &RegionName, link: u64, sync: AckSync) {
         if self.state.deferred.len() < WAITING_MAX {
-            self.state.deferred.insert((name, from.clone()), (link, sync));
+            self.state.or_default().deferred.insert((name, from.clone()), (link, sync));
         }
     }
 
@@ -180,10 +181,10 @@ impl ReplicatedSubs {
             subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |all| {
                 drop(all.insert(EPOCH_START.to_owned(), text))
             });
-            self.state.resetting.insert(id);
+            self.state.or_default().resetting.insert(id);
             subs.active.insert(id);
         } else {
-            self.state.deleted_in.entry(id).or_default().insert(from.clone());
+            self.state.or_default().deleted_in.entry(id).or_default().insert(from.clone());
         }
     }
 }
@@ -194,7 +195,7 @@ pub(crate) fn epoch_start_of(id: SubId, log: &TopicLog, subs: &Subscriptions) ->
 
 /// The mark-delete at which an epoch starts here. One that starts before every entry includes the compacted log.
 fn start_of_epoch(epoch: &EpochState, first: Option<Position>, log: &TopicLog) -> Position {
-    let is_earliest = epoch.base.is_empty() && log.compacted.horizon().is_some();
+    let is_earliest = epoch.base.is_empty() && log.compacted().horizon().is_some();
     if is_earliest { Position::EARLIEST } else { mark_delete_before(first, log) }
 }
 
@@ -207,7 +208,7 @@ fn create_from_sync(
     env: &mut TopicEnv<'_>,
 ) {
     let to = start_of_epoch(&sync.epoch_state, first_after(&sync.epoch_state.base, &cursor_view(None, log)), log);
-    let standing = sync.epoch_state.clone().started_at(to, &log.state.origin_index);
+    let standing = sync.epoch_state.clone().started_at(to, &log.state().origin_index);
     let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), standing.to_text())]);
     mark_replicated(&mut properties);
     subs.create_subscription_as(name.clone(), StartAt::After(to), properties, log, env);

@@ -24,7 +24,6 @@ use api::event::{ClientEvent, ErrorCode, ProducerReady, Redirected};
 use base::{Mono, RegionName, TopicName};
 use context::outbox::TopicEvent;
 use context::primary::{Routing, SERVED_PROPERTY, is_served_everywhere};
-use managed::Cursor;
 use std::time::Duration;
 use subscription::env::SubId;
 use subscription::{MoveReply, Subscription};
@@ -102,19 +101,19 @@ impl ReplicatedSubs {
         // The Go client retries only after its first success, which raises its epoch and fixes its sequence ids. Each further
         // success resets its backoff, which errors would raise to a minute.
         let is_go = env.out.library(spec.key.conn) == ClientLibrary::Go;
-        if !log.settings.policies.deduplication_enabled || (is_go && spec.epoch > 0) {
-            return redirect_if_remote(&log.name, LastSequenceId::Known(None), spec, env);
+        if !log.is_dedup_enabled() || (is_go && spec.epoch > 0) {
+            return redirect_if_remote(log.name(), LastSequenceId::Known(None), spec, env);
         }
         // The Java client picks a region of the URL at random, so repeated errors would raise its backoff too.
         let is_java_retry = env.out.library(spec.key.conn) == ClientLibrary::Java && spec.epoch > 1;
-        if let Routing::Remote(primary) = env.core.producer_routing(log.name.namespace())
+        if let Routing::Remote(primary) = env.core.producer_routing(log.name().namespace())
             && (is_go || is_java_retry)
-            && log.settings.remote_regions.contains(primary)
-            && self.state.sequence_queries.add(env.now.mono, spec)
+            && log.settings().remote_regions.contains(primary)
+            && self.state.or_default().sequence_queries.add(env.now.mono, spec)
         {
             return true;
         }
-        redirect_if_remote(&log.name, LastSequenceId::Unknown, spec, env)
+        redirect_if_remote(log.name(), LastSequenceId::Unknown, spec, env)
     }
 
     /// Redirects a consumer that another region serves; false if it is served here.
@@ -127,11 +126,11 @@ impl ReplicatedSubs {
         env: &mut TopicEnv<'_>,
     ) -> bool {
         let core = env.core;
-        let routing = core.consumer_routing(log.name.namespace());
+        let routing = core.consumer_routing(log.name().namespace());
         if routing == Routing::Local || !needs_primary(spec, log, subs) {
             return false;
         }
-        let Some((redirect, text)) = redirect_for(&log.name, routing, env) else { return false };
+        let Some((redirect, text)) = redirect_for(log.name(), routing, env) else { return false };
         let (conn, consumer_id) = (spec.consumer.key.conn, spec.consumer.key.consumer_id);
         match routing {
             Routing::Remote(primary) if env.out.can_redirect(conn, &redirect) => {
@@ -150,10 +149,10 @@ impl ReplicatedSubs {
     pub(crate) fn settle_drain(&self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
         let Some(until) = self.state.drain_until else { return };
         let all = until <= env.now.mono;
-        let (core, ledger) = (env.core, &log.ledger);
+        let (core, ledger) = (env.core, log.ledger());
         let is_done = |sub: &Subscription| sub.is_paused() && sub.is_active() && (all || sub.is_settled(ledger));
         let done: Vec<SubId> = subs.connected().filter(|sub| is_done(sub)).map(Subscription::id).collect();
-        let to = core.primary_record(log.name.namespace()).and_then(|record| record.to.as_ref());
+        let to = core.primary_record(log.name().namespace()).and_then(|record| record.to.as_ref());
         for id in done {
             redirect_consumers(id, to, log, subs, env);
         }
@@ -161,7 +160,7 @@ impl ReplicatedSubs {
 
     pub(crate) fn set_drain_end(&mut self, until: Option<Mono>) {
         if self.state.drain_until != until {
-            self.state.drain_until = until;
+            self.state.or_default().drain_until = until;
         }
     }
 
@@ -172,7 +171,7 @@ impl ReplicatedSubs {
 }
 
 pub(crate) fn urls_of(region: Option<&RegionName>, log: &TopicLog, env: &TopicEnv<'_>) -> BrokerUrls {
-    redirect_urls(&log.name, region, env)
+    redirect_urls(log.name(), region, env)
 }
 
 /// Confirms a subscribe request and redirects the consumer to the primary region.
@@ -185,7 +184,7 @@ pub(crate) fn redirect_consumer(consumer: &ConsumerSpec, primary: &RegionName, l
 
 /// Whether the requested subscription is replicated and served only in the primary region.
 fn needs_primary(spec: &SubscribeSpec, log: &TopicLog, subs: &Subscriptions) -> bool {
-    if spec.durability == Durability::NonDurable || !log.name.is_persistent() {
+    if spec.durability == Durability::NonDurable || !log.name().is_persistent() {
         return spec.consumer.metadata.contains_key(api::offsets::BY_OFFSET);
     }
     if is_served_everywhere(&spec.properties) || is_served_everywhere(&spec.consumer.metadata) {
@@ -193,7 +192,7 @@ fn needs_primary(spec: &SubscribeSpec, log: &TopicLog, subs: &Subscriptions) -> 
     }
     match subs.by_name.get(&spec.name) {
         Some(id) => (spec.replicated || subs.is_replicated(*id)) && !subs.serves_everywhere(*id, log),
-        None => spec.replicated || log.settings.policies.replicate_subscription_state == Some(true),
+        None => spec.replicated || log.settings().policies.replicate_subscription_state == Some(true),
     }
 }
 
@@ -209,18 +208,15 @@ pub(crate) fn store_served_property(
     if !is_requested || spec.durability == Durability::NonDurable || subs.serves_everywhere(id, log) {
         return;
     }
-    let Some(cursor) = subs.by_id.get(&id).map(Subscription::cursor) else { return };
-    let mut properties = log.ledger.cursor(cursor).map(Cursor::properties).cloned().unwrap_or_default();
-    properties.insert(SERVED_PROPERTY.to_owned(), context::primary::EVERYWHERE.to_owned());
-    let ctx = log.requests.context(SubId(0));
-    log.cursor_replies.expect(ctx, MoveReply::Ignore);
-    log.ledger.set_cursor_properties(env.now, cursor, properties, ctx, &mut log.ledger_fx);
+    subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |properties| {
+        properties.insert(SERVED_PROPERTY.to_owned(), context::primary::EVERYWHERE.to_owned());
+    });
     subs.with_sub(id, log, env, |sub, sub_env| sub.set_paused(false, sub_env));
 }
 
 /// When consumers are redirected even if they have unacknowledged messages.
 pub(crate) fn drain_end(log: &TopicLog, env: &TopicEnv<'_>) -> Mono {
-    let until_ms = env.core.primary_record(log.name.namespace()).and_then(|record| record.until_ms).unwrap_or(0);
+    let until_ms = env.core.primary_record(log.name().namespace()).and_then(|record| record.until_ms).unwrap_or(0);
     let left = Duration::from_millis(until_ms.saturating_sub(env.now.wall_ms));
     env.now.mono + left.saturating_sub(DRAIN_MARGIN)
 }

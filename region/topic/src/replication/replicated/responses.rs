@@ -43,8 +43,8 @@ impl ReplicatedSubs {
         let sender = links.out.get(region).and_then(|link| link.sender.as_ref());
         let Some(sender) = sender.filter(|sender| sender.streaming_link().is_some()) else { return BTreeSet::new() };
         let is_ahead = |id: &SubId| {
-            let cursor = subs.by_id.get(id).and_then(|sub| log.ledger.cursor(sub.cursor()));
-            cursor.is_some_and(|cursor| has_acks_after(cursor, sender.resume().mark_delete, &log.ledger))
+            let cursor = subs.by_id.get(id).and_then(|sub| log.ledger().cursor(sub.cursor()));
+            cursor.is_some_and(|cursor| has_acks_after(cursor, sender.resume().mark_delete, log.ledger()))
         };
         self.state.by_sub.keys().copied().filter(is_ahead).collect()
     }
@@ -87,7 +87,7 @@ impl Replication {
             Ok(ControlFrame::Create { .. } | ControlFrame::GetSequence { .. }) | Err(_) => (),
         }
         if let (Ok(known), Some(placing)) =
-            (PositionMapAck::decode(payload), self.replicated.state.position_sync.get_mut(from))
+            (PositionMapAck::decode(payload), self.replicated.state.or_default().position_sync.get_mut(from))
         {
             placing.handle_ack(env.now.mono, known);
             return self.replicated.handle_forward_response(from, None, log, env);
@@ -101,7 +101,7 @@ impl Replication {
         let Some((epoch, is_synced)) = handled else { return };
         if reply.epoch.generation() >= epoch.generation() {
             record_confirmed(id, from, log, subs, env);
-            if let Some(regions) = self.replicated.state.deleted_in.get_mut(&id) {
+            if let Some(regions) = self.replicated.state.or_default().deleted_in.get_mut(&id) {
                 regions.remove(from);
             }
         }
@@ -118,7 +118,7 @@ impl Replication {
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        if self.replicated.state.barriers.confirm(region, id) {
+        if self.replicated.state.or_default().barriers.confirm(region, id) {
             self.with_sender(region, log, subs, env, LinkSender::handle_unthrottled);
         }
     }

@@ -91,15 +91,15 @@ impl ReplicatedSubs {
         if self.state.sequence_queries.waiting.is_empty() {
             return Vec::new();
         }
-        let (core, replicated) = (env.core, &mut *self.state);
-        let Routing::Remote(primary) = core.producer_routing(log.name.namespace()) else {
+        let (core, replicated) = (env.core, self.state.or_default());
+        let Routing::Remote(primary) = core.producer_routing(log.name().namespace()) else {
             return std::mem::take(&mut replicated.sequence_queries.waiting)
                 .into_values()
                 .map(|(_, spec)| spec)
                 .collect();
         };
         while let Some(spec) = replicated.sequence_queries.pop_expired(env.now.mono) {
-            redirect_if_remote(&log.name, LastSequenceId::Unknown, &spec, env);
+            redirect_if_remote(log.name(), LastSequenceId::Unknown, &spec, env);
         }
         let link = replicated.links.get(primary).copied();
         let requests = replicated.sequence_queries.poll(env.now.mono, link.is_some());
@@ -118,18 +118,19 @@ impl ReplicatedSubs {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        if env.core.producer_routing(log.name.namespace()) != Routing::Remote(from) {
+        if env.core.producer_routing(log.name().namespace()) != Routing::Remote(from) {
             return;
         }
-        let Some((_, spec)) = self.state.sequence_queries.waiting.remove(&request) else { return };
+        let Some((_, spec)) = self.state.or_default().sequence_queries.waiting.remove(&request) else { return };
         if in_use {
             let text = format!(
                 "producer {} is already connected to topic {} in the primary region {from}: close it, or use another name",
-                spec.name, log.name
+                spec.name,
+                log.name()
             );
             return reject(&spec, ErrorCode::ProducerBusy, text, env.out); // I1
         }
-        redirect_if_remote(&log.name, LastSequenceId::Known(last), &spec, env);
+        redirect_if_remote(log.name(), LastSequenceId::Known(last), &spec, env);
     }
 
     /// The producers that wait for the primary region.
@@ -155,8 +156,9 @@ pub(crate) fn handle_sequence_request(
     in_use: bool,
     env: &mut TopicEnv<'_>,
 ) {
-    if env.core.producer_routing(log.name.namespace()) == Routing::Local && !log.state.dedup.is_in_flight(producer) {
-        let last = log.state.dedup.last_persisted(producer);
+    if env.core.producer_routing(log.name().namespace()) == Routing::Local && !log.state().dedup.is_in_flight(producer)
+    {
+        let last = log.state().dedup.last_persisted(producer);
         send_sync_reply(env.out, from, link, ControlFrame::Sequence { request, last, in_use }.encode());
     }
 }

@@ -12,7 +12,7 @@ use wire::bookie::BookieRequest;
 pub(super) fn keys(seed: u8, versions: u32) -> Arc<LogKeys> {
     let secret = Secret::filled(|bytes| bytes.first_mut().map(|first| *first = seed).ok_or(())).unwrap();
     let (masters, entropy) = ([MasterKey::new(secret.clone())], Entropy::new(secret));
-    let rotate = |record: KeyRecord, _| record.rotated("t", (&masters, &masters[0]), &entropy, 0).unwrap();
+    let rotate = |record: KeyRecord, _| record.rotated("t", &masters, &masters[0], &entropy, 0).unwrap();
     Arc::new((0..versions).fold(KeyRecord::default(), rotate).unwrapped("t", &masters, 1).unwrap())
 }
 

@@ -1,0 +1,146 @@
+//! Appending entries, and the state about producers and other regions that follows them.
+
+use super::dedup::{Arrival, DedupResult, Sequence};
+use super::state::StoredEntry;
+use super::{TopicLog, idle_max, time_index};
+use crate::TopicEnv;
+use base::{EntryData, Now, Position, RegionId, TxnId};
+use entry::kafka::ProducerSequence;
+use link::LinkReceiver;
+use link::cursors::{OffsetLayout, OffsetMap, OriginIndex, PositionMap};
+use managed::AddRejected;
+use std::time::Duration;
+
+/// Minimum interval between scans for idle producer names.
+const EXPIRY_INTERVAL_MIN: Duration = Duration::from_secs(60);
+
+/// The result of deduplicating a client's message.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct DedupCheck {
+    pub is_duplicate: bool,
+    /// The producer's name is also in use in another region.
+    pub has_name_conflict: bool,
+}
+
+impl TopicLog {
+    #[inline]
+    pub(crate) fn add(&mut self, now: Now, ctx: u64, data: EntryData, txn: Option<TxnId>) -> Result<(), AddRejected> {
+        if let Some(txn) = txn {
+            self.txns.or_default().begin_append(txn, self.ledger.chain().last_confirmed());
+        }
+        self.ledger.add(now, ctx, data, &mut self.ledger_fx)
+    }
+
+    /// Updates all derived state for an entry that has become durable.
+    pub(crate) fn handle_stored(&mut self, position: Position, entry: &StoredEntry<'_>, env: &TopicEnv<'_>) {
+        self.state.observe_stored(position, entry);
+        if let Some(txns) = self.txns.if_used() {
+            txns.observe(position, entry.bytes, entry.txn, env.now.wall_ms);
+        }
+        time_index::observe(position, entry.head.format, entry.latest_ms, entry.bytes, self, env);
+        self.meters.record_written(env.now.mono, entry.latency, entry.bytes);
+        self.meters.last_publish_ms = env.now.wall_ms;
+        self.request_wake();
+    }
+
+    /// Leaves a gap in the offsets of an imported log. No add may be in flight.
+    pub(crate) fn skip_to_offset(&mut self, offset: u64) {
+        self.state.next_index = offset;
+    }
+
+    // ---- deduplication ----
+
+    /// Checks a client's message, and reserves its sequence id if it is new.
+    pub(crate) fn deduplicate(&mut self, sequence: Sequence<'_>) -> DedupCheck {
+        let has_name_conflict = self.state.dedup.detect_name_conflict(sequence);
+        DedupCheck { is_duplicate: self.state.dedup.push(sequence) == DedupResult::Duplicate, has_name_conflict }
+    }
+
+    pub(crate) fn rewind_if_reused(&mut self, sequence: Sequence<'_>, was_delayed: impl FnOnce(Arrival) -> bool) {
+        self.state.dedup.rewind_if_reused(sequence, was_delayed);
+    }
+
+    /// False if the sequence id does not count in this region.
+    pub(crate) fn reserve_replicated_sequence(&mut self, sequence: Sequence<'_>, is_connected: bool) -> bool {
+        self.state.dedup.push_replicated(sequence, is_connected)
+    }
+
+    pub(crate) fn reserve_kafka_sequence(&mut self, sequence: ProducerSequence) {
+        self.state.idempotence.or_default().push(sequence);
+    }
+
+    /// Releases the sequence ids of the adds whose outcome is unknown.
+    pub(crate) fn release_reserved_sequences(&mut self) {
+        self.state.dedup.forget_unpersisted();
+        if let Some(idempotence) = self.state.idempotence.if_used() {
+            idempotence.forget_unpersisted();
+        }
+    }
+
+    pub(crate) fn raise_sequence_id(&mut self, producer: &str, highest: u64, now: Now) {
+        self.state.dedup.observe(Sequence { producer, highest, published_ms: 0, chunk: None }, now.wall_ms);
+    }
+
+    pub(crate) fn clear_sequence_ids(&mut self) {
+        self.state.dedup.clear();
+    }
+
+    pub(crate) fn mark_producer_connected(&mut self, name: &str) {
+        self.state.dedup.producer_connected(name);
+    }
+
+    pub(crate) fn mark_producer_idle(&mut self, name: &str, now: Now) {
+        self.state.dedup.record_disconnect(name, now.wall_ms);
+    }
+
+    pub(crate) fn mark_all_producers_idle(&mut self, env: &TopicEnv<'_>) {
+        self.state.dedup.record_all_disconnected(env.now.wall_ms);
+        self.schedule_dedup_expiry(env);
+    }
+
+    /// Forgets the producer names that have been idle for too long, if a scan is due.
+    pub(crate) fn expire_idle_producers(&mut self, is_connected: impl Fn(&str) -> bool, env: &TopicEnv<'_>) {
+        if self.dedup_expiry.is_none_or(|at| at > env.now.mono) {
+            return;
+        }
+        let (now, idle_max) = (env.now, idle_max(env));
+        let idle_ms = u64::try_from(idle_max.as_millis()).unwrap_or(u64::MAX);
+        let oldest_idle_ms = self.state.dedup.forget_idle(now.wall_ms.saturating_sub(idle_ms), is_connected);
+        self.dedup_expiry = oldest_idle_ms.map(|since_ms| {
+            let wait = Duration::from_millis(since_ms.saturating_add(idle_ms).saturating_sub(now.wall_ms));
+            now.mono + wait.min(idle_max).max(EXPIRY_INTERVAL_MIN)
+        });
+    }
+
+    // ---- other regions ----
+
+    /// Advances the origin's watermark past an entry that was added for `receiver`.
+    pub(crate) fn accept_replicated(&mut self, receiver: &mut LinkReceiver, position: Position, data: &EntryData) {
+        receiver.handle_added(&mut self.state.origins, position, data);
+    }
+
+    /// Records where `region` has stored replicated entries, and returns all that is known of that.
+    pub(crate) fn record_remote_positions(&mut self, region: RegionId, positions: PositionMap) -> &OriginIndex {
+        let index = self.state.remote_indexes.or_default().entry(region).or_insert_with(|| OriginIndex::new(region));
+        positions.0.into_iter().for_each(|range| index.observe_range(range));
+        index
+    }
+
+    pub(crate) fn record_remote_offsets(&mut self, region: RegionId, layout: OffsetLayout, complete: u64) {
+        if let Some(map) = &mut self.state.offsets {
+            map.handle_report(region, layout, complete);
+        }
+    }
+
+    pub(crate) fn track_offsets(&mut self) -> &OffsetMap {
+        self.state.track_offsets()
+    }
+
+    pub(crate) fn forget_trimmed_origins(&mut self) {
+        self.state.origin_index.trim(self.ledger.chain().first());
+    }
+
+    pub(crate) fn record_subscription_deleted(&mut self, name: &str, generation: u32) {
+        self.state.tombstones.or_default().insert(name, generation);
+    }
+}

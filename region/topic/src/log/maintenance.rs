@@ -1,0 +1,124 @@
+//! Trimming, memory and the settings of the managed ledger.
+
+use super::TopicLog;
+use crate::TopicEnv;
+use crate::settings::TopicSettings;
+use base::{LedgerId, Mono, Now, Position};
+use managed::{FreeRule, OffloadInput, ReadCounts, TrimHolder};
+use std::sync::Arc;
+use std::time::Duration;
+use subscription::log_start::LogStart;
+
+/// Bytes of fully acknowledged entries that stay cached. The rest is freed for new entries while the memory is warm.
+const CONSUMED_BYTES_KEPT: u64 = 1 << 20;
+
+impl TopicLog {
+    pub(crate) fn roll_over(&mut self, now: Now) {
+        self.ledger.roll_over(now, &mut self.ledger_fx);
+    }
+
+    /// Prevents trimming after `position`, until this holder's next call.
+    pub(crate) fn hold_trim(&mut self, now: Now, holder: TrimHolder, position: Position) {
+        self.ledger.hold_trim(now, holder, position, &mut self.ledger_fx);
+    }
+
+    pub(crate) fn trim_now(&mut self, now: Now) {
+        self.ledger.trim_now(now, &mut self.ledger_fx);
+    }
+
+    pub(crate) fn trim_despite_retention(&mut self, now: Now, last: Position) {
+        self.ledger.trim_despite_retention(now, last, &mut self.ledger_fx);
+    }
+
+    /// Lets the log trim the entries before its stored start offset.
+    pub(crate) fn release_deleted(&mut self, now: Now) {
+        if let Some(start) = LogStart::of(&self.ledger) {
+            self.ledger.end_retention(now, start.after, &mut self.ledger_fx);
+        }
+    }
+
+    /// See [`managed::Context::set_consumed_age`]. Applies at once.
+    pub fn set_consumed_age(&mut self, now: Now, age: Duration) {
+        self.ledger.context_mut().set_consumed_age(age);
+        self.trim_now(now);
+    }
+
+    pub(crate) fn set_free_rule(&mut self, now: Now, rule: FreeRule) {
+        if self.ledger.context_mut().set_free_rule(rule) {
+            self.trim_now(now);
+        }
+    }
+
+    pub(crate) fn correct_bytes(&mut self, now: Now, ledger: LedgerId, bytes: u64) {
+        self.ledger.correct_bytes(now, ledger, bytes, &mut self.ledger_fx);
+    }
+
+    /// Offloads the closed ledgers before that of `position`, at an operator's request.
+    pub(crate) fn offload_before(&mut self, now: Now, position: Position) {
+        self.ledger.handle_offload(now, OffloadInput::Before(position), &mut self.ledger_fx);
+        self.meters.offload_mut().was_requested = true;
+    }
+
+    pub fn evict_cache(&mut self) {
+        self.ledger.read_path_mut().evict_to(0);
+    }
+
+    pub(crate) fn evict_consumed(&mut self) {
+        self.ledger.evict_consumed(CONSUMED_BYTES_KEPT);
+    }
+
+    /// Meters and returns the reads since the last call.
+    pub fn take_read_counts(&mut self, now: Mono) -> ReadCounts {
+        let reads = self.ledger.read_path_mut().take_counts();
+        if reads.hit_entries + reads.miss_entries > 0 {
+            self.meters.entries_read.record(now, reads.hit_entries + reads.miss_entries);
+        }
+        reads
+    }
+
+    /// Frees memory that only a busy topic needs.
+    pub(crate) fn shrink(&mut self) {
+        self.ledger.shrink();
+        self.prune_outflow();
+        if let Some(compacted) = self.compacted.if_used() {
+            compacted.shrink();
+        }
+    }
+
+    /// Derives the settings from the current policies, and returns the previous ones.
+    pub(crate) fn reload_settings(&mut self, env: &mut TopicEnv<'_>) -> Arc<TopicSettings> {
+        self.is_offload_stale = true;
+        std::mem::replace(&mut self.settings, env.settings.of(&self.name, env.core))
+    }
+
+    /// Applies the settings for quorums, segments and retention.
+    pub(crate) fn apply_storage_settings(&mut self, env: &TopicEnv<'_>) {
+        let (before, after) = (self.ledger.options().replication, self.settings.replication(env.core));
+        self.ledger.context_mut().set_replication(after);
+        self.ledger.context_mut().set_acks_min(self.settings.acks_min());
+        // A ledger keeps its quorums. Kafka's configs apply to the next batch, so more replicas need a new ledger.
+        if after.write_quorum() > before.write_quorum() && self.settings.kafka.is_some() {
+            self.roll_over(env.now);
+        }
+        self.ledger.context_mut().set_segments(self.settings.segments());
+        self.apply_retention(env);
+    }
+
+    pub(crate) fn apply_keys(&mut self, env: &TopicEnv<'_>) {
+        self.ledger.set_keys(env.now, env.core.keyring.log_keys(self.name.tenant()), &mut self.ledger_fx);
+    }
+
+    pub(crate) fn allow_dense_holes(&mut self) {
+        self.ledger.context_mut().allow_dense_holes();
+    }
+
+    #[cfg(feature = "testing")]
+    pub fn set_cursor_ranges_max(&mut self, holes: usize) {
+        self.ledger.context_mut().set_cursor_ranges_max(holes);
+    }
+
+    /// Sets the ownership condition of the log's metadata writes.
+    pub fn set_guard(&mut self, guard: meta_api::Compare) {
+        self.ledger.context_mut().set_guard(guard);
+    }
+}

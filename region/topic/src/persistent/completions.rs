@@ -1,0 +1,89 @@
+//! Delivers the result of a request to the component that it names.
+
+use super::Topic;
+use crate::TopicEnv;
+use crate::admin::respond_found;
+use crate::call::reply::respond_move;
+use crate::data_path::data_path;
+use crate::log::group_hold;
+use crate::log::requests::{Completion, Requester};
+use crate::subscriptions::time_search::{Finished, SearchPurpose};
+
+impl Topic {
+    pub(super) fn complete(&mut self, done: Completion, env: &mut TopicEnv<'_>) {
+        use Completion::{Attachment, Compacted, Cursor, Read};
+        let Self { log, subs, replication, .. } = self;
+        match (log.take_requester(done.ticket()), done) {
+            (Requester::Subscription(id), Read { read, result }) => {
+                let result = result.map(|entries| log.cut_unstable(entries));
+                subs.with_sub(id, log, env, |sub, sub_env| sub.handle_read_done(read, result, sub_env));
+            }
+            (Requester::Subscription(id), Compacted { ticket, result }) => {
+                subs.with_sub(id, log, env, |sub, sub_env| sub.handle_compacted_read(ticket, result, sub_env));
+            }
+            (Requester::Subscription(id), Cursor { ctx, result }) if subs.creating.is_created_by(id, ctx) => {
+                self.clients.handle_created(id, &result, (log, subs, &mut replication.replicated), env);
+            }
+            (Requester::Subscription(id), Cursor { ctx, result }) => {
+                subs.with_sub(id, log, env, |sub, sub_env| sub.handle_cursor_done(ctx, result, sub_env));
+            }
+            (Requester::Reply(reply), Cursor { result, .. }) => {
+                respond_move(reply, result.map_err(|error| error.to_string()), env.out)
+            }
+            (Requester::Log, Cursor { ctx, result: Ok(()) }) => {
+                self.transactions.handle_durable(ctx, &mut data_path!(self), env)
+            }
+            (Requester::Log, Attachment { ctx, result }) => log.handle_attachment(env.now, ctx, result),
+            (Requester::Log, _) => (),
+            (Requester::Replay, Read { result, .. }) => {
+                let progress = log.handle_replay_read(result, env);
+                self.handle_replay(progress, env);
+            }
+            (Requester::TimeSearch, Read { read, result }) => {
+                let finished = subs.handle_search_read(read, result, log, env);
+                self.handle_found(finished, env);
+            }
+            (Requester::TimeSearch, Compacted { ticket, result }) => {
+                let finished = subs.handle_compacted_search(ticket, result, log, env);
+                self.handle_found(finished, env);
+            }
+            (Requester::Link, Read { read, result }) => replication.handle_link_read(read, result, log, subs, env),
+            (Requester::Link, Cursor { ctx, result }) => {
+                replication.handle_link_cursor_done(ctx, &result, log, subs, env)
+            }
+            (Requester::Backfill, Read { read, result }) => {
+                replication.links.handle_backfill_read(read, result, log, env)
+            }
+            (Requester::Account, Read { result, .. }) => self.account.handle_read(result, log, env),
+            (Requester::AdminEntry, Read { read, result }) => self.admin.handle_entry_read(read, result, env),
+            (Requester::AdminQuery, Read { read, result }) => {
+                self.admin.handle_query_read(read, result, log, subs, replication, env)
+            }
+            (Requester::Backlog, Read { read, result }) => self.backlog.handle_read(read, result, log),
+            (Requester::Digest, Read { read, result }) => self.admin.handle_digest_read(read, result, log, env),
+            (Requester::GroupHold, Read { read, result }) => group_hold::handle_read(read, result, log, env),
+            (Requester::LastMessage, Read { result, .. }) => self.transactions.handle_read(result, log, env),
+            (Requester::Stats, Read { read, result }) => self.stats_requests.handle_read(read, result, log, env),
+            (Requester::Compaction, done) => self.compaction.complete(done, log, env),
+            (Requester::Delayed, done) => self.delayed.complete(done, &mut data_path!(self), env),
+            (Requester::GroupCoordinator, done) => self.groups.complete(done, &data_path!(self), env),
+            (Requester::LegacyGroups, done) => self.legacy_groups.complete(done, env.now.mono),
+            (Requester::Locator, done) => self.locator.complete(done, log, env),
+            (Requester::Offsets, done) => self.offsets.complete(done, log, env),
+            (Requester::TxnCoordinator, done) => self.coordinator.complete(done, env),
+            (requester, done) => debug_assert!(false, "{requester:?} has no handler for {done:?}"),
+        }
+    }
+
+    /// Continues the request that has waited for a search by time, if the search has finished.
+    fn handle_found(&mut self, finished: Finished, env: &mut TopicEnv<'_>) {
+        let Some((outcome, purpose)) = finished else { return };
+        match purpose {
+            SearchPurpose::Start(start) => self.clients.handle_start_found(outcome, start, &mut data_path!(self), env),
+            SearchPurpose::Expire(expire) => {
+                self.backlog.handle_expire_found(outcome, expire, &mut self.log, &mut self.subs, env)
+            }
+            SearchPurpose::Report(id) => respond_found(outcome, id, &self.log, env),
+        }
+    }
+}
