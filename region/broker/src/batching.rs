@@ -126,7 +126,7 @@ impl Broker {
         if self.health.owns(slot) {
             return self.router(now).with_health(|health, env| health.handle_bookie(from, response, env));
         }
-        self.router(now).with_persistent(slot, |topic, env| topic.log.handle_bookie(from, response, env));
+        self.router(now).with_persistent(slot, |topic, env| topic.path.log.handle_bookie(from, response, env));
     }
 
     fn settle_touched(&mut self, now: Now) {

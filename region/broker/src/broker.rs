@@ -20,12 +20,13 @@ use crate::registrar::Registrar;
 use crate::replication::kafka::NodeAnnouncer;
 use crate::replication::policy_sync::PolicySync;
 use crate::replication::switchover::PrimaryState;
-use crate::router::{TopicRouter, router};
+use crate::router::TopicRouter;
 use crate::session::clients::Clients;
 use crate::session::env::SessionEnv;
 use crate::session::table::Sessions;
 use crate::topics::Topics;
 use crate::topics::deleting_namespaces::DeletingNamespaces;
+use crate::topics::refresh::Scope;
 use crate::txn_routing::TxnRouting;
 use crate::usage::sweep::Sweeper;
 use api::admin_command::{BrokerStats, FailureKind, PrimaryStats};
@@ -62,6 +63,18 @@ pub struct Broker {
     sweeper: Sweeper,
     announcer: NodeAnnouncer,
     txn_routing: TxnRouting,
+}
+
+/// The broker's router, and the components that reach topics through it.
+struct RouterUsers<'a> {
+    router: TopicRouter<'a>,
+    sessions: &'a mut Sessions,
+    schemas: &'a mut Registrar,
+    clients: &'a mut Clients,
+    primaries: &'a mut PrimaryState,
+    maintenance: &'a mut Maintenance,
+    sweeper: &'a mut Sweeper,
+    txn_routing: &'a mut TxnRouting,
 }
 
 impl Broker {
@@ -115,7 +128,7 @@ impl Broker {
         self.out.wall_ms = now.wall_ms;
         self.out.work.begin_step();
         if !matches!(input, BrokerInput::MetaEvents(_)) {
-            self.primaries.start(&mut router!(self, now));
+            self.start_primaries(now);
         }
         match input {
             BrokerInput::Client(input) => self.handle_client(now, input),
@@ -126,7 +139,7 @@ impl Broker {
             BrokerInput::Region(event) => self.handle_region(now, event),
             BrokerInput::Admin { id, command } => self.handle_admin(now, id, command),
             BrokerInput::Offload { id, result } => {
-                self.router(now).with_persistent(id.owner, |topic, env| topic.log.handle_offload(id, result, env));
+                self.router(now).with_persistent(id.owner, |topic, env| topic.path.log.handle_offload(id, result, env));
             }
             BrokerInput::JobDone(done) => {
                 self.router(now).with_persistent(done.owner, |topic, env| topic.handle_job_done(done, env));
@@ -215,39 +228,69 @@ impl Broker {
         self.primaries.roll_back_overdue(now, &self.core, &mut self.out);
         self.with_clients(now, |clients, env| clients.lookups.expire_parked(env));
         if self.clients.services.next_deadline().is_some_and(|due| due <= now.mono) {
-            self.primaries.start(&mut router!(self, now));
+            self.start_primaries(now);
             self.with_clients(now, |clients, env| clients.services.on_deadline(env));
         }
-        let router = &mut router!(self, now);
+        let RouterUsers { router, primaries, maintenance, .. } = &mut self.split(now);
         router.refresh_step();
-        self.maintenance.keys.on_deadline(now, router.core, router.out);
+        maintenance.keys.on_deadline(now, router.core, router.out);
         // The loader and the sweep may load topics before any input has started the tracking of primaries.
-        if self.maintenance.loader.is_due(now.mono) {
-            self.primaries.start(router);
-            self.maintenance.loader.step(router);
+        if maintenance.loader.is_due(now.mono) {
+            primaries.start(router);
+            maintenance.loader.step(router);
         }
         router.with_table(|topics, env| topics.abandoned.on_deadline(&topics.by_slot, env));
-        while self.maintenance.inactive.expire_next(&mut router!(self, now)) {
+        while let RouterUsers { router, maintenance, .. } = &mut self.split(now)
+            && maintenance.inactive.expire_next(router)
+        {
             self.settle(now); // Sets the topic's next deadline.
         }
         if self.sweeper.next_deadline(&self.topics.sweep).is_some_and(|due| due <= now.mono) {
-            let router = &mut router!(self, now);
-            self.primaries.start(router);
-            self.sweeper.step(router);
+            let RouterUsers { router, primaries, sweeper, .. } = &mut self.split(now);
+            primaries.start(router);
+            sweeper.step(router);
         }
     }
 
     /// Runs `act` on the components that serve clients.
     pub(crate) fn with_clients<R>(&mut self, now: Now, act: impl FnOnce(&mut Clients, &mut SessionEnv<'_>) -> R) -> R {
-        let mut env =
-            SessionEnv { now, sessions: &mut self.sessions, schemas: &mut self.schemas, router: router!(self, now) };
-        let done = act(&mut self.clients, &mut env);
+        let RouterUsers { router, sessions, schemas, clients, .. } = self.split(now);
+        let done = act(clients, &mut SessionEnv { now, sessions, schemas, router });
         self.clients.release_closing(&mut self.sessions);
         done
     }
 
+    #[inline]
+    fn split(&mut self, now: Now) -> RouterUsers<'_> {
+        let Self { sessions, schemas, clients, primaries, maintenance, sweeper, txn_routing, .. } = self;
+        let router = TopicRouter {
+            now,
+            core: &mut self.core,
+            out: &mut self.out,
+            ingress: &mut self.ingress,
+            limits: &mut self.limits,
+            settings: &mut self.settings,
+            close_limiter: &mut self.close_limiter,
+            topics: &mut self.topics,
+            bundles: &mut self.bundles,
+            health: &mut self.health,
+            deleting_namespaces: &mut self.deleting_namespaces,
+        };
+        RouterUsers { router, sessions, schemas, clients, primaries, maintenance, sweeper, txn_routing }
+    }
+
     pub(crate) fn router(&mut self, now: Now) -> TopicRouter<'_> {
-        router!(self, now)
+        self.split(now).router
+    }
+
+    fn start_primaries(&mut self, now: Now) {
+        let RouterUsers { router, primaries, .. } = &mut self.split(now);
+        primaries.start(router);
+    }
+
+    fn handle_policy_change(&mut self, now: Now, scope: Scope) {
+        let RouterUsers { router, maintenance, .. } = &mut self.split(now);
+        maintenance.handle_policy_change(scope, router);
     }
 
     /// Settles every touched topic and delivers topic events until none are left (I1).
@@ -306,7 +349,10 @@ impl Broker {
             TopicEvent::LinkStarted { slot, number } => self.topics.links.add_sender(slot, number),
             TopicEvent::LinkAccepted { slot, from, link } => self.topics.links.add_receiver(slot, from, link),
             TopicEvent::ClaimedTopicDeleted { topic, claim } => self.core.deleted_claims.insert(topic, claim),
-            TopicEvent::Txn(message) => self.txn_routing.route(*message, &mut router!(self, now)),
+            TopicEvent::Txn(message) => {
+                let RouterUsers { router, txn_routing, .. } = &mut self.split(now);
+                txn_routing.route(*message, router);
+            }
             TopicEvent::GroupHold(message) => crate::group_holds::route(*message, &mut self.router(now)),
             TopicEvent::ReplicaIsNew { topic, region } => {
                 crate::replication::policy_sync::send_topic(&topic, &region, &self.core, &mut self.out);

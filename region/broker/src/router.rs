@@ -39,26 +39,6 @@ pub(crate) struct TopicRouter<'a> {
     pub deleting_namespaces: &'a mut DeletingNamespaces,
 }
 
-/// Builds a [`TopicRouter`] from a broker's fields. Unlike a method, it leaves the other fields free to be borrowed.
-macro_rules! router {
-    ($broker:expr, $now:expr) => {
-        $crate::router::TopicRouter {
-            now: $now,
-            core: &mut $broker.core,
-            out: &mut $broker.out,
-            ingress: &mut $broker.ingress,
-            limits: &mut $broker.limits,
-            settings: &mut $broker.settings,
-            close_limiter: &mut $broker.close_limiter,
-            topics: &mut $broker.topics,
-            bundles: &mut $broker.bundles,
-            health: &mut $broker.health,
-            deleting_namespaces: &mut $broker.deleting_namespaces,
-        }
-    };
-}
-pub(crate) use router;
-
 impl TopicRouter<'_> {
     /// The topics, and the environment in which they handle an input.
     pub(crate) fn topics_and_env(&mut self) -> (&mut Topics, TopicEnv<'_>) {
@@ -243,7 +223,7 @@ impl TopicRouter<'_> {
                 self.load(&name);
             }
             OwnershipAction::RefreshBookies => {
-                self.with_persistent_topics(|_| true, |topic, env| topic.log.handle_bookies_changed(env));
+                self.with_persistent_topics(|_| true, |topic, env| topic.path.log.handle_bookies_changed(env));
                 self.with_health(Health::handle_bookies_changed);
             }
         }
@@ -255,7 +235,7 @@ impl TopicRouter<'_> {
         for (name, slot) in open {
             let stays = matches!(self.core.owner_of(&name), Owner::Local { epoch, .. } if epoch == part_epoch);
             match self.core.guard_of(&name).filter(|_| stays) {
-                Some(guard) => self.with_persistent(slot, |topic, _| topic.log.set_guard(guard)),
+                Some(guard) => self.with_persistent(slot, |topic, _| topic.path.log.set_guard(guard)),
                 None => self.with_topic(slot, |topic, env| topic.abort(LOST, env)),
             };
         }

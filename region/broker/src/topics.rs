@@ -202,7 +202,7 @@ impl Topics {
         match id.owner {
             owner if owner == Component::LedgerIds.id() => {
                 for (slot, request, ledger) in self.ledger_ids.handle_response(&response) {
-                    self.with(slot, env, |topic, env| topic.log.handle_ledger_id(request, ledger, env));
+                    self.with(slot, env, |topic, env| topic.path.log.handle_ledger_id(request, ledger, env));
                 }
             }
             OwnerId(owner) if owner & TOPIC_RECORD_BIT != 0 => {
@@ -211,7 +211,7 @@ impl Topics {
                 }
             }
             slot => {
-                self.with(slot, env, |topic, env| topic.log.handle_log_meta(id, response, env));
+                self.with(slot, env, |topic, env| topic.path.log.handle_log_meta(id, response, env));
             }
         }
     }
@@ -255,24 +255,25 @@ impl Topics {
             return;
         }
         let Some(topic) = self.by_slot.get_mut(&slot) else { return };
-        self.largest_touched.offer(topic.subs.by_id.len() + topic.publishing.producers.len(), topic.log.name());
+        self.largest_touched
+            .offer(topic.path.subs.by_id.len() + topic.path.publishing.producers.len(), topic.path.log.name());
         mqtt_subscription::align_replication(topic, env);
         for id in topic.settle(env).ledger_ids {
             if let Some(ledger) = self.ledger_ids.take(slot, id) {
-                topic.log.handle_ledger_id(id, ledger, env);
+                topic.path.log.handle_ledger_id(id, ledger, env);
                 self.touched.insert(slot);
             }
         }
-        topic.backlog.track_backlog(&topic.log, &topic.subs, env);
+        topic.backlog.track_backlog(&topic.path.log, &topic.path.subs, env);
         self.abandoned.observe(topic, env.now.mono);
         if self.idle.observe(topic, env) {
             self.touched.insert(slot);
         }
-        topic.account.report_account(env.now.mono, &mut self.accountant, &mut self.sweep, &mut topic.log);
-        let reads = topic.log.take_read_counts(env.now.mono);
-        self.totals.add(env.now.mono, topic.log.meters_mut().take_publishes(), reads);
-        let in_flight = if topic.is_gone() { 0 } else { topic.log.ledger().appender().pending_bytes() };
-        env.limits.shares.observe(env.now.mono, topic.log.name().tenant(), slot, in_flight);
+        topic.account.report_account(env.now.mono, &mut self.accountant, &mut self.sweep, &mut topic.path.log);
+        let reads = topic.path.log.take_read_counts(env.now.mono);
+        self.totals.add(env.now.mono, topic.path.log.meters_mut().take_publishes(), reads);
+        let in_flight = if topic.is_gone() { 0 } else { topic.path.log.ledger().appender().pending_bytes() };
+        env.limits.shares.observe(env.now.mono, topic.path.log.name().tenant(), slot, in_flight);
         if topic.is_gone() {
             self.forget(slot, env);
         } else {
@@ -281,7 +282,7 @@ impl Topics {
             self.cache.record(
                 slot,
                 classes.share(classes.of_topic(slot)),
-                topic.log.ledger().read_path().cache_bytes(),
+                topic.path.log.ledger().read_path().cache_bytes(),
             );
             if !std::mem::replace(&mut topic.has_spare_capacity, true) {
                 self.bound_spare_capacity(slot, classes);
@@ -296,7 +297,7 @@ impl Topics {
             && let Some(slot) = self.cache.next_victim()
         {
             if let Some(topic) = self.by_slot.get_mut(&slot) {
-                topic.log.evict_cache();
+                topic.path.log.evict_cache();
             }
             self.cache.forget(slot);
         }
@@ -307,13 +308,13 @@ impl Topics {
         let oldest = if self.unshrunk.len() < UNSHRUNK_MAX { None } else { self.unshrunk.pop_front() };
         if let Some(topic) = oldest.and_then(|oldest| self.by_slot.get_mut(&oldest)) {
             topic.has_spare_capacity = false;
-            let cached = topic.log.ledger().read_path().cache_bytes();
+            let cached = topic.path.log.ledger().read_path().cache_bytes();
             topic.shrink();
-            if topic.log.ledger().read_path().cache_bytes() != cached {
+            if topic.path.log.ledger().read_path().cache_bytes() != cached {
                 self.cache.record(
-                    topic.log.slot(),
-                    classes.share(classes.of_topic(topic.log.slot())),
-                    topic.log.ledger().read_path().cache_bytes(),
+                    topic.path.log.slot(),
+                    classes.share(classes.of_topic(topic.path.log.slot())),
+                    topic.path.log.ledger().read_path().cache_bytes(),
                 );
             }
         }
@@ -334,9 +335,9 @@ impl Topics {
     fn forget(&mut self, slot: OwnerId, env: &mut TopicEnv<'_>) {
         if let Some(mut topic) = self.by_slot.remove(&slot) {
             self.namespace_counters.end(slot, &topic.counters(env), env.core);
-            self.retired.push(env.now.mono, std::mem::take(&mut topic.subs));
-            self.by_name.remove(topic.log.name());
-            self.creating.end(topic.log.name());
+            self.retired.push(env.now.mono, std::mem::take(&mut topic.path.subs));
+            self.by_name.remove(topic.path.log.name());
+            self.creating.end(topic.path.log.name());
             self.timers.set(slot, None);
             self.cache.forget(slot);
             self.touched.remove(&slot);
@@ -355,7 +356,7 @@ impl Topics {
         if !env.core.is_log_full() {
             return;
         }
-        let concerned = self.by_slot.iter().filter(|(_, topic)| topic.publishing.queue.has_overdue(env.now.mono));
+        let concerned = self.by_slot.iter().filter(|(_, topic)| topic.path.publishing.queue.has_overdue(env.now.mono));
         for slot in concerned.map(|(slot, _)| *slot).collect::<Vec<_>>() {
             self.with(slot, env, |topic, env| topic.fail_overdue(LOG_FULL, env));
         }

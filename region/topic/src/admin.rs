@@ -10,6 +10,8 @@ mod reads;
 mod termination;
 mod truncation;
 
+pub(crate) use truncation::TrimHolders;
+
 use crate::TopicEnv;
 use crate::admin::digest::DigestReads;
 use crate::admin::reads::{EntryQuery, respond_position};
@@ -19,10 +21,10 @@ use crate::call::reply::{fail, reply};
 use crate::checkpoint::Checkpointing;
 use crate::clients::seek::reset_subscription;
 use crate::clients::unsubscribe::delete_subscription;
+use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::requests::ReadResult;
 use crate::log::requests::Requester;
-use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose};
 use api::admin_command::{AdminReply, FailureKind, Force, LocatedEntry, StartAt};
@@ -105,13 +107,12 @@ impl Admin {
         id: AdminId,
         name: &SubscriptionName,
         nth: u64,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(sub) = subs.named(name) else { return no_such_subscription(id, name, log, env) };
-        match subscription::backlog::nth_unacked(sub.cursor(), nth, log.ledger()) {
-            Some(position) => self.admin_entry(id, position, log, env),
+        let Some(sub) = path.subs.named(name) else { return no_such_subscription(id, name, &path.log, env) };
+        match subscription::backlog::nth_unacked(sub.cursor(), nth, path.log.ledger()) {
+            Some(position) => self.admin_entry(id, position, &mut path.log, env),
             None => {
                 let reason =
                     format!("Message not found: subscription {name} has fewer than {nth} unacknowledged messages");
@@ -156,13 +157,12 @@ pub(crate) fn no_such_subscription(id: AdminId, name: &SubscriptionName, log: &T
 pub(crate) fn find_subscription(
     id: AdminId,
     name: &SubscriptionName,
-    log: &TopicLog,
-    subs: &Subscriptions,
+    path: &DataPath,
     env: &mut TopicEnv<'_>,
 ) -> Option<SubId> {
-    let sub = subs.by_name.get(name).copied();
+    let sub = path.subs.by_name.get(name).copied();
     if sub.is_none() {
-        no_such_subscription(id, name, log, env);
+        no_such_subscription(id, name, &path.log, env);
     }
     sub
 }
@@ -177,37 +177,28 @@ pub(crate) fn admin_reset(
     id: AdminId,
     name: &SubscriptionName,
     to: StartAt,
-    log: &mut TopicLog,
-    subs: &mut Subscriptions,
-    replication: &mut Replication,
+    path: &mut DataPath,
     env: &mut TopicEnv<'_>,
 ) {
-    let Some(sub) = find_subscription(id, name, log, subs, env) else { return };
-    reset_subscription(sub, to, None, MoveReply::Admin(id), (log, subs, &mut replication.replicated), env);
+    let Some(sub) = find_subscription(id, name, path, env) else { return };
+    reset_subscription(sub, to, None, MoveReply::Admin(id), path, env);
 }
 
-pub(crate) fn admin_first_at(
-    id: AdminId,
-    time_ms: u64,
-    log: &mut TopicLog,
-    subs: &mut Subscriptions,
-    env: &mut TopicEnv<'_>,
-) {
-    if let Some((outcome, _)) = subs.search_time(time_ms, SearchPurpose::Report(id), log, env) {
-        respond_found(outcome, id, log, env);
+pub(crate) fn admin_first_at(id: AdminId, time_ms: u64, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+    if let Some((outcome, _)) = path.subs.search_time(time_ms, SearchPurpose::Report(id), &mut path.log, env) {
+        respond_found(outcome, id, &path.log, env);
     }
 }
 
 pub(crate) fn on_sub(
     id: AdminId,
     name: &SubscriptionName,
-    log: &mut TopicLog,
-    subs: &mut Subscriptions,
+    path: &mut DataPath,
     env: &mut TopicEnv<'_>,
     act: impl FnOnce(&mut subscription::Subscription, MoveReply, &mut subscription::env::Env<'_>),
 ) {
-    let Some(sub) = find_subscription(id, name, log, subs, env) else { return };
-    subs.with_sub(sub, log, env, |sub, sub_env| act(sub, MoveReply::Admin(id), sub_env));
+    let Some(sub) = find_subscription(id, name, path, env) else { return };
+    path.with_sub(sub, env, |sub, sub_env| act(sub, MoveReply::Admin(id), sub_env));
 }
 
 /// Replaces a subscription's user properties and keeps the broker's own. The reply is sent once that is durable.
@@ -215,15 +206,14 @@ pub(crate) fn set_properties(
     id: SubId,
     properties: BTreeMap<String, String>,
     reply: MoveReply,
-    log: &mut TopicLog,
-    subs: &mut Subscriptions,
+    path: &mut DataPath,
     env: &mut TopicEnv<'_>,
 ) {
-    subs.edit_cursor_properties(id, reply, log, env, |all| {
+    path.subs.edit_cursor_properties(id, reply, &mut path.log, env, |all| {
         all.retain(|name, _| is_own_property(name));
         all.extend(properties.into_iter().filter(|(name, _)| !is_own_property(name)));
     });
-    subs.with_sub(id, log, env, |sub, sub_env| {
+    path.with_sub(id, env, |sub, sub_env| {
         sub.reload_filter(sub_env);
         sub.wake(sub_env);
     });
@@ -233,36 +223,42 @@ pub(crate) fn admin_unsubscribe(
     id: AdminId,
     name: &SubscriptionName,
     force: Force,
-    (log, subs, replication, checkpointing): (&mut TopicLog, &mut Subscriptions, &mut Replication, &mut Checkpointing),
+    path: &mut DataPath,
+    checkpointing: &mut Checkpointing,
     env: &mut TopicEnv<'_>,
 ) {
-    let Some(sub) = find_subscription(id, name, log, subs, env) else { return };
-    let connected = subs.by_id.get(&sub).is_some_and(|sub| sub.is_active());
+    let Some(sub) = find_subscription(id, name, path, env) else { return };
+    let connected = path.subs.by_id.get(&sub).is_some_and(|sub| sub.is_active());
     if connected && force == Force::No {
         let reason = format!("Subscription {name} has active connected consumers; close them or use force");
         return fail(env.out, id, FailureKind::Precondition, reason);
     }
-    delete_subscription(sub, MoveReply::Admin(id), None, (log, subs, replication, checkpointing), env);
+    delete_subscription(sub, MoveReply::Admin(id), None, path, checkpointing, env);
 }
 
 pub(crate) fn admin_expire(
     id: AdminId,
     name: Option<SubscriptionName>,
     older_than_s: u64,
-    log: &mut TopicLog,
-    subs: &mut Subscriptions,
+    path: &mut DataPath,
     backlog: &mut BacklogGuard,
     env: &mut TopicEnv<'_>,
 ) {
     let sub = match &name {
         None => None,
-        Some(name) => match subs.by_name.get(name) {
+        Some(name) => match path.subs.by_name.get(name) {
             Some(sub) => Some(*sub),
-            None => return no_such_subscription(id, name, log, env),
+            None => return no_such_subscription(id, name, &path.log, env),
         },
     };
     let target = env.now.wall_ms.saturating_sub(older_than_s.saturating_mul(1000));
-    backlog.expire_stored_before(target, ExpiryTarget { sub, reply: MoveReply::Admin(id) }, log, subs, env);
+    backlog.expire_stored_before(
+        target,
+        ExpiryTarget { sub, reply: MoveReply::Admin(id) },
+        &mut path.log,
+        &mut path.subs,
+        env,
+    );
 }
 
 /// Responds to an admin request for the first message at a given time.

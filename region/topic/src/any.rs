@@ -129,7 +129,9 @@ impl AnyTopic<'_> {
         env: &mut TopicEnv<'_>,
     ) -> bool {
         match self {
-            Self::Persistent(topic) => topic.publishing.repeat_producer(key, name, request_id, &topic.log, env),
+            Self::Persistent(topic) => {
+                topic.path.publishing.repeat_producer(key, name, request_id, &topic.path.log, env)
+            }
             Self::NonPersistent(topic) => topic.repeat_producer(key, name, request_id, env),
         }
     }
@@ -160,14 +162,14 @@ impl AnyTopic<'_> {
     /// Whether this consumer has joined the subscription.
     pub fn has_consumer(&self, name: &SubscriptionName, key: ConsumerKey) -> bool {
         match self {
-            Self::Persistent(topic) => topic.subs.has_consumer(name, key),
+            Self::Persistent(topic) => topic.path.subs.has_consumer(name, key),
             Self::NonPersistent(topic) => topic.has_consumer(name, key),
         }
     }
 
     pub fn consumer_stats(&self, name: &SubscriptionName, key: ConsumerKey, now: Now) -> Option<ConsumerReport> {
         match self {
-            Self::Persistent(topic) => topic.subs.consumer_stats(name, key, now, &topic.log),
+            Self::Persistent(topic) => topic.path.subs.consumer_stats(name, key, now, &topic.path.log),
             Self::NonPersistent(topic) => topic.subs.get(name)?.consumer_stats(key, now),
         }
     }
@@ -182,7 +184,7 @@ impl AnyTopic<'_> {
         env: &mut TopicEnv<'_>,
     ) -> Result<(), FlowError> {
         match self {
-            Self::Persistent(topic) => topic.subs.handle_flow(name, key, permits, &mut topic.log, env),
+            Self::Persistent(topic) => topic.path.subs.handle_flow(name, key, permits, &mut topic.path.log, env),
             Self::NonPersistent(topic) => topic.handle_flow(name, key, permits, env),
         }
     }
@@ -191,7 +193,7 @@ impl AnyTopic<'_> {
     #[inline]
     pub fn handle_ack(&mut self, name: &SubscriptionName, key: ConsumerKey, ack: AckRequest, env: &mut TopicEnv<'_>) {
         match (self, ack.request_id) {
-            (Self::Persistent(topic), _) => topic.subs.handle_ack(name, key, ack, &mut topic.log, env),
+            (Self::Persistent(topic), _) => topic.path.subs.handle_ack(name, key, ack, &mut topic.path.log, env),
             (Self::NonPersistent(_), Some(request_id)) => {
                 env.out
                     .emit(key.conn, ClientEvent::Acked { consumer_id: key.consumer_id, request_id, outcome: Ok(()) });
@@ -211,7 +213,7 @@ impl AnyTopic<'_> {
     ) {
         let request_id = ack.request_id;
         let outcome = match self {
-            Self::Persistent(topic) => topic.subs.handle_txn_ack(name, key, ack, role, &mut topic.log, env),
+            Self::Persistent(topic) => topic.path.subs.handle_txn_ack(name, key, ack, role, &mut topic.path.log, env),
             Self::NonPersistent(_) => {
                 Err((ErrorCode::NotAllowed, "a non-persistent topic takes no part in transactions".to_owned()))
             }
@@ -230,7 +232,7 @@ impl AnyTopic<'_> {
         env: &mut TopicEnv<'_>,
     ) {
         if let Self::Persistent(topic) = self {
-            topic.subs.handle_redeliver(name, key, request, &mut topic.log, env);
+            topic.path.subs.handle_redeliver(name, key, request, &mut topic.path.log, env);
         }
     }
 

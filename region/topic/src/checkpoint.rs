@@ -12,11 +12,10 @@
 mod dedup_policy;
 
 use crate::TopicEnv;
+use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::requests::Requester;
 use crate::log::requests::Ticket;
-use crate::replication::Replication;
-use crate::subscriptions::Subscriptions;
 use api::io::AdminId;
 use base::{Mono, Position, earliest};
 use managed::{Checkpoint, CheckpointRule};
@@ -62,46 +61,37 @@ impl Checkpointing {
     }
 
     /// Called when the log grew: saves now or sets the deadline.
-    pub(crate) fn consider_checkpoint(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
-        self.start_for_idempotence(log, subs, replication, env);
+    pub(crate) fn consider_checkpoint(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        self.start_for_idempotence(path, env);
         // An offloaded ledger keeps its replicas until a checkpoint covers it, even if there is no state to save yet.
         let delays_release = || {
             env.core.options.offload.is_some()
-                && log.settings().derives_state()
-                && log.state().observed() > Position::EARLIEST
+                && path.log.settings().derives_state()
+                && path.log.state().observed() > Position::EARLIEST
         };
-        if !log.state().needs_checkpoint() && !delays_release() {
+        if !path.log.state().needs_checkpoint() && !delays_release() {
             return;
         }
         let since = self.saved.unwrap_or(Position::EARLIEST);
         let entries_max = env.core.options.sim_overrides.map(|rehearsal| rehearsal.checkpoint_entries);
-        let entries_max = entries_max.unwrap_or_else(|| self.checkpoint_entries(log, env));
-        let is_due = log.chain().entries_after(since) >= entries_max || log.chain().bytes_after(since) >= BYTES; // I2
+        let entries_max = entries_max.unwrap_or_else(|| self.checkpoint_entries(&path.log, env));
+        let is_due =
+            path.log.chain().entries_after(since) >= entries_max || path.log.chain().bytes_after(since) >= BYTES; // I2
         if is_due {
-            self.save_checkpoint(log, subs, replication, env);
+            self.save_checkpoint(path, env);
         } else if self.due.is_none() {
-            self.due = checkpoint_delay(log).map(|delay| env.now.mono + delay);
+            self.due = checkpoint_delay(&path.log).map(|delay| env.now.mono + delay);
         }
-        log.schedule_dedup_expiry(env);
+        path.log.schedule_dedup_expiry(env);
     }
 
     /// Saves at once after a topic's first idempotent batch, because only a checkpoint makes the next owner replay the log.
-    fn start_for_idempotence(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if log.state().has_idempotent_producers() && log.ledger().options().checkpoint == CheckpointRule::Unused {
-            log.apply_checkpoint_rule(env);
-            self.checkpoint_change(log, subs, replication, env);
+    fn start_for_idempotence(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if path.log.state().has_idempotent_producers()
+            && path.log.ledger().options().checkpoint == CheckpointRule::Unused
+        {
+            path.log.apply_checkpoint_rule(env);
+            self.checkpoint_change(path, env);
         }
     }
 
@@ -112,42 +102,24 @@ impl Checkpointing {
     }
 
     /// Called after a policy change, which may shorten the checkpoint interval.
-    pub(crate) fn reschedule_checkpoint(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if log.state().observed() != Position::EARLIEST && self.saved != Some(log.state().observed()) {
-            let due = checkpoint_delay(log).map(|delay| env.now.mono + delay);
+    pub(crate) fn reschedule_checkpoint(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if path.log.state().observed() != Position::EARLIEST && self.saved != Some(path.log.state().observed()) {
+            let due = checkpoint_delay(&path.log).map(|delay| env.now.mono + delay);
             self.due = earliest(self.due, due);
-            self.consider_checkpoint(log, subs, replication, env);
+            self.consider_checkpoint(path, env);
         }
     }
 
-    pub(crate) fn on_checkpoint_deadline(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn on_checkpoint_deadline(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if self.due.is_some_and(|due| due <= env.now.mono) {
             self.due = None;
-            self.save_checkpoint(log, subs, replication, env);
+            self.save_checkpoint(path, env);
         }
     }
 
     /// Saves a change that is not in the log: now, or after the in-flight checkpoint.
-    pub(crate) fn checkpoint_change(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if log.state().observed() == Position::EARLIEST {
+    pub(crate) fn checkpoint_change(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if path.log.state().observed() == Position::EARLIEST {
             return; // An empty log has no derived state to save.
         }
         self.saved = None;
@@ -155,7 +127,7 @@ impl Checkpointing {
             self.changed = true;
             self.due = Some(env.now.mono + IDLE);
         } else {
-            self.save_checkpoint(log, subs, replication, env);
+            self.save_checkpoint(path, env);
         }
     }
 
@@ -169,15 +141,9 @@ impl Checkpointing {
     }
 
     /// Saves before any later cursor operation, even if the log is empty or another checkpoint is in flight.
-    pub(crate) fn checkpoint_now(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn checkpoint_now(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         *self = Checkpointing::default();
-        self.save_checkpoint(log, subs, replication, env);
+        self.save_checkpoint(path, env);
     }
 
     /// Responds to an admin request when the checkpoint of [`Self::checkpoint_now`] is durable.
@@ -188,56 +154,40 @@ impl Checkpointing {
     }
 
     /// Saves now if trimming up to `position` would wait for it.
-    pub(crate) fn checkpoint_up_to(
-        &mut self,
-        position: Position,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn checkpoint_up_to(&mut self, position: Position, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let is_behind = self.saved.is_none_or(|saved| saved < position);
-        if is_behind && log.ledger().options().checkpoint == CheckpointRule::Required && log.chain().contains(position)
+        if is_behind
+            && path.log.ledger().options().checkpoint == CheckpointRule::Required
+            && path.log.chain().contains(position)
         {
-            self.save_checkpoint(log, subs, replication, env);
+            self.save_checkpoint(path, env);
         }
     }
 
     /// Saves now if the ledger that a trim removes next is closed and not covered (I4).
-    pub(crate) fn checkpoint_oldest_ledger(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if !log.is_ready() || (log.settings().kafka.is_none() && !log.state().has_idempotent_producers()) {
+    pub(crate) fn checkpoint_oldest_ledger(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if !path.log.is_ready() || (path.log.settings().kafka.is_none() && !path.log.state().has_idempotent_producers())
+        {
             return;
         }
-        let chain = log.chain();
+        let chain = path.log.chain();
         let end = chain.ledgers().next().and_then(|oldest| chain.end_of_closed(oldest.ledger));
-        if let Some(end) = end.filter(|end| *end > log.ledger().cursors().durable_checkpoint()) {
-            self.checkpoint_up_to(end, log, subs, replication, env);
+        if let Some(end) = end.filter(|end| *end > path.log.ledger().cursors().durable_checkpoint()) {
+            self.checkpoint_up_to(end, path, env);
         }
     }
 
-    fn save_checkpoint(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let position = log.state().observed();
+    fn save_checkpoint(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let position = path.log.state().observed();
         if self.in_flight.is_some() || self.saved == Some(position) {
             // I1
             return;
         }
         self.due = None;
-        replication.replicated.trim_origin_index(log, subs, &replication.links);
-        let checkpoint = Checkpoint { position, bytes: log.state().save() };
+        path.replication.replicated.trim_origin_index(&mut path.log, &path.subs, &path.replication.links);
+        let checkpoint = Checkpoint { position, bytes: path.log.state().save() };
         self.bytes = u32::try_from(checkpoint.bytes.len()).unwrap_or(u32::MAX);
-        self.in_flight = Some((log.checkpoint(env.now, checkpoint), position));
+        self.in_flight = Some((path.log.checkpoint(env.now, checkpoint), position));
     }
 }
 

@@ -11,9 +11,6 @@ use crate::call::takeover::{Conflict, ConnSet, PendingTakeovers};
 use crate::call::{ClientHandle, TopicCall};
 use crate::data_path::DataPath;
 use crate::log::{Phase, TopicLog};
-use crate::publishing::Publishing;
-use crate::replication::replicated::ReplicatedSubs;
-use crate::subscriptions::Subscriptions;
 use crate::subscriptions::creation::PendingSubscriptions;
 use crate::{TopicEnv, WAITERS_MAX};
 use api::client::ConsumerKey;
@@ -39,15 +36,10 @@ fn is_held_to_storage_quota(log: &TopicLog) -> bool {
 
 impl Clients {
     /// Closes all producers because the tenant reached its storage quota. They get the reason when they reconnect.
-    pub(crate) fn enforce_storage_quota(
-        &mut self,
-        log: &TopicLog,
-        publishing: &mut Publishing,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if log.is_ready() && is_held_to_storage_quota(log) {
+    pub(crate) fn enforce_storage_quota(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if path.log.is_ready() && is_held_to_storage_quota(&path.log) {
             self.takeovers.record_departure();
-            publishing.disconnect_producers(env);
+            path.publishing.disconnect_producers(env);
         }
     }
 
@@ -56,50 +48,42 @@ impl Clients {
         &mut self,
         name: &SubscriptionName,
         key: ConsumerKey,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        replicated: &mut ReplicatedSubs,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
         self.waiters.retain(|call| call.handle() != Some(ClientHandle::Consumer(key)));
         self.takeovers.forget(ClientHandle::Consumer(key));
-        subs.forget_creating(name, key);
-        replicated.forget_forwarded(key);
-        if let Some(searches) = subs.searches.if_used() {
+        path.subs.forget_creating(name, key);
+        path.replication.replicated.forget_forwarded(key);
+        if let Some(searches) = path.subs.searches.if_used() {
             searches.forget(key);
         }
-        if let Some(id) = subs.by_name.get(name).copied() {
-            subs.remove_consumer(id, key, log, env);
+        if let Some(id) = path.subs.by_name.get(name).copied() {
+            path.subs.remove_consumer(id, key, &mut path.log, env);
         }
     }
 
     /// Closes all producers and consumers; their clients repeat the lookup.
-    pub(crate) fn disconnect_all(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn disconnect_all(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         path.publishing.disconnect_producers(env);
-        self.disconnect_consumers(path.log, path.subs, &mut path.replication.replicated, env);
+        self.disconnect_consumers(path, env);
     }
 
-    pub(crate) fn disconnect_consumers(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        replicated: &mut ReplicatedSubs,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if log.is_ready() {
+    pub(crate) fn disconnect_consumers(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if path.log.is_ready() {
             for call in std::mem::take(&mut self.waiters) {
                 call.reject(ErrorCode::NotReady, "the topic is closing; look it up again", env.out);
             }
         }
-        let ids: Vec<SubId> = subs.index.connected().collect();
+        let ids: Vec<SubId> = path.subs.index.connected().collect();
         for id in ids {
-            subs.with_sub(id, log, env, |sub, sub_env| sub.disconnect_all(sub_env));
+            path.with_sub(id, env, |sub, sub_env| sub.disconnect_all(sub_env));
         }
         // Their cursors may still become durable, and these consumers would then join a closing topic without being notified.
-        for creating in subs.creating.if_used().into_iter().flat_map(PendingSubscriptions::iter_mut) {
+        for creating in path.subs.creating.if_used().into_iter().flat_map(PendingSubscriptions::iter_mut) {
             creating.reject_waiting(ErrorCode::NotReady, "the topic is closing; look it up again", env.out);
         }
-        replicated.reject_forwarded("the topic is closing; look it up again", env.out);
+        path.replication.replicated.reject_forwarded("the topic is closing; look it up again", env.out);
         self.takeovers.end(env.out);
     }
 
@@ -128,14 +112,13 @@ impl Clients {
         call: TopicCall,
         busy: Conflict,
         probed: &ConnSet,
-        log: &TopicLog,
-        subs: &mut Subscriptions,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        if subs.take_departure() {
+        if path.subs.take_departure() {
             self.takeovers.record_departure();
         }
-        self.takeovers.add(log.slot(), call, busy, probed, env.out);
+        self.takeovers.add(path.log.slot(), call, busy, probed, env.out);
     }
 
     /// A probed connection is alive: rejects the takeovers that wait for it.
@@ -144,14 +127,14 @@ impl Clients {
     }
 
     /// A probed connection has ended: removes its producers and consumers, including any unknown to its session.
-    pub(crate) fn handle_conn_ended(&mut self, conn: ConnId, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn handle_conn_ended(&mut self, conn: ConnId, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         self.takeovers.forget_conn(conn);
         for key in path.publishing.producers.keys_of(conn) {
-            self.remove_producer(key, path.log, &mut path.replication.replicated, path.publishing, env);
+            self.remove_producer(key, path, env);
         }
         let consumers = path.subs.connected().flat_map(|sub| sub.consumers.keys_of(conn).map(|key| (sub.id(), key)));
         for (id, key) in consumers.collect::<Vec<_>>() {
-            path.subs.remove_consumer(id, key, path.log, env);
+            path.subs.remove_consumer(id, key, &mut path.log, env);
         }
         self.takeovers.record_departure();
     }
@@ -159,7 +142,7 @@ impl Clients {
     /// Retries the waiting calls in arrival order; false if no holder has left.
     pub(crate) fn settle_takeovers(
         &mut self,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         backlog: &BacklogGuard,
         env: &mut TopicEnv<'_>,
     ) -> bool {

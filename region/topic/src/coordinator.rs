@@ -62,7 +62,7 @@ impl CoordinatorHost {
         }
     }
 
-    pub(crate) fn open(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn open(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let loading = |id| {
             Box::new(State::Loading {
                 id,
@@ -103,9 +103,9 @@ impl CoordinatorHost {
     }
 
     /// Exchanges entries with the log, and executes the coordinator's effects.
-    pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let Some(State::Running { coordinator, writer, .. }) = self.0.as_deref_mut() else { return };
-        writer.confirm(coordinator.table_mut(), path.log, env);
+        writer.confirm(coordinator.table_mut(), &mut path.log, env);
         coordinator.handle_durable(env.now);
         writer.append(coordinator.table_mut(), path, env);
         for effect in coordinator.take_effects() {
@@ -134,10 +134,10 @@ impl CoordinatorHost {
         }
     }
 
-    pub(crate) fn on_deadline(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn on_deadline(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         match self.0.as_deref_mut() {
             Some(State::Loading { id, load, .. }) => {
-                let Some(table) = load.advance(path.log, env).transpose() else { return };
+                let Some(table) = load.advance(&mut path.log, env).transpose() else { return };
                 let opened = table.and_then(|table| {
                     let mut coordinator = Box::new(Coordinator::open(*id, env.core.options.region, table, env.now)?);
                     let producers = Producers::open(&mut coordinator)?;

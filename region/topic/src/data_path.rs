@@ -21,30 +21,33 @@ use context::primary::Routing;
 use link::cursors::{AckSync, ControlFrame, is_position_frame};
 use std::collections::BTreeMap;
 use subscription::MoveReply;
+use subscription::Subscription;
+use subscription::env::Env;
 use subscription::env::SubId;
 
-/// The four components that messages pass through, borrowed for one procedure.
-pub(crate) struct DataPath<'a> {
-    pub(crate) log: &'a mut TopicLog,
-    pub(crate) subs: &'a mut Subscriptions,
-    pub(crate) replication: &'a mut Replication,
-    pub(crate) publishing: &'a mut Publishing,
+/// The four components that messages pass through.
+pub struct DataPath {
+    pub log: TopicLog,
+    pub subs: Subscriptions,
+    pub replication: Replication,
+    pub publishing: Publishing,
 }
 
-/// Borrows a topic's [`DataPath`]. A method would borrow its other components too.
-macro_rules! data_path {
-    ($topic:expr) => {
-        $crate::data_path::DataPath {
-            log: &mut $topic.log,
-            subs: &mut $topic.subs,
-            replication: &mut $topic.replication,
-            publishing: &mut $topic.publishing,
-        }
-    };
-}
-pub(crate) use data_path;
+impl DataPath {
+    pub(crate) fn new(log: TopicLog) -> Self {
+        Self { log, subs: Default::default(), replication: Default::default(), publishing: Default::default() }
+    }
 
-impl DataPath<'_> {
+    /// Runs `act` on one subscription with its environment; `None` if it does not exist.
+    pub fn with_sub<R>(
+        &mut self,
+        id: SubId,
+        env: &mut TopicEnv<'_>,
+        act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
+    ) -> Option<R> {
+        self.subs.with_sub(id, &mut self.log, env, act)
+    }
+
     /// Called when the primary region or the set of replicated subscriptions changed.
     pub(crate) fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
         if !self.log.is_ready() {
@@ -59,7 +62,7 @@ impl DataPath<'_> {
         }
         let routing = core.consumer_routing(&namespace);
         let is_draining = matches!(routing, Routing::Switchover(from, _) if *from == core.options.region_name);
-        self.replication.replicated.set_drain_end(is_draining.then(|| drain_end(self.log, env)));
+        self.replication.replicated.set_drain_end(is_draining.then(|| drain_end(&self.log, env)));
         let subs: Vec<SubId> = self.subs.by_id.keys().copied().collect();
         for id in subs {
             if routing != Routing::Local
@@ -69,26 +72,26 @@ impl DataPath<'_> {
                     .get(&id)
                     .is_some_and(|sub| !sub.merger.is_replicated() && sub.consumers.read_by_offset())
             {
-                redirect_consumers(id, None, self.log, self.subs, env);
+                redirect_consumers(id, None, &mut self.log, &mut self.subs, env);
             }
-            let is_affected = self.subs.is_replicated(id) && !self.subs.serves_everywhere(id, self.log);
+            let is_affected = self.subs.is_replicated(id) && !self.subs.serves_everywhere(id, &self.log);
             let paused = is_affected && routing != Routing::Local;
-            self.subs.with_sub(id, self.log, env, |sub, sub_env| sub.set_paused(paused, sub_env)); // `redirects` I5
+            self.with_sub(id, env, |sub, sub_env| sub.set_paused(paused, sub_env)); // `redirects` I5
             match routing {
                 _ if !paused => (),
                 Routing::Local => (),
-                Routing::Remote(to) => redirect_consumers(id, Some(to), self.log, self.subs, env),
+                Routing::Remote(to) => redirect_consumers(id, Some(to), &mut self.log, &mut self.subs, env),
                 Routing::Switchover(..) if is_draining => (),
-                Routing::Switchover(_, to) => redirect_consumers(id, to, self.log, self.subs, env),
-                Routing::Unconfirmed => redirect_consumers(id, None, self.log, self.subs, env),
+                Routing::Switchover(_, to) => redirect_consumers(id, to, &mut self.log, &mut self.subs, env),
+                Routing::Unconfirmed => redirect_consumers(id, None, &mut self.log, &mut self.subs, env),
             }
         }
-        self.replication.replicated.settle_drain(self.log, self.subs, env);
+        self.replication.replicated.settle_drain(&mut self.log, &mut self.subs, env);
     }
 
     /// Redirects all producers, each after its last receipt (`redirects` I6).
     fn redirect_producers(&mut self, to: Option<&RegionName>, env: &mut TopicEnv<'_>) {
-        let redirect = urls_of(to, self.log, env);
+        let redirect = urls_of(to, &self.log, env);
         self.publishing.reject_unconfirmed("the namespace is served in another region: look the topic up again", env);
         for key in self.publishing.producers.take_all() {
             let api::client::ProducerKey { conn, producer_id } = key;
@@ -108,19 +111,19 @@ impl DataPath<'_> {
         let mut changes = BTreeMap::from([(REPLICATED.to_owned(), if on { "1" } else { "0" }.to_owned())]);
         if on
             && !self.replication.replicated.is_shared(id)
-            && self.subs.cursor_property(id, REPLICATED, self.log).is_none()
+            && self.subs.cursor_property(id, REPLICATED, &self.log).is_none()
         {
-            mark_unconfirmed(&mut changes, self.log);
+            mark_unconfirmed(&mut changes, &self.log);
         }
-        self.subs.edit_cursor_properties(id, reply, self.log, env, |properties| properties.extend(changes));
-        self.replication.replicated.refresh_replicated(id, self.log, self.subs, env);
+        self.subs.edit_cursor_properties(id, reply, &mut self.log, env, |properties| properties.extend(changes));
+        self.replication.replicated.refresh_replicated(id, &self.log, &mut self.subs, env);
         self.apply_primary(env);
     }
 
     /// Enables replication of a durable subscription at a client's request.
     pub(crate) fn request_replication(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
         let durable = self.subs.by_id.get(&id).is_some_and(|sub| sub.durability() == Durability::Durable);
-        if durable && self.subs.cursor_property(id, REPLICATED, self.log) != Some("1") {
+        if durable && self.subs.cursor_property(id, REPLICATED, &self.log) != Some("1") {
             self.set_replicated(id, true, MoveReply::Ignore, env);
         }
     }
@@ -140,20 +143,27 @@ impl DataPath<'_> {
         };
         receiver.mark_used();
         if let Ok(announcement) = link::cursors::Announcement::decode(payload) {
-            return self.replication.replicated.handle_id_claim(from, link, announcement, self.log, self.subs, env);
+            return self.replication.replicated.handle_id_claim(
+                from,
+                link,
+                announcement,
+                &mut self.log,
+                &mut self.subs,
+                env,
+            );
         }
         match ControlFrame::decode(payload) {
             Ok(ControlFrame::Create { request, subscription }) => {
-                return handle_create_request((from, link), request, subscription, self.log, self.subs, env);
+                return handle_create_request(from, link, request, subscription, &mut self.log, &mut self.subs, env);
             }
             Ok(ControlFrame::GetSequence { request, producer }) => {
                 let in_use = self.publishing.producers.has_name(&producer);
-                return handle_sequence_request((from, link), request, &producer, self.log, in_use, env);
+                return handle_sequence_request(from, link, request, &producer, &self.log, in_use, env);
             }
             _ => (),
         }
         if is_position_frame(payload) {
-            return self.replication.links.handle_remote_positions(from, link, payload, self.log, env);
+            return self.replication.links.handle_remote_positions(from, link, payload, &mut self.log, env);
         }
         match AckSync::decode(payload) {
             Ok(sync) => self.apply_ack_sync(from, link, sync, Attempt::First, env),
@@ -169,15 +179,15 @@ impl DataPath<'_> {
 
     /// Settles the active subscriptions, and retries the deferred ack syncs whose cursors are ready.
     pub(crate) fn settle_acks(&mut self, env: &mut TopicEnv<'_>) {
-        let found = self.replication.replicated.ready_syncs(self.subs, &self.replication.links);
-        self.replication.replicated.settle_each(self.log, self.subs, env);
+        let found = self.replication.replicated.ready_syncs(&self.subs, &self.replication.links);
+        self.replication.replicated.settle_each(&mut self.log, &mut self.subs, env);
         if !found.is_empty() {
             for key in found {
                 if let Some((link, sync)) = self.replication.replicated.take_deferred(&key) {
                     self.apply_ack_sync(&key.1, link, sync, Attempt::Retry, env);
                 }
             }
-            self.replication.replicated.settle_each(self.log, self.subs, env);
+            self.replication.replicated.settle_each(&mut self.log, &mut self.subs, env);
         }
     }
 
@@ -190,18 +200,11 @@ impl DataPath<'_> {
         attempt: Attempt,
         env: &mut TopicEnv<'_>,
     ) {
-        if let Some((id, name, sync)) =
-            self.replication.replicated.route_ack_sync(from, link, sync, self.log, self.subs, env)
+        if let Some(routed) =
+            self.replication.replicated.route_ack_sync(from, link, sync, &mut self.log, &mut self.subs, env)
         {
-            self.request_replication(id, env);
-            self.replication.replicated.merge_ack_sync(
-                (id, name),
-                (from, link),
-                sync,
-                attempt,
-                (self.log, self.subs),
-                env,
-            );
+            self.request_replication(routed.id, env);
+            self.replication.replicated.merge_ack_sync(routed, attempt, &mut self.log, &mut self.subs, env);
         }
     }
 }

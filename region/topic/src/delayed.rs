@@ -59,9 +59,9 @@ struct Active {
 
 impl Delayed {
     /// Called once, when the topic has become ready and before any waiting call is handled.
-    pub(crate) fn open(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn open(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if path.log.ledger().store().attached(SetName::Delay).is_some() {
-            self.activate(path.log, env);
+            self.activate(&mut path.log, env);
         }
     }
 
@@ -83,17 +83,17 @@ impl Delayed {
     }
 
     /// Called whenever the log has no effects left.
-    pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if path.log.delays().as_used().is_some() && path.log.is_ready() {
-            self.activate(path.log, env).settle(path, env);
+            self.activate(&mut path.log, env).settle(path, env);
             if !path.log.ledger().options().has_dense_holes && env.core.is_format_6_enabled() {
                 path.log.allow_dense_holes();
             }
         }
     }
 
-    pub(crate) fn complete(&mut self, done: Completion, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let (Some(active), log) = (&mut self.0, &mut *path.log) else { return };
+    pub(crate) fn complete(&mut self, done: Completion, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let (Some(active), log) = (&mut self.0, &mut path.log) else { return };
         match done {
             Completion::Read { read, result } if active.scanner.awaits(read) => {
                 active.scanner.handle_read(result, &mut active.store, log, env);
@@ -131,28 +131,29 @@ impl Delayed {
             .min()
     }
 
-    pub(crate) fn on_deadline(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn on_deadline(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let is_due = self.next_deadline().is_some_and(|at| at <= env.now.mono);
         let Some(active) = self.0.as_mut().filter(|_| is_due) else { return };
         if active.reload_at.take_if(|at| *at <= env.now.mono).is_some() {
-            active.store = open_store(path.log, env);
+            active.store = open_store(&mut path.log, env);
         }
         active.scanner.on_deadline(env.now.mono);
         active.polled = None;
     }
 
-    pub(crate) fn handle_admin(&mut self, id: AdminId, op: DelayedOp, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let active = self.activate(path.log, env);
-        active.admin.accept(id, op, path.log, env);
+    pub(crate) fn handle_admin(&mut self, id: AdminId, op: DelayedOp, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let active = self.activate(&mut path.log, env);
+        active.admin.accept(id, op, &path.log, env);
         active.polled = None;
     }
 
     /// Handles a sync frame or its reply on a link with another region; false if it is not about delayed messages.
     pub(crate) fn handle_sync(
         &mut self,
-        (from, link): (&RegionName, u64),
+        from: &RegionName,
+        link: u64,
         payload: &[u8],
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) -> bool {
         let Some(frame) = EditFrame::decode(payload).filter(|_| path.log.is_ready()) else { return false };
@@ -164,8 +165,8 @@ impl Delayed {
             }
         };
         if is_open {
-            let active = self.activate(path.log, env);
-            active.regions.handle_frame((from, link), frame, &mut active.store, path, env);
+            let active = self.activate(&mut path.log, env);
+            active.regions.handle_frame(from, link, frame, &mut active.store, path, env);
             active.polled = None;
         }
         is_open
@@ -181,7 +182,7 @@ fn open_store(log: &mut TopicLog, env: &TopicEnv<'_>) -> DelayStore {
 }
 
 impl Active {
-    fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let now = env.now.mono;
         if self.resume_at.is_none() && self.store.next_deadline().is_some_and(|due| due + SUSPENSION < now) {
             self.resume_at = Some(now + SUSPENSION);
@@ -194,19 +195,19 @@ impl Active {
         if self.scanner.advance(&mut self.store, path, env) || self.polled != Some(path.log.delays().changes()) {
             self.poll(path, env);
         }
-        if self.store.scanned >= scan::scan_end(path.log) || path.log.delays().is_full() {
+        if self.store.scanned >= scan::scan_end(&path.log) || path.log.delays().is_full() {
             path.log.set_indexing_delays(false);
         }
         self.regions.settle(path, env);
         if std::mem::take(&mut self.regions.unmapped) > 0 {
             let problem =
                 "has a cancellation or reschedule that cannot be matched between regions; repeat it in each region";
-            self.warn(problem, path.log, env);
+            self.warn(problem, &path.log, env);
         }
     }
 
-    fn poll(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let log = &mut *path.log;
+    fn poll(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let log = &mut path.log;
         self.admin.start(&mut self.store, log, env);
         let records =
             log.with_delays(|index, ledger| self.store.poll(index, ledger, env.now, || env.core.is_format_6_enabled()));
@@ -224,10 +225,10 @@ impl Active {
         }
     }
 
-    fn handle_event(&mut self, event: StoreEvent, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    fn handle_event(&mut self, event: StoreEvent, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let problem = match event {
             StoreEvent::Listed { id, result } => {
-                self.admin.handle_listed(id, result, path.log, env);
+                self.admin.handle_listed(id, result, &path.log, env);
                 return self.store.poll_at(env.now.mono); // Other listings may wait for this one.
             }
             StoreEvent::Saved { changes, result } => {
@@ -248,7 +249,7 @@ impl Active {
                 format!("cannot be read, and Shared and Key_Shared subscriptions wait until it can: {reason}")
             }
         };
-        self.warn(&problem, path.log, env);
+        self.warn(&problem, &path.log, env);
     }
 
     fn warn(&mut self, problem: &str, log: &TopicLog, env: &mut TopicEnv<'_>) {

@@ -42,7 +42,7 @@ enum State {
 pub(crate) struct GroupHost(Option<Box<State>>);
 
 impl GroupHost {
-    pub(crate) fn open(&mut self, path: &DataPath<'_>, env: &TopicEnv<'_>) {
+    pub(crate) fn open(&mut self, path: &DataPath, env: &TopicEnv<'_>) {
         let loading = || Box::new(State::Loading { load: GroupsLoad::new(env), waiting: Vec::new() });
         self.0 = path.log.name().is_group_coordinator().then(loading);
     }
@@ -110,7 +110,7 @@ impl GroupHost {
 
     pub(crate) fn handle_frame(&mut self, frame: (RegionId, &[u8]), log: &TopicLog, env: &mut TopicEnv<'_>) {
         if let Some(State::Running { coordinator, replication, .. }) = self.0.as_deref_mut() {
-            regions::exchange((replication, coordinator), log.name().namespace(), Some(frame), env);
+            regions::exchange(replication, coordinator, log.name().namespace(), Some(frame), env);
         }
     }
 
@@ -132,17 +132,17 @@ impl GroupHost {
     }
 
     /// Exchanges entries with the log, and sends the responses.
-    pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let Some(State::Running { coordinator, txns, writer, replication }) = self.0.as_deref_mut() else { return };
-        writer.confirm(coordinator.table_mut(), path.log, env);
+        writer.confirm(coordinator.table_mut(), &mut path.log, env);
         // Only now may the topic tell the transaction's coordinator that it has ended.
         txns.take_ended(coordinator).into_iter().for_each(|(txn, outcome)| path.log.participant().end(txn, outcome));
-        regions::exchange((replication, coordinator), path.log.name().namespace(), None, env);
+        regions::exchange(replication, coordinator, path.log.name().namespace(), None, env);
         writer.append(coordinator.table_mut(), path, env);
         coordinator.take_responses().into_iter().for_each(|(to, outcome)| respond(to, outcome, env.out));
     }
 
-    pub(crate) fn complete(&mut self, done: Completion, path: &DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn complete(&mut self, done: Completion, path: &DataPath, env: &mut TopicEnv<'_>) {
         if let Some(State::Loading { load, .. }) = self.0.as_deref_mut()
             && let Err(error) = load.complete(done, env.now.mono)
         {
@@ -171,10 +171,10 @@ impl GroupHost {
         }
     }
 
-    pub(crate) fn on_deadline(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn on_deadline(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         match self.0.as_deref_mut() {
             Some(State::Loading { load, .. }) => {
-                let Some(table) = load.advance(path.log, env).transpose() else { return };
+                let Some(table) = load.advance(&mut path.log, env).transpose() else { return };
                 self.finish_loading(table.and_then(|table| Coordinator::open(table, env.now)), path, env);
             }
             Some(State::Running { coordinator, .. }) => coordinator.on_deadline(env.now),
@@ -182,12 +182,7 @@ impl GroupHost {
         }
     }
 
-    fn finish_loading(
-        &mut self,
-        opened: Result<Coordinator, CorruptEntry>,
-        path: &DataPath<'_>,
-        env: &mut TopicEnv<'_>,
-    ) {
+    fn finish_loading(&mut self, opened: Result<Coordinator, CorruptEntry>, path: &DataPath, env: &mut TopicEnv<'_>) {
         let state = match opened {
             Ok(mut coordinator) => State::Running {
                 replication: GroupReplication::new(env.core.options.region, &mut coordinator),
@@ -206,7 +201,7 @@ impl GroupHost {
             }
         };
         if let Some(State::Loading { waiting, .. }) = self.0.replace(Box::new(state)).map(|old| *old) {
-            waiting.into_iter().for_each(|call| self.handle(call, path.log, env));
+            waiting.into_iter().for_each(|call| self.handle(call, &path.log, env));
         }
     }
 

@@ -27,17 +27,13 @@ use crate::backlog::BacklogGuard;
 use crate::checkpoint::Checkpointing;
 use crate::clients::Clients;
 use crate::compaction::Compaction;
-use crate::log::TopicLog;
+use crate::data_path::DataPath;
 use crate::persistent::open::SubscriptionLoad;
-use crate::publishing::Publishing;
-use crate::replication::Replication;
 use crate::stats::requests::StatsRequests;
-use crate::subscriptions::Subscriptions;
 
 /// One loaded topic. Calls wait in `clients` until it is ready (I1), and `end` drops the effects of its log (I2).
 pub struct Topic {
-    pub log: TopicLog,
-    pub subs: Subscriptions,
+    pub path: DataPath,
     pub compaction: Compaction,
     pub transactions: crate::transactions::Transactions,
     pub delayed: crate::delayed::Delayed,
@@ -48,9 +44,7 @@ pub struct Topic {
     offsets: crate::offsets::OffsetQueries,
     offset_sync: crate::offset_sync::OffsetSync,
     pub account: Box<Account>,
-    pub replication: Replication,
     checkpointing: Checkpointing,
-    pub publishing: Publishing,
     pub backlog: BacklogGuard,
     pub clients: Clients,
     stats_requests: StatsRequests,

@@ -15,9 +15,11 @@ use crate::log::state::{has_pulsar_sequence, sequence_of};
 use crate::log::{TopicLog, imported};
 use crate::publishing::confirmation::PendingProducers;
 use crate::publishing::dedup_geo::deduplicate;
+use crate::publishing::kafka::Batch;
 use crate::publishing::producers::Producer;
 use crate::publishing::producers::Producers;
 use crate::publishing::queue::NewEntry;
+use crate::publishing::queue::admission::Publish;
 use crate::publishing::queue::{OwnedSequence, PublishQueue, REPLICATOR_PREFIX, Source, check};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
@@ -126,7 +128,7 @@ impl Publishing {
             && request.txn.is_none_or(|txn| txn == TXN_OF_PRODUCER)
             && env.out.wire_protocol(key.conn).is_none();
         if is_kafka_producer {
-            return self.accept_kafka(key, (request, &hints), charge, log, links, env);
+            return self.accept_kafka(key, Batch { request, hints: &hints }, charge, log, links, env);
         }
         if let Some(txn) = request.txn
             && let Err(error) = log.txns().check(txn, Access::Publish, self.role_of(key))
@@ -135,7 +137,8 @@ impl Publishing {
             return Ok(None);
         }
         let bytes = request.body.len() as u64;
-        self.admit_publish(key, (hints.num_messages, bytes), false, charge, log, env)?;
+        let publish = Publish { messages: hints.num_messages, bytes, is_idempotent: false };
+        self.admit_publish(key, publish, charge, log, env)?;
         self.count_publish(key, &hints, bytes, log, env);
         notice_delay(&hints, log, env);
         let PublishRequest { sequence_id, highest_sequence_id, .. } = *request;

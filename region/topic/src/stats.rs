@@ -8,8 +8,8 @@ pub(crate) mod requests;
 
 use crate::TopicEnv;
 use crate::compaction::Compaction;
+use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::publishing::Publishing;
 use crate::publishing::producers::Producer;
 use crate::replication::links::Links;
 use crate::stats::job::sub_stats;
@@ -28,52 +28,44 @@ use std::collections::BTreeMap;
 const RANGES_LISTED_MAX: usize = 100_000;
 
 /// Collects the full stats in one step.
-pub(crate) fn stats(
-    log: &TopicLog,
-    subs: &Subscriptions,
-    compaction: &Compaction,
-    links: &Links,
-    publishing: &Publishing,
-    env: &TopicEnv<'_>,
-) -> TopicStats {
-    let ids = subs.by_id.values().map(|sub| (sub.name().to_string(), sub_stats(sub, log, env.now)));
-    stats_with(ids.collect(), log, subs, compaction, links, publishing, env)
+pub(crate) fn stats(path: &DataPath, compaction: &Compaction, env: &TopicEnv<'_>) -> TopicStats {
+    let ids = path.subs.by_id.values().map(|sub| (sub.name().to_string(), sub_stats(sub, &path.log, env.now)));
+    stats_with(ids.collect(), path, compaction, env)
 }
 
 pub(crate) fn stats_with(
     subscriptions: BTreeMap<String, SubscriptionStats>,
-    log: &TopicLog,
-    subs: &Subscriptions,
+    path: &DataPath,
     compaction: &Compaction,
-    links: &Links,
-    publishing: &Publishing,
     env: &TopicEnv<'_>,
 ) -> TopicStats {
     let now = env.now;
-    let mut stats = TopicStats { storage: storage_stats(log, subs), subscriptions, ..TopicStats::default() };
-    stats.publishers = publishing.producers.iter().map(|producer| publisher(producer, now)).collect();
+    let mut stats =
+        TopicStats { storage: storage_stats(&path.log, &path.subs), subscriptions, ..TopicStats::default() };
+    stats.publishers = path.publishing.producers.iter().map(|producer| publisher(producer, now)).collect();
     for one in stats.subscriptions.values() {
         let sum = &mut stats.storage;
         sum.non_contiguous_deleted_messages_ranges += one.backlog.non_contiguous_deleted_messages_ranges;
         sum.non_contiguous_deleted_messages_ranges_serialized_size +=
             one.backlog.non_contiguous_deleted_messages_ranges_serialized_size;
     }
-    stats.traffic = log.meters().traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
-    stats.traffic.waiting_publishers = publishing.producers.waiting() as u64;
-    stats.replication = replicator_stats(now, log, links).into_iter().collect();
-    stats.transactions = transaction_counts(log);
-    stats.pending_adds = log.ledger().appender().pending();
+    stats.traffic = path.log.meters().traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
+    stats.traffic.waiting_publishers = path.publishing.producers.waiting() as u64;
+    stats.replication = replicator_stats(now, &path.log, &path.replication.links).into_iter().collect();
+    stats.transactions = transaction_counts(&path.log);
+    stats.pending_adds = path.log.ledger().appender().pending();
     stats.compaction = compaction.stats();
-    let home = env.core.primary_record(log.name().namespace()).and_then(|record| record.home.as_ref());
+    let home = env.core.primary_record(path.log.name().namespace()).and_then(|record| record.home.as_ref());
     stats.home = home.map(ToString::to_string);
-    let dedup = if log.is_dedup_enabled() { "Enabled" } else { "Disabled" };
+    let dedup = if path.log.is_dedup_enabled() { "Enabled" } else { "Disabled" };
     stats.deduplication_status = dedup.to_owned();
-    stats.publishing_held = publishing.queue.blocked_reason(log, env);
+    stats.publishing_held = path.publishing.queue.blocked_reason(&path.log, env);
     let url = env.core.options.http_url.as_str();
     stats.owner_broker = Some(url.split_once("://").map_or(url, |(_, name)| name).to_owned());
-    stats.topic_epoch = publishing.producers.epoch();
-    stats.topic_creation_time_stamp = log.record().created_ms;
-    stats.last_publish_time_stamp = log.meters().last_publish_ms.max(log.state().last.map_or(0, |last| last.broker_ms));
+    stats.topic_epoch = path.publishing.producers.epoch();
+    stats.topic_creation_time_stamp = path.log.record().created_ms;
+    stats.last_publish_time_stamp =
+        path.log.meters().last_publish_ms.max(path.log.state().last.map_or(0, |last| last.broker_ms));
     stats
 }
 
@@ -87,38 +79,32 @@ pub(crate) fn transaction_counts(log: &TopicLog) -> api::stats::TransactionCount
     }
 }
 
-pub(crate) fn metrics(
-    log: &TopicLog,
-    subs: &Subscriptions,
-    links: &Links,
-    publishing: &Publishing,
-    env: &TopicEnv<'_>,
-) -> TopicMetrics {
+pub(crate) fn metrics(path: &DataPath, env: &TopicEnv<'_>) -> TopicMetrics {
     let now = env.now.mono;
-    let mut subscriptions = Vec::with_capacity(subs.by_id.len());
-    subscriptions.extend(subs.by_id.values().map(|sub| {
-        let mut metrics = sub.metrics(log.ledger(), now);
-        sub.count_delayed(log.ledger(), log.delays(), &mut metrics.backlog);
+    let mut subscriptions = Vec::with_capacity(path.subs.by_id.len());
+    subscriptions.extend(path.subs.by_id.values().map(|sub| {
+        let mut metrics = sub.metrics(path.log.ledger(), now);
+        sub.count_delayed(path.log.ledger(), path.log.delays(), &mut metrics.backlog);
         metrics
     }));
-    let traffic = log.meters().traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
+    let traffic = path.log.meters().traffic(now, subscriptions.iter().map(|sub| &sub.traffic));
     TopicMetrics {
-        storage: storage_stats(log, subs),
-        entries: log.meters().entries(now),
-        producers: publishing.producers.len() as u64,
-        is_publishing_held: publishing.queue.blocked_reason(log, env).is_some(),
-        cache_bytes: log.ledger().read_path().cache_bytes(),
-        ledger_work: log.ledger().activity(),
+        storage: storage_stats(&path.log, &path.subs),
+        entries: path.log.meters().entries(now),
+        producers: path.publishing.producers.len() as u64,
+        is_publishing_held: path.publishing.queue.blocked_reason(&path.log, env).is_some(),
+        cache_bytes: path.log.ledger().read_path().cache_bytes(),
+        ledger_work: path.log.ledger().activity(),
         subscriptions,
-        ..metrics_with(traffic, env.now, log, links)
+        ..metrics_with(traffic, env.now, &path.log, &path.replication.links)
     }
 }
 
 /// Only the metrics that the namespace's counters need, which cost little per subscription.
-pub(crate) fn counters(log: &TopicLog, subs: &Subscriptions, links: &Links, env: &TopicEnv<'_>) -> TopicMetrics {
+pub(crate) fn counters(path: &DataPath, env: &TopicEnv<'_>) -> TopicMetrics {
     let now = env.now.mono;
-    let traffic = log.meters().traffic(now, subs.by_id.values().map(|sub| sub.meters.traffic(now)));
-    metrics_with(traffic, env.now, log, links)
+    let traffic = path.log.meters().traffic(now, path.subs.by_id.values().map(|sub| sub.meters.traffic(now)));
+    metrics_with(traffic, env.now, &path.log, &path.replication.links)
 }
 
 fn metrics_with(traffic: TopicTraffic, now: Now, log: &TopicLog, links: &Links) -> TopicMetrics {

@@ -142,7 +142,7 @@ impl TableWriter {
     }
 
     /// Appends the new entries.
-    pub(crate) fn append(&mut self, table: &mut Table, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn append(&mut self, table: &mut Table, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         while !self.has_failed
             && let Some(LogEntry { version, bytes, starts_snapshot, ends_snapshot }) = table.take_entry()
         {
@@ -151,7 +151,7 @@ impl TableWriter {
             }
             match path.publishing.append_internal(
                 entry::internal::encode(PRODUCER, env.now.wall_ms, &bytes),
-                path.log,
+                &mut path.log,
                 env,
             ) {
                 Ok(end_index) => {

@@ -55,8 +55,8 @@ struct State {
 base::untouched!(State);
 
 impl Transactions {
-    pub(crate) fn handle_message(&mut self, message: TxnMessage, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let (log, txn) = (&mut *path.log, message.txn);
+    pub(crate) fn handle_message(&mut self, message: TxnMessage, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let (log, txn) = (&mut path.log, message.txn);
         match message.signal {
             Signal::Register(wanted) => {
                 let (access, last) = (wanted.access, log.chain().last_confirmed());
@@ -72,14 +72,14 @@ impl Transactions {
     }
 
     /// Called whenever the log has no effects left.
-    pub(crate) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if path.log.txns().as_used().is_some() && path.log.is_ready() {
             self.state.or_default().settle(path, env);
         }
     }
 
     /// Handles a durable cursor operation, which may be a write of the participant.
-    pub(crate) fn handle_durable(&mut self, ctx: u64, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn handle_durable(&mut self, ctx: u64, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if let Some(state) = self.state.if_used()
             && path.log.participant().handle_durable(ctx)
         {
@@ -124,21 +124,21 @@ impl Transactions {
         self.state.as_used()?.due
     }
 
-    pub(crate) fn admin_stats(&mut self, id: AdminId, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        stats::respond(id, path.log, path.subs, env);
+    pub(crate) fn admin_stats(&mut self, id: AdminId, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        stats::respond(id, &path.log, &path.subs, env);
     }
 }
 
 impl State {
-    fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let has_ended = continue_ending(path, env);
-        let log = &mut *path.log;
+        let log = &mut path.log;
         while let Some(txn) = log.participant().pop_resolve(env.now) {
             send(txn, Signal::Resolve, log, env);
         }
         log.write_txn_records(env.now);
         self.report(path, env);
-        let log = &mut *path.log;
+        let log = &mut path.log;
         let (queue, now) = (&path.publishing.queue, env.now);
         for (txn, _) in self.replicating.extract_if(.., |_, position| queue.is_replicated(*position, now)) {
             send(txn, Signal::Ended, log, env);
@@ -154,8 +154,8 @@ impl State {
     }
 
     /// Sends the replies whose changes are durable.
-    fn report(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let log = &mut *path.log;
+    fn report(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let log = &mut path.log;
         while let Some(notice) = log.participant().pop_notice() {
             match notice {
                 Notice::Registered { txn, access } => send(txn, Signal::Registered { access, refusal: None }, log, env),
@@ -178,7 +178,7 @@ impl State {
     }
 
     /// Wakes the subscriptions without consumers when there may be aborted entries that they have not acknowledged.
-    fn wake_for_aborted(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    fn wake_for_aborted(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         let DataPath { log, subs, .. } = path;
         let Some(last) = log.txns().aborted().last() else { return };
         let stable = log.txns().oldest_entry().filter(|first| *first <= last);
@@ -193,7 +193,7 @@ impl State {
 }
 
 /// Works on the transactions that have their decision; false if the step's budget ended first.
-fn continue_ending(path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> bool {
+fn continue_ending(path: &mut DataPath, env: &mut TopicEnv<'_>) -> bool {
     let mut previous = None;
     while let Some(txn) = path.log.txns().next_ending(previous) {
         if env.out.work.is_spent() {
@@ -224,12 +224,12 @@ fn continue_ending(path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> bool {
 /// Runs `act` on the subscription of a cursor; `None` if it was deleted.
 fn with_acks<R>(
     cursor: CursorId,
-    path: &mut DataPath<'_>,
+    path: &mut DataPath,
     env: &mut TopicEnv<'_>,
     act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
 ) -> Option<R> {
     let id = path.subs.of_cursor(path.log.ledger(), cursor)?.id();
-    path.subs.with_sub(id, path.log, env, act)
+    path.with_sub(id, env, act)
 }
 
 fn send(txn: TxnId, signal: Signal, log: &TopicLog, env: &mut TopicEnv<'_>) {

@@ -3,7 +3,6 @@
 use crate::broker::Broker;
 use crate::maintenance::loader::START_DELAY;
 use crate::ownership::load::LoadSample;
-use crate::router::router;
 use crate::topics::refresh::Scope;
 use crate::usage::reports::UsageReports;
 use api::io::BrokerEffect;
@@ -43,7 +42,7 @@ impl Broker {
         alarm.into_iter().for_each(|text| self.out.effect(BrokerEffect::Alarm { text: text.to_owned() }));
         self.topics.sweep.schedule(now.mono);
         self.maintenance.loader.begin_by(now.mono + START_DELAY);
-        self.maintenance.handle_policy_change(Scope::Region, &mut router!(self, now));
+        self.handle_policy_change(now, Scope::Region);
         self.settle(now);
     }
 

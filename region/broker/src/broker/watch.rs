@@ -1,11 +1,11 @@
 //! The metadata watch: applies changes to the view and notifies the affected components.
 
+use super::RouterUsers;
 use crate::broker::Broker;
 use crate::maintenance::inactive;
 use crate::ownership::placement::place_namespace;
 use crate::replication::policy_sync;
 use crate::replication::policy_sync::schemas::TransferScope;
-use crate::router::router;
 use crate::session::handles::revocation::{Permissions, RevocationScope};
 use crate::topics::refresh::Scope;
 use crate::usage::storage_quota;
@@ -65,7 +65,7 @@ impl Broker {
                 && generation != self.core.directory.generation()
                 && !gone
             {
-                self.maintenance.handle_policy_change(Scope::Topic(topic.partitioned()), &mut router!(self, now));
+                self.handle_policy_change(now, Scope::Topic(topic.partitioned()));
             }
             if let DirectoryChange::Namespace(namespace) = change {
                 if clusters != clusters_at(&event.key, &self.core) {
@@ -81,7 +81,7 @@ impl Broker {
         }
         // Only after the snapshot, because an owner loads topics at once.
         if self.core.cluster.view().is_some_and(|view| view.nodes().next().is_none()) && !self.core.options.shared {
-            self.primaries.start(&mut router!(self, now));
+            self.start_primaries(now);
             self.router(now).with_bundles(crate::ownership::Bundles::register_standalone);
         }
         for namespace in split {
@@ -94,50 +94,50 @@ impl Broker {
 
     /// Notifies the components that a change of the directory concerns; `gone` is true for a deletion.
     fn handle_directory_change(&mut self, now: Now, change: &DirectoryChange, gone: bool) {
-        let router = &mut router!(self, now);
+        let RouterUsers { router, sessions, clients, primaries, maintenance, .. } = &mut self.split(now);
         if gone && let DirectoryChange::Topic(topic) | DirectoryChange::Partitioned(topic) = change {
-            self.clients.listings.watchers.record_deletion(now, topic, &router.core.directory);
+            clients.listings.watchers.record_deletion(now, topic, &router.core.directory);
         }
         match change {
             DirectoryChange::Cluster(_) => {
                 router.core.refresh_regions();
-                self.maintenance.handle_policy_change(Scope::Region, router);
+                maintenance.handle_policy_change(Scope::Region, router);
             }
             DirectoryChange::Tenant(tenant) => {
                 router.limits.classes.update(tenant, &router.core.directory);
-                self.sessions.usage.remote.track(tenant, &router.core.directory);
-                self.clients.listings.watchers.record_permission_change(now, tenant);
+                sessions.usage.remote.track(tenant, &router.core.directory);
+                clients.listings.watchers.record_permission_change(now, tenant);
                 storage_quota::apply(tenant, router);
-                self.maintenance.handle_policy_change(Scope::Tenant(tenant.clone()), router);
+                maintenance.handle_policy_change(Scope::Tenant(tenant.clone()), router);
             }
             DirectoryChange::Namespace(namespace) => {
-                self.clients.listings.watchers.record_permission_change(now, namespace.tenant());
+                clients.listings.watchers.record_permission_change(now, namespace.tenant());
                 if place_namespace(namespace, router.core) {
                     router.with_persistent_topics(
                         |name| name.namespace() == namespace,
-                        |topic, env| topic.log.handle_bookies_changed(env),
+                        |topic, env| topic.path.log.handle_bookies_changed(env),
                     );
                 }
                 if gone {
                     return router.remove_namespace(namespace);
                 }
                 policy_sync::send_records_of(namespace, router.core, router.out);
-                self.maintenance.handle_policy_change(Scope::Namespace(namespace.clone()), router);
+                maintenance.handle_policy_change(Scope::Namespace(namespace.clone()), router);
             }
             DirectoryChange::TopicPolicies(topic) => {
-                self.maintenance.handle_policy_change(Scope::Topic(topic.partitioned()), router);
+                maintenance.handle_policy_change(Scope::Topic(topic.partitioned()), router);
             }
             DirectoryChange::Damaged { key, reason } => router.out.effect(damage_alarm(key, reason)),
             DirectoryChange::Partitioned(topic) => {
                 router.topics.creating.end(topic);
-                self.clients.listings.watchers.record_partitioned(now, topic);
-                self.clients.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
+                clients.listings.watchers.record_partitioned(now, topic);
+                clients.layouts.record_partitioned(now.mono, topic, router.core.directory.partitions(topic));
             }
             DirectoryChange::Topic(topic) => {
                 if affects_namespace(topic) {
-                    self.maintenance.handle_policy_change(Scope::Namespace(topic.namespace().clone()), router);
+                    maintenance.handle_policy_change(Scope::Namespace(topic.namespace().clone()), router);
                 }
-                self.clients.listings.watchers.record_topic(now, topic);
+                clients.listings.watchers.record_topic(now, topic);
                 if !gone {
                     return router.topics.creating.end(topic);
                 }
@@ -157,12 +157,12 @@ impl Broker {
                     },
                     |topic, env| topic.handle_policies_changed(env),
                 );
-                if self.primaries.handle_change(now, namespace, router.core) {
+                if primaries.handle_change(now, namespace, router.core) {
                     self.apply_primary(now, namespace);
                 }
             }
             DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
-                self.maintenance.handle_policy_change(Scope::Region, router);
+                maintenance.handle_policy_change(Scope::Region, router);
             }
             DirectoryChange::RevokedTokens(_) | DirectoryChange::Unrelated => (),
         }
@@ -170,7 +170,8 @@ impl Broker {
 
     /// Handles a record that is kept outside the directory; returns false for all others.
     fn handle_non_directory_record(&mut self, now: Now, event: &MetaEvent) -> bool {
-        let (key, router) = (event.key.as_str(), &mut router!(self, now));
+        let RouterUsers { router, maintenance, .. } = &mut self.split(now);
+        let key = event.key.as_str();
         if key.starts_with(keys::SCHEMAS) {
             if let Some(tenant) = router.core.schemas.apply(key, event.value.as_deref()) {
                 router.core.usage.set_schema_bytes(&tenant, router.core.schemas.usage_of_tenant(&tenant).bytes);
@@ -179,9 +180,8 @@ impl Broker {
             policy_sync::schemas::send_registered(key, router.core, router.out);
             self.with_clients(now, |clients, env| clients.schema_queries.finish_schema_queries(Some(key), env));
         } else if key.starts_with(keys::ENCRYPTION) {
-            if let Some(tenant) = self.maintenance.keys.handle_record(now, event, &mut router.core.keyring, router.out)
-            {
-                self.maintenance.handle_policy_change(Scope::Tenant(tenant), router);
+            if let Some(tenant) = maintenance.keys.handle_record(now, event, &mut router.core.keyring, router.out) {
+                maintenance.handle_policy_change(Scope::Tenant(tenant), router);
             }
         } else if key.starts_with(keys::USAGE) {
             if let Some(tenant) = router.core.usage.apply(event) {
@@ -189,7 +189,7 @@ impl Broker {
             }
         } else {
             if key.starts_with(keys::TENANTS) || key.starts_with(keys::NODES) {
-                self.maintenance.keys.schedule(now, &router.core.keyring);
+                maintenance.keys.schedule(now, &router.core.keyring);
             }
             return false;
         }

@@ -61,7 +61,7 @@ impl InactiveCleanup {
 
 /// Performs one due action on a topic: expires a subscription, truncates it, suspends its links or deletes it.
 fn expire(slot: OwnerId, router: &mut TopicRouter<'_>) -> Option<()> {
-    let name = router.with_persistent(slot, |topic, _| topic.log.name().clone())?;
+    let name = router.with_persistent(slot, |topic, _| topic.path.log.name().clone())?;
     router.refresh_early(&name);
     let topic = router.topics.by_slot.get(&slot)?;
     let action = router.topics.idle.due_action(router.now.mono, topic, router.core)?;

@@ -110,7 +110,7 @@ impl BackgroundLoader {
             LoadRound::default()
         });
         let is_opening = |slot: &OwnerId| {
-            router.topics.by_slot.get(slot).is_some_and(|topic| matches!(topic.log.phase(), Phase::Opening(_)))
+            router.topics.by_slot.get(slot).is_some_and(|topic| matches!(topic.path.log.phase(), Phase::Opening(_)))
         };
         round.opening.retain(|(slot, until)| now.mono < *until && is_opening(slot));
         for _ in 0..SCANNED_MAX {

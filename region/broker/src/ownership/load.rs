@@ -57,7 +57,8 @@ pub(crate) struct LoadSample(BTreeMap<BundleId, BundleLoad>);
 
 impl LoadSample {
     pub(crate) fn take(now: Now, topics: &Topics, core: &BrokerContext) -> Self {
-        let persistent = topics.by_slot.values().map(|topic| (topic.log.name(), topic.subs.traffic(now, &topic.log)));
+        let persistent =
+            topics.by_slot.values().map(|topic| (topic.path.log.name(), topic.path.subs.traffic(now, &topic.path.log)));
         let non_persistent = topics.non_persistent.values().map(|topic| (&topic.name, topic.traffic(now)));
         let mut loads: BTreeMap<BundleId, BundleLoad> = BTreeMap::new();
         for (name, (messages, bytes)) in persistent.chain(non_persistent) {

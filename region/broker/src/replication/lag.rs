@@ -31,7 +31,7 @@ impl Topics {
             last = Some(*slot);
             let links = topic.link_statuses(now, core);
             if !links.is_empty() {
-                list.push((topic.log.name().clone(), links));
+                list.push((topic.path.log.name().clone(), links));
             }
         }
         AdminReply::Lags { list, last: last.filter(|_| rest.next().is_some()) }
@@ -102,7 +102,7 @@ fn state_of(
             let links = topic.filter(|topic| topic.is_ready()).and_then(|topic| {
                 let links = topic.link_statuses(now, core);
                 // The topic may not have applied a new policy yet, or have failed to create a link.
-                (links.len() >= topic.log.settings().remote_regions.len().max(1)).then_some(links)
+                (links.len() >= topic.path.log.settings().remote_regions.len().max(1)).then_some(links)
             });
             Some(links.ok_or(Uncounted::Unloaded))
         }

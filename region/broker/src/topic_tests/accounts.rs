@@ -161,7 +161,7 @@ fn entries_sent_by_a_previous_owner_count_when_acked_even_after_another_crash() 
     broker.restart();
     join(&mut broker, SubType::Exclusive);
     usage(&mut broker);
-    broker.broker.topics.by_slot.values_mut().for_each(|topic| topic.log.evict_cache());
+    broker.broker.topics.by_slot.values_mut().for_each(|topic| topic.path.log.evict_cache());
     broker.hold_storage = true;
     ack_up_to(&mut broker, 4);
     while !broker.held_storage.is_empty() {

@@ -155,7 +155,7 @@ fn an_idle_replicated_subscription_is_not_visited_for_new_messages() {
     let mut regions = Regions::with_everything_acked();
     regions.publish(EAST, &["a3"]);
     for broker in &regions.brokers {
-        assert!(broker.broker.topics.by_slot.values().all(|topic| topic.subs.active.is_empty()));
+        assert!(broker.broker.topics.by_slot.values().all(|topic| topic.path.subs.active.is_empty()));
     }
     assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (1, 1));
 }
@@ -166,7 +166,7 @@ fn subscriptions_that_wait_for_a_response_are_not_visited_for_every_input() {
     regions.publish(EAST, &["a3"]);
     regions.must(EAST, TopicOp::Reset { name: name(), to: StartAt::Latest });
     regions.brokers[EAST].sent.clear();
-    assert!(regions.brokers[EAST].broker.topics.by_slot.values().all(|topic| topic.subs.active.is_empty()));
+    assert!(regions.brokers[EAST].broker.topics.by_slot.values().all(|topic| topic.path.subs.active.is_empty()));
     (0..6).for_each(|_| regions.settle());
     assert_eq!(regions.backlog(WEST), 0, "the lost frame is sent again");
 }

@@ -286,9 +286,11 @@ fn run_step(partition: &mut Partition, verb: &str, argument: &str) -> Option<Str
         "read" => return Some(read(partition)),
         "start" => return Some(partition.start_offset().to_string()),
         // The entries in the ledgers, without the compacted log.
-        "stored" => return Some(partition.topic().log.chain().entries().to_string()),
+        "stored" => return Some(partition.topic().path.log.chain().entries().to_string()),
         // The messages in the compacted log.
-        "kept" => return Some(partition.topic().log.compacted().summary().map_or(0, |log| log.messages).to_string()),
+        "kept" => {
+            return Some(partition.topic().path.log.compacted().summary().map_or(0, |log| log.messages).to_string());
+        }
         "tombstones" => {
             return Some(partition.fetch_all().iter().filter(|(.., value)| value.is_none()).count().to_string());
         }
@@ -402,7 +404,7 @@ fn a_binary_key_differs_from_its_base64_text() {
         partition.produce(&record(b"/w==", b"text")).unwrap();
         partition.wait(duration("9s"));
         assert_eq!(
-            (partition.topic().log.compacted().summary().unwrap().messages, partition.fetch_all().len()),
+            (partition.topic().path.log.compacted().summary().unwrap().messages, partition.fetch_all().len()),
             (2, 2)
         );
         assert_eq!(

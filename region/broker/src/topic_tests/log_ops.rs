@@ -211,7 +211,7 @@ fn properties_are_answered_when_durable_and_clients_stay() {
 #[test]
 fn a_subscription_that_reaches_the_limit_of_holes_is_logged_and_its_acknowledgements_are_listed_from_a_position() {
     let mut broker = fixture();
-    broker.broker.topics.by_slot.values_mut().for_each(|topic| topic.log.set_cursor_ranges_max(3));
+    broker.broker.topics.by_slot.values_mut().for_each(|topic| topic.path.log.set_cursor_ranges_max(3));
     (0..6).for_each(|n| broker.publish(1, n, "m"));
     broker.flow(2, 10);
     broker.ack(2, &[1, 3, 5], None);

@@ -212,7 +212,8 @@ fn an_entry_acknowledged_before_it_arrives_is_never_delivered() {
     regions.publish(EAST, &["a0", "a1", "a2"]);
     regions.brokers[EAST].ack(2, &[0, 2], None);
     regions.settle();
-    let is_idle = |broker: &TestBroker| broker.broker.topics.by_slot.values().all(|topic| topic.subs.active.is_empty());
+    let is_idle =
+        |broker: &TestBroker| broker.broker.topics.by_slot.values().all(|topic| topic.path.subs.active.is_empty());
     assert!(regions.brokers.iter().all(is_idle), "waiting for an entry costs nothing per input");
     regions.release();
     assert_eq!(regions.texts(WEST, 2), ["a1"]);

@@ -137,9 +137,9 @@ fn a_connection_with_many_consumers_is_torn_down_in_steps_and_their_messages_go_
     broker.flow(OTHER, 1_000);
     publish_keys(&mut broker, 1..=500);
     broker.close(CROWD);
-    assert!(topic(&broker).subs.index.consumers() as u64 > 2 * at_once);
+    assert!(topic(&broker).path.subs.index.consumers() as u64 > 2 * at_once);
     broker.advance(Duration::ZERO);
-    assert_eq!(topic(&broker).subs.index.consumers(), 1);
+    assert_eq!(topic(&broker).path.subs.index.consumers(), 1);
     assert_eq!(broker.lines(OTHER).iter().filter(|line| line.starts_with("message")).count(), 500);
 }
 
@@ -152,7 +152,7 @@ fn an_exclusive_consumer_reconnects_while_its_old_connection_is_still_being_torn
     broker.subscribe(OTHER, CommandSubscribe { subscription, ..earliest(9, SubType::Exclusive) });
     assert_eq!(broker.lines(OTHER), ["success 9"]);
     broker.advance(Duration::ZERO);
-    assert_eq!(topic(&broker).subs.index.consumers(), 1);
+    assert_eq!(topic(&broker).path.subs.index.consumers(), 1);
 }
 
 #[test]
@@ -240,7 +240,7 @@ fn consumers_that_waited_for_their_subscription_or_topic_join_in_several_steps_a
     let expected: Vec<String> = (1..=count).map(|id| format!("success {id}")).collect();
     for waits_for in ["the cursor", "the topic"] {
         join_together(&mut broker, count);
-        let joined = topic(&broker).subs.index.consumers() as u64;
+        let joined = topic(&broker).path.subs.index.consumers() as u64;
         assert!((1..=JOINS_PER_STEP).contains(&joined), "{joined} in one step after waiting for {waits_for}");
         broker.advance(Duration::ZERO);
         assert_eq!(broker.lines(CROWD), expected, "Subscribe I3");

@@ -40,7 +40,7 @@ fn metrics(broker: &mut TestBroker) -> Vec<TopicMetrics> {
 fn make_cold(broker: &mut TestBroker) {
     broker.restart();
     broker.topic_op(TopicOp::Stats);
-    broker.broker.topics.by_slot.values_mut().for_each(|topic| topic.log.evict_cache());
+    broker.broker.topics.by_slot.values_mut().for_each(|topic| topic.path.log.evict_cache());
 }
 
 #[test]

@@ -76,12 +76,12 @@ impl IdleTracker {
 
     /// The action that is due under the topic's current policies (I2).
     pub(crate) fn due_action(&mut self, now: Mono, topic: &Topic, core: &BrokerContext) -> Option<IdleAction> {
-        let unused = self.by_slot.get_mut(&topic.log.slot()).filter(|_| topic.has_inactivity_policy())?;
-        if core.directory.namespace(topic.log.name().namespace()).is_none() {
+        let unused = self.by_slot.get_mut(&topic.path.log.slot()).filter(|_| topic.has_inactivity_policy())?;
+        if core.directory.namespace(topic.path.log.name().namespace()).is_none() {
             *unused = Inactivity::default(); // The namespace's record is unreadable, so its policies are unknown.
         }
-        unused.observe(topic, &topic.subs.index.changed, now, core);
-        let is_over = |since: Mono| topic.log.expiry().is_some_and(|after| since + after <= now);
+        unused.observe(topic, &topic.path.subs.index.changed, now, core);
+        let is_over = |since: Mono| topic.path.log.expiry().is_some_and(|after| since + after <= now);
         let oldest = unused.subscriptions.as_ref().filter(|since| since.next().is_some_and(is_over));
         if let Some(expired) = oldest.and_then(|since| since.due(now).next()) {
             return Some(IdleAction::ExpireSubscription(expired));
@@ -94,15 +94,16 @@ impl IdleTracker {
 
     /// Called after a topic has settled; true if its links were resumed and it must settle again.
     pub(crate) fn observe(&mut self, topic: &mut Topic, env: &mut TopicEnv<'_>) -> bool {
-        let changed = topic.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
+        let changed =
+            topic.path.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
         if !topic.has_inactivity_policy() {
-            return self.forget(topic.log.slot()) && topic.resume_links(env);
+            return self.forget(topic.path.log.slot()) && topic.resume_links(env);
         }
-        let unused = self.by_slot.entry(topic.log.slot()).or_default();
+        let unused = self.by_slot.entry(topic.path.log.slot()).or_default();
         unused.observe(topic, &changed, env.now.mono, env.core);
         let first = unused.subscriptions.as_ref().and_then(Timers::next);
-        let expires = first.zip(topic.log.expiry()).map(|(since, after)| since + after);
-        self.timers.set(topic.log.slot(), earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
+        let expires = first.zip(topic.path.log.expiry()).map(|(since, after)| since + after);
+        self.timers.set(topic.path.log.slot(), earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
         unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.resume_links(env)
     }
 
@@ -144,22 +145,23 @@ impl IdleTracker {
 impl Inactivity {
     fn observe(&mut self, topic: &Topic, changed: &[SubId], now: Mono, core: &BrokerContext) {
         self.observe_subscriptions(topic, changed, now);
-        let last = topic.log.chain().last_confirmed();
+        let last = topic.path.log.chain().last_confirmed();
         let before = self.topic.filter(|(_, then)| *then == last);
         let is_unused = topic.is_unused();
-        self.is_retired = is_unused && core.directory.is_retired_topic(topic.log.name());
+        self.is_retired = is_unused && core.directory.is_retired_topic(topic.path.log.name());
         self.suspended_by.retain(|region| core.is_region_up(region));
         // A region that returns gets the policy record, and deletes it only with a replica that a link has created.
         let awaits_region =
-            self.is_retired && !topic.log.settings().remote_regions.iter().all(|region| core.is_region_up(region));
+            self.is_retired && !topic.path.log.settings().remote_regions.iter().all(|region| core.is_region_up(region));
         self.topic = (is_unused && !awaits_region).then(|| before.unwrap_or((now, last)));
-        let is_unlinked = self.topic.is_some() && topic.replication.links.has_no_active_links(core, &topic.log);
+        let is_unlinked =
+            self.topic.is_some() && topic.path.replication.links.has_no_active_links(core, &topic.path.log);
         self.unlinked_since = is_unlinked.then(|| self.unlinked_since.unwrap_or(now));
     }
 
     fn observe_subscriptions(&mut self, topic: &Topic, changed: &[SubId], now: Mono) {
-        let (subs, used) = (&topic.subs, std::mem::take(&mut self.used));
-        if topic.log.expiry().is_none() {
+        let (subs, used) = (&topic.path.subs, std::mem::take(&mut self.used));
+        if topic.path.log.expiry().is_none() {
             self.subscriptions = None;
             return;
         }
@@ -178,25 +180,28 @@ impl Inactivity {
     /// When the topic will have been unused for as long as its policy and its retention require.
     fn inactive_at(&self, topic: &Topic) -> Option<Mono> {
         let (since, _) = self.topic?;
-        let policies = &topic.log.settings().policies;
+        let policies = &topic.path.log.settings().policies;
         let seconds = u64::try_from(policies.inactive_topics.max_inactive_duration_seconds).ok();
         let unused = seconds.filter(|seconds| *seconds > 0).map_or(INACTIVE_DEFAULT, Duration::from_secs);
-        let retained =
-            if topic.log.chain().entries() > 0 { topic.log.settings().retention().time? } else { Duration::ZERO };
+        let retained = if topic.path.log.chain().entries() > 0 {
+            topic.path.log.settings().retention().time?
+        } else {
+            Duration::ZERO
+        };
         Some(since + unused.max(retained))
     }
 
     fn next_action(&self, topic: &Topic) -> Option<(Mono, IdleAction)> {
         let at = self.inactive_at(topic)?;
-        if topic.log.settings().remote_regions.is_empty() {
+        if topic.path.log.settings().remote_regions.is_empty() {
             Some((at, IdleAction::Delete))
-        } else if self.is_retired && topic.log.chain().entries() > 0 {
+        } else if self.is_retired && topic.path.log.chain().entries() > 0 {
             Some((at, IdleAction::Truncate)) // I4
-        } else if topic.replication.links.may_suspend_links(&topic.log) {
+        } else if topic.path.replication.links.may_suspend_links(&topic.path.log) {
             Some((at, IdleAction::SuspendLinks))
         } else {
             let is_agreed = self.is_retired
-                && topic.log.settings().remote_regions.iter().all(|region| self.suspended_by.contains(region));
+                && topic.path.log.settings().remote_regions.iter().all(|region| self.suspended_by.contains(region));
             let wait = if is_agreed { Duration::ZERO } else { UNLINKED_MIN };
             Some((at.max(self.unlinked_since? + wait), IdleAction::Delete)) // I3
         }

@@ -68,7 +68,7 @@ impl Topics {
             RegionFrame::AckSyncReply { link, ref payload } if link::announced_formats(&frame).is_none() => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
                     self.with(slot, env, |topic, env| match ReplicaState::decode(payload) {
-                        Some(state) => topic.replication.links.handle_replica_state(from, link, state),
+                        Some(state) => topic.path.replication.links.handle_replica_state(from, link, state),
                         None => {
                             topic.handle_sync_reply(from, link, payload, env);
                             queue_cleanup::follow_primary(topic, from, payload, env);
@@ -80,7 +80,7 @@ impl Topics {
                 if let Some(slot) = self.links.receiving.remove(&(from.clone(), link_number(link))) =>
             {
                 self.idle.record_link_closed(slot, from, reason);
-                self.with(slot, env, |topic, _| topic.replication.links.handle_link_closed(from, link));
+                self.with(slot, env, |topic, _| topic.path.replication.links.handle_link_closed(from, link));
             }
             RegionFrame::Opened { link, .. }
             | RegionFrame::Refused { link, .. }
@@ -91,7 +91,7 @@ impl Topics {
             | RegionFrame::Close { link, .. } => {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
                     self.with(slot, env, |topic, env| {
-                        topic.replication.links.handle_open_response(from, &frame, &mut topic.log, env);
+                        topic.path.replication.links.handle_open_response(from, &frame, &mut topic.path.log, env);
                         topic.handle_sender_frame(from, &frame, env);
                     });
                 }

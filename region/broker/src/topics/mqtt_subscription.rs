@@ -11,12 +11,13 @@ use topic::{Topic, TopicEnv};
 
 /// Called before a topic settles, which is when it sends acknowledgements to other regions.
 pub(super) fn align_replication(topic: &mut Topic, env: &mut TopicEnv<'_>) -> Option<()> {
-    let log = topic.log.name();
-    if !log.local().starts_with(MQTT_TOPIC) || topic.log.settings().remote_regions.is_empty() || !topic.is_ready() {
+    let log = topic.path.log.name();
+    if !log.local().starts_with(MQTT_TOPIC) || topic.path.log.settings().remote_regions.is_empty() || !topic.is_ready()
+    {
         return None;
     }
     let (name, on) = (SubscriptionName::parse(MQTT_TOPIC).ok()?, env.core.primary_record(log.namespace()).is_some());
-    let sub = topic.subs.by_id.get(topic.subs.by_name.get(&name)?)?;
+    let sub = topic.path.subs.by_id.get(topic.path.subs.by_name.get(&name)?)?;
     let must_change = sub.merger.is_replicated() != on
         && sub.durability() == api::client::Durability::Durable
         && !sub.reset.is_running()

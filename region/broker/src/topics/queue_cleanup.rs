@@ -39,16 +39,17 @@ fn deletion(name: SubscriptionName) -> TopicOp {
 /// long as this one sends acknowledgements of it.
 pub(super) fn follow_primary(topic: &mut Topic, from: &RegionName, reply: &[u8], env: &mut TopicEnv<'_>) -> Option<()> {
     let ControlFrame::Declined { subscription, deleted } = ControlFrame::decode(reply).ok()? else { return None };
-    let (namespace, name) = (topic.log.name().namespace(), SubscriptionName::parse(&subscription).ok()?);
+    let (namespace, name) = (topic.path.log.name().namespace(), SubscriptionName::parse(&subscription).ok()?);
     // I3
     let is_queue = is_queue_subscription(&subscription) && env.core.directory.has_state_topic(Kind::Amqp, namespace);
     let is_from_primary = env.core.primary_record(namespace)?.home.as_ref() == Some(from);
     let sub = topic
+        .path
         .subs
         .by_id
-        .get(topic.subs.by_name.get(&name)?)
+        .get(topic.path.subs.by_name.get(&name)?)
         .filter(|sub| sub.merger.is_replicated() && !sub.reset.is_running())?;
-    let properties = topic.log.ledger().cursor(sub.cursor())?.properties();
+    let properties = topic.path.log.ledger().cursor(sub.cursor())?.properties();
     let epoch = properties.get(EPOCH_START).and_then(|text| EpochState::parse(text)).unwrap_or_default().epoch;
     let is_unknown_there =
         properties.get(UNCONFIRMED).is_some_and(|list| list.split(',').any(|one| one == from.as_str()));
@@ -71,9 +72,10 @@ impl AbandonedSubscriptions {
 
     /// Called after a topic has settled, before the idle tracker takes its list of changes.
     pub(super) fn observe(&mut self, topic: &Topic, now: Mono) {
-        for id in &topic.subs.index.changed {
-            let (key, unused) = ((topic.log.slot(), *id), topic.subs.by_id.get(id).filter(|sub| !sub.is_active()));
-            if unused.is_some_and(|sub| is_temporary_subscription(topic.log.name().local(), sub.name().as_str())) {
+        for id in &topic.path.subs.index.changed {
+            let (key, unused) =
+                ((topic.path.log.slot(), *id), topic.path.subs.by_id.get(id).filter(|sub| !sub.is_active()));
+            if unused.is_some_and(|sub| is_temporary_subscription(topic.path.log.name().local(), sub.name().as_str())) {
                 self.since.entry(key).or_insert(now);
                 self.checks.set(key, Some(now + CHECK_INTERVAL));
             } else if self.since.remove(&key).is_some() {
@@ -88,8 +90,9 @@ impl AbandonedSubscriptions {
             let Some(key @ (slot, id)) = self.checks.pop_due(now) else { return };
             let topic = topics
                 .get(&slot)
-                .filter(|topic| env.core.directory.has_state_topic(Kind::Amqp, topic.log.name().namespace()));
-            let Some((topic, sub)) = topic.and_then(|topic| Some((topic.log.name(), topic.subs.by_id.get(&id)?)))
+                .filter(|topic| env.core.directory.has_state_topic(Kind::Amqp, topic.path.log.name().namespace()));
+            let Some((topic, sub)) =
+                topic.and_then(|topic| Some((topic.path.log.name(), topic.path.subs.by_id.get(&id)?)))
             else {
                 self.since.remove(&key);
                 continue;

@@ -43,7 +43,7 @@ impl Topics {
     pub(crate) fn stats_page(&mut self, after: Option<OwnerId>, env: &TopicEnv<'_>) -> AdminReply {
         let (slots, last) = self.slots_after(after, env.now.mono);
         let stats = |slot| {
-            let stored = self.by_slot.get(slot).map(|topic| (topic.log.name().clone(), topic.stats(env)));
+            let stored = self.by_slot.get(slot).map(|topic| (topic.path.log.name().clone(), topic.stats(env)));
             stored.or_else(|| self.non_persistent.get(slot).map(|topic| (topic.name.clone(), topic.stats(env))))
         };
         AdminReply::Topics { list: slots.iter().filter_map(stats).collect(), last }
@@ -71,7 +71,10 @@ impl Topics {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded); // I2
         let (mut slots, mut weight) = (Vec::new(), 0);
         let stored = self.by_slot.range((from, Bound::Unbounded)).map(|(slot, topic)| {
-            (*slot, topic.publishing.producers.len() + topic.subs.by_id.len() + topic.subs.index.consumers())
+            (
+                *slot,
+                topic.path.publishing.producers.len() + topic.path.subs.by_id.len() + topic.path.subs.index.consumers(),
+            )
         });
         let non_persistent = self.non_persistent.range((from, Bound::Unbounded)).map(|(slot, topic)| {
             let consumers: usize = topic.subs.values().map(|sub| 1 + sub.consumer_count()).sum();

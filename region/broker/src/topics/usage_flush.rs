@@ -40,7 +40,10 @@ impl Topics {
 
     fn update_of(&mut self, slot: OwnerId) -> Option<(TopicName, MarkUpdate)> {
         if let Some(topic) = self.by_slot.get_mut(&slot) {
-            return topic.account.take_mark_update(&topic.log).map(|update| (topic.log.name().clone(), update));
+            return topic
+                .account
+                .take_mark_update(&topic.path.log)
+                .map(|update| (topic.path.log.name().clone(), update));
         }
         let all = &mut self.accountant.unloaded;
         let unloaded = all.get(&slot)?;
@@ -55,7 +58,7 @@ impl Topics {
     pub(crate) fn handle_usage_meta(&mut self, seq: u64, response: MetaResponse, env: &mut TopicEnv<'_>) {
         if seq & TOPIC_REQUEST != 0 {
             self.with(OwnerId(seq & !TOPIC_REQUEST), env, |topic, env| {
-                topic.account.handle_mark(response, &mut topic.log, env)
+                topic.account.handle_mark(response, &mut topic.path.log, env)
             });
             return;
         }

@@ -21,13 +21,13 @@ pub(crate) fn apply(tenant: &TenantName, router: &mut TopicRouter<'_>) {
     router.with_persistent_topics(
         |name| name.tenant() == tenant,
         |topic, env| {
-            let options = topic.log.ledger().options();
+            let options = topic.path.log.ledger().options();
             let mut age = ManagedOptions::new(options.region, options.replication).consumed_age_min;
             if is_full {
                 topic.enforce_storage_quota(env);
                 age = CONSUMED_AGE_WHEN_FULL;
             }
-            topic.log.set_consumed_age(env.now, age);
+            topic.path.log.set_consumed_age(env.now, age);
         },
     );
 }

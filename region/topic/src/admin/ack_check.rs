@@ -7,9 +7,7 @@
 
 use crate::TopicEnv;
 use crate::call::reply::{fail, reply};
-use crate::log::TopicLog;
-use crate::replication::replicated::ReplicatedSubs;
-use crate::subscriptions::Subscriptions;
+use crate::data_path::DataPath;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{Position, SubscriptionName};
@@ -20,33 +18,23 @@ use subscription::env::SubId;
 /// Ack ranges and batch bitset words per claim. A claim is sent back in a request, whose size is limited.
 const CLAIM_PIECES: usize = 16_384;
 
-pub(crate) fn admin_ack_check(
-    id: AdminId,
-    request: &AckCheckRequest,
-    log: &TopicLog,
-    subs: &Subscriptions,
-    replicated: &ReplicatedSubs,
-    env: &mut TopicEnv<'_>,
-) {
+pub(crate) fn admin_ack_check(id: AdminId, request: &AckCheckRequest, path: &DataPath, env: &mut TopicEnv<'_>) {
     let Some(name) = &request.subscription else {
-        let subscriptions = replicated.replicated_names(subs);
+        let subscriptions = path.replication.replicated.replicated_names(&path.subs);
         return reply(
             env.out,
             id,
             AdminReply::Acked(Box::new(AckCheckResponse { subscriptions, ..AckCheckResponse::default() })),
         );
     };
-    let sub = SubscriptionName::parse(name).ok().and_then(|name| subs.by_name.get(&name).copied());
-    let sub = sub.filter(|id| replicated.is_shared(*id));
+    let sub = SubscriptionName::parse(name).ok().and_then(|name| path.subs.by_name.get(&name).copied());
+    let sub = sub.filter(|id| path.replication.replicated.is_shared(*id));
     let response = match (sub, &request.claim) {
         (None, None) => AckCheckResponse::default(),
         (None, Some(_)) => AckCheckResponse { lacks: Some(MissingAcks::Subscription), ..AckCheckResponse::default() },
-        (Some(sub), None) => ack_claims(sub, name, request.page, log, subs, replicated),
+        (Some(sub), None) => ack_claims(sub, name, request.page, path),
         (Some(sub), Some(claim)) => match AckSync::decode(&claim.0) {
-            Ok(sync) => AckCheckResponse {
-                lacks: Some(missing_acks(sub, &sync, log, subs, replicated)),
-                ..AckCheckResponse::default()
-            },
+            Ok(sync) => AckCheckResponse { lacks: Some(missing_acks(sub, &sync, path)), ..AckCheckResponse::default() },
             Err(error) => {
                 let reason = format!("the claim cannot be decoded by this version: {error}");
                 return fail(env.out, id, FailureKind::Precondition, reason);
@@ -56,19 +44,18 @@ pub(crate) fn admin_ack_check(
     reply(env.out, id, AdminReply::Acked(Box::new(response)));
 }
 
-fn ack_claims(
-    sub: SubId,
-    name: &str,
-    page: Option<Position>,
-    log: &TopicLog,
-    subs: &Subscriptions,
-    replicated: &ReplicatedSubs,
-) -> AckCheckResponse {
-    let end =
-        page.and_then(|from| replicated.inspect_shared(sub, log, subs, |_, view| view.page_end(from, CLAIM_PIECES)));
+fn ack_claims(sub: SubId, name: &str, page: Option<Position>, path: &DataPath) -> AckCheckResponse {
+    let end = page.and_then(|from| {
+        path.replication
+            .replicated
+            .inspect_shared(sub, &path.log, &path.subs, |_, view| view.page_end(from, CLAIM_PIECES))
+    });
     let next_page = end.filter(|end| *end < Position::LATEST);
     let page = page.unwrap_or(Position::EARLIEST)..next_page.unwrap_or(Position::LATEST);
-    let whole = replicated.inspect_shared(sub, log, subs, |shared, view| shared.full_state(name, page, view));
+    let whole = path
+        .replication
+        .replicated
+        .inspect_shared(sub, &path.log, &path.subs, |shared, view| shared.full_state(name, page, view));
     let Some(mut rest) = whole else { return AckCheckResponse::default() };
     let mut claims = Vec::new();
     loop {
@@ -78,9 +65,12 @@ fn ack_claims(
             break;
         }
     }
-    let regions = log.settings().remote_regions.iter();
+    let regions = path.log.settings().remote_regions.iter();
     let is_synced = |region: &&base::RegionName| {
-        replicated.inspect_shared(sub, log, subs, |shared, _| shared.is_streaming_to(region)) == Some(true)
+        path.replication
+            .replicated
+            .inspect_shared(sub, &path.log, &path.subs, |shared, _| shared.is_streaming_to(region))
+            == Some(true)
     };
     AckCheckResponse {
         claims,
@@ -90,19 +80,14 @@ fn ack_claims(
     }
 }
 
-fn missing_acks(
-    sub: SubId,
-    sync: &AckSync,
-    log: &TopicLog,
-    subs: &Subscriptions,
-    replicated: &ReplicatedSubs,
-) -> MissingAcks {
-    match replicated.inspect_shared(sub, log, subs, |shared, view| shared.diff(sync, view)) {
+fn missing_acks(sub: SubId, sync: &AckSync, path: &DataPath) -> MissingAcks {
+    match path.replication.replicated.inspect_shared(sub, &path.log, &path.subs, |shared, view| shared.diff(sync, view))
+    {
         None => MissingAcks::Subscription,
         Some(AckDiff::DifferentEpoch) => MissingAcks::Seek,
         Some(AckDiff::Entries { count: 0, .. }) => MissingAcks::Nothing,
         Some(AckDiff::Entries { count, first }) => {
-            let name = first.and_then(|first| log.state().origin_index.origin_of(first));
+            let name = first.and_then(|first| path.log.state().origin_index.origin_of(first));
             MissingAcks::Entries { count, first: name.map(|name| (name.ledger.region(), name)) }
         }
     }

@@ -18,7 +18,7 @@ impl Admin {
         &mut self,
         id: AdminId,
         force: Force,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         account: &mut Account,
         clients: &mut Clients,
         env: &mut TopicEnv<'_>,
@@ -35,9 +35,7 @@ impl Admin {
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
         if force == Force::No
-            && let Some(link) = lags(env.now, path.log, &path.replication.links, &path.publishing.queue)
-                .into_iter()
-                .find(|link| link.lag.messages > 0)
+            && let Some(link) = lags(env.now, path).into_iter().find(|link| link.lag.messages > 0)
         {
             let failure = AdminFailure::not_replicated(path.log.name(), link.region.as_str(), link.lag.messages);
             return reply(env.out, id, AdminReply::Failed(failure));
@@ -45,7 +43,7 @@ impl Admin {
         clients.disconnect_all(path, env);
         path.replication.links.stop("the topic is deleted", env.out);
         self.pending.or_default().deleting.push(id);
-        account.delete_when_counted(path.log, env);
+        account.delete_when_counted(&mut path.log, env);
     }
 
     /// The log is deleted; next are the topic's record and the metadata that only this topic uses.

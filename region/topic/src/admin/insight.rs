@@ -6,10 +6,9 @@ use crate::TopicEnv;
 use crate::admin::reads::EntryQuery;
 use crate::admin::{Admin, no_such_subscription};
 use crate::call::reply::{fail, reply};
+use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::replication::Replication;
 use crate::replication::links::{CURSOR_PREFIX, Links};
-use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind};
 use api::insight::{MessageTrace, PublishInfo, ReplicationStatus};
 use api::io::AdminId;
@@ -34,37 +33,30 @@ impl Admin {
         id: AdminId,
         message_id: Position,
         index: Option<u32>,
-        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let (first, last) = (log.chain().first(), log.chain().last_confirmed());
-        let hint = match log.find_by_id(message_id) {
+        let (first, last) = (path.log.chain().first(), path.log.chain().last_confirmed());
+        let hint = match path.log.find_by_id(message_id) {
             OriginLookup::At(position)
-                if let Some(reason) = log.hidden_reason(position)
+                if let Some(reason) = path.log.hidden_reason(position)
                     && position <= last =>
             {
                 return fail(env.out, id, FailureKind::NotFound, reason);
             }
-            OriginLookup::At(position) if log.chain().contains(position) => {
-                return self.start_query(
-                    id,
-                    EntryQuery::Trace { position, index },
-                    position,
-                    1,
-                    (log, subs, replication),
-                    env,
-                );
+            OriginLookup::At(position) if path.log.chain().contains(position) => {
+                return self.start_query(id, EntryQuery::Trace { position, index }, position, 1, path, env);
             }
             _ if link::cursors::IdRange::of(message_id).is_none() => "no region issues such an id".to_owned(),
             // Ledger ids are shared by all topics, so the topic of a deleted ledger is unknown.
             OriginLookup::At(position) if position < first && position <= last => TRIMMED_HINT.to_owned(),
-            OriginLookup::At(_) if log.chain().entries() == 0 => "it is empty".to_owned(),
+            OriginLookup::At(_) if path.log.chain().entries() == 0 => "it is empty".to_owned(),
             OriginLookup::At(_) => {
                 format!("it has {first} to {last}; name the topic or the partition that issued this id")
             }
             OriginLookup::Before(_) | OriginLookup::Within(..) => FOREIGN_ID_HINT.to_owned(),
         };
-        let reason = format!("Message not found: topic {} holds no entry {message_id}: {hint}", log.name());
+        let reason = format!("Message not found: topic {} holds no entry {message_id}: {hint}", path.log.name());
         fail(env.out, id, FailureKind::NotFound, reason);
     }
 }
@@ -72,14 +64,13 @@ impl Admin {
 pub(crate) fn respond_dispatch_state(
     id: AdminId,
     name: &SubscriptionName,
-    log: &mut TopicLog,
-    subs: &mut Subscriptions,
+    path: &mut DataPath,
     env: &mut TopicEnv<'_>,
 ) {
-    let sub = subs.by_name.get(name).copied();
-    match sub.and_then(|sub| subs.with_sub(sub, log, env, |sub, sub_env| sub.dispatch_status(sub_env))) {
+    let sub = path.subs.by_name.get(name).copied();
+    match sub.and_then(|sub| path.with_sub(sub, env, |sub, sub_env| sub.dispatch_status(sub_env))) {
         Some(found) => reply(env.out, id, AdminReply::Dispatching(Box::new(found))),
-        None => no_such_subscription(id, name, log, env),
+        None => no_such_subscription(id, name, &path.log, env),
     }
 }
 
@@ -88,10 +79,10 @@ pub(crate) fn respond_trace(
     position: Position,
     index: Option<u32>,
     entry: Option<&Entry>,
-    (log, subs, links): (&TopicLog, &Subscriptions, &Links),
+    path: &DataPath,
     env: &mut TopicEnv<'_>,
 ) {
-    let Some((entry, publication)) = entry.and_then(|entry| Some((entry, publication(entry, log, env)?))) else {
+    let Some((entry, publication)) = entry.and_then(|entry| Some((entry, publication(entry, &path.log, env)?))) else {
         return fail(
             env.out,
             id,
@@ -104,10 +95,11 @@ pub(crate) fn respond_trace(
         let reason = format!("Message not found: entry {position} has {messages} messages, none of index {index}");
         return fail(env.out, id, FailureKind::NotFound, reason);
     }
-    let regions = replication_states(entry, &publication, log, links);
-    let ids = subs.by_id.values();
-    let subscriptions =
-        ids.map(|sub| (sub.name().to_string(), sub.entry_status(position, index, log.ledger(), log.txns()))).collect();
+    let regions = replication_states(entry, &publication, &path.log, &path.replication.links);
+    let ids = path.subs.by_id.values();
+    let subscriptions = ids
+        .map(|sub| (sub.name().to_string(), sub.entry_status(position, index, path.log.ledger(), path.log.txns())))
+        .collect();
     let journey = MessageTrace { position, publication, regions, subscriptions };
     reply(env.out, id, AdminReply::Journey(Box::new(journey)));
 }

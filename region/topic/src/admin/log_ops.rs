@@ -3,17 +3,15 @@
 //! **Out of scope**  Operations that read entries (`admin_reads`), truncation (`truncation`).
 
 use crate::TopicEnv;
-use crate::accounting::account::Account;
+use crate::admin::TrimHolders;
 use crate::admin::insight::respond_dispatch_state;
 use crate::admin::reads::{EntryQuery, respond_position};
 use crate::admin::{Admin, offload, on_sub};
 use crate::call::reply::{fail, reply};
 use crate::checkpoint::Checkpointing;
-use crate::compaction::Compaction;
+use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::dedup::NAME_BYTES_MAX;
-use crate::replication::Replication;
-use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind, StartAt};
 use api::io::AdminId;
 use api::log_command::{CompactedLayout, CursorLayout, LedgerLayout, LogEnd, LogLayout, LogOp, PropertyChange};
@@ -36,78 +34,55 @@ impl Admin {
         &mut self,
         id: AdminId,
         op: LogOp,
-        (log, subs, compaction, account, replication, checkpointing): (
-            &mut TopicLog,
-            &mut Subscriptions,
-            &mut Compaction,
-            &mut Account,
-            &mut Replication,
-            &mut Checkpointing,
-        ),
+        path: &mut DataPath,
+        holders: TrimHolders<'_>,
         env: &mut TopicEnv<'_>,
     ) {
         match op {
             LogOp::Shape => {
-                let ranges_max = RANGES_SHOWN_MAX / log.ledger().cursors().iter().count().max(1);
-                reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, ranges_max, 0, log))));
+                let ranges_max = RANGES_SHOWN_MAX / path.log.ledger().cursors().iter().count().max(1);
+                reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, ranges_max, 0, &path.log))));
             }
             LogOp::WholeShape => {
-                reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, usize::MAX, usize::MAX, log))))
+                reply(env.out, id, AdminReply::Shape(Box::new(log_shape(ALL, usize::MAX, usize::MAX, &path.log))))
             }
-            LogOp::ShapePage(from) => respond_page(id, from, log, env),
+            LogOp::ShapePage(from) => respond_page(id, from, &path.log, env),
             LogOp::BytesFrom(start) => {
-                reply(env.out, id, AdminReply::Size(log.chain().bytes_after(log.mark_delete_for(start))));
+                reply(env.out, id, AdminReply::Size(path.log.chain().bytes_after(path.log.mark_delete_for(start))));
             }
-            LogOp::Examine { from, nth } => self.examine(id, from, nth, log, env),
-            LogOp::FindIndex(index) => self.find_index(id, index, log, subs, replication, env),
-            LogOp::Analyze { name, from, entries_max } => {
-                self.analyze(id, name, from, entries_max, (log, subs, replication), env)
+            LogOp::Examine { from, nth } => self.examine(id, from, nth, &mut path.log, env),
+            LogOp::FindIndex(index) => self.find_index(id, index, path, env),
+            LogOp::Analyze { name, from, entries_max } => self.analyze(id, name, from, entries_max, path, env),
+            LogOp::ExpireBefore { name, place } => expire_before(id, &name, place, path, env),
+            LogOp::ResetInBatch { name, position, passed } => {
+                self.reset_in_batch(id, name, link::cursors::decode_id(position).1, passed, path, env)
             }
-            LogOp::ExpireBefore { name, place } => expire_before(id, &name, place, log, subs, env),
-            LogOp::ResetInBatch { name, position, passed } => self.reset_in_batch(
-                id,
-                name,
-                link::cursors::decode_id(position).1,
-                passed,
-                (log, subs, replication),
-                env,
-            ),
-            LogOp::StartOffset(name) => self.find_start_offset(id, name, (log, subs, replication), env),
-            LogOp::FindOffset(offset) => match log.check_share_offset(offset) {
+            LogOp::StartOffset(name) => self.find_start_offset(id, name, path, env),
+            LogOp::FindOffset(offset) => match path.log.check_share_offset(offset) {
                 Err(reason) => fail(env.out, id, FailureKind::Precondition, reason),
-                Ok(()) if log.chain().entries() == 0 => respond_position(id, Position::EARLIEST, log, env),
-                Ok(()) => self.find_index(
-                    id,
-                    offset.min(log.state().next_index.saturating_sub(1)),
-                    log,
-                    subs,
-                    replication,
-                    env,
-                ),
+                Ok(()) if path.log.chain().entries() == 0 => respond_position(id, Position::EARLIEST, &path.log, env),
+                Ok(()) => self.find_index(id, offset.min(path.log.state().next_index.saturating_sub(1)), path, env),
             },
-            LogOp::ResetToOffset { name, position, offset } => self.start_query(
-                id,
-                EntryQuery::ResetToOffset { name, offset },
-                position,
-                1,
-                (log, subs, replication),
-                env,
-            ),
+            LogOp::ResetToOffset { name, position, offset } => {
+                self.start_query(id, EntryQuery::ResetToOffset { name, offset }, position, 1, path, env)
+            }
             LogOp::Trim => {
-                checkpointing.checkpoint_up_to(log.chain().last_confirmed(), log, subs, replication, env);
-                account.request_flush();
-                log.trim_now(env.now);
+                holders.checkpointing.checkpoint_up_to(path.log.chain().last_confirmed(), path, env);
+                holders.account.request_flush();
+                path.log.trim_now(env.now);
                 reply(env.out, id, AdminReply::Done);
             }
-            LogOp::Truncate => self.truncate(id, (log, subs, compaction, account, replication, checkpointing), env),
-            LogOp::RaiseSequenceIds(ids) => raise_sequence_ids(id, &ids, (log, subs, replication, checkpointing), env),
-            LogOp::ChangeProperties(change) => self.change_properties(id, &change, None, log, env),
-            LogOp::ChangeKafkaConfigs(change, configs) => self.change_properties(id, &change, Some(&configs), log, env),
-            LogOp::Dispatching(name) => respond_dispatch_state(id, &name, log, subs, env),
-            LogOp::Follow { id: asked, index } => self.trace_message(id, asked, index, (log, subs, replication), env),
-            LogOp::Offload(place) => offload::trigger(id, place, log, env),
+            LogOp::Truncate => self.truncate(id, path, holders, env),
+            LogOp::RaiseSequenceIds(ids) => raise_sequence_ids(id, &ids, path, holders.checkpointing, env),
+            LogOp::ChangeProperties(change) => self.change_properties(id, &change, None, &mut path.log, env),
+            LogOp::ChangeKafkaConfigs(change, configs) => {
+                self.change_properties(id, &change, Some(&configs), &mut path.log, env)
+            }
+            LogOp::Dispatching(name) => respond_dispatch_state(id, &name, path, env),
+            LogOp::Follow { id: asked, index } => self.trace_message(id, asked, index, path, env),
+            LogOp::Offload(place) => offload::trigger(id, place, &mut path.log, env),
             LogOp::OffloadStatus => {
-                let status = offload::status(log, env);
+                let status = offload::status(&path.log, env);
                 reply(env.out, id, AdminReply::Offload(Box::new(status)));
             }
         }
@@ -158,11 +133,12 @@ impl Admin {
 fn raise_sequence_ids(
     id: AdminId,
     ids: &BTreeMap<String, u64>,
-    (log, subs, replication, checkpointing): (&mut TopicLog, &Subscriptions, &Replication, &mut Checkpointing),
+    path: &mut DataPath,
+    checkpointing: &mut Checkpointing,
     env: &mut TopicEnv<'_>,
 ) {
-    if !log.is_dedup_enabled() {
-        let reason = format!("topic {} keeps no sequence IDs: enable its deduplication first", log.name());
+    if !path.log.is_dedup_enabled() {
+        let reason = format!("topic {} keeps no sequence IDs: enable its deduplication first", path.log.name());
         return fail(env.out, id, FailureKind::Precondition, reason);
     }
     if let Some(name) = ids.keys().find(|name| name.len() > NAME_BYTES_MAX) {
@@ -170,11 +146,11 @@ fn raise_sequence_ids(
         return fail(env.out, id, FailureKind::Precondition, reason);
     }
     for (producer, &highest) in ids {
-        log.raise_sequence_id(producer, highest, env.now);
+        path.log.raise_sequence_id(producer, highest, env.now);
     }
-    log.schedule_dedup_expiry(env);
-    checkpointing.checkpoint_now(log, subs, replication, env);
-    checkpointing.respond_when_saved(id, log);
+    path.log.schedule_dedup_expiry(env);
+    checkpointing.checkpoint_now(path, env);
+    checkpointing.respond_when_saved(id, &mut path.log);
 }
 
 fn aborted_from(from: Position, log: &TopicLog) -> impl Iterator<Item = Run> {
@@ -267,24 +243,17 @@ fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: 
     }
 }
 
-fn expire_before(
-    id: AdminId,
-    name: &SubscriptionName,
-    place: StartAt,
-    log: &mut TopicLog,
-    subs: &mut Subscriptions,
-    env: &mut TopicEnv<'_>,
-) {
-    let last = log.chain().last_confirmed();
-    let is_beyond = matches!(log.local_start(place), StartAt::After(position) if position > last);
-    if (is_beyond || place == StartAt::Latest) && subs.by_name.contains_key(name) {
+fn expire_before(id: AdminId, name: &SubscriptionName, place: StartAt, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+    let last = path.log.chain().last_confirmed();
+    let is_beyond = matches!(path.log.local_start(place), StartAt::After(position) if position > last);
+    if (is_beyond || place == StartAt::Latest) && path.subs.by_name.contains_key(name) {
         let reason = format!(
             "Expire message by position not issued on topic {}: the id is after its last message, {last}; \
                  name one that exists, or clear the backlog",
-            log.name()
+            path.log.name()
         );
         return fail(env.out, id, FailureKind::AlreadyExists, reason);
     }
-    let up_to = log.mark_delete_for(place);
-    on_sub(id, name, log, subs, env, |sub, reply, sub_env| sub.acks.expire_up_to(up_to, reply, sub_env));
+    let up_to = path.log.mark_delete_for(place);
+    on_sub(id, name, path, env, |sub, reply, sub_env| sub.acks.expire_up_to(up_to, reply, sub_env));
 }

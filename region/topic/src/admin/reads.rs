@@ -8,10 +8,10 @@ use crate::admin::insight::respond_trace;
 use crate::admin::{Admin, no_such_subscription};
 use crate::call::reply::{fail, reply};
 use crate::clients::seek::reset_subscription;
+use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::log::requests::ReadResult;
 use crate::log::requests::Requester;
-use crate::replication::Replication;
 use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind, MessageIdView, StartAt};
 use api::io::AdminId;
@@ -36,20 +36,12 @@ pub(crate) enum EntryQuery {
 }
 
 impl Admin {
-    pub(crate) fn find_index(
-        &mut self,
-        id: AdminId,
-        index: u64,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        replication: &mut Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if index >= log.state().next_index || log.chain().entries() == 0 {
-            let reason = format!("Message not found for index {index} in topic {}", log.name());
+    pub(crate) fn find_index(&mut self, id: AdminId, index: u64, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if index >= path.log.state().next_index || path.log.chain().entries() == 0 {
+            let reason = format!("Message not found for index {index} in topic {}", path.log.name());
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
-        self.search_index(id, IndexSearch::new(index), &[], (log, subs, replication), env);
+        self.search_index(id, IndexSearch::new(index), &[], path, env);
     }
 
     pub(crate) fn analyze(
@@ -58,27 +50,29 @@ impl Admin {
         name: SubscriptionName,
         from: StartAt,
         entries_max: u64,
-        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(cursor) = cursor_named(&name, log, subs) else { return no_such_subscription(id, &name, log, env) };
-        let first = log.chain().next(log.mark_delete_for(from).max(cursor.mark_delete()));
+        let Some(cursor) = cursor_named(&name, &path.log, &path.subs) else {
+            return no_such_subscription(id, &name, &path.log, env);
+        };
+        let first = path.log.chain().next(path.log.mark_delete_for(from).max(cursor.mark_delete()));
         let first = cursor.acked_through(first).map_or(first, Position::next);
         let entries = u32::try_from(entries_max).unwrap_or(u32::MAX).clamp(1, READ_ENTRIES);
-        self.start_query(id, EntryQuery::Analysis(name), first, entries, (log, subs, replication), env);
+        self.start_query(id, EntryQuery::Analysis(name), first, entries, path, env);
     }
 
     pub(crate) fn find_start_offset(
         &mut self,
         id: AdminId,
         name: SubscriptionName,
-        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(sub) = subs.named(&name) else { return no_such_subscription(id, &name, log, env) };
-        match subscription::backlog::nth_unacked(sub.cursor(), 1, log.ledger()) {
-            Some(first) => self.start_query(id, EntryQuery::StartOffset(name), first, 1, (log, subs, replication), env),
-            None => reply(env.out, id, AdminReply::Size(log.state().next_index)),
+        let Some(sub) = path.subs.named(&name) else { return no_such_subscription(id, &name, &path.log, env) };
+        match subscription::backlog::nth_unacked(sub.cursor(), 1, path.log.ledger()) {
+            Some(first) => self.start_query(id, EntryQuery::StartOffset(name), first, 1, path, env),
+            None => reply(env.out, id, AdminReply::Size(path.log.state().next_index)),
         }
     }
 
@@ -88,24 +82,22 @@ impl Admin {
         name: SubscriptionName,
         position: Position,
         passed: u32,
-        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        self.start_query(id, EntryQuery::Reset { name, position, passed }, position, 1, (log, subs, replication), env);
+        self.start_query(id, EntryQuery::Reset { name, position, passed }, position, 1, path, env);
     }
 
     pub(crate) fn handle_query_read(
         &mut self,
         read: ReadId,
         result: ReadResult,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        replication: &mut Replication,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
         let Some((id, query)) = self.pending.or_default().entry_queries.remove(&read) else { return };
         match result {
-            Ok(entries) => self.resume_query(id, query, &entries, (log, subs, replication), env),
+            Ok(entries) => self.resume_query(id, query, &entries, path, env),
             Err(error) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
         }
     }
@@ -116,12 +108,12 @@ impl Admin {
         query: EntryQuery,
         from: Position,
         entries: u32,
-        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        match log.read(Requester::AdminQuery, env.now, from, entries, READ_BYTES) {
-            Read::Ready(entries) => self.resume_query(id, query, &entries, (log, subs, replication), env),
-            Read::AtTail => self.resume_query(id, query, &[], (log, subs, replication), env),
+        match path.log.read(Requester::AdminQuery, env.now, from, entries, READ_BYTES) {
+            Read::Ready(entries) => self.resume_query(id, query, &entries, path, env),
+            Read::AtTail => self.resume_query(id, query, &[], path, env),
             Read::Pending(read) => drop(self.pending.or_default().entry_queries.insert(read, (id, query))),
             Read::Busy => fail(env.out, id, FailureKind::Unavailable, "the log is busy; try again"),
         }
@@ -132,25 +124,25 @@ impl Admin {
         id: AdminId,
         query: EntryQuery,
         entries: &[Entry],
-        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
         let first =
             entries.first().and_then(|entry| Some((entry.position, StoredHead::decode(&entry.data.head).ok()?)));
         match query {
             EntryQuery::Index(search) => match first {
-                Some(_) => self.search_index(id, search, entries, (log, subs, replication), env),
-                None => fail_unreadable(id, log, env),
+                Some(_) => self.search_index(id, search, entries, path, env),
+                None => fail_unreadable(id, &path.log, env),
             },
-            EntryQuery::StartOffset(name) => match (cursor_named(&name, log, subs), first) {
+            EntryQuery::StartOffset(name) => match (cursor_named(&name, &path.log, &path.subs), first) {
                 (Some(cursor), Some(first)) => reply(env.out, id, AdminReply::Size(first_unacked(cursor, &first))),
-                (Some(_), None) => fail_unreadable(id, log, env),
-                (None, _) => no_such_subscription(id, &name, log, env),
+                (Some(_), None) => fail_unreadable(id, &path.log, env),
+                (None, _) => no_such_subscription(id, &name, &path.log, env),
             },
             EntryQuery::ResetToOffset { name, offset } => {
-                let Some((position, head)) = first else { return fail_unreadable(id, log, env) };
+                let Some((position, head)) = first else { return fail_unreadable(id, &path.log, env) };
                 let passed = offset.saturating_sub(head.first_index()).try_into().unwrap_or(u32::MAX);
-                self.reset_in_batch(id, name, position, passed, (log, subs, replication), env);
+                self.reset_in_batch(id, name, position, passed, path, env);
             }
             EntryQuery::Trace { position, index } => {
                 respond_trace(
@@ -158,34 +150,29 @@ impl Admin {
                     position,
                     index,
                     entries.first().filter(|entry| entry.position == position),
-                    (log, subs, &replication.links),
+                    path,
                     env,
                 );
             }
             EntryQuery::Analysis(name) => {
-                let Some(cursor) = cursor_named(&name, log, subs) else {
-                    return no_such_subscription(id, &name, log, env);
+                let Some(cursor) = cursor_named(&name, &path.log, &path.subs) else {
+                    return no_such_subscription(id, &name, &path.log, env);
                 };
                 let mut analysis = analyze(cursor, entries);
-                analysis.next = analysis.next.filter(|next| *next <= log.chain().last_confirmed());
+                analysis.next = analysis.next.filter(|next| *next <= path.log.chain().last_confirmed());
                 reply(env.out, id, AdminReply::Analysis(Box::new(analysis)));
             }
             EntryQuery::Reset { name, position, passed } => {
-                let Some(&sub) = subs.by_name.get(&name) else { return no_such_subscription(id, &name, log, env) };
-                let (start, left) = match first.filter(|(read, _)| *read == position && log.chain().contains(position))
-                {
-                    Some((_, head)) if passed >= head.messages => (StartAt::After(position), None),
-                    Some((_, head)) => (StartAt::Position(position), Some(unacked_after(head.messages, passed))),
-                    None => (StartAt::Position(position), None),
+                let Some(&sub) = path.subs.by_name.get(&name) else {
+                    return no_such_subscription(id, &name, &path.log, env);
                 };
-                reset_subscription(
-                    sub,
-                    start,
-                    left,
-                    MoveReply::Admin(id),
-                    (log, subs, &mut replication.replicated),
-                    env,
-                );
+                let (start, left) =
+                    match first.filter(|(read, _)| *read == position && path.log.chain().contains(position)) {
+                        Some((_, head)) if passed >= head.messages => (StartAt::After(position), None),
+                        Some((_, head)) => (StartAt::Position(position), Some(unacked_after(head.messages, passed))),
+                        None => (StartAt::Position(position), None),
+                    };
+                reset_subscription(sub, start, left, MoveReply::Admin(id), path, env);
             }
         }
     }
@@ -195,19 +182,19 @@ impl Admin {
         id: AdminId,
         mut search: IndexSearch,
         read: &[Entry],
-        (log, subs, replication): (&mut TopicLog, &mut Subscriptions, &mut Replication),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        match search.step(log.chain(), log.ledger().store().record(), read) {
+        match search.step(path.log.chain(), path.log.ledger().store().record(), read) {
             IndexStep::Read { from, entries } => {
-                self.start_query(id, EntryQuery::Index(search), from, entries, (log, subs, replication), env)
+                self.start_query(id, EntryQuery::Index(search), from, entries, path, env)
             }
-            IndexStep::Found(position) => respond_position(id, position, log, env),
+            IndexStep::Found(position) => respond_position(id, position, &path.log, env),
             // The index is in a gap, or trimmed; a seek to this position starts at the next remaining message.
             IndexStep::Absent => {
-                let chain = log.chain();
+                let chain = path.log.chain();
                 let next = search.last_before(chain).map(|before| chain.next(before).min(chain.last_confirmed()));
-                respond_position(id, next.unwrap_or(Position::EARLIEST), log, env)
+                respond_position(id, next.unwrap_or(Position::EARLIEST), &path.log, env)
             }
         }
     }

@@ -13,10 +13,9 @@ use crate::admin::Admin;
 use crate::call::reply::{fail, reply};
 use crate::checkpoint::Checkpointing;
 use crate::compaction::Compaction;
+use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::replication::Replication;
 use crate::replication::links::CURSOR_PREFIX;
-use crate::subscriptions::Subscriptions;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
 use base::{Mono, Position, RegionName};
@@ -38,116 +37,116 @@ pub(crate) struct Truncation {
     until: Mono,
 }
 
-/// The components that a truncation advances.
-type Parts<'a> = (
-    &'a mut TopicLog,
-    &'a mut Subscriptions,
-    &'a mut Compaction,
-    &'a mut Account,
-    &'a Replication,
-    &'a mut Checkpointing,
-);
+/// The components outside the data path that hold back trimming.
+pub(crate) struct TrimHolders<'a> {
+    pub compaction: &'a mut Compaction,
+    pub account: &'a mut Account,
+    pub checkpointing: &'a mut Checkpointing,
+}
 
 impl Admin {
     pub(crate) fn truncate(
         &mut self,
         id: AdminId,
-        (log, subs, compaction, account, replication, checkpointing): Parts<'_>,
+        path: &mut DataPath,
+        holders: TrimHolders<'_>,
         env: &mut TopicEnv<'_>,
     ) {
-        let last = log.chain().last_confirmed();
-        if self.pending.truncation.is_some() || compaction.is_running() {
-            let reason = format!("topic {} is being truncated or compacted; try again when that is done", log.name());
+        let last = path.log.chain().last_confirmed();
+        if self.pending.truncation.is_some() || holders.compaction.is_running() {
+            let reason =
+                format!("topic {} is being truncated or compacted; try again when that is done", path.log.name());
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
-        if let Some((open, _)) = log.txns().oldest() {
+        if let Some((open, _)) = path.log.txns().oldest() {
             let reason = format!(
                 "topic {} is not truncated: transaction {} is open on it; wait for it or abort it",
-                log.name(),
+                path.log.name(),
                 open.txn
             );
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
-        if let Some(region) = regions_behind(last, log).find(|region| !env.core.is_region_up(region)) {
+        if let Some(region) = regions_behind(last, &path.log).find(|region| !env.core.is_region_up(region)) {
             let reason = format!(
                 "topic {} is not truncated: region {region} lacks messages of it and is not connected; wait for it, or \
                  take it out of the replication clusters",
-                log.name()
+                path.log.name()
             );
             return fail(env.out, id, FailureKind::Precondition, reason); // I1
         }
-        compaction.set_truncating(true, env.now.mono);
-        log.roll_over(env.now);
+        holders.compaction.set_truncating(true, env.now.mono);
+        path.log.roll_over(env.now);
         self.advance_truncation(
             Truncation { id, last, due: env.now.mono, until: env.now.mono + TIMEOUT },
-            (log, subs, compaction, account, replication, checkpointing),
+            path,
+            holders,
             env,
         );
     }
 
-    pub(crate) fn on_truncation_deadline(&mut self, parts: Parts<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn on_truncation_deadline(
+        &mut self,
+        path: &mut DataPath,
+        holders: TrimHolders<'_>,
+        env: &mut TopicEnv<'_>,
+    ) {
         let due = self.pending.if_used().and_then(|admin| admin.truncation.take_if(|one| one.due <= env.now.mono));
         if let Some(truncation) = due {
-            self.advance_truncation(truncation, parts, env);
+            self.advance_truncation(truncation, path, holders, env);
         }
     }
 
     fn advance_truncation(
         &mut self,
         truncation: Truncation,
-        (log, subs, compaction, account, replication, checkpointing): Parts<'_>,
+        path: &mut DataPath,
+        holders: TrimHolders<'_>,
         env: &mut TopicEnv<'_>,
     ) {
         let Truncation { id, last, until, .. } = truncation;
-        let is_trimmed = log.ledger().store().trimmed_up_to() >= last;
-        let end = log.chain().end_of_closed(last.ledger);
-        let is_empty = end.or_else(|| is_trimmed.then_some(last)).is_some_and(|end| compaction.truncate(end, log, env));
+        let is_trimmed = path.log.ledger().store().trimmed_up_to() >= last;
+        let end = path.log.chain().end_of_closed(last.ledger);
+        let is_empty = end
+            .or_else(|| is_trimmed.then_some(last))
+            .is_some_and(|end| holders.compaction.truncate(end, &mut path.log, env));
         if is_trimmed && is_empty {
-            compaction.set_truncating(false, env.now.mono);
-            account.request_flush();
+            holders.compaction.set_truncating(false, env.now.mono);
+            holders.account.request_flush();
             return reply(env.out, id, AdminReply::Done); // I2
         }
         if env.now.mono >= until {
-            compaction.set_truncating(false, env.now.mono);
-            let cause = match regions_behind(end.unwrap_or(last), log).next() {
+            holders.compaction.set_truncating(false, env.now.mono);
+            let cause = match regions_behind(end.unwrap_or(last), &path.log).next() {
                 Some(region) => format!("region {region} still lacks them"),
                 None => "the storage is slow".to_owned(),
             };
             let reason = format!(
                 "topic {} still holds messages, which its subscriptions may have skipped: {cause}; truncate it again",
-                log.name()
+                path.log.name()
             );
             return fail(env.out, id, FailureKind::Unavailable, reason);
         }
         if let Some(end) = end {
-            advance_all_to(end, log, subs, account, replication, checkpointing, env);
-            log.trim_despite_retention(env.now, end);
+            advance_all_to(end, path, holders, env);
+            path.log.trim_despite_retention(env.now, end);
         }
         self.pending.or_default().truncation = Some(Truncation { due: env.now.mono + POLL_INTERVAL, ..truncation });
     }
 }
 
 /// Advances everything that prevents trimming, except links (I1).
-fn advance_all_to(
-    end: Position,
-    log: &mut TopicLog,
-    subs: &mut Subscriptions,
-    account: &mut Account,
-    replication: &Replication,
-    checkpointing: &mut Checkpointing,
-    env: &mut TopicEnv<'_>,
-) {
-    let is_behind = |id| log.ledger().cursor(id).is_some_and(|cursor| cursor.mark_delete() < end);
-    let behind = subs.by_id.values().filter(|sub| is_behind(sub.cursor()));
+fn advance_all_to(end: Position, path: &mut DataPath, holders: TrimHolders<'_>, env: &mut TopicEnv<'_>) {
+    let is_behind = |id| path.log.ledger().cursor(id).is_some_and(|cursor| cursor.mark_delete() < end);
+    let behind = path.subs.by_id.values().filter(|sub| is_behind(sub.cursor()));
     let ids: Vec<SubId> = behind.map(Subscription::id).collect();
-    if let Some(cursor) = log.compaction_cursor().filter(|id| is_behind(*id)) {
-        log.ack_up_to(env.now, cursor, end);
+    if let Some(cursor) = path.log.compaction_cursor().filter(|id| is_behind(*id)) {
+        path.log.ack_up_to(env.now, cursor, end);
     }
     for sub in ids {
-        subs.with_sub(sub, log, env, |sub, sub_env| sub.acks.mark_delete_to(end, MoveReply::Ignore, sub_env));
+        path.with_sub(sub, env, |sub, sub_env| sub.acks.mark_delete_to(end, MoveReply::Ignore, sub_env));
     }
-    checkpointing.checkpoint_up_to(end, log, subs, replication, env);
-    account.request_flush();
+    holders.checkpointing.checkpoint_up_to(end, path, env);
+    holders.account.request_flush();
 }
 
 /// The regions whose links have not passed a position.

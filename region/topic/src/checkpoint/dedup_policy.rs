@@ -9,44 +9,29 @@
 
 use crate::TopicEnv;
 use crate::checkpoint::Checkpointing;
-use crate::log::TopicLog;
-use crate::replication::Replication;
-use crate::subscriptions::Subscriptions;
+use crate::data_path::DataPath;
 
 impl Checkpointing {
     /// Called after the policies were reloaded.
-    pub(crate) fn apply_dedup_policy(
-        &mut self,
-        was_enabled: bool,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if !log.is_ready() {
+    pub(crate) fn apply_dedup_policy(&mut self, was_enabled: bool, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if !path.log.is_ready() {
             return;
         }
-        if was_enabled == log.is_dedup_enabled() {
-            return self.reschedule_checkpoint(log, subs, replication, env); // The snapshot interval may have become shorter.
+        if was_enabled == path.log.is_dedup_enabled() {
+            return self.reschedule_checkpoint(path, env); // The snapshot interval may have become shorter.
         }
-        log.apply_checkpoint_rule(env);
-        log.clear_sequence_ids();
-        self.checkpoint_change(log, subs, replication, env); // So that a restart neither restores the cleared state nor replays the whole log.
+        path.log.apply_checkpoint_rule(env);
+        path.log.clear_sequence_ids();
+        self.checkpoint_change(path, env); // So that a restart neither restores the cleared state nor replays the whole log.
     }
 
     /// Called when the topic is open. Clears state left from a time when deduplication was on.
-    pub(crate) fn init_dedup(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
-        replication: &Replication,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if !log.is_dedup_enabled() && !log.state().dedup.is_empty() {
-            log.clear_sequence_ids();
-            self.checkpoint_change(log, subs, replication, env);
+    pub(crate) fn init_dedup(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if !path.log.is_dedup_enabled() && !path.log.state().dedup.is_empty() {
+            path.log.clear_sequence_ids();
+            self.checkpoint_change(path, env);
         }
-        self.start_for_idempotence(log, subs, replication, env);
-        log.mark_all_producers_idle(env);
+        self.start_for_idempotence(path, env);
+        path.log.mark_all_producers_idle(env);
     }
 }

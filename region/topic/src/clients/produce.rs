@@ -7,11 +7,7 @@ use crate::call::takeover::ConnSet;
 use crate::call::{ClientHandle, TopicCall};
 use crate::clients::Clients;
 use crate::data_path::DataPath;
-use crate::log::TopicLog;
-use crate::publishing::Publishing;
-use crate::publishing::producers::{Admission, Producers};
-use crate::replication::replicated::ReplicatedSubs;
-use crate::subscriptions::Subscriptions;
+use crate::publishing::producers::Admission;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use context::broker_context::LOG_FULL;
@@ -24,37 +20,36 @@ impl Clients {
         &mut self,
         spec: ProducerSpec,
         probed: &ConnSet,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         backlog: &BacklogGuard,
         env: &mut TopicEnv<'_>,
     ) {
         if !env.out.is_open(spec.key.conn) {
             return; // The connection closed while the topic was opening.
         }
-        if path.replication.replicated.redirect_new_producer(&spec, path.log, env) {
+        if path.replication.replicated.redirect_new_producer(&spec, &path.log, env) {
             return;
         }
         if let Err(text) = env.core.check_storage_quota(path.log.name().tenant())
-            && super::is_held_to_storage_quota(path.log)
+            && super::is_held_to_storage_quota(&path.log)
         {
             env.limits.throttles.record(env.now, path.log.name(), ThrottleReason::Stored, env.now.mono);
             return reject_producer(&spec, ErrorCode::BacklogQuotaExceeded, &text, env);
         }
-        if let Err((code, text)) = check_producer(&spec, path.log, path.subs, &path.publishing.producers, backlog, env)
-        {
+        if let Err((code, text)) = check_producer(&spec, path, backlog, env) {
             if matches!(code, ErrorCode::BacklogQuotaHold | ErrorCode::BacklogQuotaExceeded) {
                 env.limits.throttles.record(env.now, path.log.name(), ThrottleReason::Backlog, env.now.mono);
             }
             return reject_producer(&spec, code, &text, env);
         }
         if let Some(name) = &spec.initial_subscription
-            && let Err(text) = path.subs.ensure_subscription(name.clone(), path.log, env)
+            && let Err(text) = path.subs.ensure_subscription(name.clone(), &mut path.log, env)
         {
             return reject_producer(&spec, ErrorCode::NotAllowed, &text, env);
         }
         path.publishing.producers.raise_epoch_floor(env.core.epoch_floor(path.log.name().namespace()));
         match path.publishing.producers.check(&spec) {
-            Err(busy) => self.try_takeover(TopicCall::Produce(Box::new(spec)), busy, probed, path.log, path.subs, env),
+            Err(busy) => self.try_takeover(TopicCall::Produce(Box::new(spec)), busy, probed, path, env),
             Ok(Admission::Queued) => {
                 // Probe the producers ahead of it: if their connections are dead, it is next.
                 self.takeovers.probe_holders(path.log.slot(), &path.publishing.producers.holders_to_probe(), env.out);
@@ -62,73 +57,55 @@ impl Clients {
                 env.out.emit(spec.key.conn, queued);
                 path.publishing.producers.enqueue(spec);
             }
-            Ok(Admission::Now { epoch: None, .. }) => path.publishing.admit(spec, None, path.log, env),
+            Ok(Admission::Now { epoch: None, .. }) => path.publishing.admit(spec, None, &mut path.log, env),
             Ok(Admission::Now { epoch: Some(epoch), fenced }) => {
-                self.fence(&fenced, path.log, path.publishing, env);
-                path.publishing.admit_exclusive(spec, epoch, path.log, env);
+                self.fence(&fenced, path, env);
+                path.publishing.admit_exclusive(spec, epoch, &mut path.log, env);
             }
         }
     }
 
-    fn fence(
-        &mut self,
-        fenced: &[ProducerKey],
-        log: &mut TopicLog,
-        publishing: &mut Publishing,
-        env: &mut TopicEnv<'_>,
-    ) {
-        for waiter in publishing.producers.take_waiting() {
+    fn fence(&mut self, fenced: &[ProducerKey], path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        for waiter in path.publishing.producers.take_waiting() {
             reject_producer(&waiter, ErrorCode::ProducerFenced, "another producer took over with fencing", env);
         }
         for key in fenced {
-            publishing.drop_producer(*key, log, env);
+            path.publishing.drop_producer(*key, &mut path.log, env);
             send_close_producer(*key, env);
         }
         self.takeovers.record_departure();
     }
 
     /// The request id of a producer that still waits for admission or for its epoch to be stored.
-    pub(crate) fn pending_request_id(
-        &self,
-        key: ProducerKey,
-        replicated: &ReplicatedSubs,
-        publishing: &Publishing,
-    ) -> Option<u64> {
-        let storing = publishing.awaiting_epoch.specs();
+    pub(crate) fn pending_request_id(&self, key: ProducerKey, path: &DataPath) -> Option<u64> {
+        let storing = path.publishing.awaiting_epoch.specs();
         let mut waiting = self
             .takeovers
             .producers()
-            .chain(publishing.producers.queued())
+            .chain(path.publishing.producers.queued())
             .chain(storing)
-            .chain(replicated.querying_producers());
+            .chain(path.replication.replicated.querying_producers());
         waiting.find(|spec| spec.key == key).map(|spec| spec.request_id)
     }
 
     /// Removes a producer that closed or lost its connection, and admits the next waiting one.
-    pub(crate) fn remove_producer(
-        &mut self,
-        key: ProducerKey,
-        log: &mut TopicLog,
-        replicated: &mut ReplicatedSubs,
-        publishing: &mut Publishing,
-        env: &mut TopicEnv<'_>,
-    ) {
-        env.debug(log.name(), format_args!("producer left ({key:?})"));
-        publishing.drop_producer(key, log, env);
-        publishing.queue.forget_receipts_of(key, log, env);
-        if let Some(pending) = publishing.awaiting_epoch.if_used() {
+    pub(crate) fn remove_producer(&mut self, key: ProducerKey, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        env.debug(path.log.name(), format_args!("producer left ({key:?})"));
+        path.publishing.drop_producer(key, &mut path.log, env);
+        path.publishing.queue.forget_receipts_of(key, &path.log, env);
+        if let Some(pending) = path.publishing.awaiting_epoch.if_used() {
             pending.forget(key);
         }
         self.waiters.retain(|call| call.handle() != Some(ClientHandle::Producer(key)));
         self.takeovers.forget(ClientHandle::Producer(key));
-        replicated.forget_sequence_query(key);
+        path.replication.replicated.forget_sequence_query(key);
         self.takeovers.record_departure();
-        if !log.is_ready() {
+        if !path.log.is_ready() {
             return;
         }
-        if let Some(next) = publishing.producers.next_waiting() {
-            let epoch = publishing.producers.next_epoch();
-            publishing.admit_exclusive(next, epoch, log, env);
+        if let Some(next) = path.publishing.producers.next_waiting() {
+            let epoch = path.publishing.producers.next_epoch();
+            path.publishing.admit_exclusive(next, epoch, &mut path.log, env);
         }
     }
 
@@ -137,14 +114,12 @@ impl Clients {
         &mut self,
         key: ProducerKey,
         request_id: u64,
-        log: &mut TopicLog,
-        replicated: &mut ReplicatedSubs,
-        publishing: &mut Publishing,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        self.remove_producer(key, log, replicated, publishing, env);
+        self.remove_producer(key, path, env);
         let done = ClientEvent::Success { request_id };
-        if let Err(done) = publishing.queue.close_after(key, done) {
+        if let Err(done) = path.publishing.queue.close_after(key, done) {
             env.out.emit(key.conn, done);
         }
     }
@@ -152,38 +127,36 @@ impl Clients {
 
 fn check_producer(
     spec: &ProducerSpec,
-    log: &TopicLog,
-    subs: &Subscriptions,
-    producers: &Producers,
+    path: &DataPath,
     backlog: &BacklogGuard,
     env: &TopicEnv<'_>,
 ) -> Result<(), BrokerError> {
-    if log.terminated().is_some() {
-        return Err((ErrorCode::Terminated, format!("topic {} is terminated", log.name())));
+    if path.log.terminated().is_some() {
+        return Err((ErrorCode::Terminated, format!("topic {} is terminated", path.log.name())));
     }
-    let limit = log.settings().policies.limits.producers_per_topic;
-    if limit.is_some_and(|max| producers.len() >= max as usize) {
-        let text = format!("topic {} has reached its limit of {} producers", log.name(), limit.unwrap_or(0));
+    let limit = path.log.settings().policies.limits.producers_per_topic;
+    if limit.is_some_and(|max| path.publishing.producers.len() >= max as usize) {
+        let text = format!("topic {} has reached its limit of {} producers", path.log.name(), limit.unwrap_or(0));
         return Err((ErrorCode::ProducerBusy, text));
     }
-    if log.settings().policies.encryption_required && !spec.encrypted {
-        let text = format!("namespace {} requires encryption; use an encrypting producer", log.name().namespace());
+    if path.log.settings().policies.encryption_required && !spec.encrypted {
+        let text = format!("namespace {} requires encryption; use an encrypting producer", path.log.name().namespace());
         return Err((ErrorCode::Invalid, text));
     }
     if env.core.is_log_full() {
         // Clients retry this error silently until their send times out.
         return Err((ErrorCode::NotReady, LOG_FULL.to_owned()));
     }
-    if let Some(reason) = log.rollover_error() {
+    if let Some(reason) = path.log.rollover_error() {
         return Err((ErrorCode::NotReady, reason));
     }
-    match backlog.check_backlog_quota(log, subs, env) {
+    match backlog.check_backlog_quota(&path.log, &path.subs, env) {
         BacklogAction::HoldProducers(excess) => {
-            let text = format!("topic {}: {excess}", log.name());
+            let text = format!("topic {}: {excess}", path.log.name());
             Err((ErrorCode::BacklogQuotaHold, text))
         }
         BacklogAction::RejectProducers(excess) => {
-            let text = format!("ProducerBlockedQuotaExceededException: topic {}: {excess}", log.name());
+            let text = format!("ProducerBlockedQuotaExceededException: topic {}: {excess}", path.log.name());
             Err((ErrorCode::BacklogQuotaExceeded, text))
         }
         BacklogAction::Within | BacklogAction::Evict { .. } => Ok(()),

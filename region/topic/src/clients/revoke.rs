@@ -8,10 +8,7 @@
 
 use crate::TopicEnv;
 use crate::clients::Clients;
-use crate::log::TopicLog;
-use crate::publishing::Publishing;
-use crate::replication::replicated::ReplicatedSubs;
-use crate::subscriptions::Subscriptions;
+use crate::data_path::DataPath;
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::{ClientEvent, ErrorCode};
 use api::io::ConnId;
@@ -31,27 +28,25 @@ impl Clients {
         &mut self,
         key: ProducerKey,
         reason: Option<&str>,
-        log: &mut TopicLog,
-        replicated: &mut ReplicatedSubs,
-        publishing: &mut Publishing,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        if !log.is_ready() {
+        if !path.log.is_ready() {
             return false;
         }
         let event = TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id };
-        if let Some(request_id) = self.pending_request_id(key, replicated, publishing) {
+        if let Some(request_id) = self.pending_request_id(key, path) {
             let reason = reason.unwrap_or("the permission to produce was revoked");
             env.out.reject(key.conn, request_id, (ErrorCode::Unauthorized, reason.to_owned()));
-            self.remove_producer(key, log, replicated, publishing, env);
+            self.remove_producer(key, path, env);
             env.out.notify(event);
             return true; // I2
         }
         send_revoke_reason(key.conn, reason, env);
-        self.remove_producer(key, log, replicated, publishing, env);
+        self.remove_producer(key, path, env);
         let closed = ClientEvent::ProducerClosed { producer_id: key.producer_id };
         // I1
-        if let Err(closed) = publishing.queue.close_after(key, closed) {
+        if let Err(closed) = path.publishing.queue.close_after(key, closed) {
             env.out.emit(key.conn, closed);
         }
         env.out.notify(event);
@@ -64,14 +59,14 @@ impl Clients {
         name: &SubscriptionName,
         key: ConsumerKey,
         reason: Option<&str>,
-        (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        if !log.is_ready() || !subs.has_consumer(name, key) {
+        if !path.log.is_ready() || !path.subs.has_consumer(name, key) {
             return false;
         }
         send_revoke_reason(key.conn, reason, env);
-        self.close_consumer(name, key, log, subs, replicated, env);
+        self.close_consumer(name, key, path, env);
         env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id: key.consumer_id });
         env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
         true

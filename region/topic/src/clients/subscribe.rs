@@ -15,10 +15,7 @@ use crate::call::takeover::{Conflict, ConnSet};
 use crate::clients::Clients;
 use crate::clients::seek::reset_to_found;
 use crate::data_path::DataPath;
-use crate::log::TopicLog;
-use crate::replication::replicated::ReplicatedSubs;
 use crate::replication::replicated::redirects::store_served_property;
-use crate::subscriptions::Subscriptions;
 use crate::subscriptions::creation::{CreationWaiter, make_subscription};
 use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarget};
 use api::admin_command::{AdminReply, StartAt};
@@ -36,7 +33,7 @@ use subscription::env::SubId;
 
 impl Clients {
     /// Serves a consumer in this step if the budget allows it and no other consumer waits (I3).
-    pub(crate) fn admit_consumer(&mut self, spec: Box<SubscribeSpec>, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn admit_consumer(&mut self, spec: Box<SubscribeSpec>, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if self.waiters.is_empty() && !env.out.work.is_spent() {
             return self.handle_subscribe(*spec, &ConnSet::new(), path, env);
         }
@@ -45,7 +42,7 @@ impl Clients {
     }
 
     /// Serves at least one waiting consumer, and more while the step's budget lasts.
-    pub(crate) fn continue_joining(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+    pub(crate) fn continue_joining(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         if path.subs.index.if_used().and_then(|index| index.joins_due.take()).is_none() {
             return;
         }
@@ -56,7 +53,7 @@ impl Clients {
                     env.out.work.add(SUBSCRIPTION_UNITS);
                     self.handle_subscribe(*spec, &ConnSet::new(), path, env);
                 }
-                refused => self.queue_or_reject(refused, path.log, env),
+                refused => self.queue_or_reject(refused, &path.log, env),
             }
             if env.out.work.is_spent() && path.log.is_ready() {
                 break;
@@ -71,17 +68,18 @@ impl Clients {
         &mut self,
         spec: SubscribeSpec,
         probed: &ConnSet,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        if path.replication.replicated.redirect_new_consumer(&spec, path.log, path.subs, &path.replication.links, env) {
+        if path.replication.replicated.redirect_new_consumer(&spec, &path.log, &path.subs, &path.replication.links, env)
+        {
             return;
         }
         if let Some(id) = path.subs.by_name.get(&spec.name).copied() {
             if spec.replicated {
                 path.request_replication(id, env);
             }
-            return self.add_consumer(id, spec, probed, (path.log, path.subs, &mut path.replication.replicated), env);
+            return self.add_consumer(id, spec, probed, path, env);
         }
         if let Some(creating) = path.subs.creating.if_used().and_then(|all| all.named(&spec.name)) {
             creating.waiting.push(CreationWaiter::Consumer(Box::new(spec))); // I2
@@ -90,7 +88,7 @@ impl Clients {
         let may_create = !spec.consumer.metadata.contains_key(ONLY_EXISTING);
         if !spec.consumer.is_backup
             && let Err((code, text)) =
-                path.subs.check_new_subscription(&spec.name, spec.durability, may_create, path.log)
+                path.subs.check_new_subscription(&spec.name, spec.durability, may_create, &path.log)
         {
             return reject_consumer(&spec.consumer, code, &text, env.out);
         }
@@ -110,7 +108,7 @@ impl Clients {
                     start,
                     properties,
                     CreationWaiter::Consumer(Box::new(spec)),
-                    path.log,
+                    &mut path.log,
                     env,
                 );
             }
@@ -118,14 +116,14 @@ impl Clients {
                 StartAt::Time(ms) => {
                     let purpose = SearchPurpose::Start(StartTarget::Volatile(Box::new(spec)));
                     if let Some((outcome, SearchPurpose::Start(start))) =
-                        path.subs.search_time(ms, purpose, path.log, env)
+                        path.subs.search_time(ms, purpose, &mut path.log, env)
                     {
                         self.handle_start_found(outcome, start, path, env);
                     }
                 }
                 start => {
                     let position = path.log.mark_delete_for(start);
-                    self.add_volatile(spec, position, path.log, path.subs, &mut path.replication.replicated, env);
+                    self.add_volatile(spec, position, path, env);
                 }
             },
         }
@@ -136,25 +134,23 @@ impl Clients {
         &mut self,
         id: SubId,
         result: &Result<(), CursorError>,
-        (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(creating) = subs.creating.or_default().remove(id) else { return };
+        let Some(creating) = path.subs.creating.or_default().remove(id) else { return };
         match (result, creating.cursor) {
             (Ok(()), Some(cursor)) => {
                 // I1
-                let sub = make_subscription(id, creating.name.clone(), cursor, Durability::Durable, log);
-                subs.insert(sub);
-                replicated.refresh_replicated(id, log, subs, env);
+                let sub = make_subscription(id, creating.name.clone(), cursor, Durability::Durable, &path.log);
+                path.subs.insert(sub);
+                path.replication.replicated.refresh_replicated(id, &path.log, &mut path.subs, env);
                 let mut deferred = Vec::new();
                 for (nth, waiter) in creating.waiting.into_iter().enumerate() {
                     match waiter {
-                        CreationWaiter::Consumer(spec) if nth > 0 && env.out.work.is_spent() && log.is_ready() => {
+                        CreationWaiter::Consumer(spec) if nth > 0 && env.out.work.is_spent() && path.log.is_ready() => {
                             deferred.push(TopicCall::Subscribe(spec));
                         }
-                        CreationWaiter::Consumer(spec) => {
-                            self.add_consumer(id, *spec, &ConnSet::new(), (log, subs, replicated), env)
-                        }
+                        CreationWaiter::Consumer(spec) => self.add_consumer(id, *spec, &ConnSet::new(), path, env),
                         CreationWaiter::Admin(admin) => {
                             env.out.effect(BrokerEffect::Admin { id: admin, reply: AdminReply::Done });
                         }
@@ -163,7 +159,7 @@ impl Clients {
                 }
                 if !deferred.is_empty() {
                     self.waiters.splice(..0, deferred); // I3
-                    subs.index.or_default().joins_due.get_or_insert(env.now.mono);
+                    path.subs.index.or_default().joins_due.get_or_insert(env.now.mono);
                 }
             }
             (Err(error), _) => {
@@ -182,23 +178,21 @@ impl Clients {
         &mut self,
         spec: SubscribeSpec,
         mark_delete: Position,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        replicated: &mut ReplicatedSubs,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let id = subs.fresh_id();
+        let id = path.subs.fresh_id();
         let properties = spec.properties.clone();
-        let cursor = log.create_volatile_cursor(spec.name.as_str(), mark_delete, properties);
-        let mut sub = make_subscription(id, spec.name.clone(), cursor, Durability::NonDurable, log);
+        let cursor = path.log.create_volatile_cursor(spec.name.as_str(), mark_delete, properties);
+        let mut sub = make_subscription(id, spec.name.clone(), cursor, Durability::NonDurable, &path.log);
         if spec.consumer.read_compacted {
-            sub.acks.restore_freed(FreedAcks::after(mark_delete, CursorKind::Volatile, log.compacted()));
+            sub.acks.restore_freed(FreedAcks::after(mark_delete, CursorKind::Volatile, path.log.compacted()));
         }
-        subs.insert(sub);
-        replicated.continue_ids_above(id, spec.start, log, subs, env);
-        subs.keep_start_id(id, spec.start, mark_delete, log);
-        self.add_consumer(id, spec, &ConnSet::new(), (log, subs, replicated), env);
-        subs.drop_volatile_if_idle(id, log, env);
+        path.subs.insert(sub);
+        path.replication.replicated.continue_ids_above(id, spec.start, &mut path.log, &mut path.subs, env);
+        path.subs.keep_start_id(id, spec.start, mark_delete, &path.log);
+        self.add_consumer(id, spec, &ConnSet::new(), path, env);
+        path.subs.drop_volatile_if_idle(id, &mut path.log, env);
     }
 
     fn add_consumer(
@@ -206,19 +200,19 @@ impl Clients {
         id: SubId,
         spec: SubscribeSpec,
         probed: &ConnSet,
-        (log, subs, replicated): (&mut TopicLog, &mut Subscriptions, &mut ReplicatedSubs),
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        if let Err((code, text)) = subs.check_consumer(id, &spec, log, env) {
+        if let Err((code, text)) = path.subs.check_consumer(id, &spec, &path.log, env) {
             return reject_consumer(&spec.consumer, code, &text, env.out);
         }
-        store_served_property(id, &spec, log, subs, env);
-        replicated.claim_ids_for(id, spec.consumer.sub_type, log, subs, env);
+        store_served_property(id, &spec, &mut path.log, &mut path.subs, env);
+        path.replication.replicated.claim_ids_for(id, spec.consumer.sub_type, &mut path.log, &mut path.subs, env);
         if spec.consumer.sub_type == SubType::KeyShared {
             env.out.work.add(HANDLE_UNITS);
         }
         let consumer = spec.consumer.clone();
-        let added = subs.with_sub(id, log, env, |sub, sub_env| {
+        let added = path.with_sub(id, env, |sub, sub_env| {
             let result = sub.add_consumer(consumer, sub_env);
             if result.is_ok() {
                 sub_env.out.emit(spec.consumer.key.conn, ClientEvent::Success { request_id: spec.consumer.request_id });
@@ -229,13 +223,13 @@ impl Clients {
         match added {
             Some(Ok(())) => {
                 let (name, key) = (&spec.consumer.name, spec.consumer.key);
-                env.debug(log.name(), format_args!("consumer '{name}' joined '{}' ({key:?})", spec.name));
+                env.debug(path.log.name(), format_args!("consumer '{name}' joined '{}' ({key:?})", spec.name));
             }
             Some(Err(error)) => {
-                let keys = subs.by_id.get(&id).map(|sub| sub.conflicting_consumers(&spec.consumer, &error));
+                let keys = path.subs.by_id.get(&id).map(|sub| sub.conflicting_consumers(&spec.consumer, &error));
                 let holders = keys.into_iter().flatten().map(|key| key.conn).collect();
                 let busy = Conflict { code: error.code, text: error.message, holders };
-                self.try_takeover(TopicCall::Subscribe(Box::new(spec)), busy, probed, log, subs, env);
+                self.try_takeover(TopicCall::Subscribe(Box::new(spec)), busy, probed, path, env);
             }
             None => reject_consumer(&spec.consumer, ErrorCode::NotReady, "the subscription is gone", env.out),
         }
@@ -246,28 +240,21 @@ impl Clients {
         &mut self,
         outcome: SearchOutcome,
         start: StartTarget,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
         match (start, outcome) {
-            (StartTarget::Create(id), outcome) => path.subs.create_at_found(id, outcome, path.log, env),
+            (StartTarget::Create(id), outcome) => path.subs.create_at_found(id, outcome, &mut path.log, env),
             (StartTarget::Volatile(spec), Ok(_)) if path.subs.has_subscription(&spec.name) => {
                 self.handle_subscribe(*spec, &ConnSet::new(), path, env); // Another request created it meanwhile.
             }
-            (StartTarget::Volatile(spec), Ok(found)) => self.add_volatile(
-                *spec,
-                path.log.mark_delete_for_found(found),
-                path.log,
-                path.subs,
-                &mut path.replication.replicated,
-                env,
-            ),
+            (StartTarget::Volatile(spec), Ok(found)) => {
+                self.add_volatile(*spec, path.log.mark_delete_for_found(found), path, env)
+            }
             (StartTarget::Volatile(spec), Err(text)) => {
                 reject_consumer(&spec.consumer, ErrorCode::Storage, &text, env.out);
             }
-            (StartTarget::Reset { sub, reply }, outcome) => {
-                reset_to_found(sub, reply, outcome, path.log, path.subs, &mut path.replication.replicated, env)
-            }
+            (StartTarget::Reset { sub, reply }, outcome) => reset_to_found(sub, reply, outcome, path, env),
         }
     }
 }

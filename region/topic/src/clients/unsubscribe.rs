@@ -2,10 +2,8 @@
 
 use crate::TopicEnv;
 use crate::checkpoint::Checkpointing;
-use crate::log::TopicLog;
+use crate::data_path::DataPath;
 use crate::log::requests::Requester;
-use crate::replication::Replication;
-use crate::subscriptions::Subscriptions;
 use crate::subscriptions::consume::no_consumer;
 use api::admin_command::Force;
 use api::client::ConsumerKey;
@@ -20,31 +18,30 @@ pub(crate) fn unsubscribe(
     key: ConsumerKey,
     request_id: u64,
     force: Force,
-    (log, subs, replication, checkpointing): (&mut TopicLog, &mut Subscriptions, &mut Replication, &mut Checkpointing),
+    path: &mut DataPath,
+    checkpointing: &mut Checkpointing,
     env: &mut TopicEnv<'_>,
 ) {
-    match subs.by_name.get(name).copied() {
-        Some(id) => handle_unsubscribe(id, key, request_id, force, (log, subs, replication, checkpointing), env),
+    match path.subs.by_name.get(name).copied() {
+        Some(id) => handle_unsubscribe(id, key, request_id, force, path, checkpointing, env),
         None => env.out.reject(key.conn, request_id, no_consumer()),
     }
 }
 
 pub(crate) fn expire_subscription(
     id: SubId,
-    log: &mut TopicLog,
-    subs: &mut Subscriptions,
-    replication: &mut Replication,
+    path: &mut DataPath,
     checkpointing: &mut Checkpointing,
     env: &mut TopicEnv<'_>,
 ) {
-    let Some(name) = subs.by_id.get(&id).map(Subscription::name) else { return };
+    let Some(name) = path.subs.by_id.get(&id).map(Subscription::name) else { return };
     let text = format!(
         "subscription {:?} of topic {} is deleted: it had no consumer for its subscriptionExpirationTime",
         name.as_str(),
-        log.name()
+        path.log.name()
     );
     env.out.effect(BrokerEffect::Alarm { text });
-    delete_subscription(id, MoveReply::Ignore, None, (log, subs, replication, checkpointing), env);
+    delete_subscription(id, MoveReply::Ignore, None, path, checkpointing, env);
 }
 
 /// Handles a client's unsubscribe request.
@@ -53,22 +50,17 @@ fn handle_unsubscribe(
     key: ConsumerKey,
     request_id: u64,
     force: Force,
-    (log, subs, replication, checkpointing): (&mut TopicLog, &mut Subscriptions, &mut Replication, &mut Checkpointing),
+    path: &mut DataPath,
+    checkpointing: &mut Checkpointing,
     env: &mut TopicEnv<'_>,
 ) {
-    let Some(sub) = subs.by_id.get(&id) else {
+    let Some(sub) = path.subs.by_id.get(&id) else {
         return env.out.reject(key.conn, request_id, no_consumer());
     };
     if let Err(error) = sub.consumers.can_unsubscribe(key, force, sub.name()) {
         return env.out.reject(key.conn, request_id, (error.code, error.message));
     }
-    delete_subscription(
-        id,
-        MoveReply::Unsubscribe { key, request_id },
-        Some(key),
-        (log, subs, replication, checkpointing),
-        env,
-    );
+    delete_subscription(id, MoveReply::Unsubscribe { key, request_id }, Some(key), path, checkpointing, env);
 }
 
 /// Deletes a subscription. The reply is sent once that is durable.
@@ -76,21 +68,22 @@ pub(crate) fn delete_subscription(
     id: SubId,
     reply: MoveReply,
     by: Option<ConsumerKey>,
-    (log, subs, replication, checkpointing): (&mut TopicLog, &mut Subscriptions, &mut Replication, &mut Checkpointing),
+    path: &mut DataPath,
+    checkpointing: &mut Checkpointing,
     env: &mut TopicEnv<'_>,
 ) {
     if let Some(key) = by {
-        subs.with_sub(id, log, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
+        path.with_sub(id, env, |sub, sub_env| sub.remove_consumer(key, sub_env));
         env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
     }
-    subs.with_sub(id, log, env, |sub, sub_env| {
+    path.with_sub(id, env, |sub, sub_env| {
         sub.disconnect_all(sub_env);
         sub.end(sub_env);
     });
-    if replication.replicated.record_deletion(id, log, subs, &replication.links, env) {
-        checkpointing.checkpoint_now(log, subs, replication, env);
+    if path.replication.replicated.record_deletion(id, &mut path.log, &path.subs, &path.replication.links, env) {
+        checkpointing.checkpoint_now(path, env);
     }
-    let Some(sub) = subs.remove(id) else { return };
-    log.meters_mut().retain_sent(&sub.meters.traffic(env.now.mono));
-    log.delete_cursor(Requester::Reply(reply), env.now, sub.cursor());
+    let Some(sub) = path.subs.remove(id) else { return };
+    path.log.meters_mut().retain_sent(&sub.meters.traffic(env.now.mono));
+    path.log.delete_cursor(Requester::Reply(reply), env.now, sub.cursor());
 }

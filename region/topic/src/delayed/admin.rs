@@ -171,7 +171,7 @@ impl AdminRequests {
         &mut self,
         changes: u64,
         result: &Result<(), String>,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
         let mut cancelled = Vec::new();
@@ -220,7 +220,7 @@ impl AdminRequests {
 
 /// Removes cancelled messages from the backlogs, also of subscriptions without consumers. The type of a subscription is unknown
 /// until its first consumer since the topic was loaded; a Shared dispatcher then drops the messages itself.
-pub(super) fn acknowledge(cancelled: &[Position], path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
+pub(super) fn acknowledge(cancelled: &[Position], path: &mut DataPath, env: &mut TopicEnv<'_>) {
     if cancelled.is_empty() {
         return;
     }
@@ -229,7 +229,7 @@ pub(super) fn acknowledge(cancelled: &[Position], path: &mut DataPath<'_>, env: 
         sub.durability() == Durability::Durable && matches!(sub.kind(), Some(SubType::Shared | SubType::KeyShared))
     });
     for id in waiting.map(|sub| sub.id()).collect::<Vec<_>>() {
-        path.subs.with_sub(id, path.log, env, |sub, sub_env| sub.handle_ack_for(&ids, MoveReply::Ignore, sub_env));
+        path.with_sub(id, env, |sub, sub_env| sub.handle_ack_for(&ids, MoveReply::Ignore, sub_env));
     }
 }
 

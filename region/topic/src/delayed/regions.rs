@@ -34,8 +34,8 @@ impl EditExchange {
     }
 
     /// Sends the edits that are due.
-    pub(super) fn settle(&mut self, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) {
-        let (log, links) = (&mut *path.log, &path.replication.links);
+    pub(super) fn settle(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let (log, links) = (&mut path.log, &path.replication.links);
         let edited = log.with_delays(|index, _| index.take_edited());
         let is_loading = log.delays().is_loading();
         let has_edits =
@@ -67,10 +67,11 @@ impl EditExchange {
     /// Handles a frame on either link with a region. The sender repeats edits that get no response.
     pub(super) fn handle_frame(
         &mut self,
-        (from, link): (&RegionName, u64),
+        from: &RegionName,
+        link: u64,
         frame: EditFrame,
         store: &mut DelayStore,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
         match frame {
@@ -93,13 +94,8 @@ impl EditExchange {
     }
 
     /// Applies edits, and returns the origin positions of those whose entries may still arrive.
-    fn apply(
-        &mut self,
-        edits: Vec<(Position, Edit)>,
-        path: &mut DataPath<'_>,
-        env: &mut TopicEnv<'_>,
-    ) -> Vec<Position> {
-        let (log, mut missing, mut cancelled) = (&mut *path.log, Vec::new(), Vec::new());
+    fn apply(&mut self, edits: Vec<(Position, Edit)>, path: &mut DataPath, env: &mut TopicEnv<'_>) -> Vec<Position> {
+        let (log, mut missing, mut cancelled) = (&mut path.log, Vec::new(), Vec::new());
         env.out.work.add(edits.len() as u64);
         for (origin, edit) in edits {
             match log.state().origin_index.find(origin) {

@@ -47,8 +47,8 @@ impl Scanner {
     }
 
     /// Scans one slice of the log; false if it could not or need not.
-    pub(super) fn advance(&mut self, store: &mut DelayStore, path: &mut DataPath<'_>, env: &mut TopicEnv<'_>) -> bool {
-        let (end, log) = (scan_end(path.log), &mut *path.log);
+    pub(super) fn advance(&mut self, store: &mut DelayStore, path: &mut DataPath, env: &mut TopicEnv<'_>) -> bool {
+        let (end, log) = (scan_end(&path.log), &mut path.log);
         let is_waiting = self.reading.is_some() || self.resume_at.is_some() || log.delays().is_loading();
         if store.scanned >= end || is_waiting {
             return false;

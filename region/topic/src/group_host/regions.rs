@@ -44,7 +44,8 @@ pub(super) fn switchover_target(namespace: &NamespaceName, core: &BrokerContext)
 
 /// Applies the region's role, handles a frame if there is one, and sends those that are due.
 pub(super) fn exchange(
-    (replication, coordinator): (&mut GroupReplication, &mut Coordinator),
+    replication: &mut GroupReplication,
+    coordinator: &mut Coordinator,
     name: &NamespaceName,
     received: Option<(RegionId, &[u8])>,
     env: &mut TopicEnv<'_>,

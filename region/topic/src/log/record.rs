@@ -262,7 +262,7 @@ impl RecordStore {
 mod tests {
     use super::*;
 
-    const NAMESPACE: &str = "/ns/a/b";
+    const NAME: &str = "/ns/a/b";
 
     fn log() -> CreateTxn {
         let key = "/ml/t".to_owned();
@@ -273,7 +273,7 @@ mod tests {
 
     fn creating() -> (RecordStore, RequestId, MetaRequest) {
         let mut store = RecordStore::new(OwnerId(3), "/topic".to_owned());
-        let (id, request) = store.create(TopicRecord::default(), NAMESPACE.to_owned(), log());
+        let (id, request) = store.create(TopicRecord::default(), NAME.to_owned(), log());
         (store, id, request)
     }
 
@@ -281,7 +281,7 @@ mod tests {
     fn a_topic_and_its_log_are_created_by_one_transaction() {
         let (mut store, id, request) = creating();
         let MetaRequest::Txn { compare, writes } = request else { panic!("{request:?}") };
-        assert_eq!(compare[..2], [Compare::Exists { key: NAMESPACE.into() }, Compare::Absent { key: "/topic".into() }]);
+        assert_eq!(compare[..2], [Compare::Exists { key: NAME.into() }, Compare::Absent { key: "/topic".into() }]);
         assert_eq!(compare[2..], log().compare);
         assert_eq!(writes[1], log().write);
         let event = store.handle_response(id, MetaResponse::Committed { revision: 9 });
@@ -317,7 +317,7 @@ mod tests {
         let (mut store, id, _) = creating();
         store.handle_response(id, MetaResponse::Conflict { index: 2, actual: None });
         let guard = Compare::Absent { key: "/partitioned".into() };
-        let (id, request) = store.create_alone(NAMESPACE.to_owned(), Some(guard.clone()));
+        let (id, request) = store.create_alone(NAME.to_owned(), Some(guard.clone()));
         assert!(matches!(request, MetaRequest::Txn { compare, .. } if compare[2] == guard));
         let event = store.handle_response(id, MetaResponse::Conflict { index: 2, actual: None });
         assert!(matches!(event, Some((RecordEvent::Retry { .. }, None))), "{event:?}");
@@ -327,7 +327,7 @@ mod tests {
     fn a_topic_whose_log_is_there_already_is_created_alone() {
         let (mut store, id, _) = creating();
         store.handle_response(id, MetaResponse::Conflict { index: 2, actual: None });
-        let (id, request) = store.create_alone(NAMESPACE.to_owned(), None);
+        let (id, request) = store.create_alone(NAME.to_owned(), None);
         let MetaRequest::Txn { compare, writes } = request else { panic!("{request:?}") };
         assert_eq!((compare.len(), writes.len()), (2, 1));
         let event = store.handle_response(id, MetaResponse::Committed { revision: 9 });

@@ -19,7 +19,7 @@ use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use tenancy::keys;
 
 /// Indexes of the conditions in the transaction that creates the record.
-const NAMESPACE_EXISTS: u32 = 0;
+const NAME_EXISTS: u32 = 0;
 const NAME_ABSENT: u32 = 1;
 
 impl NonPersistentTopic {
@@ -73,7 +73,7 @@ impl NonPersistentTopic {
             (Phase::Opening(_), MetaResponse::Value(None)) => {
                 self.end(ErrorCode::TopicNotFound, format!("topic {} does not exist; create it first", self.name), env);
             }
-            (Phase::Opening(_), MetaResponse::Conflict { index: NAMESPACE_EXISTS, .. }) => {
+            (Phase::Opening(_), MetaResponse::Conflict { index: NAME_EXISTS, .. }) => {
                 let reason = format!("topic {} cannot be opened: its namespace does not exist", self.name);
                 self.end(ErrorCode::TopicNotFound, reason, env);
             }

@@ -1,5 +1,6 @@
 //! Routes admin requests to the topic's components.
 
+use crate::admin::TrimHolders;
 use crate::admin::ack_check::admin_ack_check;
 use crate::admin::{
     admin_expire, admin_first_at, admin_reset, admin_unsubscribe, find_subscription, list_subscriptions, on_sub,
@@ -7,7 +8,6 @@ use crate::admin::{
 };
 use crate::call::reply::{fail, reply};
 use crate::coordinator::CoordinatorInput;
-use crate::data_path::{DataPath, data_path};
 use crate::log::COMPACTION_CURSOR;
 use crate::offsets::translate;
 use crate::stats::drain_status::{drain_status, origin_watermarks};
@@ -19,7 +19,7 @@ use subscription::MoveReply;
 impl Topic {
     pub(crate) fn handle_admin(&mut self, id: AdminId, op: TopicOp, env: &mut TopicEnv<'_>) {
         let Self { compaction, account, checkpointing, backlog, clients, stats_requests, admin, .. } = self;
-        let path = &mut data_path!(self);
+        let path = &mut self.path;
         match op {
             TopicOp::Create { .. } => {
                 fail(env.out, id, FailureKind::AlreadyExists, format!("topic {} exists already", path.log.name()));
@@ -32,63 +32,60 @@ impl Topic {
             TopicOp::Stats => stats_requests.admin_stats(id, None, path, compaction, env),
             TopicOp::DatedStats(dated) => stats_requests.admin_stats(id, Some(dated), path, compaction, env),
             TopicOp::InternalStats => stats_requests.admin_internal_stats(id, path, compaction, env),
-            TopicOp::Subscriptions => list_subscriptions(id, path.subs, env),
+            TopicOp::Subscriptions => list_subscriptions(id, &path.subs, env),
             TopicOp::CreateSubscription { name, start, properties } => {
-                path.subs.admin_create_subscription(id, name, start, properties, path.log, env);
+                path.subs.admin_create_subscription(id, name, start, properties, &mut path.log, env);
             }
             TopicOp::DeleteSubscription { name, .. } if name.as_str() == COMPACTION_CURSOR => {
-                compaction.delete_compaction(id, path.log, env);
+                compaction.delete_compaction(id, &mut path.log, env);
             }
             TopicOp::DeleteSubscription { name, force } => {
-                admin_unsubscribe(id, &name, force, (path.log, path.subs, path.replication, checkpointing), env);
+                admin_unsubscribe(id, &name, force, path, checkpointing, env);
             }
             TopicOp::SkipAll { name } => {
-                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.clear_backlog(reply, e));
+                on_sub(id, &name, path, env, |sub, reply, e| sub.acks.clear_backlog(reply, e));
             }
             TopicOp::Skip { name, entries } => {
-                on_sub(id, &name, path.log, path.subs, env, |sub, reply, e| sub.acks.skip(entries, reply, e));
+                on_sub(id, &name, path, env, |sub, reply, e| sub.acks.skip(entries, reply, e));
             }
-            TopicOp::Expire { name, older_than_s } => {
-                admin_expire(id, name, older_than_s, path.log, path.subs, backlog, env)
-            }
-            TopicOp::Reset { name, to } => admin_reset(id, &name, to, path.log, path.subs, path.replication, env),
+            TopicOp::Expire { name, older_than_s } => admin_expire(id, name, older_than_s, path, backlog, env),
+            TopicOp::Reset { name, to } => admin_reset(id, &name, to, path, env),
             TopicOp::SetSubscriptionProperties { name, properties } => {
-                let Some(sub) = find_subscription(id, &name, path.log, path.subs, env) else { return };
-                set_properties(sub, properties, MoveReply::Admin(id), path.log, path.subs, env);
+                let Some(sub) = find_subscription(id, &name, path, env) else { return };
+                set_properties(sub, properties, MoveReply::Admin(id), path, env);
             }
             TopicOp::SetReplicated { name, on } => {
-                let Some(sub) = find_subscription(id, &name, path.log, path.subs, env) else { return };
+                let Some(sub) = find_subscription(id, &name, path, env) else { return };
                 path.set_replicated(sub, on, MoveReply::Admin(id), env);
             }
-            TopicOp::Peek { name, nth } => admin.admin_peek(id, &name, nth, path.log, path.subs, env),
-            TopicOp::Entry { position } => admin.admin_entry(id, path.log.local_position(position), path.log, env),
-            TopicOp::FirstAt { publish_time_ms } => admin_first_at(id, publish_time_ms, path.log, path.subs, env),
+            TopicOp::Peek { name, nth } => admin.admin_peek(id, &name, nth, path, env),
+            TopicOp::Entry { position } => admin.admin_entry(id, path.log.local_position(position), &mut path.log, env),
+            TopicOp::FirstAt { publish_time_ms } => admin_first_at(id, publish_time_ms, path, env),
             TopicOp::LastMessageId => reply(env.out, id, AdminReply::MessageId(path.log.last_message_id())),
             TopicOp::Log(op) => {
-                let DataPath { log, subs, replication, .. } = path;
-                admin.handle_log_op(id, op, (log, subs, compaction, account, replication, checkpointing), env);
+                admin.handle_log_op(id, op, path, TrimHolders { compaction, account, checkpointing }, env)
             }
-            TopicOp::Digest(request) => admin.admin_digest(id, request, path.log, env),
+            TopicOp::Digest(request) => admin.admin_digest(id, request, &mut path.log, env),
             TopicOp::Acked(request) => {
-                admin_ack_check(id, &request, path.log, path.subs, &path.replication.replicated, env);
+                admin_ack_check(id, &request, path, env);
             }
             TopicOp::Drain => self.admin_drain(id, env),
-            TopicOp::TranslateOffset(from, at) => reply(env.out, id, translate(from, at, path.log, env.core)),
-            TopicOp::Heard => reply(env.out, id, AdminReply::Heard(origin_watermarks(path.log, env))),
-            TopicOp::Terminate => admin.admin_terminate(id, path.log, path.publishing, env),
-            TopicOp::GetKey { key } => compaction.get_key(id, key, path.log, env),
+            TopicOp::TranslateOffset(from, at) => reply(env.out, id, translate(from, at, &path.log, env.core)),
+            TopicOp::Heard => reply(env.out, id, AdminReply::Heard(origin_watermarks(&path.log, env))),
+            TopicOp::Terminate => admin.admin_terminate(id, path, env),
+            TopicOp::GetKey { key } => compaction.get_key(id, key, &mut path.log, env),
             TopicOp::Delayed(op) => self.delayed.handle_admin(id, op, path, env),
             TopicOp::Transactions => self.transactions.admin_stats(id, path, env),
             TopicOp::Coordinator(op) => self.coordinator.handle(CoordinatorInput::Admin(id, op), env),
             TopicOp::Kafka(op) => self.handle_kafka_admin(id, *op, env),
-            TopicOp::Compact => compaction.admin_compact(id, path.log, env),
+            TopicOp::Compact => compaction.admin_compact(id, &mut path.log, env),
             TopicOp::Compaction => reply(env.out, id, AdminReply::Compaction(compaction.status())),
         }
     }
 
     fn admin_drain(&self, id: AdminId, env: &mut TopicEnv<'_>) {
-        let of_messages = || drain_status(&self.log, &self.subs, &self.replication, &self.publishing, env);
-        let status = self.groups.drain_status(&self.log, env.core).unwrap_or_else(of_messages);
+        let of_messages = || drain_status(&self.path, env);
+        let status = self.groups.drain_status(&self.path.log, env.core).unwrap_or_else(of_messages);
         reply(env.out, id, AdminReply::Drain(Box::new(status)));
     }
 }

@@ -1,6 +1,5 @@
 //! Closing a topic, gracefully or after an unrecoverable error.
 
-use crate::data_path::data_path;
 use crate::log::Phase;
 use crate::subscriptions::creation::PendingSubscriptions;
 use crate::{Topic, TopicEnv};
@@ -11,29 +10,29 @@ use context::outbox::TopicEvent;
 impl Topic {
     /// Ends the topic once its record is deleted.
     pub fn handle_record_deleted(&mut self, env: &mut TopicEnv<'_>) {
-        if self.admin.finish_deletion(&mut self.log, env) {
-            self.end(ErrorCode::TopicNotFound, format!("topic {} was deleted", self.log.name()), env);
+        if self.admin.finish_deletion(&mut self.path.log, env) {
+            self.end(ErrorCode::TopicNotFound, format!("topic {} was deleted", self.path.log.name()), env);
         }
     }
 
     /// Frees memory that only a busy topic needs, and the cache if there are no consumers or links.
     pub fn shrink(&mut self) {
-        if self.replication.links.out.is_empty() && self.subs.index.consumers() == 0 {
-            self.log.evict_cache();
+        if self.path.replication.links.out.is_empty() && self.path.subs.index.consumers() == 0 {
+            self.path.log.evict_cache();
         }
-        self.log.shrink();
-        self.publishing.queue.shrink();
-        self.subs.shrink();
+        self.path.log.shrink();
+        self.path.publishing.queue.shrink();
+        self.path.subs.shrink();
     }
 
     /// Ends the topic after an unrecoverable error. Clients reconnect, which reopens it from its log.
     pub fn abort(&mut self, reason: String, env: &mut TopicEnv<'_>) {
-        if self.log.is_gone() {
+        if self.path.log.is_gone() {
             return;
         }
-        self.publishing.handle_adds_unknown(&mut self.log, env);
-        self.clients.disconnect_all(&mut data_path!(self), env);
-        self.replication.links.stop(&reason, env.out);
+        self.path.publishing.handle_adds_unknown(&mut self.path.log, env);
+        self.clients.disconnect_all(&mut self.path, env);
+        self.path.replication.links.stop(&reason, env.out);
         self.end(ErrorCode::NotReady, reason, env);
     }
 
@@ -44,30 +43,30 @@ impl Topic {
         }
         self.admin.fail_all(&reason, env.out);
         self.end_features(&reason, env);
-        self.log.fail_replies(&reason, env.out);
+        self.path.log.fail_replies(&reason, env.out);
         for creating in
-            std::mem::take(&mut self.subs.creating).if_used().into_iter().flat_map(PendingSubscriptions::iter_mut)
+            std::mem::take(&mut self.path.subs.creating).if_used().into_iter().flat_map(PendingSubscriptions::iter_mut)
         {
             creating.reject_waiting(code, &reason, env.out);
         }
         self.backlog.fail_expiries(&reason, env);
         self.stats_requests.fail_collecting(&reason, env);
-        self.replication.replicated.reject_forwarded(&reason, env.out);
-        self.stats_requests.expire_age_requests(Mono(u64::MAX), &self.log, env);
-        self.publishing.queue.forget_receipts(|_| true, &self.log, env);
-        env.debug(self.log.name(), format_args!("topic closed: {reason}"));
-        self.log.end(code, reason);
-        env.out.notify(TopicEvent::TopicChanged { slot: self.log.slot() });
+        self.path.replication.replicated.reject_forwarded(&reason, env.out);
+        self.stats_requests.expire_age_requests(Mono(u64::MAX), &self.path.log, env);
+        self.path.publishing.queue.forget_receipts(|_| true, &self.path.log, env);
+        env.debug(self.path.log.name(), format_args!("topic closed: {reason}"));
+        self.path.log.end(code, reason);
+        env.out.notify(TopicEvent::TopicChanged { slot: self.path.log.slot() });
     }
 
     /// Starts a graceful close: consumers are closed at once, and the log finishes pending adds. Producers are closed after their
     /// last receipts, so that they do not resend stored messages.
     pub fn begin_close(&mut self, env: &mut TopicEnv<'_>) {
-        match self.log.phase() {
+        match self.path.log.phase() {
             Phase::Ready => {
-                self.publishing.disconnect_waiting_producers(env);
-                self.clients.disconnect_consumers(&mut self.log, &mut self.subs, &mut self.replication.replicated, env);
-                if !self.publishing.queue.wait_for_receipts(env) {
+                self.path.publishing.disconnect_waiting_producers(env);
+                self.clients.disconnect_consumers(&mut self.path, env);
+                if !self.path.publishing.queue.wait_for_receipts(env) {
                     self.close_log(env);
                 }
             }
@@ -77,16 +76,16 @@ impl Topic {
     }
 
     pub(crate) fn close_log(&mut self, env: &mut TopicEnv<'_>) {
-        self.replication.save_link_cursors(&mut self.log, &mut self.subs, env);
-        self.replication.links.stop("the topic is unloaded", env.out);
-        self.log.begin_close();
+        self.path.replication.save_link_cursors(&mut self.path.log, &mut self.path.subs, env);
+        self.path.replication.links.stop("the topic is unloaded", env.out);
+        self.path.log.begin_close();
         // A log with pending adds bypasses the close limiter: it may wait for bookies and would block other topics.
-        if self.log.ledger().appender().pending() > 0 || env.close_limiter.try_begin(self.log.slot()) {
+        if self.path.log.ledger().appender().pending() > 0 || env.close_limiter.try_begin(self.path.log.slot()) {
             self.handle_close_permit(env);
         }
     }
 
     pub fn handle_close_permit(&mut self, env: &mut TopicEnv<'_>) {
-        self.log.close(env.now);
+        self.path.log.close(env.now);
     }
 }

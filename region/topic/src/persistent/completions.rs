@@ -4,7 +4,7 @@ use super::Topic;
 use crate::TopicEnv;
 use crate::admin::respond_found;
 use crate::call::reply::respond_move;
-use crate::data_path::data_path;
+use crate::data_path::DataPath;
 use crate::log::group_hold;
 use crate::log::requests::{Completion, Requester};
 use crate::subscriptions::time_search::{Finished, SearchPurpose};
@@ -12,7 +12,7 @@ use crate::subscriptions::time_search::{Finished, SearchPurpose};
 impl Topic {
     pub(super) fn complete(&mut self, done: Completion, env: &mut TopicEnv<'_>) {
         use Completion::{Attachment, Compacted, Cursor, Read};
-        let Self { log, subs, replication, .. } = self;
+        let DataPath { log, subs, replication, .. } = &mut self.path;
         match (log.take_requester(done.ticket()), done) {
             (Requester::Subscription(id), Read { read, result }) => {
                 let result = result.map(|entries| log.cut_unstable(entries));
@@ -22,7 +22,7 @@ impl Topic {
                 subs.with_sub(id, log, env, |sub, sub_env| sub.handle_compacted_read(ticket, result, sub_env));
             }
             (Requester::Subscription(id), Cursor { ctx, result }) if subs.creating.is_created_by(id, ctx) => {
-                self.clients.handle_created(id, &result, (log, subs, &mut replication.replicated), env);
+                self.clients.handle_created(id, &result, &mut self.path, env);
             }
             (Requester::Subscription(id), Cursor { ctx, result }) => {
                 subs.with_sub(id, log, env, |sub, sub_env| sub.handle_cursor_done(ctx, result, sub_env));
@@ -31,7 +31,7 @@ impl Topic {
                 respond_move(reply, result.map_err(|error| error.to_string()), env.out)
             }
             (Requester::Log, Cursor { ctx, result: Ok(()) }) => {
-                self.transactions.handle_durable(ctx, &mut data_path!(self), env)
+                self.transactions.handle_durable(ctx, &mut self.path, env)
             }
             (Requester::Log, Attachment { ctx, result }) => log.handle_attachment(env.now, ctx, result),
             (Requester::Log, _) => (),
@@ -57,7 +57,7 @@ impl Topic {
             (Requester::Account, Read { result, .. }) => self.account.handle_read(result, log, env),
             (Requester::AdminEntry, Read { read, result }) => self.admin.handle_entry_read(read, result, env),
             (Requester::AdminQuery, Read { read, result }) => {
-                self.admin.handle_query_read(read, result, log, subs, replication, env)
+                self.admin.handle_query_read(read, result, &mut self.path, env)
             }
             (Requester::Backlog, Read { read, result }) => self.backlog.handle_read(read, result, log),
             (Requester::Digest, Read { read, result }) => self.admin.handle_digest_read(read, result, log, env),
@@ -65,8 +65,8 @@ impl Topic {
             (Requester::LastMessage, Read { result, .. }) => self.transactions.handle_read(result, log, env),
             (Requester::Stats, Read { read, result }) => self.stats_requests.handle_read(read, result, log, env),
             (Requester::Compaction, done) => self.compaction.complete(done, log, env),
-            (Requester::Delayed, done) => self.delayed.complete(done, &mut data_path!(self), env),
-            (Requester::GroupCoordinator, done) => self.groups.complete(done, &data_path!(self), env),
+            (Requester::Delayed, done) => self.delayed.complete(done, &mut self.path, env),
+            (Requester::GroupCoordinator, done) => self.groups.complete(done, &self.path, env),
             (Requester::LegacyGroups, done) => self.legacy_groups.complete(done, env.now.mono),
             (Requester::Locator, done) => self.locator.complete(done, log, env),
             (Requester::Offsets, done) => self.offsets.complete(done, log, env),
@@ -79,11 +79,11 @@ impl Topic {
     fn handle_found(&mut self, finished: Finished, env: &mut TopicEnv<'_>) {
         let Some((outcome, purpose)) = finished else { return };
         match purpose {
-            SearchPurpose::Start(start) => self.clients.handle_start_found(outcome, start, &mut data_path!(self), env),
+            SearchPurpose::Start(start) => self.clients.handle_start_found(outcome, start, &mut self.path, env),
             SearchPurpose::Expire(expire) => {
-                self.backlog.handle_expire_found(outcome, expire, &mut self.log, &mut self.subs, env)
+                self.backlog.handle_expire_found(outcome, expire, &mut self.path.log, &mut self.path.subs, env)
             }
-            SearchPurpose::Report(id) => respond_found(outcome, id, &self.log, env),
+            SearchPurpose::Report(id) => respond_found(outcome, id, &self.path.log, env),
         }
     }
 }

@@ -1,6 +1,5 @@
 //! Passes inputs to the components that most topics never use: transactions, the compacted log, indexes and the coordinator.
 
-use crate::data_path::data_path;
 use crate::log::group_hold;
 use crate::log::requests::Completion;
 use crate::publishing::kafka::warn_of_missing_replicas;
@@ -12,7 +11,7 @@ use base::{Mono, earliest};
 impl Topic {
     /// `None` for a topic that uses none of the features.
     pub fn feature_metrics(&self, now: Mono) -> Option<Box<FeatureMetrics>> {
-        let (runs, compacted) = (self.compaction.totals(), self.log.compacted().summary());
+        let (runs, compacted) = (self.compaction.totals(), self.path.log.compacted().summary());
         let compaction = CompactionMetrics {
             succeeded: runs.succeeded,
             failed: runs.failed,
@@ -22,14 +21,14 @@ impl Topic {
             bytes: compacted.map_or(0, |summary| summary.bytes),
             index_memory_bytes: runs.index_memory_bytes,
         };
-        let delays = self.log.delays().as_used();
-        let transactions = crate::stats::transaction_counts(&self.log);
+        let delays = self.path.log.delays().as_used();
+        let transactions = crate::stats::transaction_counts(&self.path.log);
         let features = FeatureMetrics {
             transactions: Some(transactions).filter(|counts| *counts != TransactionCounts::default()),
             compaction: Some(compaction).filter(|metrics| *metrics != CompactionMetrics::default()),
             delays: delays.map(|index| DelayMetrics { pending: index.held().len(), index_memory_bytes: index.bytes() }),
-            offload: self.log.meters().offload().map(|meters| {
-                let progress = self.log.ledger().offload_progress();
+            offload: self.path.log.meters().offload().map(|meters| {
+                let progress = self.path.log.ledger().offload_progress();
                 OffloadMetrics {
                     pending_bytes: progress.pending_bytes,
                     is_failing: progress.error.is_some(),
@@ -41,17 +40,17 @@ impl Topic {
     }
 
     pub fn handle_job_done(&mut self, done: JobDone, env: &mut TopicEnv<'_>) {
-        if self.log.is_ready() {
+        if self.path.log.is_ready() {
             self.complete(Completion::Job(done), env);
         }
     }
 
     pub(super) fn open_features(&mut self, env: &mut TopicEnv<'_>) {
-        self.backlog.open(&self.log);
-        let path = &mut data_path!(self);
+        self.backlog.open(&self.path.log);
+        let path = &mut self.path;
         path.log.release_deleted(env.now);
-        warn_of_missing_replicas(path.log, env);
-        self.legacy_groups.open(path.log, env);
+        warn_of_missing_replicas(&path.log, env);
+        self.legacy_groups.open(&mut path.log, env);
         self.delayed.open(path, env);
         self.coordinator.open(path, env);
         self.groups.open(path, env);
@@ -61,29 +60,29 @@ impl Topic {
         for call in self.transactions.take_resumed() {
             self.handle_call(call, env);
         }
-        while let Some(done) = self.log.take_compacted_read() {
+        while let Some(done) = self.path.log.take_compacted_read() {
             self.complete(done, env);
         }
-        let path = &mut data_path!(self);
+        let path = &mut self.path;
         self.groups.settle(path, env); // It ends transactions.
         self.transactions.settle(path, env);
         path.log.apply_offload(env);
         self.delayed.settle(path, env);
         if path.log.is_ready() {
-            self.offsets.settle(path.log, env);
-            path.replication.replicated.settle_freeing(path.log, path.subs, &path.replication.links, env);
+            self.offsets.settle(&mut path.log, env);
+            path.replication.replicated.settle_freeing(&mut path.log, &path.subs, &path.replication.links, env);
         }
         self.coordinator.settle(path, env);
-        self.offset_sync.settle(path.log, &path.replication.links, env);
-        self.checkpointing.checkpoint_oldest_ledger(&mut self.log, &self.subs, &self.replication, env);
-        if group_hold::is_active(&self.log) {
-            let is_watched = crate::backlog::has_backlog_limit(&self.log) || self.is_unused_by_clients();
-            group_hold::settle(is_watched, &mut self.log, env);
+        self.offset_sync.settle(&mut path.log, &path.replication.links, env);
+        self.checkpointing.checkpoint_oldest_ledger(&mut self.path, env);
+        if group_hold::is_active(&self.path.log) {
+            let is_watched = crate::backlog::has_backlog_limit(&self.path.log) || self.is_unused_by_clients();
+            group_hold::settle(is_watched, &mut self.path.log, env);
         }
     }
 
     pub(super) fn end_features(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        self.transactions.end(reason, &mut self.log, env);
+        self.transactions.end(reason, &mut self.path.log, env);
         self.legacy_groups = Default::default();
         self.locator.end(reason, env);
         self.delayed.end(reason, env);
@@ -96,8 +95,10 @@ impl Topic {
     pub(super) fn features_deadline(&self) -> Option<Mono> {
         let transactions = earliest(self.transactions.next_deadline(), self.coordinator.next_deadline());
         let groups = earliest(self.groups.next_deadline(), self.legacy_groups.next_deadline());
-        let groups =
-            earliest(earliest(groups, group_hold::next_deadline(&self.log)), self.offsets.next_deadline(&self.log));
+        let groups = earliest(
+            earliest(groups, group_hold::next_deadline(&self.path.log)),
+            self.offsets.next_deadline(&self.path.log),
+        );
         earliest(
             earliest(transactions, self.offset_sync.next_deadline()),
             earliest(self.delayed.next_deadline(), groups),
@@ -105,8 +106,8 @@ impl Topic {
     }
 
     pub(super) fn on_features_deadline(&mut self, env: &mut TopicEnv<'_>) {
-        let path = &mut data_path!(self);
-        self.legacy_groups.on_deadline(path.log, env);
+        let path = &mut self.path;
+        self.legacy_groups.on_deadline(&mut path.log, env);
         self.delayed.on_deadline(path, env);
         self.coordinator.on_deadline(path, env);
         self.groups.on_deadline(path, env);

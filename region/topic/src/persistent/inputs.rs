@@ -6,7 +6,6 @@ use crate::call::takeover::ConnSet;
 use crate::clients::seek::seek;
 use crate::clients::unsubscribe::{expire_subscription, unsubscribe};
 use crate::coordinator::CoordinatorInput;
-use crate::data_path::data_path;
 use crate::log::Phase;
 use crate::replication::links::{RegionState, send_all};
 use crate::stats::divergence::link_statuses;
@@ -32,10 +31,12 @@ use wire::stored::{Origin, StoredHead};
 impl Topic {
     /// Handles the outcome of the update that [`Account::take_mark_update`] returned.
     pub fn handle_update_outcome(&mut self, update: &MarkUpdate, outcome: &UpdateOutcome, env: &mut TopicEnv<'_>) {
-        self.account.apply_update_outcome(update, outcome, &mut self.log);
+        self.account.apply_update_outcome(update, outcome, &mut self.path.log);
         // Covers a producer that was being admitted when the tenant reached its limit.
-        if !self.publishing.producers.is_empty() && env.core.check_storage_quota(self.log.name().tenant()).is_err() {
-            self.clients.enforce_storage_quota(&self.log, &mut self.publishing, env);
+        if !self.path.publishing.producers.is_empty()
+            && env.core.check_storage_quota(self.path.log.name().tenant()).is_err()
+        {
+            self.clients.enforce_storage_quota(&mut self.path, env);
         }
     }
 
@@ -47,11 +48,11 @@ impl Topic {
         name: &SubscriptionName,
         env: &mut TopicEnv<'_>,
     ) {
-        if matches!(self.log.phase(), Phase::Opening(_)) || self.log.txns().as_used().is_some() {
+        if matches!(self.path.log.phase(), Phase::Opening(_)) || self.path.log.txns().as_used().is_some() {
             let subscription = name.clone();
             return self.handle_call(TopicCall::LastMessage { key, request_id, subscription }, env);
         }
-        self.subs.send_last_message(key, request_id, name, &self.log, env);
+        self.path.subs.send_last_message(key, request_id, name, &self.path.log, env);
     }
 
     /// Handles an entry from a remote region.
@@ -64,33 +65,40 @@ impl Topic {
         data: EntryData,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(key) = self.replication.links.incoming_key(from, link) else {
-            return self.replication.links.reject_attempt(from, link, env);
+        let Some(key) = self.path.replication.links.incoming_key(from, link) else {
+            return self.path.replication.links.reject_attempt(from, link, env);
         };
-        let Some(mut receiver) = self.replication.links.incoming.remove(&key) else { return };
+        let Some(mut receiver) = self.path.replication.links.incoming.remove(&key) else { return };
         // Termination stops producers only, but it is stored only once no append is in flight.
-        if self.log.is_ready() && (self.log.terminated().is_none() || self.log.is_terminated_durably()) {
+        if self.path.log.is_ready() && (self.path.log.terminated().is_none() || self.path.log.is_terminated_durably()) {
             let mut fx = Effects::new();
-            let action = receiver.handle_entry(env.now, &self.log.state().origins, previous, position, &data, &mut fx);
+            let action =
+                receiver.handle_entry(env.now, &self.path.log.state().origins, previous, position, &data, &mut fx);
             if action == EntryAction::Store {
                 let origin = Origin { region: receiver.region(), position };
                 let is_added =
-                    self.publishing.publish_replicated(origin, &data, &mut self.log, env).unwrap_or_else(|reason| {
-                        self.abort(reason, env);
-                        false
-                    });
+                    self.path.publishing.publish_replicated(origin, &data, &mut self.path.log, env).unwrap_or_else(
+                        |reason| {
+                            self.abort(reason, env);
+                            false
+                        },
+                    );
                 if is_added {
-                    self.log.accept_replicated(&mut receiver, position, &data);
+                    self.path.log.accept_replicated(&mut receiver, position, &data);
                     let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
-                    self.log.meters_mut().link(from).received.record(env.now.mono, messages, data.body.len() as u64);
+                    self.path.log.meters_mut().link(from).received.record(
+                        env.now.mono,
+                        messages,
+                        data.body.len() as u64,
+                    );
                 } else {
                     receiver.handle_refused(env.now);
                 }
             }
             send_all(env.out, from, fx);
         }
-        if !self.log.is_gone() {
-            self.replication.links.incoming.insert(key, receiver);
+        if !self.path.log.is_gone() {
+            self.path.replication.links.incoming.insert(key, receiver);
         }
     }
 
@@ -101,7 +109,7 @@ impl Topic {
             // open, all requests from the next process would look stale for ever.
             self.clients.waiters.retain(|call| !matches!(call, TopicCall::LinkOpen { from, .. } if from == region));
         }
-        self.replication.apply_region_state(region, up, &mut self.log, &mut self.subs, env);
+        self.path.replication.apply_region_state(region, up, &mut self.path.log, &mut self.path.subs, env);
     }
 
     /// Handles a published message. The session has checked that the producer id belongs to this topic.
@@ -115,17 +123,25 @@ impl Topic {
         charge: Charge,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), Throttle> {
-        let Some(accepted) =
-            self.publishing.accept_publish(key, request, charge, &mut self.log, &mut self.replication.links, env)?
+        let Some(accepted) = self.path.publishing.accept_publish(
+            key,
+            request,
+            charge,
+            &mut self.path.log,
+            &mut self.path.replication.links,
+            env,
+        )?
         else {
             return Ok(());
         };
         if accepted.is_conflict {
-            self.publishing.report_name_conflict(key, &self.log, env);
+            self.path.publishing.report_name_conflict(key, &self.path.log, env);
             // At once, because a replay could not detect the conflict.
-            self.checkpointing.checkpoint_change(&mut self.log, &self.subs, &self.replication, env);
+            self.checkpointing.checkpoint_change(&mut self.path, env);
         }
-        if let Err(reason) = self.publishing.queue.append(accepted.source, None, accepted.entry, &mut self.log, env) {
+        if let Err(reason) =
+            self.path.publishing.queue.append(accepted.source, None, accepted.entry, &mut self.path.log, env)
+        {
             self.abort(reason, env);
         }
         Ok(())
@@ -133,59 +149,59 @@ impl Topic {
 
     /// Fails the publishes that have waited too long for space.
     pub fn fail_overdue(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        self.publishing.queue.reject_overdue(reason, env);
-        self.admin.settle_termination(&mut self.log, &mut self.publishing, env);
+        self.path.publishing.queue.reject_overdue(reason, env);
+        self.admin.settle_termination(&mut self.path, env);
     }
 
     pub fn is_ready(&self) -> bool {
-        self.log.is_ready()
+        self.path.log.is_ready()
     }
 
     pub fn is_gone(&self) -> bool {
-        self.log.is_gone()
+        self.path.log.is_gone()
     }
 
     /// Handles a request now, or queues it until the topic is ready.
     pub fn handle_call(&mut self, call: TopicCall, env: &mut TopicEnv<'_>) {
         self.account.is_sweep_load = false;
-        if !self.log.is_ready() || self.publishing.queue.is_closing() {
-            return self.clients.queue_or_reject(call, &self.log, env);
+        if !self.path.log.is_ready() || self.path.publishing.queue.is_closing() {
+            return self.clients.queue_or_reject(call, &self.path.log, env);
         }
-        let Some(call) = self.transactions.admit(call, &mut self.log, env) else { return };
+        let Some(call) = self.transactions.admit(call, &mut self.path.log, env) else { return };
         match call {
             TopicCall::Produce(spec) => {
-                self.clients.handle_produce(*spec, &ConnSet::new(), &mut data_path!(self), &self.backlog, env)
+                self.clients.handle_produce(*spec, &ConnSet::new(), &mut self.path, &self.backlog, env)
             }
-            TopicCall::Subscribe(spec) => self.clients.admit_consumer(spec, &mut data_path!(self), env),
+            TopicCall::Subscribe(spec) => self.clients.admit_consumer(spec, &mut self.path, env),
             TopicCall::AckFor { conn, request_id, subscription, ids } => {
-                self.subs.handle_ack_for((conn, request_id), &subscription, &ids, &mut self.log, env);
+                self.path.subs.handle_ack_for(conn, request_id, &subscription, &ids, &mut self.path.log, env);
             }
             TopicCall::LastMessage { key, request_id, subscription } => {
-                self.subs.send_last_message(key, request_id, &subscription, &self.log, env);
+                self.path.subs.send_last_message(key, request_id, &subscription, &self.path.log, env);
             }
-            TopicCall::Offsets(call) => self.offsets.handle(call, &mut self.log, env),
+            TopicCall::Offsets(call) => self.offsets.handle(call, &mut self.path.log, env),
             TopicCall::Txn(message) if message.is_for_coordinator() => {
                 self.coordinator.handle(CoordinatorInput::Message(*message), env)
             }
             TopicCall::Txn(message) => match message.signal {
-                api::txn::Signal::End(outcome) if self.log.name().is_group_coordinator() => {
-                    self.groups.end_txn(message.txn, outcome, &self.log, env)
+                api::txn::Signal::End(outcome) if self.path.log.name().is_group_coordinator() => {
+                    self.groups.end_txn(message.txn, outcome, &self.path.log, env)
                 }
-                _ => self.transactions.handle_message(*message, &mut data_path!(self), env),
+                _ => self.transactions.handle_message(*message, &mut self.path, env),
             },
             TopicCall::Coordinator(call) => self.coordinator.handle(CoordinatorInput::Call(call), env),
-            TopicCall::Group(call) => self.groups.handle(*call, &self.log, env),
-            TopicCall::GroupSync(from, frame) => self.groups.handle_frame((from, &frame), &self.log, env),
+            TopicCall::Group(call) => self.groups.handle(*call, &self.path.log, env),
+            TopicCall::GroupSync(from, frame) => self.groups.handle_frame((from, &frame), &self.path.log, env),
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, origin } => {
-                self.replication.handle_link_open(from, link, origin, &mut self.log, &mut self.subs, env)
+                self.path.replication.handle_link_open(from, link, origin, &mut self.path.log, &mut self.path.subs, env)
             }
         }
     }
 
     /// Removes a consumer that closed or lost its connection, even if it was still waiting to be added.
     pub fn close_consumer(&mut self, name: &SubscriptionName, key: ConsumerKey, env: &mut TopicEnv<'_>) {
-        self.clients.close_consumer(name, key, &mut self.log, &mut self.subs, &mut self.replication.replicated, env);
+        self.clients.close_consumer(name, key, &mut self.path, env);
     }
 
     pub fn unsubscribe(
@@ -196,14 +212,7 @@ impl Topic {
         force: Force,
         env: &mut TopicEnv<'_>,
     ) {
-        unsubscribe(
-            name,
-            key,
-            request_id,
-            force,
-            (&mut self.log, &mut self.subs, &mut self.replication, &mut self.checkpointing),
-            env,
-        );
+        unsubscribe(name, key, request_id, force, &mut self.path, &mut self.checkpointing, env);
     }
 
     pub fn seek(
@@ -214,36 +223,22 @@ impl Topic {
         to: (StartAt, Option<AckSet>),
         env: &mut TopicEnv<'_>,
     ) {
-        seek(name, key, request_id, to, (&mut self.log, &mut self.subs, &mut self.replication.replicated), env);
+        seek(name, key, request_id, to, &mut self.path, env);
     }
 
     /// Removes a producer that closed or lost its connection, and admits the next waiting one.
     pub fn remove_producer(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
-        self.clients.remove_producer(key, &mut self.log, &mut self.replication.replicated, &mut self.publishing, env);
+        self.clients.remove_producer(key, &mut self.path, env);
     }
 
     /// Closes a producer at its client's request. The response follows those to its earlier messages.
     pub fn close_producer(&mut self, key: ProducerKey, request_id: u64, env: &mut TopicEnv<'_>) {
-        self.clients.close_producer(
-            key,
-            request_id,
-            &mut self.log,
-            &mut self.replication.replicated,
-            &mut self.publishing,
-            env,
-        );
+        self.clients.close_producer(key, request_id, &mut self.path, env);
     }
 
     /// Closes a producer from the broker's side; false if the topic is not ready.
     pub fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
-        self.clients.revoke_producer(
-            key,
-            reason,
-            &mut self.log,
-            &mut self.replication.replicated,
-            &mut self.publishing,
-            env,
-        )
+        self.clients.revoke_producer(key, reason, &mut self.path, env)
     }
 
     /// Closes a consumer from the broker's side; false while it has not joined its subscription.
@@ -254,95 +249,90 @@ impl Topic {
         reason: Option<&str>,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        self.clients.revoke_consumer(
-            name,
-            key,
-            reason,
-            (&mut self.log, &mut self.subs, &mut self.replication.replicated),
-            env,
-        )
+        self.clients.revoke_consumer(name, key, reason, &mut self.path, env)
     }
 
     /// A probed connection has ended: removes its producers and consumers, including any unknown to its session.
     pub fn handle_conn_ended(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
-        self.clients.handle_conn_ended(conn, &mut data_path!(self), env);
+        self.clients.handle_conn_ended(conn, &mut self.path, env);
     }
 
     /// Closes all producers because the tenant reached its storage quota. They get the reason when they reconnect.
     pub fn enforce_storage_quota(&mut self, env: &mut TopicEnv<'_>) {
-        self.clients.enforce_storage_quota(&self.log, &mut self.publishing, env);
+        self.clients.enforce_storage_quota(&mut self.path, env);
     }
 
     /// Called when the primary region or the set of replicated subscriptions changed.
     pub fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
-        data_path!(self).apply_primary(env);
+        self.path.apply_primary(env);
     }
 
     /// Handles a sync frame (acks, positions, id claims or control requests) on another region's link to this topic.
     pub fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        if !self.delayed.handle_sync((from, link), payload, &mut data_path!(self), env) {
-            data_path!(self).handle_sync(from, link, payload, env);
+        if !self.delayed.handle_sync(from, link, payload, &mut self.path, env) {
+            self.path.handle_sync(from, link, payload, env);
         }
     }
 
     /// Handles a region's reply to a sync frame on our link.
     pub fn handle_sync_reply(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        if crate::offset_sync::handle_report(from, payload, &mut self.log, &self.replication.links, env.core) {
-            self.checkpointing.checkpoint_later(&self.log, env.now.mono);
-        } else if !self.delayed.handle_sync((from, link), payload, &mut data_path!(self), env) {
-            self.replication.handle_sync_reply(from, link, payload, &mut self.log, &mut self.subs, env);
+        if crate::offset_sync::handle_report(from, payload, &mut self.path.log, &self.path.replication.links, env.core)
+        {
+            self.checkpointing.checkpoint_later(&self.path.log, env.now.mono);
+        } else if !self.delayed.handle_sync(from, link, payload, &mut self.path, env) {
+            self.path.replication.handle_sync_reply(from, link, payload, &mut self.path.log, &mut self.path.subs, env);
         }
     }
 
     /// Runs the check immediately, for an admin request.
     pub fn check_backlog_now(&mut self, env: &mut TopicEnv<'_>) {
-        self.backlog.check_backlog_now(
-            &mut self.log,
-            &mut self.subs,
-            &mut self.publishing,
-            &mut self.clients.takeovers,
+        self.backlog.check_backlog_now(&mut self.path, &mut self.clients.takeovers, env);
+    }
+
+    pub fn delete_as_inactive(&mut self, extra_writes: Vec<Write>, env: &mut TopicEnv<'_>) {
+        self.admin.delete_as_inactive(
+            extra_writes,
+            &mut self.path.log,
+            &mut self.account,
+            &mut self.path.replication.links,
             env,
         );
     }
 
-    pub fn delete_as_inactive(&mut self, extra_writes: Vec<Write>, env: &mut TopicEnv<'_>) {
-        self.admin.delete_as_inactive(extra_writes, &mut self.log, &mut self.account, &mut self.replication.links, env);
-    }
-
     pub fn expire_subscription(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
-        expire_subscription(id, &mut self.log, &mut self.subs, &mut self.replication, &mut self.checkpointing, env);
+        expire_subscription(id, &mut self.path, &mut self.checkpointing, env);
     }
 
     /// Collects the full stats in one step.
     pub fn stats(&self, env: &TopicEnv<'_>) -> TopicStats {
-        stats(&self.log, &self.subs, &self.compaction, &self.replication.links, &self.publishing, env)
+        stats(&self.path, &self.compaction, env)
     }
 
     pub fn metrics(&self, env: &TopicEnv<'_>) -> TopicMetrics {
-        metrics(&self.log, &self.subs, &self.replication.links, &self.publishing, env)
+        metrics(&self.path, env)
     }
 
     /// Only the metrics that the namespace's counters need, which cost little per subscription.
     pub fn counters(&self, env: &TopicEnv<'_>) -> TopicMetrics {
-        counters(&self.log, &self.subs, &self.replication.links, env)
+        counters(&self.path, env)
     }
 
     /// The topic's links, including differences that do not show as replication lag.
     pub fn link_statuses(&self, now: Now, core: &BrokerContext) -> Vec<TopicLink> {
-        link_statuses(now, core, &self.log, &self.subs, &self.replication, &self.publishing.queue)
+        link_statuses(now, core, &self.path)
     }
 
     /// Handles a response frame on one of our outgoing links.
     pub fn handle_sender_frame(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
-        self.replication.handle_sender_frame(region, frame, &mut self.log, &mut self.subs, env);
+        self.path.replication.handle_sender_frame(region, frame, &mut self.path.log, &mut self.path.subs, env);
     }
 
     pub fn suspend_links(&mut self, env: &mut TopicEnv<'_>) {
-        self.replication.suspend_links(&mut self.log, &mut self.subs, env);
+        self.path.replication.suspend_links(&mut self.path.log, &mut self.path.subs, env);
     }
 
     /// Resumes the links; false if none was suspended.
     pub fn resume_links(&mut self, env: &mut TopicEnv<'_>) -> bool {
-        self.replication.resume_links(&mut self.log, &mut self.subs, env)
+        self.path.replication.resume_links(&mut self.path.log, &mut self.path.subs, env)
     }
 }

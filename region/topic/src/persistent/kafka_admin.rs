@@ -25,14 +25,20 @@ impl Topic {
             }
             KafkaOp::ImportBounds { start, end } => {
                 let call = OffsetsCall { conn, request_id, query: OffsetQuery::Bounds };
-                return self.offsets.import_bounds(call, &(start..end), &mut self.publishing.queue, &mut self.log, env);
+                return self.offsets.import_bounds(
+                    call,
+                    &(start..end),
+                    &mut self.path.publishing.queue,
+                    &mut self.path.log,
+                    env,
+                );
             }
-            KafkaOp::Locate { offset } => return self.locator.start(id, offset, &mut self.log, env),
-            KafkaOp::Migrate(Migration::Request) => return self.legacy_groups.handle_request(&self.log, env),
-            KafkaOp::Migrate(Migration::Rows(rows)) => return self.groups.import(&rows, self.log.name(), env),
-            KafkaOp::Migrate(Migration::Stored) => return self.legacy_groups.clean_up(&self.log, env),
+            KafkaOp::Locate { offset } => return self.locator.start(id, offset, &mut self.path.log, env),
+            KafkaOp::Migrate(Migration::Request) => return self.legacy_groups.handle_request(&self.path.log, env),
+            KafkaOp::Migrate(Migration::Rows(rows)) => return self.groups.import(&rows, self.path.log.name(), env),
+            KafkaOp::Migrate(Migration::Stored) => return self.legacy_groups.clean_up(&self.path.log, env),
             KafkaOp::Hold(HoldMessage { request_id, lowest: Some(lowest), .. }) => {
-                return group_hold::handle_response(request_id, &lowest, &mut self.log, env);
+                return group_hold::handle_response(request_id, &lowest, &mut self.path.log, env);
             }
             KafkaOp::Hold(request) => return self.groups.handle_hold(request, env),
             KafkaOp::Inspect(selection) => (String::new(), GroupOp::Inspect(selection)),
@@ -48,7 +54,7 @@ impl Topic {
                 (group, GroupOp::Commit { member: Member::default(), generation: -1, offsets: offsets.collect() })
             }
         };
-        let namespace = self.log.name().namespace().clone();
+        let namespace = self.path.log.name().namespace().clone();
         let request = GroupRequest { request_id, namespace, group, op, isolation: Isolation::None };
         self.handle_call(TopicCall::Group(Box::new(GroupCall { conn, request, caller: None })), env);
     }

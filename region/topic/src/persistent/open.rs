@@ -9,13 +9,12 @@ use crate::backlog::BacklogGuard;
 use crate::checkpoint::Checkpointing;
 use crate::clients::Clients;
 use crate::compaction::Compaction;
+use crate::data_path::DataPath;
 use crate::log::record::RecordEvent;
 use crate::log::replay::{CreateTopic, Opening, ReplayProgress};
 use crate::log::{COMPACTION_CURSOR, Phase, TopicLog};
-use crate::publishing::Publishing;
 use crate::publishing::producers::Producers;
 use crate::publishing::queue::PublishQueue;
-use crate::replication::Replication;
 use crate::replication::links::CURSOR_PREFIX;
 use crate::stats::requests::StatsRequests;
 use crate::subscriptions::Subscriptions;
@@ -45,8 +44,7 @@ impl Topic {
     /// Starts opening a topic.
     pub fn open(slot: OwnerId, name: TopicName, create: CreateTopic, rng: Rng, env: &mut TopicEnv<'_>) -> Self {
         Self {
-            log: TopicLog::open(slot, name, create, rng, env),
-            subs: Subscriptions::default(),
+            path: DataPath::new(TopicLog::open(slot, name, create, rng, env)),
             compaction: Compaction::default(),
             transactions: Default::default(),
             delayed: Default::default(),
@@ -57,9 +55,7 @@ impl Topic {
             offset_sync: Default::default(),
             offsets: Default::default(),
             account: Box::default(),
-            replication: Replication::default(),
             checkpointing: Checkpointing::default(),
-            publishing: Publishing::default(),
             backlog: BacklogGuard::default(),
             clients: Clients::default(),
             stats_requests: StatsRequests::default(),
@@ -71,31 +67,36 @@ impl Topic {
 
     /// Handles a metadata response for the topic's own record.
     pub fn handle_record(&mut self, id: RequestId, response: MetaResponse, env: &mut TopicEnv<'_>) {
-        let Some(event) = self.log.handle_record(id, response, env) else { return };
+        let Some(event) = self.path.log.handle_record(id, response, env) else { return };
         match event {
             RecordEvent::Loaded | RecordEvent::Created { .. } => {
-                self.publishing.producers = Producers::with_epoch(self.log.record().epoch)
+                self.path.publishing.producers = Producers::with_epoch(self.path.log.record().epoch)
             }
             RecordEvent::LogExists => (),
             RecordEvent::Stored { change } => {
-                self.publishing.confirm_stored_epochs(change, &self.log, env);
-                self.admin.handle_terminated_stored(
+                self.path.publishing.confirm_stored_epochs(change, &self.path.log, env);
+                self.admin.handle_terminated_stored(change, &mut self.path, env);
+                self.admin.handle_properties_stored(change, env);
+                self.path.replication.replicated.handle_id_claim_stored(
                     change,
-                    &mut self.log,
-                    &mut self.subs,
-                    &self.replication.links,
+                    &mut self.path.log,
+                    &mut self.path.subs,
                     env,
                 );
-                self.admin.handle_properties_stored(change, env);
-                self.replication.replicated.handle_id_claim_stored(change, &mut self.log, &mut self.subs, env);
             }
             RecordEvent::Deleted => self.handle_record_deleted(env),
-            RecordEvent::Lost { reason } if matches!(self.log.phase(), Phase::Opening(Opening::Record { .. })) => {
-                self.end(ErrorCode::TopicNotFound, format!("topic {} cannot be opened: {reason}", self.log.name()), env)
+            RecordEvent::Lost { reason } if matches!(self.path.log.phase(), Phase::Opening(Opening::Record { .. })) => {
+                self.end(
+                    ErrorCode::TopicNotFound,
+                    format!("topic {} cannot be opened: {reason}", self.path.log.name()),
+                    env,
+                )
             }
-            RecordEvent::Rejected { reason } => {
-                self.end(ErrorCode::NotAllowed, format!("topic {} cannot be created: {reason}", self.log.name()), env)
-            }
+            RecordEvent::Rejected { reason } => self.end(
+                ErrorCode::NotAllowed,
+                format!("topic {} cannot be created: {reason}", self.path.log.name()),
+                env,
+            ),
             RecordEvent::Lost { reason } | RecordEvent::Retry { reason } => self.abort(reason, env),
         }
     }
@@ -106,13 +107,14 @@ impl Topic {
             ReplayProgress::Done => {
                 // A topic is not served if this version cannot read its compacted log.
                 if let Some(Err(error)) =
-                    self.log.ledger().store().attached(SetName::Compacted).map(CompactedLog::check)
+                    self.path.log.ledger().store().attached(SetName::Compacted).map(CompactedLog::check)
                 {
-                    let reason = format!("topic {} cannot be opened: {error}", self.log.name());
+                    let reason = format!("topic {} cannot be opened: {error}", self.path.log.name());
                     return self.end(ErrorCode::Storage, reason, env);
                 }
-                let remaining = self.log.ledger().cursors().iter().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
-                let options = self.log.settings().subscription_options();
+                let remaining =
+                    self.path.log.ledger().cursors().iter().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
+                let options = self.path.log.settings().subscription_options();
                 self.loading = Some(Box::new(SubscriptionLoad { subs: Subscriptions::default(), remaining, options }));
                 self.load_subscriptions(env);
             }
@@ -123,52 +125,52 @@ impl Topic {
 
     /// Runs the next step of loading the subscriptions, if the topic is at that stage.
     pub(crate) fn load_subscriptions(&mut self, env: &mut TopicEnv<'_>) {
-        let Some(mut load) = self.loading.take().filter(|_| matches!(self.log.phase(), Phase::Opening(_))) else {
+        let Some(mut load) = self.loading.take().filter(|_| matches!(self.path.log.phase(), Phase::Opening(_))) else {
             return;
         };
         for cursor in load.remaining.by_ref().take(SUBSCRIPTIONS_PER_STEP) {
-            let name = self.log.ledger().cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
-            let name = name.filter(|name| !crate::table_log::is_table_cursor(self.log.name(), name));
+            let name = self.path.log.ledger().cursor(cursor).map(Cursor::name).filter(|name| !is_internal_cursor(name));
+            let name = name.filter(|name| !crate::table_log::is_table_cursor(self.path.log.name(), name));
             if let Some(name) = name.and_then(|name| SubscriptionName::parse(name).ok()) {
                 let id = load.subs.fresh_id();
-                load.subs.insert(make_subscription(id, name, cursor, Durability::Durable, &self.log));
+                load.subs.insert(make_subscription(id, name, cursor, Durability::Durable, &self.path.log));
             }
         }
         if load.remaining.as_slice().is_empty() {
             self.become_ready(*load, env);
         } else {
             env.out.work.add(STEP_UNITS_MAX);
-            self.log.resume_loading_at(env.now.mono);
+            self.path.log.resume_loading_at(env.now.mono);
             self.loading = Some(load);
         }
     }
 
     fn become_ready(&mut self, load: SubscriptionLoad, env: &mut TopicEnv<'_>) {
-        env.debug(self.log.name(), format_args!("topic loaded"));
-        self.log.become_ready(env.now);
-        self.compaction.open(&mut self.log, env);
-        self.account.open_account(&mut self.log, env);
-        self.publishing.queue = PublishQueue::after(self.log.state().next_index, self.log.state().last);
-        self.subs = load.subs;
-        for (id, cursor) in self.log.ledger().cursors().iter() {
+        env.debug(self.path.log.name(), format_args!("topic loaded"));
+        self.path.log.become_ready(env.now);
+        self.compaction.open(&mut self.path.log, env);
+        self.account.open_account(&mut self.path.log, env);
+        self.path.publishing.queue = PublishQueue::after(self.path.log.state().next_index, self.path.log.state().last);
+        self.path.subs = load.subs;
+        for (id, cursor) in self.path.log.ledger().cursors().iter() {
             if let Some(region) = cursor.name().strip_prefix(CURSOR_PREFIX) {
-                self.replication.links.recovered(region, id);
+                self.path.replication.links.recovered(region, id);
             }
         }
-        if load.options != self.log.settings().subscription_options() {
-            self.subs.apply_subscription_options(&mut self.log, env);
+        if load.options != self.path.log.settings().subscription_options() {
+            self.path.subs.apply_subscription_options(&mut self.path.log, env);
         }
         self.open_features(env);
-        self.publishing.queue.apply_durability(&self.log, env);
-        self.checkpointing.init_dedup(&mut self.log, &self.subs, &self.replication, env);
-        self.replication.replicated.refresh_all_replicated(&self.log, &mut self.subs, env);
-        self.replication.reconcile_links(&mut self.log, &mut self.subs, env);
-        self.compaction.consider_compaction(&mut self.log, env);
+        self.path.publishing.queue.apply_durability(&self.path.log, env);
+        self.checkpointing.init_dedup(&mut self.path, env);
+        self.path.replication.replicated.refresh_all_replicated(&self.path.log, &mut self.path.subs, env);
+        self.path.replication.reconcile_links(&mut self.path.log, &mut self.path.subs, env);
+        self.compaction.consider_compaction(&mut self.path.log, env);
         for call in std::mem::take(&mut self.clients.waiters) {
             // An earlier call may be an unload, after which the others must repeat the lookup.
             self.handle_call(call, env);
         }
-        env.out.notify(TopicEvent::TopicChanged { slot: self.log.slot() });
+        env.out.notify(TopicEvent::TopicChanged { slot: self.path.log.slot() });
     }
 }
 

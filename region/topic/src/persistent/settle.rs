@@ -5,9 +5,9 @@
 //!   limits or entries run out.
 //! - I2  the log's effects are forwarded in the order in which it emitted them.
 
+use crate::admin::TrimHolders;
 use crate::call::takeover::ConnSet;
 use crate::data_path::DataPath;
-use crate::data_path::data_path;
 use crate::log::Phase;
 use crate::log::replay::Opening;
 use crate::log::requests::Completion;
@@ -29,34 +29,38 @@ pub struct Settled {
 impl Topic {
     /// Applies received acks and sends new ones. True if the log has effects to settle as a result.
     fn settle_replicated(&mut self, env: &mut TopicEnv<'_>) -> bool {
-        let is_syncing =
-            self.replication.replicated.prepare_sync(&self.log, &mut self.subs, &self.replication.links, env);
-        for spec in self.replication.replicated.settle_sequence_queries(&self.log, env) {
-            self.clients.handle_produce(spec, &ConnSet::new(), &mut data_path!(self), &self.backlog, env);
+        let is_syncing = self.path.replication.replicated.prepare_sync(
+            &self.path.log,
+            &mut self.path.subs,
+            &self.path.replication.links,
+            env,
+        );
+        for spec in self.path.replication.replicated.settle_sequence_queries(&self.path.log, env) {
+            self.clients.handle_produce(spec, &ConnSet::new(), &mut self.path, &self.backlog, env);
         }
-        for spec in self.replication.replicated.settle_forwarded(&self.log, &self.subs, env) {
-            self.clients.handle_subscribe(spec, &ConnSet::new(), &mut data_path!(self), env);
+        for spec in self.path.replication.replicated.settle_forwarded(&self.path.log, &self.path.subs, env) {
+            self.clients.handle_subscribe(spec, &ConnSet::new(), &mut self.path, env);
         }
         if is_syncing {
-            data_path!(self).settle_acks(env);
+            self.path.settle_acks(env);
         }
-        self.log.has_effects()
+        self.path.log.has_effects()
     }
 
     /// Forwards the log's effects and handles its events until nothing is left to do.
     pub fn settle(&mut self, env: &mut TopicEnv<'_>) -> Settled {
         let mut settled = Settled::default();
-        if matches!(self.log.phase(), Phase::Opening(Opening::Record { .. })) {
+        if matches!(self.path.log.phase(), Phase::Opening(Opening::Record { .. })) {
             return settled;
         }
         loop {
-            let effects = self.log.take_effects();
+            let effects = self.path.log.take_effects();
             if effects.is_empty() && !self.settle_components(env) {
                 return settled;
             }
             // I2
             for effect in effects {
-                if self.log.is_gone() {
+                if self.path.log.is_gone() {
                     return settled;
                 }
                 match effect {
@@ -64,12 +68,12 @@ impl Topic {
                     ManagedEffect::Meta { id, request } => env.out.effect(BrokerEffect::Meta { id, request }),
                     ManagedEffect::NeedLedgerId { id } => settled.ledger_ids.push(id),
                     ManagedEffect::Offload { id, mut request } => {
-                        self.log.describe_offload(&mut request, env);
-                        self.log.meters_mut().offload_mut().record_request(id, &request);
+                        self.path.log.describe_offload(&mut request, env);
+                        self.path.log.meters_mut().offload_mut().record_request(id, &request);
                         env.out.effect(BrokerEffect::Offload { id, request });
                     }
                     ManagedEffect::Log(mut record) => {
-                        record.topic = Some(self.log.name().clone());
+                        record.topic = Some(self.path.log.name().clone());
                         env.out.effect(BrokerEffect::Log(record));
                     }
                     ManagedEffect::Event(event) => self.handle_event(event, env),
@@ -80,34 +84,34 @@ impl Topic {
 
     /// Lets the components react once the log has no effects left. True if the loop must run again.
     fn settle_components(&mut self, env: &mut TopicEnv<'_>) -> bool {
-        if self.publishing.queue.settle_receipts(&self.log, &self.replication.links, env) {
+        if self.path.publishing.queue.settle_receipts(&self.path.log, &self.path.replication.links, env) {
             self.close_log(env);
             return true;
         }
         // Each step can end the topic, so each checks the phase again.
         if self.is_ready() {
             self.settle_features(env);
-            let DataPath { log, subs, replication, .. } = &mut data_path!(self);
+            let DataPath { log, subs, replication, .. } = &mut self.path;
             replication.replicated.settle_id_claims(log, subs, &replication.links, env);
         }
         if self.is_ready()
-            && (self.clients.settle_takeovers(&mut data_path!(self), &self.backlog, env) || self.settle_replicated(env))
+            && (self.clients.settle_takeovers(&mut self.path, &self.backlog, env) || self.settle_replicated(env))
         {
             return true;
         }
         // I1: only entries that become readable request another wake-up.
-        if self.is_ready() && self.log.take_wake_request() {
+        if self.is_ready() && self.path.log.take_wake_request() {
             self.wake_all(env);
-            self.log.evict_consumed();
+            self.path.log.evict_consumed();
             return true;
         }
-        if self.account.settle_account(&mut self.log, env) {
+        if self.account.settle_account(&mut self.path.log, env) {
             self.begin_close(env);
         }
-        if self.log.has_effects() {
+        if self.path.log.has_effects() {
             return true;
         }
-        self.replication.replicated.settle_drain(&mut self.log, &mut self.subs, env);
+        self.path.replication.replicated.settle_drain(&mut self.path.log, &mut self.path.subs, env);
         false
     }
 
@@ -115,12 +119,12 @@ impl Topic {
         match event {
             ManagedEvent::Opened { checkpoint } => {
                 if !self.end_without_key(env) {
-                    let progress = self.log.start_replay(checkpoint, env);
+                    let progress = self.path.log.start_replay(checkpoint, env);
                     self.handle_replay(progress, env);
                 }
             }
             ManagedEvent::OpenFailed { error } => {
-                let reason = format!("topic {} cannot be opened: {error}", self.log.name());
+                let reason = format!("topic {} cannot be opened: {error}", self.path.log.name());
                 let code = match error.class() {
                     base::ErrorClass::Retry { .. } => ErrorCode::NotReady,
                     base::ErrorClass::Reject | base::ErrorClass::Fatal => ErrorCode::Storage,
@@ -128,40 +132,42 @@ impl Topic {
                 self.end(code, reason, env);
             }
             ManagedEvent::Persisted { ctx, position } => {
-                self.publishing.handle_persisted(
+                self.path.publishing.handle_persisted(
                     ctx,
                     position,
-                    &mut self.log,
+                    &mut self.path.log,
                     &mut self.account,
-                    &mut self.replication.links,
+                    &mut self.path.replication.links,
                     env,
                 );
-                self.admin.settle_termination(&mut self.log, &mut self.publishing, env);
+                self.admin.settle_termination(&mut self.path, env);
             }
-            ManagedEvent::AddsUnknown { .. } => self.publishing.handle_adds_unknown(&mut self.log, env),
+            ManagedEvent::AddsUnknown { .. } => self.path.publishing.handle_adds_unknown(&mut self.path.log, env),
             ManagedEvent::Fenced { reason } => self.abort(format!("the log was taken over: {reason}"), env),
             ManagedEvent::ReadDone { read, result } => self.complete(Completion::Read { read, result }, env),
             ManagedEvent::CursorDone { ctx, result } => self.complete(Completion::Cursor { ctx, result }, env),
             ManagedEvent::Attachment { ctx, result } => {
-                self.log.adopt_compacted(env.now); // A read may fail because a commit has just replaced its ledger.
+                self.path.log.adopt_compacted(env.now); // A read may fail because a commit has just replaced its ledger.
                 self.complete(Completion::Attachment { ctx, result }, env);
             }
             ManagedEvent::Checkpointed { ctx } => {
                 self.checkpointing.handle_done(ctx);
                 self.complete(Completion::Cursor { ctx, result: Ok(()) }, env);
             }
-            ManagedEvent::Trimmed { .. } => {
-                self.replication.replicated.trim_origin_index(&mut self.log, &self.subs, &self.replication.links)
-            }
+            ManagedEvent::Trimmed { .. } => self.path.replication.replicated.trim_origin_index(
+                &mut self.path.log,
+                &self.path.subs,
+                &self.path.replication.links,
+            ),
             ManagedEvent::Deleted { result: Ok(()) } => {
-                self.admin.handle_log_deleted(&mut self.log, &self.account, env)
+                self.admin.handle_log_deleted(&mut self.path.log, &self.account, env)
             }
             ManagedEvent::Deleted { result: Err(error) } => {
                 self.abort(format!("the log could not be deleted: {error}"), env);
             }
             ManagedEvent::Closed => {
                 let reason = "the topic was unloaded; look it up again".to_owned();
-                self.publishing.disconnect_producers(env);
+                self.path.publishing.disconnect_producers(env);
                 self.admin.unloaded(env.out);
                 self.end(ErrorCode::NotReady, reason, env);
             }
@@ -170,82 +176,83 @@ impl Topic {
 
     /// Wakes subscriptions and links after new entries, a writable connection or a raised limit.
     pub fn wake_all(&mut self, env: &mut TopicEnv<'_>) {
-        if self.subs.index.consumers() > 0 {
-            self.subs.index.or_default().request_round(env.now.mono);
-            self.subs.continue_waking(&mut self.log, env);
+        if self.path.subs.index.consumers() > 0 {
+            self.path.subs.index.or_default().request_round(env.now.mono);
+            self.path.subs.continue_waking(&mut self.path.log, env);
         }
-        self.checkpointing.consider_checkpoint(&mut self.log, &self.subs, &self.replication, env);
-        self.compaction.consider_compaction(&mut self.log, env);
-        self.backlog.arm_backlog(&self.log, &self.subs, env);
-        self.replication.wake_links(&mut self.log, &mut self.subs, env);
+        self.checkpointing.consider_checkpoint(&mut self.path, env);
+        self.compaction.consider_compaction(&mut self.path.log, env);
+        self.backlog.arm_backlog(&self.path.log, &self.path.subs, env);
+        self.path.replication.wake_links(&mut self.path.log, &mut self.path.subs, env);
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        match self.log.phase() {
+        match self.path.log.phase() {
             Phase::Gone { .. } | Phase::Opening(Opening::Record { .. }) => return None,
             Phase::Opening(Opening::Subscriptions { due }) => {
-                return earliest(self.log.ledger().next_deadline(), Some(*due));
+                return earliest(self.path.log.ledger().next_deadline(), Some(*due));
             }
             // Ignore the deadlines that only a Ready topic handles.
-            Phase::Opening(_) | Phase::Closing => return self.log.ledger().next_deadline(),
-            Phase::Deleting => return earliest(self.log.ledger().next_deadline(), self.account.next_deadline()),
+            Phase::Opening(_) | Phase::Closing => return self.path.log.ledger().next_deadline(),
+            Phase::Deleting => return earliest(self.path.log.ledger().next_deadline(), self.account.next_deadline()),
             Phase::Ready => (),
         }
-        let mut next = earliest(self.log.ledger().next_deadline(), self.backlog.next_deadline());
-        next = earliest(next, earliest(self.checkpointing.next_deadline(), self.log.dedup_expiry()));
+        let mut next = earliest(self.path.log.ledger().next_deadline(), self.backlog.next_deadline());
+        next = earliest(next, earliest(self.checkpointing.next_deadline(), self.path.log.dedup_expiry()));
         next = earliest(next, earliest(self.compaction.next_deadline(), self.account.next_deadline()));
         next = earliest(
             next,
-            earliest(self.replication.links.next_deadline(), self.replication.replicated.drain_deadline(&self.subs)),
+            earliest(
+                self.path.replication.links.next_deadline(),
+                self.path.replication.replicated.drain_deadline(&self.path.subs),
+            ),
         );
         next = earliest(next, earliest(self.admin.next_deadline(), self.features_deadline()));
-        next = earliest(next, earliest(self.publishing.queue.next_deadline(), self.stats_requests.next_deadline()));
+        next =
+            earliest(next, earliest(self.path.publishing.queue.next_deadline(), self.stats_requests.next_deadline()));
 
         next = earliest(
             next,
-            self.replication.replicated.next_deadline(&self.log.state().origin_index, &self.subs.active),
+            self.path.replication.replicated.next_deadline(&self.path.log.state().origin_index, &self.path.subs.active),
         );
-        debug_assert!(self.subs.by_id.values().take(4).all(|sub| self.subs.index.covers(sub)), "SubscriptionIndex I1");
-        earliest(next, self.subs.index.next_deadline())
+        debug_assert!(
+            self.path.subs.by_id.values().take(4).all(|sub| self.path.subs.index.covers(sub)),
+            "SubscriptionIndex I1"
+        );
+        earliest(next, self.path.subs.index.next_deadline())
     }
 
     pub fn on_deadline(&mut self, env: &mut TopicEnv<'_>) {
         let now = env.now.mono;
-        self.log.on_deadline(env.now);
-        if !self.log.is_ready() {
+        self.path.log.on_deadline(env.now);
+        if !self.path.log.is_ready() {
             return self.load_subscriptions(env);
         }
-        let due: Vec<SubId> = self.subs.index.due(now).take(SUBSCRIPTIONS_PER_STEP).collect();
+        let due: Vec<SubId> = self.path.subs.index.due(now).take(SUBSCRIPTIONS_PER_STEP).collect();
         for id in due {
-            self.subs.with_sub(id, &mut self.log, env, |sub, sub_env| sub.on_deadline(sub_env));
-            self.subs.drop_volatile_if_idle(id, &mut self.log, env);
+            self.path.with_sub(id, env, |sub, sub_env| sub.on_deadline(sub_env));
+            self.path.subs.drop_volatile_if_idle(id, &mut self.path.log, env);
             if env.out.work.is_spent() {
                 break;
             }
         }
-        self.subs.continue_waking(&mut self.log, env);
-        self.clients.continue_joining(&mut data_path!(self), env);
-        self.backlog.continue_expiry(&mut self.log, &mut self.subs, env);
-        self.backlog.on_backlog_deadline(
-            &mut self.log,
-            &mut self.subs,
-            &mut self.publishing,
-            &mut self.clients.takeovers,
-            env,
-        );
-        self.checkpointing.on_checkpoint_deadline(&mut self.log, &self.subs, &self.replication, env);
-        self.stats_requests.continue_collecting(&mut data_path!(self), &self.compaction, env);
-        self.stats_requests.expire_age_requests(now, &self.log, env);
-        self.log.expire_idle_producers(|name| self.publishing.producers.has_name(name), env);
+        self.path.subs.continue_waking(&mut self.path.log, env);
+        self.clients.continue_joining(&mut self.path, env);
+        self.backlog.continue_expiry(&mut self.path.log, &mut self.path.subs, env);
+        self.backlog.on_backlog_deadline(&mut self.path, &mut self.clients.takeovers, env);
+        self.checkpointing.on_checkpoint_deadline(&mut self.path, env);
+        self.stats_requests.continue_collecting(&mut self.path, &self.compaction, env);
+        self.stats_requests.expire_age_requests(now, &self.path.log, env);
+        self.path.log.expire_idle_producers(|name| self.path.publishing.producers.has_name(name), env);
         self.on_features_deadline(env);
-        self.compaction.on_compaction_deadline(&mut self.log, &self.subs, env);
-        let Self { log, subs, compaction, account, replication, checkpointing, .. } = self;
-        self.admin.on_truncation_deadline((log, subs, compaction, account, replication, checkpointing), env);
-        if let Some(reason) = self.log.rollover_error() {
+        self.compaction.on_compaction_deadline(&mut self.path.log, &self.path.subs, env);
+        let Self { path, compaction, account, checkpointing, .. } = self;
+        self.admin.on_truncation_deadline(path, TrimHolders { compaction, account, checkpointing }, env);
+        if let Some(reason) = self.path.log.rollover_error() {
             self.fail_overdue(&reason, env);
         }
-        self.replication.on_links_deadline(&mut self.log, &mut self.subs, env);
-        self.replication.replicated.settle_drain(&mut self.log, &mut self.subs, env);
-        self.publishing.queue.on_receipts_deadline(&self.log, env);
+        self.path.replication.on_links_deadline(&mut self.path.log, &mut self.path.subs, env);
+        self.path.replication.replicated.settle_drain(&mut self.path.log, &mut self.path.subs, env);
+        self.path.publishing.queue.on_receipts_deadline(&self.path.log, env);
     }
 }

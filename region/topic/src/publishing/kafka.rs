@@ -5,6 +5,7 @@
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::dedup::DedupResult;
+use crate::publishing::queue::admission::Publish;
 use crate::publishing::queue::{NewEntry, Source};
 use crate::publishing::{AcceptedPublish, Publishing};
 use crate::replication::links::Links;
@@ -14,33 +15,33 @@ use api::io::BrokerEffect;
 use api::producer_txn::ProducerEpoch;
 use api::request::{HAS_KEYLESS_RECORD, PublishRequest};
 use api::txn::Access;
+use base::TxnId;
 use context::BrokerContext;
 use context::limits::{Charge, Throttle};
 use entry::{EntryView, kafka};
 use wire::payload::PULSAR_BATCH_MESSAGES_MAX;
+
+/// A validated record batch.
+#[derive(Clone, Copy)]
+pub(super) struct Batch<'a> {
+    pub request: &'a PublishRequest,
+    pub hints: &'a EntryView,
+}
 
 impl Publishing {
     /// Continues [`Publishing::accept_publish`] for a valid batch.
     pub(super) fn accept_kafka(
         &mut self,
         key: ProducerKey,
-        (request, hints): (&PublishRequest, &EntryView),
+        batch @ Batch { request, hints }: Batch<'_>,
         charge: Charge,
         log: &mut TopicLog,
         links: &mut Links,
         env: &mut TopicEnv<'_>,
     ) -> Result<Option<AcceptedPublish>, Throttle> {
         let sequence = kafka::sequence_of(request.format, &request.body);
-        let txn = request.txn.map(|_| {
-            let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch });
-            log.txns().check_producer(producer.unwrap_or_default(), Access::Publish, self.role_of(key))
-        });
-        let result = sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core));
-        let result = check_replicas(log, env.core).and(result).and_then(|result| match result {
-            DedupResult::New => check_configs((request, hints), log, env).map(|()| result),
-            DedupResult::Duplicate => Ok(result),
-        });
-        let (txn, result) = match txn.transpose().and_then(|txn| Ok((txn, result?))) {
+        let role = request.txn.and_then(|_| self.role_of(key));
+        let (txn, result) = match check_batch(batch, sequence, role, log, env) {
             Ok(checked) => checked,
             Err(error) => {
                 self.queue.reject_in_order(key, request, error, log, links, env);
@@ -48,7 +49,8 @@ impl Publishing {
             }
         };
         let bytes = request.body.len() as u64;
-        self.admit_publish(key, (hints.num_messages, bytes), sequence.is_some(), charge, log, env)?;
+        let publish = Publish { messages: hints.num_messages, bytes, is_idempotent: sequence.is_some() };
+        self.admit_publish(key, publish, charge, log, env)?;
         self.count_publish(key, hints, bytes, log, env);
         let has_append_time = log.settings().kafka.is_some_and(|configs| configs.uses_append_time);
         let source = Source::Kafka { key, sequence, is_transactional: txn.is_some(), has_append_time };
@@ -68,12 +70,26 @@ impl Publishing {
     }
 }
 
-/// Checks a new batch against the topic's Kafka configs, and the region's data format.
-fn check_configs(
-    (request, hints): (&PublishRequest, &EntryView),
+/// Returns the batch's transaction, and whether the batch is a duplicate.
+fn check_batch(
+    batch: Batch<'_>,
+    sequence: Option<kafka::ProducerSequence>,
+    role: Option<&str>,
     log: &TopicLog,
     env: &TopicEnv<'_>,
-) -> Result<(), BrokerError> {
+) -> Result<(Option<TxnId>, DedupResult), BrokerError> {
+    let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch }).unwrap_or_default();
+    let txn = batch.request.txn.map(|_| log.txns().check_producer(producer, Access::Publish, role)).transpose()?;
+    check_replicas(log, env.core)?;
+    let result = sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core))?;
+    if result == DedupResult::New {
+        check_configs(batch, log, env)?;
+    }
+    Ok((txn, result))
+}
+
+/// Checks a new batch against the topic's Kafka configs, and the region's data format.
+fn check_configs(Batch { request, hints }: Batch<'_>, log: &TopicLog, env: &TopicEnv<'_>) -> Result<(), BrokerError> {
     let topic = log.name();
     if log.settings().is_kafka_compacted() && request.highest_sequence_id == Some(HAS_KEYLESS_RECORD) {
         let text = format!(
@@ -98,6 +114,7 @@ fn check_configs(
         );
         return Err((ErrorCode::TooLarge, text));
     }
+    // For a Kafka batch, the request's sequence id carries the earliest record timestamp.
     let (earliest_ms, latest_ms, now_ms) = (request.sequence_id, hints.publish_time_ms, env.now.wall_ms);
     let bounds = [
         ("before", now_ms.saturating_sub(earliest_ms), configs.before_ms_max),

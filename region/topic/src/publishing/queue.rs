@@ -12,7 +12,7 @@
 //! - I4  broker timestamps never decrease within a log, whichever node assigned them: searches by time see them in order, and a
 //!   slow clock never makes an entry look older than it is.
 
-mod admission;
+pub(super) mod admission;
 mod geo_durability;
 mod new_entry;
 mod overdue;
@@ -213,23 +213,6 @@ impl PublishQueue {
         }
     }
 
-    fn head(
-        &self,
-        wall_ms: u64,
-        (format, messages): (EntryFormat, u32),
-        origin: Option<Origin>,
-        sent: Option<DedupKey<'_>>,
-        txn: Option<TxnId>,
-    ) -> (StoredHead, Bytes) {
-        let index = self.next_index + u64::from(messages) - 1;
-        let broker_ms = self.broker_ms.max(wall_ms); // I4
-        let head = StoredHead { format, broker_timestamp_ms: broker_ms, index, messages, origin };
-        // It lives as long as the entry, so it gets a small allocation of its own.
-        let mut encoded = BytesMut::with_capacity(HEAD_BYTES);
-        head.encode_with(txn, sent, &mut encoded);
-        (head, encoded.freeze())
-    }
-
     /// Adds an entry to the log. After an error the caller must abort the topic.
     pub(crate) fn append(
         &mut self,
@@ -239,30 +222,26 @@ impl PublishQueue {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), String> {
-        let NewEntry {
-            format,
-            messages,
-            body,
-            batch_index,
-            time_ms: latest_ms,
-            sequence,
-            traced,
-            txn,
-            origin_offset,
-            imported_ms,
-            imported_offset,
-        } = entry;
-        let (bytes, idempotent) = (body.len() as u64, kafka::sequence_of(format, &body));
-        let sent =
-            sequence.as_ref().and_then(OwnedSequence::sent_as).or_else(|| origin_offset.map(origin_offset::as_key));
-        self.next_index = self
-            .next_index
-            .max(origin_offset.or(imported_offset).unwrap_or_else(|| origin_offset::lowest_own(log, env.core)));
-        let stored_ms = imported_ms.unwrap_or(u64::MAX).max(1).min(env.now.wall_ms);
-        let (head, encoded) = self.head(stored_ms, (format, messages), origin, sent, txn);
+        let NewEntry { format, messages, body, batch_index, sequence, traced, txn, origin_offset, .. } = entry;
+        // A replicated or imported entry keeps its offset, which may leave a gap.
+        let kept_offset = origin_offset.or(entry.imported_offset);
+        self.next_index = self.next_index.max(kept_offset.unwrap_or_else(|| origin_offset::lowest_own(log, env.core)));
+        let index = self.next_index + u64::from(messages) - 1;
+        // An imported entry keeps its publish time, unless that is in the future.
+        let stored_ms = entry.imported_ms.map_or(env.now.wall_ms, |ms| ms.max(1).min(env.now.wall_ms));
+        let head = StoredHead { format, broker_timestamp_ms: self.broker_ms.max(stored_ms), index, messages, origin }; // I4
+        let dedup_key = sequence.as_ref().and_then(OwnedSequence::sent_as);
+        // The head lives as long as the entry, so it gets a small allocation of its own.
+        let mut encoded = BytesMut::with_capacity(HEAD_BYTES);
+        head.encode_with(txn, dedup_key.or_else(|| origin_offset.map(origin_offset::as_key)), &mut encoded);
+        let encoded = encoded.freeze();
+
+        let bytes = body.len() as u64;
+        let idempotent = kafka::sequence_of(format, &body);
         self.next_ctx += 1;
         let ctx = self.next_ctx;
 
+        // Validation has verified the checksum of a client's message.
         let data = match source {
             Source::Client { .. } if format == EntryFormat::Pulsar => payload::verified_entry(encoded, body),
             Source::Kafka { .. } => kafka::verified_entry(encoded, body),
@@ -275,6 +254,7 @@ impl PublishQueue {
             return Err(format!("the log rejected an entry: {refused}"));
         }
         (self.next_index, self.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
+        let latest_ms = entry.time_ms;
         let stored =
             Some(PendingEntry { ctx, head, latest_ms, batch_index, sequence, idempotent, origin_offset, traced, txn });
         self.pending.push_back(PendingPublish { source, bytes, stored, since: env.now.mono, on_close: None });

@@ -9,12 +9,13 @@ use crate::log::requests::Requester;
 use crate::replication::Replication;
 use crate::replication::links::filter::to_link_entries;
 use crate::replication::links::rates::charge_link;
+use crate::replication::links::rates::{LinkRead, limit_read};
 use crate::replication::links::{
     AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent,
 };
 use crate::subscriptions::Subscriptions;
 use api::io::BrokerEffect;
-use base::{Effects, Mono, Now, Position, RegionName, RequestId};
+use base::{Effects, Mono, Now, RegionName};
 use context::outbox::TopicEvent;
 use link::{BackfillRetention, LinkAlarm, LinkEffect, LinkOptions, LinkResume, LinkSender, ReadFailed};
 use managed::{CursorError, Read, ReadId};
@@ -167,7 +168,7 @@ impl Replication {
                         send_in(self.links.group, env.out, region, frame);
                     }
                     LinkEffect::ReadFrom { id, from, entries_max, bytes_max } => {
-                        self.link_read(region, (id, from), (entries_max, bytes_max), &mut fx, (log, subs), env);
+                        self.link_read(region, LinkRead { id, from, entries_max, bytes_max }, &mut fx, log, subs, env);
                     }
                     LinkEffect::Acked(resume) | LinkEffect::Rewound(resume) => {
                         self.links.move_link_cursor(region, resume, log, env)
@@ -190,30 +191,38 @@ impl Replication {
     fn link_read(
         &mut self,
         region: &RegionName,
-        (id, from): (RequestId, Position),
-        limits: (u32, u64),
+        wanted: LinkRead,
         fx: &mut Effects<LinkEffect>,
-        (log, subs): (&mut TopicLog, &mut Subscriptions),
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some((entries_max, bytes_max)) = self.limit_link_read(region, id, limits, fx, (log, subs), env) else {
-            return;
+        let allowed = match self.replicated.awaits_acks_until(region, log, subs, &self.links, env) {
+            Some(until) => Err(until),
+            None => limit_read(region, wanted, log, env),
         };
-
-        let read = log.read(Requester::Link, env.now, from, entries_max, bytes_max);
         let Some(link) = self.links.out.get_mut(region) else { return };
+        let read = match allowed {
+            Ok(read) => log.read(Requester::Link, env.now, read.from, read.entries_max, read.bytes_max),
+            Err(until) => {
+                if let Some(sender) = &mut link.sender {
+                    sender.handle_throttled(env.now, wanted.id, until, fx);
+                }
+                return;
+            }
+        };
         let result = match read {
             Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited, log)),
             Read::AtTail => Ok(Vec::new()),
             Read::Busy => Err(ReadFailed),
             Read::Pending(read) => {
-                link.reading = Some((read, id));
+                link.reading = Some((read, wanted.id));
                 return;
             }
         };
         log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
         if let Some(sender) = &mut link.sender {
-            sender.handle_read(env.now, id, result, fx);
+            sender.handle_read(env.now, wanted.id, result, fx);
         }
     }
 

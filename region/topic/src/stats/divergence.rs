@@ -4,13 +4,10 @@
 //!
 //! **Tests**  `region/broker/src/topic_tests/divergence.rs`.
 
-use crate::log::TopicLog;
-use crate::publishing::queue::PublishQueue;
-use crate::replication::Replication;
+use crate::data_path::DataPath;
 use crate::replication::links::replicas::{CONFLICT, Replica};
 use crate::replication::links::unsent;
 use crate::stats::lags::lags;
-use crate::subscriptions::Subscriptions;
 use api::client::Durability;
 use base::{Now, Position, RegionName};
 use context::BrokerContext;
@@ -21,18 +18,11 @@ use std::collections::BTreeMap;
 use tenancy::FunctionTopic;
 
 /// The topic's links, including differences that do not show as replication lag.
-pub(crate) fn link_statuses(
-    now: Now,
-    core: &BrokerContext,
-    log: &TopicLog,
-    subs: &Subscriptions,
-    replication: &Replication,
-    queue: &PublishQueue,
-) -> Vec<TopicLink> {
-    let mut links = lags(now, log, &replication.links, queue);
+pub(crate) fn link_statuses(now: Now, core: &BrokerContext, path: &DataPath) -> Vec<TopicLink> {
+    let mut links = lags(now, path);
     for link in &mut links {
-        let found = find_divergence(link, core, log, subs, replication);
-        if let Some((explanation, only_here)) = found.or_else(|| find_unsent_values(link, core, log, replication)) {
+        let found = find_divergence(link, core, path);
+        if let Some((explanation, only_here)) = found.or_else(|| find_unsent_values(link, core, path)) {
             (link.error, link.is_diverged) = (Some(explanation), true);
             link.lag.add(only_here);
         }
@@ -41,72 +31,58 @@ pub(crate) fn link_statuses(
 }
 
 /// For each region that must not become primary because of this topic: the reason and the remedy.
-pub(crate) fn switchover_blockers(
-    now: Now,
-    core: &BrokerContext,
-    log: &TopicLog,
-    subs: &Subscriptions,
-    replication: &Replication,
-    queue: &PublishQueue,
-) -> BTreeMap<RegionName, String> {
+pub(crate) fn switchover_blockers(now: Now, core: &BrokerContext, path: &DataPath) -> BTreeMap<RegionName, String> {
     // A link that is only slow or disconnected is waited for.
     let is_stopped = |region: &RegionName| {
-        let sender = replication.links.out.get(region).and_then(|link| link.sender.as_ref());
+        let sender = path.replication.links.out.get(region).and_then(|link| link.sender.as_ref());
         sender.is_some_and(|sender| matches!(sender.phase(), LinkPhase::Halted | LinkPhase::Closed))
     };
-    let blocked = link_statuses(now, core, log, subs, replication, queue)
-        .into_iter()
-        .filter(|link| link.is_diverged || is_stopped(&link.region));
+    let blocked =
+        link_statuses(now, core, path).into_iter().filter(|link| link.is_diverged || is_stopped(&link.region));
     let mut blockers: BTreeMap<_, _> = blocked.filter_map(|link| Some((link.region, link.error?))).collect();
     let kept = &core.options.region_name;
-    let regions = core.directory.namespace(log.name().namespace()).map(|policies| &policies.replication_clusters);
+    let regions = core.directory.namespace(path.log.name().namespace()).map(|policies| &policies.replication_clusters);
     for excluded in regions.into_iter().flatten().filter(|region| *region != kept) {
-        if !log.settings().replicates_with(excluded) && !needed_up_to(None, log, subs).is_zero() {
-            blockers.insert(excluded.clone(), Divergence::Excluded { excluded, kept }.explain(log.name()));
+        if !path.log.settings().replicates_with(excluded) && !needed_up_to(None, path).is_zero() {
+            blockers.insert(excluded.clone(), Divergence::Excluded { excluded, kept }.explain(path.log.name()));
         }
     }
     blockers
 }
 
 /// How the replica at the other end of `link` differs, and the messages that it lacks because of that.
-fn find_divergence(
-    link: &TopicLink,
-    core: &BrokerContext,
-    log: &TopicLog,
-    subs: &Subscriptions,
-    replication: &Replication,
-) -> Option<(String, Lag)> {
+fn find_divergence(link: &TopicLink, core: &BrokerContext, path: &DataPath) -> Option<(String, Lag)> {
     let (own, remote) = (&core.options.region_name, &link.region);
-    let found = |divergence: Divergence<'_>, lag| Some((divergence.explain(log.name()), lag));
-    if log.name().partition().is_none() && core.directory.partitions(log.name()).is_some() {
+    let found = |divergence: Divergence<'_>, lag| Some((divergence.explain(path.log.name()), lag));
+    if path.log.name().partition().is_none() && core.directory.partitions(path.log.name()).is_some() {
         return found(Divergence::BothKinds { region: own }, Lag::default());
     }
     if link.is_deleted_there {
-        if matches!(FunctionTopic::of(log.name()), Some(FunctionTopic::State(_))) {
+        if matches!(FunctionTopic::of(path.log.name()), Some(FunctionTopic::State(_))) {
             return None; // Its function is deleted, and its ID is never used again.
         }
-        let needed = Some(needed_up_to(None, log, subs)).filter(|needed| !needed.is_zero())?;
+        let needed = Some(needed_up_to(None, path)).filter(|needed| !needed.is_zero())?;
         return found(Divergence::Deleted { deleted: remote, kept: own }, needed);
     }
-    let state = match replication.links.replicas.get(remote)? {
+    let state = match path.replication.links.replicas.get(remote)? {
         Replica::Rejected(reason) => return Some((reason.strip_prefix(CONFLICT)?.to_owned(), Lag::default())),
         Replica::Open { state, .. } => state,
     };
     if let Some(OriginLookup::At(last) | OriginLookup::Within(last, _)) =
-        state.deleted_up_to.map(|name| log.state().origin_index.find(name))
+        state.deleted_up_to.map(|name| path.log.state().origin_index.find(name))
     {
-        let needed = needed_up_to(Some(last), log, subs);
+        let needed = needed_up_to(Some(last), path);
         if !needed.is_zero() {
             return found(Divergence::Recreated { recreated: remote, kept: own }, needed);
         }
     }
-    if core.primary_record(log.name().namespace()).is_some_and(|record| record.home.as_ref() == Some(own))
-        && let Some(sub) = replication.replicated.subscription_deleted_in(remote, subs)
+    if core.primary_record(path.log.name().namespace()).is_some_and(|record| record.home.as_ref() == Some(own))
+        && let Some(sub) = path.replication.replicated.subscription_deleted_in(remote, &path.subs)
     {
         let subscription = sub.name().as_str();
         return found(Divergence::SubscriptionDeleted { subscription, deleted: remote, kept: own }, Lag::default());
     }
-    match (log.is_terminated_durably(), state.terminated) {
+    match (path.log.is_terminated_durably(), state.terminated) {
         (true, false) => found(Divergence::Termination { terminated: own, open: remote }, Lag::default()),
         (false, true) => found(Divergence::Termination { terminated: remote, open: own }, Lag::default()),
         (true, true) | (false, false) => None,
@@ -114,28 +90,25 @@ fn find_divergence(
 }
 
 /// Like [`find_divergence`], for compacted values that the link has not sent.
-fn find_unsent_values(
-    link: &TopicLink,
-    core: &BrokerContext,
-    log: &TopicLog,
-    replication: &Replication,
-) -> Option<(String, Lag)> {
-    let cursor = log.ledger().cursor(replication.links.out.get(&link.region)?.cursor)?;
-    let messages = Some(unsent::entries(cursor, log)).filter(|entries| *entries > 0)?;
+fn find_unsent_values(link: &TopicLink, core: &BrokerContext, path: &DataPath) -> Option<(String, Lag)> {
+    let cursor = path.log.ledger().cursor(path.replication.links.out.get(&link.region)?.cursor)?;
+    let messages = Some(unsent::entries(cursor, &path.log)).filter(|entries| *entries > 0)?;
     let divergence = Divergence::CompactedValues { lacking: &link.region, kept: &core.options.region_name };
-    Some((divergence.explain(log.name()), Lag { messages, ..Lag::default() }))
+    Some((divergence.explain(path.log.name()), Lag { messages, ..Lag::default() }))
 }
 
 /// The entries up to `last`, or all, that a subscription, retention or compaction keeps. A batch counts as one message.
-fn needed_up_to(last: Option<Position>, log: &TopicLog, subs: &Subscriptions) -> Lag {
-    let (ledger, retention) = (log.ledger(), log.settings().policies.storage.retention);
+fn needed_up_to(last: Option<Position>, path: &DataPath) -> Lag {
+    let (ledger, retention) = (path.log.ledger(), path.log.settings().policies.storage.retention);
     // The compacted log counts a part of itself only approximately, which could report a difference for ever.
-    let freed =
-        last.map_or_else(|| log.compacted().entries_between(Position::EARLIEST, ledger.chain().dropped_up_to()), |_| 0);
+    let freed = last.map_or_else(
+        || path.log.compacted().entries_between(Position::EARLIEST, ledger.chain().dropped_up_to()),
+        |_| 0,
+    );
     let last = last.unwrap_or_else(|| ledger.chain().last_confirmed());
-    let durable = subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
+    let durable = path.subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
     let oldest = durable.filter_map(|sub| ledger.cursor(sub.cursor())).map(managed::Cursor::mark_delete).min();
-    let keeps_all = retention.minutes != 0 || retention.megabytes != 0 || log.is_compacted();
+    let keeps_all = retention.minutes != 0 || retention.megabytes != 0 || path.log.is_compacted();
     let after = if keeps_all { Position::EARLIEST } else { oldest.unwrap_or(last) };
     match freed + ledger.chain().entries_after(after).saturating_sub(ledger.chain().entries_after(last)) {
         0 => Lag::default(),

@@ -53,7 +53,8 @@ impl StatsJob {
     /// Collects one cursor, and more while the budget lasts; true when none is left.
     pub(crate) fn advance(
         &mut self,
-        (subs, log): (&Subscriptions, &TopicLog),
+        subs: &Subscriptions,
+        log: &TopicLog,
         internals: impl Fn(&managed::Cursor) -> CursorInternals,
         now: Now,
         work: &mut WorkMeter,

@@ -2,18 +2,24 @@
 //!
 //! **Out of scope**  The links (`links`), aggregation over topics (`parity`, `survey`).
 
+use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::publishing::queue::PublishQueue;
-use crate::replication::links::{Links, OutLink};
+use crate::replication::links::OutLink;
 use api::stats::{ReplicatorHealth, ReplicatorStats, ReplicatorWatch};
 use base::{Now, RegionName};
 use link::{LinkHealth, LinkLag, LinkPhase, LinkSender};
 use parity::{Lag, TopicLink};
 
 /// The replication lag of each remote region.
-pub(crate) fn lags(now: Now, log: &TopicLog, links: &Links, queue: &PublishQueue) -> Vec<TopicLink> {
-    let found = links.out.iter().map(|(region, link)| lag_of(region, link, now, log, queue));
-    found.chain(links.declined.links()).collect()
+pub(crate) fn lags(now: Now, path: &DataPath) -> Vec<TopicLink> {
+    let found = path
+        .replication
+        .links
+        .out
+        .iter()
+        .map(|(region, link)| lag_of(region, link, now, &path.log, &path.publishing.queue));
+    found.chain(path.replication.links.declined.links()).collect()
 }
 
 fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: &PublishQueue) -> TopicLink {

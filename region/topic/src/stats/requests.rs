@@ -14,7 +14,6 @@ use crate::log::requests::ReadResult;
 use crate::log::requests::Requester;
 use crate::stats::job::{Collected, StatsJob};
 use crate::stats::{cursor_internals, internal_stats, stats_with};
-use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::broker_ms;
 use api::admin_command::{AdminReply, FailureKind};
 use api::client::Durability;
@@ -79,7 +78,7 @@ impl StatsRequests {
         &mut self,
         id: AdminId,
         dated: Option<BacklogAgeScope>,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         compaction: &Compaction,
         env: &mut TopicEnv<'_>,
     ) {
@@ -89,7 +88,7 @@ impl StatsRequests {
     pub(crate) fn admin_internal_stats(
         &mut self,
         id: AdminId,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         compaction: &Compaction,
         env: &mut TopicEnv<'_>,
     ) {
@@ -99,7 +98,7 @@ impl StatsRequests {
     fn start_collecting(
         &mut self,
         job: StatsJob,
-        path: &mut DataPath<'_>,
+        path: &mut DataPath,
         compaction: &Compaction,
         env: &mut TopicEnv<'_>,
     ) {
@@ -110,38 +109,25 @@ impl StatsRequests {
         }
     }
 
-    pub(crate) fn continue_collecting(
-        &mut self,
-        path: &mut DataPath<'_>,
-        compaction: &Compaction,
-        env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn continue_collecting(&mut self, path: &mut DataPath, compaction: &Compaction, env: &mut TopicEnv<'_>) {
         if let Some((job, _)) = self.pending.if_used().and_then(|pending| pending.collecting.pop_front()) {
             self.collect(job, path, compaction, env);
         }
     }
 
-    fn collect(&mut self, mut job: StatsJob, path: &mut DataPath<'_>, compaction: &Compaction, env: &mut TopicEnv<'_>) {
-        if !job.advance((path.subs, path.log), |cursor| cursor_internals(cursor, path.log), env.now, &mut env.out.work)
+    fn collect(&mut self, mut job: StatsJob, path: &mut DataPath, compaction: &Compaction, env: &mut TopicEnv<'_>) {
+        if !job.advance(&path.subs, &path.log, |cursor| cursor_internals(cursor, &path.log), env.now, &mut env.out.work)
         {
             return self.pending.or_default().collecting.push_front((job, env.now.mono));
         }
         match job.collected {
             Collected::Internal(all) => {
-                reply(env.out, job.id, AdminReply::Internal(Box::new(internal_stats(all, path.log))))
+                reply(env.out, job.id, AdminReply::Internal(Box::new(internal_stats(all, &path.log))))
             }
             Collected::Stats(dated, all) => {
-                let stats = Box::new(stats_with(
-                    all,
-                    path.log,
-                    path.subs,
-                    compaction,
-                    &path.replication.links,
-                    path.publishing,
-                    env,
-                ));
+                let stats = Box::new(stats_with(all, path, compaction, env));
                 match dated {
-                    Some(dated) => self.add_backlog_age(job.id, dated, stats, path.log, path.subs, env),
+                    Some(dated) => self.add_backlog_age(job.id, dated, stats, path, env),
                     None => reply(env.out, job.id, AdminReply::Stats(stats)),
                 }
             }
@@ -160,15 +146,12 @@ impl StatsRequests {
         id: AdminId,
         dated: BacklogAgeScope,
         mut stats: Box<TopicStats>,
-        log: &mut TopicLog,
-        subs: &Subscriptions,
+        path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let behind = subs
-            .by_id
-            .values()
-            .filter(|sub| sub.backlog(log.ledger()) > 0)
-            .filter_map(|sub| Some((log.chain().next(log.ledger().cursor(sub.cursor())?.mark_delete()), sub)));
+        let behind = path.subs.by_id.values().filter(|sub| sub.backlog(path.log.ledger()) > 0).filter_map(|sub| {
+            Some((path.log.chain().next(path.log.ledger().cursor(sub.cursor())?.mark_delete()), sub))
+        });
         let behind: Vec<_> = behind.collect();
         let durable = behind.iter().filter(|(_, sub)| sub.durability() == Durability::Durable);
         let slowest = durable.min_by_key(|(first, _)| *first);
@@ -180,7 +163,7 @@ impl StatsRequests {
             until = env.now.mono + PER_SUBSCRIPTION_TIMEOUT;
             behind.iter().for_each(|(first, sub)| unread.entry(*first).or_default().push(sub.name().clone()));
         }
-        self.read_times(AgeRequest { id, dated, until, stats, oldest, unread }, log, env);
+        self.read_times(AgeRequest { id, dated, until, stats, oldest, unread }, &mut path.log, env);
     }
 
     /// Handles a completed read, unless its request has timed out.

@@ -66,7 +66,8 @@ impl Subscriptions {
     /// Handles an acknowledgement without a consumer; responds once it is durable.
     pub(crate) fn handle_ack_for(
         &mut self,
-        (conn, request_id): (ConnId, u64),
+        conn: ConnId,
+        request_id: u64,
         name: &SubscriptionName,
         ids: &[AckedId],
         log: &mut TopicLog,

@@ -51,7 +51,7 @@ pub(super) fn acknowledged_messages_stay(broker: &mut TestBroker) -> bool {
     publish(broker, 2);
     broker.ack(2, &[0, 1], None);
     broker.advance(1_800 * SECOND);
-    loaded(broker).log.chain().entries() == 2
+    loaded(broker).path.log.chain().entries() == 2
 }
 
 pub(super) fn subscription_expires(broker: &mut TestBroker) -> bool {
@@ -69,7 +69,7 @@ pub(super) fn topic_is_deleted(broker: &mut TestBroker) -> bool {
 
 pub(super) fn topic_is_compacted(broker: &mut TestBroker) -> bool {
     publish(broker, 10);
-    loaded(broker).log.is_compacted()
+    loaded(broker).path.log.is_compacted()
 }
 
 pub(super) fn duplicate_is_dropped(broker: &mut TestBroker) -> bool {

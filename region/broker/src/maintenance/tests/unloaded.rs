@@ -78,7 +78,7 @@ fn retention_and_compaction_set_while_a_topic_opens_apply() {
         broker.release_meta();
         broker.advance(SECOND);
         let topic = broker.broker.topics.by_slot.values().next().unwrap();
-        assert_eq!((topic.log.chain().entries(), topic.log.is_compacted()), (1, is_compacted));
+        assert_eq!((topic.path.log.chain().entries(), topic.path.log.is_compacted()), (1, is_compacted));
     }
 }
 
@@ -116,7 +116,7 @@ fn a_change_reaches_many_topics_in_steps_and_a_requested_one_at_once() {
     let mut broker = many(2 * REFRESHED_MAX + 1);
     let refreshed = |broker: &TestBroker, most| {
         let topics = broker.broker.topics.by_slot.values();
-        topics.filter(|topic| topic.log.settings().policies.limits.producers_per_topic == Some(most)).count()
+        topics.filter(|topic| topic.path.log.settings().policies.limits.producers_per_topic == Some(most)).count()
     };
     broker.set_policies(|policies| policies.max_producers_per_topic = Some(1));
     assert_eq!(refreshed(&broker, 1), REFRESHED_MAX, "refresh I1");

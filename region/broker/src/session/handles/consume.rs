@@ -245,8 +245,8 @@ impl Consumers {
             env.router.out.emit(conn, ClientEvent::Success { request_id: request.request_id });
             self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
                 let topic = topic.persistent()?;
-                let id = topic.subs.by_name.get(name).copied()?;
-                topic.subs.with_sub(id, &mut topic.log, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
+                let id = topic.path.subs.by_name.get(name).copied()?;
+                topic.path.with_sub(id, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
             });
             return Ok(());
         }
@@ -360,7 +360,7 @@ impl Consumers {
             }
             Some(gone) => {
                 env.router.with_persistent(gone.slot, |topic, env| {
-                    topic.subs.handle_late_ack(&gone.subscription, conn, request, &mut topic.log, env)
+                    topic.path.subs.handle_late_ack(&gone.subscription, conn, request, &mut topic.path.log, env)
                 });
             }
             None => {
@@ -399,7 +399,7 @@ impl Consumers {
         }
         self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
             if let Some(topic) = topic.persistent() {
-                topic.subs.handle_failed(name, key, &request, &mut topic.log, env);
+                topic.path.subs.handle_failed(name, key, &request, &mut topic.path.log, env);
             }
         });
     }

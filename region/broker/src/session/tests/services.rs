@@ -148,7 +148,10 @@ fn a_subscription_with_a_temporary_name_is_deleted_only_in_a_namespace_that_uses
             .subscribe(1, CommandSubscribe { subscription: "amqp.tmp-1".to_owned(), ..earliest(1, SubType::Shared) });
         fixture.close(1);
         fixture.advance(125 * SECOND);
-        assert_eq!(fixture.broker.topics.by_slot.values().map(|topic| topic.subs.by_id.len()).sum::<usize>(), left);
+        assert_eq!(
+            fixture.broker.topics.by_slot.values().map(|topic| topic.path.subs.by_id.len()).sum::<usize>(),
+            left
+        );
     }
 }
 

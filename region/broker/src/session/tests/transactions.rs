@@ -137,7 +137,7 @@ fn snapshots_keep_the_replay_short_and_the_table_has_no_subscription() {
         ask(&mut fixture, conn, end(last, TxnAction::Commit)).unwrap();
     }
     let topic = coordinator_topic(1).unwrap();
-    let log = &fixture.broker.topics.by_slot[&fixture.broker.topics.slot_of(&topic).unwrap()].log.ledger();
+    let log = &fixture.broker.topics.by_slot[&fixture.broker.topics.slot_of(&topic).unwrap()].path.log.ledger();
     let (_, cursor) = log.cursors().iter().next().unwrap();
     assert!(log.chain().entries_after(cursor.mark_delete()) < 3_000, "of three entries per transaction");
     fixture.restart();

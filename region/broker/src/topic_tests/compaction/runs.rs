@@ -66,7 +66,7 @@ fn loaded(broker: &mut TestBroker) -> &mut Topic {
 }
 
 fn log_entries(broker: &mut TestBroker) -> u64 {
-    loaded(broker).log.chain().entries()
+    loaded(broker).path.log.chain().entries()
 }
 
 /// The number of entries that a new compacted reader gets.
@@ -195,7 +195,7 @@ fn a_topic_with_the_cursor_of_an_earlier_version_migrates() {
     let mut broker = fixture(|_| ());
     put(&mut broker, "a=1 a=2");
     let now = broker.now;
-    let log = &mut loaded(&mut broker).log;
+    let log = &mut loaded(&mut broker).path.log;
     let (first, properties) = (log.chain().first(), BTreeMap::new());
     log.create_cursor(topic::log::requests::Requester::Log, now, "__compaction", first, properties);
     put(&mut broker, "b=1 b=2");
@@ -209,7 +209,7 @@ fn a_topic_with_the_cursor_of_an_earlier_version_migrates() {
     broker.advance(HOUR);
     broker.restart();
     assert_eq!((status(&mut broker), read_compacted(&mut broker, 3)), (CompactionStatus::Done, 2));
-    let log = &loaded(&mut broker).log;
+    let log = &loaded(&mut broker).path.log;
     assert_eq!((log.compaction_cursor(), log.chain().entries_after(Position::EARLIEST)), (None, 0));
 }
 
@@ -253,7 +253,7 @@ fn neither_a_lookup_nor_a_run_returns_a_held_value_whose_successor_was_freed() {
     for _ in 0..2 {
         broker.topic_op(TopicOp::Compact);
         broker.advance(5 * SECOND);
-        assert_eq!(loaded(&mut broker).log.compacted().summary().unwrap().messages, 1);
+        assert_eq!(loaded(&mut broker).path.log.compacted().summary().unwrap().messages, 1);
         assert_eq!((get(&mut broker, "k"), get(&mut broker, "a")), (None, Some("5".to_owned())));
     }
 }

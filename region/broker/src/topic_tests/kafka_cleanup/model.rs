@@ -110,7 +110,7 @@ fn run_random(seed: u64) {
     } else if partition.has_policy("compact") {
         let is_latest_value = |offset: &usize| !model.is_superseded(*offset) && !model.0[*offset].is_tombstone;
         assert!(offsets.iter().all(is_latest_value), "seed {seed}: {offsets:?}");
-        assert_eq!(partition.topic().log.chain().entries(), 0, "seed {seed}");
+        assert_eq!(partition.topic().path.log.chain().entries(), 0, "seed {seed}");
     }
 }
 

@@ -180,8 +180,8 @@ fn short_segments_do_not_make_the_ledgers_grow_with_the_time() {
         send(&mut broker, [batch(None, b"v")]);
         broker.advance(SECOND);
     }
-    let topic = broker.broker.topics.by_slot.values().find(|topic| topic.log.name().to_string() == TOPIC).unwrap();
-    let ledgers = topic.log.chain().ledgers().len();
+    let topic = broker.broker.topics.by_slot.values().find(|topic| topic.path.log.name().to_string() == TOPIC).unwrap();
+    let ledgers = topic.path.log.chain().ledgers().len();
     assert!((290..=310).contains(&ledgers), "100 each of 1 s, 2 s and 4 s, but {ledgers}");
 }
 

@@ -16,18 +16,25 @@ const PENDING_BYTES_MAX: u64 = 48 << 20;
 /// Retry delay for a message that hit these limits.
 const PENDING_RETRY: Duration = Duration::from_millis(5);
 
+/// The properties of an entry that decide its admission.
+pub(crate) struct Publish {
+    pub messages: u32,
+    pub bytes: u64,
+    pub is_idempotent: bool,
+}
+
 impl Publishing {
     /// # Errors
     /// The condition that the message must wait for.
     pub(crate) fn admit_publish(
         &mut self,
         key: ProducerKey,
-        (messages, bytes): (u32, u64),
-        is_idempotent: bool,
+        publish: Publish,
         charge: Charge,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), Throttle> {
+        let Publish { messages, bytes, is_idempotent } = publish;
         let Some(producer) = self.producers.get(key) else { return Ok(()) };
         let (rate, own) = (log.settings().policies.rates.producer_publish, &mut producer.limiter);
         let publish = PublishCharge { slot: log.slot(), topic: log.name(), rate, own, messages, bytes };

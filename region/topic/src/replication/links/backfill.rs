@@ -9,6 +9,7 @@
 //!
 //! **Out of scope**  Retention of these entries (`links`: the target region's cursor waits for them).
 
+use super::rates::LinkRead;
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::requests::ReadResult;
@@ -28,23 +29,17 @@ use subscription::outflow::forward_to;
 use wire::region::RegionFrame;
 use wire::stored::StoredHead;
 
-/// The target region and the origin region.
-type BackfillKey = (RegionName, RegionId);
-
-/// A log read that a link waits for.
-#[derive(Clone, Copy, Debug)]
-struct PendingRead {
-    read: Option<ReadId>,
-    id: RequestId,
-    /// Entries with a lower origin position are skipped.
-    from: Position,
-    entries_max: u32,
-    bytes_max: u64,
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct BackfillKey {
+    to: RegionName,
+    /// The unreachable region that published the entries.
+    origin: RegionId,
 }
 
 struct BackfillLink {
     sender: LinkSender,
-    reading: Option<PendingRead>,
+    /// The pending read of the log, and the sender's request, which is in origin positions.
+    reading: Option<(ReadId, LinkRead)>,
 }
 
 /// The backfill links of one topic.
@@ -58,12 +53,12 @@ impl BackfillLinks {
 
     /// Closes every link.
     pub(crate) fn stop(&mut self, reason: &str, out: &mut Outbox) {
-        for ((region, _), mut link) in std::mem::take(&mut self.0) {
+        for (key, mut link) in std::mem::take(&mut self.0) {
             let mut fx = Effects::new();
             link.sender.close(reason, &mut fx);
             for effect in fx.take() {
                 if let LinkEffect::Send(frame) = effect {
-                    send(out, &region, frame);
+                    send(out, &key.to, frame);
                 }
             }
         }
@@ -101,8 +96,8 @@ impl Links {
             for (to, number) in &reachable {
                 let others = reachable.iter().filter(|(_, other)| other != number);
                 let holders = others.filter_map(|(_, other)| Some((*other, has(*other)?))).chain([ours]);
-                if has(*number) < Some(origin.position) && backfill_source(holders) == Some(ours.0) {
-                    wanted.insert(((*to).clone(), origin.region));
+                if has(*number) < Some(origin.position) && backfill_source(holders) == Some(core.options.region) {
+                    wanted.insert(BackfillKey { to: (*to).clone(), origin: origin.region });
                 }
             }
         }
@@ -112,11 +107,11 @@ impl Links {
     fn start_backfill(&mut self, key: BackfillKey, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         let number = env.core.next_link_number();
         env.out.notify(TopicEvent::LinkStarted { slot: log.slot(), number });
-        let rng = log.fork_rng(&format!("{} of {}", key.0, key.1.0));
+        let rng = log.fork_rng(&format!("{} of {}", key.to, key.origin.0));
         let resume = LinkResume::starting_after(Position::EARLIEST, 0);
-        let (name, view) = (log.name().clone(), origin_view(key.1, log));
+        let (name, view) = (log.name().clone(), origin_view(key.origin, log));
         let sender = LinkSender::new(log.slot(), number, name, resume, view, LinkOptions::standard(), rng);
-        let link = BackfillLink { sender: sender.for_backfill(key.1), reading: None };
+        let link = BackfillLink { sender: sender.for_backfill(key.origin), reading: None };
         self.backfill.0.insert(key.clone(), link);
         self.with_backfill(&key, log, env, LinkSender::handle_connected);
     }
@@ -139,18 +134,18 @@ impl Links {
                         if let RegionFrame::Entry { data, .. } = &frame {
                             log.count_egress(Amount::of_entry(data));
                         }
-                        send(env.out, &key.0, frame);
+                        send(env.out, &key.to, frame);
                     }
                     LinkEffect::ReadFrom { id, from, entries_max, bytes_max } => {
-                        let reading = PendingRead { read: None, id, from, entries_max, bytes_max };
+                        let reading = LinkRead { id, from, entries_max, bytes_max };
                         self.read_backfill(key, reading, &mut fx, log, env);
                     }
                     // No cursor is kept: the target region reports its position whenever a link opens.
                     LinkEffect::Acked(_) | LinkEffect::Rewound(_) => (),
                     LinkEffect::Alarm(alarm) => {
-                        let origin = env.core.region_names.get(&key.1).map_or("unknown", RegionName::as_str);
+                        let origin = env.core.region_names.get(&key.origin).map_or("unknown", RegionName::as_str);
                         let text =
-                            format!("entries of region {origin} in {} for region {}: {alarm}", log.name(), key.0);
+                            format!("entries of region {origin} in {} for region {}: {alarm}", log.name(), key.to);
                         env.out.effect(BrokerEffect::Alarm { text });
                     }
                 }
@@ -162,12 +157,12 @@ impl Links {
     fn read_backfill(
         &mut self,
         key: &BackfillKey,
-        reading: PendingRead,
+        reading: LinkRead,
         fx: &mut Effects<LinkEffect>,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let first = Position::new(LedgerId::compose(key.1, 0), 0);
+        let first = Position::new(LedgerId::compose(key.origin, 0), 0);
         match log.state().origin_index.first_from(reading.from.max(first)) {
             Some(at) => self.scan_backfill(key, reading, at, fx, log, env),
             None => self.complete_backfill_read(key, reading.id, Ok(Vec::new()), fx, env.now),
@@ -178,7 +173,7 @@ impl Links {
     fn scan_backfill(
         &mut self,
         key: &BackfillKey,
-        reading: PendingRead,
+        reading: LinkRead,
         mut at: Position,
         fx: &mut Effects<LinkEffect>,
         log: &mut TopicLog,
@@ -189,7 +184,7 @@ impl Links {
             let result = match read {
                 Read::Pending(read) => {
                     if let Some(link) = self.backfill.0.get_mut(key) {
-                        link.reading = Some(PendingRead { read: Some(read), ..reading });
+                        link.reading = Some((read, reading));
                     }
                     return;
                 }
@@ -229,9 +224,9 @@ impl Links {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let is_for = |link: &BackfillLink| link.reading.is_some_and(|reading| reading.read == Some(read));
+        let is_for = |link: &BackfillLink| link.reading.is_some_and(|(own, _)| own == read);
         let found = self.backfill.0.iter_mut().find(|(_, link)| is_for(link));
-        let Some((key, reading)) = found.and_then(|(key, link)| Some((key.clone(), link.reading.take()?))) else {
+        let Some((key, (_, reading))) = found.and_then(|(key, link)| Some((key.clone(), link.reading.take()?))) else {
             return;
         };
         let entries = result.map_err(|_| ReadFailed);
@@ -262,7 +257,7 @@ impl Links {
     /// Called when the log grew or was trimmed.
     pub(crate) fn wake_backfill(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         for key in self.backfill.0.keys().cloned().collect::<Vec<_>>() {
-            let view = origin_view(key.1, log);
+            let view = origin_view(key.origin, log);
             self.with_backfill(&key, log, env, |sender, now, fx| sender.handle_log(now, view, fx));
         }
     }
@@ -284,7 +279,7 @@ fn origin_view(origin: RegionId, log: &TopicLog) -> LogView {
 }
 
 /// The entries that `origin` published, starting at `from`, under their origin positions.
-fn entries_of((to, origin): &BackfillKey, from: Position, entries: Vec<Entry>) -> Vec<LinkEntry> {
+fn entries_of(BackfillKey { to, origin }: &BackfillKey, from: Position, entries: Vec<Entry>) -> Vec<LinkEntry> {
     let of_origin = entries.into_iter().filter_map(|entry| {
         let head = StoredHead::decode(&entry.data.head).ok()?;
         let name = head.origin.filter(|name| name.region == *origin && name.position >= from)?.position;

@@ -5,47 +5,39 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::replication::Replication;
-use crate::subscriptions::Subscriptions;
 use api::usage::Amount;
-use base::{Effects, Mono, RegionName, RequestId};
+use base::Position;
+use base::{Mono, RegionName, RequestId};
 use context::limits::DispatchLimit;
-use link::LinkEffect;
 use tenancy::PathRates;
 use wire::region::RegionFrame;
 use wire::stored::StoredHead;
 
-impl Replication {
-    /// Limits a read (entries and bytes) to the current allowance; `None` if the link must wait, in which case its sender is
-    /// notified.
-    pub(crate) fn limit_link_read(
-        &mut self,
-        region: &RegionName,
-        id: RequestId,
-        (entries_max, bytes_max): (u32, u64),
-        fx: &mut Effects<LinkEffect>,
-        (log, subs): (&mut TopicLog, &mut Subscriptions),
-        env: &mut TopicEnv<'_>,
-    ) -> Option<(u32, u64)> {
-        if let Some(until) = self.replicated.awaits_acks_until(region, log, subs, &self.links, env) {
-            self.links.out.get_mut(region)?.sender.as_mut()?.handle_throttled(env.now, id, until, fx);
-            return None;
-        }
-        let rates = replication_path(env.now.mono, log);
-        let Some(limit) = env.limits.replication(log.slot(), log.name(), region, rates) else {
-            return Some((entries_max, bytes_max));
-        };
-        if let Some(until) = limit.blocked_until(env.now.mono) {
-            let sender = self.links.out.get_mut(region).and_then(|link| link.sender.as_mut());
-            if let Some(sender) = sender {
-                sender.handle_throttled(env.now, id, until, fx);
-            }
-            return None;
-        }
-        let burst = limit.burst();
-        let entries = burst.messages.and_then(|max| u32::try_from(max).ok()).unwrap_or(u32::MAX);
-        Some((entries_max.min(entries), bytes_max.min(burst.bytes.unwrap_or(u64::MAX))))
+/// A read of the log that a link's sender has requested.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LinkRead {
+    pub id: RequestId,
+    pub from: Position,
+    pub entries_max: u32,
+    pub bytes_max: u64,
+}
+
+/// Limits a read to the current allowance. The error is the time until which the link must wait.
+pub(crate) fn limit_read(
+    region: &RegionName,
+    mut read: LinkRead,
+    log: &mut TopicLog,
+    env: &mut TopicEnv<'_>,
+) -> Result<LinkRead, Mono> {
+    let rates = replication_path(env.now.mono, log);
+    let Some(limit) = env.limits.replication(log.slot(), log.name(), region, rates) else { return Ok(read) };
+    if let Some(until) = limit.blocked_until(env.now.mono) {
+        return Err(until);
     }
+    let burst = limit.burst();
+    read.entries_max = read.entries_max.min(burst.messages.and_then(|max| max.try_into().ok()).unwrap_or(u32::MAX));
+    read.bytes_max = read.bytes_max.min(burst.bytes.unwrap_or(u64::MAX));
+    Ok(read)
 }
 
 fn replication_path(now: Mono, log: &mut TopicLog) -> PathRates {

@@ -157,7 +157,8 @@ impl ReplicatedSubs {
 }
 
 pub(crate) fn handle_create_request(
-    (from, link): (&RegionName, u64),
+    from: &RegionName,
+    link: u64,
     request: u64,
     subscription: NewSubscription,
     log: &mut TopicLog,

@@ -31,6 +31,15 @@ use std::collections::BTreeMap;
 use subscription::MoveReply;
 use subscription::env::SubId;
 
+/// An ack sync from another region, with the local subscription that it is for.
+pub(crate) struct RoutedSync<'a> {
+    pub id: SubId,
+    name: SubscriptionName,
+    from: &'a RegionName,
+    link: u64,
+    sync: AckSync,
+}
+
 impl ReplicatedSubs {
     /// Records a tombstone for a subscription that is about to be deleted, if other regions may have it. Returns true if it did:
     /// the caller writes a checkpoint before it deletes the cursor, so a crash never leaves the deletion without the tombstone.
@@ -62,15 +71,15 @@ impl ReplicatedSubs {
     }
 
     /// Finds the subscription of an ack sync; `None` if the sync is declined or deferred.
-    pub(crate) fn route_ack_sync(
+    pub(crate) fn route_ack_sync<'a>(
         &mut self,
-        from: &RegionName,
+        from: &'a RegionName,
         link: u64,
         sync: AckSync,
         log: &mut TopicLog,
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
-    ) -> Option<(SubId, SubscriptionName, AckSync)> {
+    ) -> Option<RoutedSync<'a>> {
         let name = SubscriptionName::parse(&sync.subscription).ok()?;
         let generation = sync.epoch_state.epoch.generation();
         let declined = |deleted| ControlFrame::Declined { subscription: name.to_string(), deleted }.encode();
@@ -92,18 +101,18 @@ impl ReplicatedSubs {
             send_sync_reply(env.out, from, link, declined(None)); // I1
             return None;
         }
-        Some((id, name, sync))
+        Some(RoutedSync { id, name, from, link, sync })
     }
 
     pub(crate) fn merge_ack_sync(
         &mut self,
-        (id, name): (SubId, SubscriptionName),
-        (from, link): (&RegionName, u64),
-        sync: AckSync,
+        routed: RoutedSync<'_>,
         attempt: Attempt,
-        (log, subs): (&mut TopicLog, &mut Subscriptions),
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
+        let RoutedSync { id, name, from, link, sync } = routed;
         if subs.by_id.get(&id).is_some_and(|sub| sub.reset.is_running()) {
             return self.wait_for_cursor(name, from, link, sync);
         }

@@ -82,7 +82,7 @@ impl Replication {
                 return;
             }
             Ok(ControlFrame::Sequence { request, last, in_use }) => {
-                return self.replicated.handle_sequence_response(from, request, (last, in_use), log, env);
+                return self.replicated.handle_sequence_response(from, request, last, in_use, log, env);
             }
             Ok(ControlFrame::Create { .. } | ControlFrame::GetSequence { .. }) | Err(_) => (),
         }

@@ -114,7 +114,8 @@ impl ReplicatedSubs {
         &mut self,
         from: &RegionName,
         request: u64,
-        (last, in_use): (Option<u64>, bool),
+        last: Option<u64>,
+        in_use: bool,
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
@@ -149,7 +150,8 @@ impl ReplicatedSubs {
 /// Handles a query in the primary region. Any other region does not respond, and the query is resent. `in_use`: a producer of
 /// this name is connected.
 pub(crate) fn handle_sequence_request(
-    (from, link): (&RegionName, u64),
+    from: &RegionName,
+    link: u64,
     request: u64,
     producer: &str,
     log: &TopicLog,
