@@ -1,5 +1,7 @@
 //! Procedures that involve producers, subscriptions and replication at once: a change of the primary region, and sync frames.
 
+mod links;
+
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::publishing::Publishing;

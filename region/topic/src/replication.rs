@@ -2,7 +2,6 @@
 
 pub mod links;
 pub mod replicated;
-mod senders;
 
 use crate::replication::links::Links;
 use crate::replication::replicated::ReplicatedSubs;
