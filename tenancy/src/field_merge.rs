@@ -126,8 +126,10 @@ fn names<'a>(one: &'a Leaves, two: &'a Leaves) -> BTreeSet<&'a String> {
 /// # Errors
 /// A record does not serialize to JSON, or the merged values do not deserialize.
 pub(crate) fn merge<T: Serialize + DeserializeOwned>(
-    (ours, our_fields): (&T, &FieldVersions),
-    (theirs, their_fields): (&T, &FieldVersions),
+    ours: &T,
+    our_fields: &FieldVersions,
+    theirs: &T,
+    their_fields: &FieldVersions,
     modes: MergeModes,
 ) -> Result<(T, FieldVersions), Error> {
     let (ours, theirs) = (leaves(ours, modes)?, leaves(theirs, modes)?);

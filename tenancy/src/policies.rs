@@ -295,7 +295,7 @@ impl PolicyRecord {
     /// The merged policies do not deserialize.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
         let (ours, other) = (self.fields(), theirs.fields());
-        let (policies, fields) = merge((&self.policies, &ours), (&theirs.policies, &other), merge_mode)?;
+        let (policies, fields) = merge(&self.policies, &ours, &theirs.policies, &other, merge_mode)?;
         let newest = if (theirs.version, &theirs.writer) > (self.version, &self.writer) { theirs } else { self };
         let (version, writer) = (newest.version, newest.writer.clone());
         let is_one = fields.is_uniform() && *fields.newest() == FieldVersion(version, writer.clone());

@@ -117,7 +117,7 @@ impl TenantInfo {
     /// The merged record does not deserialize.
     pub fn merged(&self, theirs: &Self) -> Result<Self, serde_json::Error> {
         let (ours, other) = (self.fields.clone().unwrap_or_default(), theirs.fields.clone().unwrap_or_default());
-        let (merged, fields): (Self, FieldVersions) = merge((self, &ours), (theirs, &other), merge_mode)?;
+        let (merged, fields): (Self, FieldVersions) = merge(self, &ours, theirs, &other, merge_mode)?;
         let fields = Some(fields).filter(|fields| !fields.is_uniform());
         Ok(Self { admin_roles: merged.admin_roles, fields, ..self.clone() })
     }

@@ -183,7 +183,8 @@ impl AdminApi {
             let reason = format!("{TASKS_MAX} admin requests are in progress: try again in a moment"); // I3
             Err(ApiError::new(503, reason))
         } else {
-            let (slot, warnings) = ((&mut self.limiter, id), self.warnings.begin(id, &request.path));
+            let (slot, warnings) =
+                (dispatch::TenantSlot { limiter: &mut self.limiter, id }, self.warnings.begin(id, &request.path));
             dispatch::dispatch(context, request, self.options.metrics_roles.as_ref(), keys, slot, warnings, &mut audit) // I2
         };
         match audit {

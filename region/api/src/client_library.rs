@@ -16,3 +16,10 @@ pub enum ClientLibrary {
     #[default]
     Other,
 }
+
+impl ClientLibrary {
+    /// Whether a send error fails only its message. In Go, `NotAllowed` disables the producer, and others close the connection.
+    pub fn can_fail_one_message(self) -> bool {
+        self != Self::Go
+    }
+}

@@ -161,10 +161,10 @@ impl Subscription {
 
     /// Releases durably acknowledged entries (I1).
     fn settle(&mut self, acks: &[(Position, Option<AckSet>)], env: &Env<'_>) {
-        let (Dispatcher::Shared(shared), mut members) = self.split() else { return };
+        let (Dispatcher::Shared(shared), mut cx) = self.split() else { return };
         for (position, _) in acks {
-            if let Some((key, messages)) = shared.settle(*position, &mut members, env) {
-                members.record_acked(env.now, key, messages);
+            if let Some((key, messages)) = shared.settle(*position, &mut cx, env) {
+                cx.record_acked(env.now, key, messages);
             }
         }
     }

@@ -19,13 +19,13 @@ pub fn analyze(cursor: &Cursor, entries: &[Entry]) -> BacklogAnalysis {
         }
         analysis.first.get_or_insert(entry.position);
         analysis.last = Some(entry.position);
-        let hints = EntryView::of(&entry.data).ok();
-        if hints.as_ref().is_some_and(|hints| hints.marker_type.is_some()) {
+        let view = EntryView::of(&entry.data).ok();
+        if view.as_ref().is_some_and(|view| view.marker_type.is_some()) {
             analysis.markers += 1;
             continue;
         }
         let tally = if filter.accepts(entry) { &mut analysis.accepted } else { &mut analysis.rejected };
-        *tally = tally.plus(EntryCounts { entries: 1, messages: hints.map_or(1, |hints| hints.num_messages.into()) });
+        *tally = tally.plus(EntryCounts { entries: 1, messages: view.map_or(1, |view| view.num_messages.into()) });
     }
     analysis
 }

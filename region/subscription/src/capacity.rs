@@ -25,9 +25,9 @@ pub(crate) struct Capacity<'a, 'e> {
 }
 
 impl<'a, 'e> Capacity<'a, 'e> {
-    pub(super) fn new(members: &'a DispatchCtx<'_>, pending: &'a Pending, env: &'a Env<'e>) -> Self {
-        let unacked_max = u64::from(members.options.unacked_max_per_consumer);
-        Self { consumers: members.consumers, pending, unacked_max, env }
+    pub(super) fn new(cx: &'a DispatchCtx<'_>, pending: &'a Pending, env: &'a Env<'e>) -> Self {
+        let unacked_max = u64::from(cx.options.unacked_max_per_consumer);
+        Self { consumers: cx.consumers, pending, unacked_max, env }
     }
 
     pub(super) fn permits(&self, key: ConsumerKey) -> i64 {

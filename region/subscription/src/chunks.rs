@@ -31,8 +31,8 @@ pub(crate) struct Chunks {
 }
 
 /// The slot of an entry.
-pub(super) fn slot_of(hints: &EntryView) -> u16 {
-    let Some(chunk) = &hints.chunk else { return UNCHUNKED };
+pub(super) fn slot_of(view: &EntryView) -> u16 {
+    let Some(chunk) = &view.chunk else { return UNCHUNKED };
     // 1 to 65,535.
     u16::try_from(murmur3_32(&chunk.uuid) % u32::from(u16::MAX)).unwrap_or(0) + 1
 }

@@ -25,16 +25,12 @@ use std::time::Duration;
 use storage_index::compacted::{CompactedLog, CompactedRead, LiveEntry, ReadError};
 use txn::participant::Remaining;
 use txn::participant::TxnAck;
+use txn::participant::intersect;
 
 const ACKS_MAX: usize = 100_000;
 const PROPERTY_BYTES: usize = 16 << 10;
 /// How long to wait after a failed read of the compacted log.
 const READ_RETRY: Duration = Duration::from_millis(200);
-
-/// What remains of a batch after two acknowledgements; `None` for nothing.
-fn intersect(one: Option<&AckSet>, other: Option<&AckSet>) -> Option<AckSet> {
-    Some(one?.intersect(other?)).filter(|both| !both.is_empty())
-}
 
 /// A subscription's position among the entries that only the compacted log has.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -168,7 +164,8 @@ impl CompactedAcks {
 
     /// Records whether the consumers that are served now read compacted.
     pub(crate) fn set_read(&mut self, is_read: bool) {
-        (self.is_read, self.view) = (Some(is_read), None);
+        self.is_read = Some(is_read);
+        self.view = None;
     }
 
     pub(crate) fn view(&self) -> Option<Position> {
@@ -177,7 +174,8 @@ impl CompactedAcks {
 
     /// Called whenever a consumer with `read_compacted` is served.
     pub(crate) fn set_view(&mut self, view: Option<Position>) {
-        (self.view, self.is_served) = (view, true);
+        self.view = view;
+        self.is_served = true;
     }
 
     /// The position up to which a consumer with `read_compacted` has acknowledged everything, given the cursor's.
@@ -227,7 +225,7 @@ impl CompactedAcks {
         };
         let is_oldest = self.sweep.ahead.front().is_some_and(|(oldest, _)| *oldest == position);
         let left = match freed.acked.get(&position) {
-            Some(before) => intersect(before.as_ref(), left.as_ref()),
+            Some(before) => intersect(before.clone(), left),
             None if freed.acked.len() < ACKS_MAX || is_oldest => left,
             None => {
                 let text = format!(
@@ -253,7 +251,7 @@ impl CompactedAcks {
             let both = freed
                 .acked
                 .get(&position)
-                .map_or_else(|| Some(left.clone()), |old| intersect(old.as_ref(), Some(&left)));
+                .map_or_else(|| Some(left.clone()), |old| intersect(old.clone(), Some(left.clone())));
             freed.acked.insert(position, both);
         }
         if freed.mark >= freed.until {
@@ -307,7 +305,8 @@ impl CompactedAcks {
         let Some(end) = self.view.min(horizon) else { return };
         let log = env.compacted.summary().map(|summary| (summary.horizon, summary.messages));
         if std::mem::replace(&mut self.sweep.log, log) != log {
-            (self.sweep.ahead, self.sweep.reading) = (VecDeque::new(), None);
+            self.sweep.ahead = VecDeque::new();
+            self.sweep.reading = None;
         }
         let start = self.mark(mark_delete(env, id)).max(self.sweep.passed.unwrap_or(Position::EARLIEST));
         let mut passed = start;

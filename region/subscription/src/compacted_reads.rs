@@ -45,23 +45,23 @@ pub(crate) struct CompactedReader {
 
 impl CompactedReader {
     /// Starts at the first unacknowledged entry, whose position it returns too.
-    pub(crate) fn new(members: &mut DispatchCtx<'_>, env: &Env<'_>) -> (Self, Position) {
-        members.ops.compacted.or_default().set_read(true);
-        let from = members.ops.compacted.mark(mark_delete(env, members.cursor)).next();
+    pub(crate) fn new(cx: &mut DispatchCtx<'_>, env: &Env<'_>) -> (Self, Position) {
+        cx.ops.compacted.or_default().set_read(true);
+        let from = cx.ops.compacted.mark(mark_delete(env, cx.cursor)).next();
         (Self { ahead: VecDeque::new(), horizon: None, reading: None, has_sent: false }, from)
     }
 
     /// Finds the next entry at or after `from`, and moves `from` past what compaction has removed.
-    pub(crate) fn next(&mut self, from: &mut Position, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Source {
-        let Some(view) = self.update_view(*from, members, env) else { return Source::Log };
-        *from = members.ops.compacted.mark(mark_delete(env, members.cursor)).next().max(*from);
+    pub(crate) fn next(&mut self, from: &mut Position, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Source {
+        let Some(view) = self.update_view(*from, cx, env) else { return Source::Log };
+        *from = cx.ops.compacted.mark(mark_delete(env, cx.cursor)).next().max(*from);
         while *from <= view {
             match self.ahead.pop_front() {
                 Some(entry) if entry.position < *from => (),
                 Some(entry) if entry.position <= view => return Source::Compacted(entry),
                 Some(_) => *from = view.next(),
                 None if self.reading.is_some() => return Source::Pending,
-                None => match read_compacted(env, members.id, *from) {
+                None => match read_compacted(env, cx.id, *from) {
                     (_, CompactedRead::Ready(entries)) => self.ahead = entries.into(),
                     (ticket, CompactedRead::Pending) => self.reading = Some(ticket),
                     (_, CompactedRead::End) => *from = view.next(),
@@ -73,20 +73,21 @@ impl CompactedReader {
     }
 
     /// The position up to which the consumer reads the compacted log.
-    fn update_view(&mut self, from: Position, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Option<Position> {
-        let (horizon, before) = (env.compacted.horizon(), members.ops.compacted.view());
+    fn update_view(&mut self, from: Position, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Option<Position> {
+        let (horizon, before) = (env.compacted.horizon(), cx.ops.compacted.view());
         if std::mem::replace(&mut self.horizon, horizon) != horizon {
-            (self.ahead, self.reading) = (VecDeque::new(), None);
+            self.ahead = VecDeque::new();
+            self.reading = None;
         }
         let stays = self.log_needed_after(from, before, env.ledger.chain()).is_some();
         let view = match stays {
             true => before.min(horizon),
-            false if members.prefers_log() => horizon.min(Some(env.ledger.chain().dropped_up_to())),
+            false if cx.prefers_log() => horizon.min(Some(env.ledger.chain().dropped_up_to())),
             false => horizon,
         };
-        members.ops.compacted.or_default().set_view(view);
+        cx.ops.compacted.or_default().set_view(view);
         if view != before {
-            members.submit_acks(env); // Starts the sweep.
+            cx.submit_acks(env); // Starts the sweep.
         }
         view
     }

@@ -26,12 +26,12 @@ pub(crate) enum Dispatcher {
 }
 
 impl Dispatcher {
-    pub(crate) fn new(first: &ConsumerSpec, members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
+    pub(crate) fn new(first: &ConsumerSpec, cx: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
         match first.sub_type {
             SubType::Exclusive | SubType::Failover => {
-                Self::Single(Box::new(SingleActive::new(first.sub_type, members, env)))
+                Self::Single(Box::new(SingleActive::new(first.sub_type, cx, env)))
             }
-            SubType::Shared | SubType::KeyShared => Self::Shared(Box::new(Shared::new(first, members, env))),
+            SubType::Shared | SubType::KeyShared => Self::Shared(Box::new(Shared::new(first, cx, env))),
         }
     }
 

@@ -55,24 +55,24 @@ pub(super) fn is_near(first: Position, second: Position) -> bool {
 }
 
 /// Whether the dispatcher passes this entry without looking at it.
-pub(super) fn is_held(position: Position, members: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
-    members.options.delayed_delivery && env.delays.as_used().is_some_and(|index| index.held().contains(position))
+pub(super) fn is_held(position: Position, cx: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
+    cx.options.delayed_delivery && env.delays.as_used().is_some_and(|index| index.held().contains(position))
 }
 
 /// Acknowledges an entry that is cancelled, or holds one that is not due; false if it is to be sent.
 pub(super) fn withhold(
     position: Position,
     deliver_at_ms: Option<i64>,
-    members: &mut DispatchCtx<'_>,
+    cx: &mut DispatchCtx<'_>,
     env: &mut Env<'_>,
 ) -> bool {
     if env.delays.is_cancelled(position) {
-        members.ops.drop_entry(position);
-        members.filter.record_dropped(0);
+        cx.ops.drop_entry(position);
+        cx.filter.record_dropped(0);
         return true;
     }
     let due_ms = env.delays.due_ms(position, deliver_at_ms);
-    let is_early = members.options.delayed_delivery && due_ms > env.now.wall_ms;
+    let is_early = cx.options.delayed_delivery && due_ms > env.now.wall_ms;
     if is_early {
         env.delays.or_default().hold(position, due_ms, env.now.wall_ms);
     }
@@ -81,11 +81,11 @@ pub(super) fn withhold(
 
 /// The first position at or after `from` that is neither acknowledged nor held, as far as the budget `left` and the stable
 /// position allow.
-pub(super) fn skip_held(mut from: Position, members: &DispatchCtx<'_>, env: &Env<'_>, left: &mut u32) -> Position {
+pub(super) fn skip_held(mut from: Position, cx: &DispatchCtx<'_>, env: &Env<'_>, left: &mut u32) -> Position {
     while *left > 0 {
         let first = env.ledger.chain().next(from.previous()).max(from);
-        from = skip_acked(first, members.cursor, env);
-        if members.options.delayed_delivery {
+        from = skip_acked(first, cx.cursor, env);
+        if cx.options.delayed_delivery {
             from = env.delays.held().next_absent(from).min(first_unstable(env).max(from));
         }
         if from == first {
@@ -97,8 +97,8 @@ pub(super) fn skip_held(mut from: Position, members: &DispatchCtx<'_>, env: &Env
 }
 
 /// The number of entries from `from` to the next held one, if so many are held there that reading ahead would be wasted.
-pub(super) fn sparse_run(from: Position, members: &DispatchCtx<'_>, env: &Env<'_>) -> Option<u32> {
-    let held = env.delays.as_used().filter(|_| members.options.delayed_delivery)?.held();
+pub(super) fn sparse_run(from: Position, cx: &DispatchCtx<'_>, env: &Env<'_>) -> Option<u32> {
+    let held = env.delays.as_used().filter(|_| cx.options.delayed_delivery)?.held();
     let run = held
         .next_member(from)
         .filter(|next| next.ledger == from.ledger && *next > from && *next <= first_unstable(env))?;
@@ -112,24 +112,24 @@ fn first_unstable(env: &Env<'_>) -> Position {
 }
 
 /// Reads stable entries without reading ahead.
-pub(super) fn read_sparse(from: Position, entries: u32, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Read {
+pub(super) fn read_sparse(from: Position, entries: u32, cx: &DispatchCtx<'_>, env: &mut Env<'_>) -> Read {
     let read = env.ledger.read_sparse(env.now, from, entries, READ_BYTES_MAX, env.ledger_fx);
     if let Read::Pending(id) = &read {
-        env.requests.expect_read(*id, members.id);
+        env.requests.expect_read(*id, cx.id);
     }
     read
 }
 
 impl DueQueue {
     /// For a reader that starts at the mark-delete, and so has skipped nothing.
-    pub(super) fn new(members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
+    pub(super) fn new(cx: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
         Self {
             next_release: env.delays.releases(),
             search: None,
             queue: VecDeque::new(),
             reads: Vec::new(),
             entry_bytes: READ_BYTES_MAX / 16,
-            was_enabled: members.options.delayed_delivery,
+            was_enabled: cx.options.delayed_delivery,
         }
     }
 
@@ -141,24 +141,25 @@ impl DueQueue {
     /// Queues due entries before `read_from`, for about `permits` messages. `is_taken`: the dispatcher has the entry already.
     pub(super) fn fill(
         &mut self,
-        (read_from, permits): (Position, i64),
+        read_from: Position,
+        permits: i64,
         is_taken: impl Fn(Position) -> bool,
-        members: &DispatchCtx<'_>,
+        cx: &DispatchCtx<'_>,
         env: &Env<'_>,
         left: &mut u32,
     ) {
-        let is_enabled = members.options.delayed_delivery;
+        let is_enabled = cx.options.delayed_delivery;
         if std::mem::replace(&mut self.was_enabled, is_enabled) && !is_enabled {
-            self.start_search(read_from, members, env);
+            self.start_search(read_from, cx, env);
         }
         let room = (READ_BYTES_MAX / self.entry_bytes.max(1)).min(permits.unsigned_abs()); // I3
         while (self.queue.len() as u64) < room.clamp(1, READ_ENTRIES_MAX.into()) && *left > 0 {
             let position = match (self.search.take(), env.delays.released(self.next_release)) {
                 (Some(range), _) => {
-                    let found = skip_held(range.start, members, env, left);
+                    let found = skip_held(range.start, cx, env, left);
                     let is_candidate = *left > 0 && found < range.end;
-                    self.search = Some(if is_candidate { found.next() } else { found }..range.end);
-                    self.search.take_if(|rest| rest.is_empty());
+                    let next = if is_candidate { found.next() } else { found };
+                    self.search = (next < range.end).then_some(next..range.end);
                     if !is_candidate {
                         continue;
                     }
@@ -169,32 +170,31 @@ impl DueQueue {
                     position
                 }
                 (None, Released::Gap) => {
-                    self.start_search(read_from, members, env);
+                    self.start_search(read_from, cx, env);
                     continue;
                 }
                 (None, Released::NotYet) => return,
             };
             *left -= 1;
             // An entry that a transaction has acknowledged must be offered, so that an abort redelivers it.
-            let is_in_txn = || {
-                env.txns.as_used().is_some_and(|txns| txns.acks().remaining(members.cursor, position) != Remaining::All)
-            };
-            if position < read_from && !is_taken(position) && (!members.is_acked(env, position) || is_in_txn()) {
+            let is_in_txn =
+                || env.txns.as_used().is_some_and(|txns| txns.acks().remaining(cx.cursor, position) != Remaining::All);
+            if position < read_from && !is_taken(position) && (!cx.is_acked(env, position) || is_in_txn()) {
                 self.queue.push_back((position, Fetch::Unread));
             }
         }
     }
 
     /// The search covers all releases so far (I1).
-    fn start_search(&mut self, read_from: Position, members: &DispatchCtx<'_>, env: &Env<'_>) {
+    fn start_search(&mut self, read_from: Position, cx: &DispatchCtx<'_>, env: &Env<'_>) {
         self.next_release = env.delays.releases();
-        self.search = Some(mark_delete(env, members.cursor).next()..read_from);
+        self.search = Some(mark_delete(env, cx.cursor).next()..read_from);
     }
 
     /// Forgets the queue, and searches all positions before `read_from` again, in the order of the log.
-    pub(super) fn start_over(&mut self, read_from: Position, members: &DispatchCtx<'_>, env: &Env<'_>) {
+    pub(super) fn start_over(&mut self, read_from: Position, cx: &DispatchCtx<'_>, env: &Env<'_>) {
         self.queue.clear();
-        self.start_search(read_from, members, env);
+        self.start_search(read_from, cx, env);
     }
 
     /// Removes the entries up to `last`, which only [`Self::start_over`] finds again; false if there were none.
@@ -217,20 +217,21 @@ impl DueQueue {
     }
 
     /// Reads the queued entries that follow `after`; false if the log is too busy.
-    pub(super) fn read(&mut self, after: Option<Position>, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
+    pub(super) fn read(&mut self, after: Option<Position>, cx: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
         let mut start = 0;
         while self.reads.len() < READS_MAX {
             let is_unread =
                 |(position, fetch): &(Position, Fetch)| matches!(fetch, Fetch::Unread) && Some(*position) > after;
             let Some(skipped) = self.queue.range(start..).position(is_unread) else { break };
             start += skipped;
+            // One read fetches the following entries too, as long as they are close together.
             let pairs = self.queue.range(start..).zip(self.queue.range(start + 1..));
             let end = start + 1 + pairs.take_while(|(one, next)| is_unread(next) && is_near(one.0, next.0)).count();
             let (first, last) = (self.queue[start].0, self.queue[end - 1].0);
             let span = u32::try_from(last.entry.0 - first.entry.0 + 1).unwrap_or(u32::MAX).min(READ_ENTRIES_MAX);
             let read = match span < DENSE_ENTRIES_MIN {
-                true => read_sparse(first, span, members, env),
-                false => env.read(members.id, first, span, READ_BYTES_MAX),
+                true => read_sparse(first, span, cx, env),
+                false => env.read(cx.id, first, span, READ_BYTES_MAX),
             };
             match read {
                 Read::Ready(entries) => self.store(start..end, &entries),
@@ -269,6 +270,7 @@ impl DueQueue {
                     self.entry_bytes = (self.entry_bytes / 8 * 7).max(entries[found].data.len() as u64);
                     self.queue[index].1 = Fetch::Read(entries[found].clone());
                 }
+                // The read ended before this position, so it stays unread.
                 Err(after) if after == entries.len() && !entries.is_empty() => (),
                 Err(_) => drop(self.queue.remove(index)),
             }

@@ -247,8 +247,8 @@ impl Subscription {
         let (key, kind) = (spec.key, spec.sub_type);
         if self.consumers.is_empty() {
             self.acks.ops.compacted.if_used().into_iter().for_each(|acks| acks.set_read(spec.read_compacted));
-            let (dispatcher, members) = self.split();
-            *dispatcher = Dispatcher::new(&spec, &members, env);
+            let (dispatcher, cx) = self.split();
+            *dispatcher = Dispatcher::new(&spec, &cx, env);
         }
         let read_from = self.read_position().unwrap_or_else(|| mark_delete(env, self.cursor()).next());
         let taken = match &mut self.dispatcher {
@@ -262,16 +262,16 @@ impl Subscription {
         self.consumers.insert(spec, read_from);
         self.reset.handle_consumer_added();
         self.kind = Some(kind);
-        if let (Dispatcher::Single(single), members) = self.split() {
-            single.add(key, &members, env);
+        if let (Dispatcher::Single(single), cx) = self.split() {
+            single.add(key, &cx, env);
         }
         Ok(())
     }
 
     /// Sends the notifications and messages that follow a new consumer's Success.
     pub fn after_added(&mut self, env: &mut Env<'_>) {
-        if let (Dispatcher::Single(single), members) = self.split() {
-            single.announce(&members, env);
+        if let (Dispatcher::Single(single), cx) = self.split() {
+            single.announce(&cx, env);
         }
         self.notify_end_of_topic(env);
         self.dispatch(env);
@@ -282,8 +282,8 @@ impl Subscription {
         let Some(consumer) = self.consumers.remove(key) else { return };
         match self.split() {
             (Dispatcher::Idle, _) => {}
-            (Dispatcher::Single(single), mut members) => single.remove(&consumer, &mut members, env),
-            (Dispatcher::Shared(shared), mut members) => shared.remove(key, &mut members, env),
+            (Dispatcher::Single(single), mut cx) => single.remove(&consumer, &mut cx, env),
+            (Dispatcher::Shared(shared), mut cx) => shared.remove(key, &mut cx, env),
         }
         self.acknowledge_dropped(env);
         self.release_if_idle();
@@ -317,18 +317,18 @@ impl Subscription {
         let named = (!request.positions.is_empty()).then_some(request.positions);
         match self.split() {
             (Dispatcher::Idle, _) => {}
-            (Dispatcher::Single(single), mut members) => single.redeliver(key, request.epoch, &mut members, env),
-            (Dispatcher::Shared(shared), mut members) => shared.redeliver(key, named, &mut members, env),
+            (Dispatcher::Single(single), mut cx) => single.redeliver(key, request.epoch, &mut cx, env),
+            (Dispatcher::Shared(shared), mut cx) => shared.redeliver(key, named, &mut cx, env),
         }
         self.acknowledge_dropped(env);
     }
 
     /// Handles negatively acknowledged and returned entries. Ignored for Exclusive and Failover, which can only rewind.
     pub fn handle_failed(&mut self, key: ConsumerKey, request: &OrderedNackRequest, env: &mut Env<'_>) {
-        if let (Dispatcher::Shared(shared), mut members) = self.split()
-            && members.consumers.contains(key)
+        if let (Dispatcher::Shared(shared), mut cx) = self.split()
+            && cx.consumers.contains(key)
         {
-            shared.negative_ack(key, request, &mut members, env);
+            shared.negative_ack(key, request, &mut cx, env);
         }
     }
 
@@ -336,8 +336,8 @@ impl Subscription {
     pub fn handle_read_done(&mut self, read: ReadId, result: Result<Vec<Entry>, ReadError>, env: &mut Env<'_>) {
         match self.split() {
             (Dispatcher::Idle, _) => {}
-            (Dispatcher::Single(single), mut members) => single.handle_read(read, result, &mut members, env),
-            (Dispatcher::Shared(shared), mut members) => shared.handle_read(read, result, &mut members, env),
+            (Dispatcher::Single(single), mut cx) => single.handle_read(read, result, &mut cx, env),
+            (Dispatcher::Shared(shared), mut cx) => shared.handle_read(read, result, &mut cx, env),
         }
         self.acknowledge_dropped(env);
     }
@@ -346,8 +346,8 @@ impl Subscription {
     pub fn wake(&mut self, env: &mut Env<'_>) {
         match self.split() {
             (Dispatcher::Idle, _) => {}
-            (Dispatcher::Single(single), mut members) => single.dispatch(&mut members, env),
-            (Dispatcher::Shared(shared), mut members) => shared.wake(&mut members, env),
+            (Dispatcher::Single(single), mut cx) => single.dispatch(&mut cx, env),
+            (Dispatcher::Shared(shared), mut cx) => shared.wake(&mut cx, env),
         }
         self.acknowledge_dropped(env);
     }
@@ -436,8 +436,8 @@ impl Subscription {
     fn dispatch(&mut self, env: &mut Env<'_>) {
         match self.split() {
             (Dispatcher::Idle, _) => {}
-            (Dispatcher::Single(single), mut members) => single.dispatch(&mut members, env),
-            (Dispatcher::Shared(shared), mut members) => shared.dispatch(&mut members, env),
+            (Dispatcher::Single(single), mut cx) => single.dispatch(&mut cx, env),
+            (Dispatcher::Shared(shared), mut cx) => shared.dispatch(&mut cx, env),
         }
         self.acknowledge_dropped(env);
     }
@@ -445,7 +445,7 @@ impl Subscription {
     /// Splits the borrow into the dispatcher and its context.
     fn split(&mut self) -> (&mut Dispatcher, DispatchCtx<'_>) {
         self.filter.begin();
-        let members = DispatchCtx {
+        let cx = DispatchCtx {
             id: self.id(),
             cursor: self.cursor(),
             options: self.options.applied_to(&self.consumers),
@@ -458,7 +458,7 @@ impl Subscription {
             ops: &mut self.acks.ops,
             filter: &mut self.filter,
         };
-        (&mut self.dispatcher, members)
+        (&mut self.dispatcher, cx)
     }
 
     /// Drops the dispatcher if there are no consumers; only the counters stay in memory.

@@ -228,7 +228,9 @@ impl AckMerger {
     /// Discards unreported and rejected acknowledgements after a cursor reset.
     pub(super) fn clear_new_acks(&mut self, at: Position) {
         if let Some(merging) = &mut self.merging {
-            (merging.new_acks, merging.rejected, merging.up_to) = (AckedSet::default(), AckedSet::default(), (at, at));
+            merging.new_acks = AckedSet::default();
+            merging.rejected = AckedSet::default();
+            merging.up_to = (at, at);
         }
     }
 

@@ -79,11 +79,11 @@ impl Subscription {
         let is_left = self.durability == Durability::NonDurable && self.consumers.is_empty();
         self.reset.finish(is_left, env.now.mono);
         self.merger.clear_new_acks(mark_delete(env, self.cursor()));
-        let (dispatcher, members) = self.split();
+        let (dispatcher, cx) = self.split();
         match dispatcher {
             super::Dispatcher::Idle => {}
-            super::Dispatcher::Single(single) => single.rewind(&members, env),
-            super::Dispatcher::Shared(shared) => shared.restart(&members, env),
+            super::Dispatcher::Single(single) => single.rewind(&cx, env),
+            super::Dispatcher::Shared(shared) => shared.restart(&cx, env),
         }
     }
 }

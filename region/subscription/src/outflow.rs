@@ -336,8 +336,8 @@ impl OutflowTotals {
 }
 
 pub fn forward_to(entry: &Entry, region: &RegionName) -> Forward {
-    let Ok(hints) = EntryView::of(&entry.data) else { return Forward::Yes };
+    let Ok(view) = EntryView::of(&entry.data) else { return Forward::Yes };
     let listed =
-        hints.replicate_to.is_empty() || hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
+        view.replicate_to.is_empty() || view.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
     if listed { Forward::Yes } else { Forward::Skip }
 }

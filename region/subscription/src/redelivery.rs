@@ -19,19 +19,19 @@ impl Shared {
         &mut self,
         key: ConsumerKey,
         positions: Option<Vec<Position>>,
-        members: &mut DispatchCtx<'_>,
+        cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         for position in positions.unwrap_or_else(|| self.pending.entries_of(key)) {
-            if members.is_acked(env, position) || self.pending.holder(position) != Some(key) {
+            if cx.is_acked(env, position) || self.pending.holder(position) != Some(key) {
                 continue; // An acknowledgement is in flight, or another consumer holds the entry.
             }
             if let Some(entry) = self.take_back(position) {
-                members.redeliveries.increment(position);
+                cx.redeliveries.increment(position);
                 self.enqueue(position, entry.slot);
             }
         }
-        self.dispatch(members, env);
+        self.dispatch(cx, env);
     }
 
     /// Failed entries stay with the consumer until it requests redelivery, and block later entries of their keys until
@@ -41,26 +41,26 @@ impl Shared {
         &mut self,
         key: ConsumerKey,
         request: &OrderedNackRequest,
-        members: &mut DispatchCtx<'_>,
+        cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         let failed: BTreeSet<Position> = request.failed.iter().copied().collect();
         for position in &failed {
-            if !members.is_acked(env, *position)
+            if !cx.is_acked(env, *position)
                 && let Some(entry) = self.pending.entry(key, *position)
             {
                 self.route.retry(*position, entry.slot, &self.replay);
             }
         }
         for position in request.returned.iter().filter(|position| !failed.contains(position)) {
-            if members.is_acked(env, *position) || self.pending.holder(*position) != Some(key) {
+            if cx.is_acked(env, *position) || self.pending.holder(*position) != Some(key) {
                 continue; // I1
             }
             if let Some(entry) = self.take_back(*position) {
                 self.enqueue(*position, entry.slot);
-                members.record_returned(env.now, key, *position, u64::from(entry.messages));
+                cx.record_returned(env.now, key, *position, u64::from(entry.messages));
             }
         }
-        self.dispatch(members, env);
+        self.dispatch(cx, env);
     }
 }

@@ -97,7 +97,8 @@ impl RoundRobin {
                 continue;
             }
             if level.turn != number || level.given == 0 {
-                (level.turn, level.given) = (number, 0);
+                level.turn = number;
+                level.given = 0;
                 self.serving.push(priority);
             }
             level.given += 1;

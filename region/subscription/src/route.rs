@@ -113,10 +113,10 @@ impl Route {
     }
 
     /// The slot that keeps related entries together: by key, or by chunked message.
-    pub(super) fn slot_of(&self, hints: &EntryView) -> u16 {
+    pub(super) fn slot_of(&self, view: &EntryView) -> u16 {
         match self {
-            Self::RoundRobin(..) => chunks::slot_of(hints),
-            Self::ByKey(_) => sticky_key_slot(key_hash(hints)),
+            Self::RoundRobin(..) => chunks::slot_of(view),
+            Self::ByKey(_) => sticky_key_slot(key_hash(view)),
         }
     }
 

@@ -86,14 +86,14 @@ enum Lane {
 }
 
 impl Shared {
-    pub(super) fn new(first: &ConsumerSpec, members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
+    pub(super) fn new(first: &ConsumerSpec, cx: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
         Self {
             route: Route::for_first(first),
             rotation: RoundRobin::default(),
             replay: Replay::default(),
-            due: DueQueue::new(members, env),
+            due: DueQueue::new(cx, env),
             pending: Pending::default(),
-            read_from: mark_delete(env, members.cursor).next(),
+            read_from: mark_delete(env, cx.cursor).next(),
             reading: None,
             pace: Pace::new(),
             outage: Outage::default(),
@@ -122,8 +122,8 @@ impl Shared {
         self.rotation.exhausted().collect::<Vec<_>>().into_iter().for_each(|key| self.resume(key));
     }
 
-    /// Requeues the pending entries of a consumer that was removed from `members`.
-    pub(super) fn remove(&mut self, key: ConsumerKey, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+    /// Requeues the pending entries of a consumer that was removed from `cx.consumers`.
+    pub(super) fn remove(&mut self, key: ConsumerKey, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         for (position, entry) in self.pending.take_consumer(key) {
             self.route.release(entry.slot, key, &self.replay);
             self.enqueue(position, entry.slot);
@@ -131,14 +131,16 @@ impl Shared {
         }
         self.route.remove(key, &self.replay);
         self.rotation.remove(key);
-        self.dispatch(members, env);
+        self.dispatch(cx, env);
     }
 
     /// The cursor was moved before anything was sent: starts after the mark-delete.
-    pub(super) fn restart(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
+    pub(super) fn restart(&mut self, cx: &DispatchCtx<'_>, env: &Env<'_>) {
         assert!(self.pending.len() + self.replay.len() == 0, "Shared I1: restarted with pending or queued entries");
-        (self.reading, self.due, self.outage) = (None, DueQueue::new(members, env), Outage::default());
-        self.read_from = mark_delete(env, members.cursor).next();
+        self.reading = None;
+        self.due = DueQueue::new(cx, env);
+        self.outage = Outage::default();
+        self.read_from = mark_delete(env, cx.cursor).next();
     }
 
     pub(super) fn read_from(&self) -> Position {
@@ -153,12 +155,12 @@ impl Shared {
     pub(super) fn settle(
         &mut self,
         position: Position,
-        members: &mut DispatchCtx<'_>,
+        cx: &mut DispatchCtx<'_>,
         env: &Env<'_>,
     ) -> Option<(ConsumerKey, u64)> {
-        let cursor = cursor(env, members.cursor)?;
+        let cursor = cursor(env, cx.cursor)?;
         if cursor.is_acked(position) || env.ledger.chain().is_dropped(position) {
-            members.redeliveries.forget(position);
+            cx.redeliveries.forget(position);
             self.dequeue(position);
             self.route.resolve(position, &self.replay);
             let (key, entry) = self.pending.remove(position)?;
@@ -184,29 +186,29 @@ impl Shared {
     }
 
     /// Dispatches after new entries or another wake-up, unless no consumer has capacity.
-    pub(super) fn wake(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+    pub(super) fn wake(&mut self, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         if !self.starved {
-            self.dispatch(members, env);
+            self.dispatch(cx, env);
         }
     }
 
     /// Sends as many entries as possible.
-    pub(super) fn dispatch(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
-        if members.paused {
+    pub(super) fn dispatch(&mut self, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        if cx.paused {
             return;
         }
         self.pace.begin(env.now.mono);
-        self.check_store(members, env);
+        self.check_store(cx, env);
         self.starved = false;
         self.rotation.unblock(|conn| env.out.writable(conn)).into_iter().for_each(|key| self.route.resume(key));
         let mut left = CALL_ENTRIES_MAX;
-        while self.step(members, env, &mut left) {
+        while self.step(cx, env, &mut left) {
             if left == 0 {
                 self.pace.yield_now(env.now.mono);
                 break;
             }
         }
-        if members.filter.is_exhausted() {
+        if cx.filter.is_exhausted() {
             self.pace.yield_now(env.now.mono);
         }
         self.rotation.end_turn();
@@ -218,21 +220,23 @@ impl Shared {
         &mut self,
         read: ReadId,
         result: Result<Vec<Entry>, ReadError>,
-        members: &mut DispatchCtx<'_>,
+        cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
-        if self.handle_store_read(read, result.is_err(), members, env) {
-            return self.dispatch(members, env);
+        if self.handle_store_read(read, result.is_err(), cx, env) {
+            return self.dispatch(cx, env);
         }
         if self.due.awaits(read) {
             self.due.handle_read(read, result.as_deref().ok());
-            result.err().into_iter().for_each(|error| self.pace.wait_after(&error, env.now.mono));
-            return self.dispatch(members, env);
+            if let Err(error) = result {
+                self.pace.wait_after(&error, env.now.mono);
+            }
+            return self.dispatch(cx, env);
         }
         match (self.reading.take(), result) {
-            (Some(ActiveRead::Log(id)), Ok(entries)) if id == read => _ = self.offer_new(&entries, members, env),
+            (Some(ActiveRead::Log(id)), Ok(entries)) if id == read => _ = self.offer_new(&entries, cx, env),
             (Some(ActiveRead::Replay(id, group)), Ok(entries)) if id == read => {
-                self.offer_group(&group, &entries, members, env)
+                self.offer_group(&group, &entries, cx, env)
             }
             (Some(ActiveRead::Log(id) | ActiveRead::Replay(id, _)), Err(error)) if id == read => {
                 self.pace.wait_after(&error, env.now.mono);
@@ -242,17 +246,18 @@ impl Shared {
                 return;
             }
         }
-        self.dispatch(members, env);
+        self.dispatch(cx, env);
     }
 
-    /// Performs one read and dispatches it; false if nothing more can be done now.
-    fn step(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
-        let is_held = members.is_filter_busy() || members.awaits_merge(env) || !self.pace.may_continue(env);
-        if self.reading.is_some() || self.is_full(members.options, members.consumers) || is_held {
+    /// Performs one read and dispatches it; false if nothing more can be done now. `left` counts the entries that this call of
+    /// `dispatch` may still handle.
+    fn step(&mut self, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
+        let is_held = cx.is_filter_busy() || cx.awaits_merge(env) || !self.pace.may_continue(env);
+        if self.reading.is_some() || self.is_full(cx.options, cx.consumers) || is_held {
             // I4
             return false;
         }
-        let capacity = Capacity::new(members, &self.pending, env);
+        let capacity = Capacity::new(cx, &self.pending, env);
         debug_assert!(self.rotation.exhausted().take(4).all(|key| capacity.readiness(key) == Readiness::Exhausted));
         let Some(budget) = capacity.read_budget(&mut self.rotation) else {
             self.starved = !self.rotation.has_blocked();
@@ -262,40 +267,34 @@ impl Shared {
         let after = self.outage.unreadable_up_to(env).unwrap_or(Position::EARLIEST);
         let waiting = self.route.candidates((&self.replay, after), most, &mut self.rotation, &capacity);
         if !waiting.is_empty() {
-            return self.send_waiting(waiting, budget, members, env, left);
+            return self.send_waiting(waiting, budget, cx, env, left);
         }
-        if self.replay.len() >= look_ahead(members) || env.delays.is_loading() {
+        if self.replay.len() >= look_ahead(cx) || env.delays.is_loading() {
             return false;
         }
         if env.delays.as_used().is_none() && !self.outage.has_set_aside {
-            self.read_from = skip_acked(self.read_from, members.cursor, env);
-        } else if self.send_due(budget, members, env, left) {
+            self.read_from = skip_acked(self.read_from, cx.cursor, env);
+        } else if self.send_due(budget, cx, env, left) {
             return true;
         } else {
-            self.read_from = due::skip_held(self.read_from, members, env, left);
+            self.read_from = due::skip_held(self.read_from, cx, env, left);
         }
-        *left == 0 || self.send_new(budget, members, env, left)
+        *left == 0 || self.send_new(budget, cx, env, left)
     }
 
     /// Reads and offers the next entries of the log; false if nothing more can be done now.
-    fn send_new(
-        &mut self,
-        budget: ReadBudget,
-        members: &mut DispatchCtx<'_>,
-        env: &mut Env<'_>,
-        left: &mut u32,
-    ) -> bool {
-        if !self.pass_unreadable(members, env) || members.waits_for_holes(env, self.read_from) {
+    fn send_new(&mut self, budget: ReadBudget, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
+        if !self.pass_unreadable(cx, env) || cx.waits_for_holes(env, self.read_from) {
             return false;
         }
-        let read = match due::sparse_run(self.read_from, members, env) {
-            Some(entries) => due::read_sparse(self.read_from, entries, members, env),
-            None => env.read(members.id, self.read_from, self.pace.entries(budget.permits), budget.bytes),
+        let read = match due::sparse_run(self.read_from, cx, env) {
+            Some(entries) => due::read_sparse(self.read_from, entries, cx, env),
+            None => env.read(cx.id, self.read_from, self.pace.entries(budget.permits), budget.bytes),
         };
         match read {
             Read::Ready(entries) => {
                 *left = left.saturating_sub(u32::try_from(entries.len()).unwrap_or(u32::MAX));
-                let used = self.offer_new(&entries, members, env);
+                let used = self.offer_new(&entries, cx, env);
                 // An entry that waits for the due queue is offered again when that has read its own.
                 !entries.is_empty() && (used > 0 || self.due.is_caught_up(env))
             }
@@ -312,24 +311,19 @@ impl Shared {
     }
 
     /// Offers the delayed entries that are due and read; false if there are none. New entries do not wait for their reads.
-    fn send_due(
-        &mut self,
-        budget: ReadBudget,
-        members: &mut DispatchCtx<'_>,
-        env: &mut Env<'_>,
-        left: &mut u32,
-    ) -> bool {
-        let (before, is_taken) = (*left, |position| is_taken(&self.pending, &self.replay, position));
-        self.due.fill((self.read_from, budget.permits), is_taken, members, env, left);
+    fn send_due(&mut self, budget: ReadBudget, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>, left: &mut u32) -> bool {
+        let before = *left;
+        let is_taken = |position| is_taken(&self.pending, &self.replay, position);
+        self.due.fill(self.read_from, budget.permits, is_taken, cx, env, left);
         self.set_aside_due(env);
-        if !self.due.read(self.outage.unreadable_up_to(env), members, env) {
+        if !self.due.read(self.outage.unreadable_up_to(env), cx, env) {
             self.pace.wait_for_log(env.now.mono);
             return true;
         }
         while let Some(entry) = self.due.pop() {
             *left = left.saturating_sub(1);
             let is_new = !self::is_taken(&self.pending, &self.replay, entry.position);
-            if is_new && self.offer(&entry, Lane::Due, members, env) == Offer::Hold {
+            if is_new && self.offer(&entry, Lane::Due, cx, env) == Offer::Hold {
                 self.due.put_back(entry);
                 break;
             }
@@ -338,11 +332,11 @@ impl Shared {
     }
 
     /// Offers entries that come next in the log and returns how many were used; the rest is read again later.
-    fn offer_new(&mut self, entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> usize {
+    fn offer_new(&mut self, entries: &[Entry], cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> usize {
         let mut used = 0;
         for entry in entries {
             assert!(entry.position >= self.read_from, "Shared I1: {} read before {}", entry.position, self.read_from);
-            if self.offer(entry, Lane::Log, members, env) == Offer::Hold {
+            if self.offer(entry, Lane::Log, cx, env) == Offer::Hold {
                 break;
             }
             self.read_from = entry.position.next();
@@ -352,17 +346,17 @@ impl Shared {
         used
     }
 
-    fn offer(&mut self, entry: &Entry, lane: Lane, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Offer {
-        if due::is_held(entry.position, members, env) {
+    fn offer(&mut self, entry: &Entry, lane: Lane, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Offer {
+        if due::is_held(entry.position, cx, env) {
             return Offer::Done;
         }
-        if members.is_filter_busy() || (lane == Lane::Log && members.waits_for_holes(env, entry.position)) {
+        if cx.is_filter_busy() || (lane == Lane::Log && cx.waits_for_holes(env, entry.position)) {
             return Offer::Hold;
         }
-        let Some(unacked) = members.unacked(env, entry) else { return Offer::Done };
-        let hints = EntryView::of(&entry.data).unwrap_or_default();
-        let slot = self.route.slot_of(&hints);
-        if hints.chunk.is_some() && self.outage.has_set_aside {
+        let Some(unacked) = cx.unacked(env, entry) else { return Offer::Done };
+        let view = EntryView::of(&entry.data).unwrap_or_default();
+        let slot = self.route.slot_of(&view);
+        if view.chunk.is_some() && self.outage.has_set_aside {
             // Outage I2. The search after the outage finds a due entry again.
             self.outage.holds_reader |= lane == Lane::Log;
             match lane {
@@ -371,8 +365,8 @@ impl Shared {
                 Lane::Due => (),
             }
         }
-        if hints.deliver_at_ms.is_some() {
-            if due::withhold(entry.position, hints.deliver_at_ms, members, env) {
+        if view.deliver_at_ms.is_some() {
+            if due::withhold(entry.position, view.deliver_at_ms, cx, env) {
                 return Offer::Done;
             }
             // Related messages with the same delivery time keep their order.
@@ -381,13 +375,13 @@ impl Shared {
                 return Offer::Hold;
             }
         }
-        if let Some(key) = self.choose(slot, Source::Log(entry.position), members, env) {
-            self.send_to(key, slot, entry, unacked, members, env);
+        if let Some(key) = self.choose(slot, Source::Log(entry.position), cx, env) {
+            self.send_to(key, slot, entry, unacked, cx, env);
             return Offer::Done;
         }
-        let others_can =
-            self.route.may_wait(slot) && self.may_send(members, env) && self.has_ready_consumer(members, env);
-        if !others_can || self.replay.len() >= look_ahead(members) {
+        // No consumer can take this entry. Queue it and read on, if later entries could go to other consumers.
+        let can_read_on = self.route.may_wait(slot) && self.may_send(cx, env) && self.has_ready_consumer(cx, env);
+        if !can_read_on || self.replay.len() >= look_ahead(cx) {
             return Offer::Hold;
         }
         self.enqueue(entry.position, slot);
@@ -395,21 +389,15 @@ impl Shared {
     }
 
     /// The consumer that gets the entry now, if it may be sent at all.
-    fn choose(
-        &mut self,
-        slot: u16,
-        source: Source,
-        members: &DispatchCtx<'_>,
-        env: &mut Env<'_>,
-    ) -> Option<ConsumerKey> {
-        if !self.may_send(members, env) {
+    fn choose(&mut self, slot: u16, source: Source, cx: &DispatchCtx<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
+        if !self.may_send(cx, env) {
             return None;
         }
-        self.route.choose(slot, source, &self.replay, &mut self.rotation, &Capacity::new(members, &self.pending, env))
+        self.route.choose(slot, source, &self.replay, &mut self.rotation, &Capacity::new(cx, &self.pending, env))
     }
 
-    fn has_ready_consumer(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
-        let capacity = Capacity::new(members, &self.pending, env);
+    fn has_ready_consumer(&mut self, cx: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
+        let capacity = Capacity::new(cx, &self.pending, env);
         self.rotation.available(|key| capacity.readiness(key)).next().is_some()
     }
 
@@ -419,13 +407,13 @@ impl Shared {
         slot: u16,
         entry: &Entry,
         unacked: Unacked,
-        members: &mut DispatchCtx<'_>,
+        cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         let messages = unacked.messages;
         self.pending.insert(key, entry.position, PendingEntry { messages, slot }); // I2
         self.route.take(slot, key, &self.replay);
-        members.send(env, key, entry, unacked);
+        cx.send(env, key, entry, unacked);
     }
 
     /// Removes an entry from the consumer that holds it.
@@ -448,11 +436,8 @@ impl Shared {
         Some(slot)
     }
 
-    fn may_send(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
-        !members.paused
-            && !members.awaits_merge(env)
-            && !self.is_full(members.options, members.consumers)
-            && self.pace.may_continue(env)
+    fn may_send(&mut self, cx: &DispatchCtx<'_>, env: &mut Env<'_>) -> bool {
+        !cx.paused && !cx.awaits_merge(env) && !self.is_full(cx.options, cx.consumers) && self.pace.may_continue(env)
     }
 
     /// Whether the limit of all consumers together is reached (I3).
@@ -468,6 +453,6 @@ fn is_taken(pending: &Pending, replay: &Replay, position: Position) -> bool {
 }
 
 /// I5: how many entries may wait before reading ahead stops.
-fn look_ahead(members: &DispatchCtx<'_>) -> usize {
-    (members.consumers.len() * LOOK_AHEAD_PER_CONSUMER_MAX).min(LOOK_AHEAD_MAX)
+fn look_ahead(cx: &DispatchCtx<'_>) -> usize {
+    (cx.consumers.len() * LOOK_AHEAD_PER_CONSUMER_MAX).min(LOOK_AHEAD_MAX)
 }

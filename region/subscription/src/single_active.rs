@@ -59,39 +59,38 @@ struct Handover {
 }
 
 impl SingleActive {
-    pub(super) fn new(sub_type: SubType, members: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
-        let read_from = mark_delete(env, members.cursor).next();
-        let (active, reading, handover, unannounced) = (None, None, None, Vec::new());
+    pub(super) fn new(sub_type: SubType, cx: &DispatchCtx<'_>, env: &Env<'_>) -> Self {
+        let read_from = mark_delete(env, cx.cursor).next();
         Self {
             sub_type,
             candidates: Candidates::default(),
-            active,
+            active: None,
             read_from,
-            reading,
+            reading: None,
             compacted: None,
             pace: Pace::new(),
-            handover,
-            unannounced,
+            handover: None,
+            unannounced: Vec::new(),
         }
     }
 
-    /// Registers a consumer that was added to `members`. [`Self::announce`] sends its notification.
-    pub(super) fn add(&mut self, key: ConsumerKey, members: &DispatchCtx<'_>, env: &Env<'_>) {
-        let Some(consumer) = members.consumers.get(key) else { return };
+    /// Registers a consumer that was added to `cx.consumers`. [`Self::announce`] sends its notification.
+    pub(super) fn add(&mut self, key: ConsumerKey, cx: &DispatchCtx<'_>, env: &Env<'_>) {
+        let Some(consumer) = cx.consumers.get(key) else { return };
         self.candidates.add(consumer, env.partition);
         self.unannounced.push(key);
-        self.elect(members, env);
+        self.elect(cx, env);
     }
 
-    /// A consumer was removed from `members`.
-    pub(super) fn remove(&mut self, consumer: &Consumer, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+    /// A consumer was removed from `cx.consumers`.
+    pub(super) fn remove(&mut self, consumer: &Consumer, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         let key = consumer.spec.key;
         self.candidates.remove(consumer, env.partition);
         self.unannounced.retain(|waiting| *waiting != key);
         self.handover = self.handover.filter(|handover| handover.from != key);
-        self.elect(members, env);
-        self.announce(members, env);
-        self.dispatch(members, env);
+        self.elect(cx, env);
+        self.announce(cx, env);
+        self.dispatch(cx, env);
     }
 
     pub(super) fn active(&self) -> Option<ConsumerKey> {
@@ -107,9 +106,10 @@ impl SingleActive {
     }
 
     /// Starts again after the mark-delete.
-    pub(super) fn rewind(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
-        (self.reading, self.compacted) = (None, None);
-        self.read_from = mark_delete(env, members.cursor).next();
+    pub(super) fn rewind(&mut self, cx: &DispatchCtx<'_>, env: &Env<'_>) {
+        self.reading = None;
+        self.compacted = None;
+        self.read_from = mark_delete(env, cx.cursor).next();
     }
 
     /// Redelivers everything that is not acknowledged when the active consumer asks for it.
@@ -117,23 +117,23 @@ impl SingleActive {
         &mut self,
         key: ConsumerKey,
         epoch: Option<u64>,
-        members: &mut DispatchCtx<'_>,
+        cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         if self.active != Some(key) {
             return;
         }
-        if let (Some(consumer), Some(epoch)) = (members.consumers.get_mut(key), epoch) {
+        if let (Some(consumer), Some(epoch)) = (cx.consumers.get_mut(key), epoch) {
             consumer.spec.epoch = Some(epoch);
         }
-        self.rewind(members, env);
-        self.dispatch(members, env);
+        self.rewind(cx, env);
+        self.dispatch(cx, env);
     }
 
     /// Sends the pending active-consumer notifications.
-    pub(super) fn announce(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) {
+    pub(super) fn announce(&mut self, cx: &DispatchCtx<'_>, env: &mut Env<'_>) {
         for key in std::mem::take(&mut self.unannounced) {
-            if self.sub_type == SubType::Failover && members.consumers.contains(key) {
+            if self.sub_type == SubType::Failover && cx.consumers.contains(key) {
                 let (consumer_id, is_active) = (key.consumer_id, self.active == Some(key));
                 env.out.emit(key.conn, ClientEvent::ActiveChanged { consumer_id, is_active });
             }
@@ -141,43 +141,43 @@ impl SingleActive {
     }
 
     /// Sends as many entries as possible.
-    pub(super) fn dispatch(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
-        if members.paused {
+    pub(super) fn dispatch(&mut self, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        if cx.paused {
             return;
         }
         self.pace.begin(env.now.mono);
-        self.check_handover(members, env);
+        self.check_handover(cx, env);
         let mut left = CALL_ENTRIES_MAX;
-        while let Some(active) = self.ready(members, env) {
-            if left == 0 || members.filter.is_exhausted() {
+        while let Some(active) = self.ready(cx, env) {
+            if left == 0 || cx.filter.is_exhausted() {
                 return self.pace.yield_now(env.now.mono);
             }
-            if members.is_filter_busy() {
+            if cx.is_filter_busy() {
                 return; // Until storage has caught up.
             }
-            match self.next_source(members, env) {
+            match self.next_source(cx, env) {
                 Source::Compacted(entry) => {
-                    self.send_live(active, entry, members, env);
+                    self.send_live(active, entry, cx, env);
                     left -= 1;
                     continue;
                 }
                 Source::Pending => return,
                 Source::Log => (),
             }
-            self.read_from = skip_acked(self.read_from, members.cursor, env);
+            self.read_from = skip_acked(self.read_from, cx.cursor, env);
             if let Some(hidden) = hiding_cursor(env).filter(|_| self.compacted.is_some()) {
                 self.read_from = skip_acked(self.read_from, hidden, env);
             }
-            if members.waits_for_holes(env, self.read_from) {
+            if cx.waits_for_holes(env, self.read_from) {
                 return;
             }
-            let permits = members.consumers.get(active).map_or(0, |consumer| consumer.permits);
+            let permits = cx.consumers.get(active).map_or(0, |consumer| consumer.permits);
             let (entries_max, bytes_max) = (self.pace.entries(permits), window(env, active.conn));
-            match env.read(members.id, self.read_from, entries_max, bytes_max) {
+            match env.read(cx.id, self.read_from, entries_max, bytes_max) {
                 Read::Ready(entries) if entries.is_empty() => return,
                 Read::Ready(entries) => {
                     left = left.saturating_sub(u32::try_from(entries.len()).unwrap_or(u32::MAX));
-                    self.send_all(&entries, members, env);
+                    self.send_all(&entries, cx, env);
                 }
                 Read::Pending(read) => self.reading = Some(read),
                 Read::AtTail => return,
@@ -186,24 +186,24 @@ impl SingleActive {
         }
     }
 
-    fn next_source(&mut self, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Source {
-        if !self.reads_compacted(members) {
-            members.ops.compacted.if_used().into_iter().for_each(|compacted| compacted.set_read(false));
+    fn next_source(&mut self, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) -> Source {
+        if !self.reads_compacted(cx) {
+            cx.ops.compacted.if_used().into_iter().for_each(|compacted| compacted.set_read(false));
             return Source::Log;
         }
         let reader = self.compacted.get_or_insert_with(|| {
-            let (reader, from) = CompactedReader::new(members, env);
+            let (reader, from) = CompactedReader::new(cx, env);
             self.read_from = from;
             Box::new(reader)
         });
-        reader.next(&mut self.read_from, members, env)
+        reader.next(&mut self.read_from, cx, env)
     }
 
     /// Sends what is left of an entry of the compacted log.
-    fn send_live(&mut self, active: ConsumerKey, entry: LiveEntry, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+    fn send_live(&mut self, active: ConsumerKey, entry: LiveEntry, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         self.read_from = entry.position.next();
-        if let Some((entry, unacked)) = members.unacked_live(env, entry) {
-            members.send(env, active, &entry, unacked);
+        if let Some((entry, unacked)) = cx.unacked_live(env, entry) {
+            cx.send(env, active, &entry, unacked);
             self.compacted.iter_mut().for_each(|reader| reader.record_sent(env));
         }
     }
@@ -232,7 +232,7 @@ impl SingleActive {
         &mut self,
         read: ReadId,
         result: Result<Vec<Entry>, ReadError>,
-        members: &mut DispatchCtx<'_>,
+        cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         if self.reading != Some(read) {
@@ -241,36 +241,36 @@ impl SingleActive {
         self.reading = None;
         match result {
             Ok(_) if self.compacted.as_ref().is_some_and(|reader| reader.is_outdated(self.read_from, env)) => (),
-            Ok(entries) => self.send_all(&entries, members, env),
+            Ok(entries) => self.send_all(&entries, cx, env),
             Err(error) => self.pace.wait_after(&error, env.now.mono),
         }
-        self.dispatch(members, env);
+        self.dispatch(cx, env);
     }
 
     /// The active consumer, if a read may be started for it now.
-    fn ready(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
-        let active = self.active.filter(|active| members.can_take(env, *active))?; // I2
-        let free = self.reading.is_none() && self.handover.is_none() && !self.awaits_transaction(members.cursor, env);
-        (free && !self.function_awaits_predecessor(active, members, env) && self.pace.may_continue(env))
-            .then_some(active)
+    fn ready(&mut self, cx: &DispatchCtx<'_>, env: &mut Env<'_>) -> Option<ConsumerKey> {
+        let active = self.active.filter(|active| cx.can_take(env, *active))?; // I2
+        let free = self.reading.is_none() && self.handover.is_none() && !self.awaits_transaction(cx.cursor, env);
+        (free && !self.function_awaits_predecessor(active, cx, env) && self.pace.may_continue(env)).then_some(active)
     }
 
-    /// I4. A function acknowledges individually while chunked messages interleave, and cumulatively otherwise.
-    fn function_awaits_predecessor(&self, key: ConsumerKey, members: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
+    /// Whether a function's consumer waits for the individual acknowledgements of an open transaction (I4).
+    /// A function acknowledges individually while chunked messages interleave, and cumulatively otherwise.
+    fn function_awaits_predecessor(&self, key: ConsumerKey, cx: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
         let is_function = |consumer: &Consumer| {
             consumer.spec.metadata.iter().any(|(name, value)| name == "application" && value == "pulsar-function")
         };
-        env.txns.as_used().is_some_and(|txns| txns.acks().has_individual_from(members.cursor, self.read_from))
-            && members.consumers.get(key).is_some_and(is_function)
+        env.txns.as_used().is_some_and(|txns| txns.acks().has_individual_from(cx.cursor, self.read_from))
+            && cx.consumers.get(key).is_some_and(is_function)
     }
 
-    /// I4
+    /// Whether an open transaction's cumulative acknowledgement covers the next entry (I4).
     pub(super) fn awaits_transaction(&self, cursor: CursorId, env: &Env<'_>) -> bool {
         env.txns.as_used().is_some_and(|txns| txns.acks().up_to(cursor) >= Some(self.read_from))
     }
 
     /// Sends entries in order until one cannot be sent; the rest is read again later.
-    fn send_all(&mut self, entries: &[Entry], members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+    fn send_all(&mut self, entries: &[Entry], cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
         let mut used = 0;
         for entry in entries {
             assert!(
@@ -279,16 +279,16 @@ impl SingleActive {
                 entry.position,
                 self.read_from
             );
-            if members.is_filter_busy() || members.waits_for_holes(env, entry.position) {
+            if cx.is_filter_busy() || cx.waits_for_holes(env, entry.position) {
                 break;
             }
-            let mut unacked = members.unacked(env, entry);
+            let mut unacked = cx.unacked(env, entry);
             if self.compacted.is_some() {
                 unacked = unacked.and_then(|unacked| unacked.compacted(entry.position, env));
             }
             if let Some(unacked) = unacked {
-                let Some(active) = self.ready(members, env) else { break };
-                members.send(env, active, entry, unacked);
+                let Some(active) = self.ready(cx, env) else { break };
+                cx.send(env, active, entry, unacked);
                 self.compacted.iter_mut().for_each(|reader| reader.record_sent(env));
             }
             self.read_from = entry.position.next();
@@ -297,34 +297,34 @@ impl SingleActive {
         self.pace.adapt(entries.len(), used);
     }
 
-    fn reads_compacted(&self, members: &DispatchCtx<'_>) -> bool {
-        let active = self.active.and_then(|active| members.consumers.get(active));
+    fn reads_compacted(&self, cx: &DispatchCtx<'_>) -> bool {
+        let active = self.active.and_then(|active| cx.consumers.get(active));
         active.is_some_and(|consumer| consumer.spec.read_compacted)
     }
 
     /// Chooses the active consumer anew; a change starts it after the mark-delete.
-    fn elect(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
+    fn elect(&mut self, cx: &DispatchCtx<'_>, env: &Env<'_>) {
         let elected = self.candidates.elect(env.partition);
         if elected == self.active {
             return;
         }
-        let former = self.active.filter(|former| members.consumers.contains(*former));
+        let former = self.active.filter(|former| cx.consumers.contains(*former));
         if let Some(from) = former.filter(|_| self.handover.is_none()) {
             let sent = self.read_from.previous();
             self.handover = Some(Handover { from, until: env.now.mono + HANDOVER_WAIT, sent });
         }
         self.active = elected;
-        record_change(&mut self.unannounced, members.consumers, [former, elected]);
-        self.rewind(members, env);
+        record_change(&mut self.unannounced, cx.consumers, [former, elected]);
+        self.rewind(cx, env);
     }
 
     /// Ends the handover when its time is over or the former active consumer has acknowledged everything.
-    fn check_handover(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
+    fn check_handover(&mut self, cx: &DispatchCtx<'_>, env: &Env<'_>) {
         let Some(handover) = self.handover else { return };
-        let acked = env.ledger.chain().next(mark_delete(env, members.cursor)) > handover.sent;
+        let acked = env.ledger.chain().next(mark_delete(env, cx.cursor)) > handover.sent;
         if acked || env.now.mono >= handover.until {
             self.handover = None;
-            self.rewind(members, env);
+            self.rewind(cx, env);
         }
     }
 }

@@ -108,7 +108,8 @@ impl SlotTable {
         for neighbour in [self.before(part.start), self.at(part.end)].into_iter().flatten() {
             if neighbour.owner == part.owner {
                 self.unlink(neighbour);
-                (merged.start, merged.end) = (merged.start.min(neighbour.start), merged.end.max(neighbour.end));
+                merged.start = merged.start.min(neighbour.start);
+                merged.end = merged.end.max(neighbour.end);
             }
         }
         self.link(merged);

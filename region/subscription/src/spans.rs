@@ -14,7 +14,7 @@ use wire::stored::StoredHead;
 pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, ack_set: &[i64], redeliveries: u32) {
     let Some((topic, subscription)) = &env.traced else { return };
     let (body, position) = (&entry.data.body, entry.position);
-    let (Ok(hints), Ok(head)) = (EntryView::of(&entry.data), StoredHead::decode(&entry.data.head)) else { return };
+    let (Ok(view), Ok(head)) = (EntryView::of(&entry.data), StoredHead::decode(&entry.data.head)) else { return };
     let sent = (!ack_set.is_empty()).then(|| AckSet::from_wire(ack_set));
     let is_sent =
         |context: &TraceContext| sent.as_ref().zip(context.index).is_none_or(|(sent, index)| sent.is_unacked(index));
@@ -26,7 +26,7 @@ pub(crate) fn delivered(env: &mut Env<'_>, to: &ConsumerSpec, entry: &Entry, ack
             context,
         }
     };
-    let spans: Vec<Span> = w3c::of_entry(body, &hints).into_iter().filter(is_sent).map(span).collect();
+    let spans: Vec<Span> = w3c::of_entry(body, &view).into_iter().filter(is_sent).map(span).collect();
     if spans.is_empty() {
         return;
     }

@@ -144,7 +144,7 @@ impl AnyTopic<'_> {
     /// Closes a producer at its client's request. The response follows those to its earlier messages.
     pub fn close_producer(&mut self, key: ProducerKey, request_id: u64, env: &mut TopicEnv<'_>) {
         match self {
-            Self::Persistent(topic) => topic.close_producer(key, request_id, env),
+            Self::Persistent(topic) => topic.clients.close_producer(key, request_id, &mut topic.path, env),
             Self::NonPersistent(topic) => {
                 topic.remove_producer(key, env);
                 env.out.emit(key.conn, ClientEvent::Success { request_id });
@@ -246,7 +246,7 @@ impl AnyTopic<'_> {
         env: &mut TopicEnv<'_>,
     ) {
         match self {
-            Self::Persistent(topic) => topic.seek(name, key, request_id, target, env),
+            Self::Persistent(topic) => crate::clients::seek::seek(name, key, request_id, target, &mut topic.path, env),
             Self::NonPersistent(_) => env.out.emit(key.conn, ClientEvent::Success { request_id }),
         }
     }
@@ -275,6 +275,9 @@ impl AnyTopic<'_> {
         reason: Option<&str>,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        either!(self, topic => topic.revoke_consumer(name, key, reason, env))
+        match self {
+            Self::Persistent(topic) => topic.clients.revoke_consumer(name, key, reason, &mut topic.path, env),
+            Self::NonPersistent(topic) => topic.revoke_consumer(name, key, reason, env),
+        }
     }
 }

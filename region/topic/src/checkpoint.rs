@@ -73,7 +73,7 @@ impl Checkpointing {
             return;
         }
         let since = self.saved.unwrap_or(Position::EARLIEST);
-        let entries_max = env.core.options.sim_overrides.map(|rehearsal| rehearsal.checkpoint_entries);
+        let entries_max = env.core.options.sim_overrides.map(|overrides| overrides.checkpoint_entries);
         let entries_max = entries_max.unwrap_or_else(|| self.checkpoint_entries(&path.log, env));
         let is_due =
             path.log.chain().entries_after(since) >= entries_max || path.log.chain().bytes_after(since) >= BYTES; // I2

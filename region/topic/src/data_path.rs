@@ -8,7 +8,7 @@ use crate::publishing::Publishing;
 use crate::replication::Replication;
 use crate::replication::replicated::Attempt;
 use crate::replication::replicated::forward::handle_create_request;
-use crate::replication::replicated::redirects::{drain_end, redirect_consumers, urls_of};
+use crate::replication::replicated::redirects::{drain_end, redirect_consumers, redirect_urls};
 use crate::replication::replicated::sequence_query::handle_sequence_request;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::creation::mark_unconfirmed;
@@ -93,7 +93,7 @@ impl DataPath {
 
     /// Redirects all producers, each after its last receipt (`redirects` I6).
     fn redirect_producers(&mut self, to: Option<&RegionName>, env: &mut TopicEnv<'_>) {
-        let redirect = urls_of(to, &self.log, env);
+        let redirect = redirect_urls(self.log.name(), to, env);
         self.publishing.reject_unconfirmed("the namespace is served in another region: look the topic up again", env);
         for key in self.publishing.producers.take_all() {
             let api::client::ProducerKey { conn, producer_id } = key;
@@ -102,9 +102,7 @@ impl DataPath {
                 ClientEvent::Redirect { handle: Redirected::Producer(producer_id), urls: redirect.clone() },
             );
             env.out.notify(TopicEvent::ProducerGone { conn, producer_id });
-            if let Err(closed) = self.publishing.queue.close_after(key, ClientEvent::ProducerClosed { producer_id }) {
-                env.out.emit(conn, closed);
-            }
+            self.publishing.queue.close_in_order(key, ClientEvent::ProducerClosed { producer_id }, env);
         }
     }
 
@@ -112,7 +110,7 @@ impl DataPath {
     pub(crate) fn set_replicated(&mut self, id: SubId, on: bool, reply: MoveReply, env: &mut TopicEnv<'_>) {
         let mut changes = BTreeMap::from([(REPLICATED.to_owned(), if on { "1" } else { "0" }.to_owned())]);
         if on
-            && !self.replication.replicated.is_shared(id)
+            && !self.replication.replicated.is_replicated(id)
             && self.subs.cursor_property(id, REPLICATED, &self.log).is_none()
         {
             mark_unconfirmed(&mut changes, &self.log);

@@ -1,28 +1,10 @@
 //! Topics: their logs, producers, subscriptions and replication links, from opening to closing.
 //!
 //! A persistent [`Topic`] consists of components that own their state. A component receives the ones that it needs as parameters,
-//! and only ones listed above it here. What a later one must do about a result is a return value.
+//! and only those of lower levels; work for a higher one is a return value. `log` is the lowest level, and `persistent` routes all
+//! inputs. `docs/internals/components.md` lists the components in order.
 //!
-//! | module | component | job |
-//! |---|---|---|
-//! | `settings`, `call` | | effective policies; requests that wait, and their responses |
-//! | `log` | `TopicLog` | phase, metadata record, managed ledger, state derived from the log, meters |
-//! | `accounting` | `Account` | usage for billing |
-//! | `subscriptions` | `Subscriptions` | their creation, consumer requests, searches by time |
-//! | `compaction` | `Compaction` | compaction runs and lookups by key |
-//! | `replication` | `Links`, `ReplicatedSubs` | links to other regions, replicated subscriptions, redirects |
-//! | `checkpoint` | `Checkpointing` | saves the derived state |
-//! | `publishing` | `Producers`, `PublishQueue` | the path from a send command to its receipt |
-//! | `data_path` | | procedures that need the log, subscriptions, replication and publishing at once |
-//! | `transactions`, `compacted_log`, `delayed` | `Transactions`, `CompactedReads`, `Delayed` | what only some topics use |
-//! | `coordinator`, `table_log` | `CoordinatorHost` | a transaction coordinator and its table, in a system topic |
-//! | `group_host` | `GroupHost` | a namespace's coordinator of consumer groups, in a system topic |
-//! | `backlog` | `BacklogGuard` | backlog quotas and message TTL |
-//! | `clients` | `Clients` | admits and removes producers and consumers |
-//! | `stats`, `admin` | `StatsRequests`, `Admin` | stats and admin operations |
-//! | `persistent` | `Topic` | routes inputs; opens, settles and closes |
-//!
-//! `non_persistent` is the topic without a log, and `any` the interface to both kinds.
+//! `non_persistent` is the non-persistent topic, and `any` the interface to both kinds.
 //!
 //! **Out of scope**  Commands and permissions (`session`), the protocol between log and bookies (`managed`).
 //!

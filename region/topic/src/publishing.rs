@@ -23,7 +23,6 @@ use crate::publishing::queue::admission::Publish;
 use crate::publishing::queue::{OwnedSequence, PublishQueue, REPLICATOR_PREFIX, Source, check};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
-use api::client_library::ClientLibrary;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::producer_txn::TXN_OF_PRODUCER;
 use api::request::{IMPORTER, KEEPS_OFFSETS, PublishRequest};
@@ -41,7 +40,7 @@ use wire::stored::Origin;
 #[derive(Debug, Default)]
 pub struct Publishing {
     pub producers: Producers,
-    pub(crate) awaiting_epoch: LazyBox<PendingProducers>,
+    pub(crate) unconfirmed: LazyBox<PendingProducers>,
     pub queue: PublishQueue,
 }
 
@@ -55,8 +54,8 @@ pub(crate) struct AcceptedPublish {
 
 /// The deduplication key: the command's sequence ids and the producer's local name. A Pulsar replicator forwards messages of many
 /// producers under one name, so the message's own values are used for it.
-fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, hints: &'a EntryView) -> Sequence<'a> {
-    let stored = sequence_of(hints);
+fn sequence_of_send<'a>(producer: &'a str, request: &PublishRequest, view: &'a EntryView) -> Sequence<'a> {
+    let stored = sequence_of(view);
     if producer.starts_with(REPLICATOR_PREFIX) {
         return stored;
     }
@@ -117,18 +116,18 @@ impl Publishing {
         if !log.is_ready() || self.queue.is_closing() || self.producers.get(key).is_none() {
             return Ok(None);
         }
-        let (hints, imported_offset) = match self.check_publish(key, request, env.core, log) {
+        let (view, imported_offset) = match self.check_publish(key, request, env.core, log) {
             Ok(checked) => checked,
             Err(error) => {
                 self.queue.reject_in_order(key, request, error, log, links, env);
                 return Ok(None);
             }
         };
-        let is_kafka_producer = hints.format == EntryFormat::Kafka
+        let is_kafka_producer = view.format == EntryFormat::Kafka
             && request.txn.is_none_or(|txn| txn == TXN_OF_PRODUCER)
             && env.out.wire_protocol(key.conn).is_none();
         if is_kafka_producer {
-            return self.accept_kafka(key, Batch { request, hints: &hints }, charge, log, links, env);
+            return self.accept_kafka(key, Batch { request, view: &view }, charge, log, links, env);
         }
         if let Some(txn) = request.txn
             && let Err(error) = log.txns().check(txn, Access::Publish, self.role_of(key))
@@ -137,17 +136,17 @@ impl Publishing {
             return Ok(None);
         }
         let bytes = request.body.len() as u64;
-        let publish = Publish { messages: hints.num_messages, bytes, is_idempotent: false };
+        let publish = Publish { messages: view.num_messages, bytes, is_idempotent: false };
         self.admit_publish(key, publish, charge, log, env)?;
-        self.count_publish(key, &hints, bytes, log, env);
-        notice_delay(&hints, log, env);
+        self.count_publish(key, &view, bytes, log, env);
+        index_if_delayed(&view, log, env);
         let PublishRequest { sequence_id, highest_sequence_id, .. } = *request;
-        let only = self.queue.named_regions(&hints, log);
+        let only = self.queue.named_regions(&view, log);
         let source =
             Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional: request.txn.is_some() };
         let Some(Producer { spec, .. }) = self.producers.get(key) else { return Ok(None) };
-        let is_deduplicated = log.is_dedup_enabled() && has_pulsar_sequence(&hints);
-        let sequence = is_deduplicated.then(|| sequence_of_send(&spec.name, request, &hints));
+        let is_deduplicated = log.is_dedup_enabled() && has_pulsar_sequence(&view);
+        let sequence = is_deduplicated.then(|| sequence_of_send(&spec.name, request, &view));
         let dedup = sequence.map(|sequence| deduplicate(sequence, spec, log, links)).unwrap_or_default();
         if dedup.is_duplicate {
             match request.txn.filter(|txn| !log.txns().has_entries(*txn)) {
@@ -169,14 +168,14 @@ impl Publishing {
             // Otherwise the name's idle time would start at the old publish time of the imported message.
             log.mark_producer_idle(sequence.producer, env.now);
         }
-        let sequence = sequence.map(|sequence| OwnedSequence::of_send(sequence, &hints));
-        let mut entry = NewEntry::new(request.body.clone(), &hints, sequence, request.txn, log, env.core);
-        entry.imported_ms = is_import.then_some(hints.publish_time_ms);
+        let sequence = sequence.map(|sequence| OwnedSequence::of_send(sequence, &view));
+        let mut entry = NewEntry::new(request.body.clone(), &view, sequence, request.txn, log, env.core);
+        entry.imported_ms = is_import.then_some(view.publish_time_ms);
         entry.imported_offset = imported_offset;
         Ok(Some(AcceptedPublish { source, entry, is_conflict: dedup.has_name_conflict }))
     }
 
-    /// Also returns the first offset, if the producer chooses it ([`KEEPS_OFFSETS`]).
+    /// Validates a message. Returns its metadata, and its first offset if the producer chooses it ([`KEEPS_OFFSETS`]).
     fn check_publish(
         &mut self,
         key: ProducerKey,
@@ -184,9 +183,9 @@ impl Publishing {
         core: &BrokerContext,
         log: &TopicLog,
     ) -> Result<(EntryView, Option<u64>), BrokerError> {
-        let (hints, end) = (check_publish(request, core, log)?, self.queue.next_index);
+        let (view, end) = (check_publish(request, core, log)?, self.queue.next_index);
         if !self.producers.get(key).is_some_and(|producer| producer.spec.metadata.contains_key(KEEPS_OFFSETS)) {
-            return Ok((hints, None));
+            return Ok((view, None));
         }
         if request.sequence_id != end {
             let (topic, expected) = (log.name(), request.sequence_id);
@@ -196,17 +195,15 @@ impl Publishing {
             return Err((ErrorCode::NotAllowed, text));
         }
         let offset = request.highest_sequence_id.unwrap_or(end);
-        imported::check_offset(offset, log, core).map(|()| (hints, Some(offset)))
+        imported::check_offset(offset, log, core).map(|()| (view, Some(offset)))
     }
 
     fn role_of(&mut self, key: ProducerKey) -> Option<&str> {
         self.producers.get(key)?.spec.role.as_deref()
     }
 
-    /// Rejects a message that its transaction cannot take.
-    ///
-    /// Go's client has no error that fails one message: `NotAllowed` disables its producer for good, and any other closes the
-    /// whole connection. So its producer is closed instead; it reconnects and resends until the message times out.
+    /// Rejects a message that its transaction cannot take. If the client cannot fail a single message, its producer is closed
+    /// instead; it then reconnects and resends until the message times out.
     fn reject_transactional(
         &mut self,
         key: ProducerKey,
@@ -217,15 +214,14 @@ impl Publishing {
         env: &mut TopicEnv<'_>,
     ) {
         let ProducerKey { conn, producer_id } = key;
-        if env.out.library(conn) != ClientLibrary::Go {
+        if env.out.library(conn).can_fail_one_message() {
             return self.queue.reject_in_order(key, request, error, log, links, env);
         }
-        env.out.emit(conn, ClientEvent::ConnectionError { code: error.0, text: error.1 }); // The client logs it.
+        let (code, text) = error;
+        env.out.emit(conn, ClientEvent::ConnectionError { code, text }); // The client logs it.
         self.drop_producer(key, log, env);
         env.out.notify(TopicEvent::ProducerGone { conn, producer_id });
-        if let Err(closed) = self.queue.close_after(key, ClientEvent::ProducerClosed { producer_id }) {
-            env.out.emit(conn, closed);
-        }
+        self.queue.close_in_order(key, ClientEvent::ProducerClosed { producer_id }, env);
     }
 
     /// Appends an entry from another region, already verified to be the exact successor; false if it is unreadable or its
@@ -237,14 +233,14 @@ impl Publishing {
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> Result<bool, String> {
-        let Ok(hints) = EntryView::of(data) else { return Ok(false) };
-        if env.core.check_format(hints.format).is_err() {
+        let Ok(view) = EntryView::of(data) else { return Ok(false) };
+        if env.core.check_format(view.format).is_err() {
             return Ok(false);
         }
-        notice_delay(&hints, log, env);
-        let sequence = self.track_replicated(&hints, &data.body, log);
-        let mut entry = NewEntry::new(data.body.clone(), &hints, sequence, None, log, env.core);
-        if hints.format == entry::EntryFormat::Kafka || crate::log::origin_offset::is_tracked(log, env.core) {
+        index_if_delayed(&view, log, env);
+        let sequence = self.track_replicated(&view, &data.body, log);
+        let mut entry = NewEntry::new(data.body.clone(), &view, sequence, None, log, env.core);
+        if view.format == entry::EntryFormat::Kafka || crate::log::origin_offset::is_tracked(log, env.core) {
             entry.origin_offset = crate::log::origin_offset::of_head(&data.head);
         }
         self.queue.append(Source::Link, Some(origin), entry, log, env).map(|()| true)
@@ -253,18 +249,18 @@ impl Publishing {
     fn count_publish(
         &mut self,
         key: ProducerKey,
-        hints: &EntryView,
+        view: &EntryView,
         bytes: u64,
         log: &mut TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let messages = hints.num_messages;
+        let messages = view.num_messages;
         env.ingress.charge(key.conn, bytes, env.out);
         log.meters_mut().record_in(env.now.mono, messages, bytes);
         if let Some(producer) = self.producers.get(key) {
             producer.messages.record(env.now.mono, u64::from(messages));
             producer.bytes.record(env.now.mono, bytes);
-            if let Some(chunk) = &hints.chunk {
+            if let Some(chunk) = &view.chunk {
                 log.meters_mut().record_chunk();
                 producer.chunked.get_or_insert_default().record(env.now.mono, u64::from(chunk.id == 0));
             }
@@ -273,8 +269,8 @@ impl Publishing {
 }
 
 /// The first message that is not due creates the topic's index of delayed messages, which then follows the log.
-fn notice_delay(hints: &EntryView, log: &mut TopicLog, env: &TopicEnv<'_>) {
-    if hints.deliver_at_ms.is_some_and(|at| at > env.now.wall_ms.cast_signed()) {
+fn index_if_delayed(view: &EntryView, log: &mut TopicLog, env: &TopicEnv<'_>) {
+    if view.deliver_at_ms.is_some_and(|at| at > env.now.wall_ms.cast_signed()) {
         log.ensure_delay_index();
     }
 }
@@ -290,13 +286,13 @@ fn check_publish(request: &PublishRequest, core: &BrokerContext, log: &TopicLog)
         return Err((ErrorCode::Storage, reason));
     }
     core.check_format(request.format).map_err(|reason| (ErrorCode::NotAllowed, reason))?;
-    let hints = check(request, log.settings().policies.limits.message_bytes)?;
-    if log.settings().policies.encryption_required && !hints.has_encryption_keys {
+    let view = check(request, log.settings().policies.limits.message_bytes)?;
+    if log.settings().policies.encryption_required && !view.has_encryption_keys {
         let text = format!("namespace {} requires encrypted messages", log.name().namespace());
         return Err((ErrorCode::Invalid, text));
     }
-    if let Some(deliver_at_ms) = hints.deliver_at_ms {
-        log.settings().check_delay(deliver_at_ms.saturating_sub_unsigned(hints.publish_time_ms))?;
+    if let Some(deliver_at_ms) = view.deliver_at_ms {
+        log.settings().check_delay(deliver_at_ms.saturating_sub_unsigned(view.publish_time_ms))?;
     }
-    Ok(hints)
+    Ok(view)
 }

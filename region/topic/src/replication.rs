@@ -6,8 +6,7 @@ pub mod replicated;
 use crate::replication::links::Links;
 use crate::replication::replicated::ReplicatedSubs;
 
-/// Owns both parts and runs the procedures that need both, because a link holds its entries back until the other region has their
-/// acknowledgements.
+/// The procedures that need both parts are in `data_path`.
 #[derive(Default)]
 pub struct Replication {
     pub links: Links,

@@ -189,12 +189,12 @@ impl TopicSettings {
         options.local_bookie = Some(core.options.node.node());
         options.cache_bytes_max = core.options.topic_cache_bytes;
         set_rollover(&mut options, core.directory.defaults().rollover);
-        if let Some(rehearsal) = core.options.sim_overrides {
+        if let Some(overrides) = core.options.sim_overrides {
             (options.inline_growth_max, options.page_ledgers) = (4, 2);
-            options.ledger_entries_max = rehearsal.ledger_entries_max;
-            options.cursor_log_bytes_max = rehearsal.cursor_log_bytes_max;
+            options.ledger_entries_max = overrides.ledger_entries_max;
+            options.cursor_log_bytes_max = overrides.cursor_log_bytes_max;
             options.cursor_plain_max = 3;
-            options.seeded = rehearsal.managed;
+            options.seeded = overrides.managed;
         }
         if self.derives_state() {
             options.checkpoint = CheckpointRule::Required;

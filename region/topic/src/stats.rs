@@ -2,7 +2,7 @@
 
 pub mod divergence;
 pub mod drain_status;
-mod job;
+pub(crate) mod job;
 pub mod lags;
 pub(crate) mod requests;
 

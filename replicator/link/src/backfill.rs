@@ -40,7 +40,8 @@ impl BackfillRetention {
         match groups.back_mut() {
             Some(group) if group.last >= origin.position => (),
             Some(group) if group.entries < most => {
-                (group.last, group.entries) = (origin.position, group.entries + 1);
+                group.last = origin.position;
+                group.entries = group.entries + 1;
             }
             _ => groups.push_back(Group { first: local, last: origin.position, entries: 1 }),
         }

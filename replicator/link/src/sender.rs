@@ -151,7 +151,8 @@ impl LinkSender {
     /// are origin positions. No cursor retains these entries: only the view says what is retained.
     #[must_use]
     pub fn for_backfill(mut self, origin: RegionId) -> Self {
-        (self.origin, self.cursor_high) = (Some(origin), Position::LATEST);
+        self.origin = Some(origin);
+        self.cursor_high = Position::LATEST;
         self
     }
 
@@ -230,7 +231,8 @@ impl LinkSender {
     /// have made sure that it still owns the log, because a successor's entries look the same.
     pub fn handle_unknown_watermark(&mut self, watermark: Position) {
         if matches!(self.phase, Phase::Opening { .. }) && self.durable.diverged_at != watermark {
-            (self.durable.diverged_at, self.unreported) = (watermark, true);
+            self.durable.diverged_at = watermark;
+            self.unreported = true;
         }
     }
 
@@ -241,7 +243,8 @@ impl LinkSender {
 
     fn record_delayed(&mut self) {
         if self.durable.delayed_up_to < self.log.last_confirmed {
-            (self.durable.delayed_up_to, self.unreported) = (self.log.last_confirmed, true);
+            self.durable.delayed_up_to = self.log.last_confirmed;
+            self.unreported = true;
         }
     }
 
@@ -411,7 +414,8 @@ impl LinkSender {
             self.report_cursor(fx);
         }
         if !self.is_behind() {
-            (self.behind_since_ms, self.is_reopened) = (None, false);
+            self.behind_since_ms = None;
+            self.is_reopened = false;
         }
         self.read_next(now, fx);
     }

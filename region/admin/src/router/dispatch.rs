@@ -34,6 +34,12 @@ pub(crate) enum KeyFetch {
     Done,
 }
 
+/// The limiter that counts a request against its tenant, and the request's id there.
+pub(crate) struct TenantSlot<'a> {
+    pub limiter: &'a mut TenantLimiter,
+    pub id: HttpId,
+}
+
 /// Authenticates, routes, authorizes and runs a request. `audit_event` receives the event to audit: a rejection is logged at
 /// once, a change when its response is known.
 pub(crate) fn dispatch(
@@ -41,7 +47,7 @@ pub(crate) fn dispatch(
     mut request: HttpRequest,
     metrics_roles: Option<&BTreeSet<String>>,
     keys: KeyFetch,
-    slot: (&mut TenantLimiter, HttpId),
+    slot: TenantSlot<'_>,
     warnings: Warnings,
     audit_event: &mut Option<Box<AuditEvent>>,
 ) -> Next {
@@ -141,7 +147,7 @@ fn route_of(request: &HttpRequest) -> (Vec<String>, Result<RouteMatch, ApiError>
 /// Key lookups and the offset translations of Kafka's OffsetFetch count as requests in progress, but not against the rate.
 fn charge_tenant(
     context: &Context<'_>,
-    slot: (&mut TenantLimiter, HttpId),
+    slot: TenantSlot<'_>,
     identity: &Identity,
     operation: Operation,
     call: &Call,
@@ -149,7 +155,7 @@ fn charge_tenant(
     let is_exempt = matches!(operation, Operation::ReadTenant | Operation::WriteTenant)
         || context.core.authorization.is_super_user(Some(identity.caller()));
     let (Ok(tenant), false) = (call.tenant(), is_exempt) else { return Ok(()) };
-    let (limiter, id) = slot;
+    let TenantSlot { limiter, id } = slot;
     let is_rated = !call.is_data_request() && !call.pattern.ends_with("/translatedOffset");
     limiter.acquire(context, id, tenant, is_rated)
 }

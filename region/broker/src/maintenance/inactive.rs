@@ -70,7 +70,7 @@ fn expire(slot: OwnerId, router: &mut TopicRouter<'_>) -> Option<()> {
         IdleAction::Truncate => {
             topic.handle_call(TopicCall::Admin { id: AdminId(0), op: TopicOp::Log(LogOp::Truncate) }, env)
         }
-        IdleAction::SuspendLinks => topic.suspend_links(env),
+        IdleAction::SuspendLinks => topic.path.suspend_links(env),
         IdleAction::Delete => topic.delete_as_inactive(owned_key_deletions(&name, env.core), env),
     })
 }

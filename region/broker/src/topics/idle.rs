@@ -97,14 +97,14 @@ impl IdleTracker {
         let changed =
             topic.path.subs.index.if_used().map(|index| std::mem::take(&mut index.changed)).unwrap_or_default();
         if !topic.has_inactivity_policy() {
-            return self.forget(topic.path.log.slot()) && topic.resume_links(env);
+            return self.forget(topic.path.log.slot()) && topic.path.resume_links(env);
         }
         let unused = self.by_slot.entry(topic.path.log.slot()).or_default();
         unused.observe(topic, &changed, env.now.mono, env.core);
         let first = unused.subscriptions.as_ref().and_then(Timers::next);
         let expires = first.zip(topic.path.log.expiry()).map(|(since, after)| since + after);
         self.timers.set(topic.path.log.slot(), earliest(expires, unused.next_action(topic).map(|(at, _)| at)));
-        unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.resume_links(env)
+        unused.inactive_at(topic).is_none_or(|at| at > env.now.mono) && topic.path.resume_links(env)
     }
 
     /// Counts a use that may be over before the topic settles.

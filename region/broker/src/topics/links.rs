@@ -92,7 +92,7 @@ impl Topics {
                 if let Some(slot) = self.links.sending.get(&link_number(link)).copied() {
                     self.with(slot, env, |topic, env| {
                         topic.path.replication.links.handle_open_response(from, &frame, &mut topic.path.log, env);
-                        topic.handle_sender_frame(from, &frame, env);
+                        topic.path.handle_sender_frame(from, &frame, env);
                     });
                 }
             }

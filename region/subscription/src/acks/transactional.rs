@@ -41,15 +41,15 @@ impl TxnAcks<'_> {
         let ids = hold(sub, key, ack.txn.unwrap_or_default(), ack, role, env)?;
         sub.meters.or_default().traffic.last_acked_ms = env.now.wall_ms;
         sub.credit_entries(key, ids.len() as u64, env);
-        if let (Dispatcher::Shared(shared), mut members) = sub.split() {
+        if let (Dispatcher::Shared(shared), mut cx) = sub.split() {
             for id in ids {
-                let left = members.messages_left(env, id.position);
+                let left = cx.messages_left(env, id.position);
                 if let Some((holder, less)) = shared.pending.shrink(id.position, left) {
-                    members.record_acked(env.now, holder, less.into());
+                    cx.record_acked(env.now, holder, less.into());
                     shared.resume(holder);
                 }
             }
-            shared.dispatch(&mut members, env);
+            shared.dispatch(&mut cx, env);
             sub.acknowledge_dropped(env);
         }
         Ok(())
@@ -91,28 +91,28 @@ impl TxnAcks<'_> {
         let is_by_key = sub.kind == Some(SubType::KeyShared);
         match sub.split() {
             (Dispatcher::Idle, _) => (),
-            (Dispatcher::Single(single), members) => {
+            (Dispatcher::Single(single), cx) => {
                 if acks.iter().any(|ack| ack.is_cumulative || ack.position < single.read_from()) {
-                    single.rewind(&members, env);
+                    single.rewind(&cx, env);
                 }
             }
-            (Dispatcher::Shared(shared), mut members) => {
+            (Dispatcher::Shared(shared), mut cx) => {
                 for position in acks.iter().map(|ack| ack.position) {
-                    if !members.is_acked(env, position)
+                    if !cx.is_acked(env, position)
                         && let Some(entry) = shared.take_back(position)
                     {
-                        members.redeliveries.increment(position);
+                        cx.redeliveries.increment(position);
                         shared.enqueue(position, entry.slot);
                     }
                 }
                 for (position, slots) in skipped {
                     let is_known = shared.pending.holder(position).is_some() || shared.replay.slot(position).is_some();
                     if !is_known && position < shared.read_from() {
-                        members.redeliveries.increment(position);
+                        cx.redeliveries.increment(position);
                         shared.enqueue(position, if is_by_key { slots.by_key } else { slots.by_chunk });
                     }
                 }
-                shared.dispatch(&mut members, env);
+                shared.dispatch(&mut cx, env);
             }
         }
         sub.acknowledge_dropped(env);

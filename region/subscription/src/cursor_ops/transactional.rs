@@ -58,7 +58,8 @@ impl CursorOps {
 
     pub(crate) fn set_swept(&mut self, swept: Position, again_at: Option<Mono>) {
         let txn = self.txn.get_or_insert_default();
-        (txn.swept, txn.sweep_at) = (Some(swept), again_at);
+        txn.swept = Some(swept);
+        txn.sweep_at = again_at;
     }
 
     pub(crate) fn cancel_sweep(&mut self) {

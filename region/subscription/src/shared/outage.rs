@@ -100,17 +100,17 @@ impl Shared {
     }
 
     /// Stops waiting for a slow read, or sends the next probe, when that is due.
-    pub(super) fn check_store(&mut self, members: &DispatchCtx<'_>, env: &mut Env<'_>) {
+    pub(super) fn check_store(&mut self, cx: &DispatchCtx<'_>, env: &mut Env<'_>) {
         let now = env.now.mono;
         match self.outage.state {
             State::Watching { read, from, until } if until <= now => {
                 self.outage.slow_reads += 1; // I3
                 self.begin_outage(from, Probe::Reading(read), env);
             }
-            State::Down { from, probe: Probe::Due(at) } if at <= now => match due::read_sparse(from, 1, members, env) {
+            State::Down { from, probe: Probe::Due(at) } if at <= now => match due::read_sparse(from, 1, cx, env) {
                 Read::Pending(read) => self.outage.state = State::Down { from, probe: Probe::Reading(read) },
                 Read::Busy => self.outage.state = State::Down { from, probe: Probe::Due(now + PROBE_INTERVAL) },
-                Read::Ready(_) | Read::AtTail => self.end_outage(members, env),
+                Read::Ready(_) | Read::AtTail => self.end_outage(cx, env),
             },
             State::Up | State::Watching { .. } | State::Down { .. } => (),
         }
@@ -121,7 +121,7 @@ impl Shared {
         &mut self,
         id: ReadId,
         has_failed: bool,
-        members: &DispatchCtx<'_>,
+        cx: &DispatchCtx<'_>,
         env: &Env<'_>,
     ) -> bool {
         let (from, is_probe) = match self.outage.state {
@@ -133,7 +133,7 @@ impl Shared {
             self.outage.slow_reads = 0;
             self.begin_outage(from, Probe::Due(env.now.mono + PROBE_INTERVAL), env);
         } else if is_probe {
-            self.end_outage(members, env);
+            self.end_outage(cx, env);
         } else {
             self.outage.state = State::Up;
         }
@@ -150,10 +150,10 @@ impl Shared {
         self.due.abandon_reads(end);
     }
 
-    fn end_outage(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) {
+    fn end_outage(&mut self, cx: &DispatchCtx<'_>, env: &Env<'_>) {
         self.outage.state = State::Up;
         if self.outage.has_set_aside {
-            self.due.start_over(self.read_from, members, env);
+            self.due.start_over(self.read_from, cx, env);
         }
     }
 
@@ -165,15 +165,16 @@ impl Shared {
     }
 
     /// Moves the reader past the entries that it may set aside; false if it must wait for the store.
-    pub(super) fn pass_unreadable(&mut self, members: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
+    pub(super) fn pass_unreadable(&mut self, cx: &DispatchCtx<'_>, env: &Env<'_>) -> bool {
         let Some(end) = self.outage.unreadable_up_to(env) else {
             self.outage.has_set_aside = self.outage.has_set_aside && !self.due.is_caught_up(env);
             self.outage.holds_reader &= self.outage.has_set_aside;
             return !self.outage.holds_reader;
         };
-        let last_acked = cursor(env, members.cursor).map_or(Position::EARLIEST, Cursor::last_acked);
+        let last_acked = cursor(env, cx.cursor).map_or(Position::EARLIEST, Cursor::last_acked);
         if starts_by(self.read_from, end.min(last_acked), env) && !self.route.keeps_key_order() {
-            (self.read_from, self.outage.has_set_aside) = (env.ledger.chain().next(end.min(last_acked)), true);
+            self.read_from = env.ledger.chain().next(end.min(last_acked));
+            self.outage.has_set_aside = true;
         }
         !self.outage.holds_reader && !starts_by(self.read_from, end, env) // I2
     }

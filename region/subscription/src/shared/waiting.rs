@@ -16,25 +16,25 @@ impl Shared {
         &mut self,
         waiting: Vec<Position>,
         budget: ReadBudget,
-        members: &mut DispatchCtx<'_>,
+        cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
         left: &mut u32,
     ) -> bool {
         for group in read_groups(&waiting) {
-            if *left == 0 || self.is_full(members.options, members.consumers) || !self.pace.may_continue(env) {
+            if *left == 0 || self.is_full(cx.options, cx.consumers) || !self.pace.may_continue(env) {
                 return true; // The next step, or the end of the call, handles the cause.
             }
             *left = left.saturating_sub(u32::try_from(group.len()).unwrap_or(u32::MAX));
             let (Some(first), Some(last)) = (group.first(), group.last()) else { continue };
             let span = u32::try_from(last.entry.0 - first.entry.0 + 1).unwrap_or(u32::MAX);
             let entries_max = span.min(READ_ENTRIES_MAX);
-            match env.read(members.id, *first, entries_max, budget.bytes) {
-                Read::Ready(entries) => self.offer_group(group, &entries, members, env),
+            match env.read(cx.id, *first, entries_max, budget.bytes) {
+                Read::Ready(entries) => self.offer_group(group, &entries, cx, env),
                 Read::Pending(read) => {
                     self.reading = Some(ActiveRead::Replay(read, group.to_vec()));
                     return false;
                 }
-                Read::AtTail => self.offer_group(group, &[], members, env),
+                Read::AtTail => self.offer_group(group, &[], cx, env),
                 Read::Busy => {
                     self.pace.wait_for_log(env.now.mono);
                     return false;
@@ -49,7 +49,7 @@ impl Shared {
         &mut self,
         group: &[Position],
         entries: &[Entry],
-        members: &mut DispatchCtx<'_>,
+        cx: &mut DispatchCtx<'_>,
         env: &mut Env<'_>,
     ) {
         let end = entries.last().map_or(Position::LATEST, |entry| entry.position);
@@ -59,7 +59,7 @@ impl Shared {
                 found.next();
             }
             match found.peek() {
-                Some(entry) if entry.position == *position => self.offer_waiting(entry, members, env),
+                Some(entry) if entry.position == *position => self.offer_waiting(entry, cx, env),
                 _ => {
                     self.dequeue(*position);
                     self.route.resolve(*position, &self.replay);
@@ -69,15 +69,15 @@ impl Shared {
     }
 
     /// Sends one waiting entry if it may go now.
-    fn offer_waiting(&mut self, entry: &Entry, members: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
-        let Some(slot) = self.replay.slot(entry.position).filter(|_| !members.is_filter_busy()) else { return };
-        let Some(unacked) = members.unacked(env, entry) else {
+    fn offer_waiting(&mut self, entry: &Entry, cx: &mut DispatchCtx<'_>, env: &mut Env<'_>) {
+        let Some(slot) = self.replay.slot(entry.position).filter(|_| !cx.is_filter_busy()) else { return };
+        let Some(unacked) = cx.unacked(env, entry) else {
             self.dequeue(entry.position);
             return;
         };
-        if let Some(key) = self.choose(slot, Source::Replay(entry.position), members, env) {
+        if let Some(key) = self.choose(slot, Source::Replay(entry.position), cx, env) {
             self.dequeue(entry.position);
-            self.send_to(key, slot, entry, unacked, members, env);
+            self.send_to(key, slot, entry, unacked, cx, env);
         }
     }
 }

@@ -28,7 +28,7 @@ pub(crate) fn admin_ack_check(id: AdminId, request: &AckCheckRequest, path: &Dat
         );
     };
     let sub = SubscriptionName::parse(name).ok().and_then(|name| path.subs.by_name.get(&name).copied());
-    let sub = sub.filter(|id| path.replication.replicated.is_shared(*id));
+    let sub = sub.filter(|id| path.replication.replicated.is_replicated(*id));
     let response = match (sub, &request.claim) {
         (None, None) => AckCheckResponse::default(),
         (None, Some(_)) => AckCheckResponse { lacks: Some(MissingAcks::Subscription), ..AckCheckResponse::default() },
@@ -48,14 +48,14 @@ fn ack_claims(sub: SubId, name: &str, page: Option<Position>, path: &DataPath) -
     let end = page.and_then(|from| {
         path.replication
             .replicated
-            .inspect_shared(sub, &path.log, &path.subs, |_, view| view.page_end(from, CLAIM_PIECES))
+            .inspect_replica(sub, &path.log, &path.subs, |_, view| view.page_end(from, CLAIM_PIECES))
     });
     let next_page = end.filter(|end| *end < Position::LATEST);
     let page = page.unwrap_or(Position::EARLIEST)..next_page.unwrap_or(Position::LATEST);
     let whole = path
         .replication
         .replicated
-        .inspect_shared(sub, &path.log, &path.subs, |shared, view| shared.full_state(name, page, view));
+        .inspect_replica(sub, &path.log, &path.subs, |replica, view| replica.full_state(name, page, view));
     let Some(mut rest) = whole else { return AckCheckResponse::default() };
     let mut claims = Vec::new();
     loop {
@@ -69,7 +69,7 @@ fn ack_claims(sub: SubId, name: &str, page: Option<Position>, path: &DataPath) -
     let is_synced = |region: &&base::RegionName| {
         path.replication
             .replicated
-            .inspect_shared(sub, &path.log, &path.subs, |shared, _| shared.is_streaming_to(region))
+            .inspect_replica(sub, &path.log, &path.subs, |replica, _| replica.is_streaming_to(region))
             == Some(true)
     };
     AckCheckResponse {
@@ -81,7 +81,10 @@ fn ack_claims(sub: SubId, name: &str, page: Option<Position>, path: &DataPath) -
 }
 
 fn missing_acks(sub: SubId, sync: &AckSync, path: &DataPath) -> MissingAcks {
-    match path.replication.replicated.inspect_shared(sub, &path.log, &path.subs, |shared, view| shared.diff(sync, view))
+    match path
+        .replication
+        .replicated
+        .inspect_replica(sub, &path.log, &path.subs, |replica, view| replica.diff(sync, view))
     {
         None => MissingAcks::Subscription,
         Some(AckDiff::DifferentEpoch) => MissingAcks::Seek,

@@ -7,7 +7,6 @@ use crate::call::reply::{fail, reply};
 use crate::clients::Clients;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::replication::links::Links;
 use crate::stats::lags::lags;
 use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force};
 use api::io::{AdminId, BrokerEffect};
@@ -74,11 +73,11 @@ impl Admin {
     pub(crate) fn delete_as_inactive(
         &mut self,
         extra_writes: Vec<Write>,
-        log: &mut TopicLog,
+        path: &mut DataPath,
         account: &mut Account,
-        links: &mut Links,
         env: &mut TopicEnv<'_>,
     ) {
+        let (log, links) = (&mut path.log, &mut path.replication.links);
         let text =
             format!("topic {} is deleted: it was inactive for the time set in its inactiveTopicPolicies", log.name());
         env.out.effect(BrokerEffect::Alarm { text });

@@ -130,14 +130,14 @@ fn is_confirmed_by(region: &RegionName, position: Position, log: &TopicLog, link
 
 fn publication(entry: &Entry, log: &TopicLog, env: &TopicEnv<'_>) -> Option<PublishInfo> {
     let head = StoredHead::decode(&entry.data.head).ok()?;
-    let hints = EntryView::of(&entry.data).unwrap_or_default();
+    let view = EntryView::of(&entry.data).unwrap_or_default();
     let region = head.origin.and_then(|origin| env.core.region_names.get(&origin.region));
     Some(PublishInfo {
-        producer: String::from_utf8_lossy(&hints.producer_name).into_owned(),
-        sequence_id: hints.sequence_id,
-        published_at: hints.publish_time_ms,
+        producer: String::from_utf8_lossy(&view.producer_name).into_owned(),
+        sequence_id: view.sequence_id,
+        published_at: view.publish_time_ms,
         stored_at: head.broker_timestamp_ms,
-        deliver_at: hints.deliver_at_ms.filter(|at| *at >= 0).map(|at| log.delays().due_ms(entry.position, Some(at))),
+        deliver_at: view.deliver_at_ms.filter(|at| *at >= 0).map(|at| log.delays().due_ms(entry.position, Some(at))),
         messages: head.messages,
         bytes: entry.data.body.len() as u64,
         origin_position: head.origin.map(|origin| origin.position),

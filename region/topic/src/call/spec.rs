@@ -54,8 +54,8 @@ pub(crate) fn send_close_producer(key: api::client::ProducerKey, env: &mut Topic
     env.out.notify(TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id });
 }
 
-pub(crate) fn reject_producer(spec: &ProducerSpec, code: ErrorCode, text: &str, env: &mut TopicEnv<'_>) {
-    env.out.reject(spec.key.conn, spec.request_id, (code, text.to_owned()));
-    let (conn, producer_id) = (spec.key.conn, spec.key.producer_id);
-    env.out.notify(context::outbox::TopicEvent::ProducerGone { conn, producer_id });
+pub(crate) fn reject_producer(spec: &ProducerSpec, code: ErrorCode, text: &str, out: &mut Outbox) {
+    let ProducerKey { conn, producer_id } = spec.key;
+    out.reject(conn, spec.request_id, (code, text.to_owned()));
+    out.notify(TopicEvent::ProducerGone { conn, producer_id });
 }

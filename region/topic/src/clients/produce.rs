@@ -34,18 +34,18 @@ impl Clients {
             && super::is_held_to_storage_quota(&path.log)
         {
             env.limits.throttles.record(env.now, path.log.name(), ThrottleReason::Stored, env.now.mono);
-            return reject_producer(&spec, ErrorCode::BacklogQuotaExceeded, &text, env);
+            return reject_producer(&spec, ErrorCode::BacklogQuotaExceeded, &text, env.out);
         }
         if let Err((code, text)) = check_producer(&spec, path, backlog, env) {
             if matches!(code, ErrorCode::BacklogQuotaHold | ErrorCode::BacklogQuotaExceeded) {
                 env.limits.throttles.record(env.now, path.log.name(), ThrottleReason::Backlog, env.now.mono);
             }
-            return reject_producer(&spec, code, &text, env);
+            return reject_producer(&spec, code, &text, env.out);
         }
         if let Some(name) = &spec.initial_subscription
             && let Err(text) = path.subs.ensure_subscription(name.clone(), &mut path.log, env)
         {
-            return reject_producer(&spec, ErrorCode::NotAllowed, &text, env);
+            return reject_producer(&spec, ErrorCode::NotAllowed, &text, env.out);
         }
         path.publishing.producers.raise_epoch_floor(env.core.epoch_floor(path.log.name().namespace()));
         match path.publishing.producers.check(&spec) {
@@ -67,7 +67,7 @@ impl Clients {
 
     fn fence(&mut self, fenced: &[ProducerKey], path: &mut DataPath, env: &mut TopicEnv<'_>) {
         for waiter in path.publishing.producers.take_waiting() {
-            reject_producer(&waiter, ErrorCode::ProducerFenced, "another producer took over with fencing", env);
+            reject_producer(&waiter, ErrorCode::ProducerFenced, "another producer took over with fencing", env.out);
         }
         for key in fenced {
             path.publishing.drop_producer(*key, &mut path.log, env);
@@ -78,7 +78,7 @@ impl Clients {
 
     /// The request id of a producer that still waits for admission or for its epoch to be stored.
     pub(crate) fn pending_request_id(&self, key: ProducerKey, path: &DataPath) -> Option<u64> {
-        let storing = path.publishing.awaiting_epoch.specs();
+        let storing = path.publishing.unconfirmed.specs();
         let mut waiting = self
             .takeovers
             .producers()
@@ -93,7 +93,7 @@ impl Clients {
         env.debug(path.log.name(), format_args!("producer left ({key:?})"));
         path.publishing.drop_producer(key, &mut path.log, env);
         path.publishing.queue.forget_receipts_of(key, &path.log, env);
-        if let Some(pending) = path.publishing.awaiting_epoch.if_used() {
+        if let Some(pending) = path.publishing.unconfirmed.if_used() {
             pending.forget(key);
         }
         self.waiters.retain(|call| call.handle() != Some(ClientHandle::Producer(key)));
@@ -119,9 +119,7 @@ impl Clients {
     ) {
         self.remove_producer(key, path, env);
         let done = ClientEvent::Success { request_id };
-        if let Err(done) = path.publishing.queue.close_after(key, done) {
-            env.out.emit(key.conn, done);
-        }
+        path.publishing.queue.close_in_order(key, done, env);
     }
 }
 

@@ -46,9 +46,7 @@ impl Clients {
         self.remove_producer(key, path, env);
         let closed = ClientEvent::ProducerClosed { producer_id: key.producer_id };
         // I1
-        if let Err(closed) = path.publishing.queue.close_after(key, closed) {
-            env.out.emit(key.conn, closed);
-        }
+        path.publishing.queue.close_in_order(key, closed, env);
         env.out.notify(event);
         true
     }

@@ -13,21 +13,6 @@ use context::outbox::TopicEvent;
 use subscription::env::SubId;
 use subscription::{MoveReply, Subscription};
 
-pub(crate) fn unsubscribe(
-    name: &SubscriptionName,
-    key: ConsumerKey,
-    request_id: u64,
-    force: Force,
-    path: &mut DataPath,
-    checkpointing: &mut Checkpointing,
-    env: &mut TopicEnv<'_>,
-) {
-    match path.subs.by_name.get(name).copied() {
-        Some(id) => handle_unsubscribe(id, key, request_id, force, path, checkpointing, env),
-        None => env.out.reject(key.conn, request_id, no_consumer()),
-    }
-}
-
 pub(crate) fn expire_subscription(
     id: SubId,
     path: &mut DataPath,
@@ -45,8 +30,8 @@ pub(crate) fn expire_subscription(
 }
 
 /// Handles a client's unsubscribe request.
-fn handle_unsubscribe(
-    id: SubId,
+pub(crate) fn unsubscribe(
+    name: &SubscriptionName,
     key: ConsumerKey,
     request_id: u64,
     force: Force,
@@ -54,13 +39,13 @@ fn handle_unsubscribe(
     checkpointing: &mut Checkpointing,
     env: &mut TopicEnv<'_>,
 ) {
-    let Some(sub) = path.subs.by_id.get(&id) else {
+    let Some(sub) = path.subs.named(name) else {
         return env.out.reject(key.conn, request_id, no_consumer());
     };
     if let Err(error) = sub.consumers.can_unsubscribe(key, force, sub.name()) {
         return env.out.reject(key.conn, request_id, (error.code, error.message));
     }
-    delete_subscription(id, MoveReply::Unsubscribe { key, request_id }, Some(key), path, checkpointing, env);
+    delete_subscription(sub.id(), MoveReply::Unsubscribe { key, request_id }, Some(key), path, checkpointing, env);
 }
 
 /// Deletes a subscription. The reply is sent once that is durable.

@@ -2,18 +2,16 @@
 //!
 //! **Out of scope**  The state and the invariants of links (`links`).
 
+use super::DataPath;
 use crate::TopicEnv;
-use crate::log::TopicLog;
 use crate::log::requests::ReadResult;
 use crate::log::requests::Requester;
-use crate::replication::Replication;
 use crate::replication::links::filter::to_link_entries;
 use crate::replication::links::rates::charge_link;
 use crate::replication::links::rates::{LinkRead, limit_read};
 use crate::replication::links::{
     AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent,
 };
-use crate::subscriptions::Subscriptions;
 use api::io::BrokerEffect;
 use base::{Effects, Mono, Now, RegionName};
 use context::outbox::TopicEvent;
@@ -21,57 +19,44 @@ use link::{BackfillRetention, LinkAlarm, LinkEffect, LinkOptions, LinkResume, Li
 use managed::{CursorError, Read, ReadId};
 use wire::region::RegionFrame;
 
-impl Replication {
+impl DataPath {
     /// Starts and stops links to match the policies.
-    pub(crate) fn reconcile_links(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        if !log.name().is_persistent() || !log.is_ready() {
+    pub(crate) fn reconcile_links(&mut self, env: &mut TopicEnv<'_>) {
+        if !self.log.name().is_persistent() || !self.log.is_ready() {
             return;
         }
-        let mut wanted = log.settings().remote_regions.clone();
-        wanted.retain(|region| !self.links.declined.contains(region));
-        let stale: Vec<RegionName> = self.links.out.keys().filter(|r| !wanted.contains(*r)).cloned().collect();
+        let mut wanted = self.log.settings().remote_regions.clone();
+        wanted.retain(|region| !self.replication.links.declined.contains(region));
+        let stale: Vec<RegionName> =
+            self.replication.links.out.keys().filter(|r| !wanted.contains(*r)).cloned().collect();
         for region in stale {
-            self.drop_link(&region, log, subs, env);
+            self.drop_link(&region, env);
         }
         for region in wanted {
-            match self.links.out.get(&region) {
-                None => self.links.create_link(region, log, env),
-                Some(link) if link.sender.is_none() && link.creating.is_none() => {
-                    self.start_sender(&region, log, subs, env)
-                }
+            match self.replication.links.out.get(&region) {
+                None => self.replication.links.create_link(region, &mut self.log, env),
+                Some(link) if link.sender.is_none() && link.creating.is_none() => self.start_sender(&region, env),
                 Some(_) => (),
             }
         }
-        self.links.reconcile_backfill(log, env);
+        self.replication.links.reconcile_backfill(&mut self.log, env);
     }
 
-    pub(crate) fn drop_link(
-        &mut self,
-        region: &RegionName,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let Some(link) = self.links.out.remove(region) else { return };
-        env.debug(log.name(), format_args!("replication to region {region} ended"));
+    pub(crate) fn drop_link(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
+        let Some(link) = self.replication.links.out.remove(region) else { return };
+        env.debug(self.log.name(), format_args!("replication to region {region} ended"));
         if let Some(mut sender) = link.sender {
             let mut fx = Effects::new();
             sender.close("the namespace no longer replicates to this region", &mut fx);
-            self.run_link(region, fx, log, subs, env);
+            self.run_link(region, fx, env);
         }
-        log.delete_cursor(Requester::Log, env.now, link.cursor);
+        self.log.delete_cursor(Requester::Log, env.now, link.cursor);
     }
 
-    fn start_sender(
-        &mut self,
-        region: &RegionName,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let view = log_view(log);
-        let Some(link) = self.links.out.get_mut(region).filter(|link| !link.is_suspended) else { return };
-        let Some(cursor) = log.ledger().cursor(link.cursor) else { return };
+    fn start_sender(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
+        let view = log_view(&self.log);
+        let Some(link) = self.replication.links.out.get_mut(region).filter(|link| !link.is_suspended) else { return };
+        let Some(cursor) = self.log.ledger().cursor(link.cursor) else { return };
         let resume = LinkResume::from_properties(cursor.mark_delete(), |name| {
             cursor.properties().get(name).and_then(|text| text.parse().ok())
         });
@@ -81,15 +66,22 @@ impl Replication {
         let awaited = cursor.properties().get(AWAITED).map_or("", String::as_str);
         link.awaited = BackfillRetention::from_text(awaited, cursor.mark_delete().next());
         let number = env.core.next_link_number();
-        if self.links.group == 0 {
-            self.links.group = number;
+        if self.replication.links.group == 0 {
+            self.replication.links.group = number;
         }
-        env.out.notify(TopicEvent::LinkStarted { slot: log.slot(), number });
-        let rng = log.fork_rng(region.as_str());
-        let mut sender =
-            LinkSender::new(log.slot(), number, log.name().clone(), resume, view, LinkOptions::standard(), rng);
+        env.out.notify(TopicEvent::LinkStarted { slot: self.log.slot(), number });
+        let rng = self.log.fork_rng(region.as_str());
+        let mut sender = LinkSender::new(
+            self.log.slot(),
+            number,
+            self.log.name().clone(),
+            resume,
+            view,
+            LinkOptions::standard(),
+            rng,
+        );
         #[cfg(feature = "seeded-bugs")]
-        if let Some(bug) = env.core.options.sim_overrides.and_then(|rehearsal| rehearsal.link) {
+        if let Some(bug) = env.core.options.sim_overrides.and_then(|overrides| overrides.link) {
             sender.plant_bug(bug);
         }
         let mut fx = Effects::new();
@@ -99,88 +91,70 @@ impl Replication {
             sender.handle_disconnected(env.now, &mut fx);
         }
         link.sender = Some(sender);
-        self.run_link(region, fx, log, subs, env);
+        self.run_link(region, fx, env);
     }
 
     /// The connection to a region came up or went down.
-    pub(crate) fn apply_region_state(
-        &mut self,
-        region: &RegionName,
-        up: RegionState,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
+    pub(crate) fn apply_region_state(&mut self, region: &RegionName, up: RegionState, env: &mut TopicEnv<'_>) {
         if up == RegionState::Down {
-            self.links.incoming.retain(|(from, _), _| from != region);
+            self.replication.links.incoming.retain(|(from, _), _| from != region);
 
-            self.replicated.resync_acks(region, env.now.mono, subs);
+            self.replication.replicated.resync_acks(region, env.now.mono, &mut self.subs);
         }
-        self.with_sender(region, log, subs, env, |sender, now, fx| match up {
+        self.with_sender(region, env, |sender, now, fx| match up {
             RegionState::Up => sender.handle_connected(now, fx),
             RegionState::Down => sender.handle_disconnected(now, fx),
         });
-        self.links.reconcile_backfill(log, env);
+        self.replication.links.reconcile_backfill(&mut self.log, env);
     }
 
     /// Handles a response frame on one of our outgoing links.
-    pub(crate) fn handle_sender_frame(
-        &mut self,
-        region: &RegionName,
-        frame: &RegionFrame,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if !self.links.handle_backfill_frame(frame, log, env) && !self.links.check_watermark(region, frame, log, env) {
-            self.with_sender(region, log, subs, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
+    pub fn handle_sender_frame(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
+        if !self.replication.links.handle_backfill_frame(frame, &mut self.log, env)
+            && !self.replication.links.check_watermark(region, frame, &mut self.log, env)
+        {
+            self.with_sender(region, env, |sender, now, fx| sender.handle_frame(now, frame, fx));
         }
     }
 
     pub(crate) fn with_sender(
         &mut self,
         region: &RegionName,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
+
         env: &mut TopicEnv<'_>,
         act: impl FnOnce(&mut LinkSender, Now, &mut Effects<LinkEffect>),
     ) {
         let mut fx = Effects::new();
-        if let Some(sender) = self.links.out.get_mut(region).and_then(|link| link.sender.as_mut()) {
+        if let Some(sender) = self.replication.links.out.get_mut(region).and_then(|link| link.sender.as_mut()) {
             act(sender, env.now, &mut fx);
         }
-        self.run_link(region, fx, log, subs, env);
+        self.run_link(region, fx, env);
     }
 
-    fn run_link(
-        &mut self,
-        region: &RegionName,
-        mut fx: Effects<LinkEffect>,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
+    fn run_link(&mut self, region: &RegionName, mut fx: Effects<LinkEffect>, env: &mut TopicEnv<'_>) {
         while !fx.is_empty() {
             for effect in fx.take() {
                 match effect {
                     LinkEffect::Send(frame) => {
-                        charge_link(region, &frame, log, env);
-                        send_in(self.links.group, env.out, region, frame);
+                        charge_link(region, &frame, &mut self.log, env);
+                        send_in(self.replication.links.group, env.out, region, frame);
                     }
                     LinkEffect::ReadFrom { id, from, entries_max, bytes_max } => {
-                        self.link_read(region, LinkRead { id, from, entries_max, bytes_max }, &mut fx, log, subs, env);
+                        self.link_read(region, LinkRead { id, from, entries_max, bytes_max }, &mut fx, env);
                     }
                     LinkEffect::Acked(resume) | LinkEffect::Rewound(resume) => {
-                        self.links.move_link_cursor(region, resume, log, env)
+                        self.replication.links.move_link_cursor(region, resume, &mut self.log, env)
                     }
                     LinkEffect::Alarm(LinkAlarm::Refused { reason }) => {
-                        return self.handle_declined(region, reason, log, subs, env);
+                        return self.handle_declined(region, reason, env);
                     }
                     LinkEffect::Alarm(alarm) => {
-                        if let (LinkAlarm::RemoteReplaced { .. }, Some(link)) = (&alarm, self.links.out.get(region)) {
-                            unsent::record(link.cursor, env.now, log);
+                        if let (LinkAlarm::RemoteReplaced { .. }, Some(link)) =
+                            (&alarm, self.replication.links.out.get(region))
+                        {
+                            unsent::record(link.cursor, env.now, &mut self.log);
                         }
-                        let text = format!("link of {} to region {region}: {alarm}", log.name());
+                        let text = format!("link of {} to region {region}: {alarm}", self.log.name());
                         env.out.effect(BrokerEffect::Alarm { text });
                     }
                 }
@@ -193,17 +167,22 @@ impl Replication {
         region: &RegionName,
         wanted: LinkRead,
         fx: &mut Effects<LinkEffect>,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
+
         env: &mut TopicEnv<'_>,
     ) {
-        let allowed = match self.replicated.awaits_acks_until(region, log, subs, &self.links, env) {
+        let allowed = match self.replication.replicated.awaits_acks_until(
+            region,
+            &self.log,
+            &mut self.subs,
+            &self.replication.links,
+            env,
+        ) {
             Some(until) => Err(until),
-            None => limit_read(region, wanted, log, env),
+            None => limit_read(region, wanted, &mut self.log, env),
         };
-        let Some(link) = self.links.out.get_mut(region) else { return };
+        let Some(link) = self.replication.links.out.get_mut(region) else { return };
         let read = match allowed {
-            Ok(read) => log.read(Requester::Link, env.now, read.from, read.entries_max, read.bytes_max),
+            Ok(read) => self.log.read(Requester::Link, env.now, read.from, read.entries_max, read.bytes_max),
             Err(until) => {
                 if let Some(sender) = &mut link.sender {
                     sender.handle_throttled(env.now, wanted.id, until, fx);
@@ -212,7 +191,7 @@ impl Replication {
             }
         };
         let result = match read {
-            Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited, log)),
+            Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited, &self.log)),
             Read::AtTail => Ok(Vec::new()),
             Read::Busy => Err(ReadFailed),
             Read::Pending(read) => {
@@ -220,30 +199,24 @@ impl Replication {
                 return;
             }
         };
-        log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
+        self.log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
         if let Some(sender) = &mut link.sender {
             sender.handle_read(env.now, wanted.id, result, fx);
         }
     }
 
     /// Handles a completed read, unless its link has ended meanwhile.
-    pub(crate) fn handle_link_read(
-        &mut self,
-        read: ReadId,
-        result: ReadResult,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let found = self.links.out.iter_mut().find_map(|(region, link)| {
+    pub(crate) fn handle_link_read(&mut self, read: ReadId, result: ReadResult, env: &mut TopicEnv<'_>) {
+        let found = self.replication.links.out.iter_mut().find_map(|(region, link)| {
             let (_, id) = link.reading.take_if(|(own, _)| *own == read)?;
             Some((region.clone(), link, id))
         });
         let Some((region, link, id)) = found else { return };
-        let result =
-            result.map(|entries| to_link_entries(entries, &region, &mut link.awaited, log)).map_err(|_| ReadFailed);
-        log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
-        self.with_sender(&region, log, subs, env, |sender, now, fx| sender.handle_read(now, id, result, fx));
+        let result = result
+            .map(|entries| to_link_entries(entries, &region, &mut link.awaited, &self.log))
+            .map_err(|_| ReadFailed);
+        self.log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
+        self.with_sender(&region, env, |sender, now, fx| sender.handle_read(now, id, result, fx));
     }
 
     /// Handles a completed operation on a link's cursor.
@@ -251,57 +224,132 @@ impl Replication {
         &mut self,
         ctx: u64,
         result: &Result<(), CursorError>,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
+
         env: &mut TopicEnv<'_>,
     ) {
-        self.finish_watermark_check(ctx, result, log, subs, env);
-        let found = self.links.out.iter().find(|(_, link)| link.creating == Some(ctx));
+        self.finish_watermark_check(ctx, result, env);
+        let found = self.replication.links.out.iter().find(|(_, link)| link.creating == Some(ctx));
         let Some(region) = found.map(|(region, _)| region.clone()) else { return };
         match result {
             Ok(()) => {
-                if let Some(link) = self.links.out.get_mut(&region) {
+                if let Some(link) = self.replication.links.out.get_mut(&region) {
                     link.creating = None;
                 }
-                self.start_sender(&region, log, subs, env);
+                self.start_sender(&region, env);
             }
             Err(error) => {
-                let text = format!("link of {} to region {region} cannot start: {error}", log.name());
+                let text = format!("link of {} to region {region} cannot start: {error}", self.log.name());
                 env.out.effect(BrokerEffect::Alarm { text });
-                self.links.out.remove(&region);
+                self.replication.links.out.remove(&region);
             }
         }
     }
 
     /// Called when the log grew or was trimmed.
-    pub(crate) fn wake_links(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        self.links.wake_backfill(log, env);
-        if self.links.out.is_empty() {
+    pub(crate) fn wake_links(&mut self, env: &mut TopicEnv<'_>) {
+        self.replication.links.wake_backfill(&mut self.log, env);
+        if self.replication.links.out.is_empty() {
             return;
         }
-        let view = log_view(log);
-        let regions: Vec<RegionName> = self.links.out.keys().cloned().collect();
+        let view = log_view(&self.log);
+        let regions: Vec<RegionName> = self.replication.links.out.keys().cloned().collect();
         for region in regions {
-            self.with_sender(&region, log, subs, env, |sender, now, fx| sender.handle_log(now, view, fx));
+            self.with_sender(&region, env, |sender, now, fx| sender.handle_log(now, view, fx));
         }
     }
 
-    pub(crate) fn on_links_deadline(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        self.on_declined_deadline(log, subs, env);
+    pub(crate) fn on_links_deadline(&mut self, env: &mut TopicEnv<'_>) {
+        self.on_declined_deadline(env);
         let now = env.now.mono;
         let due = |at: Option<Mono>| at.is_some_and(|at| at <= now);
-        let senders = self.links.out.iter().filter(|(_, l)| due(l.sender.as_ref().and_then(LinkSender::next_deadline)));
+        let senders = self
+            .replication
+            .links
+            .out
+            .iter()
+            .filter(|(_, l)| due(l.sender.as_ref().and_then(LinkSender::next_deadline)));
         let regions: Vec<RegionName> = senders.map(|(region, _)| region.clone()).collect();
         for region in regions {
-            self.with_sender(&region, log, subs, env, |sender, now, fx| sender.on_deadline(now, fx));
+            self.with_sender(&region, env, |sender, now, fx| sender.on_deadline(now, fx));
         }
-        self.links.on_backfill_deadline(log, env);
-        for ((region, _), receiver) in &mut self.links.incoming {
+        self.replication.links.on_backfill_deadline(&mut self.log, env);
+        for ((region, _), receiver) in &mut self.replication.links.incoming {
             if due(receiver.next_deadline()) {
                 let mut fx = Effects::new();
-                receiver.on_deadline(env.now, &log.state().origins, &mut fx);
+                receiver.on_deadline(env.now, &self.log.state().origins, &mut fx);
                 send_all(env.out, region, fx);
             }
         }
+    }
+
+    /// Handles a region's permanent rejection of the topic.
+    pub(crate) fn handle_declined(&mut self, region: &RegionName, reason: String, env: &mut TopicEnv<'_>) {
+        let text = format!("topic {} is no longer replicated to region {region}: {reason}", self.log.name());
+        if self.replication.links.declined.or_default().insert(region, reason, env.now.mono) {
+            env.out.effect(BrokerEffect::Alarm { text });
+        }
+        self.drop_link(region, env);
+        self.replication.links.reconcile_backfill(&mut self.log, env);
+    }
+
+    /// Resumes replication to a region that has the topic again.
+    pub(crate) fn clear_declined(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
+        if self.replication.links.declined.if_used().is_some_and(|declined| declined.remove(region)) {
+            self.reconcile_links(env);
+        }
+    }
+
+    pub(crate) fn on_declined_deadline(&mut self, env: &mut TopicEnv<'_>) {
+        if self.replication.links.declined.next_deadline().is_some_and(|at| at <= env.now.mono) {
+            self.replication.links.declined.or_default().retry_due(env.now.mono);
+            self.reconcile_links(env);
+        }
+    }
+
+    /// A cursor write is done. After a failure the sender times out and opens the link again.
+    pub(crate) fn finish_watermark_check(
+        &mut self,
+        ctx: u64,
+        result: &Result<(), CursorError>,
+
+        env: &mut TopicEnv<'_>,
+    ) {
+        let found = self.replication.links.take_checked_frame(ctx);
+        if let (Some((region, opened @ RegionFrame::Opened { watermark: Some(watermark), .. })), Ok(())) =
+            (found, result)
+        {
+            self.with_sender(&region, env, |sender, now, fx| {
+                sender.handle_unknown_watermark(watermark);
+                sender.handle_frame(now, &opened, fx);
+            });
+        }
+    }
+
+    /// Saves the senders' progress before the log closes, so that a copy of the disk does not send confirmed entries again.
+    pub(crate) fn save_link_cursors(&mut self, env: &mut TopicEnv<'_>) {
+        for region in self.replication.links.out.keys().cloned().collect::<Vec<_>>() {
+            self.with_sender(&region, env, |sender, _, fx| sender.report_cursor(fx));
+        }
+    }
+
+    pub fn suspend_links(&mut self, env: &mut TopicEnv<'_>) {
+        for region in self.replication.links.out.keys().cloned().collect::<Vec<_>>() {
+            self.with_sender(&region, env, |sender, _, fx| sender.close("the topic is inactive in this region", fx));
+            if let Some(link) = self.replication.links.out.get_mut(&region) {
+                link.sender = None;
+                link.reading = None;
+                link.is_suspended = true;
+            }
+        }
+    }
+
+    /// Resumes the links; false if none was suspended.
+    pub fn resume_links(&mut self, env: &mut TopicEnv<'_>) -> bool {
+        let was_suspended = self.replication.links.out.values().any(|link| link.is_suspended);
+        if was_suspended {
+            self.replication.links.out.values_mut().for_each(|link| link.is_suspended = false);
+            self.reconcile_links(env);
+        }
+        was_suspended
     }
 }

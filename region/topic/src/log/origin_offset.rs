@@ -18,7 +18,7 @@ pub(crate) fn as_key(offset: u64) -> DedupKey<'static> {
     DedupKey { highest_sequence_id: offset, producer: "" }
 }
 
-/// Of the entry's first message, from its head in any region; `None` if a region has replicated it without tracking.
+/// The origin offset of an entry's first message; `None` if a region has replicated it without tracking.
 pub(crate) fn of_head(head: &[u8]) -> Option<u64> {
     match StoredHead::decode_with_dedup_key(head).ok()? {
         (head @ StoredHead { origin: None, .. }, _) => Some(head.first_index()),

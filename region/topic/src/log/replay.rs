@@ -187,8 +187,8 @@ impl TopicLog {
             }
             let mode = replay.mode;
             replay.next = entry.position.next();
-            let (head, hints) = match (StoredHead::decode(&entry.data.head), EntryView::of(&entry.data)) {
-                (Ok(head), Ok(hints)) => (head, hints),
+            let (head, view) = match (StoredHead::decode(&entry.data.head), EntryView::of(&entry.data)) {
+                (Ok(head), Ok(view)) => (head, view),
                 (Err(error), _) => {
                     return Err(format!("entry {} has no readable head: {error}", entry.position));
                 }
@@ -201,7 +201,7 @@ impl TopicLog {
                 ReplayMode::All => {
                     let track =
                         if self.settings.policies.deduplication_enabled { Track::Producers } else { Track::Nothing };
-                    self.state.observe(&entry, &head, &hints, track);
+                    self.state.observe(&entry, &head, &view, track);
                 }
                 // I3
                 ReplayMode::LastOnly
@@ -213,7 +213,7 @@ impl TopicLog {
                     self.phase = Phase::Opening(Opening::Replay(replay));
                     break;
                 }
-                ReplayMode::LastOnly => self.state.skip_to(&entry, &head, &hints),
+                ReplayMode::LastOnly => self.state.skip_to(&entry, &head, &view),
                 ReplayMode::Transactions => self.txns.or_default().scan(&entry, env.now.wall_ms),
             }
         }

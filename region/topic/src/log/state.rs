@@ -205,24 +205,24 @@ impl LogState {
     }
 
     /// Applies a replayed entry. `track`: whether producer names are remembered.
-    pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, hints: &EntryView, track: Track) {
+    pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, view: &EntryView, track: Track) {
         assert!(entry.position > self.observed, "LogState I1: {} after {}", entry.position, self.observed);
         self.observe_offsets(head, head.origin.and_then(|_| origin_offset::of_head(&entry.data.head)));
         self.observed = entry.position;
         self.next_index = head.index + 1;
-        self.last = Some(last_entry(entry.position, head, hints));
+        self.last = Some(last_entry(entry.position, head, view));
         if let Some(origin) = head.origin {
             self.origins.observe(origin);
             self.origin_index.observe(origin.position, entry.position);
             self.received_ms.or_default().insert(origin.region, head.broker_timestamp_ms);
         }
         self.observe_idempotent(kafka::sequence_of(head.format, &entry.data.body), head);
-        if track == Track::Nothing || !has_pulsar_sequence(hints) {
+        if track == Track::Nothing || !has_pulsar_sequence(view) {
             return;
         }
         let sequence = match head.origin {
-            Some(_) => stored_sequence(hints, &entry.data.body),
-            None => sequence_as_sent(&entry.data.head, hints),
+            Some(_) => stored_sequence(view, &entry.data.body),
+            None => sequence_as_sent(&entry.data.head, view),
         };
         match head.origin {
             Some(_) => self.dedup.replay_replicated(sequence),
@@ -261,10 +261,10 @@ impl LogState {
     }
 
     /// Sets the newest entry without replaying what lies before it.
-    pub(crate) fn skip_to(&mut self, entry: &Entry, head: &StoredHead, hints: &EntryView) {
+    pub(crate) fn skip_to(&mut self, entry: &Entry, head: &StoredHead, view: &EntryView) {
         self.observed = entry.position;
         self.next_index = head.index + 1;
-        self.last = Some(last_entry(entry.position, head, hints));
+        self.last = Some(last_entry(entry.position, head, view));
     }
 }
 
@@ -285,8 +285,8 @@ pub struct StoredEntry<'a> {
 }
 
 /// Whether deduplication by producer name applies. Kafka's producers have no names.
-pub(crate) fn has_pulsar_sequence(hints: &EntryView) -> bool {
-    matches!(hints.format, EntryFormat::Pulsar | EntryFormat::Plain)
+pub(crate) fn has_pulsar_sequence(view: &EntryView) -> bool {
+    matches!(view.format, EntryFormat::Pulsar | EntryFormat::Plain)
 }
 
 fn arrival(head: &StoredHead, position: Position) -> Arrival {
@@ -306,14 +306,14 @@ pub enum Track {
 }
 
 /// Index of the last message of a batch; −1 if the entry is not a batch.
-pub fn batch_index(hints: &EntryView) -> i32 {
-    if hints.is_batch { i32::try_from(hints.num_messages).unwrap_or(i32::MAX) - 1 } else { -1 }
+pub fn batch_index(view: &EntryView) -> i32 {
+    if view.is_batch { i32::try_from(view.num_messages).unwrap_or(i32::MAX) - 1 } else { -1 }
 }
 
 /// The deduplication key that a local entry had at publish time: the send command's values, which the head stores if they differ
 /// from the message's own.
-fn sequence_as_sent<'a>(head: &'a [u8], hints: &'a EntryView) -> Sequence<'a> {
-    let own = sequence_of(hints);
+fn sequence_as_sent<'a>(head: &'a [u8], view: &'a EntryView) -> Sequence<'a> {
+    let own = sequence_of(view);
     match StoredHead::decode_with_dedup_key(head) {
         Ok((_, Some(sent))) => Sequence { producer: sent.producer, highest: sent.highest_sequence_id, ..own },
         Ok((_, None)) | Err(_) => own,
@@ -321,16 +321,16 @@ fn sequence_as_sent<'a>(head: &'a [u8], hints: &'a EntryView) -> Sequence<'a> {
 }
 
 /// The deduplication key from the message's own metadata.
-pub fn sequence_of(hints: &EntryView) -> Sequence<'_> {
-    let chunk = hints.chunk.as_ref();
+pub fn sequence_of(view: &EntryView) -> Sequence<'_> {
+    let chunk = view.chunk.as_ref();
     let chunk = chunk.map(|chunk| Chunk { uuid: text(&chunk.uuid), id: chunk.id, count: chunk.count });
-    let highest = hints.sequence_id.max(hints.highest_sequence_id.unwrap_or(0));
-    Sequence { producer: text(&hints.producer_name), highest, published_ms: hints.publish_time_ms, chunk }
+    let highest = view.sequence_id.max(view.highest_sequence_id.unwrap_or(0));
+    Sequence { producer: text(&view.producer_name), highest, published_ms: view.publish_time_ms, chunk }
 }
 
 /// Like `sequence_of`, but with the sequence ids of all messages in a batch, as far as they can be decoded.
-pub fn stored_sequence<'a>(hints: &'a EntryView, body: &Bytes) -> Sequence<'a> {
-    Sequence { highest: hints.last_sequence_id_in(body), ..sequence_of(hints) }
+pub fn stored_sequence<'a>(view: &'a EntryView, body: &Bytes) -> Sequence<'a> {
+    Sequence { highest: view.last_sequence_id_in(body), ..sequence_of(view) }
 }
 
 /// Names are compared as text; one that is not UTF-8 counts as the empty name.
@@ -338,6 +338,6 @@ fn text(bytes: &Bytes) -> &str {
     std::str::from_utf8(bytes).unwrap_or_default()
 }
 
-fn last_entry(position: Position, head: &StoredHead, hints: &EntryView) -> LastEntry {
-    LastEntry { position, batch_index: batch_index(hints), broker_ms: head.broker_timestamp_ms }
+fn last_entry(position: Position, head: &StoredHead, view: &EntryView) -> LastEntry {
+    LastEntry { position, batch_index: batch_index(view), broker_ms: head.broker_timestamp_ms }
 }

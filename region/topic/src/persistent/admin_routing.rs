@@ -11,6 +11,7 @@ use crate::coordinator::CoordinatorInput;
 use crate::log::COMPACTION_CURSOR;
 use crate::offsets::translate;
 use crate::stats::drain_status::{drain_status, origin_watermarks};
+use crate::stats::job::StatsJob;
 use crate::{Topic, TopicEnv};
 use api::admin_command::{AdminReply, FailureKind, TopicOp};
 use api::io::AdminId;
@@ -29,9 +30,9 @@ impl Topic {
                 admin.expect_unload(id);
                 self.begin_close(env);
             }
-            TopicOp::Stats => stats_requests.admin_stats(id, None, path, compaction, env),
-            TopicOp::DatedStats(dated) => stats_requests.admin_stats(id, Some(dated), path, compaction, env),
-            TopicOp::InternalStats => stats_requests.admin_internal_stats(id, path, compaction, env),
+            TopicOp::Stats => stats_requests.start(StatsJob::stats(id, None), path, compaction, env),
+            TopicOp::DatedStats(dated) => stats_requests.start(StatsJob::stats(id, Some(dated)), path, compaction, env),
+            TopicOp::InternalStats => stats_requests.start(StatsJob::internal_stats(id), path, compaction, env),
             TopicOp::Subscriptions => list_subscriptions(id, &path.subs, env),
             TopicOp::CreateSubscription { name, start, properties } => {
                 path.subs.admin_create_subscription(id, name, start, properties, &mut path.log, env);

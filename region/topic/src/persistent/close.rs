@@ -76,7 +76,7 @@ impl Topic {
     }
 
     pub(crate) fn close_log(&mut self, env: &mut TopicEnv<'_>) {
-        self.path.replication.save_link_cursors(&mut self.path.log, &mut self.path.subs, env);
+        self.path.save_link_cursors(env);
         self.path.replication.links.stop("the topic is unloaded", env.out);
         self.path.log.begin_close();
         // A log with pending adds bypasses the close limiter: it may wait for bookies and would block other topics.

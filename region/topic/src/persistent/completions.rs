@@ -47,10 +47,8 @@ impl Topic {
                 let finished = subs.handle_compacted_search(ticket, result, log, env);
                 self.handle_found(finished, env);
             }
-            (Requester::Link, Read { read, result }) => replication.handle_link_read(read, result, log, subs, env),
-            (Requester::Link, Cursor { ctx, result }) => {
-                replication.handle_link_cursor_done(ctx, &result, log, subs, env)
-            }
+            (Requester::Link, Read { read, result }) => self.path.handle_link_read(read, result, env),
+            (Requester::Link, Cursor { ctx, result }) => self.path.handle_link_cursor_done(ctx, &result, env),
             (Requester::Backfill, Read { read, result }) => {
                 replication.links.handle_backfill_read(read, result, log, env)
             }

@@ -33,7 +33,7 @@ impl Topic {
             && !self.coordinator.is_hosted()
             && self.path.publishing.producers.is_empty()
             && self.path.publishing.producers.waiting() == 0
-            && self.path.publishing.awaiting_epoch.is_empty()
+            && self.path.publishing.unconfirmed.is_empty()
             && self.path.log.ledger().appender().pending() == 0
             && self.path.log.txns().open().len() == 0
             && self.path.subs.creating.is_empty()

@@ -3,15 +3,16 @@
 use crate::accounting::mark::{MarkUpdate, UpdateOutcome};
 use crate::call::TopicCall;
 use crate::call::takeover::ConnSet;
-use crate::clients::seek::seek;
 use crate::clients::unsubscribe::{expire_subscription, unsubscribe};
 use crate::coordinator::CoordinatorInput;
+use crate::data_path::DataPath;
 use crate::log::Phase;
+use crate::publishing::AcceptedPublish;
 use crate::replication::links::{RegionState, send_all};
 use crate::stats::divergence::link_statuses;
 use crate::stats::{counters, metrics, stats};
 use crate::{Topic, TopicEnv};
-use api::admin_command::{Force, StartAt};
+use api::admin_command::Force;
 use api::client::{ConsumerKey, ProducerKey};
 use api::io::ConnId;
 use api::request::PublishRequest;
@@ -21,11 +22,9 @@ use bytes::Bytes;
 use context::BrokerContext;
 use context::limits::{Charge, Throttle};
 use link::EntryAction;
-use managed::AckSet;
 use meta_api::Write;
 use parity::TopicLink;
 use subscription::env::SubId;
-use wire::region::RegionFrame;
 use wire::stored::{Origin, StoredHead};
 
 impl Topic {
@@ -65,34 +64,23 @@ impl Topic {
         data: EntryData,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(key) = self.path.replication.links.incoming_key(from, link) else {
-            return self.path.replication.links.reject_attempt(from, link, env);
-        };
-        let Some(mut receiver) = self.path.replication.links.incoming.remove(&key) else { return };
+        let DataPath { log, replication, publishing, .. } = &mut self.path;
+        let links = &mut replication.links;
+        let Some(key) = links.incoming_key(from, link) else { return links.reject_attempt(from, link, env) };
+        let Some(mut receiver) = links.incoming.remove(&key) else { return };
         // Termination stops producers only, but it is stored only once no append is in flight.
-        if self.path.log.is_ready() && (self.path.log.terminated().is_none() || self.path.log.is_terminated_durably()) {
+        if log.is_ready() && (log.terminated().is_none() || log.is_terminated_durably()) {
             let mut fx = Effects::new();
-            let action =
-                receiver.handle_entry(env.now, &self.path.log.state().origins, previous, position, &data, &mut fx);
+            let action = receiver.handle_entry(env.now, &log.state().origins, previous, position, &data, &mut fx);
             if action == EntryAction::Store {
-                let origin = Origin { region: receiver.region(), position };
-                let is_added =
-                    self.path.publishing.publish_replicated(origin, &data, &mut self.path.log, env).unwrap_or_else(
-                        |reason| {
-                            self.abort(reason, env);
-                            false
-                        },
-                    );
-                if is_added {
-                    self.path.log.accept_replicated(&mut receiver, position, &data);
-                    let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
-                    self.path.log.meters_mut().link(from).received.record(
-                        env.now.mono,
-                        messages,
-                        data.body.len() as u64,
-                    );
-                } else {
-                    receiver.handle_refused(env.now);
+                match publishing.publish_replicated(Origin { region: receiver.region(), position }, &data, log, env) {
+                    Ok(true) => {
+                        log.accept_replicated(&mut receiver, position, &data);
+                        let messages = StoredHead::decode(&data.head).map_or(1, |head| head.messages);
+                        log.meters_mut().link(from).received.record(env.now.mono, messages, data.body.len() as u64);
+                    }
+                    Ok(false) => receiver.handle_refused(env.now),
+                    Err(reason) => self.abort(reason, env),
                 }
             }
             send_all(env.out, from, fx);
@@ -109,7 +97,7 @@ impl Topic {
             // open, all requests from the next process would look stale for ever.
             self.clients.waiters.retain(|call| !matches!(call, TopicCall::LinkOpen { from, .. } if from == region));
         }
-        self.path.replication.apply_region_state(region, up, &mut self.path.log, &mut self.path.subs, env);
+        self.path.apply_region_state(region, up, env);
     }
 
     /// Handles a published message. The session has checked that the producer id belongs to this topic.
@@ -123,25 +111,15 @@ impl Topic {
         charge: Charge,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), Throttle> {
-        let Some(accepted) = self.path.publishing.accept_publish(
-            key,
-            request,
-            charge,
-            &mut self.path.log,
-            &mut self.path.replication.links,
-            env,
-        )?
-        else {
-            return Ok(());
-        };
-        if accepted.is_conflict {
-            self.path.publishing.report_name_conflict(key, &self.path.log, env);
-            // At once, because a replay could not detect the conflict.
+        let DataPath { log, replication, publishing, .. } = &mut self.path;
+        let accepted = publishing.accept_publish(key, request, charge, log, &mut replication.links, env)?;
+        let Some(AcceptedPublish { source, entry, is_conflict }) = accepted else { return Ok(()) };
+        if is_conflict {
+            publishing.report_name_conflict(key, log, env);
+            // Save the conflict now, because a replay could not detect it.
             self.checkpointing.checkpoint_change(&mut self.path, env);
         }
-        if let Err(reason) =
-            self.path.publishing.queue.append(accepted.source, None, accepted.entry, &mut self.path.log, env)
-        {
+        if let Err(reason) = self.path.publishing.queue.append(source, None, entry, &mut self.path.log, env) {
             self.abort(reason, env);
         }
         Ok(())
@@ -194,7 +172,9 @@ impl Topic {
             TopicCall::GroupSync(from, frame) => self.groups.handle_frame((from, &frame), &self.path.log, env),
             TopicCall::Admin { id, op } => self.handle_admin(id, op, env),
             TopicCall::LinkOpen { from, link, origin } => {
-                self.path.replication.handle_link_open(from, link, origin, &mut self.path.log, &mut self.path.subs, env)
+                if self.path.replication.links.handle_link_open(&from, link, origin, &self.path.log, env) {
+                    self.path.clear_declined(&from, env);
+                }
             }
         }
     }
@@ -215,41 +195,14 @@ impl Topic {
         unsubscribe(name, key, request_id, force, &mut self.path, &mut self.checkpointing, env);
     }
 
-    pub fn seek(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        request_id: u64,
-        to: (StartAt, Option<AckSet>),
-        env: &mut TopicEnv<'_>,
-    ) {
-        seek(name, key, request_id, to, &mut self.path, env);
-    }
-
     /// Removes a producer that closed or lost its connection, and admits the next waiting one.
     pub fn remove_producer(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
         self.clients.remove_producer(key, &mut self.path, env);
     }
 
-    /// Closes a producer at its client's request. The response follows those to its earlier messages.
-    pub fn close_producer(&mut self, key: ProducerKey, request_id: u64, env: &mut TopicEnv<'_>) {
-        self.clients.close_producer(key, request_id, &mut self.path, env);
-    }
-
     /// Closes a producer from the broker's side; false if the topic is not ready.
     pub fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
         self.clients.revoke_producer(key, reason, &mut self.path, env)
-    }
-
-    /// Closes a consumer from the broker's side; false while it has not joined its subscription.
-    pub fn revoke_consumer(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        reason: Option<&str>,
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        self.clients.revoke_consumer(name, key, reason, &mut self.path, env)
     }
 
     /// A probed connection has ended: removes its producers and consumers, including any unknown to its session.
@@ -280,7 +233,10 @@ impl Topic {
         {
             self.checkpointing.checkpoint_later(&self.path.log, env.now.mono);
         } else if !self.delayed.handle_sync(from, link, payload, &mut self.path, env) {
-            self.path.replication.handle_sync_reply(from, link, payload, &mut self.path.log, &mut self.path.subs, env);
+            let DataPath { log, subs, replication, .. } = &mut self.path;
+            if replication.replicated.handle_sync_reply(from, link, payload, log, subs, env) {
+                self.path.with_sender(from, env, link::LinkSender::handle_unthrottled);
+            }
         }
     }
 
@@ -290,13 +246,7 @@ impl Topic {
     }
 
     pub fn delete_as_inactive(&mut self, extra_writes: Vec<Write>, env: &mut TopicEnv<'_>) {
-        self.admin.delete_as_inactive(
-            extra_writes,
-            &mut self.path.log,
-            &mut self.account,
-            &mut self.path.replication.links,
-            env,
-        );
+        self.admin.delete_as_inactive(extra_writes, &mut self.path, &mut self.account, env);
     }
 
     pub fn expire_subscription(&mut self, id: SubId, env: &mut TopicEnv<'_>) {
@@ -320,19 +270,5 @@ impl Topic {
     /// The topic's links, including differences that do not show as replication lag.
     pub fn link_statuses(&self, now: Now, core: &BrokerContext) -> Vec<TopicLink> {
         link_statuses(now, core, &self.path)
-    }
-
-    /// Handles a response frame on one of our outgoing links.
-    pub fn handle_sender_frame(&mut self, region: &RegionName, frame: &RegionFrame, env: &mut TopicEnv<'_>) {
-        self.path.replication.handle_sender_frame(region, frame, &mut self.path.log, &mut self.path.subs, env);
-    }
-
-    pub fn suspend_links(&mut self, env: &mut TopicEnv<'_>) {
-        self.path.replication.suspend_links(&mut self.path.log, &mut self.path.subs, env);
-    }
-
-    /// Resumes the links; false if none was suspended.
-    pub fn resume_links(&mut self, env: &mut TopicEnv<'_>) -> bool {
-        self.path.replication.resume_links(&mut self.path.log, &mut self.path.subs, env)
     }
 }

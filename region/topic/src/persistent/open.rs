@@ -164,7 +164,7 @@ impl Topic {
         self.path.publishing.queue.apply_durability(&self.path.log, env);
         self.checkpointing.init_dedup(&mut self.path, env);
         self.path.replication.replicated.refresh_all_replicated(&self.path.log, &mut self.path.subs, env);
-        self.path.replication.reconcile_links(&mut self.path.log, &mut self.path.subs, env);
+        self.path.reconcile_links(env);
         self.compaction.consider_compaction(&mut self.path.log, env);
         for call in std::mem::take(&mut self.clients.waiters) {
             // An earlier call may be an unload, after which the others must repeat the lookup.

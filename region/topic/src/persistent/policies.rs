@@ -37,7 +37,7 @@ impl Topic {
         self.path.subs.apply_subscription_options(&mut self.path.log, env);
         self.path.replication.replicated.refresh_all_replicated(&self.path.log, &mut self.path.subs, env);
         self.path.replication.links.declined.if_used().into_iter().for_each(|unwanted| unwanted.retry_all());
-        self.path.replication.reconcile_links(&mut self.path.log, &mut self.path.subs, env);
+        self.path.reconcile_links(env);
         self.backlog.arm_backlog(&self.path.log, &self.path.subs, env);
         self.path.apply_primary(env);
         self.wake_all(env);

@@ -29,12 +29,8 @@ pub struct Settled {
 impl Topic {
     /// Applies received acks and sends new ones. True if the log has effects to settle as a result.
     fn settle_replicated(&mut self, env: &mut TopicEnv<'_>) -> bool {
-        let is_syncing = self.path.replication.replicated.prepare_sync(
-            &self.path.log,
-            &mut self.path.subs,
-            &self.path.replication.links,
-            env,
-        );
+        let DataPath { log, subs, replication, .. } = &mut self.path;
+        let is_syncing = replication.replicated.prepare_sync(log, subs, &replication.links, env);
         for spec in self.path.replication.replicated.settle_sequence_queries(&self.path.log, env) {
             self.clients.handle_produce(spec, &ConnSet::new(), &mut self.path, &self.backlog, env);
         }
@@ -183,7 +179,7 @@ impl Topic {
         self.checkpointing.consider_checkpoint(&mut self.path, env);
         self.compaction.consider_compaction(&mut self.path.log, env);
         self.backlog.arm_backlog(&self.path.log, &self.path.subs, env);
-        self.path.replication.wake_links(&mut self.path.log, &mut self.path.subs, env);
+        self.path.wake_links(env);
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
@@ -197,29 +193,27 @@ impl Topic {
             Phase::Deleting => return earliest(self.path.log.ledger().next_deadline(), self.account.next_deadline()),
             Phase::Ready => (),
         }
-        let mut next = earliest(self.path.log.ledger().next_deadline(), self.backlog.next_deadline());
-        next = earliest(next, earliest(self.checkpointing.next_deadline(), self.path.log.dedup_expiry()));
-        next = earliest(next, earliest(self.compaction.next_deadline(), self.account.next_deadline()));
-        next = earliest(
-            next,
-            earliest(
-                self.path.replication.links.next_deadline(),
-                self.path.replication.replicated.drain_deadline(&self.path.subs),
-            ),
-        );
-        next = earliest(next, earliest(self.admin.next_deadline(), self.features_deadline()));
-        next =
-            earliest(next, earliest(self.path.publishing.queue.next_deadline(), self.stats_requests.next_deadline()));
-
-        next = earliest(
-            next,
+        let deadlines = [
+            self.path.log.ledger().next_deadline(),
+            self.path.log.dedup_expiry(),
+            self.path.subs.index.next_deadline(),
+            self.path.publishing.queue.next_deadline(),
+            self.path.replication.links.next_deadline(),
+            self.path.replication.replicated.drain_deadline(&self.path.subs),
             self.path.replication.replicated.next_deadline(&self.path.log.state().origin_index, &self.path.subs.active),
-        );
+            self.backlog.next_deadline(),
+            self.checkpointing.next_deadline(),
+            self.compaction.next_deadline(),
+            self.account.next_deadline(),
+            self.admin.next_deadline(),
+            self.stats_requests.next_deadline(),
+            self.features_deadline(),
+        ];
         debug_assert!(
             self.path.subs.by_id.values().take(4).all(|sub| self.path.subs.index.covers(sub)),
             "SubscriptionIndex I1"
         );
-        earliest(next, self.path.subs.index.next_deadline())
+        deadlines.into_iter().fold(None, earliest)
     }
 
     pub fn on_deadline(&mut self, env: &mut TopicEnv<'_>) {
@@ -251,7 +245,7 @@ impl Topic {
         if let Some(reason) = self.path.log.rollover_error() {
             self.fail_overdue(&reason, env);
         }
-        self.path.replication.on_links_deadline(&mut self.path.log, &mut self.path.subs, env);
+        self.path.on_links_deadline(env);
         self.path.replication.replicated.settle_drain(&mut self.path.log, &mut self.path.subs, env);
         self.path.publishing.queue.on_receipts_deadline(&self.path.log, env);
     }

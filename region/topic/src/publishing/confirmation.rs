@@ -49,12 +49,12 @@ impl Publishing {
         let change = log.update_record(env, |record| record.epoch = Some(epoch));
         log.mark_producer_connected(&spec.name);
         self.producers.add(spec.clone(), Some(epoch));
-        self.awaiting_epoch.or_default().list.push_back((change, Box::new(spec)));
+        self.unconfirmed.or_default().list.push_back((change, Box::new(spec)));
     }
 
     /// The record is durable up to `change`.
     pub(crate) fn confirm_stored_epochs(&mut self, change: u64, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        let Some(pending) = self.awaiting_epoch.if_used() else { return };
+        let Some(pending) = self.unconfirmed.if_used() else { return };
         pending.stored = change;
         self.confirm_pending_producers(log, env);
     }
@@ -66,14 +66,14 @@ impl Publishing {
     }
 
     pub(crate) fn confirm_pending_producers(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        for (change, spec) in std::mem::take(&mut self.awaiting_epoch.or_default().list) {
+        for (change, spec) in std::mem::take(&mut self.unconfirmed.or_default().list) {
             self.confirm_or_wait(change, spec, log, env);
         }
     }
 
     fn confirm_or_wait(&mut self, change: u64, spec: Box<ProducerSpec>, log: &TopicLog, env: &mut TopicEnv<'_>) {
-        if change > self.awaiting_epoch.stored || log.state().dedup.is_in_flight(&spec.name) {
-            self.awaiting_epoch.or_default().list.push_back((change, spec));
+        if change > self.unconfirmed.stored || log.state().dedup.is_in_flight(&spec.name) {
+            self.unconfirmed.or_default().list.push_back((change, spec));
         } else {
             self.send_ready(&spec, log, env);
         }
@@ -103,7 +103,7 @@ impl Publishing {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) -> bool {
-        let waits = self.awaiting_epoch.list.iter().any(|(_, spec)| spec.key == key);
+        let waits = self.unconfirmed.list.iter().any(|(_, spec)| spec.key == key);
         let Some(producer) = self.producers.get(key).filter(|_| !waits && log.name() == name) else { return false };
         let spec = ProducerSpec { request_id, ..producer.spec.clone() };
         self.send_ready(&spec, log, env);
@@ -117,9 +117,9 @@ impl Publishing {
     }
 
     pub(crate) fn reject_pending_producers(&mut self, text: &str, env: &mut TopicEnv<'_>) {
-        for (_, spec) in std::mem::take(&mut self.awaiting_epoch.or_default().list) {
+        for (_, spec) in std::mem::take(&mut self.unconfirmed.or_default().list) {
             self.producers.remove(spec.key);
-            reject_producer(&spec, ErrorCode::NotReady, text, env);
+            reject_producer(&spec, ErrorCode::NotReady, text, env.out);
         }
     }
 }

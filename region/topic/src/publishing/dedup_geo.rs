@@ -48,14 +48,14 @@ impl Publishing {
     /// Tracks a replicated entry for deduplication; returns its sequence if it counts here.
     pub(crate) fn track_replicated(
         &self,
-        hints: &EntryView,
+        view: &EntryView,
         body: &bytes::Bytes,
         log: &mut TopicLog,
     ) -> Option<OwnedSequence> {
-        if !log.is_dedup_enabled() || !has_pulsar_sequence(hints) {
+        if !log.is_dedup_enabled() || !has_pulsar_sequence(view) {
             return None;
         }
-        let sequence = stored_sequence(hints, body);
+        let sequence = stored_sequence(view, body);
         let is_connected = self.producers.has_name(sequence.producer);
         log.reserve_replicated_sequence(sequence, is_connected).then(|| OwnedSequence::new(sequence))
     }

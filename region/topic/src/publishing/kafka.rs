@@ -25,7 +25,7 @@ use wire::payload::PULSAR_BATCH_MESSAGES_MAX;
 #[derive(Clone, Copy)]
 pub(super) struct Batch<'a> {
     pub request: &'a PublishRequest,
-    pub hints: &'a EntryView,
+    pub view: &'a EntryView,
 }
 
 impl Publishing {
@@ -33,7 +33,7 @@ impl Publishing {
     pub(super) fn accept_kafka(
         &mut self,
         key: ProducerKey,
-        batch @ Batch { request, hints }: Batch<'_>,
+        batch @ Batch { request, view }: Batch<'_>,
         charge: Charge,
         log: &mut TopicLog,
         links: &mut Links,
@@ -49,9 +49,9 @@ impl Publishing {
             }
         };
         let bytes = request.body.len() as u64;
-        let publish = Publish { messages: hints.num_messages, bytes, is_idempotent: sequence.is_some() };
+        let publish = Publish { messages: view.num_messages, bytes, is_idempotent: sequence.is_some() };
         self.admit_publish(key, publish, charge, log, env)?;
-        self.count_publish(key, hints, bytes, log, env);
+        self.count_publish(key, view, bytes, log, env);
         let has_append_time = log.settings().kafka.is_some_and(|configs| configs.uses_append_time);
         let source = Source::Kafka { key, sequence, is_transactional: txn.is_some(), has_append_time };
         if result == DedupResult::Duplicate {
@@ -64,7 +64,7 @@ impl Publishing {
         // The same time as in the entry's head, so it never decreases.
         let append_ms = has_append_time.then(|| self.queue.broker_ms.max(env.now.wall_ms));
         let body = append_ms.map_or_else(|| request.body.clone(), |ms| kafka::with_append_time(&request.body, ms));
-        let mut entry = NewEntry::new(body, hints, None, txn, log, env.core);
+        let mut entry = NewEntry::new(body, view, None, txn, log, env.core);
         entry.time_ms = append_ms.unwrap_or(entry.time_ms);
         Ok(Some(AcceptedPublish { source, entry, is_conflict: false }))
     }
@@ -89,7 +89,7 @@ fn check_batch(
 }
 
 /// Checks a new batch against the topic's Kafka configs, and the region's data format.
-fn check_configs(Batch { request, hints }: Batch<'_>, log: &TopicLog, env: &TopicEnv<'_>) -> Result<(), BrokerError> {
+fn check_configs(Batch { request, view }: Batch<'_>, log: &TopicLog, env: &TopicEnv<'_>) -> Result<(), BrokerError> {
     let topic = log.name();
     if log.settings().is_kafka_compacted() && request.highest_sequence_id == Some(HAS_KEYLESS_RECORD) {
         let text = format!(
@@ -98,11 +98,11 @@ fn check_configs(Batch { request, hints }: Batch<'_>, log: &TopicLog, env: &Topi
         );
         return Err((ErrorCode::Invalid, text));
     }
-    if hints.num_messages > PULSAR_BATCH_MESSAGES_MAX && !env.core.is_format_11_enabled() {
+    if view.num_messages > PULSAR_BATCH_MESSAGES_MAX && !env.core.is_format_11_enabled() {
         let text = format!(
             "a batch for {topic} has {} records, and some node of this region reads at most {PULSAR_BATCH_MESSAGES_MAX}; send \
              smaller batches, or upgrade every node",
-            hints.num_messages
+            view.num_messages
         );
         return Err((ErrorCode::TooLarge, text));
     }
@@ -115,7 +115,7 @@ fn check_configs(Batch { request, hints }: Batch<'_>, log: &TopicLog, env: &Topi
         return Err((ErrorCode::TooLarge, text));
     }
     // For a Kafka batch, the request's sequence id carries the earliest record timestamp.
-    let (earliest_ms, latest_ms, now_ms) = (request.sequence_id, hints.publish_time_ms, env.now.wall_ms);
+    let (earliest_ms, latest_ms, now_ms) = (request.sequence_id, view.publish_time_ms, env.now.wall_ms);
     let bounds = [
         ("before", now_ms.saturating_sub(earliest_ms), configs.before_ms_max),
         ("after", latest_ms.saturating_sub(now_ms), configs.after_ms_max),
@@ -132,7 +132,7 @@ fn check_configs(Batch { request, hints }: Batch<'_>, log: &TopicLog, env: &Topi
     Ok(())
 }
 
-/// Also for a duplicate, which a new owner may have recovered from fewer replicas.
+/// Enforces `min.insync.replicas`. Duplicates are checked too, because a new owner may have recovered them from fewer replicas.
 fn check_replicas(log: &TopicLog, core: &BrokerContext) -> Result<(), BrokerError> {
     let (required, writable) = ((log.settings().acks_min() as usize).min(core.nodes), core.bookies.len());
     let topic = log.name();

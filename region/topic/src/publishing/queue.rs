@@ -107,7 +107,7 @@ struct PendingPublish {
 /// Data for the log state once the entry is durable; absent for a duplicate, which is not stored.
 #[derive(Debug)]
 pub struct PendingEntry {
-    /// For the time index.
+    /// An upper bound of its messages' timestamps, for the time index.
     latest_ms: u64,
     ctx: u64,
     head: StoredHead,
@@ -141,8 +141,8 @@ impl OwnedSequence {
     }
 
     /// Like `new`, for a message from a client.
-    pub(crate) fn of_send(sequence: Sequence<'_>, hints: &EntryView) -> Self {
-        let own = sequence_of(hints);
+    pub(crate) fn of_send(sequence: Sequence<'_>, view: &EntryView) -> Self {
+        let own = sequence_of(view);
         let differs_from_message = (own.producer, own.highest) != (sequence.producer, sequence.highest);
         Self { differs_from_message, ..Self::new(sequence) }
     }
@@ -196,6 +196,13 @@ impl PublishQueue {
         let mut from_clients =
             self.pending.iter().rev().filter(|pending| !matches!(pending.source, Source::Link | Source::Internal));
         from_clients.next().is_some_and(|last| last.source.producer().is_some())
+    }
+
+    /// Sends a producer's close event after the responses to its publishes, or now if none is in flight.
+    pub(crate) fn close_in_order(&mut self, key: ProducerKey, event: ClientEvent, env: &mut TopicEnv<'_>) {
+        if let Err(event) = self.close_after(key, event) {
+            env.out.emit(key.conn, event);
+        }
     }
 
     /// Delays `response` until this producer's last publish has been responded to.
@@ -253,7 +260,8 @@ impl PublishQueue {
             release(&source, bytes, env);
             return Err(format!("the log rejected an entry: {refused}"));
         }
-        (self.next_index, self.broker_ms) = (head.index + 1, head.broker_timestamp_ms);
+        self.next_index = head.index + 1;
+        self.broker_ms = head.broker_timestamp_ms;
         let latest_ms = entry.time_ms;
         let stored =
             Some(PendingEntry { ctx, head, latest_ms, batch_index, sequence, idempotent, origin_offset, traced, txn });
@@ -273,12 +281,8 @@ impl PublishQueue {
     ) {
         let error = Box::new(not_stored(key, request, error));
         if !self.is_awaited() {
-            return self.respond_when_confirmed(
-                ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: None },
-                None,
-                log,
-                env,
-            );
+            let response = ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: None };
+            return self.respond_when_confirmed(response, None, log, env);
         }
         let bytes = REJECTED_BYTES_MIN.max(request.body.len() as u64);
         env.ingress.charge(key.conn, bytes, env.out);
@@ -311,36 +315,27 @@ impl PublishQueue {
         env: &mut TopicEnv<'_>,
     ) {
         release(&pending.source, pending.bytes, env);
-        match pending.source {
+        let (key, kind, only) = match pending.source {
             Source::Client { key, sequence_id, highest_sequence_id, only, is_transactional } => {
-                let kind = ResponseKind::Stored { sequence_id, highest_sequence_id, position, is_transactional };
-                let response = ProducerResponse { key, kind, on_close: pending.on_close };
-                self.respond_to_client(response, only, pending.since, log, env);
+                (key, ResponseKind::Stored { sequence_id, highest_sequence_id, position, is_transactional }, only)
             }
             Source::Kafka { key, sequence, is_transactional, has_append_time } => {
-                let (offset, time_ms) =
-                    pending.stored.map(|own| (own.head.first_index(), own.head.broker_timestamp_ms)).unzip();
-                let offset = offset.or_else(|| log.state().idempotence.as_used()?.offset_of(sequence?));
-                let kind = ResponseKind::Offset {
-                    position,
-                    offset,
-                    append_ms: time_ms.filter(|_| has_append_time),
-                    is_transactional,
-                };
-                let response = ProducerResponse { key, kind, on_close: pending.on_close };
-                self.respond_to_client(response, None, pending.since, log, env);
+                let head = pending.stored.map(|stored| stored.head);
+                let offset_of_duplicate = || log.state().idempotence.as_used()?.offset_of(sequence?);
+                let offset = head.map(|head| head.first_index()).or_else(offset_of_duplicate);
+                let append_ms = head.filter(|_| has_append_time).map(|head| head.broker_timestamp_ms);
+                (key, ResponseKind::Offset { position, offset, append_ms, is_transactional }, None)
             }
-            Source::Rejected { key, error } => {
-                self.respond_when_confirmed(
-                    ProducerResponse { key, kind: ResponseKind::Rejected(error), on_close: pending.on_close },
-                    None,
-                    log,
-                    env,
-                );
-            }
-            Source::Link => links.handle_link_stored(log, env),
-            Source::Internal | Source::TimedOut => (),
+            Source::Rejected { key, error } => (key, ResponseKind::Rejected(error), None),
+            Source::Link => return links.handle_link_stored(log, env),
+            Source::Internal | Source::TimedOut => return,
+        };
+        if let ResponseKind::Stored { position: Some(position), is_transactional: false, .. }
+        | ResponseKind::Offset { position: Some(position), is_transactional: false, .. } = kind
+        {
+            self.receipts.record_stored(pending.since, position);
         }
+        self.respond_when_confirmed(ProducerResponse { key, kind, on_close: pending.on_close }, only, log, env);
     }
 }
 
@@ -348,8 +343,8 @@ impl Publishing {
     /// Appends an entry of the broker's own in Pulsar's format, without a response or quota. Returns the message index after it.
     /// After an error the caller must abort the topic.
     pub fn append_internal(&mut self, body: Bytes, log: &mut TopicLog, env: &mut TopicEnv<'_>) -> Result<u64, String> {
-        let hints = EntryView::validate(EntryFormat::Pulsar, &body).map_err(|error| error.to_string())?;
-        self.queue.append(Source::Internal, None, NewEntry::new(body, &hints, None, None, log, env.core), log, env)?;
+        let view = EntryView::validate(EntryFormat::Pulsar, &body).map_err(|error| error.to_string())?;
+        self.queue.append(Source::Internal, None, NewEntry::new(body, &view, None, None, log, env.core), log, env)?;
         Ok(self.queue.next_index)
     }
 
@@ -385,7 +380,7 @@ impl Publishing {
             traced.stored(log.name(), position, &entry.head, entry.latency, env);
         }
         // A new producer waits until no message under its name is in flight.
-        let is_last_of_name = !self.awaiting_epoch.is_empty()
+        let is_last_of_name = !self.unconfirmed.is_empty()
             && stored.sequence.as_ref().is_some_and(|sequence| !log.state().dedup.is_in_flight(&sequence.producer));
         self.queue.respond(pending, Some(position), log, links, env); // I2
         if is_last_of_name {

@@ -127,7 +127,8 @@ impl<T> Receipts<T> {
         let is_bounded = |policy| matches!(policy, GeoDurability::Bounded { .. });
         if !(is_bounded(policy) && is_bounded(self.policy)) {
             self.buckets.clear();
-            (self.tracked_after, self.tracked_since) = (last, now);
+            self.tracked_after = last;
+            self.tracked_since = now;
         }
         self.policy = policy;
         let is_tracked = |region: &RegionName| policy != GeoDurability::Async && regions.contains(region);
@@ -152,7 +153,8 @@ impl<T> Receipts<T> {
         let counted = self.regions.values().filter(|confirmed| !confirmed.is_exempt);
         let by_all = counted.map(|confirmed| confirmed.up_to).min().unwrap_or(Position::LATEST);
         while let Some(first) = self.buckets.front().filter(|first| first.last <= by_all) {
-            (self.tracked_after, self.tracked_since) = (first.last, first.until);
+            self.tracked_after = first.last;
+            self.tracked_since = first.until;
             self.buckets.pop_front();
         }
     }

@@ -20,12 +20,12 @@ pub(crate) struct Traced {
 }
 
 impl Traced {
-    pub(crate) fn find(core: &BrokerContext, hints: &EntryView, body: &Bytes) -> Option<Box<Self>> {
+    pub(crate) fn find(core: &BrokerContext, view: &EntryView, body: &Bytes) -> Option<Box<Self>> {
         if !core.options.traces {
             return None; // I1
         }
-        let contexts = Some(w3c::of_entry(body, hints)).filter(|contexts| !contexts.is_empty())?;
-        let producer = truncated(&String::from_utf8_lossy(&hints.producer_name));
+        let contexts = Some(w3c::of_entry(body, view)).filter(|contexts| !contexts.is_empty())?;
+        let producer = truncated(&String::from_utf8_lossy(&view.producer_name));
         Some(Box::new(Self { producer, bytes: body.len() as u64, contexts }))
     }
 

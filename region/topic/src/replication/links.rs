@@ -64,18 +64,16 @@ pub struct OutLink {
 
 impl OutLink {
     fn new(cursor: CursorId, creating: Option<u64>) -> Self {
-        let (awaited, reports_positions, is_catching_up, is_suspended) =
-            (BackfillRetention::default(), false, false, false);
         Self {
             cursor,
             creating,
             sender: None,
             reading: None,
             check: None,
-            awaited,
-            reports_positions,
-            is_catching_up,
-            is_suspended,
+            awaited: BackfillRetention::default(),
+            reports_positions: false,
+            is_catching_up: false,
+            is_suspended: false,
         }
     }
 }
@@ -238,8 +236,8 @@ pub(crate) const CATCHING_UP: &str = "link.filling";
 const CAUGHT_UP_MS: u64 = 1_000;
 
 /// The cursor property of a link that is catching up.
-pub(crate) fn catching_up_property(is_filling: bool) -> Option<(String, String)> {
-    is_filling.then(|| (CATCHING_UP.to_owned(), "1".to_owned()))
+pub(crate) fn catching_up_property(is_catching_up: bool) -> Option<(String, String)> {
+    is_catching_up.then(|| (CATCHING_UP.to_owned(), "1".to_owned()))
 }
 
 impl OutLink {

@@ -34,7 +34,6 @@ use crate::replication::replicated::lifecycle::epoch_start_of;
 use crate::replication::replicated::view::LocalCursor;
 use crate::subscriptions::Subscriptions;
 use api::client::Durability;
-use api::io::BrokerEffect;
 use api::properties::{EPOCH_START, REPLICATED};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, RegionName, SubscriptionName, earliest, untouched};
@@ -98,17 +97,13 @@ struct SyncState {
 untouched!(SyncState);
 
 impl ReplicatedSubs {
-    pub(crate) fn next_deadline(&self, names: &OriginIndex, active: &BTreeSet<SubId>) -> Option<Mono> {
-        let placing = self.state.position_sync.values().filter_map(|placing| placing.next_deadline(names)).min();
-        let own = earliest(
-            placing,
-            earliest(self.state.forwarder.next_deadline(), self.state.sequence_queries.next_deadline()),
-        );
-        let active = active.iter().filter_map(|id| self.state.by_sub.get(id)?.next_deadline()).min();
-        earliest(
-            earliest(own, self.state.id_claims.next_deadline()),
-            earliest(active, self.state.suspended.next_deadline()),
-        )
+    pub(crate) fn next_deadline(&self, origins: &OriginIndex, active: &BTreeSet<SubId>) -> Option<Mono> {
+        let state = self.state.as_used()?;
+        let positions = state.position_sync.values().filter_map(|sender| sender.next_deadline(origins)).min();
+        let acks = active.iter().filter_map(|id| state.by_sub.get(id)?.next_deadline()).min();
+        let requests = earliest(state.forwarder.next_deadline(), state.sequence_queries.next_deadline());
+        let all = [positions, acks, requests, state.id_claims.next_deadline(), state.suspended.next_deadline()];
+        all.into_iter().fold(None, earliest)
     }
 
     /// A subscription that is replicated here, and that `region` has deleted.
@@ -122,40 +117,38 @@ impl ReplicatedSubs {
     }
 
     /// Runs `act` on a subscription's replication state and a view of its cursor.
-    pub(crate) fn with_shared<R>(
+    pub(crate) fn with_replica<R>(
         &mut self,
         id: SubId,
         log: &TopicLog,
         subs: &mut Subscriptions,
         act: impl FnOnce(&mut ReplicatedCursor<RegionName>, &LocalCursor<'_>) -> R,
     ) -> Option<R> {
-        let cursor = log.ledger().cursor(subs.by_id.get(&id)?.cursor());
-        let view = LocalCursor { ledger: log.ledger(), names: &log.state().origin_index, cursor };
-        let shared = self.state.if_used()?.by_sub.get_mut(&id)?;
+        let view = cursor_view(Some(subs.by_id.get(&id)?.cursor()), log);
+        let replica = self.state.if_used()?.by_sub.get_mut(&id)?;
         subs.active.insert(id);
-        Some(act(shared, &view))
+        Some(act(replica, &view))
     }
 
-    /// Read-only variant of `with_shared`.
-    pub(crate) fn inspect_shared<R>(
+    /// Read-only variant of `with_replica`.
+    pub(crate) fn inspect_replica<R>(
         &self,
         id: SubId,
         log: &TopicLog,
         subs: &Subscriptions,
         see: impl FnOnce(&ReplicatedCursor<RegionName>, &LocalCursor<'_>) -> R,
     ) -> Option<R> {
-        let cursor = log.ledger().cursor(subs.by_id.get(&id)?.cursor());
-        let view = LocalCursor { ledger: log.ledger(), names: &log.state().origin_index, cursor };
+        let view = cursor_view(Some(subs.by_id.get(&id)?.cursor()), log);
         Some(see(self.state.by_sub.get(&id)?, &view))
     }
 
-    pub(crate) fn is_shared(&self, id: SubId) -> bool {
+    pub(crate) fn is_replicated(&self, id: SubId) -> bool {
         self.state.by_sub.contains_key(&id)
     }
 
     /// The sorted names of the replicated subscriptions.
     pub(crate) fn replicated_names(&self, subs: &Subscriptions) -> Vec<String> {
-        let all = subs.by_name.iter().filter(|(_, id)| self.is_shared(**id));
+        let all = subs.by_name.iter().filter(|(_, id)| self.is_replicated(**id));
         let mut names: Vec<String> = all.map(|(name, _)| name.to_string()).collect();
         names.sort_unstable();
         names
@@ -192,10 +185,11 @@ impl ReplicatedSubs {
                 self.state.or_default().id_claims.record_replicated(id);
             }
             let cursor = sub.cursor();
-            let standing = epoch_start_of(id, log, subs);
-            let mut shared = ReplicatedCursor::new(env.core.options.region, standing, &cursor_view(Some(cursor), log));
-            self.state.links.keys().for_each(|region| shared.link_up(env.now.mono, region.clone()));
-            self.state.or_default().by_sub.insert(id, shared);
+            let epoch_state = epoch_start_of(id, log, subs);
+            let mut replica =
+                ReplicatedCursor::new(env.core.options.region, epoch_state, &cursor_view(Some(cursor), log));
+            self.state.links.keys().for_each(|region| replica.link_up(env.now.mono, region.clone()));
+            self.state.or_default().by_sub.insert(id, replica);
             subs.active.insert(id);
         }
     }
@@ -203,21 +197,21 @@ impl ReplicatedSubs {
     /// Records a local seek or reset, which other regions follow if the subscription is replicated.
     pub(crate) fn record_reset(&mut self, id: SubId, to: Position, log: &TopicLog, subs: &mut Subscriptions) {
         let names = &log.state().origin_index;
-        if let Some(standing) = self.state.by_sub.get(&id).map(|shared| shared.state_after_seek(to, names)) {
-            self.store_epoch_start(id, &standing, log, subs);
+        if let Some(epoch_state) = self.state.by_sub.get(&id).map(|replica| replica.state_after_seek(to, names)) {
+            self.store_epoch_start(id, &epoch_state, log, subs);
         }
     }
 
     pub(crate) fn store_epoch_start(
         &mut self,
         id: SubId,
-        standing: &EpochState,
+        epoch_state: &EpochState,
         log: &TopicLog,
         subs: &mut Subscriptions,
     ) {
         let Some(sub) = subs.by_id.get_mut(&id).filter(|sub| !sub.reset.is_running()) else { return };
         let mut properties = log.ledger().cursor(sub.cursor()).map(Cursor::properties).cloned().unwrap_or_default();
-        properties.insert(EPOCH_START.to_owned(), standing.to_text());
+        properties.insert(EPOCH_START.to_owned(), epoch_state.to_text());
         sub.reset.set_properties(properties);
         self.state.or_default().resetting.insert(id);
     }
@@ -227,18 +221,17 @@ impl ReplicatedSubs {
         let Some(SyncState { links, by_sub, .. }) = self.state.if_used() else { return };
         subs.active.extend(by_sub.keys());
         for region in links.keys().filter(|region| *region != gone) {
-            by_sub.values_mut().for_each(|shared| shared.link_up(now, region.clone()));
+            by_sub.values_mut().for_each(|replica| replica.link_up(now, region.clone()));
         }
     }
 
     fn report_positions(&mut self, log: &TopicLog, env: &mut TopicEnv<'_>) {
         let replicated = self.state.or_default();
-        for (region, placing) in &mut replicated.position_sync {
-            if let (Some(placed), Some(link)) =
-                (placing.step(env.now.mono, &log.state().origin_index), replicated.links.get(region).copied())
+        for (region, sender) in &mut replicated.position_sync {
+            if let Some(positions) = sender.step(env.now.mono, &log.state().origin_index)
+                && let Some(link) = replicated.links.get(region)
             {
-                let frame = RegionFrame::AckSync { link, payload: placed.encode().into() };
-                env.out.effect(BrokerEffect::Region { to: region.clone(), group: link::link_number(link), frame });
+                send_sync(env.out, region, *link, positions.encode());
             }
         }
     }
@@ -293,15 +286,15 @@ impl ReplicatedSubs {
             self.state.or_default().forwarder.resend(env.now.mono);
             let by_sub = &mut self.state.or_default().by_sub;
             subs.active.extend(by_sub.keys());
-            let shared = by_sub.values_mut();
+            let replica = by_sub.values_mut();
             match open_link {
                 Some(link) => {
-                    shared.for_each(|shared| shared.link_up(env.now.mono, region.clone()));
+                    replica.for_each(|replica| replica.link_up(env.now.mono, region.clone()));
                     self.state.or_default().position_sync.insert(region.clone(), PositionSender::default());
                     self.state.or_default().links.insert(region, link);
                 }
                 None => {
-                    shared.for_each(|shared| shared.link_down(&region));
+                    replica.for_each(|replica| replica.link_down(&region));
                     self.state.or_default().position_sync.remove(&region);
                     self.state.or_default().links.remove(&region);
                 }
@@ -325,7 +318,7 @@ impl ReplicatedSubs {
     pub(crate) fn unsynced_to(&self, region: &RegionName, subs: &Subscriptions) -> u64 {
         let has_new_acks = |id| subs.by_id.get(id).is_some_and(|sub| sub.merger.has_unreported_acks(&sub.acks));
         let all = self.state.by_sub.iter();
-        all.filter(|(id, shared)| has_new_acks(id) || !shared.is_confirmed_by(region)).count() as u64
+        all.filter(|(id, replica)| has_new_acks(id) || !replica.is_confirmed_by(region)).count() as u64
     }
 
     /// Drops the origin positions of trimmed entries, once all other regions have their acks.
@@ -337,7 +330,7 @@ impl ReplicatedSubs {
         let regions: Vec<&RegionName> = log.settings().remote_regions.iter().filter(wanted).collect();
         let is_synced = |id| subs.by_id.get(id).is_none_or(|sub| !sub.merger.has_new_acks());
         let mut all = self.state.by_sub.iter();
-        if all.all(|(id, shared)| is_synced(id) && regions.iter().all(|region| shared.is_confirmed_by(region))) {
+        if all.all(|(id, replica)| is_synced(id) && regions.iter().all(|region| replica.is_confirmed_by(region))) {
             log.forget_trimmed_origins();
         }
     }
@@ -347,15 +340,16 @@ impl ReplicatedSubs {
         for id in subs.active.iter().copied().collect::<Vec<_>>() {
             let is_caught_up = self.settle_one(id, log, subs, env);
             let SyncState { by_sub, suspended, .. } = self.state.or_default();
-            let shared = by_sub.get(&id).filter(|_| subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running()));
-            let has_pending = shared.is_some_and(ReplicatedCursor::has_pending_acks);
-            suspended.set(id, shared.and_then(ReplicatedCursor::next_deadline), has_pending);
+            let replica = by_sub.get(&id).filter(|_| subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running()));
+            let has_pending = replica.is_some_and(ReplicatedCursor::has_pending_acks);
+            suspended.set(id, replica.and_then(ReplicatedCursor::next_deadline), has_pending);
             if is_caught_up || !has_pending {
-                subs.active.remove(&id); // `with_sub` and `with_shared` reactivate it.
+                subs.active.remove(&id); // `with_sub` and `with_replica` reactivate it.
             }
         }
     }
 
+    /// Exchanges one subscription's acks: collects local ones, merges received ones, and sends what is due.
     /// True if all received acks for entries in the log are applied.
     fn settle_one(&mut self, id: SubId, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) -> bool {
         let Some(sub) = subs.by_id.get_mut(&id) else {
@@ -370,16 +364,17 @@ impl ReplicatedSubs {
         let now = env.now.mono;
         let (new_acks, can_merge) = (sub.take_new_acks(log.ledger()), sub.can_merge(now));
         self.resend_after_compacted(id, sub.cursor(), now, log);
-        let moved = self.state.or_default().resetting.remove(&id);
-        let kept = moved.then(|| epoch_start_of(id, log, subs));
-        let ready = self.with_shared(id, log, subs, |shared, view| {
-            if let Some(kept) = kept.filter(|kept| kept != shared.epoch_state()) {
-                shared.start_epoch(now, kept, view);
+        // After a reset, the cursor's properties have the new epoch.
+        let was_reset = self.state.or_default().resetting.remove(&id);
+        let stored_epoch = was_reset.then(|| epoch_start_of(id, log, subs));
+        let ready = self.with_replica(id, log, subs, |replica, view| {
+            if let Some(epoch) = stored_epoch.filter(|epoch| epoch != replica.epoch_state()) {
+                replica.start_epoch(now, epoch, view);
             }
             if let Some(new_acks) = new_acks {
-                shared.add(now, &new_acks, view.names);
+                replica.add(now, &new_acks, view.names);
             }
-            if can_merge { shared.take_ready(view) } else { AckedSet::default() }
+            if can_merge { replica.take_ready(view) } else { AckedSet::default() }
         });
         let retry = subs.by_id.get(&id).and_then(|sub| sub.merger.next_deadline()).is_some_and(|at| at <= now);
         let mut is_behind = !can_merge;
@@ -389,7 +384,7 @@ impl ReplicatedSubs {
                 .unwrap_or_default(); // I1
             is_behind = !later.is_empty();
             if is_behind {
-                self.with_shared(id, log, subs, |shared, view| shared.put_back(&later, view.names));
+                self.with_replica(id, log, subs, |replica, view| replica.put_back(&later, view.names));
             }
         }
         let has_pending = self.state.by_sub.get(&id).is_some_and(ReplicatedCursor::has_pending_acks);
@@ -409,8 +404,8 @@ impl ReplicatedSubs {
         let SyncState { in_compacted, by_sub, links, .. } = self.state.or_default();
         if cursor_view(Some(cursor), log).freed_mark().is_some() {
             in_compacted.insert(id);
-        } else if let Some(shared) = by_sub.get_mut(&id).filter(|_| in_compacted.remove(&id)) {
-            links.keys().for_each(|region| shared.link_up(now, region.clone()));
+        } else if let Some(replica) = by_sub.get_mut(&id).filter(|_| in_compacted.remove(&id)) {
+            links.keys().for_each(|region| replica.link_up(now, region.clone()));
         }
     }
 
@@ -419,7 +414,8 @@ impl ReplicatedSubs {
         let now = env.now.mono;
         let due = self.state.by_sub.get(&id).and_then(ReplicatedCursor::next_deadline).is_some_and(|at| at <= now);
         let Some(name) = subs.by_id.get(&id).filter(|_| due).map(|sub| sub.name().to_string()) else { return };
-        let payload = self.with_shared(id, log, subs, |shared, view| shared.poll(now, &name, view)).unwrap_or_default();
+        let payload =
+            self.with_replica(id, log, subs, |replica, view| replica.poll(now, &name, view)).unwrap_or_default();
         for (region, sync) in payload {
             if let Some(link) = self.state.links.get(&region).copied() {
                 send_sync(env.out, &region, link, sync.encode());

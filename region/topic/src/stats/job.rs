@@ -46,8 +46,12 @@ pub(super) fn sub_stats(sub: &Subscription, log: &TopicLog, now: Now) -> Subscri
 }
 
 impl StatsJob {
-    pub(crate) fn new(id: AdminId, collected: Collected) -> Self {
-        Self { id, collected, left: None }
+    pub(crate) fn stats(id: AdminId, ages: Option<BacklogAgeScope>) -> Self {
+        Self { id, collected: Collected::Stats(ages, BTreeMap::new()), left: None }
+    }
+
+    pub(crate) fn internal_stats(id: AdminId) -> Self {
+        Self { id, collected: Collected::Internal(BTreeMap::new()), left: None }
     }
 
     /// Collects one cursor, and more while the budget lasts; true when none is left.

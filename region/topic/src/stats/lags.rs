@@ -23,20 +23,20 @@ pub(crate) fn lags(now: Now, path: &DataPath) -> Vec<TopicLink> {
 }
 
 fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: &PublishQueue) -> TopicLink {
-    let blocks_publishing = queue.is_blocked_by(region, now);
+    let status = TopicLink {
+        region: region.clone(),
+        lag: Lag::default(),
+        error: None,
+        progress_ms: None,
+        is_deleted_there: false,
+        is_diverged: false,
+        blocks_publishing: queue.is_blocked_by(region, now),
+    };
     let Some(sender) = &link.sender else {
         // Unless the link is suspended, its cursor is being created and everything is still to be sent.
         let messages = if log.chain().entries() > 0 { log.state().next_index } else { 0 };
         let lag = Lag { messages, bytes: log.chain().bytes(), age_ms: 0 };
-        return TopicLink {
-            region: region.clone(),
-            lag: if link.is_suspended { Lag::default() } else { lag },
-            error: None,
-            progress_ms: None,
-            is_deleted_there: false,
-            is_diverged: false,
-            blocks_publishing,
-        };
+        return if link.is_suspended { status } else { TopicLink { lag, ..status } };
     };
     let (mut behind, done) = (lag_with_age(sender, now, log), sender.resume().mark_delete);
     // The sender does not see what an open transaction holds back, but the region lacks that too.
@@ -51,16 +51,7 @@ fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: 
         LinkHealth::Healthy | LinkHealth::Pending => None,
     };
     let lag = Lag { messages: behind.messages, bytes, age_ms: behind.oldest_ms };
-    let progress_ms = sender.times().acked_ms;
-    TopicLink {
-        region: region.clone(),
-        lag,
-        error,
-        progress_ms,
-        is_deleted_there: false,
-        is_diverged: false,
-        blocks_publishing,
-    }
+    TopicLink { lag, error, progress_ms: sender.times().acked_ms, ..status }
 }
 
 /// A sender that cannot read its next entry, as during an outage of the object store, knows no age. The entry is at least as old

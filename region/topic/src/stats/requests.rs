@@ -74,28 +74,7 @@ impl StatsRequests {
         self.pending.waiting.iter().map(|(_, request)| request.until).chain(collecting).min()
     }
 
-    pub(crate) fn admin_stats(
-        &mut self,
-        id: AdminId,
-        dated: Option<BacklogAgeScope>,
-        path: &mut DataPath,
-        compaction: &Compaction,
-        env: &mut TopicEnv<'_>,
-    ) {
-        self.start_collecting(StatsJob::new(id, Collected::Stats(dated, BTreeMap::new())), path, compaction, env);
-    }
-
-    pub(crate) fn admin_internal_stats(
-        &mut self,
-        id: AdminId,
-        path: &mut DataPath,
-        compaction: &Compaction,
-        env: &mut TopicEnv<'_>,
-    ) {
-        self.start_collecting(StatsJob::new(id, Collected::Internal(BTreeMap::new())), path, compaction, env);
-    }
-
-    fn start_collecting(
+    pub(crate) fn start(
         &mut self,
         job: StatsJob,
         path: &mut DataPath,
@@ -231,7 +210,7 @@ fn respond_with_ages(request: AgeRequest, log: &TopicLog, env: &mut TopicEnv<'_>
 fn times_of(entries: &[Entry]) -> Option<EntryTimes> {
     let entry = entries.first()?;
     let taken_ms = broker_ms(entry)?;
-    let published_ms = EntryView::of(&entry.data).map_or(taken_ms, |hints| hints.publish_time_ms);
+    let published_ms = EntryView::of(&entry.data).map_or(taken_ms, |view| view.publish_time_ms);
     // Tools parse it as a signed number, and a producer may send any value.
     Some(EntryTimes { broker_ms: taken_ms, published_ms: published_ms.min(i64::MAX.unsigned_abs()) })
 }

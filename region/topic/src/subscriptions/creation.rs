@@ -126,6 +126,7 @@ pub(crate) fn set_unconfirmed<'a>(properties: &mut BTreeMap<String, String>, reg
 }
 
 impl Subscriptions {
+    /// Creates a durable subscription at the earliest message unless it exists (dead letter and retry topics).
     pub(crate) fn ensure_subscription(
         &mut self,
         name: String,
@@ -136,7 +137,9 @@ impl Subscriptions {
         if !log.settings().policies.auto_subscription_creation {
             return Err(format!("subscription {name} cannot be created: automatic creation is off in this namespace"));
         }
-        self.create_subscription_if_absent(name, log, env);
+        if !self.has_subscription(&name) {
+            self.create_subscription(name, StartAt::Earliest, BTreeMap::new(), CreationWaiter::Internal, log, env);
+        }
         Ok(())
     }
 
@@ -232,13 +235,6 @@ impl Subscriptions {
         }
     }
 
-    /// Creates a durable subscription at the earliest message unless it exists (dead letter and retry topics).
-    fn create_subscription_if_absent(&mut self, name: SubscriptionName, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
-        if !self.has_subscription(&name) {
-            self.create_subscription(name, StartAt::Earliest, BTreeMap::new(), CreationWaiter::Internal, log, env);
-        }
-    }
-
     /// Whether a subscription of this name exists or is being created.
     pub(crate) fn has_subscription(&self, name: &SubscriptionName) -> bool {
         self.by_name.contains_key(name) || self.creating.contains(name)
@@ -316,8 +312,8 @@ fn init_cursor_properties(
         return;
     }
     let base = log.state().origin_index.floors(mark_delete);
-    let standing = EpochState { epoch: Epoch::first_of(generation), start: base.clone(), base };
-    properties.insert(EPOCH_START.to_owned(), standing.to_text());
+    let epoch_state = EpochState { epoch: Epoch::first_of(generation), start: base.clone(), base };
+    properties.insert(EPOCH_START.to_owned(), epoch_state.to_text());
     if properties.contains_key(REPLICATED) || log.settings().policies.replicate_subscription_state == Some(true) {
         mark_unconfirmed(properties, log);
     }

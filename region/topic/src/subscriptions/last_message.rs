@@ -53,7 +53,7 @@ impl Subscriptions {
     }
 }
 
-/// I1
+/// The last message that a consumer can get (I1).
 fn last_message(reads_compacted: bool, log: &TopicLog) -> MessageIdView {
     let last = log.last_message_id();
     let is_stored = log.chain().contains(last.position);

@@ -90,7 +90,8 @@ impl AckSender {
 
     fn probe_at(&mut self, at: Mono) {
         self.phase = Phase::Probing(at);
-        (self.pending, self.catch_up) = (AckedSet::default(), None);
+        self.pending = AckedSet::default();
+        self.catch_up = None;
         self.in_flight.clear();
         self.sync_end = None;
     }

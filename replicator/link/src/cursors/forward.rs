@@ -106,7 +106,8 @@ impl<W> Forwarder<W> {
             return self.pending.remove(&request).map(|pending| pending.waiters).unwrap_or_default();
         }
         if let Some(pending) = self.pending.get_mut(&request) {
-            (pending.send_at, pending.probes_answered) = (now + POLL, None);
+            pending.send_at = now + POLL;
+            pending.probes_answered = None;
             self.due = earliest(self.due, Some(pending.send_at));
         }
         Vec::new()

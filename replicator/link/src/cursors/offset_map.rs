@@ -46,7 +46,8 @@ impl Run {
 
     fn append(&mut self, next: &Self) {
         self.is_exact &= self.shift() == next.shift();
-        (self.local.end, self.origin.end) = (next.local.end, next.origin.end);
+        self.local.end = next.local.end;
+        self.origin.end = next.origin.end;
     }
 }
 
@@ -134,7 +135,8 @@ impl OffsetMap {
         // Origin offsets restart if the topic was recreated or restored there.
         let expected = runs.last().map_or(0, |last| last.origin.end)..=local.start;
         let Some(first) = first.filter(|first| expected.contains(first)) else {
-            (layout.known_from, self.displaced_ms) = (local.end, Some(stored_ms));
+            layout.known_from = local.end;
+            self.displaced_ms = Some(stored_ms);
             layout.runs.clear();
             return self.remotes.values_mut().for_each(|remote| remote.after_unknown = None);
         };

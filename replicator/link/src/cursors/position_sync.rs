@@ -107,7 +107,8 @@ pub struct PositionSender {
 impl PositionSender {
     /// The region has confirmed the map up to this position.
     pub fn handle_ack(&mut self, now: Mono, known: PositionMapAck) {
-        (self.confirmed, self.unanswered) = (Some(known.0), 0);
+        self.confirmed = Some(known.0);
+        self.unanswered = 0;
         self.next_at = self.next_at.min(now + SEND_INTERVAL);
     }
 

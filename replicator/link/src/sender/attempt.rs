@@ -108,6 +108,7 @@ impl LinkSender {
         self.window.clear();
         self.reader.seek(self.durable.mark_delete);
         self.rewinds_in_row = 0;
-        (self.remote_formats, self.awaited_format) = (FormatSet::PULSAR, None);
+        self.remote_formats = FormatSet::PULSAR;
+        self.awaited_format = None;
     }
 }

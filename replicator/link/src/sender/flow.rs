@@ -12,6 +12,7 @@ use crate::link_id::frame_link;
 use crate::{Forward, LinkEffect, LinkEntry, SeededBug, Transport, entry_cost};
 use base::{Now, Position, RequestId};
 use entry::EntryFormat;
+use std::num::NonZeroU64;
 use std::ops::ControlFlow;
 use wire::region::RegionFrame;
 
@@ -144,8 +145,8 @@ impl LinkSender {
         );
         self.durable.mark_delete = self.durable.mark_delete.max(last.position);
         self.durable.messages_done = last.messages_end;
-        self.behind_since_ms =
-            self.behind_since_ms.map(|ms| ms.saturating_add(last.published_ms.saturating_sub(ms.get())));
+        // The entries that still wait are no older than the last confirmed one.
+        self.behind_since_ms = self.behind_since_ms.and_then(|ms| NonZeroU64::new(ms.get().max(last.published_ms)));
         self.backoff.restart_clock(now.mono);
         if let (Some(last_sent), Some((incarnation, _))) = (settled.last_sent, acked) {
             self.durable.last_forwarded = Some(last_sent);

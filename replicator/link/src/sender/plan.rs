@@ -85,7 +85,8 @@ fn diverged(local: LocalState, remote: RemoteReplica, watermark: Position) -> Re
         alarms.push(LinkAlarm::RemoteLostAcked { acked, watermark: remote.watermark });
     }
     if !alarms.is_empty() || local.lacks_history_after(after) {
-        (after, messages_done) = (local.log.trimmed_up_to, 0);
+        after = local.log.trimmed_up_to;
+        messages_done = 0;
     }
     // A topic that was deleted and created again has acknowledged nothing, and needs no alarm.
     if durable.last_forwarded.is_some_and(|acked| acked < watermark) {

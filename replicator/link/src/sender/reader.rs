@@ -93,7 +93,8 @@ impl Reader {
     }
 
     pub(crate) fn throttle_until(&mut self, at: Mono) {
-        (self.retry_at, self.is_throttled) = (Some(at), true);
+        self.retry_at = Some(at);
+        self.is_throttled = true;
     }
 
     pub(crate) fn is_throttled(&self) -> bool {
@@ -110,7 +111,8 @@ impl Reader {
 
     pub(crate) fn on_deadline(&mut self, now: Mono) {
         if self.retry_at.is_some_and(|at| now >= at) {
-            (self.retry_at, self.is_throttled) = (None, false);
+            self.retry_at = None;
+            self.is_throttled = false;
         }
     }
 

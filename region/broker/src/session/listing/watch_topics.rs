@@ -47,7 +47,7 @@ impl Listings {
             Err((ErrorCode::NotAllowed, format!("watcher {} was closed before it was ready", request.watcher_id)))
         } else {
             let (key, text) = ((conn, request.watcher_id), request.pattern.as_str());
-            match self.watchers.prepare(key, (namespace, text), &env.router.core.directory, &mut env.router.out.work) {
+            match self.watchers.prepare(key, namespace, text, &env.router.core.directory, &mut env.router.out.work) {
                 Ok(true) => self.start_watching(conn, namespace, request, env).map(Some),
                 Ok(false) => Ok(None),
                 Err(limit) => Err((ErrorCode::NotAllowed, limit)),

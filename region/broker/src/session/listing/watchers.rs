@@ -129,7 +129,8 @@ impl Watchers {
     pub(crate) fn prepare(
         &mut self,
         key: WatcherKey,
-        (namespace, text): (&NamespaceName, &str),
+        namespace: &NamespaceName,
+        text: &str,
         directory: &Directory,
         work: &mut WorkMeter,
     ) -> Result<bool, String> {

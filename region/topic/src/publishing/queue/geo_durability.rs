@@ -5,8 +5,7 @@
 //!
 //! **Invariants**
 //! - R1  a closing topic gives its producers up to [`CLOSE_GRACE`] to get their receipts, so that they need not resend. A topic
-//!   that
-//!   is gone, or moves to another node, sends no receipt for an unconfirmed message.
+//!   that is gone, or moves to another node, sends no receipt for an unconfirmed message.
 //! - R2  while publishing is blocked, closing a producer does not wait for its receipts.
 //! - R3  other regions get an entry only after its transaction has ended, so a response that a transaction may wait for waits only
 //!   for the stable position. It passes the waiting receipts of other producers.
@@ -54,19 +53,17 @@ pub(crate) enum ResponseKind {
 impl ProducerResponse {
     fn send(self, env: &mut TopicEnv<'_>) {
         let Self { key: ProducerKey { conn, producer_id }, kind, on_close } = self;
-        env.out.emit(
-            conn,
-            match kind {
-                ResponseKind::Stored { sequence_id, highest_sequence_id, position, .. } => {
-                    ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position }
-                }
-                ResponseKind::Offset { offset, append_ms, .. } => {
-                    ClientEvent::OffsetReceipt { producer_id, offset, append_ms }
-                }
-                ResponseKind::Rejected(error) => *error,
-                ResponseKind::Ready(ready) => ClientEvent::ProducerReady(ready),
-            },
-        );
+        let event = match kind {
+            ResponseKind::Stored { sequence_id, highest_sequence_id, position, .. } => {
+                ClientEvent::SendReceipt { producer_id, sequence_id, highest_sequence_id, position }
+            }
+            ResponseKind::Offset { offset, append_ms, .. } => {
+                ClientEvent::OffsetReceipt { producer_id, offset, append_ms }
+            }
+            ResponseKind::Rejected(error) => *error,
+            ResponseKind::Ready(ready) => ClientEvent::ProducerReady(ready),
+        };
+        env.out.emit(conn, event);
         if let Some(on_close) = on_close {
             env.out.emit(conn, *on_close);
         }
@@ -108,29 +105,12 @@ impl PublishQueue {
     }
 
     /// The target regions of a message, if its producer named them and receipts wait for regions.
-    pub(crate) fn named_regions(&self, hints: &EntryView, log: &TopicLog) -> Option<Box<[RegionName]>> {
-        if hints.replicate_to.is_empty() || self.receipts.policy() == GeoDurability::Async {
+    pub(crate) fn named_regions(&self, view: &EntryView, log: &TopicLog) -> Option<Box<[RegionName]>> {
+        if view.replicate_to.is_empty() || self.receipts.policy() == GeoDurability::Async {
             return None;
         }
-        let named = |region: &&RegionName| hints.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
+        let named = |region: &&RegionName| view.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
         Some(log.settings().remote_regions.iter().filter(named).cloned().collect())
-    }
-
-    /// Responds to a client's message that is locally durable or a duplicate.
-    pub(crate) fn respond_to_client(
-        &mut self,
-        response: ProducerResponse,
-        only: Option<Box<[RegionName]>>,
-        accepted: Mono,
-        log: &TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if let ResponseKind::Stored { position: Some(position), is_transactional: false, .. }
-        | ResponseKind::Offset { position: Some(position), is_transactional: false, .. } = response.kind
-        {
-            self.receipts.record_stored(accepted, position);
-        }
-        self.respond_when_confirmed(response, only, log, env);
     }
 
     /// Confirms a new producer. Its last sequence id acts as a receipt, so it waits for other regions like one.
@@ -145,12 +125,8 @@ impl PublishQueue {
         if ready.last_sequence_id.is_none() {
             return env.out.emit(key.conn, ClientEvent::ProducerReady(ready));
         }
-        self.respond_when_confirmed(
-            ProducerResponse { key, kind: ResponseKind::Ready(ready), on_close: None },
-            None,
-            log,
-            env,
-        );
+        let response = ProducerResponse { key, kind: ResponseKind::Ready(ready), on_close: None };
+        self.respond_when_confirmed(response, None, log, env);
     }
 
     pub(crate) fn respond_when_confirmed(

@@ -13,7 +13,7 @@ pub(crate) struct NewEntry {
     pub messages: u32,
     pub body: Bytes,
     pub batch_index: i32,
-    /// [`time_index::latest_ms`].
+    /// An upper bound of its messages' timestamps.
     pub time_ms: u64,
     pub sequence: Option<OwnedSequence>,
     pub traced: Option<Box<Traced>>,
@@ -28,17 +28,17 @@ pub(crate) struct NewEntry {
 impl NewEntry {
     pub(crate) fn new(
         body: Bytes,
-        hints: &EntryView,
+        view: &EntryView,
         sequence: Option<OwnedSequence>,
         txn: Option<TxnId>,
         log: &TopicLog,
         core: &BrokerContext,
     ) -> Self {
-        let (batch_index, traced) = (batch_index(hints), Traced::find(core, hints, &body));
-        let time_ms = time_index::latest_ms(hints, &body, log);
+        let (batch_index, traced) = (batch_index(view), Traced::find(core, view, &body));
+        let time_ms = time_index::latest_ms(view, &body, log);
         Self {
-            format: hints.format,
-            messages: hints.num_messages,
+            format: view.format,
+            messages: view.num_messages,
             body,
             batch_index,
             time_ms,

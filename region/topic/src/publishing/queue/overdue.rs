@@ -12,21 +12,13 @@
 
 use crate::TopicEnv;
 use crate::publishing::queue::{PublishQueue, Source, release};
+use api::client::ProducerKey;
 use api::event::{ClientEvent, ErrorCode};
 use base::Mono;
 use std::time::Duration;
 
 /// How long an accepted message waits while the disk is full. Clients time out after 30 s without learning the cause.
 const FULL_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// A timed-out publish that needs an error response.
-#[derive(Debug)]
-struct Overdue {
-    source: Source,
-    bytes: u64,
-    /// The producer's close event, sent after this response.
-    on_close: Option<Box<ClientEvent>>,
-}
 
 impl PublishQueue {
     /// Whether a client has waited longer than [`FULL_TIMEOUT`].
@@ -35,42 +27,33 @@ impl PublishQueue {
         oldest.is_some_and(|pending| pending.since + FULL_TIMEOUT <= now)
     }
 
-    /// Takes all waiting client publishes if one is overdue (I2); they get no second response (I1).
-    fn take_overdue(&mut self, now: Mono) -> Vec<Overdue> {
-        if !self.has_overdue(now) {
-            return Vec::new();
-        }
-        let clients = self.pending.iter_mut().filter(|pending| pending.source.producer().is_some());
-        let overdue = clients.map(|pending| Overdue {
-            source: std::mem::replace(&mut pending.source, Source::TimedOut),
-            bytes: pending.bytes,
-            on_close: pending.on_close.take(),
-        });
-        let overdue = overdue.collect();
-        assert!(!self.has_overdue(now), "overdue I1: a publish gets one response");
-        overdue
-    }
-
+    /// Fails all waiting client publishes if one is overdue (I2). They get no second response (I1).
     pub(crate) fn reject_overdue(&mut self, reason: &str, env: &mut TopicEnv<'_>) {
-        for Overdue { source, bytes, on_close } in self.take_overdue(env.now.mono) {
-            release(&source, bytes, env);
+        if !self.has_overdue(env.now.mono) {
+            return;
+        }
+        for pending in self.pending.iter_mut().filter(|pending| pending.source.producer().is_some()) {
+            let source = std::mem::replace(&mut pending.source, Source::TimedOut);
+            release(&source, pending.bytes, env);
+            let send_error = |ProducerKey { producer_id, .. }, sequence_id| ClientEvent::SendError {
+                producer_id,
+                sequence_id,
+                code: ErrorCode::Storage,
+                text: reason.to_owned(),
+            };
             let (key, error) = match source {
                 Source::Client { key, sequence_id, highest_sequence_id, .. } => {
-                    let sequence_id = sequence_id.max(highest_sequence_id.unwrap_or(0));
-                    let (producer_id, code, text) = (key.producer_id, ErrorCode::Storage, reason.to_owned());
-                    (key, ClientEvent::SendError { producer_id, sequence_id, code, text })
+                    (key, send_error(key, sequence_id.max(highest_sequence_id.unwrap_or(0))))
                 }
-                Source::Kafka { key, .. } => {
-                    let (producer_id, code, text) = (key.producer_id, ErrorCode::Storage, reason.to_owned());
-                    (key, ClientEvent::SendError { producer_id, sequence_id: 0, code, text })
-                }
+                Source::Kafka { key, .. } => (key, send_error(key, 0)),
                 Source::Rejected { key, error } => (key, *error),
                 Source::Link | Source::Internal | Source::TimedOut => continue,
             };
             env.out.emit(key.conn, error);
-            if let Some(on_close) = on_close {
+            if let Some(on_close) = pending.on_close.take() {
                 env.out.emit(key.conn, *on_close);
             }
         }
+        assert!(!self.has_overdue(env.now.mono), "overdue I1: a publish gets one response");
     }
 }

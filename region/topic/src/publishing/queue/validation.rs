@@ -26,14 +26,14 @@ pub fn check(request: &PublishRequest, message_bytes_max: u32) -> Result<EntryVi
         return Err((too_large, text));
     }
     entry::verify_checksum(request.format, body).map_err(|error| (ErrorCode::Checksum, error.to_string()))?;
-    let hints = EntryView::validate(request.format, body)
+    let view = EntryView::validate(request.format, body)
         .map_err(|error| (if error.is_over_limit() { too_large } else { ErrorCode::Invalid }, error.to_string()))?;
-    api::message_size::check(body, &hints, message_bytes_max)?;
+    api::message_size::check(body, &view, message_bytes_max)?;
     // A Pulsar consumer would close its connection on every delivery of a larger frame.
     if let Some(bytes) = entry::converted_len(request.format, body).filter(|bytes| *bytes as u64 > u64::from(most)) {
         let text =
             format!("message has {bytes} bytes in Pulsar's format, at most {most}: send fewer records or shorter keys");
         return Err((ErrorCode::NotAllowed, text));
     }
-    Ok(hints)
+    Ok(view)
 }

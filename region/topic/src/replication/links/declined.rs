@@ -6,11 +6,6 @@
 //!
 //! **Out of scope**  Why a region declines (`deleted`).
 
-use crate::TopicEnv;
-use crate::log::TopicLog;
-use crate::replication::Replication;
-use crate::subscriptions::Subscriptions;
-use api::io::BrokerEffect;
 use api::stats::{ReplicatorHealth, ReplicatorStats, ReplicatorWatch};
 use base::{Mono, RegionName, untouched};
 use parity::{Lag, TopicLink};
@@ -40,6 +35,20 @@ untouched!(DeclinedRegions);
 impl DeclinedRegions {
     pub(crate) fn contains(&self, region: &RegionName) -> bool {
         self.by_region.get(region).is_some_and(|decline| !decline.is_retrying)
+    }
+
+    /// True if the region had not declined before.
+    pub(crate) fn insert(&mut self, region: &RegionName, reason: String, now: Mono) -> bool {
+        let decline = Decline { reason, retry_at: now + RETRY_AFTER, is_retrying: false };
+        self.by_region.insert(region.clone(), decline).is_none()
+    }
+
+    pub(crate) fn remove(&mut self, region: &RegionName) -> bool {
+        self.by_region.remove(region).is_some()
+    }
+
+    pub(crate) fn retry_due(&mut self, now: Mono) {
+        self.by_region.values_mut().for_each(|decline| decline.is_retrying |= decline.retry_at <= now);
     }
 
     /// Retries all regions, after a policy change.
@@ -80,51 +89,5 @@ impl DeclinedRegions {
             };
             (region.to_string(), ReplicatorStats { watch: Some(watch), ..ReplicatorStats::default() })
         })
-    }
-}
-
-impl Replication {
-    /// Handles a region's permanent rejection of the topic.
-    pub(crate) fn handle_declined(
-        &mut self,
-        region: &RegionName,
-        reason: String,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let text = format!("topic {} is no longer replicated to region {region}: {reason}", log.name());
-        let decline = Decline { reason, retry_at: env.now.mono + RETRY_AFTER, is_retrying: false };
-        if self.links.declined.or_default().by_region.insert(region.clone(), decline).is_none() {
-            env.out.effect(BrokerEffect::Alarm { text });
-        }
-        self.drop_link(region, log, subs, env);
-        self.links.reconcile_backfill(log, env);
-    }
-
-    /// Resumes replication to a region that has the topic again.
-    pub(crate) fn clear_declined(
-        &mut self,
-        region: &RegionName,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if self.links.declined.if_used().is_some_and(|declined| declined.by_region.remove(region).is_some()) {
-            self.reconcile_links(log, subs, env);
-        }
-    }
-
-    pub(crate) fn on_declined_deadline(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if self.links.declined.next_deadline().is_some_and(|at| at <= env.now.mono) {
-            let declines = self.links.declined.or_default().by_region.values_mut();
-            declines.for_each(|decline| decline.is_retrying |= decline.retry_at <= env.now.mono);
-            self.reconcile_links(log, subs, env);
-        }
     }
 }

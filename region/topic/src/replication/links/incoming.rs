@@ -6,9 +6,7 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::replication::Replication;
 use crate::replication::links::{Links, send, send_all};
-use crate::subscriptions::Subscriptions;
 use base::{Effects, RegionId, RegionName};
 use bytes::Bytes;
 use context::outbox::TopicEvent;
@@ -56,34 +54,35 @@ impl Links {
             self.incoming.remove(&key);
         }
     }
-}
 
-impl Replication {
-    /// Handles a remote region's request to open a link for this topic.
+    /// Handles a remote region's request to open a link for this topic; true if it is accepted.
     pub(crate) fn handle_link_open(
         &mut self,
-        from: RegionName,
+        from: &RegionName,
         number: u64,
         origin: Option<RegionId>,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
+        log: &TopicLog,
         env: &mut TopicEnv<'_>,
-    ) {
-        let Some(region) = env.core.region_number(&from).map(|sender| origin.unwrap_or(sender)) else {
+    ) -> bool {
+        let mut refuse = |retry, reason| {
+            send(env.out, from, RegionFrame::Refused { link: number, retry, reason });
+            false
+        };
+        let Some(region) = env.core.region_number(from).map(|sender| origin.unwrap_or(sender)) else {
             let reason = format!("region {from} has no number here; register the cluster first");
-            return send(env.out, &from, RegionFrame::Refused { link: number, retry: true, reason });
+            return refuse(true, reason);
         };
         let key = (from.clone(), region);
-        if self.links.incoming.get(&key).is_some_and(|old| !old.is_replaced_by(number) && old.link() != number) {
-            return; // A late request from an abandoned attempt.
+        if self.incoming.get(&key).is_some_and(|old| !old.is_replaced_by(number) && old.link() != number) {
+            return false; // A late request from an abandoned attempt.
         }
         if region == env.core.options.region {
             let reason = "this region does not accept its own entries from another region".to_owned();
-            return send(env.out, &from, RegionFrame::Refused { link: number, retry: false, reason });
+            return refuse(false, reason);
         }
-        if !log.settings().replicates_with(&from) {
+        if !log.settings().replicates_with(from) {
             let reason = format!("namespace {} does not replicate with region {from} here", log.name().namespace());
-            return send(env.out, &from, RegionFrame::Refused { link: number, retry: true, reason });
+            return refuse(true, reason);
         }
         let mut fx = Effects::new();
         let incarnation = log.record().incarnation;
@@ -92,22 +91,22 @@ impl Replication {
         receiver.announce_formats(env.core.entry_formats(), &mut fx);
         #[cfg(feature = "seeded-bugs")]
         let receiver = with_bug(receiver, env.core);
-        self.links.incoming.insert(key, receiver);
+        self.incoming.insert(key, receiver);
         env.out.notify(TopicEvent::LinkAccepted {
             slot: log.slot(),
             from: from.clone(),
             link: link::link_number(number),
         });
-        send_all(env.out, &from, fx);
-        self.links.report_replica_state(|region| *region == from, env.out, log);
-        self.clear_declined(&from, log, subs, env);
+        send_all(env.out, from, fx);
+        self.report_replica_state(|region| region == from, env.out, log);
+        true
     }
 }
 
 /// Plants the bug that a simulation has selected.
 #[cfg(feature = "seeded-bugs")]
 fn with_bug(mut receiver: LinkReceiver, core: &context::BrokerContext) -> LinkReceiver {
-    if let Some(bug) = core.options.sim_overrides.and_then(|rehearsal| rehearsal.link) {
+    if let Some(bug) = core.options.sim_overrides.and_then(|overrides| overrides.link) {
         receiver.plant_bug(bug);
     }
     receiver

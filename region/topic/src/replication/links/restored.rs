@@ -9,12 +9,9 @@
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::requests::Requester;
-use crate::replication::Replication;
 use crate::replication::links::Links;
-use crate::subscriptions::Subscriptions;
 use base::RegionName;
 use link::LinkPhase;
-use managed::CursorError;
 use wire::region::RegionFrame;
 
 /// An `Opened` frame that waits for the cursor write with this context.
@@ -24,6 +21,13 @@ pub(crate) struct OwnershipCheck {
 }
 
 impl Links {
+    /// The `Opened` frame that has waited for this cursor write, with its region.
+    pub(crate) fn take_checked_frame(&mut self, ctx: u64) -> Option<(RegionName, RegionFrame)> {
+        self.out.iter_mut().find_map(|(region, link)| {
+            link.check.take_if(|check| check.ctx == ctx).map(|check| (region.clone(), check.opened))
+        })
+    }
+
     /// Holds back an `Opened` frame whose watermark is not in the log; false for any other frame.
     pub(crate) fn check_watermark(
         &mut self,
@@ -43,36 +47,5 @@ impl Links {
             link.check = Some(Box::new(OwnershipCheck { ctx, opened: frame.clone() }));
         }
         true
-    }
-}
-
-impl Replication {
-    /// A cursor write is done. After a failure the sender times out and opens the link again.
-    pub(crate) fn finish_watermark_check(
-        &mut self,
-        ctx: u64,
-        result: &Result<(), CursorError>,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let found = self.links.out.iter_mut().find_map(|(region, link)| {
-            link.check.take_if(|check| check.ctx == ctx).map(|check| (region.clone(), check.opened))
-        });
-        if let (Some((region, opened @ RegionFrame::Opened { watermark: Some(watermark), .. })), Ok(())) =
-            (found, result)
-        {
-            self.with_sender(&region, log, subs, env, |sender, now, fx| {
-                sender.handle_unknown_watermark(watermark);
-                sender.handle_frame(now, &opened, fx);
-            });
-        }
-    }
-
-    /// Saves the senders' progress before the log closes, so that a copy of the disk does not send confirmed entries again.
-    pub(crate) fn save_link_cursors(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        for region in self.links.out.keys().cloned().collect::<Vec<_>>() {
-            self.with_sender(&region, log, subs, env, |sender, _, fx| sender.report_cursor(fx));
-        }
     }
 }

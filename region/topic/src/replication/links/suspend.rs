@@ -3,11 +3,8 @@
 //!
 //! **Out of scope**  When links are suspended, and what follows (`upkeep::idle`).
 
-use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::replication::Replication;
 use crate::replication::links::{Links, OutLink};
-use crate::subscriptions::Subscriptions;
 use context::BrokerContext;
 
 impl Links {
@@ -27,33 +24,5 @@ impl Links {
                 let is_idle = self.out.get(region).is_some_and(|link| link.is_suspended);
                 core.is_region_up(region) && (is_idle || self.declined.contains(region))
             })
-    }
-}
-
-impl Replication {
-    pub(crate) fn suspend_links(&mut self, log: &mut TopicLog, subs: &mut Subscriptions, env: &mut TopicEnv<'_>) {
-        for region in self.links.out.keys().cloned().collect::<Vec<_>>() {
-            self.with_sender(&region, log, subs, env, |sender, _, fx| {
-                sender.close("the topic is inactive in this region", fx)
-            });
-            if let Some(link) = self.links.out.get_mut(&region) {
-                (link.sender, link.reading, link.is_suspended) = (None, None, true);
-            }
-        }
-    }
-
-    /// Resumes the links; false if none was suspended.
-    pub(crate) fn resume_links(
-        &mut self,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) -> bool {
-        let was_suspended = self.links.out.values().any(|link| link.is_suspended);
-        if was_suspended {
-            self.links.out.values_mut().for_each(|link| link.is_suspended = false);
-            self.reconcile_links(log, subs, env);
-        }
-        was_suspended
     }
 }

@@ -21,7 +21,6 @@ use crate::replication::replicated::ReplicatedSubs;
 use crate::subscriptions::Subscriptions;
 use api::admin_command::StartAt;
 use api::client::{Durability, SubType};
-use api::io::BrokerEffect;
 use api::properties::FOLLOWS_CLAIM;
 use base::{Mono, RegionName};
 use link::cursors::{Announcement, Announcer, IdClaim, IdRange};
@@ -29,7 +28,6 @@ use managed::Cursor;
 use std::collections::BTreeMap;
 use subscription::Subscription;
 use subscription::env::SubId;
-use wire::region::RegionFrame;
 
 /// In-memory state that accompanies the claim in the topic's record.
 #[derive(Debug, Default)]
@@ -178,8 +176,7 @@ impl ReplicatedSubs {
         for (region, link) in links.out.keys().filter_map(|region| Some((region, open(region)?))) {
             let (_, announcer) = announcers.entry(region.clone()).or_insert_with(|| (link, Announcer::default()));
             if let Some(announcement) = announcer.step(env.now.mono, claim) {
-                let frame = RegionFrame::AckSync { link, payload: announcement.encode().into() };
-                env.out.effect(BrokerEffect::Region { to: region.clone(), group: link::link_number(link), frame });
+                super::send_sync(env.out, region, link, announcement.encode());
             }
         }
     }
@@ -197,8 +194,7 @@ impl ReplicatedSubs {
     ) {
         let is_higher = frame.claim.range > id_claim(log).range;
         self.store_id_claim(id_claim(log).merged(frame.claim), log, env);
-        let response = RegionFrame::AckSyncReply { link, payload: frame.encode().into() };
-        env.out.effect(BrokerEffect::Region { to: from.clone(), group: link::link_number(link), frame: response });
+        super::send_sync_reply(env.out, from, link, frame.encode());
         if !is_higher || !frame.is_delayed {
             return;
         }

@@ -6,8 +6,7 @@
 //!
 //! **Invariants**
 //! - I1  a deleted subscription stays deleted, and one that an operator took out of replication stays local, whatever other
-//!   regions
-//!   send about the same or an older generation.
+//!   regions send about the same or an older generation.
 //! - I2  acknowledgements of one generation never count in another.
 //! - I3  a new generation from another region does not skip the backlog of a region that is serving the subscription. The primary
 //!   region has the others return to its backlog, since one of them may take over.
@@ -96,7 +95,8 @@ impl ReplicatedSubs {
             self.wait_for_cursor(name, from, link, sync);
             return None;
         };
-        let is_local_successor = !self.is_shared(id) && generation < epoch_start_of(id, log, subs).epoch.generation();
+        let is_local_successor =
+            !self.is_replicated(id) && generation < epoch_start_of(id, log, subs).epoch.generation();
         if is_local_successor || subs.cursor_property(id, REPLICATED, log) == Some("0") {
             send_sync_reply(env.out, from, link, declined(None)); // I1
             return None;
@@ -117,7 +117,7 @@ impl ReplicatedSubs {
             return self.wait_for_cursor(name, from, link, sync);
         }
         // I2: the epochs of two generations differ.
-        match self.with_shared(id, log, subs, |shared, view| shared.handle_sync(&sync, view)) {
+        match self.with_replica(id, log, subs, |replica, view| replica.handle_sync(&sync, view)) {
             Some(SyncAction::Reply(reply)) => {
                 if reply.epoch == sync.epoch_state.epoch && (sync.up_to.is_some() || !sync.acked.is_empty()) {
                     record_confirmed(id, from, log, subs, env); // These acknowledgements must not move on to a later generation.
@@ -138,7 +138,7 @@ impl ReplicatedSubs {
     fn follow_epoch(
         &mut self,
         id: SubId,
-        mut standing: EpochState,
+        mut epoch_state: EpochState,
         mut first: Option<Position>,
         log: &mut TopicLog,
         subs: &mut Subscriptions,
@@ -147,18 +147,18 @@ impl ReplicatedSubs {
         let Some(sub) = subs.by_id.get(&id) else { return };
         let (core, namespace) = (env.core, log.name().namespace());
         let is_primary = core.primary_record(namespace).is_some() && core.consumer_routing(namespace) == Routing::Local;
-        let is_recreation = standing.epoch == Epoch::first_of(standing.epoch.generation());
+        let is_recreation = epoch_state.epoch == Epoch::first_of(epoch_state.epoch.generation());
         if is_recreation && (is_primary || sub.is_active()) {
             let view = cursor_view(Some(sub.cursor()), log);
-            let base = standing.base.clone();
-            standing.limit_base(&log.state().origin_index.floors(view.mark_delete())); // I3
-            if is_primary && standing.base != base {
-                standing.epoch = standing.epoch.after(core.options.region);
+            let base = epoch_state.base.clone();
+            epoch_state.limit_base(&log.state().origin_index.floors(view.mark_delete())); // I3
+            if is_primary && epoch_state.base != base {
+                epoch_state.epoch = epoch_state.epoch.after(core.options.region);
             }
-            first = first_after(&standing.base, &view);
+            first = first_after(&epoch_state.base, &view);
         }
-        let to = start_of_epoch(&standing, first, log);
-        self.store_epoch_start(id, &standing.started_at(to, &log.state().origin_index), log, subs);
+        let to = start_of_epoch(&epoch_state, first, log);
+        self.store_epoch_start(id, &epoch_state.started_at(to, &log.state().origin_index), log, subs);
         subs.with_sub(id, log, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
     }
 
@@ -180,13 +180,13 @@ impl ReplicatedSubs {
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
     ) {
-        let standing = epoch_start_of(id, log, subs);
-        let is_settled = self.is_shared(id) && subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running());
-        if !is_settled || standing.epoch.generation() > deleted {
+        let epoch_state = epoch_start_of(id, log, subs);
+        let is_settled = self.is_replicated(id) && subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running());
+        if !is_settled || epoch_state.epoch.generation() > deleted {
             return;
         }
         if is_unconfirmed(id, from, log, subs) {
-            let text = EpochState { epoch: Epoch::first_of(deleted.saturating_add(1)), ..standing }.to_text();
+            let text = EpochState { epoch: Epoch::first_of(deleted.saturating_add(1)), ..epoch_state }.to_text();
             subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |all| {
                 drop(all.insert(EPOCH_START.to_owned(), text))
             });
@@ -217,8 +217,8 @@ fn create_from_sync(
     env: &mut TopicEnv<'_>,
 ) {
     let to = start_of_epoch(&sync.epoch_state, first_after(&sync.epoch_state.base, &cursor_view(None, log)), log);
-    let standing = sync.epoch_state.clone().started_at(to, &log.state().origin_index);
-    let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), standing.to_text())]);
+    let epoch_state = sync.epoch_state.clone().started_at(to, &log.state().origin_index);
+    let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), epoch_state.to_text())]);
     mark_replicated(&mut properties);
     subs.create_subscription_as(name.clone(), StartAt::After(to), properties, log, env);
 }

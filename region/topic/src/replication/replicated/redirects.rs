@@ -170,13 +170,10 @@ impl ReplicatedSubs {
     }
 }
 
-pub(crate) fn urls_of(region: Option<&RegionName>, log: &TopicLog, env: &TopicEnv<'_>) -> BrokerUrls {
-    redirect_urls(log.name(), region, env)
-}
-
 /// Confirms a subscribe request and redirects the consumer to the primary region.
 pub(crate) fn redirect_consumer(consumer: &ConsumerSpec, primary: &RegionName, log: &TopicLog, env: &mut TopicEnv<'_>) {
-    let (conn, consumer_id, urls) = (consumer.key.conn, consumer.key.consumer_id, urls_of(Some(primary), log, env));
+    let (conn, consumer_id, urls) =
+        (consumer.key.conn, consumer.key.consumer_id, redirect_urls(log.name(), Some(primary), env));
     env.out.emit(conn, ClientEvent::Success { request_id: consumer.request_id }); // I7
     env.out.redirect_new_consumer(conn, consumer_id, urls);
     env.out.notify(TopicEvent::ConsumerRedirected { conn, consumer_id });
@@ -228,6 +225,6 @@ pub(crate) fn redirect_consumers(
     subs: &mut Subscriptions,
     env: &mut TopicEnv<'_>,
 ) {
-    let redirect = urls_of(to, log, env);
+    let redirect = redirect_urls(log.name(), to, env);
     subs.with_sub(id, log, env, |sub, sub_env| sub.redirect_all(&redirect, sub_env));
 }

@@ -2,7 +2,6 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::replication::Replication;
 use crate::replication::links::Links;
 use crate::replication::replicated::ReplicatedSubs;
 use crate::replication::replicated::ack_barrier::has_acks_after;
@@ -10,7 +9,6 @@ use crate::replication::replicated::lifecycle::record_confirmed;
 use crate::subscriptions::Subscriptions;
 use base::{Mono, RegionName};
 use bytes::Bytes;
-use link::LinkSender;
 use link::cursors::{AckSyncReply, ControlFrame, PositionMapAck};
 use std::collections::BTreeSet;
 use subscription::env::SubId;
@@ -48,10 +46,8 @@ impl ReplicatedSubs {
         };
         self.state.by_sub.keys().copied().filter(is_ahead).collect()
     }
-}
 
-impl Replication {
-    /// Handles a region's reply to a sync frame on our link.
+    /// Handles a region's reply to a sync frame on our link. True if that lifts the link's barrier.
     pub(crate) fn handle_sync_reply(
         &mut self,
         from: &RegionName,
@@ -60,66 +56,52 @@ impl Replication {
         log: &mut TopicLog,
         subs: &mut Subscriptions,
         env: &mut TopicEnv<'_>,
-    ) {
-        if self.replicated.state.links.get(from) != Some(&link) {
-            return; // It belongs to an earlier link.
+    ) -> bool {
+        if self.state.links.get(from) != Some(&link) {
+            return false; // The reply belongs to an earlier link.
         }
         if let Ok(response) = link::cursors::Announcement::decode(payload) {
-            return self.replicated.handle_id_claim_confirmed(from, response);
+            self.handle_id_claim_confirmed(from, response);
+            return false;
         }
         match ControlFrame::decode(payload) {
             Ok(ControlFrame::Status { request, status }) => {
-                return self.replicated.handle_forward_response(from, Some((request, status)), log, env);
+                self.handle_forward_response(from, Some((request, status)), log, env);
+                return false;
             }
             Ok(ControlFrame::Declined { subscription, deleted }) => {
-                let Some(id) = subs.sub_named(&subscription) else { return };
-                deleted
-                    .into_iter()
-                    .for_each(|deleted| self.replicated.handle_remote_deletion(id, from, deleted, log, subs, env));
-                if !self.replicated.state.resetting.contains(&id) {
-                    self.lower_barrier(from, id, log, subs, env);
+                let Some(id) = subs.sub_named(&subscription) else { return false };
+                if let Some(generation) = deleted {
+                    self.handle_remote_deletion(id, from, generation, log, subs, env);
                 }
-                return;
+                return !self.state.resetting.contains(&id) && self.state.or_default().barriers.confirm(from, id);
             }
             Ok(ControlFrame::Sequence { request, last, in_use }) => {
-                return self.replicated.handle_sequence_response(from, request, last, in_use, log, env);
+                self.handle_sequence_response(from, request, last, in_use, log, env);
+                return false;
             }
             Ok(ControlFrame::Create { .. } | ControlFrame::GetSequence { .. }) | Err(_) => (),
         }
-        if let (Ok(known), Some(placing)) =
-            (PositionMapAck::decode(payload), self.replicated.state.or_default().position_sync.get_mut(from))
+        if let Ok(known) = PositionMapAck::decode(payload)
+            && let Some(sender) = self.state.or_default().position_sync.get_mut(from)
         {
-            placing.handle_ack(env.now.mono, known);
-            return self.replicated.handle_forward_response(from, None, log, env);
+            sender.handle_ack(env.now.mono, known);
+            self.handle_forward_response(from, None, log, env);
+            return false;
         }
-        let Ok(reply) = AckSyncReply::decode(payload) else { return };
-        let Some(id) = subs.sub_named(&reply.subscription) else { return };
-        let handled = self.replicated.with_shared(id, log, subs, |shared, view| {
-            shared.handle_reply(env.now.mono, from, &reply, view);
-            (shared.epoch_state().epoch, shared.is_synced_with(from))
+        let Ok(reply) = AckSyncReply::decode(payload) else { return false };
+        let Some(id) = subs.sub_named(&reply.subscription) else { return false };
+        let handled = self.with_replica(id, log, subs, |replica, view| {
+            replica.handle_reply(env.now.mono, from, &reply, view);
+            (replica.epoch_state().epoch, replica.is_synced_with(from))
         });
-        let Some((epoch, is_synced)) = handled else { return };
+        let Some((epoch, is_synced)) = handled else { return false };
         if reply.epoch.generation() >= epoch.generation() {
             record_confirmed(id, from, log, subs, env);
-            if let Some(regions) = self.replicated.state.or_default().deleted_in.get_mut(&id) {
+            if let Some(regions) = self.state.or_default().deleted_in.get_mut(&id) {
                 regions.remove(from);
             }
         }
-        if is_synced || reply.epoch > epoch {
-            self.lower_barrier(from, id, log, subs, env);
-        }
-    }
-
-    fn lower_barrier(
-        &mut self,
-        region: &RegionName,
-        id: SubId,
-        log: &mut TopicLog,
-        subs: &mut Subscriptions,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if self.replicated.state.or_default().barriers.confirm(region, id) {
-            self.with_sender(region, log, subs, env, LinkSender::handle_unthrottled);
-        }
+        (is_synced || reply.epoch > epoch) && self.state.or_default().barriers.confirm(from, id)
     }
 }

@@ -10,6 +10,7 @@
 //! **Tests**  `region/broker/src/topic_tests/standby.rs`.
 
 use crate::call::spec::ProducerSpec;
+use crate::call::spec::reject_producer;
 use crate::log::TopicLog;
 
 use crate::replication::replicated::redirects::{LastSequenceId, redirect_if_remote};
@@ -18,7 +19,7 @@ use crate::{TopicEnv, WAITERS_MAX};
 use api::client::ProducerKey;
 use api::event::ErrorCode;
 use base::{Mono, RegionName, earliest};
-use context::outbox::{Outbox, TopicEvent};
+use context::outbox::Outbox;
 use context::primary::Routing;
 use link::cursors::ControlFrame;
 use std::collections::BTreeMap;
@@ -57,7 +58,7 @@ impl SequenceQueries {
 
     pub(crate) fn reject_all(&mut self, reason: &str, out: &mut Outbox) {
         for (_, spec) in std::mem::take(&mut self.waiting).into_values() {
-            reject(&spec, ErrorCode::NotReady, reason.to_owned(), out);
+            reject_producer(&spec, ErrorCode::NotReady, reason, out);
         }
     }
 
@@ -72,17 +73,12 @@ impl SequenceQueries {
             return Vec::new();
         }
         if self.resend_at.is_none_or(|at| at <= now) {
-            (self.sent, self.resend_at) = (0, Some(now + RETRY));
+            self.sent = 0;
+            self.resend_at = Some(now + RETRY);
         }
         let unsent = self.waiting.range(std::mem::replace(&mut self.sent, self.last_request) + 1..);
         unsent.map(|(&request, (_, spec))| ControlFrame::GetSequence { request, producer: spec.name.clone() }).collect()
     }
-}
-
-pub(crate) fn reject(spec: &ProducerSpec, code: ErrorCode, text: String, out: &mut Outbox) {
-    let ProducerKey { conn, producer_id } = spec.key;
-    out.reject(conn, spec.request_id, (code, text));
-    out.notify(TopicEvent::ProducerGone { conn, producer_id });
 }
 
 impl ReplicatedSubs {
@@ -129,7 +125,7 @@ impl ReplicatedSubs {
                 spec.name,
                 log.name()
             );
-            return reject(&spec, ErrorCode::ProducerBusy, text, env.out); // I1
+            return reject_producer(&spec, ErrorCode::ProducerBusy, &text, env.out); // I1
         }
         redirect_if_remote(log.name(), LastSequenceId::Known(last), &spec, env);
     }

@@ -20,7 +20,7 @@ fn topic(local: &str) -> TopicName {
 
 fn watch(watchers: &mut Watchers, key: WatcherKey, text: &str, directory: &Directory) -> Result<usize, String> {
     let pattern = TopicPattern::parse(&format!("acme/orders/{text}")).unwrap();
-    assert!(watchers.prepare(key, (topic("a").namespace(), text), directory, &mut WorkMeter::default())?);
+    assert!(watchers.prepare(key, topic("a").namespace(), text, directory, &mut WorkMeter::default())?);
     let list = watchers.watch(key, topic("a").namespace(), (text, pattern), directory)?;
     Ok(list.names().len())
 }
@@ -53,7 +53,7 @@ fn limits_apply_per_connection_and_tenant_but_not_to_repeated_watches() {
     assert_eq!(watch(&mut watchers, (ConnId(2), 1), "a|x7", &directory), Ok(1), "others watch by it already");
     assert_eq!(watch(&mut watchers, (CONN, 999), "a|x999", &directory), Ok(1));
     let (other, pattern) = (NamespaceName::parse("globex/events").unwrap(), "globex/events/.*");
-    watchers.prepare((ConnId(3), 1), (&other, pattern), &directory, &mut WorkMeter::default()).unwrap();
+    watchers.prepare((ConnId(3), 1), &other, pattern, &directory, &mut WorkMeter::default()).unwrap();
     let pattern = (pattern, TopicPattern::parse(pattern).unwrap());
     assert!(watchers.watch((ConnId(3), 1), &other, pattern, &directory).is_ok(), "another tenant has its own share");
 }
