@@ -12,10 +12,8 @@
 use crate::broker::Broker;
 use crate::session::clients::Clients;
 use api::client::ProducerKey;
-use api::io::ClientInput;
-use api::io::ConnId;
-use api::protocol::ClientProfile;
-use api::protocol::Decoded;
+use api::io::{ClientInput, ConnId};
+use api::protocol::{ClientProfile, Decoded};
 use api::request::ClientRequest;
 use base::{FixedMap, LedgerId, NodeId, Now, OwnerId};
 use context::outbox::Protocol;

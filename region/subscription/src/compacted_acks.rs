@@ -23,9 +23,7 @@ use managed::{AckSet, CursorId, CursorKind};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use storage_index::compacted::{CompactedLog, CompactedRead, LiveEntry, ReadError};
-use txn::participant::Remaining;
-use txn::participant::TxnAck;
-use txn::participant::intersect;
+use txn::participant::{Remaining, TxnAck, intersect};
 
 const ACKS_MAX: usize = 100_000;
 const PROPERTY_BYTES: usize = 16 << 10;

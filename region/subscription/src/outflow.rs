@@ -341,3 +341,17 @@ pub fn forward_to(entry: &Entry, region: &RegionName) -> Forward {
         view.replicate_to.is_empty() || view.replicate_to.iter().any(|name| name == region.as_str().as_bytes());
     if listed { Forward::Yes } else { Forward::Skip }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_owed_range_is_stored_as_nested_arrays() {
+        let (first, last) = (Position::new(base::LedgerId(7), 1), Position::new(base::LedgerId(7), 5));
+        let stored = serde_json::json!([[first, last], "west"]);
+        let range: OwedRange = serde_json::from_value(stored.clone()).unwrap();
+        assert_eq!((range.first, range.last), (first, last));
+        assert_eq!(serde_json::to_value(range).unwrap(), stored);
+    }
+}

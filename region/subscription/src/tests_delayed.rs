@@ -49,7 +49,7 @@ fn a_subscription_that_missed_releases_finds_each_entry_once() {
         publish_after(&mut fixture, 60_000);
         fixture.advance(1_000);
         fixture.ack(1, &due[1..3]);
-        fixture.delays.forget_releases(u64::MAX);
+        fixture.delays.or_default().forget_releases(u64::MAX);
         fixture.flow(1, 100);
         assert_eq!(fixture.got(1), due, "due I1");
     }
@@ -61,7 +61,7 @@ fn a_due_entry_does_not_overtake_the_backlog() {
     fixture.consumer(1, SubType::KeyShared, 1);
     fixture.publish(3);
     let delayed = publish_after(&mut fixture, 1_000);
-    fixture.delays.hold(delayed, fixture.now.wall_ms + 1_000, fixture.now.wall_ms);
+    fixture.delays.or_default().hold(delayed, fixture.now.wall_ms + 1_000, fixture.now.wall_ms);
     fixture.publish(1);
     fixture.advance(1_000);
     fixture.flow(1, 100);
@@ -100,9 +100,9 @@ fn a_cancelled_entry_is_acknowledged_and_a_rescheduled_one_comes_at_its_new_time
     fixture.consumer(1, SubType::Shared, 10);
     let now_ms = fixture.now.wall_ms;
     let [cancelled, earlier, later] = [(); 3].map(|()| publish_after(&mut fixture, 2_000));
-    fixture.delays.cancel(cancelled);
-    assert!(fixture.delays.reschedule(earlier, now_ms + 2_000, now_ms + 1_000, now_ms));
-    assert!(fixture.delays.reschedule(later, now_ms + 2_000, now_ms + 3_000, now_ms));
+    fixture.delays.or_default().cancel(cancelled);
+    assert!(fixture.delays.or_default().reschedule(earlier, now_ms + 2_000, now_ms + 1_000, now_ms));
+    assert!(fixture.delays.or_default().reschedule(later, now_ms + 2_000, now_ms + 3_000, now_ms));
     fixture.advance(1_000);
     assert_eq!((fixture.got(1), fixture.backlog_stats().msg_backlog), (vec![earlier], 2));
     fixture.advance(1_999);

@@ -23,8 +23,7 @@ use crate::clients::seek::reset_subscription;
 use crate::clients::unsubscribe::delete_subscription;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::log::requests::ReadResult;
-use crate::log::requests::Requester;
+use crate::log::requests::{ReadResult, Requester};
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose};
 use api::admin_command::{AdminReply, FailureKind, Force, LocatedEntry, StartAt};
@@ -244,21 +243,16 @@ pub(crate) fn admin_expire(
     backlog: &mut BacklogGuard,
     env: &mut TopicEnv<'_>,
 ) {
+    let DataPath { log, subs, .. } = path;
     let sub = match &name {
         None => None,
-        Some(name) => match path.subs.by_name.get(name) {
+        Some(name) => match subs.by_name.get(name) {
             Some(sub) => Some(*sub),
-            None => return no_such_subscription(id, name, &path.log, env),
+            None => return no_such_subscription(id, name, log, env),
         },
     };
     let target = env.now.wall_ms.saturating_sub(older_than_s.saturating_mul(1000));
-    backlog.expire_stored_before(
-        target,
-        ExpiryTarget { sub, reply: MoveReply::Admin(id) },
-        &mut path.log,
-        &mut path.subs,
-        env,
-    );
+    backlog.expire_stored_before(target, ExpiryTarget { sub, reply: MoveReply::Admin(id) }, log, subs, env);
 }
 
 /// Responds to an admin request for the first message at a given time.

@@ -20,8 +20,7 @@ use crate::backlog::inherited::{InheritedScan, is_delayed};
 use crate::call::reply::respond_move;
 use crate::call::takeover::PendingTakeovers;
 use crate::data_path::DataPath;
-use crate::log::requests::ReadResult;
-use crate::log::requests::Requester;
+use crate::log::requests::{ReadResult, Requester};
 use crate::log::{TopicLog, group_hold};
 use crate::publishing::Publishing;
 use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose, broker_ms};
@@ -132,46 +131,46 @@ impl BacklogGuard {
         takeovers: &mut PendingTakeovers,
         env: &mut TopicEnv<'_>,
     ) {
+        let DataPath { log, subs, publishing, .. } = path;
         if self.state.due.is_none_or(|due| due > env.now.mono) {
             return;
         }
         self.schedule(None, None);
-        if !self.has_delayed(&path.log) {
-            self.refresh_oldest(&mut path.log, &path.subs, env);
+        if !self.has_delayed(log) {
+            self.refresh_oldest(log, subs, env);
             if let Some(target) = self.state.scan.as_ref().map(|scan| scan.target) {
-                self.scan_inherited(target, &mut path.log, &path.subs, env);
+                self.scan_inherited(target, log, subs, env);
             }
         }
-        if self.has_delayed(&path.log) {
+        if self.has_delayed(log) {
             return self.check_delayed(path, takeovers, env);
         }
-        match self.check_backlog_quota(&path.log, &path.subs, env) {
+        match self.check_backlog_quota(log, subs, env) {
             BacklogAction::Within => (),
             BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => {
-                close_producers_over_quota(&mut path.publishing, takeovers, env)
+                close_producers_over_quota(publishing, takeovers, env)
             }
             BacklogAction::Evict { down_to_bytes, down_to_age_s } => {
-                if let Some(last) = down_to_bytes.and_then(|bytes| last_to_evict(bytes, &path.log)) {
-                    self.expire_checked(last, &mut path.log, &mut path.subs, env);
+                if let Some(last) = down_to_bytes.and_then(|bytes| last_to_evict(bytes, log)) {
+                    self.expire_checked(last, log, subs, env);
                 }
                 if let Some(age_s) = down_to_age_s {
-                    self.expire_older_than(age_s, &mut path.log, &mut path.subs, env);
+                    self.expire_older_than(age_s, log, subs, env);
                 }
             }
         }
-        if let Some(ttl) = path.log.settings().policies.storage.message_ttl_s
+        if let Some(ttl) = log.settings().policies.storage.message_ttl_s
             && self.oldest_age_s(env.now.wall_ms) > u64::from(ttl)
         {
-            self.expire_older_than(u64::from(ttl), &mut path.log, &mut path.subs, env);
+            self.expire_older_than(u64::from(ttl), log, subs, env);
         }
-        let Some(mark_delete) =
-            backlog_start(&path.log, &path.subs).filter(|position| path.log.chain().entries_after(*position) > 0)
+        let Some(mark_delete) = backlog_start(log, subs).filter(|position| log.chain().entries_after(*position) > 0)
         else {
             return;
         };
-        match self.time_within_limits(mark_delete, &path.log, &path.subs, env) {
+        match self.time_within_limits(mark_delete, log, subs, env) {
             Some(time) => self.schedule(Some(env.now.mono + time), Some(mark_delete)),
-            None => self.arm_backlog(&path.log, &path.subs, env),
+            None => self.arm_backlog(log, subs, env),
         }
     }
 
@@ -207,23 +206,22 @@ impl BacklogGuard {
 
     /// The check of a topic with delayed messages.
     fn check_delayed(&mut self, path: &mut DataPath, takeovers: &mut PendingTakeovers, env: &mut TopicEnv<'_>) {
-        path.log.ensure_delay_index();
-        let (action, mut excess) = (self.check_backlog_quota(&path.log, &path.subs, env), None);
+        let DataPath { log, subs, publishing, .. } = path;
+        log.ensure_delay_index();
+        let (action, mut excess) = (self.check_backlog_quota(log, subs, env), None);
         match action {
             BacklogAction::Within => (),
             BacklogAction::HoldProducers(_) | BacklogAction::RejectProducers(_) => {
-                close_producers_over_quota(&mut path.publishing, takeovers, env)
+                close_producers_over_quota(publishing, takeovers, env)
             }
             BacklogAction::Evict { down_to_bytes, .. } => excess = down_to_bytes,
         }
-        if let Some(last) = excess.and_then(|bytes| last_to_evict(bytes, &path.log)) {
-            group_hold::expire_up_to(last, &mut path.log);
+        if let Some(last) = excess.and_then(|bytes| last_to_evict(bytes, log)) {
+            group_hold::expire_up_to(last, log);
         }
-        let wait =
-            self.state.or_default().delayed.get_or_insert_default().advance(excess, &mut path.log, &mut path.subs, env);
-        let slowest = backlog_start(&path.log, &path.subs);
-        if has_backlog_limit(&path.log) && slowest.is_some_and(|position| path.log.chain().entries_after(position) > 0)
-        {
+        let wait = self.state.or_default().delayed.get_or_insert_default().advance(excess, log, subs, env);
+        let slowest = backlog_start(log, subs);
+        if has_backlog_limit(log) && slowest.is_some_and(|position| log.chain().entries_after(position) > 0) {
             self.state.or_default().due = Some(env.now.mono + wait.min(IDLE_CHECK_INTERVAL));
             self.state.or_default().idle_at = slowest.filter(|_| wait > CHECK_INTERVAL);
         } else {

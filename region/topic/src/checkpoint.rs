@@ -14,8 +14,7 @@ mod dedup_policy;
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::log::requests::Requester;
-use crate::log::requests::Ticket;
+use crate::log::requests::{Requester, Ticket};
 use api::io::AdminId;
 use base::{Mono, Position, earliest};
 use managed::{Checkpoint, CheckpointRule};
@@ -87,10 +86,9 @@ impl Checkpointing {
 
     /// Saves at once after a topic's first idempotent batch, because only a checkpoint makes the next owner replay the log.
     fn start_for_idempotence(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        if path.log.state().has_idempotent_producers()
-            && path.log.ledger().options().checkpoint == CheckpointRule::Unused
-        {
-            path.log.apply_checkpoint_rule(env);
+        let DataPath { log, .. } = path;
+        if log.state().has_idempotent_producers() && log.ledger().options().checkpoint == CheckpointRule::Unused {
+            log.apply_checkpoint_rule(env);
             self.checkpoint_change(path, env);
         }
     }
@@ -166,13 +164,13 @@ impl Checkpointing {
 
     /// Saves now if the ledger that a trim removes next is closed and not covered (I4).
     pub(crate) fn checkpoint_oldest_ledger(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        if !path.log.is_ready() || (path.log.settings().kafka.is_none() && !path.log.state().has_idempotent_producers())
-        {
+        let DataPath { log, .. } = path;
+        if !log.is_ready() || (log.settings().kafka.is_none() && !log.state().has_idempotent_producers()) {
             return;
         }
-        let chain = path.log.chain();
+        let chain = log.chain();
         let end = chain.ledgers().next().and_then(|oldest| chain.end_of_closed(oldest.ledger));
-        if let Some(end) = end.filter(|end| *end > path.log.ledger().cursors().durable_checkpoint()) {
+        if let Some(end) = end.filter(|end| *end > log.ledger().cursors().durable_checkpoint()) {
             self.checkpoint_up_to(end, path, env);
         }
     }

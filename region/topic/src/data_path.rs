@@ -1,4 +1,5 @@
-//! Procedures that involve producers, subscriptions and replication at once: a change of the primary region, and sync frames.
+//! The log, subscriptions, replication and publishing of a topic, and the procedures that need several of them: a change of the
+//! primary region, sync frames, and the sending links (`links`).
 
 mod links;
 
@@ -22,10 +23,8 @@ use context::outbox::TopicEvent;
 use context::primary::Routing;
 use link::cursors::{AckSync, ControlFrame, is_position_frame};
 use std::collections::BTreeMap;
-use subscription::MoveReply;
-use subscription::Subscription;
-use subscription::env::Env;
-use subscription::env::SubId;
+use subscription::env::{Env, SubId};
+use subscription::{MoveReply, Subscription};
 
 /// The four components that messages pass through.
 pub struct DataPath {
@@ -108,15 +107,13 @@ impl DataPath {
 
     /// Enables or disables replication of a subscription. The reply is sent once that is durable.
     pub(crate) fn set_replicated(&mut self, id: SubId, on: bool, reply: MoveReply, env: &mut TopicEnv<'_>) {
+        let Self { log, subs, replication, .. } = self;
         let mut changes = BTreeMap::from([(REPLICATED.to_owned(), if on { "1" } else { "0" }.to_owned())]);
-        if on
-            && !self.replication.replicated.is_replicated(id)
-            && self.subs.cursor_property(id, REPLICATED, &self.log).is_none()
-        {
-            mark_unconfirmed(&mut changes, &self.log);
+        if on && !replication.replicated.is_replicated(id) && subs.cursor_property(id, REPLICATED, log).is_none() {
+            mark_unconfirmed(&mut changes, log);
         }
-        self.subs.edit_cursor_properties(id, reply, &mut self.log, env, |properties| properties.extend(changes));
-        self.replication.replicated.refresh_replicated(id, &self.log, &mut self.subs, env);
+        subs.edit_cursor_properties(id, reply, log, env, |properties| properties.extend(changes));
+        replication.replicated.refresh_replicated(id, log, subs, env);
         self.apply_primary(env);
     }
 
@@ -130,40 +127,31 @@ impl DataPath {
 
     /// Handles a sync frame (acks, positions, id claims or control requests) on another region's link to this topic.
     pub(crate) fn handle_sync(&mut self, from: &RegionName, link: u64, payload: &Bytes, env: &mut TopicEnv<'_>) {
-        if !self.log.is_ready() {
+        let Self { log, subs, replication, publishing } = self;
+        if !log.is_ready() {
             return;
         }
-        let Some(receiver) = self
-            .replication
-            .links
-            .incoming_key(from, link)
-            .and_then(|key| self.replication.links.incoming.get_mut(&key))
+        let Some(receiver) =
+            replication.links.incoming_key(from, link).and_then(|key| replication.links.incoming.get_mut(&key))
         else {
-            return self.replication.links.reject_attempt(from, link, env);
+            return replication.links.reject_attempt(from, link, env);
         };
         receiver.mark_used();
         if let Ok(announcement) = link::cursors::Announcement::decode(payload) {
-            return self.replication.replicated.handle_id_claim(
-                from,
-                link,
-                announcement,
-                &mut self.log,
-                &mut self.subs,
-                env,
-            );
+            return replication.replicated.handle_id_claim(from, link, announcement, log, subs, env);
         }
         match ControlFrame::decode(payload) {
             Ok(ControlFrame::Create { request, subscription }) => {
-                return handle_create_request(from, link, request, subscription, &mut self.log, &mut self.subs, env);
+                return handle_create_request(from, link, request, subscription, log, subs, env);
             }
             Ok(ControlFrame::GetSequence { request, producer }) => {
-                let in_use = self.publishing.producers.has_name(&producer);
-                return handle_sequence_request(from, link, request, &producer, &self.log, in_use, env);
+                let in_use = publishing.producers.has_name(&producer);
+                return handle_sequence_request(from, link, request, &producer, log, in_use, env);
             }
             _ => (),
         }
         if is_position_frame(payload) {
-            return self.replication.links.handle_remote_positions(from, link, payload, &mut self.log, env);
+            return replication.links.handle_remote_positions(from, link, payload, log, env);
         }
         match AckSync::decode(payload) {
             Ok(sync) => self.apply_ack_sync(from, link, sync, Attempt::First, env),
@@ -200,9 +188,8 @@ impl DataPath {
         attempt: Attempt,
         env: &mut TopicEnv<'_>,
     ) {
-        if let Some(routed) =
-            self.replication.replicated.route_ack_sync(from, link, sync, &mut self.log, &mut self.subs, env)
-        {
+        let Self { log, subs, replication, .. } = self;
+        if let Some(routed) = replication.replicated.route_ack_sync(from, link, sync, log, subs, env) {
             self.request_replication(routed.id, env);
             self.replication.replicated.merge_ack_sync(routed, attempt, &mut self.log, &mut self.subs, env);
         }

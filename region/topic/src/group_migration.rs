@@ -10,8 +10,7 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::requests::Completion;
-use crate::log::requests::Requester;
+use crate::log::requests::{Completion, Requester};
 use crate::table_log::{CURSOR, TableLoad, find_cursor};
 use api::admin_command::{Force, TopicOp};
 use api::group::coordinator_topic;

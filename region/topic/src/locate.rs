@@ -8,9 +8,7 @@
 use crate::TopicEnv;
 use crate::call::reply::{fail, reply};
 use crate::log::TopicLog;
-use crate::log::requests::Completion;
-use crate::log::requests::Requester;
-use crate::log::requests::Ticket;
+use crate::log::requests::{Completion, Requester, Ticket};
 use api::admin_command::{AdminReply, FailureKind};
 use api::group_admin::{KafkaReply, RecordPosition};
 use api::io::AdminId;

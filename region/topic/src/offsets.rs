@@ -14,9 +14,7 @@ mod retention;
 
 use crate::TopicEnv;
 use crate::call::offsets::OffsetsCall;
-use crate::log::requests::Completion;
-use crate::log::requests::Requester;
-use crate::log::requests::Ticket;
+use crate::log::requests::{Completion, Requester, Ticket};
 use crate::log::{TopicLog, imported, origin_offset, time_rule};
 use crate::offset_sync::{epoch_end, leader_epochs};
 use crate::publishing::queue::PublishQueue;

@@ -39,33 +39,32 @@ pub(crate) fn stats_with(
     compaction: &Compaction,
     env: &TopicEnv<'_>,
 ) -> TopicStats {
+    let DataPath { log, subs, replication, publishing } = path;
     let now = env.now;
-    let mut stats =
-        TopicStats { storage: storage_stats(&path.log, &path.subs), subscriptions, ..TopicStats::default() };
-    stats.publishers = path.publishing.producers.iter().map(|producer| publisher(producer, now)).collect();
+    let mut stats = TopicStats { storage: storage_stats(log, subs), subscriptions, ..TopicStats::default() };
+    stats.publishers = publishing.producers.iter().map(|producer| publisher(producer, now)).collect();
     for one in stats.subscriptions.values() {
         let sum = &mut stats.storage;
         sum.non_contiguous_deleted_messages_ranges += one.backlog.non_contiguous_deleted_messages_ranges;
         sum.non_contiguous_deleted_messages_ranges_serialized_size +=
             one.backlog.non_contiguous_deleted_messages_ranges_serialized_size;
     }
-    stats.traffic = path.log.meters().traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
-    stats.traffic.waiting_publishers = path.publishing.producers.waiting() as u64;
-    stats.replication = replicator_stats(now, &path.log, &path.replication.links).into_iter().collect();
-    stats.transactions = transaction_counts(&path.log);
-    stats.pending_adds = path.log.ledger().appender().pending();
+    stats.traffic = log.meters().traffic(now.mono, stats.subscriptions.values().map(|sub| &sub.traffic));
+    stats.traffic.waiting_publishers = publishing.producers.waiting() as u64;
+    stats.replication = replicator_stats(now, log, &replication.links).into_iter().collect();
+    stats.transactions = transaction_counts(log);
+    stats.pending_adds = log.ledger().appender().pending();
     stats.compaction = compaction.stats();
-    let home = env.core.primary_record(path.log.name().namespace()).and_then(|record| record.home.as_ref());
+    let home = env.core.primary_record(log.name().namespace()).and_then(|record| record.home.as_ref());
     stats.home = home.map(ToString::to_string);
-    let dedup = if path.log.is_dedup_enabled() { "Enabled" } else { "Disabled" };
+    let dedup = if log.is_dedup_enabled() { "Enabled" } else { "Disabled" };
     stats.deduplication_status = dedup.to_owned();
-    stats.publishing_held = path.publishing.queue.blocked_reason(&path.log, env);
+    stats.publishing_held = publishing.queue.blocked_reason(log, env);
     let url = env.core.options.http_url.as_str();
     stats.owner_broker = Some(url.split_once("://").map_or(url, |(_, name)| name).to_owned());
-    stats.topic_epoch = path.publishing.producers.epoch();
-    stats.topic_creation_time_stamp = path.log.record().created_ms;
-    stats.last_publish_time_stamp =
-        path.log.meters().last_publish_ms.max(path.log.state().last.map_or(0, |last| last.broker_ms));
+    stats.topic_epoch = publishing.producers.epoch();
+    stats.topic_creation_time_stamp = log.record().created_ms;
+    stats.last_publish_time_stamp = log.meters().last_publish_ms.max(log.state().last.map_or(0, |last| last.broker_ms));
     stats
 }
 

@@ -8,8 +8,7 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::log::requests::Completion;
-use crate::log::requests::Requester;
+use crate::log::requests::{Completion, Requester};
 use base::{Mono, Position, TopicName};
 use managed::{CursorId, Entry, Read};
 use std::collections::{BTreeMap, VecDeque};
@@ -143,17 +142,14 @@ impl TableWriter {
 
     /// Appends the new entries.
     pub(crate) fn append(&mut self, table: &mut Table, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        let DataPath { log, publishing, .. } = path;
         while !self.has_failed
             && let Some(LogEntry { version, bytes, starts_snapshot, ends_snapshot }) = table.take_entry()
         {
             if starts_snapshot {
-                self.before_snapshot = Some(path.log.chain().last_confirmed());
+                self.before_snapshot = Some(log.chain().last_confirmed());
             }
-            match path.publishing.append_internal(
-                entry::internal::encode(PRODUCER, env.now.wall_ms, &bytes),
-                &mut path.log,
-                env,
-            ) {
+            match publishing.append_internal(entry::internal::encode(PRODUCER, env.now.wall_ms, &bytes), log, env) {
                 Ok(end_index) => {
                     let frees = self.before_snapshot.filter(|_| ends_snapshot);
                     self.in_flight.push_back(InFlight { end_index, version, frees });

@@ -10,7 +10,6 @@ use subscription::VISITS;
 use tenancy::Policies;
 use topic::Topic;
 use topic::backlog::EXPIRED_AT_ONCE_MAX;
-use topic::log::TopicLog;
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandCloseConsumer, CommandFlow, CommandProducer, CommandSubscribe, MessageMetadata};
 
@@ -197,7 +196,8 @@ fn the_time_to_live_moves_a_bounded_number_of_subscriptions_per_check_and_all_in
     broker.publish(PRODUCER, 0, "x");
     let mut behind: Vec<usize> = Vec::new();
     for _ in 0..40 {
-        let Topic { subs, log: TopicLog { ledger, .. }, .. } = topic(&broker);
+        let path = &topic(&broker).path;
+        let (subs, ledger) = (&path.subs, path.log.ledger());
         behind.push(subs.by_id.values().filter(|sub| sub.backlog(ledger) > 0).count());
         broker.advance(Duration::from_millis(100));
     }
@@ -282,7 +282,8 @@ fn expiring_all_subscriptions_takes_several_steps_and_is_complete_or_refused() {
     let (mut broker, count) = (start(TOPIC, |_| ()), SUBSCRIPTIONS_PER_STEP);
     add_idle_subscriptions(&mut broker, count as u64);
     let behind = |broker: &TestBroker| {
-        let Topic { subs, log: TopicLog { ledger, .. }, .. } = topic(broker);
+        let path = &topic(broker).path;
+        let (subs, ledger) = (&path.subs, path.log.ledger());
         subs.by_id.values().filter(|sub| sub.backlog(ledger) > 0).count()
     };
     let begin = |broker: &mut TestBroker, number: u64| {

@@ -5,8 +5,7 @@ use base::{Mono, Position};
 use entry::EntryView;
 use managed::Cursor;
 use std::collections::BTreeMap;
-use txn::participant::Remaining;
-use txn::participant::TxnAck;
+use txn::participant::{Remaining, TxnAck};
 use wire::payload::{key_hash, sticky_key_slot};
 
 /// An entry's slot in a Key_Shared and in a Shared dispatcher.

@@ -45,17 +45,14 @@ pub(crate) fn admin_ack_check(id: AdminId, request: &AckCheckRequest, path: &Dat
 }
 
 fn ack_claims(sub: SubId, name: &str, page: Option<Position>, path: &DataPath) -> AckCheckResponse {
+    let DataPath { log, subs, replication, .. } = path;
     let end = page.and_then(|from| {
-        path.replication
-            .replicated
-            .inspect_replica(sub, &path.log, &path.subs, |_, view| view.page_end(from, CLAIM_PIECES))
+        replication.replicated.inspect_replica(sub, log, subs, |_, view| view.page_end(from, CLAIM_PIECES))
     });
     let next_page = end.filter(|end| *end < Position::LATEST);
     let page = page.unwrap_or(Position::EARLIEST)..next_page.unwrap_or(Position::LATEST);
-    let whole = path
-        .replication
-        .replicated
-        .inspect_replica(sub, &path.log, &path.subs, |replica, view| replica.full_state(name, page, view));
+    let whole =
+        replication.replicated.inspect_replica(sub, log, subs, |replica, view| replica.full_state(name, page, view));
     let Some(mut rest) = whole else { return AckCheckResponse::default() };
     let mut claims = Vec::new();
     loop {
@@ -65,11 +62,9 @@ fn ack_claims(sub: SubId, name: &str, page: Option<Position>, path: &DataPath) -
             break;
         }
     }
-    let regions = path.log.settings().remote_regions.iter();
+    let regions = log.settings().remote_regions.iter();
     let is_synced = |region: &&base::RegionName| {
-        path.replication
-            .replicated
-            .inspect_replica(sub, &path.log, &path.subs, |replica, _| replica.is_streaming_to(region))
+        replication.replicated.inspect_replica(sub, log, subs, |replica, _| replica.is_streaming_to(region))
             == Some(true)
     };
     AckCheckResponse {
@@ -81,16 +76,13 @@ fn ack_claims(sub: SubId, name: &str, page: Option<Position>, path: &DataPath) -
 }
 
 fn missing_acks(sub: SubId, sync: &AckSync, path: &DataPath) -> MissingAcks {
-    match path
-        .replication
-        .replicated
-        .inspect_replica(sub, &path.log, &path.subs, |replica, view| replica.diff(sync, view))
-    {
+    let DataPath { log, subs, replication, .. } = path;
+    match replication.replicated.inspect_replica(sub, log, subs, |replica, view| replica.diff(sync, view)) {
         None => MissingAcks::Subscription,
         Some(AckDiff::DifferentEpoch) => MissingAcks::Seek,
         Some(AckDiff::Entries { count: 0, .. }) => MissingAcks::Nothing,
         Some(AckDiff::Entries { count, first }) => {
-            let name = first.and_then(|first| path.log.state().origin_index.origin_of(first));
+            let name = first.and_then(|first| log.state().origin_index.origin_of(first));
             MissingAcks::Entries { count, first: name.map(|name| (name.ledger.region(), name)) }
         }
     }

@@ -22,14 +22,14 @@ impl Admin {
         clients: &mut Clients,
         env: &mut TopicEnv<'_>,
     ) {
-        let connected = path.subs.by_id.values().any(|sub| sub.is_active());
-        if force == Force::No && (!path.publishing.producers.is_empty() || connected) {
-            let reason =
-                format!("Topic {} has active producers/subscriptions; close them or use force", path.log.name());
+        let DataPath { log, subs, publishing, .. } = path;
+        let connected = subs.by_id.values().any(|sub| sub.is_active());
+        if force == Force::No && (!publishing.producers.is_empty() || connected) {
+            let reason = format!("Topic {} has active producers/subscriptions; close them or use force", log.name());
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
-        if let Some((open, _)) = path.log.txns().oldest().filter(|_| force == Force::No) {
-            let (topic, txn) = (path.log.name(), open.txn);
+        if let Some((open, _)) = log.txns().oldest().filter(|_| force == Force::No) {
+            let (topic, txn) = (log.name(), open.txn);
             let reason = format!("Topic {topic} has messages of the open transaction {txn}; wait for it or use force");
             return fail(env.out, id, FailureKind::Precondition, reason);
         }

@@ -82,7 +82,8 @@ pub(crate) fn respond_trace(
     path: &DataPath,
     env: &mut TopicEnv<'_>,
 ) {
-    let Some((entry, publication)) = entry.and_then(|entry| Some((entry, publication(entry, &path.log, env)?))) else {
+    let DataPath { log, subs, replication, .. } = path;
+    let Some((entry, publication)) = entry.and_then(|entry| Some((entry, publication(entry, log, env)?))) else {
         return fail(
             env.out,
             id,
@@ -95,11 +96,10 @@ pub(crate) fn respond_trace(
         let reason = format!("Message not found: entry {position} has {messages} messages, none of index {index}");
         return fail(env.out, id, FailureKind::NotFound, reason);
     }
-    let regions = replication_states(entry, &publication, &path.log, &path.replication.links);
-    let ids = path.subs.by_id.values();
-    let subscriptions = ids
-        .map(|sub| (sub.name().to_string(), sub.entry_status(position, index, path.log.ledger(), path.log.txns())))
-        .collect();
+    let regions = replication_states(entry, &publication, log, &replication.links);
+    let ids = subs.by_id.values();
+    let subscriptions =
+        ids.map(|sub| (sub.name().to_string(), sub.entry_status(position, index, log.ledger(), log.txns()))).collect();
     let journey = MessageTrace { position, publication, regions, subscriptions };
     reply(env.out, id, AdminReply::Journey(Box::new(journey)));
 }

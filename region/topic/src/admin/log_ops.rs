@@ -3,10 +3,9 @@
 //! **Out of scope**  Operations that read entries (`admin_reads`), truncation (`truncation`).
 
 use crate::TopicEnv;
-use crate::admin::TrimHolders;
 use crate::admin::insight::respond_dispatch_state;
 use crate::admin::reads::{EntryQuery, respond_position};
-use crate::admin::{Admin, offload, on_sub};
+use crate::admin::{Admin, TrimHolders, offload, on_sub};
 use crate::call::reply::{fail, reply};
 use crate::checkpoint::Checkpointing;
 use crate::data_path::DataPath;

@@ -52,30 +52,30 @@ impl Admin {
         holders: TrimHolders<'_>,
         env: &mut TopicEnv<'_>,
     ) {
-        let last = path.log.chain().last_confirmed();
+        let DataPath { log, .. } = path;
+        let last = log.chain().last_confirmed();
         if self.pending.truncation.is_some() || holders.compaction.is_running() {
-            let reason =
-                format!("topic {} is being truncated or compacted; try again when that is done", path.log.name());
+            let reason = format!("topic {} is being truncated or compacted; try again when that is done", log.name());
             return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
-        if let Some((open, _)) = path.log.txns().oldest() {
+        if let Some((open, _)) = log.txns().oldest() {
             let reason = format!(
                 "topic {} is not truncated: transaction {} is open on it; wait for it or abort it",
-                path.log.name(),
+                log.name(),
                 open.txn
             );
             return fail(env.out, id, FailureKind::Precondition, reason);
         }
-        if let Some(region) = regions_behind(last, &path.log).find(|region| !env.core.is_region_up(region)) {
+        if let Some(region) = regions_behind(last, log).find(|region| !env.core.is_region_up(region)) {
             let reason = format!(
                 "topic {} is not truncated: region {region} lacks messages of it and is not connected; wait for it, or \
                  take it out of the replication clusters",
-                path.log.name()
+                log.name()
             );
             return fail(env.out, id, FailureKind::Precondition, reason); // I1
         }
         holders.compaction.set_truncating(true, env.now.mono);
-        path.log.roll_over(env.now);
+        log.roll_over(env.now);
         self.advance_truncation(
             Truncation { id, last, due: env.now.mono, until: env.now.mono + TIMEOUT },
             path,
@@ -103,12 +103,12 @@ impl Admin {
         holders: TrimHolders<'_>,
         env: &mut TopicEnv<'_>,
     ) {
+        let DataPath { log, .. } = path;
         let Truncation { id, last, until, .. } = truncation;
-        let is_trimmed = path.log.ledger().store().trimmed_up_to() >= last;
-        let end = path.log.chain().end_of_closed(last.ledger);
-        let is_empty = end
-            .or_else(|| is_trimmed.then_some(last))
-            .is_some_and(|end| holders.compaction.truncate(end, &mut path.log, env));
+        let is_trimmed = log.ledger().store().trimmed_up_to() >= last;
+        let end = log.chain().end_of_closed(last.ledger);
+        let is_empty =
+            end.or_else(|| is_trimmed.then_some(last)).is_some_and(|end| holders.compaction.truncate(end, log, env));
         if is_trimmed && is_empty {
             holders.compaction.set_truncating(false, env.now.mono);
             holders.account.request_flush();
@@ -116,13 +116,13 @@ impl Admin {
         }
         if env.now.mono >= until {
             holders.compaction.set_truncating(false, env.now.mono);
-            let cause = match regions_behind(end.unwrap_or(last), &path.log).next() {
+            let cause = match regions_behind(end.unwrap_or(last), log).next() {
                 Some(region) => format!("region {region} still lacks them"),
                 None => "the storage is slow".to_owned(),
             };
             let reason = format!(
                 "topic {} still holds messages, which its subscriptions may have skipped: {cause}; truncate it again",
-                path.log.name()
+                log.name()
             );
             return fail(env.out, id, FailureKind::Unavailable, reason);
         }

@@ -21,14 +21,14 @@ pub(crate) fn seek(
     path: &mut DataPath,
     env: &mut TopicEnv<'_>,
 ) {
+    let DataPath { log, subs, replication, .. } = path;
     let (start, partial) = target;
     let reply = MoveReply::Client { conn: key.conn, request_id };
-    match path.subs.by_name.get(name).copied() {
+    match subs.by_name.get(name).copied() {
         Some(id) => {
-            let is_accepted = path.subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running());
-            let is_continued = is_accepted
-                && path.replication.replicated.continue_ids_above(id, start, &mut path.log, &mut path.subs, env);
-            let to = path.log.mark_delete_for(start);
+            let is_accepted = subs.by_id.get(&id).is_some_and(|sub| !sub.reset.is_running());
+            let is_continued = is_accepted && replication.replicated.continue_ids_above(id, start, log, subs, env);
+            let to = log.mark_delete_for(start);
             reset_subscription(id, start, partial, reply, path, env);
             if is_continued {
                 path.subs.keep_start_id(id, start, to, &path.log);

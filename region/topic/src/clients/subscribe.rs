@@ -71,11 +71,11 @@ impl Clients {
         path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        if path.replication.replicated.redirect_new_consumer(&spec, &path.log, &path.subs, &path.replication.links, env)
-        {
+        let DataPath { log, subs, replication, .. } = path;
+        if replication.replicated.redirect_new_consumer(&spec, log, subs, &replication.links, env) {
             return;
         }
-        if let Some(id) = path.subs.by_name.get(&spec.name).copied() {
+        if let Some(id) = subs.by_name.get(&spec.name).copied() {
             if spec.replicated {
                 path.request_replication(id, env);
             }

@@ -2,8 +2,7 @@
 
 use crate::TopicEnv;
 use crate::compaction::trigger::Trigger;
-use crate::log::requests::Completion;
-use crate::log::requests::Requester;
+use crate::log::requests::{Completion, Requester};
 use crate::log::{TopicLog, origin_offset};
 use base::{Mono, Now, Position, RegionId};
 use managed::{AttachmentRequest, ManagedLedger, Read};

@@ -1,14 +1,12 @@
 //! Runs the sending links: starts and stops them, and executes their effects on the log.
 //!
-//! **Out of scope**  The state and the invariants of links (`links`).
+//! **Out of scope**  The state and the invariants of links (`replication::links`).
 
 use super::DataPath;
 use crate::TopicEnv;
-use crate::log::requests::ReadResult;
-use crate::log::requests::Requester;
+use crate::log::requests::{ReadResult, Requester};
 use crate::replication::links::filter::to_link_entries;
-use crate::replication::links::rates::charge_link;
-use crate::replication::links::rates::{LinkRead, limit_read};
+use crate::replication::links::rates::{LinkRead, charge_link, limit_read};
 use crate::replication::links::{
     AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent,
 };
@@ -22,13 +20,13 @@ use wire::region::RegionFrame;
 impl DataPath {
     /// Starts and stops links to match the policies.
     pub(crate) fn reconcile_links(&mut self, env: &mut TopicEnv<'_>) {
-        if !self.log.name().is_persistent() || !self.log.is_ready() {
+        let Self { log, replication, .. } = self;
+        if !log.name().is_persistent() || !log.is_ready() {
             return;
         }
-        let mut wanted = self.log.settings().remote_regions.clone();
-        wanted.retain(|region| !self.replication.links.declined.contains(region));
-        let stale: Vec<RegionName> =
-            self.replication.links.out.keys().filter(|r| !wanted.contains(*r)).cloned().collect();
+        let mut wanted = log.settings().remote_regions.clone();
+        wanted.retain(|region| !replication.links.declined.contains(region));
+        let stale: Vec<RegionName> = replication.links.out.keys().filter(|r| !wanted.contains(*r)).cloned().collect();
         for region in stale {
             self.drop_link(&region, env);
         }
@@ -54,9 +52,10 @@ impl DataPath {
     }
 
     fn start_sender(&mut self, region: &RegionName, env: &mut TopicEnv<'_>) {
-        let view = log_view(&self.log);
-        let Some(link) = self.replication.links.out.get_mut(region).filter(|link| !link.is_suspended) else { return };
-        let Some(cursor) = self.log.ledger().cursor(link.cursor) else { return };
+        let Self { log, replication, .. } = self;
+        let view = log_view(log);
+        let Some(link) = replication.links.out.get_mut(region).filter(|link| !link.is_suspended) else { return };
+        let Some(cursor) = log.ledger().cursor(link.cursor) else { return };
         let resume = LinkResume::from_properties(cursor.mark_delete(), |name| {
             cursor.properties().get(name).and_then(|text| text.parse().ok())
         });
@@ -66,20 +65,13 @@ impl DataPath {
         let awaited = cursor.properties().get(AWAITED).map_or("", String::as_str);
         link.awaited = BackfillRetention::from_text(awaited, cursor.mark_delete().next());
         let number = env.core.next_link_number();
-        if self.replication.links.group == 0 {
-            self.replication.links.group = number;
+        if replication.links.group == 0 {
+            replication.links.group = number;
         }
-        env.out.notify(TopicEvent::LinkStarted { slot: self.log.slot(), number });
-        let rng = self.log.fork_rng(region.as_str());
-        let mut sender = LinkSender::new(
-            self.log.slot(),
-            number,
-            self.log.name().clone(),
-            resume,
-            view,
-            LinkOptions::standard(),
-            rng,
-        );
+        env.out.notify(TopicEvent::LinkStarted { slot: log.slot(), number });
+        let rng = log.fork_rng(region.as_str());
+        let mut sender =
+            LinkSender::new(log.slot(), number, log.name().clone(), resume, view, LinkOptions::standard(), rng);
         #[cfg(feature = "seeded-bugs")]
         if let Some(bug) = env.core.options.sim_overrides.and_then(|overrides| overrides.link) {
             sender.plant_bug(bug);
@@ -120,7 +112,6 @@ impl DataPath {
     pub(crate) fn with_sender(
         &mut self,
         region: &RegionName,
-
         env: &mut TopicEnv<'_>,
         act: impl FnOnce(&mut LinkSender, Now, &mut Effects<LinkEffect>),
     ) {
@@ -167,22 +158,16 @@ impl DataPath {
         region: &RegionName,
         wanted: LinkRead,
         fx: &mut Effects<LinkEffect>,
-
         env: &mut TopicEnv<'_>,
     ) {
-        let allowed = match self.replication.replicated.awaits_acks_until(
-            region,
-            &self.log,
-            &mut self.subs,
-            &self.replication.links,
-            env,
-        ) {
+        let Self { log, subs, replication, .. } = self;
+        let allowed = match replication.replicated.awaits_acks_until(region, log, subs, &replication.links, env) {
             Some(until) => Err(until),
-            None => limit_read(region, wanted, &mut self.log, env),
+            None => limit_read(region, wanted, log, env),
         };
-        let Some(link) = self.replication.links.out.get_mut(region) else { return };
+        let Some(link) = replication.links.out.get_mut(region) else { return };
         let read = match allowed {
-            Ok(read) => self.log.read(Requester::Link, env.now, read.from, read.entries_max, read.bytes_max),
+            Ok(read) => log.read(Requester::Link, env.now, read.from, read.entries_max, read.bytes_max),
             Err(until) => {
                 if let Some(sender) = &mut link.sender {
                     sender.handle_throttled(env.now, wanted.id, until, fx);
@@ -191,7 +176,7 @@ impl DataPath {
             }
         };
         let result = match read {
-            Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited, &self.log)),
+            Read::Ready(entries) => Ok(to_link_entries(entries, region, &mut link.awaited, log)),
             Read::AtTail => Ok(Vec::new()),
             Read::Busy => Err(ReadFailed),
             Read::Pending(read) => {
@@ -199,7 +184,7 @@ impl DataPath {
                 return;
             }
         };
-        self.log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
+        log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
         if let Some(sender) = &mut link.sender {
             sender.handle_read(env.now, wanted.id, result, fx);
         }
@@ -207,15 +192,15 @@ impl DataPath {
 
     /// Handles a completed read, unless its link has ended meanwhile.
     pub(crate) fn handle_link_read(&mut self, read: ReadId, result: ReadResult, env: &mut TopicEnv<'_>) {
-        let found = self.replication.links.out.iter_mut().find_map(|(region, link)| {
+        let Self { log, replication, .. } = self;
+        let found = replication.links.out.iter_mut().find_map(|(region, link)| {
             let (_, id) = link.reading.take_if(|(own, _)| *own == read)?;
             Some((region.clone(), link, id))
         });
         let Some((region, link, id)) = found else { return };
-        let result = result
-            .map(|entries| to_link_entries(entries, &region, &mut link.awaited, &self.log))
-            .map_err(|_| ReadFailed);
-        self.log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
+        let result =
+            result.map(|entries| to_link_entries(entries, &region, &mut link.awaited, log)).map_err(|_| ReadFailed);
+        log.record_link_read(link.cursor, result.as_deref().unwrap_or_default());
         self.with_sender(&region, env, |sender, now, fx| sender.handle_read(now, id, result, fx));
     }
 
@@ -224,7 +209,6 @@ impl DataPath {
         &mut self,
         ctx: u64,
         result: &Result<(), CursorError>,
-
         env: &mut TopicEnv<'_>,
     ) {
         self.finish_watermark_check(ctx, result, env);
@@ -311,7 +295,6 @@ impl DataPath {
         &mut self,
         ctx: u64,
         result: &Result<(), CursorError>,
-
         env: &mut TopicEnv<'_>,
     ) {
         let found = self.replication.links.take_checked_frame(ctx);

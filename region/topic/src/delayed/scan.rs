@@ -8,8 +8,7 @@
 use crate::TopicEnv;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::log::requests::ReadResult;
-use crate::log::requests::Requester;
+use crate::log::requests::{ReadResult, Requester};
 use base::{Mono, Position};
 use entry::EntryView;
 use managed::{Read, ReadId};

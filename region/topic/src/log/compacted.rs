@@ -2,14 +2,11 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::requests::Completion;
-use crate::log::requests::Requester;
-use crate::log::requests::Ticket;
+use crate::log::requests::{Completion, Requester, Ticket};
 use api::admin_command::StartAt;
 use api::event::{BrokerError, ErrorCode};
 use base::{Now, Position};
-use managed::SetName;
-use managed::{AttachmentError, AttachmentResponse};
+use managed::{AttachmentError, AttachmentResponse, SetName};
 use storage_index::compacted::{CompactedLog, CompactedRead, KafkaState, Submit};
 use subscription::MoveReply;
 use subscription::env::SubId;

@@ -11,8 +11,7 @@
 
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::requests::ReadResult;
-use crate::log::requests::Requester;
+use crate::log::requests::{ReadResult, Requester};
 use api::group::coordinator_topic;
 use api::group_admin::HoldMessage;
 use base::{Mono, Position, RegionId};

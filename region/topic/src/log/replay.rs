@@ -9,9 +9,7 @@
 //!   durable, and its tail is replayed. Until that checkpoint, no other message follows such a batch.
 
 use crate::TopicEnv;
-use crate::log::requests::ReadResult;
-use crate::log::requests::Requester;
-use crate::log::requests::Ticket;
+use crate::log::requests::{ReadResult, Requester, Ticket};
 use crate::log::state::{LogState, Track};
 use crate::log::{Phase, TopicLog};
 use base::{Mono, Position};

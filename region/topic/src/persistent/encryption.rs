@@ -2,8 +2,7 @@
 //!
 //! **Invariants**
 //! - I1  a topic whose key is unavailable is never Ready, so it is never treated as empty, expired or cached in memory. It can
-//!   only
-//!   be deleted.
+//!   only be deleted.
 //!
 //! **Out of scope**  Key management (`keyring`), encrypting entries (`managed`).
 

@@ -1,6 +1,7 @@
 //! Inactivity policies of a topic: whether one applies, and whether the topic is unused.
 
 use crate::Topic;
+use crate::data_path::DataPath;
 use crate::log::group_hold;
 use tenancy::InactiveTopicDeleteMode;
 
@@ -17,30 +18,26 @@ impl Topic {
 
     /// Whether only Kafka's groups may still need the topic.
     pub(super) fn is_unused_by_clients(&self) -> bool {
-        let policy = self.path.log.settings().policies.inactive_topics;
+        let DataPath { log, subs, publishing, .. } = &self.path;
+        let policy = log.settings().policies.inactive_topics;
         let are_caught_up = || {
             policy.inactive_topic_delete_mode == InactiveTopicDeleteMode::DeleteWhenSubscriptionsCaughtUp
-                && self.path.subs.index.consumers() == 0
-                && !self.path.subs.index.has_volatile()
-                && self
-                    .path
-                    .subs
-                    .slowest(self.path.log.ledger())
-                    .take(1)
-                    .all(|(mark, _)| self.path.log.chain().entries_after(mark) == 0)
+                && subs.index.consumers() == 0
+                && !subs.index.has_volatile()
+                && subs.slowest(log.ledger()).take(1).all(|(mark, _)| log.chain().entries_after(mark) == 0)
         };
         policy.delete_while_inactive
             && !self.coordinator.is_hosted()
-            && self.path.publishing.producers.is_empty()
-            && self.path.publishing.producers.waiting() == 0
-            && self.path.publishing.unconfirmed.is_empty()
-            && self.path.log.ledger().appender().pending() == 0
-            && self.path.log.txns().open().len() == 0
-            && self.path.subs.creating.is_empty()
+            && publishing.producers.is_empty()
+            && publishing.producers.waiting() == 0
+            && publishing.unconfirmed.is_empty()
+            && log.ledger().appender().pending() == 0
+            && log.txns().open().len() == 0
+            && subs.creating.is_empty()
             && self.clients.waiters.is_empty()
-            && self.path.subs.searches.is_empty()
-            && !self.path.log.keeps_latest_values()
+            && subs.searches.is_empty()
+            && !log.keeps_latest_values()
             && !self.compaction.is_running()
-            && (self.path.subs.by_id.is_empty() || are_caught_up())
+            && (subs.by_id.is_empty() || are_caught_up())
     }
 }

@@ -30,11 +30,10 @@ use wire::stored::{Origin, StoredHead};
 impl Topic {
     /// Handles the outcome of the update that [`Account::take_mark_update`] returned.
     pub fn handle_update_outcome(&mut self, update: &MarkUpdate, outcome: &UpdateOutcome, env: &mut TopicEnv<'_>) {
-        self.account.apply_update_outcome(update, outcome, &mut self.path.log);
+        let DataPath { log, publishing, .. } = &mut self.path;
+        self.account.apply_update_outcome(update, outcome, log);
         // Covers a producer that was being admitted when the tenant reached its limit.
-        if !self.path.publishing.producers.is_empty()
-            && env.core.check_storage_quota(self.path.log.name().tenant()).is_err()
-        {
+        if !publishing.producers.is_empty() && env.core.check_storage_quota(log.name().tenant()).is_err() {
             self.clients.enforce_storage_quota(&mut self.path, env);
         }
     }

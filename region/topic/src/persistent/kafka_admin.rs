@@ -3,6 +3,7 @@
 use crate::call::TopicCall;
 use crate::call::group::GroupCall;
 use crate::call::offsets::OffsetsCall;
+use crate::data_path::DataPath;
 use crate::log::group_hold;
 use crate::{Topic, TopicEnv};
 use api::group::{CommittedOffset, GroupOp, GroupRequest, Isolation, Member, Partition};
@@ -13,6 +14,7 @@ use api::share_group::ShareOp;
 
 impl Topic {
     pub(super) fn handle_kafka_admin(&mut self, id: AdminId, op: KafkaOp, env: &mut TopicEnv<'_>) {
+        let DataPath { log, publishing, .. } = &mut self.path;
         let (conn, request_id) = (ConnId::ADMIN, id.0);
         let (group, op) = match op {
             KafkaOp::Offsets { time_ms } => {
@@ -25,20 +27,14 @@ impl Topic {
             }
             KafkaOp::ImportBounds { start, end } => {
                 let call = OffsetsCall { conn, request_id, query: OffsetQuery::Bounds };
-                return self.offsets.import_bounds(
-                    call,
-                    &(start..end),
-                    &mut self.path.publishing.queue,
-                    &mut self.path.log,
-                    env,
-                );
+                return self.offsets.import_bounds(call, &(start..end), &mut publishing.queue, log, env);
             }
-            KafkaOp::Locate { offset } => return self.locator.start(id, offset, &mut self.path.log, env),
-            KafkaOp::Migrate(Migration::Request) => return self.legacy_groups.handle_request(&self.path.log, env),
-            KafkaOp::Migrate(Migration::Rows(rows)) => return self.groups.import(&rows, self.path.log.name(), env),
-            KafkaOp::Migrate(Migration::Stored) => return self.legacy_groups.clean_up(&self.path.log, env),
+            KafkaOp::Locate { offset } => return self.locator.start(id, offset, log, env),
+            KafkaOp::Migrate(Migration::Request) => return self.legacy_groups.handle_request(log, env),
+            KafkaOp::Migrate(Migration::Rows(rows)) => return self.groups.import(&rows, log.name(), env),
+            KafkaOp::Migrate(Migration::Stored) => return self.legacy_groups.clean_up(log, env),
             KafkaOp::Hold(HoldMessage { request_id, lowest: Some(lowest), .. }) => {
-                return group_hold::handle_response(request_id, &lowest, &mut self.path.log, env);
+                return group_hold::handle_response(request_id, &lowest, log, env);
             }
             KafkaOp::Hold(request) => return self.groups.handle_hold(request, env),
             KafkaOp::Inspect(selection) => (String::new(), GroupOp::Inspect(selection)),
@@ -54,7 +50,7 @@ impl Topic {
                 (group, GroupOp::Commit { member: Member::default(), generation: -1, offsets: offsets.collect() })
             }
         };
-        let namespace = self.path.log.name().namespace().clone();
+        let namespace = log.name().namespace().clone();
         let request = GroupRequest { request_id, namespace, group, op, isolation: Isolation::None };
         self.handle_call(TopicCall::Group(Box::new(GroupCall { conn, request, caller: None })), env);
     }

@@ -25,8 +25,7 @@ use api::event::ErrorCode;
 use base::{OwnerId, RequestId, Rng, SubscriptionName, TopicName};
 use context::outbox::TopicEvent;
 use context::work::{STEP_UNITS_MAX, SUBSCRIPTIONS_PER_STEP};
-use managed::SetName;
-use managed::{Cursor, CursorId};
+use managed::{Cursor, CursorId, SetName};
 use meta_api::MetaResponse;
 use storage_index::compacted::CompactedLog;
 use subscription::SubscriptionOptions;
@@ -102,19 +101,17 @@ impl Topic {
     }
 
     pub(crate) fn handle_replay(&mut self, progress: ReplayProgress, env: &mut TopicEnv<'_>) {
+        let DataPath { log, .. } = &mut self.path;
         match progress {
             ReplayProgress::Waiting => (),
             ReplayProgress::Done => {
                 // A topic is not served if this version cannot read its compacted log.
-                if let Some(Err(error)) =
-                    self.path.log.ledger().store().attached(SetName::Compacted).map(CompactedLog::check)
-                {
-                    let reason = format!("topic {} cannot be opened: {error}", self.path.log.name());
+                if let Some(Err(error)) = log.ledger().store().attached(SetName::Compacted).map(CompactedLog::check) {
+                    let reason = format!("topic {} cannot be opened: {error}", log.name());
                     return self.end(ErrorCode::Storage, reason, env);
                 }
-                let remaining =
-                    self.path.log.ledger().cursors().iter().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
-                let options = self.path.log.settings().subscription_options();
+                let remaining = log.ledger().cursors().iter().map(|(id, _)| id).collect::<Vec<_>>().into_iter();
+                let options = log.settings().subscription_options();
                 self.loading = Some(Box::new(SubscriptionLoad { subs: Subscriptions::default(), remaining, options }));
                 self.load_subscriptions(env);
             }

@@ -112,6 +112,7 @@ impl Topic {
     }
 
     fn handle_event(&mut self, event: ManagedEvent, env: &mut TopicEnv<'_>) {
+        let DataPath { log, subs, replication, publishing } = &mut self.path;
         match event {
             ManagedEvent::Opened { checkpoint } => {
                 if !self.end_without_key(env) {
@@ -120,7 +121,7 @@ impl Topic {
                 }
             }
             ManagedEvent::OpenFailed { error } => {
-                let reason = format!("topic {} cannot be opened: {error}", self.path.log.name());
+                let reason = format!("topic {} cannot be opened: {error}", log.name());
                 let code = match error.class() {
                     base::ErrorClass::Retry { .. } => ErrorCode::NotReady,
                     base::ErrorClass::Reject | base::ErrorClass::Fatal => ErrorCode::Storage,
@@ -128,42 +129,29 @@ impl Topic {
                 self.end(code, reason, env);
             }
             ManagedEvent::Persisted { ctx, position } => {
-                self.path.publishing.handle_persisted(
-                    ctx,
-                    position,
-                    &mut self.path.log,
-                    &mut self.account,
-                    &mut self.path.replication.links,
-                    env,
-                );
+                publishing.handle_persisted(ctx, position, log, &mut self.account, &mut replication.links, env);
                 self.admin.settle_termination(&mut self.path, env);
             }
-            ManagedEvent::AddsUnknown { .. } => self.path.publishing.handle_adds_unknown(&mut self.path.log, env),
+            ManagedEvent::AddsUnknown { .. } => publishing.handle_adds_unknown(log, env),
             ManagedEvent::Fenced { reason } => self.abort(format!("the log was taken over: {reason}"), env),
             ManagedEvent::ReadDone { read, result } => self.complete(Completion::Read { read, result }, env),
             ManagedEvent::CursorDone { ctx, result } => self.complete(Completion::Cursor { ctx, result }, env),
             ManagedEvent::Attachment { ctx, result } => {
-                self.path.log.adopt_compacted(env.now); // A read may fail because a commit has just replaced its ledger.
+                log.adopt_compacted(env.now); // A read may fail because a commit has just replaced its ledger.
                 self.complete(Completion::Attachment { ctx, result }, env);
             }
             ManagedEvent::Checkpointed { ctx } => {
                 self.checkpointing.handle_done(ctx);
                 self.complete(Completion::Cursor { ctx, result: Ok(()) }, env);
             }
-            ManagedEvent::Trimmed { .. } => self.path.replication.replicated.trim_origin_index(
-                &mut self.path.log,
-                &self.path.subs,
-                &self.path.replication.links,
-            ),
-            ManagedEvent::Deleted { result: Ok(()) } => {
-                self.admin.handle_log_deleted(&mut self.path.log, &self.account, env)
-            }
+            ManagedEvent::Trimmed { .. } => replication.replicated.trim_origin_index(log, subs, &replication.links),
+            ManagedEvent::Deleted { result: Ok(()) } => self.admin.handle_log_deleted(log, &self.account, env),
             ManagedEvent::Deleted { result: Err(error) } => {
                 self.abort(format!("the log could not be deleted: {error}"), env);
             }
             ManagedEvent::Closed => {
                 let reason = "the topic was unloaded; look it up again".to_owned();
-                self.path.publishing.disconnect_producers(env);
+                publishing.disconnect_producers(env);
                 self.admin.unloaded(env.out);
                 self.end(ErrorCode::NotReady, reason, env);
             }
@@ -183,24 +171,25 @@ impl Topic {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        match self.path.log.phase() {
+        let DataPath { log, subs, replication, publishing } = &self.path;
+        match log.phase() {
             Phase::Gone { .. } | Phase::Opening(Opening::Record { .. }) => return None,
             Phase::Opening(Opening::Subscriptions { due }) => {
-                return earliest(self.path.log.ledger().next_deadline(), Some(*due));
+                return earliest(log.ledger().next_deadline(), Some(*due));
             }
             // Ignore the deadlines that only a Ready topic handles.
-            Phase::Opening(_) | Phase::Closing => return self.path.log.ledger().next_deadline(),
-            Phase::Deleting => return earliest(self.path.log.ledger().next_deadline(), self.account.next_deadline()),
+            Phase::Opening(_) | Phase::Closing => return log.ledger().next_deadline(),
+            Phase::Deleting => return earliest(log.ledger().next_deadline(), self.account.next_deadline()),
             Phase::Ready => (),
         }
         let deadlines = [
-            self.path.log.ledger().next_deadline(),
-            self.path.log.dedup_expiry(),
-            self.path.subs.index.next_deadline(),
-            self.path.publishing.queue.next_deadline(),
-            self.path.replication.links.next_deadline(),
-            self.path.replication.replicated.drain_deadline(&self.path.subs),
-            self.path.replication.replicated.next_deadline(&self.path.log.state().origin_index, &self.path.subs.active),
+            log.ledger().next_deadline(),
+            log.dedup_expiry(),
+            subs.index.next_deadline(),
+            publishing.queue.next_deadline(),
+            replication.links.next_deadline(),
+            replication.replicated.drain_deadline(subs),
+            replication.replicated.next_deadline(&log.state().origin_index, &subs.active),
             self.backlog.next_deadline(),
             self.checkpointing.next_deadline(),
             self.compaction.next_deadline(),
@@ -209,10 +198,7 @@ impl Topic {
             self.stats_requests.next_deadline(),
             self.features_deadline(),
         ];
-        debug_assert!(
-            self.path.subs.by_id.values().take(4).all(|sub| self.path.subs.index.covers(sub)),
-            "SubscriptionIndex I1"
-        );
+        debug_assert!(subs.by_id.values().take(4).all(|sub| subs.index.covers(sub)), "SubscriptionIndex I1");
         deadlines.into_iter().fold(None, earliest)
     }
 

@@ -99,16 +99,15 @@ fn find_unsent_values(link: &TopicLink, core: &BrokerContext, path: &DataPath) -
 
 /// The entries up to `last`, or all, that a subscription, retention or compaction keeps. A batch counts as one message.
 fn needed_up_to(last: Option<Position>, path: &DataPath) -> Lag {
-    let (ledger, retention) = (path.log.ledger(), path.log.settings().policies.storage.retention);
+    let DataPath { log, subs, .. } = path;
+    let (ledger, retention) = (log.ledger(), log.settings().policies.storage.retention);
     // The compacted log counts a part of itself only approximately, which could report a difference for ever.
-    let freed = last.map_or_else(
-        || path.log.compacted().entries_between(Position::EARLIEST, ledger.chain().dropped_up_to()),
-        |_| 0,
-    );
+    let freed =
+        last.map_or_else(|| log.compacted().entries_between(Position::EARLIEST, ledger.chain().dropped_up_to()), |_| 0);
     let last = last.unwrap_or_else(|| ledger.chain().last_confirmed());
-    let durable = path.subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
+    let durable = subs.by_id.values().filter(|sub| sub.durability() == Durability::Durable);
     let oldest = durable.filter_map(|sub| ledger.cursor(sub.cursor())).map(managed::Cursor::mark_delete).min();
-    let keeps_all = retention.minutes != 0 || retention.megabytes != 0 || path.log.is_compacted();
+    let keeps_all = retention.minutes != 0 || retention.megabytes != 0 || log.is_compacted();
     let after = if keeps_all { Position::EARLIEST } else { oldest.unwrap_or(last) };
     match freed + ledger.chain().entries_after(after).saturating_sub(ledger.chain().entries_after(last)) {
         0 => Lag::default(),

@@ -12,11 +12,10 @@ use base::RegionName;
 
 /// The outstanding work of clients and replication.
 pub(crate) fn drain_status(path: &DataPath, env: &TopicEnv<'_>) -> TopicDrain {
-    let replicated = path.subs.by_id.values().filter(|sub| sub.merger.is_replicated());
-    let is_replicated =
-        |cursor| path.subs.of_cursor(path.log.ledger(), cursor).is_some_and(|sub| sub.merger.is_replicated());
-    let in_txns =
-        path.log.txns().open().filter(|txn| path.log.txns().acks().of(*txn).any(|(cursor, ..)| is_replicated(cursor)));
+    let DataPath { log, subs, .. } = path;
+    let replicated = subs.by_id.values().filter(|sub| sub.merger.is_replicated());
+    let is_replicated = |cursor| subs.of_cursor(log.ledger(), cursor).is_some_and(|sub| sub.merger.is_replicated());
+    let in_txns = log.txns().open().filter(|txn| log.txns().acks().of(*txn).any(|(cursor, ..)| is_replicated(cursor)));
     let behind = lags(env.now, path).into_iter().map(|link| (link.region, (link.lag.messages, link.lag.bytes)));
     TopicDrain {
         producers: (path.publishing.producers.len() + path.publishing.producers.waiting()) as u64,
@@ -30,14 +29,14 @@ pub(crate) fn drain_status(path: &DataPath, env: &TopicEnv<'_>) -> TopicDrain {
 
 /// Counts subscriptions with acks not yet replicated to the switchover target or, without one, to each connected region.
 fn unsynced_subscriptions(path: &DataPath, env: &TopicEnv<'_>) -> u64 {
-    let to = env.core.primary_record(path.log.name().namespace()).and_then(|record| record.to.as_ref());
+    let DataPath { log, subs, replication, .. } = path;
+    let to = env.core.primary_record(log.name().namespace()).and_then(|record| record.to.as_ref());
     let matters = |region: &&RegionName| to.map_or_else(|| env.core.is_region_up(region), |to| to == *region);
-    path.log
-        .settings()
+    log.settings()
         .remote_regions
         .iter()
         .filter(matters)
-        .map(|region| path.replication.replicated.unsynced_to(region, &path.subs))
+        .map(|region| replication.replicated.unsynced_to(region, subs))
         .sum()
 }
 

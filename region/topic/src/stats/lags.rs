@@ -13,13 +13,9 @@ use parity::{Lag, TopicLink};
 
 /// The replication lag of each remote region.
 pub(crate) fn lags(now: Now, path: &DataPath) -> Vec<TopicLink> {
-    let found = path
-        .replication
-        .links
-        .out
-        .iter()
-        .map(|(region, link)| lag_of(region, link, now, &path.log, &path.publishing.queue));
-    found.chain(path.replication.links.declined.links()).collect()
+    let DataPath { log, replication, publishing, .. } = path;
+    let found = replication.links.out.iter().map(|(region, link)| lag_of(region, link, now, log, &publishing.queue));
+    found.chain(replication.links.declined.links()).collect()
 }
 
 fn lag_of(region: &RegionName, link: &OutLink, now: Now, log: &TopicLog, queue: &PublishQueue) -> TopicLink {

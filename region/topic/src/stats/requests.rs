@@ -10,8 +10,7 @@ use crate::call::reply::{fail, reply};
 use crate::compaction::Compaction;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::log::requests::ReadResult;
-use crate::log::requests::Requester;
+use crate::log::requests::{ReadResult, Requester};
 use crate::stats::job::{Collected, StatsJob};
 use crate::stats::{cursor_internals, internal_stats, stats_with};
 use crate::subscriptions::time_search::broker_ms;
@@ -95,13 +94,13 @@ impl StatsRequests {
     }
 
     fn collect(&mut self, mut job: StatsJob, path: &mut DataPath, compaction: &Compaction, env: &mut TopicEnv<'_>) {
-        if !job.advance(&path.subs, &path.log, |cursor| cursor_internals(cursor, &path.log), env.now, &mut env.out.work)
-        {
+        let DataPath { log, subs, .. } = path;
+        if !job.advance(subs, log, |cursor| cursor_internals(cursor, log), env.now, &mut env.out.work) {
             return self.pending.or_default().collecting.push_front((job, env.now.mono));
         }
         match job.collected {
             Collected::Internal(all) => {
-                reply(env.out, job.id, AdminReply::Internal(Box::new(internal_stats(all, &path.log))))
+                reply(env.out, job.id, AdminReply::Internal(Box::new(internal_stats(all, log))))
             }
             Collected::Stats(dated, all) => {
                 let stats = Box::new(stats_with(all, path, compaction, env));

@@ -22,8 +22,7 @@
 use crate::TopicEnv;
 use crate::call::spec::SubscribeSpec;
 use crate::log::TopicLog;
-use crate::log::requests::ReadResult;
-use crate::log::requests::Requester;
+use crate::log::requests::{ReadResult, Requester};
 use crate::subscriptions::Subscriptions;
 use api::client::ConsumerKey;
 use base::Position;

@@ -7,8 +7,7 @@ use crate::session::env::SessionEnv;
 use crate::session::error_pacing::is_final;
 use crate::session::handles::{check_handles, check_metadata};
 use api::admin_command::Force;
-use api::client::HANDLES_MAX;
-use api::client::{ConsumerKey, ConsumerSpec, Durability, SubType};
+use api::client::{ConsumerKey, ConsumerSpec, Durability, HANDLES_MAX, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
 use api::properties::{REPLICATED, is_own_property};
@@ -16,12 +15,10 @@ use api::request::{
     AckRequest, AckSubscriptionRequest, BACKUP_READER, OrderedNackRequest, RedeliverRequest, SeekRequest,
     SubscribeRequest,
 };
-use base::{Mono, OwnerId};
-use base::{SubscriptionName, TopicName};
+use base::{Mono, OwnerId, SubscriptionName, TopicName};
 use managed::AckSet;
 use selector::check_rule;
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use subscription::distance;
 use tenancy::{Authorization, EffectivePolicies, Object, Operation, Resource};
 use topic::TopicEnv;

@@ -12,8 +12,7 @@
 use super::rates::LinkRead;
 use crate::TopicEnv;
 use crate::log::TopicLog;
-use crate::log::requests::ReadResult;
-use crate::log::requests::Requester;
+use crate::log::requests::{ReadResult, Requester};
 use crate::replication::links::{Links, send};
 use api::io::BrokerEffect;
 use api::usage::Amount;

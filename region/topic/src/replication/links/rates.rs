@@ -6,8 +6,7 @@
 use crate::TopicEnv;
 use crate::log::TopicLog;
 use api::usage::Amount;
-use base::Position;
-use base::{Mono, RegionName, RequestId};
+use base::{Mono, Position, RegionName, RequestId};
 use context::limits::DispatchLimit;
 use tenancy::PathRates;
 use wire::region::RegionFrame;

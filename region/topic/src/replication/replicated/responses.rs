@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use subscription::env::SubId;
 
 impl ReplicatedSubs {
-    /// Until when the link to a region must not read entries.
+    /// The time until which the link to a region must not read entries, if it has a barrier.
     pub(crate) fn awaits_acks_until(
         &mut self,
         region: &RegionName,

@@ -9,8 +9,7 @@
 //!
 //! **Tests**  `region/broker/src/topic_tests/standby.rs`.
 
-use crate::call::spec::ProducerSpec;
-use crate::call::spec::reject_producer;
+use crate::call::spec::{ProducerSpec, reject_producer};
 use crate::log::TopicLog;
 
 use crate::replication::replicated::redirects::{LastSequenceId, redirect_if_remote};
