@@ -89,7 +89,7 @@ impl GroupsLoad {
 
 #[derive(Debug)]
 enum Export {
-    Loading(TableLoad),
+    Loading(Box<TableLoad>),
     Offering { rows: Migration, entries: u64, due: Mono },
 }
 
@@ -100,7 +100,7 @@ pub(crate) struct LegacyGroups(Option<Box<Export>>);
 impl LegacyGroups {
     pub(crate) fn open(&mut self, log: &mut TopicLog, env: &mut TopicEnv<'_>) {
         if log.name().local() == TopicName::LEGACY_GROUPS {
-            self.0 = Some(Box::new(Export::Loading(TableLoad::new(Requester::LegacyGroups, env))));
+            self.0 = Some(Box::new(Export::Loading(Box::new(TableLoad::new(Requester::LegacyGroups, env)))));
             // At once: the namespace's message TTL applies to the table's cursor now.
             self.on_deadline(log, env);
         }

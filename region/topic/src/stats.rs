@@ -198,7 +198,7 @@ pub(crate) fn cursor_internals(cursor: &Cursor, log: &TopicLog) -> CursorInterna
             .saturating_sub(cursor.backlog_entries(log.ledger())),
         cursor_ledger: log.ledger().store().cursor_ledger().map_or(-1, |ledger| signed(ledger.0)),
         cursor_ledger_last_entry: written.map_or(-1, |(_, last)| last.0),
-        last_ledger_switch_timestamp: iso_time(written.map_or(log.record().created_ms, |(at_ms, _)| at_ms)),
+        last_ledger_switch_timestamp: iso_time(written.map_or_else(|| log.record().created_ms, |(at_ms, _)| at_ms)),
         state: "Open".to_owned(),
         active: true,
         number_of_entries_since_first_not_acked_message: log.chain().entries_after(cursor.mark_delete()),

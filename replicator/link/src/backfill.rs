@@ -41,7 +41,7 @@ impl BackfillRetention {
             Some(group) if group.last >= origin.position => (),
             Some(group) if group.entries < most => {
                 group.last = origin.position;
-                group.entries = group.entries + 1;
+                group.entries += 1;
             }
             _ => groups.push_back(Group { first: local, last: origin.position, entries: 1 }),
         }

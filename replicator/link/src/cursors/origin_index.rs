@@ -88,8 +88,8 @@ impl OriginIndex {
             let (last_origin, last_local) = last.last();
             let known = u32::try_from(last_origin.entry.0 + 1 - origin.entry.0).unwrap_or(0);
             if origin.ledger == last_origin.ledger && local.ledger == last_local.ledger && known < entries {
-                origin.entry.0 = origin.entry.0 + i64::from(known);
-                local.entry.0 = local.entry.0 + i64::from(known);
+                origin.entry.0 += i64::from(known);
+                local.entry.0 += i64::from(known);
                 entries -= known;
             }
             if origin <= last_origin || local <= last_local {
