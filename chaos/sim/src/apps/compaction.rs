@@ -185,14 +185,7 @@ async fn read_table(admin: &TopicAdmin, is_final: bool) -> Result<(), Failure> {
     let reader = Subscription { reads_compacted: true, ..reader };
     app.history().ordered.insert(reader.key.clone());
     let mut consumer = reader.subscribe(app).await?;
-    let last = consumer.last_id().await?.position;
-    let (mut messages, mut is_at_end) = (Vec::new(), last.entry.0 < 0);
-    while !is_at_end {
-        let deliveries = consumer.receive(app.now() + 5 * SECOND).await?;
-        let newest = deliveries.last().ok_or_else(|| format!("{:?} waits for the last id {last}", reader.key))?;
-        is_at_end = newest.position >= last;
-        messages.extend(deliveries.iter().map(|delivery| delivery.message));
-    }
+    let messages = consumer.read_to_end().await?;
     let step = app.step();
     app.history().tables.push(TableRead { sub: reader.key, messages, request_step, step, is_final });
     Ok(())

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use std::cell::RefCell;
 use std::rc::Rc;
 use wire::frame::encode_command;
-use wire::pulsar::BaseCommand;
 use wire::pulsar::base_command::Command;
+use wire::pulsar::{BaseCommand, KeyValue};
 
 /// Longest pause before a failed operation is repeated.
 const BACKOFF: Time = 400 * MS;
@@ -106,4 +106,9 @@ pub(super) async fn retry<T>(app: &App, mut attempt: impl AsyncFnMut() -> Result
 
 pub(super) fn unexpected(command: &Command) -> Failure {
     format!("unexpected {command:?}")
+}
+
+/// The metadata of a producer or consumer that turns these features on.
+pub(super) fn flags(keys: &[&str]) -> Vec<KeyValue> {
+    keys.iter().map(|key| KeyValue { key: (*key).to_owned(), value: "true".to_owned() }).collect()
 }

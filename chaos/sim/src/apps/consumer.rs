@@ -23,6 +23,8 @@ pub(super) struct Subscription {
     pub(super) ack_type: AckType,
     pub(super) is_durable: bool,
     pub(super) reads_compacted: bool,
+    /// The topic to which its messages were published, if that is not its own.
+    pub(super) restored_from: Option<&'static str>,
 }
 
 /// One message as a consumer holds it.
@@ -47,7 +49,14 @@ impl Subscription {
     /// A durable subscription with individual acknowledgements.
     pub(super) fn new(region: usize, topic: &str, name: &str, sub_type: SubType) -> Self {
         let key = SubKey { region, topic: topic.to_owned(), name: name.to_owned() };
-        Self { key, sub_type, ack_type: AckType::Individual, is_durable: true, reads_compacted: false }
+        Self {
+            key,
+            sub_type,
+            ack_type: AckType::Individual,
+            is_durable: true,
+            reads_compacted: false,
+            restored_from: None,
+        }
     }
 
     /// A reader from the earliest message. Like Java's, it acknowledges cumulatively.
@@ -115,6 +124,20 @@ impl Consumer {
         }
     }
 
+    /// Receives up to the last message id, as a table view does.
+    pub(super) async fn read_to_end(&mut self) -> Result<Vec<MessageNumber>, Failure> {
+        let last = self.last_id().await?.position;
+        let (mut messages, mut is_at_end) = (Vec::new(), last.entry.0 < 0);
+        while !is_at_end {
+            let deliveries = self.receive(self.app.now() + 5 * SECOND).await?;
+            let newest =
+                deliveries.last().ok_or_else(|| format!("{:?} waits for the last id {last}", self.subscription.key))?;
+            is_at_end = newest.position >= last;
+            messages.extend(deliveries.iter().map(|delivery| delivery.message));
+        }
+        Ok(messages)
+    }
+
     /// Like the Java client, skips the messages of a batch that are acknowledged or compacted out.
     fn unpack(&mut self, frame: &Frame, deliveries: &mut Vec<Delivery>) {
         let Command::Message(command) = &frame.command else { return };
@@ -133,7 +156,9 @@ impl Consumer {
             let is_intact = |number: &MessageNumber| {
                 history.messages.get(*number).is_some_and(|sent| {
                     let payload = if sent.is_tombstone { String::new() } else { payload_of(*number) };
-                    sent.topic == sub.topic && sent.key == part.key && part.payload == payload.as_bytes()
+                    sent.topic == self.subscription.restored_from.unwrap_or(&sub.topic)
+                        && sent.key == part.key
+                        && part.payload == payload.as_bytes()
                 })
             };
             let Some(message) = part.number.filter(is_intact) else {
@@ -169,7 +194,11 @@ impl Consumer {
         self.acknowledge(vec![id], Some(txn_id)).await
     }
 
-    async fn acknowledge(&mut self, ids: Vec<MessageIdData>, txn: Option<(u64, u64)>) -> Result<(), Failure> {
+    pub(super) async fn acknowledge(
+        &mut self,
+        ids: Vec<MessageIdData>,
+        txn: Option<(u64, u64)>,
+    ) -> Result<(), Failure> {
         let ack = |request_id| CommandAck {
             consumer_id: 1,
             ack_type: self.subscription.ack_type as i32,

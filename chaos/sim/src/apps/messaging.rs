@@ -1,8 +1,9 @@
-//! Workload of ordinary Pulsar messages, for composed runs: producers and consumers that follow the primary region.
+//! Workload of ordinary Pulsar messages, for composed runs: producers that follow the primary region, and consumers in each region.
 //!
 //! **Out of scope**  Checking (`check::deliveries`).
 
 use super::Layout;
+use super::connection::Failure;
 use super::consumer::Subscription;
 use super::producer::{Draft, Producer};
 use super::runtime::App;
@@ -29,7 +30,14 @@ pub(super) async fn run(app: App, layout: Layout) {
     let producers = layout.places().map(|(region, topic)| {
         app.spawn(format!("producer-{region}"), produce(app.clone(), Producer::new(&app, region, topic, "producer")))
     });
-    app.join(producers.collect()).await;
+    let producers = producers.collect();
+    if layout.nodes > 1
+        && !layout.is_fault_free
+        && let Err(failure) = query_paused_owner(&app, &layout).await
+    {
+        app.set_status(failure);
+    }
+    app.join(producers).await;
     app.wait_for(async || missing_delivery(&app.history())).await;
     for admin in layout.admins(&app) {
         admin.wait_for_no_backlog().await;
@@ -38,6 +46,7 @@ pub(super) async fn run(app: App, layout: Layout) {
 
 /// Publishes while the faults last.
 async fn produce(app: App, mut producer: Producer) {
+    producer.follows_primary = true;
     let pause_max = app.range(100 * MS, SECOND);
     while !app.is_healed() {
         for _ in 0..app.range(1, 3) {
@@ -47,4 +56,22 @@ async fn produce(app: App, mut producer: Producer) {
         producer.flush().await;
         app.pause(pause_max).await;
     }
+}
+
+/// Pauses a topic's owner, publishes through its successor, and requests the last message id on a connection to the former owner.
+async fn query_paused_owner(app: &App, layout: &Layout) -> Result<(), Failure> {
+    app.pause(layout.options.faults_for / 2).await;
+    let (region, topic) = (app.region_or(0), &layout.topics[0]);
+    let mut reader = Subscription::reader(region, topic, "observer").subscribe(app).await?;
+    app.pause_owner(region, topic);
+    app.sleep(app.range(SECOND, 3 * SECOND)).await;
+    let mut producer = Producer::new(app, region, topic, "after-pause");
+    producer.follows_primary = true;
+    producer.push(&[Draft::default()], None);
+    producer.flush().await;
+    let mut last = reader.last_id().await?;
+    // The checkers compare the id with the deliveries of a subscription that gets everything.
+    AUDIT.clone_into(&mut last.sub.name);
+    app.history().last_ids.push(last);
+    Ok(())
 }

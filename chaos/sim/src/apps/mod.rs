@@ -4,12 +4,15 @@
 //! and they record an [`AppHistory`](crate::history::apps::AppHistory) for the checkers. A workload that waits for progress in
 //! vain fails the run with the status of each task.
 
+mod backup;
 mod compaction;
 mod connection;
 mod consumer;
 mod coordinator;
 mod delays;
+mod lifecycle;
 mod messaging;
+mod operator;
 mod producer;
 mod rest;
 mod runtime;
@@ -18,6 +21,7 @@ mod transactions;
 
 pub(crate) use runtime::{App, Effect, Runtime, Stage};
 
+use crate::history::apps::OPERATOR;
 use crate::options::{Geography, NAMESPACE, Options, Workload};
 use base::Rng;
 use producer::{Draft, Producer};
@@ -83,6 +87,8 @@ impl Layout {
 async fn run(workload: Workload, app: App, layout: Layout) {
     match workload {
         Workload::Pulsar => messaging::run(app, layout).await,
+        Workload::Lifecycle => lifecycle::run(app, layout).await,
+        Workload::Backup => backup::run(app, layout).await,
         Workload::Transactions => transactions::run(app, layout).await,
         Workload::Compaction => compaction::run(app, layout).await,
         Workload::Delays => delays::run(app, layout).await,
@@ -105,6 +111,12 @@ pub(crate) fn start(options: &Options, is_traced: bool) -> Option<Runtime> {
     for workload in options.workloads.iter().copied() {
         let layout = Layout::new(options, topics_of(workload, options));
         runtime.add_workload(workload.name(), async move |app| run(workload, app, layout).await);
+    }
+    if options.composition.is_some_and(|composition| composition.operator_actions > 0) {
+        let of_pulsar = [Workload::Pulsar, Workload::Transactions, Workload::Compaction, Workload::Delays];
+        let running = of_pulsar.into_iter().filter(|workload| options.runs(*workload));
+        let layout = Layout::new(options, running.flat_map(|workload| topics_of(workload, options)).collect());
+        runtime.add_workload(OPERATOR, async move |app| operator::run(app, layout).await);
     }
     // The nemesis plans its faults before these connections exist.
     let (app, kills, faults_for) = (runtime.app.clone(), 3 * options.kills, options.faults_for);

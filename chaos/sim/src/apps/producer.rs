@@ -35,6 +35,8 @@ pub(super) struct Producer {
     name: String,
     /// How far its clock is ahead.
     pub(super) skew_ms: u64,
+    /// It connects to the primary region, if there is one.
+    pub(super) follows_primary: bool,
     connection: Option<Connection>,
     epoch: u64,
     sequence_id: u64,
@@ -49,7 +51,18 @@ pub(super) fn payload_of(number: MessageNumber) -> String {
 impl Producer {
     pub(super) fn new(app: &App, region: usize, topic: &str, name: &str) -> Self {
         let (app, topic, name) = (app.clone(), topic.to_owned(), format!("{name}-{region}"));
-        Self { app, region, topic, name, skew_ms: 0, connection: None, epoch: 0, sequence_id: 0, pending: [].into() }
+        Self {
+            app,
+            region,
+            topic,
+            name,
+            skew_ms: 0,
+            follows_primary: false,
+            connection: None,
+            epoch: 0,
+            sequence_id: 0,
+            pending: [].into(),
+        }
     }
 
     pub(super) fn topic(&self) -> &str {
@@ -72,6 +85,7 @@ impl Producer {
             deliver_at_ms: draft.deliver_at_ms,
             step,
             receipt: None,
+            may_repeat: false,
         }));
         let (id, count) = (txn.map(|txn| history.txns[txn].id), drafts.len() as u64);
         let command = CommandSend {
@@ -136,7 +150,19 @@ impl Producer {
         Ok(())
     }
 
+    fn move_to(&mut self, region: usize) {
+        self.region = region;
+        let has_failed_over = self.app.operations().has_failover();
+        for number in self.pending.iter().flat_map(|pending| pending.messages.clone()) {
+            let message = &mut self.app.history().messages[number];
+            (message.region, message.may_repeat) = (region, has_failed_over);
+        }
+    }
+
     async fn connect(&mut self) -> Result<Connection, Failure> {
+        if let Some(primary) = self.app.primary().filter(|primary| self.follows_primary && *primary != self.region) {
+            self.move_to(primary);
+        }
         let mut connection = Connection::open(&self.app, self.region, &self.topic).await?;
         self.epoch += 1;
         let open = |request_id| CommandProducer {

@@ -4,13 +4,17 @@ use super::connection::{Failure, retry};
 use super::runtime::{App, Effect};
 use crate::host::render_body;
 use crate::queue::{SECOND, Time};
+use crate::region::name_of;
 use admin::{HttpId, Method};
 use bytes::Bytes;
-use serde_json::Value;
+use serde_json::{Value, json};
+use std::ops::Range;
 
 /// Above the ids of the operators' requests.
 const FIRST_ID: u64 = 1 << 40;
 const TIMEOUT: Time = 5 * SECOND;
+/// How long a request may wait in a paused node.
+const LATE_EFFECT_MAX: Time = 15 * SECOND;
 const REDIRECTS_MAX: usize = 3;
 
 /// A response that is neither a redirect nor a server error.
@@ -57,17 +61,70 @@ impl Admin {
         Err(format!("{target} in region {region}: too many redirects"))
     }
 
-    /// Repeats a request until it succeeds.
-    pub(super) async fn call(&self, method: Method, target: &str, body: &str) -> Value {
-        let attempt = async || match self.request(method, target, body).await? {
+    /// Sends a request that must succeed, and returns its JSON.
+    pub(super) async fn attempt(&self, method: Method, target: &str, body: &str) -> Result<Value, Failure> {
+        match self.request(method, target, body).await? {
             Response { status: 200..300, body, .. } if body.is_empty() => Ok(Value::Null),
             Response { status: 200..300, body, .. } => {
                 serde_json::from_slice(&body).map_err(|error| format!("{target}: {error}"))
             }
             response => Err(format!("{target}: {response:?}")),
-        };
-        retry(&self.app, attempt).await
+        }
     }
+
+    /// Repeats a request until it succeeds.
+    pub(super) async fn call(&self, method: Method, target: &str, body: &str) -> Value {
+        retry(&self.app, async || self.attempt(method, target, body).await).await
+    }
+
+    /// Creates a resource, unless it exists.
+    pub(super) async fn create(&self, target: &str, body: &str) -> Result<(), Failure> {
+        let response = self.request(Method::Put, target, body).await?;
+        if matches!(response.status, 200..300 | 409) { Ok(()) } else { Err(format!("{target}: {response:?}")) }
+    }
+
+    /// Creates a namespace with unlimited retention in this region only, unless it exists.
+    pub(super) async fn create_namespace(&self, name: &str, deduplicates: bool) -> Result<(), Failure> {
+        let policies = json!({
+            "replication_clusters": [name_of(self.region)],
+            "retention_policies": { "retentionTimeInMinutes": -1, "retentionSizeInMB": -1 },
+            "deduplicationEnabled": deduplicates,
+        });
+        self.create(&format!("/admin/v2/namespaces/{name}"), &policies.to_string()).await
+    }
+
+    /// Sets the regions to which a namespace is replicated.
+    pub(super) async fn set_regions(&self, namespace_path: &str, regions: Range<usize>) {
+        let names = Value::from_iter(regions.map(name_of)).to_string();
+        let (target, mut is_certain) = (format!("{namespace_path}/replication"), true);
+        retry(&self.app, async || {
+            self.attempt(Method::Post, &target, &names).await.inspect_err(|_| is_certain = false)
+        })
+        .await;
+        if !is_certain {
+            // A failed attempt must not take effect after the caller's next change.
+            self.app.sleep(LATE_EFFECT_MAX).await;
+        }
+    }
+
+    /// Waits until this region knows that a namespace is replicated to so many regions.
+    pub(super) async fn wait_for_regions(&self, namespace_path: &str, count: usize) {
+        let difference = async || {
+            let names = strings(&self.call(Method::Get, &format!("{namespace_path}/replication"), "").await);
+            (names.len() != count).then(|| format!("region {} replicates to {names:?}", self.region))
+        };
+        self.app.wait_for(difference).await;
+    }
+}
+
+/// The admin path of `persistent://TENANT/NAMESPACE/NAME`.
+pub(super) fn topic_path(topic: &str) -> String {
+    format!("/admin/v2/{}", topic.replace("://", "/").replace('%', "%25"))
+}
+
+/// The strings of a JSON array.
+pub(super) fn strings(array: &Value) -> Vec<String> {
+    array.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
 /// The client for one topic in one region.

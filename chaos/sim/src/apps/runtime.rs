@@ -4,9 +4,9 @@
 
 use crate::client::Session;
 use crate::history::apps::AppHistory;
-use crate::history::operations::Operations;
+use crate::history::operations::{Action, Operations};
 use crate::host::WALL_START_MS;
-use crate::queue::{MS, Time};
+use crate::queue::{MS, SECOND, Time};
 use crate::tcp::SharedStream;
 use admin::{HttpId, HttpResponse, Method};
 use base::{LedgerId, Rng};
@@ -47,6 +47,12 @@ pub(crate) enum Effect {
     SocketChanged(SharedStream),
     /// Breaks one of the open connections.
     BreakConnection,
+    /// Freezes the node that owns a topic.
+    PauseOwner {
+        region: usize,
+        topic: String,
+        for_time: Time,
+    },
     /// Crashes and restarts every node.
     RestartAll,
     AdvanceWallClocks {
@@ -102,6 +108,7 @@ struct Task {
     name: String,
     /// Its last problem, for the report of a run that does not finish.
     status: String,
+    status_step: u64,
     future: Pin<Box<dyn Future<Output = ()>>>,
 }
 
@@ -128,6 +135,29 @@ impl App {
 
     pub(crate) fn operations(&self) -> RefMut<'_, Operations> {
         self.operations.borrow_mut()
+    }
+
+    /// Records the start of an operator's action, and returns its index.
+    pub(super) fn begin_operation(&self, action: Action) -> usize {
+        self.operations().begin(action, self.step(), self.now())
+    }
+
+    pub(super) fn end_operation(&self, index: usize) {
+        self.operations().list[index].end(self.step(), self.now());
+    }
+
+    /// Pauses the owner of a topic for long enough to be replaced, unless the faults have ended.
+    pub(super) fn pause_owner(&self, region: usize, topic: &str) {
+        if self.is_healed() {
+            return;
+        }
+        let (app, for_time) = (self.clone(), self.range(2 * SECOND, 6 * SECOND));
+        let operation = self.begin_operation(Action::Pause { region });
+        self.emit(Effect::PauseOwner { region, topic: topic.to_owned(), for_time });
+        self.spawn("pause", async move {
+            app.sleep(for_time).await;
+            app.end_operation(operation);
+        });
     }
 
     /// The primary region, as a DNS name that follows it would tell.
@@ -196,6 +226,7 @@ impl App {
             history: Rc::clone(&self.history),
             name: name.into(),
             status: String::new(),
+            status_step: 0,
             future,
         });
         TaskHandle(handle)
@@ -235,6 +266,10 @@ impl App {
             self.shared().stage = Stage::Ready;
         }
         self.until(Time::MAX, || (self.shared().stage > Stage::Ready).then_some(())).await;
+    }
+
+    pub(super) async fn wait_for_healing(&self) {
+        self.until(Time::MAX, || self.is_healed().then_some(())).await;
     }
 
     /// Crashes and restarts every node, as soon as each other workload has ended or has called this too.
@@ -350,8 +385,9 @@ impl Runtime {
             let Some(task) = self.tasks.get_mut(next) else { break };
             let is_stopped = self.stops_finished && task.history.borrow().is_finished;
             let is_done = is_stopped || task.future.as_mut().poll(&mut context).is_ready();
+            let step = self.app.step();
             if let Some(status) = self.app.shared().status.take() {
-                task.status = status;
+                (task.status, task.status_step) = (status, step);
             }
             if is_done {
                 self.tasks.remove(next);
@@ -362,9 +398,10 @@ impl Runtime {
         self.app.shared().deadline.filter(|deadline| *deadline != Time::MAX)
     }
 
-    /// The last problem of each task that has had one.
+    /// The last problem of each task that has had one, the most recent first.
     pub(crate) fn status(&self) -> String {
-        let troubled = self.tasks.iter().filter(|task| !task.status.is_empty());
-        troubled.map(|task| format!("\n    {}: {}", task.name, task.status)).collect()
+        let mut troubled: Vec<&Task> = self.tasks.iter().filter(|task| !task.status.is_empty()).collect();
+        troubled.sort_by_key(|task| std::cmp::Reverse(task.status_step));
+        troubled.iter().map(|task| format!("\n    {}: {}", task.name, task.status)).collect()
     }
 }

@@ -20,4 +20,6 @@ pub const NAMED: &[NamedBug] = &[
     // AMQP
 
     // Other workloads
+    // A node that was replaced during a pause responds from its memory (ADR 0040).
+    NamedBug { name: "PausedOwnerResponds", workload: Workload::Pulsar, seed: 0 },
 ];

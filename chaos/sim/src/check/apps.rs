@@ -4,6 +4,7 @@
 //!
 //! **Tests**  `apps/tests.rs`: each rule fails on a history that breaks it.
 
+mod admin;
 mod delays;
 mod deliveries;
 mod keys;
@@ -17,13 +18,13 @@ pub(crate) use keys::missing_latest_value;
 pub(crate) use transactions::unconsumed_input;
 
 use super::{PER_CHECK_MAX, Violation, ViolationKind};
-use crate::history::apps::AppHistory;
+use crate::history::apps::{AppHistory, OPERATOR};
 use crate::history::operations::Operations;
 
 /// Runs every checker; those of other protocols find their part of the history empty.
 pub(super) fn check_workload(history: &AppHistory, operations: &Operations, found: &mut Vec<Violation>) {
     check_apps(history, found);
-    if history.is_finished && history.confirmed == 0 {
+    if history.is_finished && history.confirmed == 0 && history.name != OPERATOR {
         let text = format!("the workload {} published nothing, during {:?}", history.name, operations.list);
         found.push(Violation::new(ViolationKind::Liveness, text));
     }
@@ -44,6 +45,11 @@ fn check_apps(history: &AppHistory, found: &mut Vec<Violation>) {
         (ViolationKind::LatestValue, keys::check_tables),
         (ViolationKind::DeliveryTime, delays::check_times),
         (ViolationKind::DeliveryTime, delays::check_refusals),
+        (ViolationKind::Ownership, deliveries::check_last_ids),
+        (ViolationKind::Admin, admin::check_policies),
+        (ViolationKind::Admin, admin::check_splits),
+        (ViolationKind::Admin, admin::check_topic_reads),
+        (ViolationKind::Admin, admin::check_restores),
     ];
     for (kind, check) in checks {
         found.extend(check(history).into_iter().take(PER_CHECK_MAX).map(|text| Violation::new(kind, text)));

@@ -75,6 +75,8 @@ pub enum ViolationKind {
     Offload,
     /// A bookie denied an entry that it had stored, or forgot a fence.
     Bookie,
+    /// An operator's action did not have its documented result.
+    Admin,
     /// An election reset a link.
     Gateway,
     /// The simulation did not become quiescent in time.

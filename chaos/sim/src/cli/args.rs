@@ -79,8 +79,11 @@ impl Args {
     pub(super) fn parse(words: &[String]) -> Result<Self, String> {
         let mut args = Self::default();
         let mut words = words.iter().peekable();
-        while let Some(flag) = words.next() {
-            let value = words.next_if(|word| !word.starts_with("--")).map_or("", String::as_str);
+        while let Some(word) = words.next() {
+            let (flag, value) = match word.split_once('=') {
+                Some(pair) => pair,
+                None => (word.as_str(), words.next_if(|next| !next.starts_with("--")).map_or("", String::as_str)),
+            };
             args.set(flag, value).map_err(|error| format!("{flag}: {error}"))?;
         }
         Ok(args)
@@ -178,7 +181,7 @@ mod tests {
 
     #[test]
     fn pins_decide_the_shape_and_are_kept_for_the_replay_command() {
-        let args = parse("--seeds 9 --nodes 3 --fault-free --regions 3 --jobs 1").unwrap();
+        let args = parse("--seeds 9 --nodes=3 --fault-free --regions 3 --jobs 1").unwrap();
         assert_eq!(args.run_flags, " --nodes 3 --fault-free --regions 3");
         for seed in 0..20 {
             let options = args.options(Kind::Mixed, seed);

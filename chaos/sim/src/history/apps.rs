@@ -2,10 +2,14 @@
 //!
 //! A request's `step` is the one in which the client sent it; a response's is the one in which it left the server.
 
+pub mod admin;
+
 use super::SubKey;
 use base::Position;
 use std::collections::BTreeSet;
 
+/// The name of the operator's history, which has no messages.
+pub const OPERATOR: &str = "operator";
 /// The least delay of a message that is not due until the clocks are advanced.
 pub const FAR_OFF_MS: u64 = 3_600_000;
 
@@ -28,6 +32,8 @@ pub struct Published {
     /// When it was first sent.
     pub step: u64,
     pub receipt: Option<Receipt>,
+    /// It was sent again to another region around a failover, so both may have stored it.
+    pub may_repeat: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -137,6 +143,7 @@ pub struct AppHistory {
     pub name: &'static str,
     /// Messages whose publication the server has confirmed, in any protocol.
     pub confirmed: u64,
+    pub admin: admin::AdminHistory,
     pub messages: Vec<Published>,
     pub received: Vec<Received>,
     /// Subscriptions that must get every visible message.

@@ -1,5 +1,7 @@
 //! What the operators of a run did, for the workloads and their checkers.
 
+use crate::queue::Time;
+
 /// An operator's action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
@@ -22,6 +24,16 @@ pub struct Operation {
     pub start_step: u64,
     /// A move of the primary ends when all regions agree on the result.
     pub end_step: Option<u64>,
+    pub start_time: Time,
+    pub end_time: Option<Time>,
+}
+
+impl Operation {
+    /// Records its end, unless it has ended already.
+    pub fn end(&mut self, step: u64, time: Time) {
+        self.end_step.get_or_insert(step);
+        self.end_time.get_or_insert(time);
+    }
 }
 
 /// The operations of a run, in the order of their start.
@@ -43,8 +55,8 @@ impl Action {
 
 impl Operations {
     /// Records the start of an operation, and returns its index.
-    pub fn begin(&mut self, action: Action, start_step: u64) -> usize {
-        self.list.push(Operation { action, start_step, end_step: None });
+    pub fn begin(&mut self, action: Action, start_step: u64, start_time: Time) -> usize {
+        self.list.push(Operation { action, start_step, end_step: None, start_time, end_time: None });
         self.list.len() - 1
     }
 

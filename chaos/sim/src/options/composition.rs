@@ -1,6 +1,6 @@
 //! Options of composed runs: one or several workloads, on regions whose shape the seed draws.
 
-use super::{GeoOptions, Options, PrimaryOptions, Scale, Topology, Variant, Workload};
+use super::{GeoOptions, Offload, Options, PrimaryOptions, Scale, Topology, Variant, Workload};
 use crate::queue::SECOND;
 use base::Rng;
 
@@ -124,6 +124,7 @@ impl Options {
             unloads: 0,
             scale: draw_scale(pins.shards.unwrap_or(if is_sharded { 3 } else { 1 }), nodes, is_fault_free, &mut rng),
             geo: draw_geo(geography, is_fault_free, &mut rng),
+            offload: draw_offload(seed).filter(|_| has_operator && rng.percent(20)),
             ..base
         };
         let options = if is_single { options.with_one_region() } else { options.with_regions(regions) };
@@ -174,6 +175,12 @@ fn draw_scale(shards_max: u64, nodes: u64, is_fault_free: bool, rng: &mut Rng) -
         first_region_nodes: nodes,
     };
     (shards_max > 1).then_some(scale)
+}
+
+/// Tiered storage, without the scenarios that need the clients of an `offload` run.
+fn draw_offload(seed: u64) -> Option<Offload> {
+    let offload = Options::of_offload_seed(seed).offload?;
+    Some(Offload { has_long_outage: false, reads_back: false, awaits_abandonment: false, ..offload })
 }
 
 fn draw_geo(geography: Geography, fault_free: bool, rng: &mut Rng) -> GeoOptions {

@@ -9,6 +9,10 @@ use base::Rng;
 pub enum Workload {
     /// Ordinary Pulsar messages.
     Pulsar,
+    /// Topics, namespaces and regions that are added and removed.
+    Lifecycle,
+    /// Backup and restore.
+    Backup,
     Transactions,
     /// Compaction and key lookup.
     Compaction,
@@ -17,12 +21,15 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub const ALL: [Self; 4] = [Self::Pulsar, Self::Transactions, Self::Compaction, Self::Delays];
+    pub const ALL: [Self; 6] =
+        [Self::Pulsar, Self::Lifecycle, Self::Backup, Self::Transactions, Self::Compaction, Self::Delays];
 
     /// The command that runs it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Pulsar => "pulsar",
+            Self::Lifecycle => "lifecycle",
+            Self::Backup => "backup",
             Self::Transactions => "transactions",
             Self::Compaction => "compaction",
             Self::Delays => "delays",
@@ -33,7 +40,7 @@ impl Workload {
     pub fn support(self) -> Support {
         let without_primary = Support { geographies: &[Geography::Single, Geography::ActiveActive], ..Support::ALL };
         match self {
-            Self::Pulsar => Support::ALL,
+            Self::Pulsar | Self::Lifecycle | Self::Backup => Support::ALL,
             Self::Transactions | Self::Compaction => without_primary,
             // A clock that goes back by a day would postpone delayed messages beyond the end of the run.
             Self::Delays => Support { clock_faults: false, ..without_primary },

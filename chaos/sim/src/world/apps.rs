@@ -109,6 +109,13 @@ fn execute(world: &mut World, effect: Effect) {
                 world.on_fault(Fault::Kill { client });
             }
         }
+        Effect::PauseOwner { region, topic, for_time } => {
+            let owner = base::TopicName::parse(&topic).ok().and_then(|topic| world.regions[region].owner_of(&topic));
+            let node = owner.map_or(NodeId(1), |owner| owner.node.node());
+            if let Some(host) = world.hosts.iter().position(|host| (host.region, host.node) == (region, node)) {
+                world.on_fault(Fault::Freeze { host, for_time });
+            }
+        }
         Effect::RestartAll => {
             for host in 0..world.hosts.len() {
                 let down_for = world.rng.nemesis.range(10 * MS, SECOND);

@@ -60,13 +60,13 @@ pub(super) fn track(world: &mut World) {
         let is_failover = newest.term > previous.term;
         let mut moves = operations.list.iter_mut().filter(|one| one.action.is_move());
         if let Some(cause) = moves.rfind(|one| one.action.is_failover() == is_failover) {
-            cause.end_step = None;
+            (cause.end_step, cause.end_time) = (None, None);
         }
     }
     let is_agreed = newest.phase == PrimaryPhase::Settled && records.iter().all(|record| record == newest);
     if is_agreed && world.operators.are_idle() {
         for operation in operations.list.iter_mut().filter(|one| one.action.is_move()) {
-            operation.end_step.get_or_insert(world.step);
+            operation.end(world.step, world.now);
         }
     }
 }

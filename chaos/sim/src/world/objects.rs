@@ -252,6 +252,8 @@ pub(super) fn poll_collection(world: &mut World, since: Time) {
     let regions: Vec<usize> = live_regions(world).collect();
     let topics = regions.iter().flat_map(|region| logs(world.regions[*region].metadata()));
     let topic = topics.filter_map(|(key, ..)| topic_of(key)).min_by_key(ToString::to_string);
+    // Services would create their topics again, so a composed run keeps its topics.
+    let topic = topic.filter(|_| world.options.composition.is_none());
     let awaits = topic.is_none() && world.options.offload.is_some_and(|offload| offload.awaits_abandonment);
     let left = regions
         .iter()

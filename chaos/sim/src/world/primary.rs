@@ -75,7 +75,7 @@ impl World {
     pub(super) fn move_primary(&mut self, to: usize, planned: bool) {
         if let Some(app) = self.apps.app() {
             let action = if planned { Action::Switchover { to } } else { Action::Failover { to } };
-            app.operations().begin(action, self.step);
+            app.operations().begin(action, self.step, self.now);
         }
         let plan = MovePlan {
             kind: if planned { MoveKind::Switchover } else { MoveKind::Failover },

@@ -3,7 +3,9 @@
 //! **Invariants** checked
 //! - M1  a subscription in any region gets every visible message of its topic. For transactions this is half of atomicity.
 //! - M2  a message has one position in a region, and it is the one in its receipt.
-//! - M3  an ordered subscription first gets the messages of a producer in the order in which they were published.
+//! - M3  an ordered subscription first gets the messages of a producer in the order in which they were published to
+//!   each region.
+//! - M4  the last message id is not before an ordinary message that had its receipt when the id was requested.
 
 use crate::history::SubKey;
 use crate::history::apps::{AppHistory, MessageNumber, Received};
@@ -25,10 +27,11 @@ pub(crate) fn missing_delivery(history: &AppHistory) -> Option<String> {
 
 pub(super) fn check_positions(history: &AppHistory) -> Vec<String> {
     let receipts = history.messages.iter().enumerate();
-    let mut positions: BTreeMap<_, _> =
-        receipts.filter_map(|(number, sent)| Some(((number, sent.region), sent.receipt?.position?))).collect();
-    let moved = history.received.iter().filter_map(|one| {
-        let known = *positions.entry((one.message, one.sub.region)).or_insert(one.position);
+    let mut positions: BTreeMap<_, _> = receipts
+        .filter_map(|(number, sent)| Some(((number, sent.region, &sent.topic), sent.receipt?.position?)))
+        .collect();
+    let moved = history.received.iter().filter(|one| !history.messages[one.message].may_repeat).filter_map(|one| {
+        let known = *positions.entry((one.message, one.sub.region, &one.sub.topic)).or_insert(one.position);
         (known != one.position).then(|| format!("M2: a message is also at {known}: {one:?}"))
     });
     moved.collect()
@@ -40,8 +43,21 @@ pub(super) fn check_order(history: &AppHistory) -> Vec<String> {
     let mut newest = BTreeMap::new();
     let ordered = history.received.iter().filter(|one| history.ordered.contains(&one.sub)).filter(is_first);
     let overtaken = ordered.filter_map(|one| {
-        let before = newest.insert((&one.sub, &history.messages[one.message].producer), one.message)?;
+        let sent = Some(&history.messages[one.message]).filter(|sent| !sent.may_repeat)?;
+        let before = newest.insert((&one.sub, &sent.producer, sent.region), one.message)?;
         (before > one.message).then(|| format!("M3: message {before} came before {one:?}"))
     });
     overtaken.collect()
+}
+
+pub(super) fn check_last_ids(history: &AppHistory) -> Vec<String> {
+    // An open transaction holds later messages back.
+    let stale = history.last_ids.iter().filter(|_| history.txns.is_empty()).filter_map(|last| {
+        let own = history.of_topic(&last.sub.topic).filter(|(_, sent)| sent.region == last.sub.region);
+        let mut receipts = own.filter_map(|(_, sent)| sent.receipt);
+        let newer =
+            receipts.find(|receipt| receipt.step < last.request_step && receipt.position > Some(last.position))?;
+        Some(format!("M4: {last:?} is before {newer:?}"))
+    });
+    stale.collect()
 }

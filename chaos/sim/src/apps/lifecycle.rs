@@ -1,0 +1,142 @@
+//! Workload that deletes and recreates topics and namespaces, and adds a region to a namespace and removes it again.
+//!
+//! Each task has namespaces of its own, with deduplication and unlimited retention.
+//!
+//! **Out of scope**  Checking (`check::admin`); deletion of replicated topics (`world::recreation`).
+
+use super::Layout;
+use super::connection::retry;
+use super::consumer::Subscription;
+use super::producer::{Draft, Producer};
+use super::rest::{Admin, topic_path};
+use super::runtime::App;
+use crate::history::apps::MessageNumber;
+use crate::history::apps::admin::{ReadAfter, TopicRead};
+use crate::queue::SECOND;
+use admin::Method;
+use wire::pulsar::command_subscribe::SubType;
+
+/// What is deleted.
+#[derive(Clone, Copy, Debug)]
+enum Target {
+    Topic,
+    Namespace,
+}
+
+pub(super) async fn run(app: App, layout: Layout) {
+    app.begin_faults().await;
+    let tasks = [Target::Topic, Target::Namespace].map(|target| {
+        let admin = layout.admin(&app, app.index(layout.regions));
+        app.spawn(format!("recreation of a {target:?}"), async move {
+            for number in (0..).take_while(|_| !admin.app.is_healed()) {
+                recreate_repeatedly(&admin, target, &format!("sim/recreated-{target:?}-{number}")).await;
+            }
+        })
+    });
+    if layout.regions > 1 {
+        add_and_remove_region(&app, &layout).await;
+    }
+    app.join(tasks.into()).await;
+    app.wait_for_no_unlisted_ledger().await;
+}
+
+/// Ends with the faults, or after a deletion with an unknown outcome: that may still delete what is created under the name.
+async fn recreate_repeatedly(admin: &Admin, target: Target, namespace: &str) {
+    let (app, region) = (&admin.app, admin.region);
+    let topic = format!("persistent://{namespace}/events");
+    let path = match target {
+        Target::Topic => topic_path(&topic),
+        Target::Namespace => format!("/admin/v2/namespaces/{namespace}"),
+    };
+    let mut is_certain = true;
+    loop {
+        retry(app, async || admin.create_namespace(namespace, true).await).await;
+        // The producer has the same name and sequence ids each time. It and the consumer are connected during the deletion.
+        let mut producer = Producer::new(app, region, &topic, "writer");
+        let expected = if is_certain { publish_some(app, &mut producer).await } else { Vec::new() };
+        let subscription = Subscription::new(region, &topic, "reader", SubType::Exclusive);
+        let read = async || {
+            admin.create_namespace(namespace, true).await?;
+            let mut consumer = subscription.subscribe(app).await?;
+            Ok((consumer.read_to_end().await?, consumer))
+        };
+        let (found, _consumer) = retry(app, read).await;
+        app.history().admin.topic_reads.push(TopicRead {
+            after: ReadAfter::Recreation,
+            topic: topic.clone(),
+            expected,
+            found,
+        });
+        if !is_certain || app.is_healed() {
+            return;
+        }
+        app.pause(2 * SECOND).await;
+        is_certain = delete(admin, &path).await;
+    }
+}
+
+/// Repeats a deletion until it succeeds; false if the outcome of any attempt is unknown.
+async fn delete(admin: &Admin, path: &str) -> bool {
+    let mut is_certain = true;
+    let attempt = async || {
+        let response = admin.request(Method::Delete, &format!("{path}?force=true"), "").await;
+        is_certain &= response.is_ok();
+        match response? {
+            response if matches!(response.status, 200..300 | 404) => Ok(()),
+            response => Err(format!("{path}: {response:?}")),
+        }
+    };
+    retry(&admin.app, attempt).await;
+    is_certain
+}
+
+async fn publish_some(app: &App, producer: &mut Producer) -> Vec<MessageNumber> {
+    let entries = (0..app.range(1, 12)).map(|_| producer.push(&vec![Draft::default(); 1 + app.index(3)], None));
+    let messages = entries.flatten().collect();
+    producer.flush().await;
+    messages
+}
+
+/// Fills a topic in the first region, replicates it to the last one, removes that region, and adds it again.
+async fn add_and_remove_region(app: &App, layout: &Layout) {
+    const TOPIC: &str = "persistent://sim/extended/events";
+    const PATH: &str = "/admin/v2/namespaces/sim/extended";
+    let (admin, added) = (layout.admin(app, 0), layout.regions - 1);
+    let verify = async |after, expected: &[MessageNumber]| {
+        let read = async || {
+            let reader = Subscription::reader(added, TOPIC, &format!("reader-{}", app.step()));
+            let found = reader.subscribe(app).await?.read_to_end().await?;
+            let is_behind = after == ReadAfter::RegionAdded && found.last() != expected.last();
+            if is_behind { Err(format!("region {added} has only {found:?} of {expected:?}")) } else { Ok(found) }
+        };
+        let found = retry(app, read).await;
+        app.history().admin.topic_reads.push(TopicRead {
+            after,
+            topic: TOPIC.to_owned(),
+            expected: expected.to_vec(),
+            found,
+        });
+    };
+    retry(app, async || admin.create_namespace("sim/extended", true).await).await;
+    let mut producer = Producer::new(app, 0, TOPIC, "writer");
+    let mut published = publish_some(app, &mut producer).await;
+    admin.set_regions(PATH, 0..added + 1).await;
+    published.extend(publish_some(app, &mut producer).await);
+    verify(ReadAfter::RegionAdded, &published).await;
+
+    admin.set_regions(PATH, 0..added).await;
+    let has_link = async || {
+        let stats = admin.call(Method::Get, &format!("{}/stats", topic_path(TOPIC)), "").await;
+        stats["replication"]
+            .get(crate::region::name_of(added))
+            .map(|link| format!("the removed region has the link {link}"))
+    };
+    app.wait_for(has_link).await;
+    let later = publish_some(app, &mut producer).await;
+    app.pause(2 * SECOND).await;
+    verify(ReadAfter::RegionRemoved, &published).await;
+
+    admin.set_regions(PATH, 0..added + 1).await;
+    published.extend(later);
+    verify(ReadAfter::RegionAdded, &published).await;
+}
