@@ -1,7 +1,9 @@
 //! Simulation tests: seeds of every kind, pinned seeds, determinism, and detection of each seeded bug.
+//!
+//! The many seeds of `run`, `cluster`, `geo`, `home` and the composed kinds are in `sim campaign`, which the merge check runs too.
 
-use sim::bugs::Bug;
-use sim::campaign::{check_determinism, detect, seeds_to_catch, simulate};
+use sim::bugs::{Bug, SEEDS_TO_CATCH};
+use sim::campaign::{check_determinism, seeds_to_catch, simulate};
 use sim::history::scale::Path;
 use sim::kinds::Kind;
 use sim::options::{Options, Variant, Workload};
@@ -25,19 +27,9 @@ fn assert_passes(options: Options, kind: &str) {
 }
 
 #[test]
-fn forty_seeds_pass() {
-    (0..40).for_each(|seed| assert_passes(Options::of_seed(seed), "run"));
-}
-
-#[test]
 fn pinned_seeds_pass() {
     let seeds = pinned(include_str!("../seeds/pinned.txt"), Options::of_seed);
     seeds.into_iter().for_each(|options| assert_passes(options, "run"));
-}
-
-#[test]
-fn thirty_seeds_of_three_node_regions_pass() {
-    (0..30).for_each(|seed| assert_passes(Options::of_cluster_seed(seed), "cluster"));
 }
 
 #[test]
@@ -107,19 +99,9 @@ fn pinned_takeover_seeds_pass() {
 }
 
 #[test]
-fn twenty_three_region_seeds_pass() {
-    (0..20).for_each(|seed| assert_passes(Options::of_geo_seed(seed), "geo"));
-}
-
-#[test]
 fn pinned_three_region_seeds_pass() {
     let seeds = pinned(include_str!("../seeds/geo.txt"), Options::of_geo_seed);
     seeds.into_iter().for_each(|options| assert_passes(options, "geo"));
-}
-
-#[test]
-fn twenty_switchover_and_failover_seeds_pass() {
-    (0..20).for_each(|seed| assert_passes(Options::of_primary_seed(seed), "home"));
 }
 
 #[test]
@@ -129,33 +111,8 @@ fn twelve_seeds_of_cumulative_consumers_that_follow_the_primary_pass() {
 }
 
 #[test]
-fn each_primary_region_bug_is_caught() {
-    for bug in Bug::PRIMARY {
-        let caught = seeds_to_catch(0, 40, |seed| detect(bug.kind().options(seed), bug).is_some());
-        assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
-    }
-}
-
-#[test]
-fn each_three_region_bug_is_caught() {
-    for bug in Bug::GEO {
-        let caught = seeds_to_catch(0, 40, |seed| detect(bug.kind().options(seed), bug).is_some());
-        assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
-    }
-}
-
-#[test]
 fn thirty_seeds_of_failbacks_and_old_disks_lose_no_message() {
     (0..30).for_each(|seed| assert_passes(Options::of_recovery_seed(seed), "recovery"));
-}
-
-#[test]
-fn reused_sequence_ids_and_reused_ledger_ids_are_caught_as_loss() {
-    for bug in Bug::RECOVERY {
-        let caught =
-            seeds_to_catch(0, 40, |seed| detect(bug.kind().options(seed), bug).is_some_and(|text| text.contains("R1")));
-        assert!(caught.is_some(), "{bug:?} was not caught in 40 seeds");
-    }
 }
 
 fn assert_workload_passes(workload: Workload, seeds: std::ops::Range<u64>) {
@@ -188,23 +145,6 @@ fn offload_seeds_pass_and_read_repair_and_delete_objects() {
         (reads, damaged, deletions) = (reads + seen.reads, damaged + seen.damaged, deletions + seen.deletions);
     }
     assert!(reads >= 30 && damaged >= 5 && deletions >= 100, "{reads} reads, {damaged} damaged, {deletions} deletions");
-}
-
-#[test]
-fn each_offload_bug_is_caught_by_its_own_rule() {
-    for bug in Bug::OFFLOAD {
-        let rule = match bug {
-            Bug::VerificationSkipped | Bug::ReferencesLost => "O1:",
-            Bug::IntentNotRecorded | Bug::FailedDeletionIgnored => "O2:",
-            Bug::TrimNotRecorded | Bug::CommitAfterTrim => "O3:",
-            // O4 is a condition for quiescence.
-            Bug::StoreBlocksMetadata => "did not become quiescent",
-            other => panic!("{other:?} has no rule"),
-        };
-        let is_caught = |text: String| text.contains(rule);
-        let caught = seeds_to_catch(0, 20, |seed| detect(bug.kind().options(seed), bug).is_some_and(is_caught));
-        assert!(caught.is_some(), "{bug:?} was not caught in 20 seeds");
-    }
 }
 
 /// Runs seeds of a variant until they have reached all these paths.
@@ -246,49 +186,11 @@ fn several_nodes_repair_the_ledgers_of_a_lost_one() {
 }
 
 #[test]
-fn each_bug_of_a_variant_is_caught_by_its_own_rules() {
-    for (bug, variant) in Bug::SCALE {
-        let rules: &[&str] = match bug {
-            Bug::ShardListStale => &["O3:"],
-            Bug::LostDiskUnnoticed => &["B1:", "B2:"],
-            Bug::GatewayFollowsLeader => &["G1:"],
-            other => panic!("{other:?} has no rule"),
-        };
-        let caught = seeds_to_catch(0, 20, |seed| {
-            let found = simulate(Options::of_scale_seed(variant, seed), Some(bug), TraceMode::Nothing).violations;
-            rules.iter().all(|rule| found.iter().any(|violation| violation.text.contains(rule)))
-        });
-        assert!(caught.is_some(), "{bug:?} did not break {rules:?} in 20 seeds");
-    }
-}
-
-#[test]
 fn a_thousand_ledger_seeds_pass() {
     for seed in 0..1000 {
         if let Err(finding) = sim::ledgers::run(seed, None) {
             panic!("ledger seed {seed}: {finding}\ncargo run -p sim -- ledger --seed {seed}");
         }
-    }
-}
-
-#[test]
-fn each_io_layer_bug_is_caught() {
-    for bug in Bug::IO_LAYER {
-        let caught = seeds_to_catch(0, 30, |seed| detect(bug.kind().options(seed), bug).is_some());
-        assert!(caught.is_some(), "{bug:?} was not caught in 30 seeds");
-    }
-}
-
-#[test]
-fn each_cluster_bug_is_caught() {
-    for bug in Bug::CLUSTER {
-        let in_a_ledger = |seed| sim::ledgers::run_with_bug(seed, bug).is_err();
-        let caught = if sim::ledgers::supports(bug) {
-            seeds_to_catch(0, 2000, in_a_ledger)
-        } else {
-            seeds_to_catch(0, 120, |seed| detect(bug.kind().options(seed), bug).is_some())
-        };
-        assert!(caught.is_some(), "{bug:?} was not caught");
     }
 }
 
@@ -301,12 +203,91 @@ fn each_bug_of_a_ledger_is_caught() {
 }
 
 #[test]
-fn the_same_seed_leaves_the_same_trace() {
-    for kind in Kind::all().into_iter().filter(|kind| *kind != Kind::Variant(Variant::Large)) {
-        for seed in 0..3 {
-            if let Err(difference) = check_determinism(&kind.options(seed), None) {
-                panic!("World I1: sim {} --seed {seed} --replay: {difference}", kind.name());
-            }
+fn seeds_of_every_kind_pass_and_replay_identically() {
+    for kind in Kind::all() {
+        let seeds = match kind {
+            Kind::Variant(Variant::Large) => 0..0,
+            Kind::Run | Kind::Cluster | Kind::Takeover | Kind::Geo => 0..3,
+            _ if kind.is_composed() => 0..4,
+            _ => 1..2,
+        };
+        for seed in seeds {
+            let violations = check_determinism(&kind.options(seed), None).map(|result| result.violations);
+            assert_eq!(violations, Ok(Vec::new()), "World I1: sim {} --seed {seed} --replay", kind.name());
+        }
+    }
+}
+
+/// Texts that must all be among the violations that a bug causes.
+fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
+    match bug {
+        Bug::ReconnectUnnoticed | Bug::LedgerIdsReused => &["R1"],
+        Bug::VerificationSkipped | Bug::ReferencesLost => &["O1:"],
+        Bug::IntentNotRecorded | Bug::FailedDeletionIgnored => &["O2:"],
+        Bug::TrimNotRecorded | Bug::CommitAfterTrim | Bug::ShardListStale => &["O3:"],
+        // O4 is a condition for quiescence.
+        Bug::StoreBlocksMetadata => &["did not become quiescent"],
+        Bug::LostDiskUnnoticed => &["B1:", "B2:"],
+        Bug::GatewayFollowsLeader => &["G1:"],
+        _ => &[],
+    }
+}
+
+/// The seed that caught a bug when `seeds/bugs.txt` was written.
+fn recorded_seed(bug: Bug) -> Option<u64> {
+    let prefix = format!("{}: {} --seed ", bug.name(), bug.kind().name());
+    include_str!("../seeds/bugs.txt").lines().find_map(|line| line.strip_prefix(&prefix)?.parse().ok())
+}
+
+/// Returns a seed below `seeds_max` that catches a bug. The recorded one is tried first, which only saves time.
+fn assert_caught(bug: Bug, seeds_max: u64) -> u64 {
+    let catches = |seed: &u64| {
+        let found = simulate(bug.kind().options(*seed), Some(bug), TraceMode::Nothing).violations;
+        let is_broken = |rule: &&str| found.iter().any(|violation| violation.text.contains(rule));
+        !found.is_empty() && rules_broken_by(bug).iter().all(is_broken)
+    };
+    let mut seeds = recorded_seed(bug).filter(|seed| *seed < seeds_max).into_iter().chain(0..seeds_max);
+    seeds.find(catches).unwrap_or_else(|| panic!("{} was not caught in {seeds_max} seeds", bug.name()))
+}
+
+#[test]
+fn each_reverted_fix_is_caught_by_a_seed_that_passes_with_the_fix() {
+    for bug in sim::bugs::NAMED.iter().map(Bug::Named) {
+        let seed = assert_caught(bug, SEEDS_TO_CATCH);
+        assert_passes(bug.kind().options(seed), bug.kind().name());
+    }
+}
+
+#[test]
+fn each_io_layer_bug_is_caught() {
+    for bug in Bug::IO_LAYER {
+        assert_caught(bug, 30);
+    }
+}
+
+#[test]
+fn each_bug_between_regions_is_caught() {
+    for bug in [Bug::GEO, Bug::PRIMARY, Bug::RECOVERY].concat() {
+        assert_caught(bug, 40);
+    }
+}
+
+#[test]
+fn each_bug_of_offloading_or_of_a_variant_is_caught_by_its_own_rules() {
+    for bug in Bug::OFFLOAD.into_iter().chain(Bug::SCALE.map(|(bug, _)| bug)) {
+        assert!(!rules_broken_by(bug).is_empty(), "{bug:?} has no rule");
+        assert_caught(bug, 20);
+    }
+}
+
+#[test]
+fn each_cluster_bug_is_caught() {
+    for bug in Bug::CLUSTER {
+        if sim::ledgers::supports(bug) {
+            let caught = seeds_to_catch(0, 2000, |seed| sim::ledgers::run_with_bug(seed, bug).is_err());
+            assert!(caught.is_some(), "{bug:?} was not caught in 2000 ledger seeds");
+        } else {
+            assert_caught(bug, 120);
         }
     }
 }

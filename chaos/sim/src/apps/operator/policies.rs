@@ -4,7 +4,7 @@ use super::{change, namespace_path};
 use crate::apps::Layout;
 use crate::apps::rest::topic_path;
 use crate::apps::runtime::App;
-use crate::history::apps::admin::PolicyWrite;
+use crate::history::apps::admin::{PolicyId, PolicyWrite};
 use crate::queue::MS;
 use admin::Method;
 use serde_json::{Value, json};
@@ -23,6 +23,8 @@ struct Policy {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scope {
     Namespace,
+    /// The namespace, in the region that receives the request.
+    Region,
     /// One topic of a Pulsar workload.
     Topic,
     /// The namespace, in runs with tiered storage.
@@ -32,10 +34,10 @@ enum Scope {
 const POLICIES: [Policy; 16] = [
     Policy::new("retention", Scope::Namespace, retention),
     Policy::new("persistence", Scope::Namespace, persistence),
-    Policy::new("publishRate", Scope::Namespace, publish_rate),
-    Policy::new("dispatchRate", Scope::Namespace, dispatch_rate),
-    Policy::new("subscriptionDispatchRate", Scope::Namespace, dispatch_rate),
-    Policy::new("replicatorDispatchRate", Scope::Namespace, dispatch_rate),
+    Policy::new("publishRate", Scope::Region, publish_rate),
+    Policy::new("dispatchRate", Scope::Region, dispatch_rate),
+    Policy::new("subscriptionDispatchRate", Scope::Region, dispatch_rate),
+    Policy::new("replicatorDispatchRate", Scope::Region, dispatch_rate),
     Policy::new("messageTTL", Scope::Namespace, |app, _| json!(60 * YEAR_MINUTES + app.range(0, 1000))),
     Policy::new("deduplicationSnapshotInterval", Scope::Namespace, |app, _| json!(app.range(1, 5))),
     Policy::new("maxUnackedMessagesPerConsumer", Scope::Namespace, |app, _| json!(app.range(20, 100))),
@@ -58,7 +60,7 @@ impl Policy {
     fn path(&self, app: &App, layout: &Layout) -> Option<String> {
         let of_namespace = format!("{}/{}", namespace_path(), self.name);
         match self.scope {
-            Scope::Namespace => Some(of_namespace),
+            Scope::Namespace | Scope::Region => Some(of_namespace),
             Scope::Offload => layout.options.offload.map(|_| of_namespace),
             Scope::Topic => {
                 let topic = layout.topics.get(app.index(layout.topics.len()))?;
@@ -97,7 +99,8 @@ pub(super) async fn change_any(app: &App, layout: &Layout) {
             Ok(_) => continue,
             Err(_) => None,
         };
-        let write = PolicyWrite { path: path.clone(), region, value, request_step, confirmed_step };
+        let policy = PolicyId { path: path.clone(), region: (policy.scope == Scope::Region).then_some(region) };
+        let write = PolicyWrite { policy, region, value, request_step, confirmed_step };
         app.history().admin.policy_writes.push(write);
         app.pause(500 * MS).await;
     }
@@ -105,22 +108,25 @@ pub(super) async fn change_any(app: &App, layout: &Layout) {
 
 /// Records the value of each changed policy once all regions agree. Then removes the policies that would keep workloads waiting.
 pub(super) async fn record_and_remove(app: &App, layout: &Layout) {
-    let paths: BTreeSet<String> = app.history().admin.policy_writes.iter().map(|write| write.path.clone()).collect();
-    for path in paths {
+    let policies: BTreeSet<PolicyId> =
+        app.history().admin.policy_writes.iter().map(|write| write.policy.clone()).collect();
+    for policy in policies {
+        let path = &policy.path;
+        let regions = policy.region.map_or(0..layout.regions, |region| region..region + 1);
         let disagreement = async || {
             let mut values = Vec::new();
-            for region in 0..layout.regions {
-                values.push(layout.admin(app, region).call(Method::Get, &path, "").await);
+            for region in regions.clone() {
+                values.push(layout.admin(app, region).call(Method::Get, path, "").await);
             }
             if values.iter().any(|value| *value != values[0]) {
                 return Some(format!("the regions disagree on {path}: {values:?}"));
             }
-            app.history().admin.final_policies.insert(path.clone(), values.swap_remove(0));
+            app.history().admin.final_policies.insert(policy.clone(), values.swap_remove(0));
             None
         };
         app.wait_for(disagreement).await;
         if path.contains("Rate") || path.ends_with("retention") && !layout.keeps_all {
-            layout.admin(app, 0).call(Method::Delete, &path, "").await;
+            layout.admin(app, regions.start).call(Method::Delete, path, "").await;
         }
     }
 }

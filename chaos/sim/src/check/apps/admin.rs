@@ -27,13 +27,13 @@ fn replaces(later: &PolicyWrite, earlier: &PolicyWrite) -> bool {
 }
 
 pub(super) fn check_policies(history: &AppHistory) -> Vec<String> {
-    let wrong = history.admin.final_policies.iter().filter_map(|(path, found)| {
+    let wrong = history.admin.final_policies.iter().filter_map(|(policy, found)| {
         let writes: Vec<&PolicyWrite> =
-            history.admin.policy_writes.iter().filter(|write| write.path == *path).collect();
+            history.admin.policy_writes.iter().filter(|write| write.policy == *policy).collect();
         let mut newest = writes.iter().filter(|write| !writes.iter().any(|later| replaces(later, write)));
         let may_be_unchanged = writes.iter().all(|write| write.confirmed_step.is_none());
         let is_valid = may_be_unchanged || newest.any(|write| has_value(found, &write.value));
-        (!is_valid).then(|| format!("A1: {path} is {found} after {writes:?}"))
+        (!is_valid).then(|| format!("A1: {policy:?} is {found} after {writes:?}"))
     });
     wrong.collect()
 }

@@ -1,6 +1,7 @@
 //! Each rule of the applications' checkers fails on a correct history with one fault injected.
 
 use super::{check_apps, wrongly_listed};
+use crate::history::apps::admin::{Acknowledgement, PolicyId, PolicyWrite, ReadAfter, Restore, Split, TopicRead};
 use crate::history::apps::{
     AppHistory, ChangeResult, FAR_OFF_MS, KeyRead, LastId, MessageNumber, Outcome, Published, Receipt, Received,
     Report, ScheduleChange, TableRead, Transaction,
@@ -223,4 +224,60 @@ fn a_list_with_a_cancelled_message_or_without_a_far_off_one_is_found() {
         wrongly_listed(&delays(), &sub(0, AUDIT), &listed).is_some_and(|text| text.starts_with("D5"))
     };
     assert_eq!([wrong(&["1:3"]), wrong(&["1:1", "1:3"]), wrong(&[])], [false, true, true]);
+}
+
+#[test]
+fn a_last_id_from_a_former_owner_is_found() {
+    let receipt = Some(Receipt { position: Some(at(1)), step: 20 });
+    let history = AppHistory {
+        messages: vec![published(1), Published { receipt, ..published(10) }],
+        received: vec![received(sub(0, AUDIT), 0, 5)],
+        last_ids: vec![LastId { sub: sub(0, AUDIT), position: at(0), request_step: 15, step: 30 }],
+        ..AppHistory::default()
+    };
+    assert_eq!(broken(history, |history| history.last_ids[0].request_step = 25), "M4");
+}
+
+/// A policy is set twice, a bundle is split, a topic is recreated, and two of three messages are backed up.
+fn administered() -> AppHistory {
+    let mut history = AppHistory { messages: [10, 20, 50].map(published).into(), ..AppHistory::default() };
+    let write = |step: u64| PolicyWrite {
+        policy: PolicyId::default(),
+        region: 0,
+        value: step.into(),
+        request_step: step,
+        confirmed_step: Some(step + 1),
+    };
+    let admin = &mut history.admin;
+    admin.policy_writes = vec![write(10), write(20)];
+    admin.final_policies.insert(PolicyId::default(), 20.into());
+    admin.splits.push(Split { region: 0, lower: "0".to_owned(), upper: "8".to_owned() });
+    admin.final_boundaries.push(["0", "4", "8"].map(str::to_owned).into());
+    admin.topic_reads.push(TopicRead {
+        after: ReadAfter::Recreation,
+        topic: "t".to_owned(),
+        expected: vec![1],
+        found: vec![1],
+    });
+    admin.acks.push(Acknowledgement { message: 1, request_step: 25, confirmed_step: Some(26) });
+    admin.restores.push(Restore { start_step: 30, cut_step: 40, log: vec![0, 1], backlog: vec![0] });
+    history
+}
+
+#[test]
+fn an_undone_policy_change_split_or_deletion_is_found() {
+    assert_eq!(
+        broken(administered(), |history| history.admin.final_policies = [(PolicyId::default(), 10.into())].into()),
+        "A1"
+    );
+    assert_eq!(broken(administered(), |history| history.admin.final_boundaries[0].retain(|at| at != "4")), "A2");
+    assert_eq!(broken(administered(), |history| history.admin.topic_reads[0].found.insert(0, 0)), "A3");
+}
+
+#[test]
+fn a_restore_with_wrong_messages_or_acknowledgements_is_found() {
+    assert_eq!(broken(administered(), |history| history.admin.restores[0].log.truncate(1)), "A4");
+    assert_eq!(broken(administered(), |history| history.admin.restores[0].log.push(1)), "A4");
+    assert_eq!(broken(administered(), |history| history.admin.restores[0].backlog.push(1)), "A5");
+    assert_eq!(broken(administered(), |history| history.admin.restores[0].backlog.clear()), "A5");
 }

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, Default)]
 pub struct AdminHistory {
     pub policy_writes: Vec<PolicyWrite>,
-    /// The value on which all regions agreed after the faults, by the policy's path.
-    pub final_policies: BTreeMap<String, Value>,
+    /// The value on which the regions agreed after the faults.
+    pub final_policies: BTreeMap<PolicyId, Value>,
     pub splits: Vec<Split>,
     /// Each region's bundle boundaries after the faults.
     pub final_boundaries: Vec<Vec<String>>,
@@ -18,10 +18,18 @@ pub struct AdminHistory {
     pub restores: Vec<Restore>,
 }
 
+/// One policy of a namespace or topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct PolicyId {
+    pub path: String,
+    /// Set if each region has a value of its own.
+    pub region: Option<usize>,
+}
+
 /// A request that sets a policy. Refused requests are not recorded.
 #[derive(Clone, Debug)]
 pub struct PolicyWrite {
-    pub path: String,
+    pub policy: PolicyId,
     pub region: usize,
     pub value: Value,
     pub request_step: u64,
