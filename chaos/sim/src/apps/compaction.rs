@@ -137,6 +137,7 @@ async fn look_up(admin: &TopicAdmin, key: &str) -> Result<(), Failure> {
     let found = match (status, number) {
         (200, Some(number)) if text == payload_of(number) => Some(number),
         (404, _) => None,
+        (429, _) if app.operations().has_limited_rates() => return Err(text.into_owned()),
         _ => {
             app.history().invalid.push(format!("the lookup of {key} returned {status} {text}"));
             return Ok(());

@@ -10,6 +10,7 @@ use super::Layout;
 use super::connection::Failure;
 use super::rest::{Admin, Response, strings, topic_path};
 use super::runtime::App;
+use crate::check::check_splits;
 use crate::history::apps::admin::Split;
 use crate::history::operations::Action;
 use crate::options::NAMESPACE;
@@ -37,10 +38,17 @@ pub(super) async fn run(app: App, layout: Layout) {
     app.wait_for_healing().await;
 
     policies::record_and_remove(&app, &layout).await;
-    for region in 0..layout.regions {
-        let bundles = layout.admin(&app, region).call(Method::Get, &format!("{}/bundles", namespace_path()), "").await;
-        app.history().admin.final_boundaries.push(strings(&bundles["boundaries"]));
-    }
+    let undone_split = async || {
+        let mut boundaries = Vec::new();
+        for region in 0..layout.regions {
+            let bundles =
+                layout.admin(&app, region).call(Method::Get, &format!("{}/bundles", namespace_path()), "").await;
+            boundaries.push(strings(&bundles["boundaries"]));
+        }
+        app.history().admin.final_boundaries = boundaries;
+        check_splits(&app.history()).pop()
+    };
+    app.wait_for(undone_split).await;
 }
 
 fn namespace_path() -> String {

@@ -12,6 +12,7 @@ mod keys;
 mod tests;
 mod transactions;
 
+pub(crate) use admin::{check_policies, check_splits};
 pub(crate) use delays::{missing_due_message, wrongly_listed};
 pub(crate) use deliveries::missing_delivery;
 pub(crate) use keys::missing_latest_value;

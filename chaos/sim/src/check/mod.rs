@@ -22,6 +22,7 @@ mod tests;
 mod tests_geo;
 mod usage;
 
+pub(crate) use apps::{check_policies, check_splits};
 pub(crate) use apps::{missing_delivery, missing_due_message, missing_latest_value, unconsumed_input, wrongly_listed};
 pub(crate) use moved::owed_messages;
 pub(crate) use recovery::check_recovery;

@@ -7,7 +7,7 @@
 //! - O1  a log is changed only by the shard and incarnation that its bundle's record names at that moment (ADR 0009 §6).
 //! - O2  an owner that replaces another one has the next epoch (`membership::View` I3).
 //! - O3  a bundle is assigned to an existing shard of an incarnation that is alive (`membership::View` I3).
-//! - O4  a bundle is released only by its owner.
+//! - O4  a bundle is released only by its owner, unless its namespace is deleted.
 
 use super::{Violation, ViolationKind};
 use crate::history::{History, OwnerChanged};

@@ -67,6 +67,11 @@ impl Operations {
         self.list.iter().filter(overlaps).map(|one| &one.action)
     }
 
+    /// Whether the operator has tried to set any rate limit.
+    pub fn has_limited_rates(&self) -> bool {
+        self.list.iter().any(|one| matches!(&one.action, Action::Admin(request) if request.contains("Rate")))
+    }
+
     pub fn has_failover(&self) -> bool {
         self.failover_between(0, u64::MAX)
     }

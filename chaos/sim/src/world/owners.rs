@@ -40,6 +40,13 @@ impl World {
     pub(super) fn record_change(&mut self, index: usize, by: NodeIncarnation, before: OwnersBefore) {
         let (region, step) = (&self.regions[index], self.step);
         for (bundle, before) in before.owners {
+            // Any node may remove the owner records of a deleted namespace.
+            if let Some(Key::Owner(namespace, _)) = Key::parse(&bundle)
+                && !region.has_key(&keys::namespace_key(&namespace))
+                && !region.has_key(&bundle)
+            {
+                continue;
+            }
             let after = region.bundle_owner(&bundle);
             // Until the leader notices a restart, views combine the new shards with the old incarnation.
             let exists = |owner: &BundleOwner| {

@@ -4,6 +4,7 @@ use super::{change, namespace_path};
 use crate::apps::Layout;
 use crate::apps::rest::topic_path;
 use crate::apps::runtime::App;
+use crate::check::check_policies;
 use crate::history::apps::admin::{PolicyId, PolicyWrite};
 use crate::queue::MS;
 use admin::Method;
@@ -122,7 +123,7 @@ pub(super) async fn record_and_remove(app: &App, layout: &Layout) {
                 return Some(format!("the regions disagree on {path}: {values:?}"));
             }
             app.history().admin.final_policies.insert(policy.clone(), values.swap_remove(0));
-            None
+            check_policies(&app.history()).pop()
         };
         app.wait_for(disagreement).await;
         if path.contains("Rate") || path.ends_with("retention") && !layout.keeps_all {

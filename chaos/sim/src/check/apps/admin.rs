@@ -1,5 +1,7 @@
 //! Checks of operators' actions. That they do no harm to clients is checked by the workloads that run meanwhile.
 //!
+//! A node without a metadata leader responds from its own view (ADR 0003), so the operator reads until A1 and A2 hold.
+//!
 //! **Invariants** checked
 //! - A1  a policy ends with a value that was written, and that no later confirmed write in the same region has replaced.
 //! - A2  a confirmed split leaves a boundary inside its bundle, and keeps the bundle's own boundaries.
@@ -26,7 +28,7 @@ fn replaces(later: &PolicyWrite, earlier: &PolicyWrite) -> bool {
         && earlier.confirmed_step.is_some_and(|step| step < later.request_step)
 }
 
-pub(super) fn check_policies(history: &AppHistory) -> Vec<String> {
+pub(crate) fn check_policies(history: &AppHistory) -> Vec<String> {
     let wrong = history.admin.final_policies.iter().filter_map(|(policy, found)| {
         let writes: Vec<&PolicyWrite> =
             history.admin.policy_writes.iter().filter(|write| write.policy == *policy).collect();
@@ -38,7 +40,7 @@ pub(super) fn check_policies(history: &AppHistory) -> Vec<String> {
     wrong.collect()
 }
 
-pub(super) fn check_splits(history: &AppHistory) -> Vec<String> {
+pub(crate) fn check_splits(history: &AppHistory) -> Vec<String> {
     let undone = history.admin.splits.iter().filter_map(|split| {
         let boundaries = history.admin.final_boundaries.get(split.region)?;
         let index = |wanted| boundaries.iter().position(|boundary| boundary == wanted);
