@@ -13,7 +13,7 @@ use crate::cluster::hand_over::hand_over;
 use crate::handler::call::Call;
 use crate::handler::commands::{check_deleted, command, unexpected};
 use crate::handler::record::{
-    Edit, edit_namespace, edit_record, policies, purge, put_json, require_namespace, transact,
+    Edit, edit_namespace, edit_record, policies, purge, purge_leftovers, put_json, require_namespace, transact,
 };
 use crate::handler::step::{Context, Next, Step, VISIBLE_TIME_MAX};
 use crate::http::response::{ApiError, fields, json, no_content, without_nulls};
@@ -210,11 +210,13 @@ fn delete_record(
     let gone = [keys::namespace_key(&namespace), keys::primary_key(&namespace)];
     writes.extend(gone.into_iter().map(|key| Write::Delete { key }));
     transact(compare, writes, not_empty(&namespace), move |_| {
-        purge(keys::topic_policies_prefix(&namespace), move |_| {
-            purge(keys::schemas_prefix(&namespace), move |_| {
-                purge(keys::deleted_topics_prefix(&namespace), move |_| purge(keys::owners_prefix(&namespace), then))
-            })
-        })
+        let prefixes = vec![
+            keys::topic_policies_prefix(&namespace),
+            keys::schemas_prefix(&namespace),
+            keys::deleted_topics_prefix(&namespace),
+            keys::owners_prefix(&namespace),
+        ];
+        purge_leftovers(keys::namespace_key(&namespace), prefixes, then)
     })
 }
 

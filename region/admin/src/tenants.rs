@@ -6,13 +6,13 @@ pub(crate) mod usage;
 
 use crate::handler::call::Call;
 use crate::handler::commands;
-use crate::handler::record::{Edit, decode, edit_record, meta_error, no_tenant, purge, put_json};
+use crate::handler::record::{Edit, decode, edit_record, no_tenant, purge_leftovers, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, fields, json, no_content};
 use crate::policies::rules::warn_of_negatives;
 use crate::{Scheme, namespaces};
 use base::{NamespaceName, TenantName};
-use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use meta_api::{Compare, Write};
 use tenancy::{TenantInfo, keys};
 
 pub(crate) fn list(context: &Context<'_>, _call: Call) -> Next {
@@ -72,11 +72,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         return edit_record(own, edit);
     }
     // Purge the usage of a deleted tenant of this name. Do it first, because a retry would find the tenant created.
-    Step::meta(MetaRequest::Get { key: own.clone() }, move |_, response| match response {
-        MetaResponse::Value(None) => purge(usage, move |_| edit_record(own, edit)),
-        MetaResponse::Value(Some(_)) => edit_record(own, edit),
-        other => Err(meta_error(&own, other)),
-    })
+    purge_leftovers(own.clone(), vec![usage], move |_| edit_record(own, edit))
 }
 
 pub(crate) fn update(_context: &Context<'_>, call: Call) -> Next {

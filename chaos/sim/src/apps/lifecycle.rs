@@ -12,7 +12,7 @@ use super::rest::{Admin, topic_path};
 use super::runtime::App;
 use crate::history::apps::MessageNumber;
 use crate::history::apps::admin::{ReadAfter, TopicRead};
-use crate::queue::SECOND;
+use crate::queue::{MS, SECOND};
 use admin::Method;
 use wire::pulsar::command_subscribe::SubType;
 
@@ -71,7 +71,18 @@ async fn recreate_repeatedly(admin: &Admin, target: Target, namespace: &str) {
             return;
         }
         app.pause(2 * SECOND).await;
+        let has_rival = matches!(target, Target::Namespace) && app.percent(50);
+        let rival = has_rival.then(|| app.spawn("rival", keep_creating(admin.clone(), namespace.to_owned())));
         is_certain = delete(admin, &path).await;
+        app.join(Vec::from_iter(rival)).await;
+    }
+}
+
+/// Creates a namespace again as soon as it is deleted, as a tool that enforces a configuration does.
+async fn keep_creating(admin: Admin, namespace: String) {
+    let until = admin.app.now() + SECOND;
+    while admin.app.now() < until && admin.create_namespace(&namespace, true).await.is_ok() {
+        admin.app.pause(60 * MS).await;
     }
 }
 

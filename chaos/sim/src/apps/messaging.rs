@@ -60,11 +60,11 @@ async fn produce(app: App, mut producer: Producer) {
 
 /// Pauses a topic's owner, publishes through its successor, and requests the last message id on a connection to the former owner.
 async fn query_paused_owner(app: &App, layout: &Layout) -> Result<(), Failure> {
-    app.pause(layout.options.faults_for / 2).await;
+    app.pause(layout.options.faults_for / 4).await;
     let (region, topic) = (app.region_or(0), &layout.topics[0]);
     let mut reader = Subscription::reader(region, topic, "observer").subscribe(app).await?;
     app.pause_owner(region, topic);
-    app.sleep(app.range(SECOND, 3 * SECOND)).await;
+    app.sleep(app.range(1500 * MS, 3 * SECOND)).await;
     let mut producer = Producer::new(app, region, topic, "after-pause");
     producer.follows_primary = true;
     producer.push(&[Draft::default()], None);

@@ -151,7 +151,7 @@ impl App {
         if self.is_healed() {
             return;
         }
-        let (app, for_time) = (self.clone(), self.range(2 * SECOND, 6 * SECOND));
+        let (app, for_time) = (self.clone(), self.range(3 * SECOND, 7 * SECOND));
         let operation = self.begin_operation(Action::Pause { region });
         self.emit(Effect::PauseOwner { region, topic: topic.to_owned(), for_time });
         self.spawn("pause", async move {

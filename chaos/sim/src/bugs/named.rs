@@ -20,6 +20,8 @@ pub const NAMED: &[NamedBug] = &[
     // AMQP
 
     // Other workloads
+    // The deletion of a namespace removes keys of a new namespace with the same name.
+    NamedBug { name: "PurgeAfterRecreation", workload: Workload::Lifecycle, seed: 0 },
     // A node that was replaced during a pause responds from its memory (ADR 0040).
     NamedBug { name: "PausedOwnerResponds", workload: Workload::Pulsar, seed: 0 },
 ];

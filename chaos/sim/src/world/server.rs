@@ -107,6 +107,15 @@ impl World {
     pub(super) fn thaw(&mut self, index: usize) {
         let Some(process) = self.hosts[index].process.as_mut() else { return };
         process.frozen = false;
+        if self.options.composition.is_some() && self.options.nodes > 1 && self.rng.nemesis.percent(75) {
+            // A real node may read its clients' sockets before its metadata has caught up.
+            for shard in &mut process.shards {
+                shard
+                    .inbox
+                    .make_contiguous()
+                    .sort_by_key(|input| matches!(input, Input::MetaEvents(_) | Input::Meta { .. }));
+            }
+        }
         self.tasks.resume(index);
         self.hosts[index].shards().for_each(|shard| self.resume(shard));
     }

@@ -27,6 +27,7 @@ pub(crate) struct Edit {
 }
 
 type EditFn = Arc<dyn Fn(&Context<'_>, Option<&[u8]>) -> Result<Edit, ApiError> + Send + Sync>;
+type AfterPurge = Box<dyn FnOnce(&Context<'_>) -> Next + Send>;
 type ThenFn = Box<dyn FnOnce(&Context<'_>, HttpResponse) -> Next + Send>;
 
 /// Edits the record under `key`; `edit` gets its current value.
@@ -103,18 +104,38 @@ pub(crate) fn transact(
 
 /// Deletes every key below `prefix`, then continues.
 pub(crate) fn purge(prefix: String, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
+    purge_if(Vec::new(), vec![prefix], Box::new(then))
+}
+
+/// Deletes the keys that the deleted record `parent` has left below `prefixes`, then continues. Stops deleting if that record is
+/// created again, because the keys may then belong to the new one.
+pub(crate) fn purge_leftovers(
+    parent: String,
+    prefixes: Vec<String>,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
+    let is_guarded = !base::seeded::is_active("PurgeAfterRecreation");
+    purge_if(Vec::from_iter(is_guarded.then_some(Compare::Absent { key: parent })), prefixes, Box::new(then))
+}
+
+/// `prefixes` must not be empty.
+fn purge_if(compare: Vec<Compare>, mut prefixes: Vec<String>, then: AfterPurge) -> Next {
     const BATCH: u32 = 500;
-    let request = MetaRequest::Range { prefix: prefix.clone(), after: None, limit: BATCH };
-    Step::meta(request, move |context, response| match response {
-        MetaResponse::Range { items, .. } if items.is_empty() => then(context),
-        MetaResponse::Range { items, .. } => {
-            let writes = items.into_iter().map(|(key, _)| Write::Delete { key }).collect();
-            let busy = ApiError::new(409, "Concurrent modification: try again");
-            // Boxed, because a recursive closure would have an infinite type.
-            let then: Box<dyn FnOnce(&Context<'_>) -> Next + Send> = Box::new(then);
-            transact(Vec::new(), writes, busy, move |_| purge(prefix, then))
+    let request = MetaRequest::Range { prefix: prefixes[0].clone(), after: None, limit: BATCH };
+    Step::meta(request, move |context, response| {
+        let MetaResponse::Range { items, .. } = response else { return Err(meta_error(&prefixes[0], response)) };
+        if items.is_empty() {
+            prefixes.remove(0);
+            return if prefixes.is_empty() { then(context) } else { purge_if(compare, prefixes, then) };
         }
-        other => Err(meta_error(&prefix, other)),
+        let writes = items.into_iter().map(|(key, _)| Write::Delete { key }).collect();
+        Step::meta(MetaRequest::Txn { compare: compare.clone(), writes }, move |context, response| match response {
+            MetaResponse::Committed { revision } => {
+                Step::wait(move |core| core.revision() >= revision, move |_| purge_if(compare, prefixes, then))
+            }
+            MetaResponse::Conflict { .. } => then(context),
+            other => Err(meta_error("the transaction", other)),
+        })
     })
 }
 
