@@ -65,6 +65,8 @@ pub(crate) struct Context {
     pub completed: Vec<(ClientId, usize)>,
     pub paused_sessions: BTreeSet<usize>,
     pub bytes_in_flight: usize,
+    /// The host has been told to stop, or has failed, so another one may be running.
+    pub is_stopping: bool,
     /// Readers request nothing before this time.
     pub throttled_until: Mono,
     /// The earliest time that the running task has asked to be polled at.
@@ -84,11 +86,26 @@ impl Context {
             completed: Vec::new(),
             paused_sessions: BTreeSet::new(),
             bytes_in_flight: 0,
+            is_stopping: false,
             throttled_until: Mono(0),
             wake_at: None,
             sessions: BTreeMap::new(),
             last_session: LOCAL,
         }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn for_test() -> Self {
+        let config = HostConfig {
+            kind: service::Kind::Amqp,
+            namespace: base::NamespaceName::parse("a/b").unwrap(),
+            region: String::new(),
+            replication: Default::default(),
+            metadata: Default::default(),
+            message_bytes_max: 1,
+            seed: 1,
+        };
+        Self::new(Now { mono: Mono(0), wall_ms: 0 }, config)
     }
 
     pub(crate) fn request(&mut self, session: usize, request: ClientRequest) {

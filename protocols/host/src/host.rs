@@ -151,6 +151,7 @@ impl Host {
             self.service.advance(&mut self.env);
         }
         let HostEnv { cx, clients, topics, state, uncharged, .. } = &mut self.env;
+        cx.is_stopping = !matches!(self.phase, Phase::Loading | Phase::Running);
         state.flush(topics, cx);
         topics.poll(cx);
         clients.flush(&mut cx.effects, &mut cx.events);

@@ -82,6 +82,11 @@ impl Layout {
         }
     }
 
+    fn lacks_id(&self, cx: &Context) -> bool {
+        let has_id = |name: TopicName| !name.is_system() && name.partition().is_none();
+        self.wants_id && self.topic_id.is_none() && TopicName::parse(&cx.full_name(&self.topic)).is_ok_and(has_id)
+    }
+
     pub(crate) fn handle_reply(&mut self, id: u64, reply: Reply, cx: &Context) -> Result<(), Error> {
         if let Some(outcome) = self.creation.as_mut().and_then(|call| call.handle_reply(id, &reply, cx)) {
             self.creation = None;
@@ -100,6 +105,8 @@ impl Layout {
                 let text = format!("topic {} was deleted, and now has other partitions", self.topic);
                 return Err(Error { kind: ErrorKind::NotFound, text });
             }
+            // The owner of a new topic reports its partitions before its copy of the metadata has the id.
+            Ok(_) if self.lacks_id(cx) => (),
             Ok(count) => {
                 (self.partitions, self.is_confirmed, self.may_create) = (Some(count), true, false);
                 self.is_kafka = is_kafka;
@@ -112,5 +119,23 @@ impl Layout {
             Err(error) => return Err(error),
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_topic_that_has_an_id_is_not_confirmed_without_it() {
+        for (topic, is_confirmed) in [("mqtt", false), ("mqtt-partition-0", true)] {
+            let cx = &mut Context::for_test();
+            let mut layout = Layout { wants_id: true, ..Layout::new(1, topic, true) };
+            layout.poll(cx);
+            let request_id = layout.request.unwrap();
+            let exists = ClientEvent::Partitions { request_id, outcome: Ok(0), is_kafka: false };
+            layout.handle_reply(request_id, Reply::Event(exists), cx).unwrap();
+            assert_eq!(layout.is_confirmed, is_confirmed, "{topic}");
+        }
     }
 }

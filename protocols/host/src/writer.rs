@@ -142,7 +142,9 @@ impl Writer {
             if producer.handle.is_open() {
                 producer.send(cx);
             } else if !producer.unsent.is_empty() {
-                producer.connect(self.layout.is_confirmed, access, cx);
+                // The clients may have repeated these messages at the next host. Late copies would count as new messages there.
+                let is_too_late = cx.is_stopping && !self.is_exclusive;
+                producer.connect(self.layout.is_confirmed && !is_too_late, access, cx);
             }
         }
         if self.producers.is_empty() && cx.is_due(self.active_at + OPERATION_TIMEOUT) {
@@ -193,12 +195,12 @@ impl Producer {
         std::mem::take(&mut self.unsent).into_iter().for_each(|publish| publish.complete(Err(error.clone()), cx));
     }
 
-    fn connect(&mut self, is_confirmed: bool, access: AccessMode, cx: &mut Context) {
+    fn connect(&mut self, may_open: bool, access: AccessMode, cx: &mut Context) {
         let is_late = cx.is_due(*self.give_up_at.get_or_insert(cx.now.mono + OPERATION_TIMEOUT));
         if is_late || self.handle.error.as_ref().is_some_and(|error| error.kind != ErrorKind::Unavailable) {
             let error = self.handle.error.take().unwrap_or_else(|| unavailable(&self.handle.log));
             self.fail(&error, cx);
-        } else if is_confirmed {
+        } else if may_open {
             self.handle.connect(cx, |id, topic, cx| {
                 let (name, epoch) = (Some(cx.producer_name.clone()), cx.now.mono.0);
                 let request = CreateProducer {
@@ -248,6 +250,28 @@ impl Producer {
         if let Some(publish) = index.and_then(|index| self.sent.remove(index)) {
             cx.bytes_in_flight -= publish.size();
             publish.complete(outcome, cx);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stopping_host_opens_no_producer() {
+        for (is_stopping, lookups) in [(false, 1), (true, 0)] {
+            let cx = &mut Context::for_test();
+            let mut writer = Writer::new(1, "t", false, Mono(0));
+            writer.push(Publish::new(Ticket(1), Message::default(), None, false, cx));
+            writer.poll(cx).unwrap();
+            let request_id = Ids::new(1, Ids::TOPIC).next();
+            let exists = ClientEvent::Partitions { request_id, outcome: Ok(0), is_kafka: false };
+            writer.handle_reply(request_id, Reply::Event(exists), cx).unwrap();
+            cx.effects.clear();
+            cx.is_stopping = is_stopping;
+            writer.poll(cx).unwrap();
+            assert_eq!(cx.effects.len(), lookups);
         }
     }
 }

@@ -22,7 +22,7 @@ pub(crate) struct Bookmark {
     /// Of the topic in which the checkpoint's position is valid.
     pub(crate) topic_id: Option<u128>,
     /// The highest so far.
-    publish_time_ms: u64,
+    pub(crate) publish_time_ms: u64,
     /// The last message that the service published.
     own: Option<Stamp>,
     /// The last message of another producer, if it came after that.

@@ -111,7 +111,11 @@ fn run(ns: &mut Namespace, client: ClientId, may_wait: bool, budget: &mut Budget
 /// SUBSCRIBE and UNSUBSCRIBE apply only to later messages. A resent QoS 2 message waits too, so that it finds the receipt of its
 /// first copy and other readers of the log get no duplicate.
 fn needs_barrier(first_byte: u8) -> bool {
-    matches!(first_byte, 0x80..=0x8F | 0xA0..=0xAF | 0x3C | 0x3D)
+    matches!(first_byte, 0x80..=0x8F | 0xA0..=0xAF) || is_resent_qos_2(first_byte)
+}
+
+fn is_resent_qos_2(first_byte: u8) -> bool {
+    matches!(first_byte, 0x3C | 0x3D)
 }
 
 fn step(
@@ -152,6 +156,8 @@ fn step(
         ns.connections.hold(client, Some(Hold { waiter, until: env.now().mono + BARRIER_TIMEOUT }));
         return Ok(Status::Waiting);
     }
+    // Without its barrier, the message could be stored twice. Later ones must not overtake it.
+    input.discards_publishes |= !may_wait && is_resent_qos_2(frame.first_byte);
     let packet = decode::packet(connection.encoder.protocol, frame.first_byte, frame.body)?;
     input.buffer.advance(size);
     input.has_consumed = true;
@@ -170,6 +176,7 @@ fn dispatch(
 ) -> Result<(), Failure> {
     let Some(connection) = ns.connections.get_mut(client) else { return Ok(()) };
     match packet {
+        Packet::Publish(_) if connection.input.discards_publishes => {}
         Packet::Publish(packet) => publish::on_publish(ns, client, id, packet, env)?,
         Packet::Pubrel(packet) => {
             publish::on_pubrel(ns, client, Origin { session: id, packet_id: packet.pid.value() })?

@@ -88,6 +88,8 @@ pub(crate) struct Log {
     pub(crate) bookmarks: Bookmarks,
     /// In place of `covered`, for partitions whose bookmarks are from another topic.
     searches: BTreeMap<u32, Search>,
+    /// The newest publish time in those bookmarks.
+    moved_at_ms: Option<u64>,
     /// Messages that were routed although a search could not tell that they were new.
     pub(crate) maybe_repeated: u64,
     taken: Vec<Taken>,
@@ -132,6 +134,7 @@ impl Log {
     pub(crate) fn on_subscribed(&mut self, topic_id: Option<u128>) {
         (self.is_subscribed, self.error, self.topic_id) = (true, None, topic_id);
         let moved = self.bookmarks.iter().filter(|(_, bookmark)| bookmark.topic_id != topic_id);
+        self.moved_at_ms = moved.clone().map(|(_, bookmark)| bookmark.publish_time_ms).max();
         self.searches = moved.map(|(partition, bookmark)| (*partition, Search::new(*bookmark))).collect();
         self.covered.retain(|partition, _| !self.searches.contains_key(partition));
     }
@@ -169,6 +172,12 @@ impl Log {
     pub(crate) fn end_search(&mut self) {
         let search = self.inbox.front().and_then(|next| self.searches.get_mut(&next.id.partition));
         self.maybe_repeated += search.map_or(0, Search::end);
+    }
+
+    /// Whether a message is older than the state that another region has passed on. After a failback, the log starts with such
+    /// messages, which this region stored before it was replaced.
+    pub(crate) fn predates_state(&self, received: &Received) -> bool {
+        !received.is_own && Some(received.publish_time_ms) < self.moved_at_ms
     }
 
     pub(crate) fn unrouted(&self) -> usize {

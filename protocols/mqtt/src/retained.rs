@@ -35,7 +35,7 @@ impl Stamp {
 #[derive(Serialize, Deserialize)]
 struct Source<'a> {
     publish_time_ms: u64,
-    /// Empty for a replicated message.
+    /// Empty for a message that may have been late.
     region: &'a str,
 }
 
@@ -43,7 +43,8 @@ struct Source<'a> {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Provenance {
     pub(crate) publish_time_ms: u64,
-    pub(crate) is_replicated: bool,
+    /// Its place in the log does not show its age: it is from another region, or from before a failover.
+    pub(crate) may_be_late: bool,
     /// See [`crate::mapping::client_hash`].
     pub(crate) publisher: Option<u64>,
 }
@@ -135,9 +136,9 @@ impl Retained {
     }
 
     pub(crate) fn set(&mut self, id: u64, publication: &Publication, provenance: Provenance, env: &mut dyn Env) {
-        let Provenance { publish_time_ms, is_replicated, publisher } = provenance;
+        let Provenance { publish_time_ms, may_be_late, publisher } = provenance;
         let (key, name) = (key(&publication.topic), publication.topic.as_bytes());
-        if is_replicated
+        if may_be_late
             && !base::seeded::is_active("MqttOlderRetainedWins")
             && (deletions::time_of(name, env) > Some(publish_time_ms)
                 || env.get(&key).is_some_and(|old| is_newer(old, publication, publish_time_ms, env.region())))
@@ -155,7 +156,7 @@ impl Retained {
         }
         self.deletions.remove(name, env);
         let stamp = Stamp { run: self.run, id, expires_at_ms: publication.expires_at_ms };
-        let source = Source { publish_time_ms, region: if is_replicated { "" } else { env.region() } };
+        let source = Source { publish_time_ms, region: if may_be_late { "" } else { env.region() } };
         let value = rows::encode(&(stamp, publication, source, publisher));
         env.update(&[Change::Put(&key, &value)]);
         self.count_row(&key, &value);

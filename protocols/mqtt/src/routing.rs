@@ -95,7 +95,8 @@ impl Router {
         if origin.is_some_and(|origin| !record_receipt(ns, origin, &received)) {
             return None;
         }
-        let Received { publish_time_ms, is_replicated, .. } = received;
+        let publish_time_ms = received.publish_time_ms;
+        let may_be_late = received.is_replicated || (ns.log.predates_state(&received) && env.has_primary());
         let publisher = mapping::publisher(&received.message);
         let Some(publication) = Publication::new(received) else {
             ns.counters.skipped += 1;
@@ -104,7 +105,7 @@ impl Router {
         if publication.retain {
             budget.spend_on_indexed_row(&publication.topic);
             ns.log.keep_last();
-            let provenance = Provenance { publish_time_ms, is_replicated, publisher };
+            let provenance = Provenance { publish_time_ms, may_be_late, publisher };
             ns.retained.set(ns.queues.new_id(), &publication, provenance, env);
         }
         self.search.start();

@@ -1,7 +1,7 @@
 //! Changes of the primary region, and messages from other regions.
 
-use super::fixture::{Broker, NONE, clean, message, persistent, retained, subscription};
-use mqtt_proto::v5::Packet;
+use super::fixture::{Broker, NONE, bytes, clean, message, persistent, retained, subscription};
+use mqtt_proto::v5::{Packet, Publish};
 use service::testing::TestHost;
 use service::{Event, StopReason};
 
@@ -55,6 +55,33 @@ fn regions_agree_on_the_newest_retained_message() {
         let client = broker.subscriber(clean("a"), "t");
         assert_eq!(broker.payloads(client), [expected]);
     }
+}
+
+#[test]
+fn a_failback_keeps_the_retained_message_of_the_interim_primary() {
+    let mut broker = Broker::new();
+    broker.host.env.has_primary = true;
+    let failed_at_ms = broker.host.env.now.wall_ms;
+    broker.elapse(5);
+    broker.publish(retained("t", "interim"));
+    broker.elapse(5);
+    move_to_west(&mut broker, true);
+    broker.produce("t", "before the failover", &[("meridian.mqtt.retain", "true")]);
+    broker.log().log.values_mut().last().unwrap().publish_time_ms = failed_at_ms;
+    let client = broker.subscriber(clean("a"), "t");
+    assert_eq!(broker.payloads(client), ["interim"]);
+}
+
+/// Other regions have no receipts, so they would deliver both copies.
+#[test]
+fn a_closing_connection_does_not_store_a_resent_qos_2_message_again() {
+    let mut broker = Broker::new();
+    let client = broker.connect(persistent("a"));
+    let first = message("t", "x", 2);
+    let input = [bytes(first.clone()), bytes(Publish { dup: true, ..first })].concat();
+    broker.host.env.events.extend([Event::Data(client, input.into()), Event::Interrupted(client, String::new())]);
+    broker.host.settle();
+    assert_eq!(broker.log().log.len(), 1);
 }
 
 #[test]
