@@ -12,6 +12,7 @@ mod coordinator;
 mod delays;
 mod lifecycle;
 mod messaging;
+mod mqtt;
 mod operator;
 mod producer;
 mod rest;
@@ -89,6 +90,7 @@ async fn run(workload: Workload, app: App, layout: Layout) {
         Workload::Pulsar => messaging::run(app, layout).await,
         Workload::Lifecycle => lifecycle::run(app, layout).await,
         Workload::Backup => backup::run(app, layout).await,
+        Workload::Mqtt => mqtt::run(app, layout).await,
         Workload::Transactions => transactions::run(app, layout).await,
         Workload::Compaction => compaction::run(app, layout).await,
         Workload::Delays => delays::run(app, layout).await,

@@ -16,7 +16,24 @@ pub const NAMED: &[NamedBug] = &[
     // Kafka
 
     // MQTT
-
+    // A host whose state producer a switchover has closed stops before it learns the reason (1c7c5c64).
+    NamedBug { name: "HostMissesSwitchover", workload: Workload::Mqtt, seed: 0 },
+    // A switchover leaves routed messages unacknowledged, so the next primary routes them again (d112351b).
+    NamedBug { name: "MqttSwitchoverKeepsBacklog", workload: Workload::Mqtt, seed: 0 },
+    // A retained message from another region replaces a newer one (d112351b).
+    NamedBug { name: "MqttOlderRetainedWins", workload: Workload::Mqtt, seed: 0 },
+    // A restart forgets which QoS 2 messages have no PUBREL yet.
+    NamedBug { name: "MqttReceiptsNotRestored", workload: Workload::Mqtt, seed: 0 },
+    // A restart forgets the queued messages.
+    NamedBug { name: "MqttQueuesNotRestored", workload: Workload::Mqtt, seed: 0 },
+    // A restart forgets the wills.
+    NamedBug { name: "MqttWillsNotRestored", workload: Workload::Mqtt, seed: 0 },
+    // A reconnecting client gets its unacknowledged messages in reverse order.
+    NamedBug { name: "MqttResendsOutOfOrder", workload: Workload::Mqtt, seed: 0 },
+    // A restart brings back subscriptions that were removed.
+    NamedBug { name: "MqttUnsubscribeNotStored", workload: Workload::Mqtt, seed: 0 },
+    // CONNACK does not wait until the session and the will are durable.
+    NamedBug { name: "MqttConnackBeforeDurable", workload: Workload::Mqtt, seed: 0 },
     // AMQP
 
     // Other workloads

@@ -8,6 +8,7 @@ mod admin;
 mod delays;
 mod deliveries;
 mod keys;
+mod mqtt;
 #[cfg(test)]
 mod tests;
 mod transactions;
@@ -16,6 +17,7 @@ pub(crate) use admin::{check_policies, check_splits};
 pub(crate) use delays::{missing_due_message, wrongly_listed};
 pub(crate) use deliveries::missing_delivery;
 pub(crate) use keys::missing_latest_value;
+pub(crate) use mqtt::missing_mqtt_message;
 pub(crate) use transactions::unconsumed_input;
 
 use super::{PER_CHECK_MAX, Violation, ViolationKind};
@@ -25,6 +27,7 @@ use crate::history::operations::Operations;
 /// Runs every checker; those of other protocols find their part of the history empty.
 pub(super) fn check_workload(history: &AppHistory, operations: &Operations, found: &mut Vec<Violation>) {
     check_apps(history, found);
+    mqtt::check(history, operations, found);
     if history.is_finished && history.confirmed == 0 && history.name != OPERATOR {
         let text = format!("the workload {} published nothing, during {:?}", history.name, operations.list);
         found.push(Violation::new(ViolationKind::Liveness, text));

@@ -23,7 +23,9 @@ mod tests_geo;
 mod usage;
 
 pub(crate) use apps::{check_policies, check_splits};
-pub(crate) use apps::{missing_delivery, missing_due_message, missing_latest_value, unconsumed_input, wrongly_listed};
+pub(crate) use apps::{
+    missing_delivery, missing_due_message, missing_latest_value, missing_mqtt_message, unconsumed_input, wrongly_listed,
+};
 pub(crate) use moved::owed_messages;
 pub(crate) use recovery::check_recovery;
 pub(crate) use recreated_topic::recreated_missing;
@@ -72,6 +74,8 @@ pub enum ViolationKind {
     LatestValue,
     /// A delayed message was early, late or lost, or a cancelled one was delivered.
     DeliveryTime,
+    /// An MQTT session was lost, outlived its end or had two connections, or its will was published wrongly.
+    Session,
     /// An offloaded ledger is unreadable, or an object or record outlives its ledger.
     Offload,
     /// A bookie denied an entry that it had stored, or forgot a fence.

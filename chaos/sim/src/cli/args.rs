@@ -35,6 +35,7 @@ Options that pin the shape of a composed run (`geo` takes the first two):
   --shards N          each start of a node draws up to so many shards
   --fault-free        no faults except moves of the primary region
   --no-operator       no operator actions
+  --strict            also fail on the known faults that the manual describes
   --with A,B          the workloads of a `mixed` run
 
 Options of `campaign`:
@@ -120,6 +121,7 @@ impl Args {
             "--shards" => pins.shards = Some(choice(value, 1..=8, |count| count)?),
             "--fault-free" => pins.is_fault_free = true,
             "--no-operator" => pins.has_no_operator = true,
+            "--strict" => pins.is_strict = true,
             "--with" => {
                 let workloads = value.split(',').map(|name| choice(name, Workload::ALL, Workload::name));
                 pins.workloads = Some(workloads.collect::<Result<_, _>>()?);

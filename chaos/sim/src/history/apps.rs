@@ -3,6 +3,7 @@
 //! A request's `step` is the one in which the client sent it; a response's is the one in which it left the server.
 
 pub mod admin;
+pub mod mqtt;
 
 use super::SubKey;
 use base::Position;
@@ -144,6 +145,7 @@ pub struct AppHistory {
     /// Messages whose publication the server has confirmed, in any protocol.
     pub confirmed: u64,
     pub admin: admin::AdminHistory,
+    pub mqtt: mqtt::MqttHistory,
     pub messages: Vec<Published>,
     pub received: Vec<Received>,
     /// Subscriptions that must get every visible message.

@@ -40,6 +40,8 @@ impl Operation {
 #[derive(Clone, Debug, Default)]
 pub struct Operations {
     pub list: Vec<Operation>,
+    /// When a node was first crashed, paused, slowed or cut off.
+    pub first_node_fault_step: Option<u64>,
 }
 
 impl Action {

@@ -63,12 +63,15 @@ pub struct Pins {
     pub geography: Option<Geography>,
     pub is_fault_free: bool,
     pub has_no_operator: bool,
+    pub is_strict: bool,
 }
 
 /// What only a composed run has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Composition {
     pub geography: Geography,
+    /// The checkers also report the known faults that the manual describes.
+    pub is_strict: bool,
     /// How many actions the operator attempts during the faults.
     pub operator_actions: u64,
     /// See [`Support::region_removal`].
@@ -107,6 +110,7 @@ impl Options {
         let may_remove_region = geography == Geography::ActiveActive && all_support(|support| support.region_removal);
         let composition = Composition {
             geography,
+            is_strict: pins.is_strict,
             operator_actions: rng.range(2, 10) * u64::from(has_operator),
             removes_region: rng.percent(40) && has_operator && may_remove_region,
         };

@@ -9,6 +9,7 @@ use base::Rng;
 pub enum Workload {
     /// Ordinary Pulsar messages.
     Pulsar,
+    Mqtt,
     /// Topics, namespaces and regions that are added and removed.
     Lifecycle,
     /// Backup and restore.
@@ -21,13 +22,14 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub const ALL: [Self; 6] =
-        [Self::Pulsar, Self::Lifecycle, Self::Backup, Self::Transactions, Self::Compaction, Self::Delays];
+    pub const ALL: [Self; 7] =
+        [Self::Pulsar, Self::Mqtt, Self::Lifecycle, Self::Backup, Self::Transactions, Self::Compaction, Self::Delays];
 
     /// The command that runs it.
     pub fn name(self) -> &'static str {
         match self {
             Self::Pulsar => "pulsar",
+            Self::Mqtt => "mqtt",
             Self::Lifecycle => "lifecycle",
             Self::Backup => "backup",
             Self::Transactions => "transactions",
@@ -41,6 +43,7 @@ impl Workload {
         let without_primary = Support { geographies: &[Geography::Single, Geography::ActiveActive], ..Support::ALL };
         match self {
             Self::Pulsar | Self::Lifecycle | Self::Backup => Support::ALL,
+            Self::Mqtt => Support::ALL,
             Self::Transactions | Self::Compaction => without_primary,
             // A clock that goes back by a day would postpone delayed messages beyond the end of the run.
             Self::Delays => Support { clock_faults: false, ..without_primary },

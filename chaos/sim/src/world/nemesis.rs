@@ -147,6 +147,20 @@ pub(super) fn one_of(count: usize, rng: &mut Rng) -> usize {
     }
 }
 
+impl Fault {
+    /// False for moves of the primary, and for faults of a client's connection or a link between regions.
+    fn disturbs_nodes(&self) -> bool {
+        !matches!(
+            self,
+            Self::MovePrimary { .. }
+                | Self::LeavePrimary { .. }
+                | Self::Kill { .. }
+                | Self::Cut { .. }
+                | Self::Heal { .. }
+        )
+    }
+}
+
 impl World {
     pub(super) fn plan_faults(&mut self, until: Time) {
         let options = self.options.clone();
@@ -233,6 +247,9 @@ impl World {
 
     pub(super) fn on_fault(&mut self, fault: Fault) {
         self.trace.record(self.now, format_args!("fault {fault:?}"));
+        if let Some(app) = self.apps.app().filter(|_| fault.disturbs_nodes()) {
+            app.operations().first_node_fault_step.get_or_insert(self.step);
+        }
         match fault {
             Fault::Crash { host, down_for } if self.hosts[host].process.is_some() => {
                 self.crash(host);

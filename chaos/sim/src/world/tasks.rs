@@ -210,7 +210,9 @@ pub(super) fn schedule_woken(world: &mut World) {
     let woken = std::mem::take(&mut *tasks.woken.lock().unwrap_or_else(PoisonError::into_inner));
     for id in woken {
         if tasks.running.get_mut(&id).is_some_and(|task| !std::mem::replace(&mut task.is_scheduled, true)) {
-            world.queue.schedule(world.now + tasks.draw_delay(), Event::Task(TaskEvent::Run(id)));
+            // An idle thread starts at once, and so can run between two consecutive steps of a shard.
+            let delay = tasks.draw_delay().saturating_sub(DELAY / 3);
+            world.queue.schedule(world.now + delay, Event::Task(TaskEvent::Run(id)));
         }
     }
 }

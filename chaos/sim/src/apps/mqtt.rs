@@ -1,0 +1,144 @@
+//! Workload of MQTT 3.1.1 and 5: long-lived devices, short visits, Pulsar clients of the same topic, and the admin routes.
+//!
+//! After the faults, every confirmed message and every due will must arrive. Some runs then restart all nodes, and all runs
+//! compare the stored sessions and retained messages with what the clients know.
+//!
+//! **Out of scope**  Checking (`check::apps::mqtt`); permissions and the limits of memory (the tests of the crate `mqtt`).
+
+mod client;
+mod codec;
+mod content;
+mod device;
+mod link;
+mod pulsar;
+mod routes;
+mod site;
+mod visits;
+
+use super::Layout;
+use super::connection::retry;
+use super::runtime::{App, TaskHandle};
+use crate::check::missing_mqtt_message;
+use crate::clocks::Clocks;
+use crate::options::{Geography, Options};
+use crate::queue::{MS, SECOND};
+use admin::Method;
+use device::{Device, Role};
+use site::{Features, Site, namespace, pick};
+
+pub(super) async fn run(app: App, layout: Layout) {
+    let sites = plan_sites(&app, &layout);
+    let any_site = || sites[app.index(sites.len())].clone();
+    let is_partitioned = sites[0].features.partitions > 0;
+    if is_partitioned {
+        create_partitioned_topic(&sites[0]).await;
+    }
+    let devices = start_devices(&app, &sites).await;
+    if !is_partitioned && app.percent(25) {
+        pulsar::start_consumer(any_site()).await;
+    }
+    wait_for_replication(&sites).await;
+    app.begin_faults().await;
+
+    let mut tasks: Vec<TaskHandle> = devices.into_iter().map(|device| spawn_device(&app, device)).collect();
+    if !is_partitioned && app.percent(30) {
+        tasks.push(app.spawn("Pulsar producer of mqtt", pulsar::produce(any_site())));
+    }
+    if layout.geography == Geography::Failover {
+        tasks.push(app.spawn("replication of mqtt", watch_replication(any_site())));
+    }
+    let pause_max = pick(&app, &[1500 * MS, 4 * SECOND]);
+    while !app.is_healed() {
+        tasks.push(app.spawn("MQTT visitor", visits::any(any_site())));
+        app.pause(pause_max).await;
+    }
+    app.join(tasks).await;
+
+    app.wait_for(async || missing_mqtt_message(&app.history().mqtt, &app.operations())).await;
+    if app.percent(30) {
+        app.restart_all().await;
+    }
+    wait_for_replication(&sites).await;
+    for site in &sites {
+        let snapshot = retry(&app, async || visits::read_retained(site, "#").await).await;
+        routes::wait_for_empty_queues(site).await;
+        routes::verify_sessions(site).await;
+        routes::verify_and_delete_retained(site, &snapshot).await;
+    }
+    app.wait_for(async || missing_mqtt_message(&app.history().mqtt, &app.operations())).await;
+}
+
+/// One site for each region that runs a service of its own.
+fn plan_sites(app: &App, layout: &Layout) -> Vec<Site> {
+    let features = Features {
+        partitions: if app.percent(15) { 2 } else { 0 },
+        retained_percent: pick(app, &[0, 15, 50]),
+        qos_2_percent: pick(app, &[0, 40, 40, 90]),
+        // An entry must fit into half a file of a bookie.
+        large_percent: if layout.options.file_bytes >= 1 << 20 { pick(app, &[0, 4]) } else { 0 },
+    };
+    app.trace(format_args!("mqtt {features:?}"));
+    let history = &mut app.history().mqtt;
+    history.is_strict = layout.options.composition.is_some_and(|composition| composition.is_strict);
+    history.has_forwarding = layout.nodes > 1;
+    history.has_primary = matches!(layout.geography, Geography::Switchover | Geography::Failover);
+    history.has_true_clocks = has_true_clocks(&layout.options);
+    history.is_partitioned = features.partitions > 0;
+    let services = if history.has_primary { 1 } else { layout.regions };
+    (0..services)
+        .map(|local_region| Site { app: app.clone(), layout: layout.clone(), features, local_region })
+        .collect()
+}
+
+fn has_true_clocks(options: &Options) -> bool {
+    options.clock_jumps == 0
+        && options.geo.skew_ms.iter().all(|skew| *skew == 0)
+        && options.clocks.iter().all(|clocks| *clocks == Clocks::default())
+}
+
+async fn create_partitioned_topic(site: &Site) {
+    let path = format!("/admin/v2/persistent/{}/mqtt/partitions", namespace());
+    for region in 0..site.layout.regions {
+        let admin = site.layout.admin(&site.app, region);
+        let create = async || match admin.request(Method::Put, &path, &site.features.partitions.to_string()).await? {
+            response if matches!(response.status, 204 | 409) => Ok(()),
+            response => Err(format!("{path}: {response:?}")),
+        };
+        retry(&site.app, create).await;
+    }
+}
+
+async fn start_devices(app: &App, sites: &[Site]) -> Vec<Device> {
+    let mut roles = vec![Role::Monitor; sites.len()];
+    roles.extend([Role::Persistent, pick(app, &[Role::Persistent, Role::Clean])]);
+    roles.extend(app.percent(40).then_some(Role::Clean));
+    roles.extend(vec![Role::Worker; pick(app, &[0, 0, 2, 3])]);
+    let mut devices = Vec::new();
+    for (index, role) in roles.into_iter().enumerate() {
+        devices.push(Device::start(&sites[index % sites.len()], role, format!("{role:?}-{index}")).await);
+    }
+    devices
+}
+
+/// The handle tells when the device has stopped publishing. It keeps receiving after that.
+fn spawn_device(app: &App, mut device: Device) -> TaskHandle {
+    let spawner = app.clone();
+    app.spawn("MQTT device", async move {
+        device.work().await;
+        spawner.spawn("MQTT device", device.listen());
+    })
+}
+
+async fn wait_for_replication(sites: &[Site]) {
+    for site in sites {
+        retry(&site.app, async || routes::check_replication(site).await).await;
+    }
+}
+
+/// Records how far replication has come, which bounds what a failover may lose.
+async fn watch_replication(site: Site) {
+    while !site.app.is_healed() {
+        retry(&site.app, async || routes::check_replication(&site).await).await;
+        site.app.pause(SECOND).await;
+    }
+}
