@@ -24,7 +24,7 @@ use crate::options::{Geography, Options};
 use crate::queue::{MS, SECOND};
 use admin::Method;
 use device::{Device, Role};
-use site::{Features, Site, namespace, pick};
+use site::{Features, STATE_TOPIC, Site, namespace, pick};
 
 pub(super) async fn run(app: App, layout: Layout) {
     let sites = plan_sites(&app, &layout);
@@ -46,6 +46,9 @@ pub(super) async fn run(app: App, layout: Layout) {
     }
     if layout.geography == Geography::Failover {
         tasks.push(app.spawn("replication of mqtt", watch_replication(any_site())));
+    }
+    if layout.nodes > 1 && !layout.is_fault_free && app.percent(25) {
+        tasks.push(app.spawn("pause of the MQTT service", pause_service(any_site())));
     }
     let pause_max = pick(&app, &[1500 * MS, 4 * SECOND]);
     while !app.is_healed() {
@@ -127,6 +130,12 @@ fn spawn_device(app: &App, mut device: Device) -> TaskHandle {
         device.work().await;
         spawner.spawn("MQTT device", device.listen());
     })
+}
+
+/// Pauses the node that hosts the service, until another one has replaced it.
+async fn pause_service(site: Site) {
+    site.app.pause(5 * SECOND).await;
+    site.app.pause_owner(site.region(), &format!("persistent://{}/{STATE_TOPIC}", namespace()));
 }
 
 async fn wait_for_replication(sites: &[Site]) {

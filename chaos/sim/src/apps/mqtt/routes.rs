@@ -2,7 +2,7 @@
 
 use super::codec::full_filter;
 use super::content;
-use super::site::{Site, namespace};
+use super::site::{STATE_TOPIC, Site, namespace};
 use crate::apps::connection::Failure;
 use crate::history::apps::mqtt::{Request, Snapshot, Subscription, matches};
 use admin::Method;
@@ -54,7 +54,7 @@ pub(super) async fn wait_for_expiry(site: &Site, connection: usize) {
 /// Succeeds, and records that, if the other regions have everything that this one has confirmed.
 pub(super) async fn check_replication(site: &Site) -> Result<(), Failure> {
     let (request, region, admin) = (site.new_request(), site.region(), site.admin());
-    let state_topic = site.app.primary().map(|_| "__transaction_mqtt".to_owned());
+    let state_topic = site.app.primary().map(|_| STATE_TOPIC.to_owned());
     for topic in site.logs().into_iter().chain(state_topic) {
         let path = format!("/admin/v2/persistent/{}/{topic}/stats", namespace());
         let response = admin.request(Method::Get, &path, "").await?;

@@ -8,6 +8,7 @@ use crate::history::apps::mqtt::{Confirmation, Message, Moment, MqttHistory, Req
 use crate::options::NAMESPACE;
 use std::cell::RefMut;
 
+pub(super) const STATE_TOPIC: &str = "__transaction_mqtt";
 const TOPICS: [&str; 9] =
     ["home", "home/a", "home/b", "home/a/temp", "home/b/temp", "home//temp", "$state/a", "jobs/a", "jobs/b"];
 /// Few, so that publishers often replace each other's messages.

@@ -82,7 +82,7 @@ fn missing(run: &Run<'_>) -> Vec<String> {
 
 fn operation(action: Action, start_step: u64) -> Operations {
     let mut operations = Operations::default();
-    let index = operations.begin(action, start_step);
+    let index = operations.begin(action, start_step, 0);
     operations.list[index].end_step = Some(start_step + 1);
     operations
 }
