@@ -10,6 +10,7 @@ mod connection;
 mod consumer;
 mod coordinator;
 mod delays;
+mod kafka;
 mod lifecycle;
 mod messaging;
 mod mqtt;
@@ -91,6 +92,7 @@ async fn run(workload: Workload, app: App, layout: Layout) {
         Workload::Lifecycle => lifecycle::run(app, layout).await,
         Workload::Backup => backup::run(app, layout).await,
         Workload::Mqtt => mqtt::run(app, layout).await,
+        Workload::Kafka => kafka::run(app, layout).await,
         Workload::Transactions => transactions::run(app, layout).await,
         Workload::Compaction => compaction::run(app, layout).await,
         Workload::Delays => delays::run(app, layout).await,

@@ -55,6 +55,11 @@ pub(crate) enum Effect {
     },
     /// Crashes and restarts every node.
     RestartAll,
+    /// Crashes and restarts one node.
+    Crash {
+        region: usize,
+        node: u64,
+    },
     AdvanceWallClocks {
         by_ms: i64,
     },

@@ -14,7 +14,28 @@ pub struct NamedBug {
 
 pub const NAMED: &[NamedBug] = &[
     // Kafka
-
+    // A failback hands the members of groups over, so that they commit past records that they have dropped.
+    NamedBug { name: "KafkaMembersKeptAtFailback", workload: Workload::Kafka, seed: 0 },
+    // After a move, TxnOffsetCommit gets an error on which Kafka Streams shuts down.
+    NamedBug { name: "KafkaFatalTxnOffsetError", workload: Workload::Kafka, seed: 0 },
+    // The last member's LeaveGroup is confirmed before it is stored.
+    NamedBug { name: "KafkaLeaveNotDurable", workload: Workload::Kafka, seed: 0 },
+    // The batches behind a producer's failed first batch are stored.
+    NamedBug { name: "KafkaFirstBatchOvertaken", workload: Workload::Kafka, seed: 0 },
+    // A request that needs more lookups than the quota has always fails.
+    NamedBug { name: "KafkaLookupQuotaNotAwaited", workload: Workload::Kafka, seed: 0 },
+    // OffsetCommit is confirmed before it is stored.
+    NamedBug { name: "KafkaCommitNotDurable", workload: Workload::Kafka, seed: 0 },
+    // A member that was removed from its group can still commit.
+    NamedBug { name: "KafkaFormerMemberCommits", workload: Workload::Kafka, seed: 0 },
+    // OffsetFetch returns an offset of another region's log.
+    NamedBug { name: "KafkaOffsetNotTranslated", workload: Workload::Kafka, seed: 0 },
+    // The offsets of an aborted transaction take effect.
+    NamedBug { name: "KafkaAbortedOffsetsStored", workload: Workload::Kafka, seed: 0 },
+    // OffsetFetch does not wait for an open transaction.
+    NamedBug { name: "KafkaUnstableOffsetsFetched", workload: Workload::Kafka, seed: 0 },
+    // An idempotent producer's retry is stored again.
+    NamedBug { name: "KafkaSequenceNotChecked", workload: Workload::Kafka, seed: 0 },
     // MQTT
     // A host whose state producer a switchover has closed stops before it learns the reason (1c7c5c64).
     NamedBug { name: "HostMissesSwitchover", workload: Workload::Mqtt, seed: 0 },

@@ -7,6 +7,7 @@
 mod admin;
 mod delays;
 mod deliveries;
+pub(crate) mod kafka;
 mod keys;
 mod mqtt;
 #[cfg(test)]
@@ -28,6 +29,7 @@ use crate::history::operations::Operations;
 pub(super) fn check_workload(history: &AppHistory, operations: &Operations, found: &mut Vec<Violation>) {
     check_apps(history, found);
     mqtt::check(history, operations, found);
+    kafka::check(&history.kafka, operations.has_failover(), found);
     if history.is_finished && history.confirmed == 0 && history.name != OPERATOR {
         let text = format!("the workload {} published nothing, during {:?}", history.name, operations.list);
         found.push(Violation::new(ViolationKind::Liveness, text));

@@ -22,6 +22,7 @@ mod tests;
 mod tests_geo;
 mod usage;
 
+pub(crate) use apps::kafka;
 pub(crate) use apps::{check_policies, check_splits};
 pub(crate) use apps::{
     missing_delivery, missing_due_message, missing_latest_value, missing_mqtt_message, unconsumed_input, wrongly_listed,
@@ -84,6 +85,8 @@ pub enum ViolationKind {
     Admin,
     /// An election reset a link.
     Gateway,
+    /// A client got an error from which real clients do not recover.
+    FatalError,
     /// The simulation did not become quiescent in time.
     Liveness,
     /// The server itself failed: a panic-worthy state, a log that does not open.

@@ -3,6 +3,7 @@
 //! A request's `step` is the one in which the client sent it; a response's is the one in which it left the server.
 
 pub mod admin;
+pub mod kafka;
 pub mod mqtt;
 
 use super::SubKey;
@@ -140,6 +141,7 @@ pub enum ChangeResult {
 /// The history of one workload.
 #[derive(Clone, Debug, Default)]
 pub struct AppHistory {
+    pub kafka: kafka::KafkaHistory,
     /// The workload's name.
     pub name: &'static str,
     /// Messages whose publication the server has confirmed, in any protocol.

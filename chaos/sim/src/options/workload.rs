@@ -14,6 +14,7 @@ pub enum Workload {
     Lifecycle,
     /// Backup and restore.
     Backup,
+    Kafka,
     Transactions,
     /// Compaction and key lookup.
     Compaction,
@@ -22,8 +23,16 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub const ALL: [Self; 7] =
-        [Self::Pulsar, Self::Mqtt, Self::Lifecycle, Self::Backup, Self::Transactions, Self::Compaction, Self::Delays];
+    pub const ALL: [Self; 8] = [
+        Self::Pulsar,
+        Self::Mqtt,
+        Self::Lifecycle,
+        Self::Backup,
+        Self::Transactions,
+        Self::Compaction,
+        Self::Delays,
+        Self::Kafka,
+    ];
 
     /// The command that runs it.
     pub fn name(self) -> &'static str {
@@ -32,6 +41,7 @@ impl Workload {
             Self::Mqtt => "mqtt",
             Self::Lifecycle => "lifecycle",
             Self::Backup => "backup",
+            Self::Kafka => "kafka",
             Self::Transactions => "transactions",
             Self::Compaction => "compaction",
             Self::Delays => "delays",
@@ -44,6 +54,7 @@ impl Workload {
         match self {
             Self::Pulsar | Self::Lifecycle | Self::Backup => Support::ALL,
             Self::Mqtt => Support::ALL,
+            Self::Kafka => Support::ALL,
             Self::Transactions | Self::Compaction => without_primary,
             // A clock that goes back by a day would postpone delayed messages beyond the end of the run.
             Self::Delays => Support { clock_faults: false, ..without_primary },

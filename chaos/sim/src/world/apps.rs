@@ -116,6 +116,12 @@ fn execute(world: &mut World, effect: Effect) {
                 world.on_fault(Fault::Freeze { host, for_time });
             }
         }
+        Effect::Crash { region, node } => {
+            if let Some(host) = world.hosts.iter().position(|host| (host.region, host.node) == (region, NodeId(node))) {
+                let down_for = world.rng.nemesis.range(10 * MS, SECOND);
+                world.on_fault(Fault::Crash { host, down_for });
+            }
+        }
         Effect::RestartAll => {
             for host in 0..world.hosts.len() {
                 let down_for = world.rng.nemesis.range(10 * MS, SECOND);

@@ -1,0 +1,62 @@
+//! Checks of the Kafka clients' history.
+//!
+//! Within one region every rule holds at all times. Between regions, most hold only while these have the same log: with a primary
+//! region, and without a failover.
+//!
+//! **Tests**  `kafka/tests.rs`: each rule fails on a history that breaks it.
+
+mod errors;
+mod evidence;
+mod groups;
+mod logs;
+#[cfg(test)]
+mod tests;
+mod transactions;
+
+pub(crate) use evidence::durable_records;
+
+use crate::check::{PER_CHECK_MAX, Violation, ViolationKind};
+use crate::history::apps::kafka::KafkaHistory;
+use evidence::Evidence;
+
+pub(super) fn check(history: &KafkaHistory, has_failover: bool, found: &mut Vec<Violation>) {
+    type Check = fn(&Evidence<'_>) -> Vec<String>;
+    let checks: [(ViolationKind, Check); _] = [
+        (ViolationKind::FatalError, errors::check_retriable),
+        (ViolationKind::Lost, logs::check_durability),
+        (ViolationKind::Duplicate, logs::check_idempotence),
+        (ViolationKind::Order, logs::check_order),
+        (ViolationKind::Position, logs::check_stable_offsets),
+        (ViolationKind::Position, logs::check_listed_offsets),
+        (ViolationKind::DeliveryOrder, logs::check_complete_fetches),
+        (ViolationKind::Isolation, transactions::check_isolation),
+        (ViolationKind::Outcome, transactions::check_fencing),
+        (ViolationKind::Duplicate, transactions::check_exactly_once),
+        (ViolationKind::Sharing, groups::check_single_owner),
+        (ViolationKind::AckForgotten, groups::check_commits_kept),
+        (ViolationKind::Position, groups::check_committed_values),
+        (ViolationKind::Lost, groups::check_nothing_skipped),
+        (ViolationKind::AckForgotten, groups::check_share_acknowledgements),
+    ];
+    let evidence = Evidence::new(history, has_failover);
+    for (kind, check) in checks {
+        found.extend(check(&evidence).into_iter().take(PER_CHECK_MAX).map(|text| Violation::new(kind, text)));
+    }
+}
+
+/// A durable record that an application has yet to process. The workload does not end while there is one.
+pub(crate) fn unprocessed_record(history: &KafkaHistory) -> Option<String> {
+    let durable = durable_records(history, u64::MAX);
+    for &number in &durable {
+        let record = &history.records[number];
+        let mut readers = history.readers.iter().filter(|(_, reader)| reader.topics.contains(&record.partition.topic));
+        if let Some((name, _)) = readers.find(|(_, reader)| !reader.processed.contains_key(&number)) {
+            return Some(format!("{name} has not processed record {number}: {record:?}"));
+        }
+        let needs_result = history.transformed_topic.as_ref() == Some(&record.partition.topic);
+        if needs_result && !durable.iter().any(|result| history.records[*result].source == Some(number)) {
+            return Some(format!("record {number} has no committed result: {record:?}"));
+        }
+    }
+    None
+}

@@ -1,0 +1,73 @@
+//! What the responses together reveal about the logs.
+
+use crate::history::apps::kafka::{KafkaHistory, Log, Partition, RecordNumber, RoundTrip};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A response that showed a record at an offset.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Observation {
+    pub(super) region: usize,
+    pub(super) offset: i64,
+    pub(super) record: RecordNumber,
+}
+
+pub(super) struct Evidence<'a> {
+    pub(super) history: &'a KafkaHistory,
+    pub(super) has_failover: bool,
+    pub(super) observations: Vec<Observation>,
+    /// The durable records that are known, by [`Self::log_id`] and partition.
+    pub(super) logs: BTreeMap<(usize, &'a Partition), Log>,
+}
+
+impl<'a> Evidence<'a> {
+    pub(super) fn new(history: &'a KafkaHistory, has_failover: bool) -> Self {
+        let mut observations = Vec::new();
+        for fetch in &history.fetches {
+            let region = fetch.trip.region;
+            observations.extend(fetch.records.iter().map(|(&offset, &record)| Observation { region, offset, record }));
+        }
+        for one in &history.acquisitions {
+            observations.push(Observation { region: one.trip.region, offset: one.offset, record: one.record });
+        }
+        for record in durable_records(history, u64::MAX) {
+            let stored_at = history.records[record].stored_at;
+            observations.extend(stored_at.map(|(region, offset)| Observation { region, offset, record }));
+        }
+        let mut evidence = Self { history, has_failover, observations, logs: BTreeMap::new() };
+        for Observation { region, offset, record } in &evidence.observations {
+            let key = (evidence.log_id(*region), &history.records[*record].partition);
+            evidence.logs.entry(key).or_default().entry(*offset).or_insert(*record);
+        }
+        evidence
+    }
+
+    /// Equal for regions whose offsets and groups must agree.
+    pub(super) fn log_id(&self, region: usize) -> usize {
+        if self.has_failover || self.history.has_several_writers { region } else { 0 }
+    }
+
+    pub(super) fn log(&self, region: usize, partition: &'a Partition) -> &Log {
+        static EMPTY: Log = Log::new();
+        self.logs.get(&(self.log_id(region), partition)).unwrap_or(&EMPTY)
+    }
+
+    /// Whether the second request must see the effect of the first.
+    pub(super) fn is_ordered(&self, first: RoundTrip, second: RoundTrip) -> bool {
+        first.precedes(second) && self.log_id(first.region) == self.log_id(second.region)
+    }
+}
+
+/// The records that must never be lost: those that were acknowledged or committed, those that were fetched up to a step, and the
+/// rest of each transaction of which a record was fetched.
+pub(crate) fn durable_records(history: &KafkaHistory, step: u64) -> BTreeSet<RecordNumber> {
+    let fetches = history.fetches.iter().filter(|fetch| fetch.trip.received <= step);
+    let mut durable: BTreeSet<_> = fetches.flat_map(|fetch| fetch.records.values().copied()).collect();
+    let visible_txns: BTreeSet<_> = durable.iter().filter_map(|number| history.records[*number].txn).collect();
+    for (number, record) in history.records.iter().enumerate() {
+        let is_committed = |txn: usize| history.transactions[txn].is_committed || visible_txns.contains(&txn);
+        if record.txn.map_or(record.is_acknowledged, is_committed) {
+            durable.insert(number);
+        }
+    }
+    durable
+}
