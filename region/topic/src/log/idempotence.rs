@@ -52,6 +52,9 @@ struct Stored {
     /// Its last batch was published in another region.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_remote: bool,
+    /// When its last batch was stored, in Unix milliseconds.
+    #[serde(default)]
+    stored_ms: u64,
 }
 
 impl Stored {
@@ -108,14 +111,19 @@ impl Idempotence {
     }
 
     /// Records a durable batch, whose last message has this index.
-    pub(crate) fn observe(&mut self, batch: ProducerSequence, index: u64) {
+    pub(crate) fn observe(&mut self, batch: ProducerSequence, index: u64, stored_ms: u64) {
         let id = batch.producer_id;
         let progress = Progress::after(self.stored.get(&id).map(|stored| stored.progress), batch);
-        let stored =
-            self.stored.entry(id).or_insert_with(|| Stored { progress, recent: VecDeque::new(), is_remote: false });
+        let stored = self.stored.entry(id).or_insert_with(|| Stored {
+            progress,
+            recent: VecDeque::new(),
+            is_remote: false,
+            stored_ms,
+        });
         stored.recent.truncate(if stored.progress.epoch == batch.epoch { RECENT_MAX - 1 } else { 0 });
         stored.recent.push_front((batch.first, (index + 1).saturating_sub(batch.records.into())));
         (stored.progress, stored.is_remote) = (progress, false);
+        stored.stored_ms = stored_ms;
         if self.pushed.get(&id).is_some_and(|pushed| (pushed.epoch, pushed.next) == (progress.epoch, progress.next)) {
             self.pushed.remove(&id);
         }
@@ -128,17 +136,20 @@ impl Idempotence {
     }
 
     /// Records a replicated batch, unless it is a late one of a producer that has continued elsewhere.
-    pub(crate) fn observe_replicated(&mut self, batch: ProducerSequence, index: u64) {
+    pub(crate) fn observe_replicated(&mut self, batch: ProducerSequence, index: u64, stored_ms: u64) {
         if self.is_advanced_by(batch) {
-            self.observe(batch, index);
+            self.observe(batch, index, stored_ms);
             self.stored.entry(batch.producer_id).and_modify(|stored| stored.is_remote = true);
         }
     }
 
     /// Whether the batches that are missing before this one may be in the region that its producer comes from.
-    pub(crate) fn continues_remote(&self, batch: ProducerSequence) -> bool {
-        let is_remote = self.stored.get(&batch.producer_id).is_some_and(|stored| stored.is_remote);
-        is_remote && !self.pushed.contains_key(&batch.producer_id) && self.is_advanced_by(batch)
+    ///
+    /// `failover_ms` is when this region took over. A producer that last wrote here before then may have been away in between.
+    pub(crate) fn continues_remote(&self, batch: ProducerSequence, failover_ms: Option<u64>) -> bool {
+        let Some(stored) = self.stored.get(&batch.producer_id) else { return false };
+        let may_have_moved = stored.is_remote || failover_ms.is_some_and(|failover_ms| stored.stored_ms < failover_ms);
+        may_have_moved && !self.pushed.contains_key(&batch.producer_id) && self.is_advanced_by(batch)
     }
 
     fn is_advanced_by(&self, batch: ProducerSequence) -> bool {
@@ -192,7 +203,7 @@ mod tests {
     #[test]
     fn sequences_wrap_and_only_accepted_records_are_duplicates() {
         let mut state = Idempotence::default();
-        state.observe(batch(1, SEQUENCE_MASK - 1, 5), 4);
+        state.observe(batch(1, SEQUENCE_MASK - 1, 5), 4, 0);
         let check = |first, records| state.check(batch(1, first, records)).ok();
         assert_eq!([check(3, 1), check(SEQUENCE_MASK - 1, 5)], [Some(DedupResult::New), Some(DedupResult::Duplicate)]);
         assert_eq!([check(4, 1), check(2, 2), check(SEQUENCE_MASK - 2, 1)], [None; 3]);
@@ -201,13 +212,22 @@ mod tests {
     #[test]
     fn a_producer_continues_once_after_unreplicated_batches_and_those_change_nothing_later() {
         let mut state = Idempotence::default();
-        state.observe_replicated(batch(1, 0, 2), 1);
+        state.observe_replicated(batch(1, 0, 2), 1, 0);
         assert_eq!(state.check(batch(1, 0, 2)), Ok(DedupResult::Duplicate));
-        assert!(state.continues_remote(batch(1, 5, 1)));
-        state.observe(batch(1, 5, 1), 2);
-        state.observe_replicated(batch(1, 2, 3), 5);
+        assert!(state.continues_remote(batch(1, 5, 1), None));
+        state.observe(batch(1, 5, 1), 2, 0);
+        state.observe_replicated(batch(1, 2, 3), 5, 0);
         assert_eq!(state.check(batch(1, 6, 1)), Ok(DedupResult::New));
-        assert!(!state.continues_remote(batch(1, 7, 1)));
+        assert!(!state.continues_remote(batch(1, 7, 1), None));
+    }
+
+    #[test]
+    fn a_producer_that_returns_in_a_failover_continues_once_after_a_gap() {
+        let mut state = Idempotence::default();
+        state.observe(batch(1, 0, 2), 1, 100);
+        assert!(state.continues_remote(batch(1, 5, 1), Some(200)));
+        state.observe(batch(1, 5, 1), 2, 300);
+        assert!(!state.continues_remote(batch(1, 7, 1), Some(200)));
     }
 
     #[test]
@@ -218,7 +238,7 @@ mod tests {
             {
                 assert_eq!(state.check(batch), Ok(DedupResult::New));
                 state.push(batch);
-                state.observe(batch, index.into());
+                state.observe(batch, index.into(), 0);
             }
             assert!(state.stored.len() <= PRODUCERS_MAX && state.pushed.is_empty());
         }

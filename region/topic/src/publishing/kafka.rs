@@ -81,7 +81,8 @@ fn check_batch(
     let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch }).unwrap_or_default();
     let txn = batch.request.txn.map(|_| log.txns().check_producer(producer, Access::Publish, role)).transpose()?;
     check_replicas(log, env.core)?;
-    let result = sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core))?;
+    let result =
+        sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core, env.now.wall_ms))?;
     if result == DedupResult::New {
         check_configs(batch, log, env)?;
     }
@@ -167,10 +168,18 @@ fn check_sequence(
     batch: kafka::ProducerSequence,
     log: &TopicLog,
     core: &BrokerContext,
+    now_ms: u64,
 ) -> Result<DedupResult, BrokerError> {
-    let is_unplanned = || core.primary_record(log.name().namespace()).is_none_or(|record| record.step == 0);
+    let may_leave_gap = || {
+        let record = core.primary_record(log.name().namespace());
+        let is_unplanned = record.is_none_or(|record| record.step == 0 || record.failed_over);
+        let failover_ms = record.filter(|record| record.failed_over).and_then(|record| record.changed_ms);
+        // On a clock that is behind, even new batches would seem to precede the failover.
+        let failover_ms = failover_ms.filter(|failover_ms| *failover_ms <= now_ms);
+        is_unplanned && log.state().idempotence.continues_remote(batch, failover_ms)
+    };
     match log.state().idempotence.check(batch) {
-        Err(_) if log.state().idempotence.continues_remote(batch) && is_unplanned() => Ok(DedupResult::New),
+        Err(_) if may_leave_gap() => Ok(DedupResult::New),
         checked => checked,
     }
 }
