@@ -179,6 +179,8 @@ pub struct BrokerContext {
     pub regions_up: FixedSet<RegionName>,
     /// The nodes that other regions with a Kafka port last announced.
     pub kafka_regions: BTreeMap<RegionName, api::nodes::RegionNodes>,
+    /// Regions that were connected and announced no Kafka port. After a start, a region is in neither collection for a while.
+    pub regions_without_kafka: FixedSet<RegionName>,
     /// The last known state of the route to each region.
     pub(crate) routes: BTreeMap<RegionName, RegionRoute>,
     /// Namespaces whose primary was this region before startup and is not yet confirmed.
@@ -262,6 +264,7 @@ impl BrokerContext {
             region_names: BTreeMap::new(),
             regions_up: FixedSet::default(),
             kafka_regions: BTreeMap::new(),
+            regions_without_kafka: FixedSet::default(),
             routes: BTreeMap::new(),
             unconfirmed_primaries: UnconfirmedPrimaries::default(),
             deleted_claims: DeletedClaims::default(),

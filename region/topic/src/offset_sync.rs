@@ -54,7 +54,7 @@ impl OffsetSync {
     }
 
     pub(crate) fn settle(&mut self, log: &mut TopicLog, links: &Links, env: &mut TopicEnv<'_>) {
-        if log.settings().remote_regions.is_empty() || !origin_offset::is_tracked(log, env.core) {
+        if !needs_map(log, env.core) {
             return self.0 = LazyBox::default();
         }
         let (state, end) = (self.0.or_default(), log.track_offsets().layout().end());
@@ -83,6 +83,10 @@ impl OffsetSync {
             }
         }
     }
+}
+
+fn needs_map(log: &TopicLog, core: &BrokerContext) -> bool {
+    !log.settings().remote_regions.is_empty() && origin_offset::is_tracked(log, core)
 }
 
 /// Returns false if the payload is no report.
@@ -114,8 +118,12 @@ pub(crate) fn leader_epochs(log: &TopicLog, core: &BrokerContext) -> LeaderEpoch
 
 /// The offset beyond which a consumer with this leader epoch must go back, if it has come from another region.
 pub(crate) fn epoch_end(epoch: i32, start: u64, log: &TopicLog, core: &BrokerContext) -> Option<u64> {
-    let map = log.state().offsets.as_ref()?;
-    let end = |(region, points): (RegionId, usize)| map.divergence(region, points, start);
+    let map = log.state().offsets.as_ref();
+    if map.is_none() && !needs_map(log, core) {
+        return None;
+    }
+    // A request that has waited for the topic to load comes before its map. All of its records may then be new to the consumer.
+    let end = |(region, points): (RegionId, usize)| map.map_or(start, |map| map.divergence(region, points, start));
     match leader_epoch::source(epoch) {
         Some(source) => (source.0 != core.options.region).then(|| end(source)),
         // It last read before the namespace had a primary region, and after a failover it may be from anywhere.

@@ -23,6 +23,8 @@ use wire::region::RegionFrame;
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 /// A connected region that misses this many announcements was rolled back, or has closed its Kafka port.
 const MISSED_MAX: u32 = 30;
+/// The same for a region that has announced nothing since this node started. A stalled connection times out sooner.
+const FIRST_MISSED_MAX: u32 = 12;
 /// The bundles in an announcement. A standby region guesses the owners of any others.
 const BUNDLES_MAX: usize = 4_096;
 
@@ -51,11 +53,14 @@ impl NodeAnnouncer {
     }
 
     fn expire(&mut self, core: &mut BrokerContext) {
-        core.kafka_regions.retain(|region, _| {
+        for region in &core.regions_up {
             let missed = self.missed.entry(region.clone()).or_default();
-            *missed += u32::from(core.regions_up.contains(region));
-            *missed < MISSED_MAX
-        });
+            *missed += 1;
+            if *missed >= if core.kafka_regions.contains_key(region) { MISSED_MAX } else { FIRST_MISSED_MAX } {
+                core.kafka_regions.remove(region);
+                core.regions_without_kafka.insert(region.clone());
+            }
+        }
     }
 
     pub(crate) fn on_deadline(
@@ -109,6 +114,7 @@ pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut To
             }
         }
         region.received_at = router.now.mono;
+        router.core.regions_without_kafka.remove(&from);
         router.core.kafka_regions.insert(from, region);
     }
 }

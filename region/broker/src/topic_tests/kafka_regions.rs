@@ -1,6 +1,7 @@
 //! Tests of replication where a namespace or a region does not use Kafka.
 
-use super::primary::{namespace, regions, set_primary, start_switchover};
+use super::offsets::{find, open_as};
+use super::primary::{change_primary, namespace, regions, set_primary, start_switchover};
 use super::replicated::{EAST, Regions, WEST, region};
 use crate::fixture::{TestBroker, options};
 use api::admin_command::{AdminCommand, AdminReply, TopicOp};
@@ -8,11 +9,14 @@ use api::client::ConnInfo;
 use api::event::ClientEvent;
 use api::group::{CommittedOffset, GroupOp, GroupReply, GroupRequest, Isolation, Member, Partition, coordinator_topic};
 use api::io::{BrokerInput, ClientInput, ConnId, RegionEvent};
+use api::leader_epoch::LeaderEpochs;
 use api::nodes::{KAFKA_GROUPS_KEY, KAFKA_NODES_KEY};
-use api::request::ClientRequest;
+use api::offsets::OffsetQuery;
+use api::request::{ClientRequest, Credentials};
 use base::RegionId;
 use context::BrokerOptions;
 use std::time::Duration;
+use tenancy::PrimaryTransition;
 use wire::region::RegionFrame;
 
 fn with_kafka_ports() -> Regions {
@@ -76,6 +80,35 @@ fn a_switchover_from_a_region_without_a_kafka_port_does_not_wait_for_groups() {
     let topic = coordinator_topic(&namespace()).unwrap();
     let replies = regions.brokers[EAST].command(AdminCommand::Topic { topic, op: TopicOp::Drain });
     assert!(matches!(&replies[..], [AdminReply::Drain(drain)] if drain.untold == 0), "{replies:?}");
+}
+
+#[test]
+fn a_switchover_waits_for_groups_until_its_target_is_known_to_have_no_kafka_port() {
+    let mut regions = with_kafka_ports();
+    set_primary(&mut regions, EAST, EAST);
+    commit(&mut regions.brokers[EAST]);
+    let until_ms = regions.brokers[EAST].now.wall_ms + 60_000;
+    change_primary(&mut regions, EAST, PrimaryTransition::BeginSwitchover { to: region(WEST), until_ms });
+    regions.brokers[EAST].restart();
+    regions.connect();
+    for (seconds, expected) in [(1, 1), (15, 0)] {
+        regions.brokers[EAST].advance(Duration::from_secs(seconds));
+        let topic = coordinator_topic(&namespace()).unwrap();
+        let replies = regions.brokers[EAST].command(AdminCommand::Topic { topic, op: TopicOp::Drain });
+        assert!(matches!(&replies[..], [AdminReply::Drain(drain)] if drain.untold == expected), "{replies:?}");
+    }
+}
+
+#[test]
+fn a_consumer_from_another_region_goes_back_even_if_its_request_loads_the_topic() {
+    let mut regions = with_kafka_ports();
+    create_coordinator(&mut regions, EAST);
+    regions.publish(EAST, &["a0", "a1"]);
+    let east = &mut regions.brokers[EAST];
+    east.restart();
+    open_as(east, Credentials::default());
+    let epoch_of_west = LeaderEpochs { current: i32::MAX, region: RegionId(2), sync_points: Vec::new() }.at(0);
+    assert_eq!(find(east, OffsetQuery::EpochEnd(epoch_of_west)).bounds.end, 0);
 }
 
 #[test]

@@ -39,7 +39,9 @@ fn kafka_region(region: RegionId, core: &BrokerContext) -> Option<&RegionName> {
 /// The region that a switchover from here must wait for. It sends confirmations only to a region that serves Kafka.
 pub(super) fn switchover_target(namespace: &NamespaceName, core: &BrokerContext) -> Option<RegionId> {
     let RegionRole::Leaving(to) = role(namespace, core) else { return None };
-    kafka_region(to, core).filter(|_| core.serves_kafka()).map(|_| to)
+    // A node that has just started may not have heard from the target yet.
+    let may_serve_kafka = !core.regions_without_kafka.contains(core.region_names.get(&to)?);
+    (may_serve_kafka && core.serves_kafka()).then_some(to)
 }
 
 /// Applies the region's role, handles a frame if there is one, and sends those that are due.
