@@ -16,7 +16,7 @@ use api::admin_command::{Force, StartAt};
 use api::client::{Durability, SubType};
 use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
 use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, RedeliverRequest, SubscribeRequest};
-use base::{Effects, Position, TopicName};
+use base::{Effects, Position, TopicName, seeded};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Acknowledgements buffered for a disconnected consumer; further messages are redelivered.
@@ -91,6 +91,8 @@ struct PartitionConsumer {
     /// The last message delivered to the client.
     last: Option<MessageId>,
     subscribed: bool,
+    /// The position at which the subscription has begun was requested.
+    awaits_start: bool,
     /// The topic is terminated, and everything is read and acknowledged.
     ended: bool,
     /// Permits that the broker has not used; negative when an entry had more messages than there were permits.
@@ -110,6 +112,7 @@ impl PartitionConsumer {
             skip_through,
             last: None,
             subscribed: false,
+            awaits_start: false,
             ended: false,
             permits: 0,
             queued: 0,
@@ -222,7 +225,10 @@ impl Subscriber {
         }
         lost.into_iter().for_each(|bytes| fx.push(HandlerAction::Consumed { consumer_id, bytes }));
         if let Some(consumer) = self.consumer_mut(consumer_id) {
-            (consumer.subscribed, consumer.permits, consumer.queued) = (false, 0, 0);
+            (consumer.subscribed, consumer.queued) = (false, 0);
+            if !seeded::is_active("HttpPermitsOutliveConsumer") {
+                consumer.permits = 0;
+            }
             consumer.skip_through = consumer.last.or(consumer.skip_through);
         }
     }
@@ -267,8 +273,23 @@ impl Subscriber {
         Ok(added)
     }
 
+    /// A non-durable subscription is created again when its topic moves. If it began at the latest message again, it would skip
+    /// what was published meanwhile, so its first position is requested before any message is delivered.
+    fn request_start(&mut self, consumer_id: u64, fx: &mut Effects<HandlerAction>) {
+        let is_persistent = self.topics.get(consumer_id as usize).is_some_and(TopicName::is_persistent);
+        if self.spec.durability == Durability::NonDurable
+            && is_persistent
+            && !seeded::is_active("HttpReaderRestartsAtLatest")
+            && let Some(consumer) = self.consumer_mut(consumer_id).filter(|consumer| consumer.start == StartAt::Latest)
+        {
+            consumer.awaits_start = true;
+            fx.push(HandlerAction::Request(ClientRequest::GetLastMessageId { request_id: consumer_id, consumer_id }));
+        }
+    }
+
     fn progress(&self) -> ConsumerUpdate {
-        if self.consumers.iter().all(|consumer| consumer.subscribed || consumer.is_deleted) {
+        if self.consumers.iter().all(|consumer| (consumer.subscribed && !consumer.awaits_start) || consumer.is_deleted)
+        {
             ConsumerUpdate::Subscribed
         } else {
             ConsumerUpdate::Nothing
@@ -291,6 +312,13 @@ impl Subscriber {
                     if !acks.is_empty() {
                         acknowledge(request_id, acks, fx);
                     }
+                }
+                self.request_start(request_id, fx);
+                return Ok(self.progress());
+            }
+            ClientEvent::LastMessage { request_id, acknowledged, .. } => {
+                if let Some(consumer) = self.consumer_mut(request_id) {
+                    (consumer.start, consumer.awaits_start) = (StartAt::After(acknowledged), false);
                 }
                 return Ok(self.progress());
             }

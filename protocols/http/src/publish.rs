@@ -228,7 +228,8 @@ impl<T> Publisher<T> {
     pub(crate) fn publish(&mut self, now: Now, message: OutgoingMessage, ticket: T, fx: &mut Effects<HandlerAction>) {
         let index = self.route(&message);
         let producer = &mut self.producers[index];
-        let sequence_id = message.sequence_id.unwrap_or(producer.next_sequence_id);
+        let chosen = message.sequence_id.filter(|_| !base::seeded::is_active("HttpSequenceIdIgnored"));
+        let sequence_id = chosen.unwrap_or(producer.next_sequence_id);
         producer.next_sequence_id = producer.next_sequence_id.max(sequence_id.saturating_add(1));
         producer.in_flight.push_back((sequence_id, ticket));
         let origin = ProducerInfo {

@@ -19,6 +19,8 @@ struct Reconnect {
     deadline: Mono,
     /// `None` while a response is awaited.
     lookup_at: Option<Mono>,
+    /// The session has had a producer or consumer on it.
+    was_open: bool,
 }
 
 /// The lost partitions, by producer or consumer id.
@@ -28,8 +30,24 @@ pub(crate) struct Reconnects(BTreeMap<u64, Reconnect>);
 impl Reconnects {
     /// Schedules a lookup for a partition that was lost or is still unavailable.
     pub(crate) fn mark_lost(&mut self, now: Mono, id: u64) {
-        let reconnect = self.0.entry(id).or_insert(Reconnect { deadline: now + RECONNECT_TIMEOUT, lookup_at: None });
+        let reconnect = self.0.entry(id).or_insert(Reconnect {
+            deadline: now + RECONNECT_TIMEOUT,
+            lookup_at: None,
+            was_open: true,
+        });
         reconnect.lookup_at = Some(now + RETRY_DELAY);
+    }
+
+    /// Schedules the first lookup for a partition that joins the session.
+    pub(crate) fn add_new(&mut self, now: Mono, id: u64) {
+        self.0.insert(
+            id,
+            Reconnect { deadline: now + RECONNECT_TIMEOUT, lookup_at: Some(now + RETRY_DELAY), was_open: false },
+        );
+    }
+
+    pub(crate) fn was_open(&self, id: u64) -> bool {
+        self.0.get(&id).is_some_and(|reconnect| reconnect.was_open)
     }
 
     pub(crate) fn is_lost(&self, id: u64) -> bool {

@@ -6,7 +6,7 @@
 //!
 //! **Out of scope**  The connection (`server`), which topics are remote ([`crate::lookup`]).
 
-use api::admin_command::{Force, StartAt};
+use api::admin_command::{Force, MessageIdView, StartAt};
 use api::client::{Durability, SubType};
 use api::event::{ClientEvent, ErrorCode, OwnedDelivery, ProducerReady};
 use api::request::{
@@ -22,9 +22,9 @@ use wire::pulsar::base_command::Command;
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::{InitialPosition, SubType as WireSubType};
 use wire::pulsar::{
-    BaseCommand, CommandAck, CommandCloseConsumer, CommandCloseProducer, CommandConnect, CommandFlow, CommandProducer,
-    CommandRedeliverUnacknowledgedMessages, CommandSend, CommandSubscribe, CommandUnsubscribe, KeyValue, MessageIdData,
-    ServerError,
+    BaseCommand, CommandAck, CommandCloseConsumer, CommandCloseProducer, CommandConnect, CommandFlow,
+    CommandGetLastMessageId, CommandGetLastMessageIdResponse, CommandProducer, CommandRedeliverUnacknowledgedMessages,
+    CommandSend, CommandSubscribe, CommandUnsubscribe, KeyValue, MessageIdData, ServerError,
 };
 
 /// The Pulsar protocol version in use.
@@ -97,6 +97,9 @@ impl Relay {
             }
             ClientRequest::Unsubscribe { request_id, consumer_id, force } => {
                 emit(CommandUnsubscribe { consumer_id, request_id, force: Some(force == Force::Yes) }.into());
+            }
+            ClientRequest::GetLastMessageId { request_id, consumer_id } => {
+                emit(CommandGetLastMessageId { consumer_id, request_id }.into());
             }
             // Lookups happen before relaying, and sessions do not use the other requests.
             _ => (),
@@ -181,16 +184,25 @@ impl Relay {
                 origin: None,
                 body: payload?,
             })),
+            Command::GetLastMessageIdResponse(response) => last_message(&response),
             Command::AckResponse(acked) => {
-                let (request_id, failed) = (acked.request_id(), acked.error.is_some());
-                let failure = failed.then(|| (error_code(acked.error()), acked.message.unwrap_or_default()));
-                match failure {
-                    Some((code, text)) => ClientEvent::Rejected { request_id, code, text },
+                let (request_id, code) = (acked.request_id(), error_code(acked.error()));
+                match acked.error {
+                    Some(_) => ClientEvent::Rejected { request_id, code, text: acked.message.unwrap_or_default() },
                     None => ClientEvent::Success { request_id },
                 }
             }
             _ => return None,
         })
+    }
+}
+
+fn last_message(response: &CommandGetLastMessageIdResponse) -> ClientEvent {
+    let id = &response.last_message_id;
+    ClientEvent::LastMessage {
+        request_id: response.request_id,
+        last: MessageIdView { position: position(id), partition: id.partition(), batch_index: id.batch_index() },
+        acknowledged: position(response.consumer_mark_delete_position.as_ref().unwrap_or(id)),
     }
 }
 

@@ -185,7 +185,7 @@ impl Session {
         match &outcome {
             Ok(Transition::Lost(id)) => self.reconnects.mark_lost(now.mono, *id),
             Ok(Transition::Open(topics)) => {
-                topics.iter().for_each(|(id, _)| self.reconnects.mark_lost(now.mono, *id));
+                topics.iter().for_each(|(id, _)| self.reconnects.add_new(now.mono, *id));
                 self.placement.topics.extend(topics.iter().cloned());
             }
             _ => (),

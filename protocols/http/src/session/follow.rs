@@ -6,7 +6,7 @@ use crate::lookup::LOCAL_NODE;
 use crate::response::WebError;
 use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::request::ClientRequest;
-use base::{Effects, Now};
+use base::{Effects, Now, seeded};
 
 /// The id of the producer or consumer that a response concerns.
 fn response_id(event: &ClientEvent) -> Option<u64> {
@@ -26,14 +26,9 @@ impl Session {
         let Some(id) = response_id(event).filter(|id| self.reconnects.is_lost(*id)) else { return false };
         match event {
             ClientEvent::Lookup { .. } => true,
-            ClientEvent::Rejected {
-                code: ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::Storage,
-                ..
-            }
-            | ClientEvent::ConsumerRejected {
-                code: ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::Storage,
-                ..
-            } => {
+            ClientEvent::Rejected { code, .. } | ClientEvent::ConsumerRejected { code, .. }
+                if self.is_transient(id, *code) =>
+            {
                 self.reconnects.mark_lost(now.mono, id);
                 true
             }
@@ -41,6 +36,17 @@ impl Session {
                 self.reconnects.remove(id);
                 false
             }
+        }
+    }
+
+    fn is_transient(&self, id: u64, code: ErrorCode) -> bool {
+        match code {
+            ErrorCode::NotReady | ErrorCode::NodeUnavailable | ErrorCode::Storage => true,
+            // The owner may still have the producer or consumer of a connection that has failed.
+            ErrorCode::ProducerBusy | ErrorCode::ConsumerBusy => {
+                self.reconnects.was_open(id) && !seeded::is_active("HttpBusyEndsReconnect")
+            }
+            _ => false,
         }
     }
 

@@ -322,3 +322,36 @@ fn a_reader_whose_topic_moves_goes_on_where_it_was() {
     client.handle_event(ClientEvent::Entry(Box::new(batch(&["a", "b"]))));
     assert_eq!((client.payloads(), client.end), (vec!["Yg==".to_owned()], None));
 }
+
+/// Lets the lookup of a lost consumer find this node, and returns where it subscribes again.
+fn reopen(client: &mut Client) -> StartAt {
+    client.advance(Duration::from_secs(1));
+    client.handle_event(ClientEvent::Lookup { request_id: 0, outcome: Ok(super::fixture::local_owner()) });
+    match client.requests.pop() {
+        Some(ClientRequest::Subscribe(request)) => request.start,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn a_reader_of_new_messages_skips_none_when_its_topic_moves_before_the_first() {
+    let mut client = reader("");
+    client.handle_event(ClientEvent::Success { request_id: 0 });
+    assert!(!client.begun && matches!(client.requests.pop(), Some(ClientRequest::GetLastMessageId { .. })));
+    let last = api::admin_command::MessageIdView { position: at(6), partition: -1, batch_index: -1 };
+    client.handle_event(ClientEvent::LastMessage { request_id: 0, last, acknowledged: at(5) });
+    assert!(client.begun);
+    client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
+    assert_eq!(reopen(&mut client), StartAt::After(at(5)));
+}
+
+#[test]
+fn a_consumer_that_follows_its_topic_waits_while_the_subscription_is_busy() {
+    let mut client = consumer("", 0);
+    client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
+    reopen(&mut client);
+    let (code, text) = (ErrorCode::ConsumerBusy, String::new());
+    client.handle_event(ClientEvent::ConsumerRejected { request_id: 0, consumer_id: 0, code, text });
+    reopen(&mut client);
+    assert_eq!(client.end, None);
+}
