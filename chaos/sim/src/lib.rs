@@ -17,6 +17,7 @@ pub mod clocks;
 pub mod disk;
 pub mod history;
 mod host;
+mod http_frame;
 mod injector;
 pub mod kinds;
 pub mod ledgers;

@@ -15,6 +15,7 @@ pub(crate) enum Protocol {
     Kafka = 9092,
     Mqtt = 1883,
     Amqp = 5672,
+    Http = 8080,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,6 +57,10 @@ impl Pipe {
 
     pub(crate) fn is_readable(&self) -> bool {
         self.has_ended || !self.arrived.is_empty()
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.has_ended
     }
 
     pub(crate) fn unread(&self) -> usize {

@@ -10,6 +10,7 @@ mod connection;
 mod consumer;
 mod coordinator;
 mod delays;
+mod http;
 mod kafka;
 mod lifecycle;
 mod messaging;
@@ -93,6 +94,7 @@ async fn run(workload: Workload, app: App, layout: Layout) {
         Workload::Backup => backup::run(app, layout).await,
         Workload::Mqtt => mqtt::run(app, layout).await,
         Workload::Kafka => kafka::run(app, layout).await,
+        Workload::Http => http::run(app, layout).await,
         Workload::Transactions => transactions::run(app, layout).await,
         Workload::Compaction => compaction::run(app, layout).await,
         Workload::Delays => delays::run(app, layout).await,

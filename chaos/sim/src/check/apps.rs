@@ -7,6 +7,7 @@
 mod admin;
 mod delays;
 mod deliveries;
+mod http;
 pub(crate) mod kafka;
 mod keys;
 mod mqtt;
@@ -27,6 +28,7 @@ use crate::history::operations::Operations;
 
 /// Runs every checker; those of other protocols find their part of the history empty.
 pub(super) fn check_workload(history: &AppHistory, operations: &Operations, found: &mut Vec<Violation>) {
+    http::check(&history.http, found);
     check_apps(history, found);
     mqtt::check(history, operations, found);
     kafka::check(&history.kafka, operations.has_failover(), found);

@@ -3,6 +3,7 @@
 //! A request's `step` is the one in which the client sent it; a response's is the one in which it left the server.
 
 pub mod admin;
+pub mod http;
 pub mod kafka;
 pub mod mqtt;
 
@@ -148,6 +149,7 @@ pub struct AppHistory {
     pub confirmed: u64,
     pub admin: admin::AdminHistory,
     pub mqtt: mqtt::MqttHistory,
+    pub http: http::HttpHistory,
     pub messages: Vec<Published>,
     pub received: Vec<Received>,
     /// Subscriptions that must get every visible message.

@@ -15,6 +15,8 @@ pub enum Workload {
     /// Backup and restore.
     Backup,
     Kafka,
+    /// HTTP and WebSocket.
+    Http,
     Transactions,
     /// Compaction and key lookup.
     Compaction,
@@ -23,9 +25,10 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Pulsar,
         Self::Mqtt,
+        Self::Http,
         Self::Lifecycle,
         Self::Backup,
         Self::Transactions,
@@ -42,6 +45,7 @@ impl Workload {
             Self::Lifecycle => "lifecycle",
             Self::Backup => "backup",
             Self::Kafka => "kafka",
+            Self::Http => "http",
             Self::Transactions => "transactions",
             Self::Compaction => "compaction",
             Self::Delays => "delays",
@@ -55,6 +59,7 @@ impl Workload {
             Self::Pulsar | Self::Lifecycle | Self::Backup => Support::ALL,
             Self::Mqtt => Support::ALL,
             Self::Kafka => Support::ALL,
+            Self::Http => Support { region_removal: false, ..Support::ALL },
             Self::Transactions | Self::Compaction => without_primary,
             // A clock that goes back by a day would postpone delayed messages beyond the end of the run.
             Self::Delays => Support { clock_faults: false, ..without_primary },

@@ -4,6 +4,7 @@
 //! process.
 
 mod host;
+mod http;
 mod kafka;
 mod listeners;
 mod service;

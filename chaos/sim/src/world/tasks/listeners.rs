@@ -1,6 +1,6 @@
 //! The listeners of the nodes, which start a task for each connection.
 
-use super::{Accepted, environment, kafka, service};
+use super::{Accepted, environment, http, kafka, service};
 use crate::host::ShardRef;
 use crate::tcp::{KAFKA_SHARD_PORTS, Protocol, SharedStream};
 use crate::world::World;
@@ -30,6 +30,7 @@ fn start_task(world: &mut World, stream: &SharedStream) -> Option<()> {
     let accepted = Accepted { stream: Rc::clone(stream), shard, conn, info, now, message_bytes_max };
     let driver = match protocol {
         Protocol::Kafka => kafka::accept(world, accepted),
+        Protocol::Http => http::accept(accepted),
         Protocol::Mqtt => service::accept(world, Kind::Mqtt, accepted),
         Protocol::Amqp => service::accept(world, Kind::Amqp, accepted),
     };
@@ -44,8 +45,9 @@ fn find_listener(world: &mut World, stream: &SharedStream) -> Option<(Protocol, 
     if let Some(shard) = stream.port.checked_sub(KAFKA_SHARD_PORTS) {
         return (host.shard_count > 1).then(|| (Protocol::Kafka, host.shard(shard.into())));
     }
-    let protocol =
-        [Protocol::Kafka, Protocol::Mqtt, Protocol::Amqp].into_iter().find(|known| *known as u16 == stream.port)?;
+    let protocol = [Protocol::Kafka, Protocol::Mqtt, Protocol::Amqp, Protocol::Http]
+        .into_iter()
+        .find(|known| *known as u16 == stream.port)?;
     let shards = &host.process.as_ref()?.shards;
     let active: Vec<usize> =
         (0..shards.len()).filter(|shard| protocol != Protocol::Kafka && shards[*shard].node.is_active()).collect();

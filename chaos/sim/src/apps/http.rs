@@ -1,0 +1,107 @@
+//! The HTTP workload: producers, consumers and readers of one topic, over plain HTTP and WebSocket, through any node.
+
+mod client;
+mod consumers;
+mod producers;
+mod readers;
+
+use super::Layout;
+use super::connection::retry;
+use super::runtime::App;
+use crate::history::apps::http::Place;
+use crate::region::name_of;
+use admin::Method;
+use client::{Client, DEAD_LETTERS, TOPIC};
+use consumers::{SOCKET_SUBSCRIPTION, STREAM_SUBSCRIPTION, SocketConsumer};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// A subscription that is never read, and so keeps all messages for the readers.
+const RETAINING_SUBSCRIPTION: &str = "retaining";
+
+pub(super) async fn run(app: App, layout: Layout) {
+    let partitions = [0, 0, 2, 3][app.index(4)];
+    let client = Client { app: app.clone(), region: 0, nodes: layout.nodes };
+    let socket_consumer = SocketConsumer::draw(&client);
+    for region in 0..layout.regions {
+        if partitions > 0 {
+            create(&app, &layout, region, &format!("{TOPIC}/partitions"), &partitions.to_string()).await;
+        }
+        for topic in [TOPIC, DEAD_LETTERS] {
+            create(&app, &layout, region, &format!("{topic}/subscription/{RETAINING_SUBSCRIPTION}"), "").await;
+        }
+    }
+    app.history().http.processed = [STREAM_SUBSCRIPTION, SOCKET_SUBSCRIPTION].map(|name| (name, [].into())).into();
+    app.begin_faults().await;
+
+    app.spawn("HTTP consumer", consumers::consume_streams(client.clone()));
+    socket_consumer.spawn();
+    app.spawn("HTTP reader", readers::follow(client.clone()));
+    let producers = (0..3).map(|producer| {
+        let client = Client { region: app.index(layout.regions), ..client.clone() };
+        app.spawn(format!("HTTP producer {producer}"), producers::run(client, producer))
+    });
+    app.join(producers.collect()).await;
+
+    let logs: Vec<String> = match partitions {
+        0 => vec![TOPIC.to_owned()],
+        _ => (0..partitions).map(|partition| format!("{TOPIC}-partition-{partition}")).collect(),
+    };
+    app.wait_for(async || backlog(&app, &layout, &logs).await).await;
+    let mut log = BTreeMap::new();
+    for topic in &logs {
+        log.extend(read_back(&client, &layout, topic).await);
+    }
+    if socket_consumer.has_dead_letters {
+        let dead = read_back(&client, &layout, DEAD_LETTERS).await;
+        app.history().http.processed.entry(SOCKET_SUBSCRIPTION).or_default().extend(dead.values());
+    }
+    app.history().http.log = Some(log);
+}
+
+/// Creates an admin resource, unless it exists.
+async fn create(app: &App, layout: &Layout, region: usize, resource: &str, body: &str) {
+    let (admin, path) = (layout.admin(app, region), format!("/admin/v2/{resource}"));
+    let attempt = async || {
+        let response = admin.request(Method::Put, &path, body).await?;
+        if matches!(response.status, 204 | 409) { Ok(()) } else { Err(format!("{path}: {response:?}")) }
+    };
+    retry(app, attempt).await;
+}
+
+async fn stats(app: &App, layout: &Layout, region: usize, topic: &str) -> Value {
+    layout.admin(app, region).call(Method::Get, &format!("/admin/v2/{topic}/stats"), "").await
+}
+
+async fn read_back(client: &Client, layout: &Layout, topic: &str) -> BTreeMap<Place, usize> {
+    let attempt = async || {
+        let stats = stats(&client.app, layout, client.app.region_or(0), topic).await;
+        let count = stats["subscriptions"][RETAINING_SUBSCRIPTION]["msgBacklog"].as_u64();
+        readers::read_all(client, topic, count.ok_or_else(|| format!("{topic} has lost a subscription"))?).await
+    };
+    retry(&client.app, attempt).await
+}
+
+/// Describes what is not yet replicated to the consumers' region, or not acknowledged there.
+async fn backlog(app: &App, layout: &Layout, logs: &[String]) -> Option<String> {
+    if app.operations().list.iter().any(|operation| operation.action.is_move() && operation.end_step.is_none()) {
+        return Some("the primary region is moving".to_owned());
+    }
+    let home = app.region_or(0);
+    for region in (0..layout.regions).filter(|region| *region != home).chain([home]) {
+        for topic in logs {
+            let stats = stats(app, layout, region, topic).await;
+            let backlogs = if region == home {
+                [STREAM_SUBSCRIPTION, SOCKET_SUBSCRIPTION]
+                    .map(|name| &stats["subscriptions"][name]["msgBacklog"])
+                    .into()
+            } else {
+                vec![&stats["replication"][name_of(home)]["replicationBacklog"]]
+            };
+            if backlogs.iter().any(|backlog| **backlog != 0) {
+                return Some(format!("{topic} has the backlogs {backlogs:?} in region {region}"));
+            }
+        }
+    }
+    None
+}

@@ -1,0 +1,122 @@
+//! Checks the history of the HTTP and WebSocket clients against `docs/reference/http-api.md`.
+
+#[cfg(test)]
+mod tests;
+
+use crate::check::{Violation, ViolationKind};
+use crate::history::apps::http::{Delivery, HttpHistory, Place, Read, Source};
+use std::collections::{BTreeMap, BTreeSet};
+
+pub(super) fn check(history: &HttpHistory, found: &mut Vec<Violation>) {
+    let findings = [
+        (ViolationKind::Position, ambiguous_place(history)),
+        (ViolationKind::Duplicate, extra_copy(history)),
+        (ViolationKind::Lost, lost_message(history)),
+        (ViolationKind::Lost, unprocessed_message(history)),
+        (ViolationKind::Order, reordered_message(history)),
+        (ViolationKind::DeliveryOrder, history.reads.iter().find_map(|read| wrong_read(history, read))),
+        (ViolationKind::AckForgotten, history.reads.iter().find_map(|read| forgotten_ack(history, read))),
+    ];
+    found
+        .extend(findings.into_iter().filter_map(|(kind, text)| Some(Violation::new(kind, format!("HTTP: {}", text?)))));
+}
+
+/// Every statement of a server about where a message is.
+fn sightings(history: &HttpHistory) -> impl Iterator<Item = Delivery> {
+    let receipts = history
+        .messages
+        .iter()
+        .enumerate()
+        .filter_map(|(message, sent)| Some(Delivery { message, place: sent.place? }));
+    let logged = history.log.iter().flatten().map(|(&place, &message)| Delivery { message, place });
+    history.reads.iter().flat_map(|read| &read.deliveries).copied().chain(receipts).chain(logged)
+}
+
+fn ambiguous_place(history: &HttpHistory) -> Option<String> {
+    let mut known = BTreeMap::new();
+    sightings(history).find_map(|Delivery { message, place }| {
+        let other = known.insert(place, message).filter(|other| *other != message)?;
+        Some(format!("{place:?} has the messages {other} and {message}"))
+    })
+}
+
+/// Each attempt stores at most one copy, and with deduplication all attempts in one region do.
+fn extra_copy(history: &HttpHistory) -> Option<String> {
+    let mut copies: BTreeMap<_, BTreeSet<Place>> = BTreeMap::new();
+    sightings(history).find_map(|Delivery { message, place }| {
+        let (sent, places) = (&history.messages[message], copies.entry((message, place.region)).or_default());
+        places.insert(place);
+        let allowed =
+            if sent.is_deduplicated { BTreeSet::from_iter(&sent.attempts).len() } else { sent.attempts.len() };
+        (places.len() > allowed).then(|| format!("message {message}, {sent:?}, is stored at {places:?}"))
+    })
+}
+
+fn first_confirmed_outside(history: &HttpHistory, present: &BTreeSet<usize>) -> Option<usize> {
+    (0..history.messages.len()).find(|number| history.messages[*number].is_confirmed && !present.contains(number))
+}
+
+fn lost_message(history: &HttpHistory) -> Option<String> {
+    let lost = first_confirmed_outside(history, &history.log.as_ref()?.values().copied().collect())?;
+    Some(format!("message {lost}, {:?}, is not in the topic", history.messages[lost]))
+}
+
+/// The log is read when no subscription has a backlog.
+fn unprocessed_message(history: &HttpHistory) -> Option<String> {
+    history.log.as_ref()?;
+    history.processed.iter().find_map(|(subscription, processed)| {
+        Some(format!("subscription {subscription} skipped message {}", first_confirmed_outside(history, processed)?))
+    })
+}
+
+/// A key has one partition. Its messages from one producer in one region stay in order, unless they were sent again without deduplication.
+fn reordered_message(history: &HttpHistory) -> Option<String> {
+    let (mut partitions, mut latest) = (BTreeMap::new(), BTreeMap::new());
+    history.log.iter().flatten().find_map(|(place, &message)| {
+        let sent = &history.messages[message];
+        if *partitions.entry(&sent.key).or_insert(place.partition) != place.partition {
+            return Some(format!("key {} is in two partitions", sent.key));
+        }
+        let (region, retries) = sent.attempts.split_first()?;
+        if !retries.iter().all(|other| sent.is_deduplicated && other == region) {
+            return None;
+        }
+        let before = latest.insert((sent.producer, &sent.key, region), message).filter(|before| *before > message)?;
+        Some(format!("message {message} is stored after message {before} of the same producer and key"))
+    })
+}
+
+/// A reader gets each partition in order and without gaps, from where it asked to start.
+fn wrong_read(history: &HttpHistory, read: &Read) -> Option<String> {
+    let mut latest: BTreeMap<i64, Place> = match read.source {
+        Source::Subscription(_) => return None,
+        Source::After(place) => BTreeMap::from([(place.partition, place)]),
+        Source::Earliest | Source::Latest => BTreeMap::new(),
+    };
+    let reader = format!("the reader from {:?} of step {}", read.source, read.accept_step);
+    read.deliveries.iter().find_map(|&Delivery { place, .. }| {
+        let before = latest.insert(place.partition, place);
+        if before >= Some(place) {
+            return Some(format!("{reader} got {place:?} after {before:?}"));
+        }
+        let from =
+            before.map_or(Place { ledger: 0, entry: 0, ..place }, |last| Place { entry: last.entry + 1, ..last });
+        let may_skip = |message: usize| {
+            read.source == Source::Latest && before.is_none() && history.messages[message].step <= read.accept_step
+        };
+        let (skipped, _) = history.log.as_ref()?.range(from..place).find(|(_, message)| !may_skip(**message))?;
+        Some(format!("{reader} skipped {skipped:?}"))
+    })
+}
+
+fn forgotten_ack(history: &HttpHistory, read: &Read) -> Option<String> {
+    let Source::Subscription(subscription) = read.source else { return None };
+    read.deliveries.iter().find_map(|delivery| {
+        let acked =
+            history.confirmed_acks.get(&(subscription, delivery.place)).filter(|step| **step < read.request_step)?;
+        Some(format!(
+            "{subscription} got {delivery:?} after step {}, but had acknowledged it by step {acked}",
+            read.request_step
+        ))
+    })
+}
