@@ -8,6 +8,7 @@ use crate::queues::definition::QueueDefinition;
 use crate::queues::delivery_counts::DELIVERY_COUNT;
 use crate::queues::error::{Error, ErrorKind};
 use crate::queues::limits::{INDEXED_ENTRIES_MAX, PUBLISH_WAIT, READ_AHEAD_MESSAGES};
+use crate::queues::outbox::Purpose;
 use crate::queues::parts::Parts;
 use crate::queues::queue::{Inherited, Phase};
 use crate::queues::store::{self, Waiter};
@@ -143,6 +144,8 @@ pub(crate) fn on_subscribed(parts: &mut Parts, reader: ConsumerId, env: &mut dyn
     }
     if let Some(inherited) = &mut queue.inherited {
         inherited.before_ms = env.now().wall_ms;
+        let job = parts.outbox.start(Purpose::FindInherited(reader), 0, 1);
+        parts.outbox.track(env.find_ends(reader), job, None);
     }
     purge::on_subscribed(queue, reader, &mut parts.store, env);
     let ticket = env.sync(reader);

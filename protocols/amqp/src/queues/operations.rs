@@ -104,7 +104,6 @@ pub(crate) fn on_synced(parts: &mut Parts, ticket: Ticket, unread: u64, env: &mu
     let Some(queue) = parts.queues.by_sync.remove(&ticket).and_then(|id| parts.queues.get_mut(id)) else { return };
     if queue.phase == Phase::Counting(ticket) {
         queue.phase = Phase::Open;
-        queue.inherited.iter_mut().for_each(|inherited| inherited.count = unread);
     } else if queue.barrier.stage == Stage::Syncing(ticket) {
         (queue.barrier.stage, queue.barrier.unread) = (Stage::Settling(SETTLING_STEPS), unread);
         let (barrier, now) = (&mut queue.barrier, env.now().mono);

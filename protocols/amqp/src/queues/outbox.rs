@@ -5,7 +5,7 @@ use crate::queues::error::{Error, Result};
 use crate::queues::limits::{PENDING_BYTES_MAX, WRITING_BYTES_MAX};
 use crate::queues::window::Entry;
 use base::{FixedMap, FixedSet, Mono};
-use service::{ClientId, Ticket};
+use service::{ClientId, ConsumerId, Ticket};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -34,13 +34,15 @@ pub(crate) enum Purpose {
     Forward(QueueId, Box<Entry>),
     Reply(Caller, Box<Reply>),
     Purge(QueueId, PurgeStep),
+    /// A queue that has just subscribed asks where its backlog ends.
+    FindInherited(ConsumerId),
 }
 
 impl Purpose {
     pub(crate) fn client(&self) -> Option<ClientId> {
         match self {
             Self::Publish(client, _) | Self::Overflow(client) => Some(*client),
-            Self::Forward(..) | Self::Reply(..) | Self::Purge(..) => None,
+            Self::Forward(..) | Self::Reply(..) | Self::Purge(..) | Self::FindInherited(_) => None,
         }
     }
 }

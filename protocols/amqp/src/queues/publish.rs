@@ -362,6 +362,11 @@ pub(crate) fn finish_write(parts: &mut Parts, job_id: JobId, result: Result<()>,
         }
         Purpose::Reply(caller, reply) => parts.notices.push_back(caller.reply(result.map(|()| *reply))),
         Purpose::Purge(id, step) => purge::on_done(parts, id, job_id, step, env),
+        Purpose::FindInherited(reader) => {
+            if let Some(inherited) = parts.queues.reading_with(reader).and_then(|queue| queue.inherited.as_mut()) {
+                inherited.ends = Some(env.ends(reader));
+            }
+        }
         Purpose::Forward(id, entry) => {
             parts.due.remove(job_id);
             let Some(source) = parts.queues.get_mut(id) else {

@@ -47,20 +47,20 @@ pub(crate) enum Phase {
     Deleted,
 }
 
-/// Which messages an earlier subscriber may have delivered: the first `count`, and those published up to `before_ms`. Neither is
-/// enough, because a batch counts as one and producers set the time.
+/// The messages that an earlier subscriber may have delivered.
 #[derive(Default)]
 pub(crate) struct Inherited {
-    pub count: u64,
+    /// The end of each partition when the queue subscribed. Until it is known, every message counts.
+    pub ends: Option<Vec<Position>>,
+    /// The time of that. After a failover, older messages may still arrive from the former primary region.
     pub before_ms: u64,
 }
 
 impl Inherited {
-    /// Counts the next message, and returns whether it is one of them.
-    fn takes(&mut self, publish_time_ms: u64, is_own: bool) -> bool {
-        let is_counted = self.count > 0;
-        self.count -= u64::from(is_counted);
-        is_counted || (!is_own && publish_time_ms <= self.before_ms)
+    fn includes(&self, received: &Received) -> bool {
+        let is_in_backlog = self.ends.as_ref().is_none_or(|ends| is_through(received.id, ends));
+        (is_in_backlog && !base::seeded::is_active("AmqpRedeliveredByPublishTime"))
+            || (!received.is_own && received.publish_time_ms <= self.before_ms)
     }
 }
 
@@ -208,6 +208,7 @@ impl Queue {
             return self.regulate(cache, env);
         };
         let is_purged = self.track_purge(reader, &received, env) && awaited.is_none();
+        let is_redelivered = self.inherited.as_ref().is_some_and(|inherited| inherited.includes(&received));
         let Received { id, message, publish_time_ms, is_own, .. } = received;
         let body_bytes = message.payload.len() as u64;
         if is_own {
@@ -215,7 +216,6 @@ impl Queue {
         } else {
             self.backlog.on_read_other(id);
         }
-        let is_redelivered = self.inherited.as_mut().is_some_and(|inherited| inherited.takes(publish_time_ms, is_own));
         if is_delivered_elsewhere {
             return self.leave_to_its_region(env);
         }
