@@ -4,6 +4,7 @@
 //! and they record an [`AppHistory`](crate::history::apps::AppHistory) for the checkers. A workload that waits for progress in
 //! vain fails the run with the status of each task.
 
+mod amqp;
 mod backup;
 mod compaction;
 mod connection;
@@ -96,6 +97,7 @@ async fn run(workload: Workload, app: App, layout: Layout) {
         Workload::Kafka => kafka::run(app, layout).await,
         Workload::Http => http::run(app, layout).await,
         Workload::Transactions => transactions::run(app, layout).await,
+        Workload::Amqp => amqp::run(app, layout).await,
         Workload::Compaction => compaction::run(app, layout).await,
         Workload::Delays => delays::run(app, layout).await,
     }

@@ -66,6 +66,22 @@ pub const NAMED: &[NamedBug] = &[
     NamedBug { name: "HttpPermitsOutliveConsumer", workload: Workload::Http, seed: 0 },
     // A repeated POST is not deduplicated.
     NamedBug { name: "HttpSequenceIdIgnored", workload: Workload::Http, seed: 0 },
+    // A publish is confirmed when it is routed.
+    NamedBug { name: "AmqpConfirmBeforeWrite", workload: Workload::Amqp, seed: 0 },
+    // After a restart, the backlog is not flagged as redelivered.
+    NamedBug { name: "AmqpRestartClearsRedelivered", workload: Workload::Amqp, seed: 0 },
+    // That backlog is recognized by its publish times, which come from other clocks.
+    NamedBug { name: "AmqpRedeliveredByPublishTime", workload: Workload::Amqp, seed: 0 },
+    // Closing a channel removes its unacknowledged messages.
+    NamedBug { name: "AmqpCloseDropsUnacked", workload: Workload::Amqp, seed: 0 },
+    // A binding is kept only in memory.
+    NamedBug { name: "AmqpBindingNotStored", workload: Workload::Amqp, seed: 0 },
+    // A dead letter leaves its queue before its target has stored it.
+    NamedBug { name: "AmqpDeadLetterAckedEarly", workload: Workload::Amqp, seed: 0 },
+    // The next commit includes what was rolled back.
+    NamedBug { name: "AmqpRollbackIgnored", workload: Workload::Amqp, seed: 0 },
+    // New link credit does not count the transfers that crossed the flow frame.
+    NamedBug { name: "AmqpCreditIgnoresInFlight", workload: Workload::Amqp, seed: 0 },
     // Other workloads
     // The deletion of a namespace removes keys of a new namespace with the same name.
     NamedBug { name: "PurgeAfterRecreation", workload: Workload::Lifecycle, seed: 0 },

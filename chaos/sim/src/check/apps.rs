@@ -5,6 +5,7 @@
 //! **Tests**  `apps/tests.rs`: each rule fails on a history that breaks it.
 
 mod admin;
+mod amqp;
 mod delays;
 mod deliveries;
 mod http;
@@ -16,6 +17,7 @@ mod tests;
 mod transactions;
 
 pub(crate) use admin::{check_policies, check_splits};
+pub(crate) use amqp::unconsumed_amqp_messages;
 pub(crate) use delays::{missing_due_message, wrongly_listed};
 pub(crate) use deliveries::missing_delivery;
 pub(crate) use keys::missing_latest_value;
@@ -29,6 +31,7 @@ use crate::history::operations::Operations;
 /// Runs every checker; those of other protocols find their part of the history empty.
 pub(super) fn check_workload(history: &AppHistory, operations: &Operations, found: &mut Vec<Violation>) {
     http::check(&history.http, found);
+    amqp::check(history, operations, found);
     check_apps(history, found);
     mqtt::check(history, operations, found);
     kafka::check(&history.kafka, operations.has_failover(), found);

@@ -25,7 +25,8 @@ mod usage;
 pub(crate) use apps::kafka;
 pub(crate) use apps::{check_policies, check_splits};
 pub(crate) use apps::{
-    missing_delivery, missing_due_message, missing_latest_value, missing_mqtt_message, unconsumed_input, wrongly_listed,
+    missing_delivery, missing_due_message, missing_latest_value, missing_mqtt_message, unconsumed_amqp_messages,
+    unconsumed_input, wrongly_listed,
 };
 pub(crate) use moved::owed_messages;
 pub(crate) use recovery::check_recovery;
@@ -61,6 +62,8 @@ pub enum ViolationKind {
     Fence,
     /// Two consumers of a subscription held the same entry or key, or keys were out of order.
     Sharing,
+    /// A consumer was sent more than its prefetch count or credit allows.
+    Permits,
     /// A node changed what another one owns, or a bundle has two owners.
     Ownership,
     /// More was published than the quota allows.

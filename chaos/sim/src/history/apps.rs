@@ -3,6 +3,7 @@
 //! A request's `step` is the one in which the client sent it; a response's is the one in which it left the server.
 
 pub mod admin;
+pub mod amqp;
 pub mod http;
 pub mod kafka;
 pub mod mqtt;
@@ -143,6 +144,7 @@ pub enum ChangeResult {
 #[derive(Clone, Debug, Default)]
 pub struct AppHistory {
     pub kafka: kafka::KafkaHistory,
+    pub amqp: amqp::AmqpHistory,
     /// The workload's name.
     pub name: &'static str,
     /// Messages whose publication the server has confirmed, in any protocol.

@@ -45,10 +45,19 @@ pub struct Support {
     pub clock_faults: bool,
     /// The operator removes the last region from the namespace's replication, and adds it again.
     pub region_removal: bool,
+    /// Three regions with a primary. A switchover waits only for what the old primary has written itself, so after two
+    /// switchovers around a cut link, the new primary may lack the messages and acknowledgements of the first.
+    pub third_region_with_primary: bool,
 }
 
 impl Support {
-    pub const ALL: Self = Self { geographies: &Geography::ALL, shards: true, clock_faults: true, region_removal: true };
+    pub const ALL: Self = Self {
+        geographies: &Geography::ALL,
+        shards: true,
+        clock_faults: true,
+        region_removal: true,
+        third_region_with_primary: true,
+    };
 }
 
 /// Choices of the command line. They override the seed and each workload's [`Support`].
@@ -102,7 +111,9 @@ impl Options {
         let is_single = geography == Geography::Single;
         // Several regions of several nodes take long to simulate.
         let nodes = pins.nodes.unwrap_or(if rng.percent(if is_single { 70 } else { 15 }) { 3 } else { 1 });
-        let regions = pins.regions.unwrap_or(if rng.percent(30) { 3 } else { 2 });
+        let allows_third_region =
+            geography == Geography::ActiveActive || all_support(|support| support.third_region_with_primary);
+        let regions = pins.regions.unwrap_or(if rng.percent(30) && allows_third_region { 3 } else { 2 });
         let is_sharded = rng.percent(20) && all_support(|support| support.shards);
         let is_fault_free = rng.percent(15) && geography != Geography::Failover || pins.is_fault_free;
         let has_clock_faults = rng.percent(50) && !is_fault_free && all_support(|support| support.clock_faults);

@@ -22,13 +22,15 @@ pub enum Workload {
     Compaction,
     /// Delayed delivery.
     Delays,
+    Amqp,
 }
 
 impl Workload {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Pulsar,
         Self::Mqtt,
         Self::Http,
+        Self::Amqp,
         Self::Lifecycle,
         Self::Backup,
         Self::Transactions,
@@ -49,6 +51,7 @@ impl Workload {
             Self::Transactions => "transactions",
             Self::Compaction => "compaction",
             Self::Delays => "delays",
+            Self::Amqp => "amqp",
         }
     }
 
@@ -60,6 +63,7 @@ impl Workload {
             Self::Mqtt => Support::ALL,
             Self::Kafka => Support::ALL,
             Self::Http => Support { region_removal: false, ..Support::ALL },
+            Self::Amqp => Support { third_region_with_primary: false, ..Support::ALL },
             Self::Transactions | Self::Compaction => without_primary,
             // A clock that goes back by a day would postpone delayed messages beyond the end of the run.
             Self::Delays => Support { clock_faults: false, ..without_primary },

@@ -1,0 +1,101 @@
+//! Short uses of one feature, with the exact responses that the manual gives.
+//!
+//! A connection ends with its service, so the responses on one connection are exact under any fault. A script that loses its
+//! connection starts again with new names, and must complete once the faults have ended.
+
+mod admin;
+mod arguments;
+mod exchanges;
+mod links;
+mod messages;
+mod queues;
+mod script;
+
+use super::endpoint::Endpoint;
+use super::error::{Error, Result, retry};
+use super::v091::method;
+use crate::queue::SECOND;
+use script::Script;
+use std::pin::Pin;
+
+struct Entry {
+    name: &'static str,
+    run: for<'a> fn(&'a mut Script) -> Pin<Box<dyn Future<Output = Result> + 'a>>,
+}
+
+macro_rules! entries {
+    ($($script:path),* $(,)?) => {
+        &[$(Entry { name: stringify!($script), run: |script| Box::pin($script(script)) }),*]
+    };
+}
+
+const SCRIPTS: &[Entry] = entries![
+    admin::operator_declares_and_lists,
+    admin::operator_inspects_purges_and_disconnects,
+    arguments::higher_priorities_come_first,
+    arguments::full_queue_drops_its_head,
+    arguments::full_queue_refuses_publishes_and_commits,
+    arguments::delivery_limit_ends_requeueing,
+    arguments::dead_letter_waits_for_a_route,
+    arguments::slow_consumer_times_out,
+    arguments::unused_queue_expires,
+    exchanges::unbinding_and_deletion_end_routes,
+    exchanges::internal_exchange_ends_with_its_last_binding,
+    exchanges::cc_and_bcc_add_routing_keys,
+    links::selectors_and_browsers_leave_messages,
+    links::group_stays_with_its_consumer,
+    links::outcomes_count_failures_and_dead_letter,
+    links::subscribers_get_later_messages,
+    links::durable_subscription_lasts_until_replaced,
+    links::invalid_sources_are_refused,
+    messages::properties_keep_their_types,
+    messages::sections_keep_their_types,
+    messages::cloud_event_crosses_versions,
+    messages::pulsar_clients_share_the_topic,
+    queues::requeued_messages_keep_their_place,
+    queues::purge_spares_unacknowledged_messages,
+    queues::deletion_cancels_consumers_and_drops_messages,
+    queues::invalid_declarations_are_refused,
+    queues::exclusive_queue_ends_with_its_connection,
+    queues::auto_delete_queue_ends_with_its_consumer,
+    queues::only_the_active_consumer_gets_messages,
+    queues::direct_reply_reaches_the_requester,
+    queues::purge_reaches_beyond_the_read_ahead,
+    queues::silent_client_loses_its_deliveries,
+];
+
+/// These depend on the wall clock.
+const TIMED_SCRIPTS: &[Entry] = entries![
+    arguments::earlier_ttl_wins,
+    exchanges::delayed_exchange_holds_messages,
+    links::scheduled_message_is_not_early
+];
+
+pub(super) async fn run(endpoint: Endpoint) {
+    let app = &endpoint.app;
+    for _ in 0..app.range(1, 3) {
+        if !app.is_healed() {
+            app.pause(5 * SECOND).await;
+        }
+        let scripts = if endpoint.has_true_clocks() && app.percent(15) { TIMED_SCRIPTS } else { SCRIPTS };
+        let entry = &scripts[app.index(scripts.len())];
+        retry(app, async || attempt(&endpoint, entry).await).await;
+    }
+}
+
+async fn attempt(endpoint: &Endpoint, entry: &Entry) -> Result {
+    let mut script = Script::start(endpoint).await?;
+    endpoint.app.trace(format_args!("amqp script {} starts as {}", entry.name, script.name));
+    match (entry.run)(&mut script).await {
+        Ok(()) => Ok(()),
+        Err(Error::Unavailable(text)) => Err(Error::Unavailable(format!("{}: {text}", entry.name))),
+        Err(Error::Wrong(text)) => {
+            if script.has_other_clients() {
+                // They may have reached a successor of the service, unless the first connection outlasts its ownership lease.
+                script.client.idle(SECOND).await?;
+                script.client.call(method!(Basic, basic::Qos)).await?;
+            }
+            Err(Error::Wrong(format!("{}: {text}", entry.name)))
+        }
+    }
+}
