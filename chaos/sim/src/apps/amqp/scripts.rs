@@ -14,7 +14,9 @@ mod script;
 use super::endpoint::Endpoint;
 use super::error::{Error, Result, retry};
 use super::v091::method;
+use crate::options::NAMESPACE;
 use crate::queue::SECOND;
+use ::admin::Method;
 use script::Script;
 use std::pin::Pin;
 
@@ -83,12 +85,35 @@ pub(super) async fn run(endpoint: Endpoint) {
     }
 }
 
+/// Whether the operator has set rates, and has removed those for dispatch for good.
+async fn have_rates_ended(endpoint: &Endpoint) -> bool {
+    let app = &endpoint.app;
+    if !app.is_healed() || !app.operations().has_limited_rates() {
+        return false;
+    }
+    for region in 0..endpoint.layout.regions {
+        for policy in ["dispatchRate", "subscriptionDispatchRate"] {
+            let path = format!("/admin/v2/namespaces/{}/{}/{policy}", NAMESPACE.0, NAMESPACE.1);
+            let rate = endpoint.layout.admin(app, region).call(Method::Get, &path, "").await;
+            if rate["dispatchThrottlingRateInMsg"].as_i64() > Some(0) {
+                return false;
+            }
+        }
+    }
+    true
+}
+
 async fn attempt(endpoint: &Endpoint, entry: &Entry) -> Result {
+    let is_past_rates = have_rates_ended(endpoint).await;
     let mut script = Script::start(endpoint).await?;
     endpoint.app.trace(format_args!("amqp script {} starts as {}", entry.name, script.name));
     match (entry.run)(&mut script).await {
         Ok(()) => Ok(()),
         Err(Error::Unavailable(text)) => Err(Error::Unavailable(format!("{}: {text}", entry.name))),
+        // At a rate, `basic.get` and drains may find nothing although messages wait. The script must pass without it.
+        Err(Error::Wrong(text)) if endpoint.app.operations().has_limited_rates() && !is_past_rates => {
+            Err(Error::Unavailable(format!("{} at a rate: {text}", entry.name)))
+        }
         Err(Error::Wrong(text)) => {
             if script.has_other_clients() {
                 // They may have reached a successor of the service, unless the first connection outlasts its ownership lease.
