@@ -56,16 +56,6 @@ pub const NAMED: &[NamedBug] = &[
     // CONNACK does not wait until the session and the will are durable.
     NamedBug { name: "MqttConnackBeforeDurable", workload: Workload::Mqtt, seed: 0 },
     // AMQP
-
-    // HTTP
-    // A reader of new messages skips those that are published while its topic moves.
-    NamedBug { name: "HttpReaderRestartsAtLatest", workload: Workload::Http, seed: 0 },
-    // A WebSocket is closed as invalid because the owner still has an earlier producer or consumer.
-    NamedBug { name: "HttpBusyEndsReconnect", workload: Workload::Http, seed: 0 },
-    // A consumer counts on permits that it gave to the topic's previous owner.
-    NamedBug { name: "HttpPermitsOutliveConsumer", workload: Workload::Http, seed: 0 },
-    // A repeated POST is not deduplicated.
-    NamedBug { name: "HttpSequenceIdIgnored", workload: Workload::Http, seed: 0 },
     // A publish is confirmed when it is routed.
     NamedBug { name: "AmqpConfirmBeforeWrite", workload: Workload::Amqp, seed: 0 },
     // After a restart, the backlog is not flagged as redelivered.
@@ -82,6 +72,15 @@ pub const NAMED: &[NamedBug] = &[
     NamedBug { name: "AmqpRollbackIgnored", workload: Workload::Amqp, seed: 0 },
     // New link credit does not count the transfers that crossed the flow frame.
     NamedBug { name: "AmqpCreditIgnoresInFlight", workload: Workload::Amqp, seed: 0 },
+    // HTTP
+    // A reader of new messages skips those that are published while its topic moves.
+    NamedBug { name: "HttpReaderRestartsAtLatest", workload: Workload::Http, seed: 0 },
+    // A WebSocket is closed as invalid because the owner still has an earlier producer or consumer.
+    NamedBug { name: "HttpBusyEndsReconnect", workload: Workload::Http, seed: 0 },
+    // A consumer counts on permits that it gave to the topic's previous owner.
+    NamedBug { name: "HttpPermitsOutliveConsumer", workload: Workload::Http, seed: 0 },
+    // A repeated POST is not deduplicated.
+    NamedBug { name: "HttpSequenceIdIgnored", workload: Workload::Http, seed: 0 },
     // Other workloads
     // The deletion of a namespace removes keys of a new namespace with the same name.
     NamedBug { name: "PurgeAfterRecreation", workload: Workload::Lifecycle, seed: 0 },
