@@ -10,8 +10,12 @@ use super::runtime::App;
 use crate::check::missing_delivery;
 use crate::history::AUDIT;
 use crate::queue::{MS, SECOND};
+use std::cell::Cell;
+use std::rc::Rc;
 use wire::pulsar::command_ack::AckType;
 use wire::pulsar::command_subscribe::SubType;
+
+const PRODUCERS_AFTER_PAUSE_MAX: usize = 10;
 
 pub(super) async fn run(app: App, layout: Layout) {
     for (region, topic) in layout.places() {
@@ -60,16 +64,24 @@ async fn produce(app: App, mut producer: Producer) {
 
 /// Pauses a topic's owner, publishes through its successor, and requests the last message id on a connection to the former owner.
 async fn query_paused_owner(app: &App, layout: &Layout) -> Result<(), Failure> {
-    app.pause(layout.options.faults_for / 4).await;
+    app.pause(layout.options.faults_for / 8).await;
     let (region, topic) = (app.region_or(0), &layout.topics[0]);
     let mut reader = Subscription::reader(region, topic, "observer").subscribe(app).await?;
     app.pause_owner(region, topic);
-    app.sleep(app.range(1500 * MS, 3 * SECOND)).await;
-    let mut producer = Producer::new(app, region, topic, "after-pause");
-    producer.follows_primary = true;
-    producer.push(&[Draft::default()], None);
-    producer.flush().await;
-    let mut last = reader.last_id().await?;
+    // A producer whose lookup reaches the paused node waits for it, so several start one after another.
+    let is_published = Rc::new(Cell::new(false));
+    let mut producers = Vec::new();
+    while !is_published.get() && producers.len() < PRODUCERS_AFTER_PAUSE_MAX {
+        app.sleep(500 * MS).await;
+        let name = format!("after-pause-{}", producers.len());
+        let (mut producer, is_published) = (Producer::new(app, region, topic, &name), Rc::clone(&is_published));
+        producer.follows_primary = true;
+        producer.push(&[Draft::default()], None);
+        producers.push(app.spawn(name, async move { is_published.set(producer.flush().await) }));
+    }
+    let response = reader.last_id().await;
+    app.join(producers).await;
+    let mut last = response?;
     // The checkers compare the id with the deliveries of a subscription that gets everything.
     AUDIT.clone_into(&mut last.sub.name);
     app.history().last_ids.push(last);
