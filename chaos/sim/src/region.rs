@@ -236,14 +236,22 @@ impl Region {
 
     /// The recorded owner of a topic's bundle.
     pub(crate) fn owner_of(&self, topic: &TopicName) -> Option<NodeIncarnation> {
-        let width = |key: &str| match Key::parse(key) {
+        let covering = |key: &str| match Key::parse(key) {
             Some(Key::Owner(namespace, range)) if namespace == *topic.namespace() => {
-                range.contains(tenancy::topic_hash(topic)).then(|| range.upper - range.lower)
+                range.contains(tenancy::topic_hash(topic)).then_some(range)
             }
             _ => None,
         };
-        // A standalone node with one shard leaves the record of a bundle that it splits.
-        let (_, key) = self.meta.iter_prefix(keys::OWNERS).filter_map(|(key, _)| Some((width(key)?, key))).min()?;
+        let mut records: Vec<_> =
+            self.meta.iter_prefix(keys::OWNERS).filter_map(|(key, _)| Some((covering(key)?, key))).collect();
+        // Records of former bundles remain if a standalone node with one shard splits them, or if a namespace is recreated
+        // during its deletion.
+        if records.len() > 1 {
+            let found = self.meta.get(&keys::namespace_key(topic.namespace()))?;
+            let current = serde_json::from_slice::<PolicyRecord>(&found.value).ok()?.policies.bundles.range_of(topic);
+            records.sort_by_key(|(range, _)| (*range != current, range.upper - range.lower));
+        }
+        let (_, key) = records.first()?;
         self.bundle_owner(key).map(|owned| owned.holder)
     }
 

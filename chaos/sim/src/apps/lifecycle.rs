@@ -40,10 +40,14 @@ pub(super) async fn run(app: App, layout: Layout) {
     app.wait_for_no_unlisted_ledger().await;
 }
 
+fn topic_of(namespace: &str) -> String {
+    format!("persistent://{namespace}/events")
+}
+
 /// Ends with the faults, or after a deletion with an unknown outcome: that may still delete what is created under the name.
 async fn recreate_repeatedly(admin: &Admin, target: Target, namespace: &str) {
     let (app, region) = (&admin.app, admin.region);
-    let topic = format!("persistent://{namespace}/events");
+    let topic = topic_of(namespace);
     let path = match target {
         Target::Topic => topic_path(&topic),
         Target::Namespace => format!("/admin/v2/namespaces/{namespace}"),
@@ -73,7 +77,7 @@ async fn recreate_repeatedly(admin: &Admin, target: Target, namespace: &str) {
         app.pause(2 * SECOND).await;
         let has_rival = matches!(target, Target::Namespace) && app.percent(50);
         let rival = has_rival.then(|| app.spawn("rival", keep_creating(admin.clone(), namespace.to_owned())));
-        is_certain = delete(admin, &path).await;
+        is_certain = delete(admin, &path, namespace).await;
         app.join(Vec::from_iter(rival)).await;
     }
 }
@@ -87,13 +91,19 @@ async fn keep_creating(admin: Admin, namespace: String) {
 }
 
 /// Repeats a deletion until it succeeds; false if the outcome of any attempt is unknown.
-async fn delete(admin: &Admin, path: &str) -> bool {
+async fn delete(admin: &Admin, path: &str, namespace: &str) -> bool {
     let mut is_certain = true;
     let attempt = async || {
         let response = admin.request(Method::Delete, &format!("{path}?force=true"), "").await;
         is_certain &= response.is_ok();
         match response? {
-            response if matches!(response.status, 200..300 | 404) => Ok(()),
+            response if response.status < 300 => Ok(()),
+            // This may come from an outdated view (ADR 0003), so only a successful deletion counts.
+            response if response.status == 404 => {
+                admin.create_namespace(namespace, true).await?;
+                admin.create(&topic_path(&topic_of(namespace)), "{}").await?;
+                Err(format!("{path} was not found"))
+            }
             response => Err(format!("{path}: {response:?}")),
         }
     };
