@@ -157,7 +157,16 @@ async fn add_and_remove_region(app: &App, layout: &Layout) {
     app.pause(2 * SECOND).await;
     verify(ReadAfter::RegionRemoved, &published).await;
 
+    let policy = format!("{PATH}/maxConsumersPerTopic");
+    layout.admin(app, added).call(Method::Post, &policy, "1000").await;
+    // A further change, so that the first region has the higher version of the record.
+    admin.call(Method::Post, &format!("{PATH}/maxProducersPerTopic"), "1000").await;
     admin.set_regions(PATH, 0..added + 1).await;
     published.extend(later);
     verify(ReadAfter::RegionAdded, &published).await;
+    let lost_change = async || {
+        let value = admin.call(Method::Get, &policy, "").await;
+        (value != 1000).then(|| format!("{policy} is {value}, not what the removed region set"))
+    };
+    app.wait_for(lost_change).await;
 }

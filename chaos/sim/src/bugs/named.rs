@@ -82,6 +82,8 @@ pub const NAMED: &[NamedBug] = &[
     // A repeated POST is not deduplicated.
     NamedBug { name: "HttpSequenceIdIgnored", workload: Workload::Http, seed: 0 },
     // Other workloads
+    // A policy that changes in a removed region does not reach the others when that region is added again.
+    NamedBug { name: "ReturningRegionKeepsPolicy", workload: Workload::Lifecycle, seed: 0 },
     // The deletion of a namespace removes keys of a new namespace with the same name.
     NamedBug { name: "PurgeAfterRecreation", workload: Workload::Lifecycle, seed: 0 },
     // A node that was replaced during a pause responds from its memory (ADR 0040).

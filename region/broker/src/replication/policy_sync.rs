@@ -256,7 +256,12 @@ fn send_record(key: &Key, only: Option<&RegionName>, core: &BrokerContext, out: 
     }
     let own = core.directory.cluster_name();
     let Some((regions, writer, version, value)) = record_of(key, &core.directory) else { return };
-    if only.is_none() && writer.as_ref().is_some_and(|writer| writer != own) {
+    // Other regions ignore this one while it is removed from a namespace. The record that adds it again has another writer, and
+    // must carry the local changes back. A region that has them already writes nothing, so the exchange ends.
+    let has_local_changes = matches!(key, Key::Namespace(_))
+        && fields_of(key, &core.directory).is_some_and(|fields| fields.any_written_by(own))
+        && !base::seeded::is_active("ReturningRegionKeepsPolicy");
+    if only.is_none() && !has_local_changes && writer.as_ref().is_some_and(|writer| writer != own) {
         return;
     }
     let wanted =
