@@ -233,8 +233,11 @@ fn rules_broken_by(bug: Bug) -> &'static [&'static str] {
     }
 }
 
-/// The seed that caught a bug when `seeds/bugs.txt` was written.
+/// The seed that `sim catch` last printed for a bug.
 fn recorded_seed(bug: Bug) -> Option<u64> {
+    if let Bug::Named(named) = bug {
+        return Some(named.seed);
+    }
     let prefix = format!("{}: {} --seed ", bug.name(), bug.kind().name());
     include_str!("../seeds/bugs.txt").lines().find_map(|line| line.strip_prefix(&prefix)?.parse().ok())
 }
