@@ -94,7 +94,7 @@ async fn write(admin: TopicAdmin, keys: usize, uses_txns: bool) {
     let TopicAdmin { app, region, topic, .. } = admin;
     let (mut producer, mut client) = (Producer::new(&app, region, &topic, "writer"), TxnClient::new(&app, region));
     let pause_max = app.range(100 * MS, SECOND);
-    while !app.is_healed() {
+    while !app.is_healed() || app.history().confirmed == 0 {
         if app.percent(20) {
             // Publish times of one region may go back.
             producer.skew_ms = app.range(0, 3_000);
