@@ -63,7 +63,7 @@ impl Pipe {
         self.has_ended
     }
 
-    pub(crate) fn unread(&self) -> usize {
+    fn unread(&self) -> usize {
         self.in_flight.len() + self.arrived.len()
     }
 
@@ -104,10 +104,6 @@ pub(crate) struct TcpStream {
     /// The server waits for room in the window.
     pub(crate) is_blocked: bool,
     pub(crate) is_reset: bool,
-    /// The step at which the server last wrote.
-    pub(crate) written_step: u64,
-    /// `written_step` when the newest bytes arrived at the client.
-    pub(crate) arrived_step: u64,
 }
 
 impl TcpStream {
@@ -133,13 +129,13 @@ impl TcpStream {
     }
 
     /// Writes as much of the server's output as fits in the window, and returns the number of bytes.
-    pub(crate) fn write_now(&mut self, step: u64, chunks: &mut VecDeque<Bytes>) -> usize {
+    pub(crate) fn write_now(&mut self, chunks: &mut VecDeque<Bytes>) -> usize {
         let mut written = 0;
         while let Some(chunk) = chunks.front_mut()
             && self.room() > 0
         {
             let piece = chunk.split_to(chunk.len().min(self.room()));
-            self.write_all(step, &piece);
+            self.to_client.write(&piece);
             written += piece.len();
             if chunk.is_empty() {
                 chunks.pop_front();
@@ -147,11 +143,5 @@ impl TcpStream {
         }
         self.is_blocked |= !chunks.is_empty();
         written
-    }
-
-    /// Writes output of the server regardless of the window.
-    pub(crate) fn write_all(&mut self, step: u64, bytes: &[u8]) {
-        self.to_client.write(bytes);
-        self.written_step = step;
     }
 }

@@ -22,9 +22,12 @@ use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
 use api::request::{AckRequest, AckedId, AckedIds, ClientRequest, RedeliverRequest, SubscribeRequest};
 use base::{Effects, Position, TopicName, seeded};
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 /// Acknowledgements buffered for a disconnected consumer; further messages are redelivered.
 const PENDING_ACKS_MAX: usize = 1000;
+/// The ids of the requests for a start position, by consumer. A late response must not pass for that of a new subscribe request.
+const START_REQUESTS: Range<u64> = 1 << 32..1 << 33;
 
 #[derive(Debug)]
 struct PartitionConsumer {
@@ -230,8 +233,14 @@ impl Subscriber {
             && let Some(consumer) = self.consumer_mut(consumer_id).filter(|consumer| consumer.start == StartAt::Latest)
         {
             consumer.awaits_start = true;
-            fx.push(HandlerAction::Request(ClientRequest::GetLastMessageId { request_id: consumer_id, consumer_id }));
+            let request_id = START_REQUESTS.start + consumer_id;
+            fx.push(HandlerAction::Request(ClientRequest::GetLastMessageId { request_id, consumer_id }));
         }
+    }
+
+    fn awaiting_start(&mut self, request_id: u64) -> Option<&mut PartitionConsumer> {
+        self.consumer_mut(request_id.checked_sub(START_REQUESTS.start)?)
+            .filter(|consumer| consumer.subscribed && consumer.awaits_start)
     }
 
     fn progress(&self) -> ConsumerUpdate {
@@ -264,10 +273,15 @@ impl Subscriber {
                 return Ok(self.progress());
             }
             ClientEvent::LastMessage { request_id, acknowledged, .. } => {
-                if let Some(consumer) = self.consumer_mut(request_id) {
+                if let Some(consumer) = self.awaiting_start(request_id) {
                     (consumer.start, consumer.awaits_start) = (StartAt::After(acknowledged), false);
                 }
                 return Ok(self.progress());
+            }
+            ClientEvent::Rejected { request_id, text, .. } if START_REQUESTS.contains(&request_id) => {
+                if self.awaiting_start(request_id).is_some() {
+                    return Err(WebError::new(503, text));
+                }
             }
             ClientEvent::ConsumerRejected { request_id, code: ErrorCode::TopicNotFound, .. }
             | ClientEvent::Rejected { request_id, code: ErrorCode::TopicNotFound, .. }

@@ -70,11 +70,6 @@ impl Socket {
         self.stream.borrow().to_client.is_readable()
     }
 
-    /// The number of bytes that the server has not read.
-    pub(super) fn unsent(&self) -> usize {
-        self.stream.borrow().to_server.unread()
-    }
-
     /// Resets the connection, which loses the bytes in flight.
     pub(super) fn abort(self) {
         self.stream.borrow_mut().reset();
@@ -91,11 +86,6 @@ impl Socket {
 
     pub(super) fn node(&self) -> u64 {
         self.stream.borrow().node
-    }
-
-    /// The server had written all bytes that have arrived by this step.
-    pub(super) fn sent_step(&self) -> u64 {
-        self.stream.borrow().arrived_step
     }
 
     fn notify(&self) {

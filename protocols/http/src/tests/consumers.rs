@@ -337,9 +337,15 @@ fn reopen(client: &mut Client) -> StartAt {
 fn a_reader_of_new_messages_skips_none_when_its_topic_moves_before_the_first() {
     let mut client = reader("");
     client.handle_event(ClientEvent::Success { request_id: 0 });
-    assert!(!client.begun && matches!(client.requests.pop(), Some(ClientRequest::GetLastMessageId { .. })));
+    let Some(ClientRequest::GetLastMessageId { request_id, .. }) = client.requests.pop() else { panic!("no request") };
+    // The topic moves before the response.
+    client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
+    client.handle_event(ClientEvent::Rejected { request_id, code: ErrorCode::Invalid, text: String::new() });
+    assert_eq!(reopen(&mut client), StartAt::Latest);
+    client.handle_event(ClientEvent::Success { request_id: 0 });
+    assert!(!client.begun);
     let last = api::admin_command::MessageIdView { position: at(6), partition: -1, batch_index: -1 };
-    client.handle_event(ClientEvent::LastMessage { request_id: 0, last, acknowledged: at(5) });
+    client.handle_event(ClientEvent::LastMessage { request_id, last, acknowledged: at(5) });
     assert!(client.begun);
     client.handle_event(ClientEvent::ConsumerClosed { consumer_id: 0 });
     assert_eq!(reopen(&mut client), StartAt::After(at(5)));

@@ -4,7 +4,7 @@ use super::client::{Client, DEAD_LETTERS, Next, Received, TIMEOUT, TOPIC};
 use crate::apps::connection::{Failure, retry};
 use crate::history::apps::http::Source;
 use crate::http_frame::Body;
-use crate::queue::{SECOND, Time};
+use crate::queue::SECOND;
 use serde_json::json;
 
 pub(super) const STREAM_SUBSCRIPTION: &str = "stream";
@@ -96,7 +96,8 @@ impl SocketConsumer {
         let mut connection = self.client.open(&self.target).await?;
         connection.record_as(Source::Subscription(SOCKET_SUBSCRIPTION));
         let mut permits = 0;
-        while !misbehaves(2) {
+        // The subscription is not replicated, so a former primary region would go on serving it.
+        while !misbehaves(2) && app.region_or(self.client.region) == connection.region() {
             if self.is_pulling && permits == 0 {
                 if let Next::Item(_) = connection.next_message(app.now()).await? {
                     return Err(connection.invalid("a message arrived without a permit".to_owned()));
@@ -104,8 +105,10 @@ impl SocketConsumer {
                 permits = app.range(1, 8);
                 connection.send(&json!({ "type": "permit", "permitMessages": permits }));
             }
-            let Next::Item(Received { delivery, id }) = connection.next_message(Time::MAX).await? else {
-                return Err(connection.invalid("a consumer was closed with code 1000".to_owned()));
+            let Received { delivery, id } = match connection.next_message(app.now() + SECOND).await? {
+                Next::Item(received) => received,
+                Next::TimedOut => continue,
+                Next::End => return Err(connection.invalid("a consumer was closed with code 1000".to_owned())),
             };
             permits = permits.saturating_sub(1);
             if misbehaves(2) {

@@ -56,7 +56,7 @@ impl Driver for HostDriver {
         reports.iter().for_each(|report| turn.trace(format_args!("{}: {report:?}", self.task.service())));
         turn.call(self.task.take_calls());
         let mut write_now = |stream: &SharedStream, chunks: &mut VecDeque<Bytes>| {
-            stream.borrow_mut().write_now(turn.world.step, chunks);
+            stream.borrow_mut().write_now(chunks);
             super::sockets::transmit(turn.world, stream);
             chunks.is_empty()
         };

@@ -38,8 +38,8 @@ impl Io {
         !stream.is_blocked
     }
 
-    fn write(&self, turn: &Turn<'_>, frame: &HttpFrame) {
-        self.stream.borrow_mut().write_all(turn.world.step, &frame.encode());
+    fn write(&self, frame: &HttpFrame) {
+        self.stream.borrow_mut().to_client.write(&frame.encode());
     }
 }
 
@@ -91,7 +91,7 @@ impl Driver for RequestDriver {
                 Box::new(SessionDriver { io: self.io, task, body, has_begun: false }).run(turn)
             }
             Err(response) => {
-                self.io.write(turn, &last_frame(SessionEnd::Response(response)));
+                self.io.write(&last_frame(SessionEnd::Response(response)));
                 None
             }
         }
@@ -119,7 +119,7 @@ impl SessionDriver {
             task.handle_disconnect(now);
         } else if task.wants_to_write() && self.io.can_write() {
             if let Some(text) = task.next_text(now) {
-                self.io.write(turn, &HttpFrame::Text(text));
+                self.io.write(&HttpFrame::Text(text));
             }
         } else if self.has_begun
             && task.may_read()
@@ -148,7 +148,7 @@ impl Driver for SessionDriver {
             match self.task.take_event() {
                 Some(SessionEvent::Begin) => {
                     self.has_begun = true;
-                    self.io.write(turn, &HttpFrame::Begin);
+                    self.io.write(&HttpFrame::Begin);
                 }
                 Some(SessionEvent::ReadBody) => {
                     self.task.handle_body(turn.now, self.body.take().expect("only a POST has a body").text.into());
@@ -185,7 +185,7 @@ impl Driver for ClosingDriver {
         if !self.task.is_released() && turn.now.mono < self.until {
             return Some(self);
         }
-        self.io.write(turn, &self.last);
+        self.io.write(&self.last);
         None
     }
 

@@ -37,7 +37,7 @@ impl KafkaDriver {
     fn transfer(&mut self, turn: &Turn<'_>) -> bool {
         let mut stream = self.stream.borrow_mut();
         if let Some(output) = self.task.output() {
-            stream.write_now(turn.world.step, output);
+            stream.write_now(output);
             if output.is_empty() {
                 self.task.handle_written();
                 return true;
@@ -68,7 +68,7 @@ impl Driver for KafkaDriver {
         let Progress::Closed(error) = progress else { return Some(self) };
         turn.trace(format_args!("closes: {error:?}"));
         for frame in self.task.output().into_iter().flatten() {
-            self.stream.borrow_mut().write_all(turn.world.step, frame);
+            self.stream.borrow_mut().to_client.write(frame);
         }
         turn.call(self.task.close());
         None

@@ -49,7 +49,7 @@ impl Io {
     fn close(mut self, turn: &mut Turn<'_>, session: &Session, Closed(error): Closed) {
         turn.trace(format_args!("closes: {error:?}"));
         session.close().for_each(|effect| drop(self.execute(turn, effect)));
-        self.output.iter().for_each(|bytes| self.stream.borrow_mut().write_all(turn.world.step, bytes));
+        self.output.iter().for_each(|bytes| self.stream.borrow_mut().to_client.write(bytes));
     }
 }
 
@@ -78,7 +78,7 @@ impl AdmissionDriver {
             while let Some(effect) = admission.next_effect() {
                 match effect {
                     AdmissionEffect::Session(effect) => io.execute(turn, effect)?,
-                    AdmissionEffect::Reply(bytes) => io.stream.borrow_mut().write_all(turn.world.step, &bytes),
+                    AdmissionEffect::Reply(bytes) => io.stream.borrow_mut().to_client.write(&bytes),
                     AdmissionEffect::Authenticated => (),
                     AdmissionEffect::Join { service, host, info } => {
                         let (session, tasks) = (admission.session(), &mut turn.world.tasks);
@@ -133,7 +133,7 @@ impl SessionDriver {
     fn advance(&mut self, turn: &mut Turn<'_>) -> Result<(), Closed> {
         let Self { session, io } = self;
         loop {
-            let written = io.stream.borrow_mut().write_now(turn.world.step, &mut io.output);
+            let written = io.stream.borrow_mut().write_now(&mut io.output);
             let effect = if written > 0 {
                 session.send_to_host(ServiceInput::Written(written))
             } else if let Some(item) = turn.next_item(session.inbox()) {

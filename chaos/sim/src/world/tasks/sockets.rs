@@ -40,10 +40,7 @@ pub(super) fn deliver(world: &mut World, shared: &SharedStream, direction: Direc
     }
     match direction {
         Direction::ToServer => world.tasks.wake(id),
-        Direction::ToClient => {
-            stream.arrived_step = stream.written_step;
-            world.apps.has_input = true;
-        }
+        Direction::ToClient => world.apps.has_input = true,
     }
     drop(stream);
     transmit(world, shared);
