@@ -75,5 +75,5 @@ pub(crate) use host::VirtualHost;
 pub(crate) use limits::VALUE_DEPTH_MAX;
 pub(crate) use merge::merge_definitions;
 pub(crate) use message::Message;
-pub(crate) use names::{DIRECT_REPLY_TO, subscription_queue};
+pub(crate) use names::subscription_queue;
 pub(crate) use value::{Table, Value, field};

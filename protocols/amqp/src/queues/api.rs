@@ -95,7 +95,7 @@ pub(crate) struct BindingSpec {
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct ConsumeSpec {
-    /// Or [`crate::queues::DIRECT_REPLY_TO`].
+    /// Or [`crate::queues::names::DIRECT_REPLY_TO`].
     pub queue: String,
     /// The consumer tag or link name, for operators.
     pub name: String,

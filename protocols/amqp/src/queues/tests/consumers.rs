@@ -2,8 +2,9 @@
 
 use super::fixture::{Fixture, admin, durable, from, number, numbered, take_notices};
 use crate::queues::limits::{CACHE_BYTES_MAX, INDEXED_ENTRIES_MAX};
+use crate::queues::names::DIRECT_REPLY_TO;
 use crate::queues::{
-    ConsumeSpec, DIRECT_REPLY_TO, ErrorKind, Message, Notice, Outcome, Reply, Request, SubscriptionSpec, Target, Value,
+    ConsumeSpec, ErrorKind, Message, Notice, Outcome, Reply, Request, SubscriptionSpec, Target, Value,
     subscription_queue,
 };
 
