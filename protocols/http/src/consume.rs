@@ -279,9 +279,8 @@ impl Subscriber {
                 return Ok(self.progress());
             }
             ClientEvent::Rejected { request_id, text, .. } if START_REQUESTS.contains(&request_id) => {
-                if self.awaiting_start(request_id).is_some() {
-                    return Err(WebError::new(503, text));
-                }
+                let is_late = self.awaiting_start(request_id).is_none();
+                return if is_late { Ok(ConsumerUpdate::Nothing) } else { Err(WebError::new(503, text)) };
             }
             ClientEvent::ConsumerRejected { request_id, code: ErrorCode::TopicNotFound, .. }
             | ClientEvent::Rejected { request_id, code: ErrorCode::TopicNotFound, .. }
