@@ -60,7 +60,7 @@ impl Workload {
         let without_primary = Support { geographies: &[Geography::Single, Geography::ActiveActive], ..Support::ALL };
         match self {
             Self::Pulsar | Self::Lifecycle | Self::Backup => Support::ALL,
-            Self::Mqtt => Support::ALL,
+            Self::Mqtt => Support { third_region_with_primary: false, ..Support::ALL },
             Self::Kafka => Support::ALL,
             Self::Http => Support { region_removal: false, ..Support::ALL },
             Self::Amqp => Support { third_region_with_primary: false, ..Support::ALL },

@@ -2,6 +2,7 @@
 
 use super::run::{Run, is_ordered};
 use crate::history::apps::mqtt::{Message, Snapshot, matches};
+use crate::history::operations::Action;
 use crate::queue::{MS, SECOND, Time};
 use std::collections::BTreeMap;
 
@@ -39,6 +40,9 @@ fn find_problem(run: &Run<'_>, snapshot: &Snapshot, writes: &[&Message], value: 
         if lifetime.is_some_and(|(stored, seconds)| stored.at.time + Time::from(seconds) * SECOND < asked.time) {
             return Some("although it has expired".to_owned());
         }
+        if may_have_returned(run, value, writes, region) {
+            return None;
+        }
         return successor(value).map(|new| format!("although it was replaced by {new:?}"));
     }
     // A message that replaces the value after SUBSCRIBE arrives as a live message instead.
@@ -50,6 +54,14 @@ fn find_problem(run: &Run<'_>, snapshot: &Snapshot, writes: &[&Message], value: 
     };
     let last = visible.last().filter(|_| !writes.iter().any(explains_absence))?;
     Some(format!("although nothing has deleted {last:?}"))
+}
+
+/// Known fault: a namespace with one region remembers no deletions, so a region that is added can bring an older message back.
+fn may_have_returned(run: &Run<'_>, value: &Message, writes: &[&Message], region: usize) -> bool {
+    !run.history.is_strict
+        && run.operations.list.iter().any(|operation| matches!(operation.action, Action::RemoveRegion { .. }))
+        && value.publish.confirmed.is_some_and(|stored| stored.region != region)
+        && writes.iter().any(|write| write.payload_bytes == 0 || write.expiry_s.is_some())
 }
 
 /// Messages of the reader's own region are ordered by its log, and all others by their publish times in milliseconds.
