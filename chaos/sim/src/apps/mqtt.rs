@@ -61,6 +61,9 @@ pub(super) async fn run(app: App, layout: Layout) {
     if app.percent(30) {
         app.restart_all().await;
     }
+    if layout.geography == Geography::Failover {
+        routes::wait_for_late_messages(&sites[0]).await;
+    }
     wait_for_replication(&sites).await;
     for site in &sites {
         let snapshot = retry(&app, async || visits::read_retained(site, "#").await).await;

@@ -3,7 +3,7 @@
 use super::codec::full_filter;
 use super::content;
 use super::site::{STATE_TOPIC, Site, namespace};
-use crate::apps::connection::Failure;
+use crate::apps::connection::{Failure, retry};
 use crate::history::apps::mqtt::{Request, Snapshot, Subscription, matches};
 use admin::Method;
 use serde_json::Value;
@@ -67,6 +67,26 @@ pub(super) async fn check_replication(site: &Site) -> Result<(), Failure> {
     let confirmed = Some(site.confirmation(region, request.sent.step));
     site.history().replication_checks.push(Request { confirmed, ..request });
     Ok(())
+}
+
+/// Waits until no region, such as a former primary, has messages left to replicate.
+pub(super) async fn wait_for_late_messages(site: &Site) {
+    for region in 0..site.layout.regions {
+        for topic in site.logs() {
+            let path = format!("/admin/v2/persistent/{}/{topic}/stats", namespace());
+            let backlog = async || {
+                let response = retry(&site.app, async || {
+                    site.layout.admin(&site.app, region).request(Method::Get, &path, "").await
+                })
+                .await;
+                let stats: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+                let (to, _) =
+                    stats["replication"].as_object()?.iter().find(|(_, link)| link["replicationBacklog"] != 0)?;
+                Some(format!("{topic} of region {region} has a backlog for {to}"))
+            };
+            site.app.wait_for(backlog).await;
+        }
+    }
 }
 
 /// Compares the persistent sessions with their clients' view. Requires that no request is pending.
