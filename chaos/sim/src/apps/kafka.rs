@@ -2,7 +2,7 @@
 //!
 //! | modules | contents |
 //! |---|---|
-//! | `writers`, `readers`, `share`, `admin` | the applications |
+//! | `writers`, `readers`, `share`, `admin`, `failback` | the applications |
 //! | `producer`, `txn_producer`, `consumer`, `member`, `fetcher`, `offsets` | the clients, with the habits of Java's and of librdkafka |
 //! | `client`, `metadata`, `connection`, `apis`, `records` | routing and encoding |
 
@@ -12,6 +12,7 @@ mod client;
 mod connection;
 mod consumer;
 mod context;
+mod failback;
 mod fetcher;
 mod member;
 mod metadata;
@@ -24,7 +25,6 @@ mod txn_producer;
 mod writers;
 
 use super::Layout;
-use super::connection::retry;
 use super::runtime::{App, TaskHandle};
 use crate::check::kafka::{durable_records, unprocessed_record};
 use crate::history::apps::kafka::{Fetch, Log, RoundTrip};
@@ -46,21 +46,31 @@ use std::rc::Rc;
 const FINAL_READ_TIMEOUT: Time = 60 * SECOND;
 
 pub(super) async fn run(app: App, layout: Layout) {
-    let context =
-        Context { app: app.clone(), layout, partition_count: app.range(1, 3) as i32, is_drained: Rc::default() };
+    let context = Context {
+        app: app.clone(),
+        layout,
+        partition_count: app.range(1, 3) as i32,
+        is_draining: Rc::default(),
+        is_drained: Rc::default(),
+    };
     app.history().kafka.has_several_writers = context.clusters().len() > 1;
     Box::pin(set_up(&context)).await;
     let (groups, readers) = start_readers(&context);
     app.begin_faults().await;
     app.join(start_writers(&context)).await;
 
+    failback::fail_back(&context).await;
+    context.is_draining.set(true);
     app.wait_for(async || unprocessed_record(&app.history().kafka)).await;
     context.is_drained.set(true);
     app.join(readers).await;
     app.restart_all().await;
     for cluster in context.clusters() {
         Box::pin(read_back_logs(&context, cluster)).await;
-        Box::pin(read_back_offsets(&context, cluster, &groups)).await;
+        let mut client = context.client("kafka-audit", cluster, context.modern_release());
+        for group in &groups {
+            Box::pin(readers::record_offsets(&context, &mut client, group.name)).await;
+        }
     }
 }
 
@@ -140,6 +150,12 @@ fn start_readers(context: &Context) -> (Vec<Group>, Vec<TaskHandle>) {
         context.add_reader(SHARE_GROUP, &[EVENTS]);
         tasks.extend(spawn(context, "worker", app.range(1, 2), |context, name| share::consume(context, name, cluster)));
     }
+    for &group in &groups {
+        let role = format!("monitor-of-{}", group.name);
+        tasks.extend(spawn(context, &role, app.percent(50).into(), |context, name| {
+            readers::monitor(context, name, group)
+        }));
+    }
     (groups, tasks)
 }
 
@@ -166,14 +182,4 @@ async fn read_back_logs(context: &Context, cluster: usize) {
     let trip = RoundTrip { region: app.region_or(cluster), sent, received: app.step() };
     let reads = logs.into_iter().map(|(partition, records)| Fetch { partition, trip, offsets: 0..i64::MAX, records });
     app.history().kafka.final_reads.extend(reads);
-}
-
-async fn read_back_offsets(context: &Context, cluster: usize, groups: &[Group]) {
-    let mut client = context.client("kafka-audit", cluster, context.modern_release());
-    for group in groups {
-        let fetch =
-            async || offsets::fetch_committed(&mut client, group.name, (0..context.partition_count).collect()).await;
-        let committed = retry(&context.app, fetch).await;
-        context.app.history().kafka.fetched_offsets.extend(committed.into_iter().map(|one| one.fetched));
-    }
 }

@@ -55,6 +55,10 @@ pub(crate) enum Effect {
     },
     /// Crashes and restarts every node.
     RestartAll,
+    /// Starts a planned move of the primary region.
+    Switchover {
+        to: usize,
+    },
     /// Crashes and restarts one node.
     Crash {
         region: usize,

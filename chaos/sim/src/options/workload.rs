@@ -60,10 +60,8 @@ impl Workload {
         let without_primary = Support { geographies: &[Geography::Single, Geography::ActiveActive], ..Support::ALL };
         match self {
             Self::Pulsar | Self::Lifecycle | Self::Backup => Support::ALL,
-            Self::Mqtt => Support { third_region_with_primary: false, ..Support::ALL },
-            Self::Kafka => Support::ALL,
+            Self::Kafka | Self::Mqtt | Self::Amqp => Support { third_region_with_primary: false, ..Support::ALL },
             Self::Http => Support { region_removal: false, ..Support::ALL },
-            Self::Amqp => Support { third_region_with_primary: false, ..Support::ALL },
             Self::Transactions | Self::Compaction => without_primary,
             // A clock that goes back by a day would postpone delayed messages beyond the end of the run.
             Self::Delays => Support { clock_faults: false, ..without_primary },

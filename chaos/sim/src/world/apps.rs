@@ -116,6 +116,7 @@ fn execute(world: &mut World, effect: Effect) {
                 world.on_fault(Fault::Freeze { host, for_time });
             }
         }
+        Effect::Switchover { to } => world.move_primary(to, true),
         Effect::Crash { region, node } => {
             if let Some(host) = world.hosts.iter().position(|host| (host.region, host.node) == (region, NodeId(node))) {
                 let down_for = world.rng.nemesis.range(10 * MS, SECOND);

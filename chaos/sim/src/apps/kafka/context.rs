@@ -23,6 +23,8 @@ pub(super) struct Context {
     pub(super) layout: Layout,
     /// Of each of the two topics.
     pub(super) partition_count: i32,
+    /// Set when the slow consumers are to catch up.
+    pub(super) is_draining: Rc<Cell<bool>>,
     /// Set when the consumers have processed everything, and are to stop.
     pub(super) is_drained: Rc<Cell<bool>>,
 }

@@ -1,12 +1,14 @@
 //! The applications that read until everything is processed.
 
 use super::apis::Release;
-use super::client::Route;
+use super::client::{Client, Route};
 use super::consumer::Consumer;
 use super::context::{Context, EVENTS, RESULTS};
 use super::fetcher::{Fetcher, list_offset};
 use super::member::{GroupProtocol, Member};
+use super::offsets::fetch_committed;
 use super::txn_producer::TxnProducer;
+use crate::apps::connection::retry;
 use crate::apps::runtime::App;
 use crate::history::apps::kafka::{OffsetQuery, RecordNumber};
 use crate::options::Geography;
@@ -52,6 +54,21 @@ pub(super) async fn tail(context: Context, name: String) {
     }
 }
 
+/// Watches a group's committed offsets from any cluster, as a lag monitor does.
+pub(super) async fn monitor(context: Context, name: String, group: Group) {
+    let mut client = context.client(&name, context.any_cluster(), context.modern_release());
+    while !context.is_drained.get() {
+        record_offsets(&context, &mut client, group.name).await;
+        context.app.pause(2 * SECOND).await;
+    }
+}
+
+pub(super) async fn record_offsets(context: &Context, client: &mut Client, group: &str) {
+    let fetch = async || fetch_committed(client, group, (0..context.partition_count).collect()).await;
+    let committed = retry(&context.app, fetch).await;
+    context.app.history().kafka.fetched_offsets.extend(committed.into_iter().map(|one| one.fetched));
+}
+
 /// One member of a group. Its process stalls, crashes and restarts.
 pub(super) async fn consume(context: Context, name: String, group: Group) {
     let app = &context.app;
@@ -60,12 +77,11 @@ pub(super) async fn consume(context: Context, name: String, group: Group) {
     let (is_librdkafka, restart_percent) = (app.percent(80), context.pick(&[0, 0, 10]));
     // A slow member still has prefetched records when the primary region moves.
     let is_slow = app.percent(if context.layout.geography == Geography::Failover { 75 } else { 30 });
-    let slow_until = if is_slow { app.now() + context.layout.options.faults_for + 5 * SECOND } else { 0 };
     let start = |client| Consumer::new(client, Member::new(&context, group.name, group.protocol, instance));
     let mut consumer = start(context.client(&name, group.cluster, release));
     while !context.is_drained.get() {
         consumer.fetcher.drops_prefetched = is_librdkafka;
-        consumer.poll(if app.now() < slow_until { app.percent(20).into() } else { usize::MAX }).await;
+        consumer.poll(if is_slow && !context.is_draining.get() { app.percent(20).into() } else { usize::MAX }).await;
         work(app).await;
         if app.percent(80) {
             consumer.commit().await;
@@ -90,7 +106,7 @@ pub(super) async fn consume(context: Context, name: String, group: Group) {
 
 /// The time that an application spends on its records. Sometimes it outlasts the member's session.
 async fn work(app: &App) {
-    let stalls = !app.is_healed() && app.percent(4);
+    let stalls = !app.is_healed() && app.percent(7);
     app.sleep(if stalls { app.range(7 * SECOND, 12 * SECOND) } else { app.range(1, 600 * MS) }).await;
 }
 

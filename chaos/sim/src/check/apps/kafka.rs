@@ -33,6 +33,7 @@ pub(super) fn check(history: &KafkaHistory, has_failover: bool, found: &mut Vec<
         (ViolationKind::Outcome, transactions::check_fencing),
         (ViolationKind::Duplicate, transactions::check_exactly_once),
         (ViolationKind::Sharing, groups::check_single_owner),
+        (ViolationKind::Fence, groups::check_members_rejoin),
         (ViolationKind::AckForgotten, groups::check_commits_kept),
         (ViolationKind::Position, groups::check_committed_values),
         (ViolationKind::Lost, groups::check_nothing_skipped),

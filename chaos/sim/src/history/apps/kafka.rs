@@ -155,6 +155,13 @@ pub struct Acquisition {
     pub finished: Option<RoundTrip>,
 }
 
+/// The start of a switchover from a region that took over in a failover.
+#[derive(Clone, Copy, Debug)]
+pub struct Failback {
+    pub to: usize,
+    pub step: u64,
+}
+
 /// An error code that the client has no specific handling for.
 #[derive(Clone, Debug)]
 pub struct ErrorResponse {
@@ -183,6 +190,8 @@ pub struct KafkaHistory {
     pub readers: BTreeMap<String, Reader>,
     pub acquisitions: Vec<Acquisition>,
     pub errors: Vec<ErrorResponse>,
+    /// The last move of the run, if the workload made it.
+    pub failback: Option<Failback>,
 }
 
 impl KafkaHistory {

@@ -18,6 +18,16 @@ pub(super) fn check_single_owner(evidence: &Evidence<'_>) -> Vec<String> {
     conflicts.collect()
 }
 
+/// After a failback, a member must join again before it can commit.
+pub(super) fn check_members_rejoin(evidence: &Evidence<'_>) -> Vec<String> {
+    let Some(failback) = evidence.history.failback else { return Vec::new() };
+    let kept = evidence.history.commits.iter().filter(|commit| {
+        let is_after = commit.accepted.is_some_and(|trip| trip.region == failback.to && trip.sent > failback.step);
+        is_after && commit.assignment.trip.region != failback.to
+    });
+    kept.map(|commit| format!("a member kept its partition through {failback:?}: {commit:?}")).collect()
+}
+
 /// OffsetFetch returns no commit that a later one had replaced.
 pub(super) fn check_commits_kept(evidence: &Evidence<'_>) -> Vec<String> {
     let history = evidence.history;

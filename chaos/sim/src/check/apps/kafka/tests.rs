@@ -1,8 +1,8 @@
 use super::{check, unprocessed_record};
 use crate::check::ViolationKind as Kind;
 use crate::history::apps::kafka::{
-    Acquisition, Assignment, Commit, ErrorResponse, Fetch, FetchedOffset, Initialization, KafkaHistory, ListedOffset,
-    OffsetQuery, Partition, Reader, Record, RoundTrip, Transaction,
+    Acquisition, Assignment, Commit, ErrorResponse, Failback, Fetch, FetchedOffset, Initialization, KafkaHistory,
+    ListedOffset, OffsetQuery, Partition, Reader, Record, RoundTrip, Transaction,
 };
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::ApiKey;
@@ -106,6 +106,15 @@ fn a_replaced_producer_or_member_cannot_commit() {
     assert_eq!(kinds(true, |history| history.initializations.push(producer)), [Kind::Outcome]);
     let member = Assignment { member: "other".to_owned(), trip: at(35), ..Assignment::default() };
     assert_eq!(kinds(true, |history| history.assignments.push(member)), [Kind::Sharing]);
+}
+
+#[test]
+fn an_assignment_does_not_outlast_a_failback() {
+    let kept = |history: &mut KafkaHistory| {
+        history.failback = Some(Failback { to: 0, step: 35 });
+        history.commits[1].assignment.trip.region = 1;
+    };
+    assert_eq!(kinds(true, kept), [Kind::Fence]);
 }
 
 #[test]
