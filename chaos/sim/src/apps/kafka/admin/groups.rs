@@ -45,9 +45,9 @@ pub(super) async fn life_cycle(script: &mut Script) -> Result<(), Failure> {
         script
             .change(coordinator, &OffsetDeleteRequest::default().with_group_id(text(&group)).with_topics(vec![topic]))
             .await?;
-        expect_offset(script, -1).await?;
+    } else {
+        delete(script).await?;
     }
-    delete(script).await?;
     expect_offset(script, -1).await
 }
 
@@ -63,6 +63,10 @@ async fn join_and_leave(script: &mut Script) -> Result<(), Failure> {
     let members = read_members(script, protocol).await?;
     let path = format!("/admin/v2/kafka/{}/groups/{}", namespace(), script.name);
     let report = context.layout.admin(&context.app, region).request(Method::Get, &path, "").await?;
+    // The node may not have learned of the coordinator's topic yet.
+    if report.status == 404 {
+        return Err(format!("{path}: {report:?}"));
+    }
     let report: Value = serde_json::from_slice(&report.body).unwrap_or_default();
     if context.app.now() > start + SESSION_MIN {
         return Err("the member's session may have ended".to_owned());

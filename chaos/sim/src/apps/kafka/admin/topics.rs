@@ -74,6 +74,10 @@ pub(super) async fn life_cycle(script: &mut Script) -> Result<(), Failure> {
     script.expect_refusal(controller, &set("invalid"), Code::InvalidConfig).await?;
     script.wait_for(Some(value.to_owned()), async |client| read_config(client, &name, key).await).await?;
 
+    // A deletion affects one region, to which the primary then cannot move back.
+    if script.context.app.primary().is_some() {
+        return Ok(());
+    }
     script.change(controller, &DeleteTopicsRequest::default().with_topic_names(vec![text(&name)])).await?;
     script.wait_for(false, async |client| is_listed(client, &name).await).await
 }
