@@ -120,8 +120,10 @@ impl View {
             return Some(OwnerChange { compare: vec![Compare::Version { key, version: held.version }], writes });
         }
         let Owner::Local { moving_to: None, version, epoch } = self.owner(bundle) else { return None };
+        // I3: this node may have been declared down without knowing it.
+        let (_, alive_version) = self.alive(self.me)?;
         let mut change = OwnerChange {
-            compare: vec![Compare::Version { key: key.clone(), version }],
+            compare: vec![Compare::Version { key: key.clone(), version }, still_alive(self.me, alive_version)],
             writes: vec![Write::Delete { key }],
         };
         let mut chooser = Chooser::new(self);

@@ -168,6 +168,20 @@ fn i5_a_split_assigns_its_parts_atomically_and_the_old_guard_fails() {
 }
 
 #[test]
+fn i3_an_owner_that_was_declared_down_cannot_split_its_bundle() {
+    let (mut store, mut one) = (MetaState::new(), View::new(NodeId(1), 1));
+    join(&mut store, &mut [&mut one], 1);
+    let whole = (bundle(0).0, BundleRange { lower: 0, upper: 90 });
+    let request = one.assign(&whole, &BTreeMap::new()).unwrap().request;
+    apply(&mut store, &mut [&mut one], &request);
+    let writes = vec![Write::Delete { key: tenancy::keys::alive_key(NodeId(1)) }];
+    store.apply(&MetaRequest::Txn { compare: Vec::new(), writes });
+    let change = one.split(&whole, &whole.1.parts(&[30]), |_| true).unwrap();
+    let split = MetaRequest::Txn { compare: change.compare, writes: change.writes };
+    assert!(matches!(store.apply(&split).0, MetaResponse::Conflict { .. }));
+}
+
+#[test]
 fn a_node_whose_disk_is_full_gets_no_bundle_and_no_part_of_one_while_another_has_room() {
     let (mut store, mut one) = (MetaState::new(), View::new(NodeId(1), 1));
     (1..=2).for_each(|node| join(&mut store, &mut [&mut one], node));

@@ -111,7 +111,7 @@ fn a_hot_primary_sheds_to_another_and_parts_of_a_bundle_stay_among_them() {
     world.look_up("vip/a", 2, 9_000);
     let parts = [bundle(7).1, bundle(8).1];
     let change = world.view.split(&(named("vip/a"), bundle(0).1), &parts, |part| *part == parts[0]).unwrap();
-    assert_eq!(change.compare.len(), 1, "no other node gets a part");
+    assert_eq!(change.compare.len(), 2, "no other node gets a part");
     world.isolate(("n[13]", ""), 1, "changed");
     world.rounds(50);
     assert_eq!((world.nodes_of("vip/a"), world.moves.len()), (vec![1, 3], 1));
