@@ -38,23 +38,23 @@ pub const NAMED: &[NamedBug] = &[
     NamedBug { name: "KafkaSequenceNotChecked", workload: Workload::Kafka, seed: 0 },
     // MQTT
     // A host whose state producer a switchover has closed stops before it learns the reason (1c7c5c64).
-    NamedBug { name: "HostMissesSwitchover", workload: Workload::Mqtt, seed: 0 },
+    NamedBug { name: "HostMissesSwitchover", workload: Workload::Mqtt, seed: 34 },
     // A switchover leaves routed messages unacknowledged, so the next primary routes them again (d112351b).
-    NamedBug { name: "MqttSwitchoverKeepsBacklog", workload: Workload::Mqtt, seed: 0 },
+    NamedBug { name: "MqttSwitchoverKeepsBacklog", workload: Workload::Mqtt, seed: 6 },
     // A retained message from another region replaces a newer one (d112351b).
-    NamedBug { name: "MqttOlderRetainedWins", workload: Workload::Mqtt, seed: 0 },
+    NamedBug { name: "MqttOlderRetainedWins", workload: Workload::Mqtt, seed: 8 },
     // A restart forgets which QoS 2 messages have no PUBREL yet.
-    NamedBug { name: "MqttReceiptsNotRestored", workload: Workload::Mqtt, seed: 0 },
+    NamedBug { name: "MqttReceiptsNotRestored", workload: Workload::Mqtt, seed: 18 },
     // A restart forgets the queued messages.
-    NamedBug { name: "MqttQueuesNotRestored", workload: Workload::Mqtt, seed: 0 },
+    NamedBug { name: "MqttQueuesNotRestored", workload: Workload::Mqtt, seed: 1 },
     // A restart forgets the wills.
-    NamedBug { name: "MqttWillsNotRestored", workload: Workload::Mqtt, seed: 0 },
+    NamedBug { name: "MqttWillsNotRestored", workload: Workload::Mqtt, seed: 1 },
     // A reconnecting client gets its unacknowledged messages in reverse order.
-    NamedBug { name: "MqttResendsOutOfOrder", workload: Workload::Mqtt, seed: 0 },
+    NamedBug { name: "MqttResendsOutOfOrder", workload: Workload::Mqtt, seed: 4 },
     // A restart brings back subscriptions that were removed.
-    NamedBug { name: "MqttUnsubscribeNotStored", workload: Workload::Mqtt, seed: 0 },
+    NamedBug { name: "MqttUnsubscribeNotStored", workload: Workload::Mqtt, seed: 2 },
     // CONNACK does not wait until the session and the will are durable.
-    NamedBug { name: "MqttConnackBeforeDurable", workload: Workload::Mqtt, seed: 0 },
+    NamedBug { name: "MqttConnackBeforeDurable", workload: Workload::Mqtt, seed: 63 },
     // AMQP
     // A publish is confirmed when it is routed.
     NamedBug { name: "AmqpConfirmBeforeWrite", workload: Workload::Amqp, seed: 0 },
