@@ -289,7 +289,7 @@ impl Host {
         let count = usize::try_from(rng.range(1, scale.shards_max)).unwrap_or(1);
         let addresses = |shard| ShardAddresses {
             pulsar_url: Some(url_of(&region.name, self.node.shard(shard))),
-            kafka_address: Some(kafka_address(&region.name, self.node, Some(shard))),
+            kafka_address: options.composition.map(|_| kafka_address(&region.name, self.node, Some(shard))),
             ..ShardAddresses::default()
         };
         let shards = if count > 1 { (0..count).map(addresses).collect() } else { Vec::new() };
@@ -321,7 +321,7 @@ impl Host {
             shared: options.nodes > 1,
             urls: BrokerUrls { plain: Some(url_of(&region.name, self.node)), tls: None },
             http_url: format!("http://{}-{}:8080", region.name, self.node.0),
-            kafka_address: Some(kafka_address(&region.name, self.node, None)),
+            kafka_address: options.composition.map(|_| kafka_address(&region.name, self.node, None)),
             server_version: "sim".to_owned(),
             topic_cache_bytes: options.offload.map_or(64 << 10, |offload| offload.cache_bytes),
             cache_bytes_max: 128 << 10,

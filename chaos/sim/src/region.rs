@@ -64,7 +64,8 @@ pub(crate) fn url_of(region: &RegionName, node: NodeId) -> String {
     format!("{SCHEME}{region}-{}:{}", node.node().0, 6650 + node.shard_index())
 }
 
-/// Where Kafka clients reach a node, or one of its several shards.
+/// Where Kafka clients reach a node, or one of its several shards. Only composed runs advertise it: regions exchange these
+/// addresses, which would change the traces of pinned seeds.
 pub(crate) fn kafka_address(region: &RegionName, node: NodeId, shard: Option<usize>) -> String {
     let port = shard.map_or(Protocol::Kafka as usize, |shard| usize::from(KAFKA_SHARD_PORTS) + shard);
     format!("{region}-{}:{port}", node.0)
@@ -91,7 +92,7 @@ impl Region {
                     newest_format: Some(entry::DATA_FORMAT_NEWEST),
                     pulsar_url: url_of(&region.name, node),
                     http_url: format!("http://{}-{}:8080", region.name, node.0),
-                    kafka_address: Some(kafka_address(&region.name, node, None)),
+                    kafka_address: options.composition.map(|_| kafka_address(&region.name, node, None)),
                     ..NodeRecord::default()
                 };
                 region.put(keys::node_key(node), &record);

@@ -110,10 +110,12 @@ impl Options {
         let geography = draw_geography(&workloads, pins, &mut rng);
         let is_single = geography == Geography::Single;
         // Several regions of several nodes take long to simulate.
-        let nodes = pins.nodes.unwrap_or(if rng.percent(if is_single { 70 } else { 15 }) { 3 } else { 1 });
+        let has_three_nodes = rng.percent(if is_single { 70 } else { 15 });
+        let nodes = pins.nodes.unwrap_or(if has_three_nodes { 3 } else { 1 });
         let allows_third_region =
             geography == Geography::ActiveActive || all_support(|support| support.third_region_with_primary);
-        let regions = pins.regions.unwrap_or(if rng.percent(30) && allows_third_region { 3 } else { 2 });
+        let drawn_regions = if rng.percent(30) && allows_third_region { 3 } else { 2 };
+        let regions = pins.regions.unwrap_or(drawn_regions);
         let is_sharded = rng.percent(20) && all_support(|support| support.shards);
         let is_fault_free = rng.percent(15) && geography != Geography::Failover || pins.is_fault_free;
         let has_clock_faults = rng.percent(50) && !is_fault_free && all_support(|support| support.clock_faults);
@@ -165,7 +167,8 @@ fn draw_geography(workloads: &[Workload], pins: &Pins, rng: &mut Rng) -> Geograp
         .flat_map(|geography| std::iter::repeat_n(geography, geography.weight()))
         .collect();
     let fallback = if pins.regions > Some(1) { Geography::ActiveActive } else { Geography::Single };
-    pins.geography.or(rng.pick(&choices).copied()).unwrap_or(fallback)
+    let drawn = rng.pick(&choices).copied();
+    pins.geography.or(drawn).unwrap_or(fallback)
 }
 
 /// The delays and faults of one of the basic kinds of run.
