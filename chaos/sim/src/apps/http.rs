@@ -36,7 +36,7 @@ pub(super) async fn run(app: App, layout: Layout) {
 
     app.spawn("HTTP consumer", consumers::consume_streams(client.clone()));
     socket_consumer.spawn();
-    app.spawn("HTTP reader", readers::follow(client.clone()));
+    app.spawn("HTTP reader", readers::follow(client.clone(), layout.clone()));
     let producers = (0..3).map(|producer| {
         let client = Client { region: app.index(layout.regions), ..client.clone() };
         app.spawn(format!("HTTP producer {producer}"), producers::run(client, producer))

@@ -75,7 +75,7 @@ impl Client {
                     let host = url.split(['/', ':']).nth(3).unwrap_or_default();
                     socket = Socket::connect_to(app, host, Protocol::Http as u16).await?;
                 }
-                // 409: the server has not yet noticed the end of this client's previous connection.
+                // 409: another client, or this one's previous connection, has exclusive access.
                 frame @ (None | Some(HttpFrame::Response { status: 409 | 429 | 500 | 503, .. })) => {
                     return Err(format!("{target}: {frame:?}"));
                 }

@@ -74,7 +74,8 @@ impl SocketConsumer {
         if has_dead_letters {
             target += &format!("&maxRedeliverCount=2&deadLetterTopic={}", name_of(DEAD_LETTERS));
         }
-        let count = if kind == "Exclusive" { 1 } else { app.range(1, 2) };
+        // A second exclusive consumer is refused, until it gets in while the topic moves.
+        let count = app.range(1, 2);
         Self { client: client.clone(), target, count, is_pulling, has_ack_timeout, has_dead_letters }
     }
 

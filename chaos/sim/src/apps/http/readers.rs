@@ -1,21 +1,23 @@
 //! Readers, which have no subscription.
 
 use super::client::{Client, Next, TIMEOUT, TOPIC};
+use crate::apps::Layout;
 use crate::apps::connection::{Failure, retry};
 use crate::history::apps::http::{Place, Source};
 use crate::queue::SECOND;
+use admin::Method;
 use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Reads the topic in many connections, from its start, its end, or the last message.
-pub(super) async fn follow(client: Client) {
+pub(super) async fn follow(client: Client, layout: Layout) {
     let mut last = None;
     while !client.app.is_healed() {
-        retry(&client.app, async || read(&client, &mut last).await).await;
+        retry(&client.app, async || read(&client, &layout, &mut last).await).await;
     }
 }
 
-async fn read(client: &Client, last: &mut Option<Place>) -> Result<(), Failure> {
+async fn read(client: &Client, layout: &Layout, last: &mut Option<Place>) -> Result<(), Failure> {
     let (app, mut topic) = (&client.app, TOPIC.to_owned());
     let resumed = last.filter(|last| last.region == app.region_or(client.region) && app.percent(40));
     let (source, from) = match resumed {
@@ -37,7 +39,12 @@ async fn read(client: &Client, last: &mut Option<Place>) -> Result<(), Failure> 
     if resumed.is_some_and(|place| place.region != connection.region()) {
         return Err("the reader was redirected to another region".to_owned());
     }
+    let unloads = source == Source::Latest && !layout.is_fault_free && app.percent(50);
     connection.record_as(source);
+    if unloads {
+        // The reader must keep its position although it has no message yet.
+        layout.admin(app, connection.region()).request(Method::Put, &format!("/admin/v2/{TOPIC}/unload"), "").await?;
+    }
     let until = app.now() + app.range(SECOND, 8 * SECOND);
     while let Next::Item(received) = connection.next_message(until).await? {
         *last = Some(received.delivery.place);
