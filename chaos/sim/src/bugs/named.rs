@@ -74,9 +74,9 @@ pub const NAMED: &[NamedBug] = &[
     NamedBug { name: "AmqpCreditIgnoresInFlight", workload: Workload::Amqp, seed: 7 },
     // HTTP
     // A reader of new messages skips those that are published while its topic moves.
-    NamedBug { name: "HttpReaderRestartsAtLatest", workload: Workload::Http, seed: 0 },
+    NamedBug { name: "HttpReaderRestartsAtLatest", workload: Workload::Http, seed: 2 },
     // A WebSocket is closed as invalid because the owner still has an earlier producer or consumer.
-    NamedBug { name: "HttpBusyEndsReconnect", workload: Workload::Http, seed: 0 },
+    NamedBug { name: "HttpBusyEndsReconnect", workload: Workload::Http, seed: 17 },
     // A consumer counts on permits that it gave to the topic's previous owner.
     NamedBug { name: "HttpPermitsOutliveConsumer", workload: Workload::Http, seed: 0 },
     // A repeated POST is not deduplicated.
