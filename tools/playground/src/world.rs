@@ -272,7 +272,7 @@ impl World {
         let now_ms = clock::wall_ms();
         let invariants = lock(&self.invariants);
         let nodes = self.nodes.iter().map(|(spec, shared, _)| {
-            let (state, pid) = *lock(&shared);
+            let (state, pid) = *lock(shared);
             NodeStatus {
                 id: spec.id.clone(),
                 region: spec.region.clone(),
