@@ -265,16 +265,13 @@ struct Export<'a> {
 impl Export<'_> {
     fn next_batch(&self, peer: &mut Peer) -> Vec<Item> {
         let (mut items, mut bytes) = (Vec::new(), 0);
+        let members_rejoin = self.catalog.has_failed_over() && !base::seeded::is_active("KafkaMembersKeptAtFailback");
         while bytes < BATCH_BYTES {
             if let Some((key, changed_ms)) = peer.changed.pop_first() {
                 let before = items.len();
                 match rows::partition_of(&key) {
                     Some(partition) => items.extend(self.offset(&key, &partition, changed_ms)),
-                    None if self.catalog.has_failed_over()
-                        && !base::seeded::is_active("KafkaMembersKeptAtFailback") =>
-                    {
-                        ()
-                    } // I4
+                    None if members_rejoin => (), // I4
                     None => items.extend(self.members(&key).into_iter().flatten()),
                 }
                 bytes += key.len() + size(&items[before..]);
