@@ -11,7 +11,7 @@ use wire::frame::encode_command;
 use wire::frame::{FrameLimits, FrameSplitter, decode_command};
 
 fn fixture(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../net/fixtures").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../net/fixtures").join(name)
 }
 
 /// A TLS configuration that requests client certificates issued by the fixture CA.
