@@ -2,7 +2,7 @@
 //!
 //! **Invariants**
 //! - I1  another region's edits are confirmed only once they are saved here.
-//! - I2  an edited entry is not trimmed, which would drop its edit, before every region has responded to the edit.
+//! - I2  an edited entry is not trimmed, which would drop its edit, before every region has applied the edit.
 //!
 //! **Out of scope**  Paging and retries (`storage/index/src/delay/sync.rs`).
 

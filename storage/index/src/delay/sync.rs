@@ -132,10 +132,13 @@ impl EditSender {
         }
     }
 
-    /// No edit before this position is waiting for its first response; `None` if none is, or the region ignores them.
+    /// No edit before this position still has to be sent or confirmed; `None` if none has, or the region ignores them.
     pub fn first_unconfirmed(&self) -> Option<Position> {
         let in_flight = self.in_flight.iter().map(|(local, _)| *local);
-        let first = in_flight.chain(self.pass).chain(self.queued.first().copied()).min();
+        // An entry that is not replicated to the region stays missing, so deferred edits count only for some attempts.
+        let deferred = self.deferred.as_ref().map_or(Some(Position::EARLIEST), |deferred| deferred.first().copied());
+        let deferred = deferred.filter(|_| self.undefer.attempts < IGNORED_MAX);
+        let first = in_flight.chain(deferred).chain(self.pass).chain(self.queued.first().copied()).min();
         first.filter(|_| self.resend.attempts < IGNORED_MAX)
     }
 
@@ -233,15 +236,28 @@ mod tests {
         assert_eq!(page(&mut sender, 1, &index, now), Some((request, first)));
         sender.handle_confirmed(request, &[at(3)], now);
         let (request, second) = page(&mut sender, 1, &index, now).unwrap();
-        assert_eq!((second, sender.first_unconfirmed()), ((512..=600).map(at).collect(), Some(at(512))), "I2");
+        assert_eq!((second, sender.first_unconfirmed()), ((512..=600).map(at).collect(), Some(at(3))), "I2");
         sender.handle_confirmed(request, &[], now);
-        assert_eq!((page(&mut sender, 1, &index, now), sender.first_unconfirmed()), (None, None));
+        assert_eq!((page(&mut sender, 1, &index, now), sender.first_unconfirmed()), (None, Some(at(3))));
         let now = sender.next_deadline().unwrap();
         let (request, again) = page(&mut sender, 1, &index, now).unwrap();
         assert_eq!(again, [at(3)]);
         sender.handle_confirmed(request, &[], now);
-        assert_eq!(sender.next_deadline(), None);
+        assert_eq!((sender.next_deadline(), sender.first_unconfirmed()), (None, None));
         assert_eq!(page(&mut sender, 2, &index, now).unwrap().1.len(), PAGE_EDITS, "a new link gets everything");
+    }
+
+    #[test]
+    fn an_entry_that_never_arrives_stops_counting_as_unconfirmed() {
+        let (mut index, mut sender, mut now) = (DelayIndex::default(), EditSender::default(), Mono(0));
+        index.cancel(at(0));
+        for _ in 0..IGNORED_MAX {
+            assert!(sender.first_unconfirmed().is_some());
+            let (request, _) = page(&mut sender, 1, &index, now).unwrap();
+            sender.handle_confirmed(request, &[at(0)], now);
+            now = sender.next_deadline().unwrap();
+        }
+        assert_eq!(sender.first_unconfirmed(), None);
     }
 
     #[test]
