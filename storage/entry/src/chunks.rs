@@ -36,11 +36,18 @@ impl<E> ChunkedMessage<E> {
         self.parts.values().map(|part| &part[..]).collect::<Vec<_>>().concat().into()
     }
 
+    /// Returns the bytes that are freed.
+    fn clear_parts(&mut self) -> usize {
+        let freed = std::mem::take(&mut self.parts).values().map(Bytes::len).sum();
+        self.bytes -= freed;
+        freed
+    }
+
     fn insert(&mut self, metadata: &MessageMetadata, chunk: Bytes) {
         // A restarted producer may use the UUID of a message that it never finished.
         if self.count != metadata.num_chunks_from_msg() {
             self.count = metadata.num_chunks_from_msg();
-            self.bytes -= std::mem::take(&mut self.parts).values().map(Bytes::len).sum::<usize>();
+            self.clear_parts();
         }
         self.bytes += CHUNK_OVERHEAD_BYTES;
         if (0..self.count).contains(&metadata.chunk_id()) {
@@ -73,6 +80,11 @@ impl<K: Ord, E> Joiner<K, E> {
         self.bytes += message.bytes;
         self.incomplete.insert(key, message);
         None
+    }
+
+    /// Drops the payload that a message has so far, and keeps its entries.
+    pub fn restart(&mut self, key: &K) {
+        self.bytes -= self.incomplete.get_mut(key).map_or(0, ChunkedMessage::clear_parts);
     }
 
     pub fn remove(&mut self, key: &K) -> Option<ChunkedMessage<E>> {

@@ -100,9 +100,10 @@ impl Drain {
                 entry_id: id.entry_id,
                 ..MessageIdData::default()
             });
-            self.consumer.replenish(load.batch);
-            // Permits go out at once, and not when this task next yields.
-            self.consumer.connection().flush().await?;
+            if self.consumer.replenish(load.batch) {
+                // Permits go out at once, and not when this task next yields.
+                self.consumer.connection().flush().await?;
+            }
             if self.unacked.len() >= ACKS_MAX || now >= acked + ACK_TIME {
                 self.ack().await?;
                 acked = now;

@@ -272,7 +272,7 @@ impl Publisher {
         self.pending.push_back(Pending {
             intended,
             sent: clock::now(),
-            receipt: self.producer.send_body(command, body),
+            receipt: self.producer.queue_body(command, body),
         });
         self.sent += 1;
         self.producer.connection().flush().await

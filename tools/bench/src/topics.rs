@@ -41,6 +41,21 @@ struct Created {
     latencies: Latencies,
 }
 
+/// The results of producer requests.
+struct Responses {
+    latencies: Latencies,
+    /// The topics that their node no longer owns.
+    moved: Vec<String>,
+    /// Dropping a producer sends a request, so they are kept until the time is taken.
+    open: Vec<Producer>,
+}
+
+impl Responses {
+    fn new() -> Self {
+        Self { latencies: Latencies::new(), moved: Vec::new(), open: Vec::new() }
+    }
+}
+
 /// What happens to the producer that created a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Producers {
@@ -89,8 +104,8 @@ pub(super) async fn create_subscribed(
     let failed = |error| target.failed("while topics were created", error);
     let connection = target.client().connect().await.map_err(failed)?;
     let created = create_at(connection, topics, in_flight, Some(subscription.to_owned()), Producers::Close).await;
-    let (latencies, unserved) = created.map_err(failed)?;
-    match unserved.first() {
+    let Responses { latencies, moved, .. } = created.map_err(failed)?;
+    match moved.first() {
         None => Ok(latencies),
         Some(topic) => {
             Err(failed(ClientError::Refused(ServerError::ServiceNotReady, format!("{topic} is not served"))))
@@ -113,14 +128,14 @@ async fn create(client: &Client, plan: &Plan<'_>) -> Result<Created, ClientError
     let topics = (0..plan.count).map(|number| format!("{}-{number}", plan.prefix)).collect();
     let mut owners = find(client, topics).await?;
     let nodes = owners.len();
-    let mut latencies = Latencies::new();
+    let mut all = Responses::new();
     let start = clock::now();
     for _ in 0..ROUNDS_MAX {
-        let moved = create_round(owners, plan, &mut latencies).await?;
-        if moved.is_empty() {
-            return Ok(Created { nodes, took: start.elapsed(), latencies });
+        create_round(owners, plan, &mut all).await?;
+        if all.moved.is_empty() {
+            return Ok(Created { nodes, took: start.elapsed(), latencies: all.latencies });
         }
-        owners = find(client, moved).await?;
+        owners = find(client, std::mem::take(&mut all.moved)).await?;
     }
     Err(ClientError::Refused(
         ServerError::ServiceNotReady,
@@ -140,14 +155,9 @@ async fn find(client: &Client, topics: Vec<String>) -> Result<Vec<Owner>, Client
     Ok(owners.into_values().collect())
 }
 
-/// Creates topics on their owners; returns those that have moved.
-async fn create_round(
-    owners: Vec<Owner>,
-    plan: &Plan<'_>,
-    latencies: &mut Latencies,
-) -> Result<Vec<String>, ClientError> {
+/// Creates topics on their owners.
+async fn create_round(owners: Vec<Owner>, plan: &Plan<'_>, all: &mut Responses) -> Result<(), ClientError> {
     let in_flight = plan.in_flight / owners.len().max(1);
-    let mut moved = Vec::new();
     let mut tasks = JoinSet::new();
     for (connection, topics) in owners {
         tasks.spawn(create_at(
@@ -158,34 +168,30 @@ async fn create_round(
             Producers::KeepOpen,
         ));
         if in_flight == 0 {
-            gather(&mut tasks, latencies, &mut moved).await?; // Less than one request per node: one node at a time.
+            gather(&mut tasks, all).await?; // Less than one request per node: one node at a time.
         }
     }
-    gather(&mut tasks, latencies, &mut moved).await?;
-    Ok(moved)
+    gather(&mut tasks, all).await
 }
 
-async fn gather(
-    tasks: &mut JoinSet<Result<(Latencies, Vec<String>), ClientError>>,
-    latencies: &mut Latencies,
-    moved: &mut Vec<String>,
-) -> Result<(), ClientError> {
+async fn gather(tasks: &mut JoinSet<Result<Responses, ClientError>>, all: &mut Responses) -> Result<(), ClientError> {
     while let Some(created) = tasks.join_next().await {
-        let (created, gone) = created.map_err(std::io::Error::from)??;
-        latencies.add(&created);
-        moved.extend(gone);
+        let Responses { latencies, moved, open } = created.map_err(std::io::Error::from)??;
+        all.latencies.add(&latencies);
+        all.moved.extend(moved);
+        all.open.extend(open);
     }
     Ok(())
 }
 
-/// Creates topics on one server; returns those that it no longer owns.
+/// Creates topics on one server.
 async fn create_at(
     connection: Arc<Connection>,
     topics: Vec<String>,
     in_flight: usize,
     subscription: Option<String>,
     producers: Producers,
-) -> Result<(Latencies, Vec<String>), ClientError> {
+) -> Result<Responses, ClientError> {
     let create = |topic: String| async {
         let initial_subscription_name = subscription.clone();
         let command = CommandProducer { topic: topic.clone(), initial_subscription_name, ..Default::default() };
@@ -204,5 +210,5 @@ async fn create_at(
             Err(error) => return Err(error),
         }
     }
-    Ok((latencies, moved))
+    Ok(Responses { latencies, moved, open })
 }

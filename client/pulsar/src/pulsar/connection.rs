@@ -11,6 +11,7 @@ use crate::error::ClientError;
 use crate::stream::Stream;
 use crate::task::lock;
 use bytes::Bytes;
+use futures_util::FutureExt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
@@ -37,7 +38,7 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// `limit` applies to connecting, and again to the handshake.
+    /// `limit` covers connecting and the handshake together; in a worker, it applies to each.
     pub(super) async fn open(
         url: &ServiceUrl,
         behind: Option<String>,
@@ -45,6 +46,7 @@ impl Connection {
         limit: Duration,
     ) -> Result<Self, ClientError> {
         let (caller, is_worker) = (lock(&settings.caller).clone(), settings.mode == Mode::Worker);
+        let started = tokio::time::Instant::now();
         let stream = match &settings.dialer {
             Some(dial) => timeout(limit, dial(url.clone())).await,
             None => timeout(limit, Box::pin(Stream::connect(&url.authority(), url.security, &caller))).await,
@@ -71,7 +73,11 @@ impl Connection {
         let (socket, task) = Socket::spawn(stream, url.clone(), Arc::clone(settings));
         let last_id = AtomicU64::new(HANDSHAKE);
         let mut connection = Self { socket, task, last_id, timeout: caller.timeout, behind, message_bytes_max: 0 };
-        let response = connection.request(HANDSHAKE, connect, limit).await?;
+        let left = if is_worker { limit } else { limit.saturating_sub(started.elapsed()) };
+        let response = match connection.request(HANDSHAKE, connect, left).await {
+            Err(ClientError::Timeout(_)) => return Err(ClientError::Timeout(limit.as_secs())),
+            response => response?,
+        };
         let Command::Connected(connected) = response else { return Err(ClientError::unexpected()) };
         connection.message_bytes_max =
             connected.max_message_size.and_then(|size| size.try_into().ok()).unwrap_or(5 << 20);
@@ -101,8 +107,17 @@ impl Connection {
 
     /// Writes what is queued now, instead of leaving it to the socket's task. Cancel-safe.
     pub async fn flush(&self) -> Result<(), ClientError> {
+        if let Some(done) = self.socket.flush().now_or_never() {
+            return done;
+        }
+        // The socket's task writes the rest if this call is cancelled.
+        self.wake_writer();
         let Some(limit) = self.timeout else { return self.socket.flush().await };
         timeout(limit, self.socket.flush()).await.map_err(|_| ClientError::WriteTimeout(limit.as_secs()))?
+    }
+
+    pub(super) fn wake_writer(&self) {
+        self.socket.wake_writer();
     }
 
     pub(super) fn routes(&self) -> MutexGuard<'_, Routes> {
@@ -205,9 +220,9 @@ impl Handle {
         self.connection.routes().is_open(self.id)
     }
 
-    pub(super) fn publish(&self, sequence_id: u64, frame: [Bytes; 2], reply: Reply<Position>) {
+    pub(super) fn queue_entry(&self, sequence_id: u64, frame: [Bytes; 2], reply: Reply<Position>) {
         if self.connection.routes().add_pending(self.id, sequence_id, reply) {
-            self.connection.socket.send_frame(frame);
+            self.connection.socket.queue_frame(frame);
         }
     }
 

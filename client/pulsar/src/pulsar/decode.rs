@@ -315,7 +315,10 @@ impl Decoder {
             id: template.id,
             stored: entry.stored,
         };
-        if metadata.chunk_id() != 0 && !self.chunks.incomplete().contains_key(&key) {
+        if metadata.chunk_id() == 0 {
+            // Earlier chunks may belong to another message with the same UUID.
+            self.chunks.restart(&key);
+        } else if !self.chunks.incomplete().contains_key(&key) {
             chunk.note_skipped("its first chunk was not delivered");
         }
         // A slice would keep the socket's whole buffer in memory.

@@ -50,15 +50,17 @@ impl EntryConsumer {
         self.handle.is_open()
     }
 
-    /// Counts received messages, and refills the window once half of it is used.
-    pub fn replenish(&mut self, received: u32) {
+    /// Counts received messages, and refills the window once half of it is used. Returns whether it has sent permits.
+    pub fn replenish(&mut self, received: u32) -> bool {
         let window = i64::from(self.window);
         self.granted -= i64::from(received);
-        if window > 0 && self.granted <= window / 2 {
+        let refills = window > 0 && self.granted <= window / 2;
+        if refills {
             let message_permits = u32::try_from(window - self.granted).unwrap_or(u32::MAX);
             self.connection().send(CommandFlow { consumer_id: self.handle.id, message_permits });
             self.granted = window;
         }
+        refills
     }
 
     /// The next entry, for a caller that calls [`Self::replenish`] itself. Cancel-safe.

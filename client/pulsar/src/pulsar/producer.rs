@@ -124,9 +124,20 @@ impl Producer {
         self.send_entry(&EncodedEntry { command, prefix: Vec::new(), payload: body })
     }
 
+    /// Like [`Self::send_body`], for a caller that calls [`Connection::flush`] next. It does not wake the socket's task.
+    pub fn queue_body(&self, command: CommandSend, body: Bytes) -> Receipt {
+        self.queue_entry(&EncodedEntry { command, prefix: Vec::new(), payload: body })
+    }
+
     pub(super) fn send_entry(&self, entry: &EncodedEntry) -> Receipt {
+        let receipt = self.queue_entry(entry);
+        self.connection().wake_writer();
+        receipt
+    }
+
+    pub(super) fn queue_entry(&self, entry: &EncodedEntry) -> Receipt {
         let (reply, receipt) = oneshot::channel();
-        self.handle.publish(entry.command.sequence_id, entry.frame(self.handle.id), reply);
+        self.handle.queue_entry(entry.command.sequence_id, entry.frame(self.handle.id), reply);
         Receipt(receipt)
     }
 

@@ -17,7 +17,10 @@ use entry::message::MessageId;
 use futures_util::FutureExt;
 use std::collections::VecDeque;
 use std::future::poll_fn;
-use std::task::{Context, Poll};
+use std::sync::Arc;
+use std::task::{Context, Poll, Wake, Waker};
+use tokio::sync::mpsc;
+use tokio::task::unconstrained;
 use wire::payload::Partitioner;
 use wire::pulsar::ServerError;
 
@@ -28,8 +31,37 @@ const UNCONFIRMED_BYTES_MAX: usize = 32 << 20;
 struct Pending {
     entry: EncodedEntry,
     numbers: Vec<u64>,
-    /// `None` once its producer is lost.
+    /// `None` once it has resolved, also by the loss of its producer.
     receipt: Option<Receipt>,
+    /// The server's confirmation or rejection.
+    outcome: Option<Result<Position, ClientError>>,
+}
+
+impl Pending {
+    /// Whether the server has stored or rejected it.
+    fn poll_settled(&mut self, waker: &Waker) -> bool {
+        // Under the runtime's cooperative budget, a receipt that has arrived could look pending, and be resent.
+        if let Some(receipt) = &mut self.receipt
+            && let Poll::Ready(outcome) = unconstrained(receipt).poll_unpin(&mut Context::from_waker(waker))
+        {
+            self.receipt = None;
+            self.outcome = matches!(outcome, Ok(_) | Err(ClientError::Refused(..))).then_some(outcome);
+        }
+        self.outcome.is_some()
+    }
+}
+
+/// Queues a partition to be polled, so that the cost of a receipt does not depend on the number of partitions.
+struct PartitionWaker {
+    index: usize,
+    woken: mpsc::UnboundedSender<usize>,
+}
+
+impl Wake for PartitionWaker {
+    fn wake(self: Arc<Self>) {
+        // This fails only while the producer is being dropped.
+        self.woken.send(self.index).unwrap_or_default();
+    }
 }
 
 struct Partition {
@@ -38,16 +70,13 @@ struct Partition {
     is_used: bool,
     producer: Option<Producer>,
     pending: VecDeque<Pending>,
+    waker: Waker,
 }
 
 impl Partition {
     /// Removes the oldest batch if the server has stored or rejected it.
-    fn take_settled(&mut self, cx: &mut Context<'_>) -> Option<(Pending, Result<Position, ClientError>)> {
-        let receipt = &mut self.pending.front_mut()?.receipt;
-        let Poll::Ready(outcome) = receipt.as_mut()?.poll_unpin(cx) else { return None };
-        *receipt = None;
-        let is_settled = matches!(outcome, Ok(_) | Err(ClientError::Refused(..)));
-        Some((self.pending.pop_front_if(|_| is_settled)?, outcome))
+    fn take_settled(&mut self) -> Option<Pending> {
+        self.pending.pop_front_if(|oldest| oldest.poll_settled(&self.waker))
     }
 }
 
@@ -78,8 +107,10 @@ pub struct ResendingProducer {
     partitioner: Partitioner,
     /// Where round robin starts. Random, so that many short runs spread over the partitions too.
     first_partition: usize,
-    /// Where the search for the next receipt starts.
-    next_polled: usize,
+    /// The indexes of the partitions to poll.
+    woken: mpsc::UnboundedReceiver<usize>,
+    /// Why a producer was lost, until the next reconnect.
+    lost: Option<ClientError>,
     unconfirmed: u64,
     unconfirmed_bytes: usize,
     /// The largest payload that the server accepts.
@@ -94,14 +125,19 @@ impl ResendingProducer {
         let client = Client::new(url, caller);
         let message_bytes_max = client.connect().await?.message_bytes_max;
         let layout = client.probe(topic, true).await?;
-        let partition = |topic| Partition { topic, is_used: false, producer: None, pending: VecDeque::new() };
+        let (sender, woken) = mpsc::unbounded_channel();
+        let partition = |(index, topic)| {
+            let waker = Arc::new(PartitionWaker { index, woken: sender.clone() }).into();
+            Partition { topic, is_used: false, producer: None, pending: VecDeque::new(), waker }
+        };
         let mut producer = Self {
             client,
             name: name.map(str::to_owned),
             first_partition: Rng::new(clock::wall_us()).below(layout.topics.len() as u64) as usize,
-            partitions: layout.topics.into_iter().map(partition).collect(),
+            partitions: layout.topics.into_iter().enumerate().map(partition).collect(),
             partitioner: layout.partitioner,
-            next_polled: 0,
+            woken,
+            lost: None,
             unconfirmed: 0,
             unconfirmed_bytes: 0,
             message_bytes_max,
@@ -124,10 +160,13 @@ impl ResendingProducer {
                 producer.next_sequence = previous.next_sequence;
             }
             for pending in &mut partition.pending {
-                pending.receipt = Some(producer.send_entry(&pending.entry));
+                if !pending.poll_settled(&partition.waker) {
+                    pending.receipt = Some(producer.send_entry(&pending.entry));
+                }
             }
             self.name = Some(producer.name().to_owned());
             partition.producer = Some(producer);
+            partition.waker.wake_by_ref();
         }
         self.client.close_unused().await;
         Ok(())
@@ -158,7 +197,9 @@ impl ResendingProducer {
 
     async fn attach_used(&mut self) -> Result<(), ClientError> {
         let used: Vec<_> = (0..self.partitions.len()).filter(|index| self.partitions[*index].is_used).collect();
-        self.attach(&used).await
+        self.attach(&used).await?;
+        self.lost = None;
+        Ok(())
     }
 
     /// A batcher for this topic that puts up to `messages_max` messages into a batch.
@@ -196,8 +237,11 @@ impl ResendingProducer {
         let entry = producer.encode_batch(&batch.messages);
         self.unconfirmed += batch.numbers.len() as u64;
         self.unconfirmed_bytes += entry.bytes();
-        let receipt = Some(producer.send_entry(&entry));
-        partition.pending.push_back(Pending { entry, numbers: batch.numbers, receipt });
+        let receipt = Some(producer.queue_entry(&entry));
+        if partition.pending.is_empty() {
+            partition.waker.wake_by_ref();
+        }
+        partition.pending.push_back(Pending { entry, numbers: batch.numbers, receipt, outcome: None });
         producer.connection().flush().await
     }
 
@@ -206,28 +250,34 @@ impl ResendingProducer {
     /// # Errors
     /// [`ClientError::Refused`] if the server rejects a message; it is not resent.
     pub async fn receipt(&mut self) -> Result<BatchReceipt, ClientError> {
-        // Under the runtime's cooperative budget, a receipt that has arrived could look pending, and be resent.
-        tokio::task::unconstrained(poll_fn(|cx| self.poll_receipt(cx))).await
+        // Under the runtime's cooperative budget, `woken` could look empty, and a loss be reported before a receipt.
+        unconstrained(poll_fn(|cx| self.poll_receipt(cx))).await
     }
 
     /// Reports a lost producer only after all receipts that have arrived.
     fn poll_receipt(&mut self, cx: &mut Context<'_>) -> Poll<Result<BatchReceipt, ClientError>> {
-        for index in (self.next_polled..self.partitions.len()).chain(0..self.next_polled) {
-            let Some((Pending { entry, numbers, .. }, outcome)) = self.partitions[index].take_settled(cx) else {
+        while let Poll::Ready(Some(index)) = self.woken.poll_recv(cx) {
+            let partition = &mut self.partitions[index];
+            let Some(Pending { entry, numbers, outcome: Some(outcome), .. }) = partition.take_settled() else {
+                if let Some(producer) = &partition.producer
+                    && let Poll::Ready(error) = producer.poll_closed(&Context::from_waker(&partition.waker))
+                {
+                    self.lost.get_or_insert(error);
+                }
                 continue;
             };
-            self.next_polled = index + 1;
+            // Its next batch is polled after the other partitions.
+            partition.waker.wake_by_ref();
             self.unconfirmed -= numbers.len() as u64;
             self.unconfirmed_bytes -= entry.bytes();
             let (ledger, entry) = outcome?;
-            let partition = self.partitions[index].topic.partition().map_or(-1, u32::cast_signed);
+            let partition = partition.topic.partition().map_or(-1, u32::cast_signed);
             return Poll::Ready(Ok(BatchReceipt {
                 entry: MessageId { ledger, entry, partition, batch_index: -1 },
                 numbers,
             }));
         }
-        let producers = self.partitions.iter().filter_map(|partition| partition.producer.as_ref());
-        producers.map(|producer| producer.poll_closed(cx).map(Err)).find(Poll::is_ready).unwrap_or(Poll::Pending)
+        self.lost.clone().map_or(Poll::Pending, |error| Poll::Ready(Err(error)))
     }
 
     /// Messages without a receipt.

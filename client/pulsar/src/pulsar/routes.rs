@@ -16,6 +16,8 @@ use wire::pulsar::command_partitioned_topic_metadata_response::LookupType as Met
 
 /// The request ID under which the response to the handshake is routed.
 pub(super) const HANDSHAKE: u64 = 0;
+/// The server has closed a producer or consumer.
+pub(super) const DETACHED: ClientError = ClientError::Detached("a topic was moved, unloaded, reset or deleted");
 
 pub(super) type Reply<T> = oneshot::Sender<Result<T, ClientError>>;
 
@@ -141,7 +143,6 @@ impl Routes {
     }
 
     pub(super) fn route(&mut self, command: Command, body: Bytes) {
-        const DETACHED: ClientError = ClientError::Detached("a topic was moved, unloaded, reset or deleted");
         match command {
             Command::Message(command) => {
                 self.last_consumer = command.consumer_id;

@@ -63,17 +63,22 @@ impl Socket {
     }
 
     pub(super) fn send(&self, command: impl Into<BaseCommand>) {
-        self.send_frame([encode_command(&command.into())]);
+        self.queue_frame([encode_command(&command.into())]);
+        self.wake_writer();
     }
 
-    pub(super) fn send_frame(&self, parts: impl IntoIterator<Item = Bytes>) {
+    /// The caller must call [`Self::wake_writer`] or [`Self::flush`] next.
+    pub(super) fn queue_frame(&self, parts: impl IntoIterator<Item = Bytes>) {
         if self.writer.strong_count() > 0 {
             lock(&self.queued).extend(parts.into_iter().filter(|part| !part.is_empty()));
-            self.has_queued.notify_one();
         }
     }
 
-    /// Writes the queued frames on the calling task. Cancel-safe: the socket's task writes the rest.
+    pub(super) fn wake_writer(&self) {
+        self.has_queued.notify_one();
+    }
+
+    /// Writes the queued frames on the calling task. Cancel-safe: the next call writes the rest.
     pub(super) async fn flush(&self) -> Result<(), ClientError> {
         let Some(writer) = self.writer.upgrade() else { return lock(&self.routes).check_open() };
         let Writer { stream, unwritten } = &mut *writer.lock().await;

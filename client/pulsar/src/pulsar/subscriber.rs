@@ -5,6 +5,7 @@ use super::decode::{Received, Ticket};
 use super::entry_consumer::EntryConsumer;
 use super::lookup::{Client, Layout, request_all};
 use super::pattern::TopicPattern;
+use super::routes::DETACHED;
 use super::start::Start;
 use super::{Position, acks, flags};
 use crate::access::{Caller, ServiceUrl};
@@ -197,8 +198,11 @@ impl Subscriber {
         if self.options.durable || self.options.from == InitialPosition::Earliest {
             return Ok(());
         }
-        let consumer = &self.consumer;
-        let query = |index| async move {
+        let (consumer, partitions) = (&self.consumer, &self.partitions);
+        let query = |index: usize| async move {
+            if !partitions[index].topic.is_persistent() {
+                return Ok(None);
+            }
             match consumer.partition(index).last_message_id().await {
                 Err(ClientError::Refused(..)) => Ok(None),
                 response => Ok(response?.consumer_mark_delete_position.map(|id| (id.ledger_id, id.entry_id))),
@@ -267,7 +271,10 @@ impl Subscriber {
             match self.consumer.wait(true).await {
                 // A topic that matches a pattern may be deleted at any time. If it still exists, discovery finds it again.
                 Err(ClientError::Detached(_)) if !self.patterns.is_empty() && !self.client.is_redirected().await => {
-                    self.consumer.dismiss_error()
+                    self.consumer.dismiss_error();
+                    for (index, partition) in self.partitions.iter_mut().enumerate() {
+                        partition.last_acked.take_if(|_| !self.consumer.partition(index).is_open());
+                    }
                 }
                 other => other?,
             }
@@ -301,25 +308,31 @@ impl Subscriber {
     }
 
     /// Waits until all acknowledgements are durable and the subscription is free for the next consumer.
+    ///
+    /// # Errors
+    /// Also if the server has closed a consumer whose acknowledgements it has not confirmed.
     pub async fn close(mut self) -> Result<(), ClientError> {
         self.consumer.detach_all();
-        request_all(self.partitions.len(), |index| self.close_partition(index)).await.map(drop)
+        let confirmed = request_all(self.partitions.len(), |index| self.close_partition(index)).await?;
+        if confirmed.contains(&false) { Err(DETACHED) } else { Ok(()) }
     }
 
-    async fn close_partition(&self, index: usize) -> Result<(), ClientError> {
+    /// Returns false if acknowledgements may be lost.
+    async fn close_partition(&self, index: usize) -> Result<bool, ClientError> {
         let (Partition { topic, last_acked, .. }, entries) = (&self.partitions[index], self.consumer.partition(index));
+        let unconfirmed = last_acked.as_ref().filter(|_| self.options.durable && topic.is_persistent());
         if !entries.is_open() && entries.connection().is_open() {
             // The server has closed it.
-            return Ok(());
+            return Ok(unconfirmed.is_none());
         }
         // The last acknowledgement is repeated as a request; its response covers the earlier ones too.
-        if let Some(last) = last_acked.as_ref().filter(|_| self.options.durable && topic.is_persistent()) {
+        if let Some(last) = unconfirmed {
             let id = if last.ends_entry { acks::whole(last.entry.position) } else { acks::cumulative(last) };
             entries.ack(self.ack_type(), [id]).await?;
         }
         // If this fails, the end of the connection closes the consumer.
         drop(entries.close().await);
-        Ok(())
+        Ok(true)
     }
 
     /// Subscribes to new topics and partitions. They are read from the start, since all their messages are newer than this consumer.

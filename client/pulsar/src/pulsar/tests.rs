@@ -42,8 +42,13 @@ fn delivery(body: Bytes) -> Delivery {
 }
 
 async fn subscriber(broker: &mut Broker, durable: bool) -> Subscriber {
-    let selection = Selection { topics: vec![TOPIC.to_owned()], permits: 100, ..Default::default() };
     let options = ConsumerOptions { durable, from: InitialPosition::Earliest, ..Default::default() };
+    subscriber_of(broker, &[TOPIC], options).await
+}
+
+async fn subscriber_of(broker: &mut Broker, topics: &[&str], options: ConsumerOptions) -> Subscriber {
+    let topics = topics.iter().copied().map(full_topic).collect();
+    let selection = Selection { topics, permits: 100, ..Default::default() };
     let url = broker.url.clone();
     broker.serve(Subscriber::open(&url, &Caller::anonymous(), selection, &options)).await.unwrap().0
 }
@@ -158,6 +163,36 @@ async fn a_reconnect_resends_exactly_the_unconfirmed_batches() {
     let (resent, body) = next!(broker, Send);
     assert_eq!((resent.sequence_id, body), (11, second_body));
     assert_eq!((next!(broker, Send).0.sequence_id, producer.unconfirmed()), (12, 2));
+    broker.confirm(&resent).await;
+    assert!(broker.serve(producer.receipt()).await.is_ok());
+}
+
+#[tokio::test]
+async fn a_reconnect_keeps_the_receipts_and_rejections_that_have_arrived() {
+    let mut broker = Broker::start().await;
+    let url = broker.url.clone();
+    let mut producer = broker.serve(ResendingProducer::open(&url, &Caller::anonymous(), TOPIC, None)).await.unwrap();
+    // More than the runtime's cooperative budget.
+    for byte in 0..200 {
+        producer.send(Batch::single(vec![byte])).await.unwrap();
+    }
+    let (CommandSend { producer_id, sequence_id, .. }, _) = next!(broker, Send);
+    let error = ServerError::NotAllowedError as i32;
+    broker.send(pulsar::CommandSendError { producer_id, sequence_id, error, message: "no".into() }, &[]).await;
+    for _ in 0..198 {
+        let (send, _) = next!(broker, Send);
+        broker.confirm(&send).await;
+    }
+    broker.ping().await;
+    broker.serve(producer.reconnect()).await.unwrap();
+    let (resent, _) = next!(broker, Send);
+    assert_eq!(resent.sequence_id, 209);
+    broker.confirm(&resent).await;
+    assert!(broker.serve(producer.receipt()).await.unwrap_err().is(ServerError::NotAllowedError));
+    for entry in 11..=209 {
+        assert_eq!(broker.serve(producer.receipt()).await.unwrap().messages().next().unwrap().1.entry, entry);
+    }
+    assert_eq!(producer.unconfirmed(), 0);
 }
 
 #[tokio::test]
@@ -192,6 +227,37 @@ async fn the_last_unacknowledged_message_completes_its_entry_and_closing_acknowl
     broker.serve(subscriber.close()).await.unwrap();
     assert_eq!(next!(broker, Ack).0.message_id, [id(0)]);
     assert_eq!(next!(broker, Ack).0.message_id[0].ack_set, [0b110]);
+}
+
+#[tokio::test]
+async fn closing_reports_acknowledgements_lost_to_an_unload_and_closes_the_other_topics() {
+    for (durable, acknowledges) in [(true, true), (true, false), (false, true)] {
+        let mut broker = Broker::start().await;
+        let options = ConsumerOptions { durable, ..Default::default() };
+        let mut subscriber = subscriber_of(&mut broker, &["unloaded", "other"], options).await;
+        let (consumer_id, other) = (next!(broker, Subscribe).0.consumer_id, broker.consumer_id);
+        broker.consumer_id = consumer_id;
+        broker.deliver(0, &[], &batch_body(1)).await;
+        broker.send(pulsar::CommandCloseConsumer { consumer_id, ..Default::default() }, &[]).await;
+        broker.ping().await;
+        let ticket = subscriber.next(None).await.unwrap().unwrap().ticket;
+        if acknowledges {
+            subscriber.ack(&ticket).await.unwrap();
+        }
+        let error = broker.serve(subscriber.close()).await.err();
+        assert_eq!(error.map(|error| error.is_disconnect()), (durable && acknowledges).then_some(true));
+        assert_eq!(next!(broker, CloseConsumer).0.consumer_id, other);
+    }
+}
+
+#[tokio::test]
+async fn only_a_persistent_topic_is_asked_for_its_start() {
+    let mut broker = Broker::start().await;
+    let options = ConsumerOptions { from: InitialPosition::Latest, ..Default::default() };
+    let _subscriber = subscriber_of(&mut broker, &["non-persistent://public/default/t", TOPIC], options).await;
+    let (_, (persistent, _)) = (next!(broker, Subscribe), next!(broker, Subscribe));
+    assert_eq!(persistent.topic, TOPIC);
+    assert_eq!(next!(broker, GetLastMessageId).0.consumer_id, persistent.consumer_id);
 }
 
 #[tokio::test]
@@ -253,6 +319,21 @@ async fn an_inbox_that_has_overflowed_takes_no_entry_after_the_gap() {
     assert_eq!(inbox.pop().unwrap().body, "kept");
     inbox.push(delivery("later".into()));
     assert!(inbox.pop().is_none() && inbox.wait(true).await.is_err());
+}
+
+#[test]
+fn a_first_chunk_restarts_its_message_and_keeps_the_earlier_entries() {
+    let (mut decoder, mut out, mut template) = (Decoder::default(), VecDeque::new(), Message::default());
+    for (entry, name) in (0..).zip(["a1", "a2", "A0", "A1", "A2"]) {
+        let chunk_id = name[1..].parse().ok();
+        let metadata = MessageMetadata { chunk_id, num_chunks_from_msg: Some(3), ..Default::default() };
+        (template.id.ledger, template.id.entry) = (7, entry);
+        assert!(decoder.decode(&delivery(build_body(&metadata, name.as_bytes())), &template, &mut out).is_ok());
+    }
+    let Received { message, ticket } = out.pop_front().unwrap();
+    assert_eq!(message.value.unwrap(), "A0A1A2");
+    assert_eq!(ticket.entry.earlier_chunks, [(7, 0), (7, 1), (7, 2), (7, 3)]);
+    assert_eq!((out.len(), decoder.bytes()), (0, 0));
 }
 
 #[test]

@@ -65,7 +65,7 @@ impl Sender {
     fn send(&mut self, body: &Bytes) {
         let command = CommandSend { sequence_id: self.producer.next_sequence, ..CommandSend::default() };
         self.producer.next_sequence += 1;
-        self.pending.push_back((clock::now(), self.producer.send_body(command, body.clone())));
+        self.pending.push_back((clock::now(), self.producer.queue_body(command, body.clone())));
     }
 
     /// Waits for the oldest receipt, and returns its latency; `None` if nothing is pending. Cancel-safe.

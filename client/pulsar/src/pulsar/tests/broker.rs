@@ -93,6 +93,12 @@ impl Broker {
         self.send(pulsar::CommandSendReceipt { producer_id, sequence_id, message_id, ..Default::default() }, &[]).await;
     }
 
+    /// Waits until the client has read all that was sent, and forgets the commands so far.
+    pub(super) async fn ping(&mut self) {
+        self.send(pulsar::CommandPing {}, &[]).await;
+        self.next(|command| matches!(command, Command::Pong(_)).then_some(())).await;
+    }
+
     pub(super) fn disconnect(&mut self) {
         self.stream = None;
     }
@@ -145,6 +151,9 @@ impl Broker {
             Command::Subscribe(r) => {
                 self.consumer_id = r.consumer_id;
                 success(r.request_id)
+            }
+            Command::GetLastMessageId(r) => {
+                pulsar::CommandGetLastMessageIdResponse { request_id: r.request_id, ..Default::default() }.into()
             }
             Command::Ack(r) => success(r.request_id?),
             Command::CloseConsumer(r) => success(r.request_id),
