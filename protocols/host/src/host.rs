@@ -41,6 +41,8 @@ pub struct Host {
     service: Box<dyn Service>,
     env: HostEnv,
     phase: Phase,
+    /// The process is stopping, and still owns the service.
+    is_shutting_down: bool,
     unconfirmed: OwnershipGate<Input>,
     /// By session; `None` is its end.
     from_broker: VecDeque<(usize, Option<ClientEvent>)>,
@@ -64,6 +66,7 @@ impl Host {
                 uncharged: Deliveries::default(),
             },
             phase: Phase::Loading,
+            is_shutting_down: false,
             unconfirmed: OwnershipGate::default(),
             from_broker: VecDeque::new(),
             admin_requests: VecDeque::new(),
@@ -82,9 +85,17 @@ impl Host {
         }
     }
 
+    /// Stops the host because its process is stopping. It still stores the messages that it has received.
+    pub fn shut_down(&mut self, now: Now) {
+        let is_running = self.phase == Phase::Running;
+        self.handle(now, Input::Stop("the server is stopping".into()));
+        self.is_shutting_down = is_running;
+    }
+
     fn apply(&mut self, now: Now, input: Input) {
         let HostEnv { cx, clients, topics, state, .. } = &mut self.env;
         cx.now = now;
+        self.is_shutting_down &= !matches!(input, Input::Stop(_));
         match input {
             Input::Attached(id, info) => {
                 clients.add(id);
@@ -151,7 +162,8 @@ impl Host {
             self.service.advance(&mut self.env);
         }
         let HostEnv { cx, clients, topics, state, uncharged, .. } = &mut self.env;
-        cx.is_stopping = !matches!(self.phase, Phase::Loading | Phase::Running);
+        let is_still_owner = self.is_shutting_down && topics.state_error.is_none();
+        cx.is_stopping = !is_still_owner && !matches!(self.phase, Phase::Loading | Phase::Running);
         state.flush(topics, cx);
         topics.poll(cx);
         clients.flush(&mut cx.effects, &mut cx.events);

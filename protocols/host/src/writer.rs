@@ -13,7 +13,7 @@ use api::event::{ClientEvent, ErrorCode};
 use api::request::{AccessMode, ClientRequest, CreateProducer, PublishRequest};
 use base::Mono;
 use entry::EntryFormat;
-use service::{ClientId, Error, ErrorKind, Event, Message, Ticket};
+use service::{ClientId, Error, ErrorKind, Event, Kind, Message, Ticket};
 use std::collections::VecDeque;
 use std::time::Duration;
 use wire::payload::{BatchBuilder, Partitioner, build_body};
@@ -142,8 +142,8 @@ impl Writer {
             if producer.handle.is_open() {
                 producer.send(cx);
             } else if !producer.unsent.is_empty() {
-                // The clients may have repeated these messages at the next host. Late copies would count as new messages there.
-                let is_too_late = cx.is_stopping && !self.is_exclusive;
+                // MQTT clients may have repeated these messages at the next host, where late copies would break QoS 2.
+                let is_too_late = cx.is_stopping && !self.is_exclusive && cx.config.kind == Kind::Mqtt;
                 producer.connect(self.layout.is_confirmed && !is_too_late, access, cx);
             }
         }
@@ -259,8 +259,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stopping_host_opens_no_producer() {
-        for (is_stopping, lookups) in [(false, 1), (true, 0)] {
+    fn only_a_stopping_mqtt_host_opens_no_producer() {
+        for (kind, is_stopping, lookups) in [(Kind::Mqtt, false, 1), (Kind::Mqtt, true, 0), (Kind::Amqp, true, 1)] {
             let cx = &mut Context::for_test();
             let mut writer = Writer::new(1, "t", false, Mono(0));
             writer.push(Publish::new(Ticket(1), Message::default(), None, false, cx));
@@ -270,6 +270,7 @@ mod tests {
             writer.handle_reply(request_id, Reply::Event(exists), cx).unwrap();
             cx.effects.clear();
             cx.is_stopping = is_stopping;
+            cx.config.kind = kind;
             writer.poll(cx).unwrap();
             assert_eq!(cx.effects.len(), lookups);
         }

@@ -124,7 +124,7 @@ pub(crate) struct Input {
     pub(crate) has_consumed: bool,
     /// The connection is gone, and ends after the buffered packets.
     pub(crate) is_finished: bool,
-    /// The connection is being closed, and its client will send its further messages again.
+    /// The connection is being closed, and its client will send its further QoS 1 and 2 messages again.
     pub(crate) discards_publishes: bool,
     pub(crate) is_paused: bool,
     pub(crate) last_at: Mono,

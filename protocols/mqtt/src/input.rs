@@ -176,7 +176,7 @@ fn dispatch(
 ) -> Result<(), Failure> {
     let Some(connection) = ns.connections.get_mut(client) else { return Ok(()) };
     match packet {
-        Packet::Publish(_) if connection.input.discards_publishes => {}
+        Packet::Publish(packet) if connection.input.discards_publishes && packet.qos_pid.pid().is_some() => {}
         Packet::Publish(packet) => publish::on_publish(ns, client, id, packet, env)?,
         Packet::Pubrel(packet) => {
             publish::on_pubrel(ns, client, Origin { session: id, packet_id: packet.pid.value() })?

@@ -149,7 +149,8 @@ impl<S> HostTask<S> {
     }
 
     pub fn begin_shutdown(&mut self, now: Now) {
-        self.handle(now, Input::Stop("the server is stopping".into()));
+        self.has_input = true;
+        self.host.shut_down(now);
     }
 
     pub fn advance(&mut self, now: Now) -> Vec<HostReport> {
