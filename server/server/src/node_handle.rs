@@ -143,6 +143,10 @@ impl NodeHandle {
         self.inputs.send(input).await.map_err(|_| NodeGone)
     }
 
+    pub(crate) async fn reserve(&self) -> Result<mpsc::Permit<'_, ShardInput>, NodeGone> {
+        self.inputs.reserve().await.map_err(|_| NodeGone)
+    }
+
     pub(crate) fn call(&self, call: ShardCall) -> impl Future<Output = Result<(), NodeGone>> {
         self.send(ShardInput::of_call(call, None))
     }

@@ -2,10 +2,11 @@
 
 use super::legacy_relay::LegacyRelays;
 use crate::clock::Clock;
-use crate::node_handle::{NodeGone, NodeHandle};
+use crate::node_handle::{NodeGone, NodeHandle, ShardInput};
 use bytes::Bytes;
 use http_protocol::SessionEnd;
 use node::tasks::http::{CLOSE_TIMEOUT, DRAIN_TIMEOUT, HttpCall, HttpTask, SessionEvent};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -39,6 +40,8 @@ pub(super) struct Client {
     node: NodeHandle,
     clock: Clock,
     legacy: LegacyRelays,
+    /// Calls stay here until the shard has room, so that a cancelled flush loses none.
+    unsent: VecDeque<HttpCall>,
     /// The shard has the task's last call.
     is_disconnected: bool,
 }
@@ -51,7 +54,7 @@ impl Client {
         limits: FrameLimits,
     ) -> Result<Self, NodeGone> {
         let legacy = LegacyRelays::new(Arc::clone(task.inbox()), limits);
-        let mut client = Self { task, node, clock, legacy, is_disconnected: false };
+        let mut client = Self { task, node, clock, legacy, unsent: VecDeque::new(), is_disconnected: false };
         client.flush().await.map(|()| client)
     }
 
@@ -67,7 +70,10 @@ impl Client {
 
     async fn disconnect(&mut self) {
         if !self.is_disconnected {
+            // A stalled relay must not delay the release on this node.
+            self.unsent.retain(|call| !matches!(call, HttpCall::Legacy { .. }));
             // The node is gone only when the process exits.
+            let _ = self.send_calls().await;
             let _ = self.node.call(self.task.close()).await;
             self.is_disconnected = true;
         }
@@ -154,11 +160,21 @@ impl Client {
     }
 
     async fn flush(&mut self) -> Result<(), NodeGone> {
-        for call in self.task.take_calls() {
-            match call {
-                HttpCall::Shard(call) => self.node.call(call).await?,
-                HttpCall::ConnectLegacy { index, url } => self.legacy.connect(index, url),
-                HttpCall::Legacy { index, command } => self.legacy.send(index, command).await,
+        self.unsent.extend(self.task.take_calls());
+        self.send_calls().await
+    }
+
+    async fn send_calls(&mut self) -> Result<(), NodeGone> {
+        while !self.unsent.is_empty() {
+            let permit = self.node.reserve().await?;
+            match self.unsent.pop_front() {
+                Some(HttpCall::Shard(call)) => permit.send(ShardInput::of_call(call, None)),
+                Some(HttpCall::ConnectLegacy { index, url }) => self.legacy.connect(index, url),
+                Some(HttpCall::Legacy { index, command }) => {
+                    drop(permit);
+                    self.legacy.send(index, command).await;
+                }
+                None => (),
             }
         }
         Ok(())

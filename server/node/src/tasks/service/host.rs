@@ -24,6 +24,8 @@ use std::time::Duration;
 
 /// Requests in one step of the shard.
 const REQUESTS_PER_STEP: usize = 128;
+/// What the queues keep of their capacity after a burst.
+const IDLE_CAPACITY: usize = 1024;
 const ADMIN_TIME_MAX: Duration = Duration::from_secs(30);
 const TOKEN_LIFETIME_MS: u64 = 600_000;
 
@@ -181,6 +183,8 @@ impl<S> HostTask<S> {
             Some((client, event)) => self.clients.send(client, event, &mut self.requests),
             None => {
                 self.clients.forget_detached();
+                self.output.shrink_to(IDLE_CAPACITY);
+                self.calls.shrink_to(IDLE_CAPACITY);
                 return false;
             }
         }
