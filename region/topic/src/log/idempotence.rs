@@ -52,7 +52,7 @@ struct Stored {
     /// Its last batch was published in another region.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_remote: bool,
-    /// When its last batch was stored, in Unix milliseconds.
+    /// When its last batch was stored, in Unix milliseconds; 0 in the checkpoints of older versions.
     #[serde(default)]
     stored_ms: u64,
 }
@@ -148,7 +148,8 @@ impl Idempotence {
     /// `failover_ms` is when this region took over. A producer that last wrote here before then may have been away in between.
     pub(crate) fn continues_remote(&self, batch: ProducerSequence, failover_ms: Option<u64>) -> bool {
         let Some(stored) = self.stored.get(&batch.producer_id) else { return false };
-        let may_have_moved = stored.is_remote || failover_ms.is_some_and(|failover_ms| stored.stored_ms < failover_ms);
+        let may_have_moved =
+            stored.is_remote || failover_ms.is_some_and(|failover_ms| (1..failover_ms).contains(&stored.stored_ms));
         may_have_moved && !self.pushed.contains_key(&batch.producer_id) && self.is_advanced_by(batch)
     }
 
@@ -224,6 +225,8 @@ mod tests {
     #[test]
     fn a_producer_that_returns_in_a_failover_continues_once_after_a_gap() {
         let mut state = Idempotence::default();
+        state.observe(batch(2, 0, 1), 0, 0);
+        assert!(!state.continues_remote(batch(2, 5, 1), Some(200)), "an unknown time excuses no gap");
         state.observe(batch(1, 0, 2), 1, 100);
         assert!(state.continues_remote(batch(1, 5, 1), Some(200)));
         state.observe(batch(1, 5, 1), 2, 300);

@@ -173,7 +173,9 @@ fn check_sequence(
     let may_leave_gap = || {
         let record = core.primary_record(log.name().namespace());
         let is_unplanned = record.is_none_or(|record| record.step == 0 || record.failed_over);
-        let failover_ms = record.filter(|record| record.failed_over).and_then(|record| record.changed_ms);
+        // Each later step overwrites the time of the failover.
+        let failover_ms =
+            record.filter(|record| record.failed_over && record.step == 0).and_then(|record| record.changed_ms);
         // On a clock that is behind, even new batches would seem to precede the failover.
         let failover_ms = failover_ms.filter(|failover_ms| *failover_ms <= now_ms);
         is_unplanned && log.state().idempotence.continues_remote(batch, failover_ms)
