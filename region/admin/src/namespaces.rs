@@ -57,7 +57,10 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
     let is_operator = crate::handler::access::is_operator(context, &call);
     crate::policies::resource_groups::check_change(is_operator, &None, &given.resource_group_name)?;
     let key = keys::namespace_key(&namespace);
-    edit_record(key.clone(), move |context, found| {
+    // The deletion of an earlier namespace of this name may still be running, or have been interrupted.
+    let (own, leftovers) =
+        (key.clone(), vec![keys::topic_policies_prefix(&namespace), keys::schemas_prefix(&namespace)]);
+    let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         if found.is_some() {
             return Err(ApiError::new(409, format!("Namespace already exists: {namespace}")));
         }
@@ -78,7 +81,8 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         let mut writes = vec![put_json(key.clone(), &record)?];
         writes.extend(context.core.clear_namespace_tombstone(&namespace));
         Ok(Edit { compare, writes, response: no_content() })
-    })
+    };
+    purge_leftovers(own.clone(), leftovers, move |_| edit_record(own, edit))
 }
 
 // ── Deletion

@@ -58,6 +58,7 @@ impl Registry {
     }
 
     /// How many versions all its requests have replayed or examined.
+    #[cfg(test)]
     pub(crate) fn work(&self) -> u64 {
         self.subjects.work.get()
     }

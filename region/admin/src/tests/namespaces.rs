@@ -27,6 +27,17 @@ fn namespaces_are_created_listed_read_and_deleted() {
 }
 
 #[test]
+fn a_new_namespace_inherits_no_schema_of_an_unfinished_deletion() {
+    let (mut fixture, schema) = (Fixture::seeded(), "/admin/v2/schemas/acme/orders/paid/schema");
+    fixture.ok(Post, schema, r#"{"type":"STRING","schema":"","properties":{}}"#);
+    assert_eq!(fixture.rejected(Put, NS, "").0, 409);
+    fixture.get(schema);
+    fixture.delete(tenancy::keys::namespace_key(&base::NamespaceName::parse("acme/orders").unwrap()));
+    fixture.ok(Put, NS, "");
+    assert_eq!(fixture.rejected(Get, schema, "").0, 404);
+}
+
+#[test]
 fn the_namespace_of_the_transaction_coordinators_is_not_deleted_once_they_are_used() {
     let mut fixture = Fixture::seeded();
     fixture.ok(Put, "/admin/v2/tenants/pulsar", r#"{"allowedClusters": ["east"]}"#);
