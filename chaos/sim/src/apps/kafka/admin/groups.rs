@@ -134,6 +134,10 @@ pub(super) async fn share_group_life_cycle(script: &mut Script) -> Result<(), Fa
     expect_start_offset(script, true).await?;
     wait_for_listing(script, true).await?;
 
+    // A subscription is deleted in one region, to which the primary then cannot move back.
+    if script.context.app.primary().is_some() {
+        return Ok(());
+    }
     if script.context.app.percent(50) {
         let topic = DeleteShareGroupOffsetsRequestTopic::default().with_topic_name(text(EVENTS));
         let request = DeleteShareGroupOffsetsRequest::default().with_group_id(text(&group)).with_topics(vec![topic]);
