@@ -14,7 +14,7 @@ use std::ops::Range;
 const FIRST_ID: u64 = 1 << 40;
 const TIMEOUT: Time = 5 * SECOND;
 /// How long a request may wait in a paused node.
-const LATE_EFFECT_MAX: Time = 15 * SECOND;
+pub(super) const LATE_EFFECT_MAX: Time = 15 * SECOND;
 const REDIRECTS_MAX: usize = 3;
 
 /// A response that is neither a redirect nor a server error.

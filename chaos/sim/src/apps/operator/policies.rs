@@ -2,7 +2,7 @@
 
 use super::{change, namespace_path};
 use crate::apps::Layout;
-use crate::apps::rest::topic_path;
+use crate::apps::rest::{LATE_EFFECT_MAX, topic_path};
 use crate::apps::runtime::App;
 use crate::check::check_policies;
 use crate::history::apps::admin::{PolicyId, PolicyWrite};
@@ -109,6 +109,11 @@ pub(super) async fn change_any(app: &App, layout: &Layout) {
 
 /// Records the value of each changed policy once all regions agree. Then removes the policies that would keep workloads waiting.
 pub(super) async fn record_and_remove(app: &App, layout: &Layout) {
+    let has_failed_write = app.history().admin.policy_writes.iter().any(|write| write.confirmed_step.is_none());
+    if has_failed_write {
+        // It must not take effect after the removal.
+        app.sleep(LATE_EFFECT_MAX).await;
+    }
     let policies: BTreeSet<PolicyId> =
         app.history().admin.policy_writes.iter().map(|write| write.policy.clone()).collect();
     for policy in policies {
