@@ -78,7 +78,13 @@ impl Chunks {
         {
             return Some((payload, Vec::new()));
         }
-        let whole = self.0.add(metadata.uuid().to_owned(), (at, now), metadata, payload)?;
+        // A first chunk that is stored after the others begins a new attempt, possibly with another payload.
+        let uuid = metadata.uuid().to_owned();
+        let mut known = self.0.incomplete().get(&uuid).into_iter().flat_map(|message| &message.entries);
+        if metadata.chunk_id() == 0 && known.all(|(position, _)| *position < at) {
+            self.0.restart(&uuid);
+        }
+        let whole = self.0.add(uuid, (at, now), metadata, payload)?;
         Some((whole.payload(), whole.entries.into_iter().map(|(position, _)| position).collect()))
     }
 
@@ -86,5 +92,27 @@ impl Chunks {
     pub(super) fn expire(&mut self, reading_since: Mono, now: Mono) -> Vec<Position> {
         let expired = self.0.expire(|(_, arrived)| now.since(reading_since.max(*arrived)) > CHUNK_TIMEOUT);
         expired.into_iter().map(|(position, _)| position).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each chunk is its entry id and a payload that ends with its chunk id.
+    fn join(arrivals: &[(i64, &'static str)]) -> Vec<Bytes> {
+        let mut chunks = Chunks::default();
+        let joined = arrivals.iter().filter_map(|&(entry, payload)| {
+            let chunk_id = payload[1..].parse().ok();
+            let metadata = MessageMetadata { chunk_id, num_chunks_from_msg: Some(3), ..Default::default() };
+            chunks.add(Position::new(base::LedgerId(1), entry), &metadata, payload.into(), Mono(0))
+        });
+        joined.map(|(payload, _)| payload).collect()
+    }
+
+    #[test]
+    fn a_reused_uuid_starts_a_new_message_but_a_redelivered_first_chunk_does_not() {
+        assert_eq!(join(&[(1, "a1"), (2, "a2"), (3, "A0"), (4, "A1"), (5, "A2")]), ["A0A1A2"]);
+        assert_eq!(join(&[(1, "a1"), (2, "a2"), (0, "a0")]), ["a0a1a2"]);
     }
 }
