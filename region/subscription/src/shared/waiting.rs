@@ -29,7 +29,13 @@ impl Shared {
             let span = u32::try_from(last.entry.0 - first.entry.0 + 1).unwrap_or(u32::MAX);
             let entries_max = span.min(READ_ENTRIES_MAX);
             match env.read(cx.id, *first, entries_max, budget.bytes) {
-                Read::Ready(entries) => self.offer_group(group, &entries, cx, env),
+                Read::Ready(entries) => {
+                    self.offer_group(group, &entries, cx, env);
+                    // After a short read, later groups must not overtake the rest of this one.
+                    if entries.last().is_some_and(|entry| entry.position < *last) {
+                        return true;
+                    }
+                }
                 Read::Pending(read) => {
                     self.reading = Some(ActiveRead::Replay(read, group.to_vec()));
                     return false;
