@@ -21,11 +21,22 @@ fn strings<'a>(items: impl IntoIterator<Item = &'a Value>, field: &str) -> BTree
     items.into_iter().filter_map(|item| item[field].as_str().map(str::to_owned)).collect()
 }
 
+/// Repeats a request until it succeeds. It follows the primary, which may still be moving after the faults.
+async fn call(site: &Site, method: Method, target: &str) -> Value {
+    let attempt = async || match site.admin().request(method, target, "").await? {
+        response if response.status == 200 => {
+            serde_json::from_slice(&response.body).map_err(|error| format!("{target}: {error}"))
+        }
+        response => Err(format!("{target}: {response:?}")),
+    };
+    retry(&site.app, attempt).await
+}
+
 /// Reads all pages of a list. The target ends with the last parameter of its query.
 async fn list(site: &Site, target: &str) -> Vec<Value> {
     let (mut items, mut after) = (Vec::new(), String::new());
     loop {
-        let page = site.admin().call(Method::Get, &route(&format!("{target}&after={after}")), "").await;
+        let page = call(site, Method::Get, &route(&format!("{target}&after={after}"))).await;
         items.extend(page["items"].as_array().into_iter().flatten().cloned());
         match page["next"].as_str() {
             Some(next) => after = next.to_owned(),
@@ -102,7 +113,7 @@ pub(super) async fn verify_sessions(site: &Site) {
         let id = &session.client_id;
         let is_active = |one: &&Subscription| one.session == number && one.unsubscribe.is_none();
         let own: Vec<Subscription> = site.history().subscriptions.iter().filter(is_active).cloned().collect();
-        let details = site.admin().call(Method::Get, &route(&format!("/sessions/{id}")), "").await;
+        let details = call(site, Method::Get, &route(&format!("/sessions/{id}"))).await;
         let filters = strings(details["subscriptions"].as_array().into_iter().flatten(), "filter");
         let is_exact = filters == own.iter().map(full_filter).collect()
             && matching.contains(id) == own.iter().any(|one| matches(&one.filter, TOPIC));
@@ -121,7 +132,7 @@ pub(super) async fn wait_for_empty_queues(site: &Site) {
         sessions.iter().find(is_busy).map(|session| format!("a session still has messages: {session}"))
     };
     site.app.wait_for(unfinished).await;
-    let summary = site.admin().call(Method::Get, &route(""), "").await;
+    let summary = call(site, Method::Get, &route("")).await;
     if ["dropped", "skipped", "retainedDropped"].iter().any(|counter| summary[counter] != 0) {
         site.report(format!("the service has lost messages: {summary}"));
     }
@@ -139,7 +150,7 @@ pub(super) async fn verify_and_delete_retained(site: &Site, snapshot: &Snapshot)
         (listed != expected).then(|| format!("the retained messages are {expected:?}, but {listed:?} are listed"))
     };
     site.app.wait_for(difference).await;
-    site.admin().call(Method::Delete, &route(ALL), "").await;
+    call(site, Method::Delete, &route(ALL)).await;
     if let [left, ..] = &list(site, ALL).await[..] {
         site.report(format!("a deleted retained message is still listed: {left}"));
     }
