@@ -27,13 +27,13 @@ pub const NAMED: &[NamedBug] = &[
     // OffsetCommit is confirmed before it is stored.
     NamedBug { name: "KafkaCommitNotDurable", workload: Workload::Kafka, seed: 21 },
     // A member that was removed from its group can still commit.
-    NamedBug { name: "KafkaFormerMemberCommits", workload: Workload::Kafka, seed: 19 },
+    NamedBug { name: "KafkaFormerMemberCommits", workload: Workload::Kafka, seed: 7 },
     // OffsetFetch returns an offset of another region's log.
     NamedBug { name: "KafkaOffsetNotTranslated", workload: Workload::Kafka, seed: 24 },
     // The offsets of an aborted transaction take effect.
     NamedBug { name: "KafkaAbortedOffsetsStored", workload: Workload::Kafka, seed: 24 },
     // OffsetFetch does not wait for an open transaction.
-    NamedBug { name: "KafkaUnstableOffsetsFetched", workload: Workload::Kafka, seed: 6 },
+    NamedBug { name: "KafkaUnstableOffsetsFetched", workload: Workload::Kafka, seed: 7 },
     // An idempotent producer's retry is stored again.
     NamedBug { name: "KafkaSequenceNotChecked", workload: Workload::Kafka, seed: 18 },
     // MQTT
