@@ -68,6 +68,20 @@ fn a_departed_consumers_entries_move_without_a_redelivery_count() {
 }
 
 #[test]
+fn redeliveries_that_need_several_reads_stay_in_order() {
+    let mut fixture = Fixture::with(OPTIONS, Cache::Large);
+    fixture.publish(220);
+    fixture.consumer(1, SubType::Shared, 1000);
+    fixture.advance(1000);
+    fixture.taken();
+    // The first group spans more entries than one read returns.
+    let wanted: Vec<Position> = (0..200).step_by(4).chain([219]).map(|n| fixture.published[n]).collect();
+    fixture.redeliver(1, &wanted);
+    fixture.advance(1000);
+    assert_eq!(fixture.got(1), wanted);
+}
+
+#[test]
 fn redeliveries_precede_new_entries_and_are_counted() {
     let mut fixture = Fixture::new();
     fixture.publish(6);
