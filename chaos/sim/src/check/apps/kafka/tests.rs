@@ -1,3 +1,5 @@
+//! Tests of the Kafka checkers on small histories.
+
 use super::{check, unprocessed_record};
 use crate::check::ViolationKind as Kind;
 use crate::history::apps::kafka::{
