@@ -10,6 +10,7 @@ use offload::{
     StoreResponse, keys,
 };
 use std::sync::Arc;
+use std::time::Duration;
 use wire::bookie::{BookieRequest, ReadOutcome, StoredEntry};
 
 const SECOND: Duration = Duration::from_secs(1);
