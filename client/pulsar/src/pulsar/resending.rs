@@ -18,6 +18,7 @@ use futures_util::FutureExt;
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 use tokio::sync::mpsc;
 use tokio::task::unconstrained;
@@ -54,13 +55,16 @@ impl Pending {
 /// Queues a partition to be polled, so that the cost of a receipt does not depend on the number of partitions.
 struct PartitionWaker {
     index: usize,
-    woken: mpsc::UnboundedSender<usize>,
+    is_queued: AtomicBool,
+    woken: mpsc::Sender<Arc<Self>>,
 }
 
 impl Wake for PartitionWaker {
     fn wake(self: Arc<Self>) {
-        // This fails only while the producer is being dropped.
-        self.woken.send(self.index).unwrap_or_default();
+        if !self.is_queued.swap(true, Ordering::SeqCst) {
+            // The queue has room for every partition, so this fails only while the producer is being dropped.
+            self.woken.try_send(Arc::clone(&self)).unwrap_or_default();
+        }
     }
 }
 
@@ -107,8 +111,8 @@ pub struct ResendingProducer {
     partitioner: Partitioner,
     /// Where round robin starts. Random, so that many short runs spread over the partitions too.
     first_partition: usize,
-    /// The indexes of the partitions to poll.
-    woken: mpsc::UnboundedReceiver<usize>,
+    /// The partitions to poll.
+    woken: mpsc::Receiver<Arc<PartitionWaker>>,
     /// Why a producer was lost, until the next reconnect.
     lost: Option<ClientError>,
     unconfirmed: u64,
@@ -125,9 +129,10 @@ impl ResendingProducer {
         let client = Client::new(url, caller);
         let message_bytes_max = client.connect().await?.message_bytes_max;
         let layout = client.probe(topic, true).await?;
-        let (sender, woken) = mpsc::unbounded_channel();
+        let (sender, woken) = mpsc::channel(layout.topics.len());
         let partition = |(index, topic)| {
-            let waker = Arc::new(PartitionWaker { index, woken: sender.clone() }).into();
+            let waker =
+                Arc::new(PartitionWaker { index, is_queued: AtomicBool::new(false), woken: sender.clone() }).into();
             Partition { topic, is_used: false, producer: None, pending: VecDeque::new(), waker }
         };
         let mut producer = Self {
@@ -256,7 +261,9 @@ impl ResendingProducer {
 
     /// Reports a lost producer only after all receipts that have arrived.
     fn poll_receipt(&mut self, cx: &mut Context<'_>) -> Poll<Result<BatchReceipt, ClientError>> {
-        while let Poll::Ready(Some(index)) = self.woken.poll_recv(cx) {
+        while let Poll::Ready(Some(woken)) = self.woken.poll_recv(cx) {
+            woken.is_queued.store(false, Ordering::SeqCst);
+            let index = woken.index;
             let partition = &mut self.partitions[index];
             let Some(Pending { entry, numbers, outcome: Some(outcome), .. }) = partition.take_settled() else {
                 if let Some(producer) = &partition.producer
