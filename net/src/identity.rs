@@ -8,11 +8,11 @@
 //!
 //! **Tests**  Beside each module; handshakes are tested by `quic` and `peer`.
 
-mod identity;
+mod certificates;
 mod tls;
 mod trust;
 
-pub use identity::{Identity, IdentityError};
+pub use certificates::{Identity, IdentityError};
 pub use tls::{
     CertificatePolicy, RegionVerifier, SingleRegionPolicy, Verifier, client_config, provider, server_config,
 };
