@@ -284,6 +284,8 @@ pub struct History {
     pub seeks: Vec<Seek>,
     pub recreated: Option<Recreated>,
     pub moved: Vec<Moved>,
+    /// By region: the ledgers that it had deleted when it first heard of a [`MOVER`] subscription of another region.
+    pub deleted_before_movers: BTreeMap<usize, BTreeSet<LedgerId>>,
     /// Acknowledgements of the subscriptions that move, in worlds that may lose a region.
     pub ack_sent: Vec<AckSent>,
     pub lost: Vec<Lost>,

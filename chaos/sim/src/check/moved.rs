@@ -1,7 +1,7 @@
 //! Checks that a replicated subscription resumes in another region exactly where it was.
 
 use super::{Violation, ViolationKind};
-use crate::history::{AUDIT, History, Message, Moved, SubKey};
+use crate::history::{AUDIT, History, MOVER, Message, Moved, SubKey};
 use base::Position;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,6 +22,11 @@ pub(super) fn check_moved(history: &History, found: &mut Vec<Violation>) {
         for acked in &history.acked {
             let plan = &history.producers[acked.producer];
             if !plan.reaches(moved.to.region, &moved.to.topic) || history.is_lost(plan.region) {
+                continue;
+            }
+            // Before the subscription existed there, the region may have freed a ledger in the middle of its log.
+            let deleted = history.deleted_before_movers.get(&moved.to.region).filter(|_| moved.to.name == MOVER);
+            if plan.local && deleted.zip(acked.position).is_some_and(|(ledgers, at)| ledgers.contains(&at.ledger)) {
                 continue;
             }
             let first = after.iter().find(|message| message.producer == acked.producer).map(|message| message.number);

@@ -5,6 +5,7 @@
 
 use super::nemesis::IDLE_TIMEOUT;
 use super::{Event, Phase, World};
+use crate::history::{History, MOVER};
 use crate::net::RegionLink;
 use crate::options::Options;
 use crate::queue::{MS, SECOND};
@@ -145,8 +146,20 @@ impl World {
         if let Some(ack) = self.injector.early_ack(&frame) {
             self.send_frame(end, self.links[link].lane, &from, 0, ack);
         }
+        self.record_first_mover(self.hosts[end].region, &frame);
         let event = RegionEvent::Frame { from, frame };
         self.feed(self.hosts[end].shard(0), Input::Lane { lane: self.links[link].lane, event });
+    }
+
+    fn record_first_mover(&mut self, region: usize, frame: &RegionFrame) {
+        let RegionFrame::AckSync { payload, .. } = frame else { return };
+        let History { deleted_before_movers, acked, producers, .. } = &mut self.history;
+        if payload.windows(MOVER.len()).any(|name| name == MOVER.as_bytes()) {
+            let own = acked.iter().filter(|acked| producers[acked.producer].region == region);
+            let ledgers = own.filter_map(|acked| Some(acked.position?.ledger));
+            let deleted = ledgers.filter(|ledger| self.regions[region].ledger(*ledger).is_none());
+            deleted_before_movers.entry(region).or_insert_with(|| deleted.collect());
+        }
     }
 
     pub(super) fn on_side_up(&mut self, link: usize, side: usize, conn: u64) {
