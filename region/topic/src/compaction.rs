@@ -2,7 +2,7 @@
 //!
 //! The work itself is the [`storage_index::keys::Engine`]'s, which exists only while the topic is being compacted or has had recent lookups.
 //! Earlier versions compacted with the cursor `__compaction`, which acknowledged superseded messages. A topic that has this cursor
-//! is compacted when it is loaded, and the cursor is deleted afterwards. So the cursor also records a request for the first run.
+//! is compacted when it is loaded, and the cursor is deleted afterwards. So the cursor also records an admin's request until its run ends.
 //!
 //! **Invariants**
 //! - I1  at most one run is active, and none starts during a truncation or before every node supports format 6.
@@ -112,7 +112,13 @@ impl Compaction {
         if log.is_compacted() {
             let state = self.state(env.now.mono);
             state.readers = LaggingReaders::at(log.compacted().horizon());
-            state.protect(log, env);
+            if log.compacted().horizon().is_some() && host::has_stored_request(log) {
+                // Otherwise the status would report an interrupted run as a success.
+                state.check_at = Some(env.now.mono);
+                state.request_run(Cause::Request, log, env);
+            } else {
+                state.protect(log, env);
+            }
         }
     }
 
@@ -151,7 +157,7 @@ impl Compaction {
             let reason = format!("topic {} is being compacted already", log.name());
             return fail(env.out, id, FailureKind::AlreadyExists, reason); // I1
         }
-        if log.is_compacted() {
+        if log.compaction_cursor().is_some() || has_no_growth(log) {
             reply(env.out, id, AdminReply::Done);
         } else {
             log.create_compaction_cursor(MoveReply::Admin(id), env.now, host::REQUEST_PROPERTY); // I2
@@ -278,7 +284,9 @@ impl State {
         log.hold_trim(env.now, TrimHolder::Compaction, hold);
         if horizon.is_some() {
             log.apply_retention(env);
-            log.delete_compaction_cursor(MoveReply::Ignore, env);
+            if self.requested_ms.is_none() {
+                log.delete_compaction_cursor(MoveReply::Ignore, env);
+            }
         }
     }
 
@@ -334,8 +342,7 @@ impl State {
             self.request_run(cause, log, env);
         }
         // With Kafka's configs, a run also removes what has expired.
-        let has_no_growth = log.compacted().horizon().is_some_and(|horizon| horizon >= log.stable_position());
-        if has_no_growth && log.settings().kafka_cleanup().is_none() {
+        if has_no_growth(log) && log.settings().kafka_cleanup().is_none() {
             self.finish_run(Ok(0), log, env);
         } else if env.core.is_format_6_enabled() {
             self.engine(log, env).compact();
@@ -397,6 +404,10 @@ impl State {
         (self.check_at, self.readers) = (Some(env.now.mono), LaggingReaders::at(log.compacted().horizon()));
         self.protect(log, env);
     }
+}
+
+fn has_no_growth(log: &TopicLog) -> bool {
+    log.compacted().horizon().is_some_and(|horizon| horizon >= log.stable_position())
 }
 
 fn new_engine(log: &mut TopicLog, env: &TopicEnv<'_>) -> Box<Engine> {

@@ -10,8 +10,13 @@ use storage_index::compacted::{CompactedRead, Summary};
 use storage_index::keys;
 use tenancy::CleanupPolicy;
 
-/// Marks a cursor `__compaction` that only records a request for the first run.
+/// Marks a cursor `__compaction` that only records a request for a run.
 pub(super) const REQUEST_PROPERTY: &str = "requested";
+
+pub(super) fn has_stored_request(log: &TopicLog) -> bool {
+    let cursor = log.compaction_cursor().and_then(|id| log.ledger().cursor(id));
+    cursor.is_some_and(|cursor| cursor.properties().contains_key(REQUEST_PROPERTY))
+}
 
 pub(super) struct TopicHost<'a, 'b> {
     pub log: &'a mut TopicLog,

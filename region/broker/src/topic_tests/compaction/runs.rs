@@ -156,6 +156,21 @@ fn a_waiting_lookup_fails_when_the_topic_is_unloaded() {
 }
 
 #[test]
+fn a_requested_run_of_a_compacted_topic_continues_after_a_restart() {
+    let mut broker = fixture(|_| ());
+    compact(&mut broker);
+    put(&mut broker, "a=1 a=2 b=1");
+    let (others, now) = ([OwnerId(9_001), OwnerId(9_002)], broker.now.mono);
+    others.into_iter().for_each(|other| broker.broker.limits.key_indexes.admit_run(now, other).unwrap());
+    assert_eq!(compact(&mut broker), CompactionStatus::Running);
+    broker.restart();
+    status(&mut broker);
+    broker.advance(60 * SECOND);
+    assert_eq!((status(&mut broker), read_compacted(&mut broker, 2)), (CompactionStatus::Done, 2));
+    assert_eq!(loaded(&mut broker).path.log.compaction_cursor(), None);
+}
+
+#[test]
 fn a_full_disk_fails_the_run_and_loses_nothing() {
     let mut broker = fixture(threshold);
     put(&mut broker, "a=1 a=2 b=1");
