@@ -30,6 +30,8 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 const STACK_DUMP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Lines shown from the end of each server's log when a scenario fails.
 const LOG_LINES: usize = 25;
+/// Lines shown first from the end of a failed scenario's output.
+const CAUSE_LINES: usize = 18;
 
 fn scripts() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("python")
@@ -55,11 +57,13 @@ fn run(scenario: &str) -> anyhow::Result<()> {
     let child = command.spawn().with_context(|| format!("cannot run {scenario}"))?;
     let ended = wait(child, TIMEOUT)?;
     let output = read_to_string(&out)?;
+    let errors = read_to_string(&err)?;
+    // The cause comes first, because a CI service may keep only the first lines of a failure.
     ensure!(
         ended.is_some_and(|status| status.success()),
-        "{scenario} {}\n{output}\n{}\n{}",
+        "{scenario} {}\n{}\n--- whole output\n{output}\n{errors}\n{}",
         ended.map_or_else(|| format!("did not end within {TIMEOUT:?}"), |status| format!("failed ({status})")),
-        read_to_string(&err)?,
+        tail(if errors.is_empty() { &output } else { &errors }, CAUSE_LINES),
         log_tails(dir.path())
     );
     for reason in not_run(&output) {
