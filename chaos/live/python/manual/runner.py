@@ -15,6 +15,8 @@ from steps import ROOT, Step, read
 UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 PAGE_TIMEOUT_SECONDS = 150
 PAGES_AT_ONCE = 2
+# Lines from the end of each failure that the summary repeats.
+SUMMARY_LINES = 8
 
 
 def run_pages(pages: list[Path], out: Path, variables: dict[str, str], with_files: bool = False) -> None:
@@ -23,7 +25,7 @@ def run_pages(pages: list[Path], out: Path, variables: dict[str, str], with_file
         print(f"NOT RUN: {reason}")
         return
 
-    def run(page: Path) -> bool:
+    def run(page: Path) -> str | None:
         name, started = str(page.relative_to(ROOT)), time.monotonic()
         steps, directory = read(page), out / name.replace("/", "-")
         if with_files:
@@ -32,11 +34,19 @@ def run_pages(pages: list[Path], out: Path, variables: dict[str, str], with_file
         print(f"FAILED {name}\n{failure}" if failure else f"ok {name}: {len(steps)} steps, {time.monotonic() - started:.1f} s")
         if not failure:
             shutil.rmtree(directory)
-        return not failure
+        return failure and summarize(name, failure)
 
     with ThreadPoolExecutor(PAGES_AT_ONCE) as pool:
-        passed = list(pool.map(run, pages))
-    sys.exit(0 if passed and all(passed) else 1)
+        failures = [failure for failure in pool.map(run, pages) if failure]
+    for failure in failures:
+        print(failure)
+    sys.exit(0 if pages and not failures else 1)
+
+
+def summarize(page: str, failure: str) -> str:
+    """The location and the last lines of a failure, short enough for a truncated CI log."""
+    problem, *details = (line[:300] for line in failure.splitlines() if line.strip())
+    return "\n    ".join([f"FAILED {page}: {problem}", *details[-SUMMARY_LINES:]])
 
 
 def unavailable() -> str | None:
