@@ -59,6 +59,8 @@ pub(crate) struct Context {
     pub config: HostConfig,
     /// Unique to this run.
     pub producer_name: String,
+    /// The epoch of the state topic's exclusive producer, once that is open. A later host has a higher one.
+    pub host_epoch: Option<u64>,
     pub effects: Vec<Effect>,
     pub events: VecDeque<Event>,
     /// The senders and sizes of completed publishes.
@@ -81,6 +83,7 @@ impl Context {
             now,
             producer_name: format!("{}-{:x}", config.kind.name(), config.seed),
             config,
+            host_epoch: None,
             effects: Vec::new(),
             events: VecDeque::new(),
             completed: Vec::new(),

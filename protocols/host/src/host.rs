@@ -2,6 +2,9 @@
 //!
 //! **States**  Loading → Running → Draining → Stopping → Stopped. Any failure of the state topic stops the host.
 
+#[cfg(test)]
+mod tests;
+
 use crate::clients::Connections;
 use crate::context::{Context, Reply};
 use crate::env::{DeferredAdmin, Deliveries, HostEnv};

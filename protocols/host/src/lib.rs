@@ -11,7 +11,7 @@
 //! | `layout`, `handle`, `call` | a topic's partitions; a producer or consumer at its owner; an admin request |
 //! | `context`, `io` | sessions, request ids, inputs and effects |
 //!
-//! **Tests**  `state/replay.rs`, `reader/held.rs`, `clients.rs`; stock clients in `chaos/live/python/services`.
+//! **Tests**  `host/tests.rs`, `state/replay.rs`, `reader/held.rs`, `clients.rs`; stock clients in `chaos/live/python/services`.
 
 mod call;
 mod clients;

@@ -157,6 +157,11 @@ impl Writer {
         if let Some(producer) = self.producers.get_mut(Ids::partition_of(id)) {
             self.active_at = cx.now.mono;
             if let Reply::Event(event) = reply {
+                if self.is_exclusive
+                    && let ClientEvent::ProducerReady(ready) = &event
+                {
+                    cx.host_epoch = ready.topic_epoch;
+                }
                 producer.handle_event(id, event, cx);
             }
             return Ok(());

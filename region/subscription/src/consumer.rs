@@ -96,6 +96,12 @@ impl Consumers {
         self.members.len() == 1 && self.members.values().all(|consumer| consumer.spec.is_host)
     }
 
+    /// The consumers of service hosts that have an epoch, each with that epoch.
+    pub fn host_epochs(&self) -> impl Iterator<Item = (ConsumerKey, u64)> + '_ {
+        let hosts = self.iter().filter(|consumer| consumer.spec.is_host);
+        hosts.filter_map(|consumer| Some((consumer.spec.key, consumer.spec.epoch?)))
+    }
+
     /// Checks that a consumer may join the connected ones, whose type is `kind`.
     pub(super) fn check_joining(
         &self,

@@ -101,7 +101,8 @@ impl Consumer {
                 consumer_name: cx.producer_name.clone(),
                 priority_level: 0,
                 key_shared: None,
-                epoch: None,
+                // The broker closes the consumers of earlier hosts, which would share the queue's messages.
+                epoch: cx.host_epoch.filter(|_| spec.mode == Mode::Queue),
                 metadata: self
                     .has_subscribed
                     .then(|| (ONLY_EXISTING.to_owned(), "true".to_owned()))

@@ -7,6 +7,8 @@
 //! - I2  consumers that arrive while the cursor is being created wait for it and are served in order.
 //! - I3  consumers beyond a step's budget join in later steps, in order: all consumers of a topic reconnect at once when it
 //!   moves.
+//! - I4  of the service hosts that subscribe with an epoch, only the newest stays connected. A replaced host, or a lost session of
+//!   the current one, would otherwise take a share of a queue's messages and return them out of order.
 
 use crate::TopicEnv;
 use crate::call::TopicCall;
@@ -20,7 +22,7 @@ use crate::subscriptions::creation::{CreationWaiter, make_subscription};
 use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarget};
 use api::admin_command::{AdminReply, StartAt};
 use api::client::{Durability, SubType};
-use api::event::{ClientEvent, ErrorCode};
+use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::BrokerEffect;
 use api::properties::mark_replicated;
 use api::request::ONLY_EXISTING;
@@ -195,6 +197,27 @@ impl Clients {
         path.subs.drop_volatile_if_idle(id, &mut path.log, env);
     }
 
+    /// Closes the consumers that a host's new consumer replaces, or fails if that host has been replaced itself (I4).
+    fn fence_hosts(
+        &mut self,
+        id: SubId,
+        spec: &SubscribeSpec,
+        path: &mut DataPath,
+        env: &mut TopicEnv<'_>,
+    ) -> Result<(), BrokerError> {
+        let Some(epoch) = spec.consumer.epoch.filter(|_| spec.consumer.is_host) else { return Ok(()) };
+        let Some(sub) = path.subs.by_id.get(&id) else { return Ok(()) };
+        let others: Vec<_> =
+            sub.consumers.host_epochs().filter(|(key, _)| key.conn != spec.consumer.key.conn).collect();
+        if others.iter().any(|(_, other_epoch)| *other_epoch > epoch) {
+            return Err((ErrorCode::ConsumerBusy, "a newer host of the service is connected".to_owned()));
+        }
+        for (key, _) in others {
+            self.revoke_consumer(&spec.name, key, None, path, env);
+        }
+        Ok(())
+    }
+
     fn add_consumer(
         &mut self,
         id: SubId,
@@ -203,7 +226,8 @@ impl Clients {
         path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        if let Err((code, text)) = path.subs.check_consumer(id, &spec, &path.log, env) {
+        let fenced = self.fence_hosts(id, &spec, path, env);
+        if let Err((code, text)) = fenced.and_then(|()| path.subs.check_consumer(id, &spec, &path.log, env)) {
             return reject_consumer(&spec.consumer, code, &text, env.out);
         }
         store_served_property(id, &spec, &mut path.log, &mut path.subs, env);

@@ -4,6 +4,7 @@ use crate::fixture::{TOPIC, TestBroker, options};
 use api::client::{ConnInfo, Durability, SubType};
 use api::event::{ClientEvent, ErrorCode, OwnedDelivery};
 use api::io::{BrokerInput, ClientInput, ConnId};
+use api::remote::AuthenticatedClient;
 use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, CreateProducer, ListTopicsRequest,
     ONLY_EXISTING, PublishRequest, SubscribeRequest,
@@ -244,4 +245,48 @@ fn an_api_client_gets_layouts_and_pongs_as_events() {
     let layout = api::event::TopicLayout { topic: base::TopicName::parse(TOPIC).unwrap(), partitions: 0 };
     assert_eq!(request(&mut fixture, 1, watch), [ClientEvent::Layout { session_id: 3, outcome: Ok(Box::new(layout)) }]);
     assert_eq!(request(&mut fixture, 1, ClientRequest::Ping), [ClientEvent::Pong]);
+}
+
+/// Subscribes on a new remote session of a service's host.
+fn subscribe_as_host(fixture: &mut TestBroker, conn: u64, epoch: u64) -> Vec<ClientEvent> {
+    let namespace = base::TopicName::parse(TOPIC).unwrap().namespace().clone();
+    let client = Box::new(AuthenticatedClient {
+        info: ConnInfo { peer: "amqp-service:0".to_owned(), tls_common_name: None, tls: false },
+        principal: auth::InternalIdentity::Service(namespace).into_principal(),
+        original: None,
+        is_original_verified: false,
+    });
+    fixture.handle(BrokerInput::Client(ClientInput::RelayedClientOpened { conn: ConnId(conn), client }));
+    fixture.events.remove(&conn);
+    subscribe_with_epoch(fixture, conn, epoch)
+}
+
+fn subscribe_with_epoch(fixture: &mut TestBroker, conn: u64, epoch: u64) -> Vec<ClientEvent> {
+    let ClientRequest::Subscribe(mut wanted) = subscribe(TOPIC) else { panic!("a consumer") };
+    wanted.epoch = Some(epoch);
+    request(fixture, conn, ClientRequest::Subscribe(wanted))
+}
+
+#[test]
+fn a_host_fences_earlier_hosts_and_its_own_lost_session_but_no_other_consumer() {
+    let success = [ClientEvent::Success { request_id: 2 }];
+    let flow = || ClientRequest::Flow { consumer_id: 9, messages: 10 };
+    let mut fixture = opened(1);
+    produce(&mut fixture, 1);
+    publish(&mut fixture, 1, 0, "first");
+    publish(&mut fixture, 1, 1, "second");
+    assert_eq!(subscribe_as_host(&mut fixture, 2, 5), success);
+    assert_eq!(subscribe_with_epoch(&mut fixture, 1, 100), success);
+    assert_eq!(entries(request(&mut fixture, 2, flow())).len(), 2);
+
+    for (old, new) in [(2, 3), (3, 4)] {
+        assert_eq!(subscribe_as_host(&mut fixture, new, 6), success);
+        assert_eq!(fixture.events.remove(&old).unwrap(), [ClientEvent::ConsumerClosed { consumer_id: 9 }]);
+        let bodies: Vec<_> = entries(request(&mut fixture, new, flow())).into_iter().map(|entry| entry.body).collect();
+        assert_eq!(bodies, [body("first"), body("second")]);
+    }
+
+    let events = subscribe_with_epoch(&mut fixture, 2, 5);
+    assert!(matches!(events[..], [ClientEvent::ConsumerRejected { code: ErrorCode::ConsumerBusy, .. }]), "{events:?}");
+    assert_eq!((fixture.events.get(&1), fixture.events.get(&4)), (None, None));
 }

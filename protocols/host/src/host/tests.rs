@@ -1,0 +1,176 @@
+//! Tests of a whole host, with a broker that accepts every request.
+
+use super::*;
+use api::event::{BrokerUrls, LookupResult, OwnedDelivery, ProducerReady};
+use api::request::{AccessMode, PublishRequest, SubscribeRequest};
+use base::{LedgerId, Position};
+use service::{ConsumerSpec, Env, Kind, Message, Mode, Start, Topics};
+
+const EPOCH: u64 = 7;
+
+/// The tests use the host's environment in place of this service.
+struct IdleService;
+
+impl Service for IdleService {
+    fn handle(&mut self, _: Event, _: &mut dyn Env) {}
+
+    fn advance(&mut self, _: &mut dyn Env) {}
+
+    fn next_deadline(&self) -> Option<Mono> {
+        None
+    }
+
+    fn handle_admin(&mut self, _: &AdminRequest, _: &mut dyn Env) -> AdminResponse {
+        Err((404, String::new()))
+    }
+
+    fn metrics(&self) -> Vec<Metric> {
+        Vec::new()
+    }
+}
+
+struct Fixture {
+    host: Host,
+    now: Now,
+    state_producer: u64,
+    /// The first is that of the state topic.
+    subscriptions: Vec<SubscribeRequest>,
+    /// Messages in other topics than the state topic.
+    stored: usize,
+}
+
+impl Fixture {
+    fn running(kind: Kind) -> Self {
+        let Context { now, config, .. } = Context::for_test();
+        let host = Host::new(now, HostConfig { kind, message_bytes_max: 1 << 20, ..config }, Box::new(IdleService));
+        let mut fixture = Self { host, now, state_producer: 0, subscriptions: Vec::new(), stored: 0 };
+        fixture.run();
+        assert!(fixture.host.phase == Phase::Running);
+        fixture
+    }
+
+    /// Runs for longer than a host takes to stop.
+    fn run(&mut self) {
+        let end = self.now.mono + 2 * STOP_TIMEOUT;
+        while let Some(deadline) = self.host.next_deadline().filter(|deadline| *deadline < end) {
+            self.now.mono = self.now.mono.max(deadline);
+            for effect in self.host.advance(self.now) {
+                if let Effect::Request(LOCAL, request) = effect {
+                    self.respond(request);
+                }
+            }
+        }
+    }
+
+    fn emit(&mut self, event: ClientEvent) {
+        self.host.handle(self.now, Input::Event(LOCAL, event));
+    }
+
+    fn respond(&mut self, request: ClientRequest) {
+        match request {
+            ClientRequest::GetPartitions { request_id, .. } => {
+                self.emit(ClientEvent::Partitions { request_id, outcome: Ok(0), is_kafka: false });
+            }
+            ClientRequest::Lookup { request_id, .. } => {
+                let found = LookupResult {
+                    is_local: true,
+                    keep_address: true,
+                    region: None,
+                    urls: BrokerUrls::default(),
+                    http_url: None,
+                    https_url: None,
+                    relay_to: None,
+                };
+                self.emit(ClientEvent::Lookup { request_id, outcome: Ok(found) });
+            }
+            ClientRequest::Subscribe(request) => {
+                self.emit(ClientEvent::Success { request_id: request.request_id });
+                self.subscriptions.push(*request);
+            }
+            ClientRequest::CreateProducer(request) => {
+                let is_state = request.access == AccessMode::ExclusiveWithFencing;
+                if is_state {
+                    self.state_producer = request.producer_id;
+                }
+                let ready = ProducerReady {
+                    request_id: request.request_id,
+                    name: String::new(),
+                    last_sequence_id: None,
+                    schema_version: None,
+                    topic_epoch: is_state.then_some(EPOCH),
+                };
+                self.emit(ClientEvent::ProducerReady(Box::new(ready)));
+            }
+            ClientRequest::Publish(request) => self.store(request),
+            _ => (),
+        }
+    }
+
+    fn store(&mut self, PublishRequest { producer_id, sequence_id, body, .. }: PublishRequest) {
+        let position = Position::new(LedgerId(1), sequence_id.cast_signed());
+        self.emit(ClientEvent::SendReceipt {
+            producer_id,
+            sequence_id,
+            highest_sequence_id: None,
+            position: Some(position),
+        });
+        if producer_id == self.state_producer {
+            let consumer_id = self.subscriptions[0].consumer_id;
+            let entry = OwnedDelivery {
+                consumer_id,
+                position,
+                partition: -1,
+                redeliveries: 0,
+                ack_set: Vec::new(),
+                origin: None,
+                body,
+            };
+            self.emit(ClientEvent::Entry(Box::new(entry)));
+        } else {
+            self.stored += 1;
+        }
+    }
+}
+
+/// Shuts down an MQTT host that has a message but no producer yet. Returns how many messages it stores.
+fn stored_at_shutdown(meanwhile: impl FnOnce(&mut Fixture)) -> usize {
+    let mut fixture = Fixture::running(Kind::Mqtt);
+    fixture.host.env.publish("mqtt", Message::default(), None);
+    fixture.host.shut_down(fixture.now);
+    meanwhile(&mut fixture);
+    fixture.run();
+    assert!(fixture.host.phase == Phase::Stopped);
+    fixture.stored
+}
+
+#[test]
+fn a_shutdown_stores_the_pending_messages() {
+    assert_eq!(stored_at_shutdown(|_| ()), 1);
+}
+
+#[test]
+fn a_shutdown_opens_no_producer_once_another_host_may_be_running() {
+    assert_eq!(stored_at_shutdown(|fixture| fixture.host.handle(fixture.now, Input::Stop("moved".into()))), 0);
+    let fence =
+        |fixture: &mut Fixture| fixture.emit(ClientEvent::ProducerClosed { producer_id: fixture.state_producer });
+    assert_eq!(stored_at_shutdown(fence), 0);
+}
+
+#[test]
+fn the_consumer_of_a_queue_has_the_epoch_of_the_state_producer() {
+    let mut fixture = Fixture::running(Kind::Amqp);
+    // A partition needs no topic id.
+    let topic = "orders-partition-0".to_owned();
+    fixture.host.env.publish(&topic, Message::default(), None);
+    fixture.run();
+    let spec = ConsumerSpec {
+        topic,
+        subscription: "amqp".to_owned(),
+        mode: Mode::Queue,
+        start: Start::Earliest,
+        create_topic: false,
+    };
+    fixture.host.env.subscribe(spec);
+    fixture.run();
+    assert_eq!(fixture.subscriptions[1].epoch, Some(EPOCH));
+}
