@@ -64,3 +64,9 @@ pub fn handshake() -> Box<dyn service::Handshake> {
 pub fn service() -> Box<dyn service::Service> {
     Box::<machine::Machine>::default()
 }
+
+/// Whether the service may get the CONNECT of a [`handshake()`] twice. Otherwise the repetition could report the session of the first
+/// as present, or publish its will.
+pub fn is_connect_repeatable(hello: &[u8]) -> bool {
+    decode::connect(hello).is_ok_and(|connect| connect.clean_start && connect.last_will.is_none())
+}

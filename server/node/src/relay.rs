@@ -41,6 +41,11 @@ use std::collections::BTreeMap;
 /// The version of the relay protocol, which nodes announce when they connect. Nodes without it announce 0.
 pub const RELAY_VERSION: u32 = 1;
 
+/// The reason that ends a session which could not be opened. None of its requests has left this node.
+pub(crate) fn not_connected(owner: NodeId) -> String {
+    format!("node {} is not connected", owner.node())
+}
+
 /// An input of the relay.
 #[derive(Debug)]
 pub enum RelayInput {
@@ -127,7 +132,7 @@ impl Relay {
     ) {
         let reason = match (client, self.versions.get(&node.node())) {
             (None, _) => "the client is not authenticated".to_owned(),
-            (_, None) => format!("node {} is not connected", node.node()),
+            (_, None) => not_connected(node),
             (_, Some(0)) => format!("node {} runs an older version without remote sessions", node.0), // I3
             (Some(client), Some(_)) => {
                 self.links.connect(now, node);

@@ -86,7 +86,6 @@ fn plan_sites(app: &App, layout: &Layout) -> Vec<Site> {
     app.trace(format_args!("mqtt {features:?}"));
     let history = &mut app.history().mqtt;
     history.is_strict = layout.options.composition.is_some_and(|composition| composition.is_strict);
-    history.has_forwarding = layout.nodes > 1;
     history.has_primary = matches!(layout.geography, Geography::Switchover | Geography::Failover);
     history.has_true_clocks = has_true_clocks(&layout.options);
     history.is_partitioned = features.partitions > 0;

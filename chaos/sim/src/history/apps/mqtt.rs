@@ -132,8 +132,6 @@ pub struct Snapshot {
 pub struct MqttHistory {
     /// Known faults count as violations.
     pub is_strict: bool,
-    /// Nodes forward connections to the service.
-    pub has_forwarding: bool,
     pub has_primary: bool,
     pub has_true_clocks: bool,
     /// The topic `mqtt` has partitions.

@@ -3,8 +3,12 @@
 //! **States**  reading ⇄ authenticating → attaching ⇄ backing off. A session that moves to its host's shard authenticates again.
 //! The last effect is [`AdmissionEffect::Attached`] or [`SessionEffect::Close`].
 
+#[cfg(test)]
+mod tests;
+
 use super::login::{self, WebCredentials};
 use super::session::{CHUNK_BYTES, Session, SessionEffect};
+use crate::relay;
 use crate::tasks::inbox::{Inbox, InboxItem};
 use api::client::ConnInfo;
 use api::event::{ClientEvent, ErrorCode};
@@ -44,7 +48,8 @@ enum State {
     Reading,
     /// With the step of the handshake that waits for an implicit login.
     Authenticating(Option<Step>),
-    Attaching,
+    /// With the owner, if the request is forwarded.
+    Attaching(Option<NodeId>),
     BackingOff {
         until: Mono,
     },
@@ -124,7 +129,7 @@ impl Admission {
 
     /// The inbox, while a response is expected in it.
     pub fn awaited_inbox(&self) -> Option<&Inbox> {
-        matches!(self.state, State::Authenticating(_) | State::Attaching).then(|| &**self.session.inbox())
+        matches!(self.state, State::Authenticating(_) | State::Attaching(_)).then(|| &**self.session.inbox())
     }
 
     pub fn is_in_handshake(&self) -> bool {
@@ -153,7 +158,7 @@ impl Admission {
     pub fn handle_item(&mut self, now: Mono, item: InboxItem) {
         let Some(event) = self.session.event_of(item) else { return };
         match (event, &mut self.state) {
-            (Err(reason), _) => self.fail(now, Refusal::Unavailable, reason),
+            (Err(reason), _) => self.handle_session_end(now, reason),
             (Ok(ClientEvent::ConnectionError { code, text }), _) => self.fail(now, refusal_of(code), text),
             (Ok(ClientEvent::Connected), State::Authenticating(step)) => {
                 self.effects.push_back(AdmissionEffect::Authenticated);
@@ -163,7 +168,7 @@ impl Admission {
                     None => self.advance_handshake(now),
                 }
             }
-            (Ok(ClientEvent::Service(response)), State::Attaching) => self.handle_attach_response(now, response),
+            (Ok(ClientEvent::Service(response)), State::Attaching(_)) => self.handle_attach_response(now, response),
             // A ping needs no response: each attempt to attach counts as one, and an attached client is not pinged.
             _ => (),
         }
@@ -225,7 +230,7 @@ impl Admission {
     /// Asks this node, or the owner that it has named.
     fn attach(&mut self, owner: Option<NodeId>) {
         let Some(Target { service, hello }) = self.target.clone() else { return };
-        self.state = State::Attaching;
+        self.state = State::Attaching(owner);
         let open = self.session.select_node(owner);
         self.emit(open);
         let client_id = self.handshake.client_id().map(str::to_owned);
@@ -252,6 +257,21 @@ impl Admission {
             }
             ServiceEvent::Refused { refusal, reason } => self.fail(now, refusal, reason),
             _ => self.fail(now, Refusal::Unavailable, format!("{service} is moving to another node; try again")),
+        }
+    }
+
+    /// A forwarded request without a response may have reached the service, so it is repeated only if that is harmless.
+    fn handle_session_end(&mut self, now: Mono, reason: String) {
+        let may_have_arrived =
+            matches!(self.state, State::Attaching(Some(owner)) if reason != relay::not_connected(owner));
+        let is_repeatable = |target: &Target| match self.kind {
+            Kind::Mqtt => mqtt::is_connect_repeatable(&target.hello),
+            Kind::Amqp => true,
+        };
+        if may_have_arrived && !self.target.as_ref().is_some_and(is_repeatable) {
+            self.refuse(Refusal::Unavailable, reason);
+        } else {
+            self.fail(now, Refusal::Unavailable, reason);
         }
     }
 

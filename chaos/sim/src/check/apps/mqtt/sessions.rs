@@ -30,12 +30,10 @@ fn expected_presence(run: &Run<'_>, connection: &Connection, earlier: &[&Connect
     if connection.clean_start {
         return Some(false);
     }
-    // Known fault: a forwarding node repeats a CONNECT without a response, which then finds its own session.
-    let without_session = (!(run.history.has_forwarding && run.accepts_known_faults(accepted.step))).then_some(false);
-    let Some(previous) = earlier.last() else { return without_session };
+    let Some(previous) = earlier.last() else { return Some(false) };
     run.durable(&connection.connect)?;
     if previous.is_session_gone && !run.operations.failover_between(previous.connect.sent.step, accepted.step) {
-        return without_session;
+        return Some(false);
     }
     let keeps_session = |one: &&Connection| {
         let is_in_time = || accepted.time + MS < one.alive_at.time + Time::from(one.expiry_s) * SECOND;
