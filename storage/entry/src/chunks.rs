@@ -23,7 +23,8 @@ pub struct ChunkedMessage<E> {
     pub entries: Vec<E>,
     parts: BTreeMap<i32, Bytes>,
     count: i32,
-    bytes: usize,
+    payload_bytes: usize,
+    overhead_bytes: usize,
 }
 
 impl<E> ChunkedMessage<E> {
@@ -36,11 +37,18 @@ impl<E> ChunkedMessage<E> {
         self.parts.values().map(|part| &part[..]).collect::<Vec<_>>().concat().into()
     }
 
+    pub fn payload_bytes(&self) -> usize {
+        self.payload_bytes
+    }
+
+    fn bytes(&self) -> usize {
+        self.payload_bytes + self.overhead_bytes
+    }
+
     /// Returns the bytes that are freed.
     fn clear_parts(&mut self) -> usize {
-        let freed = std::mem::take(&mut self.parts).values().map(Bytes::len).sum();
-        self.bytes -= freed;
-        freed
+        self.parts.clear();
+        std::mem::take(&mut self.payload_bytes)
     }
 
     fn insert(&mut self, metadata: &MessageMetadata, chunk: Bytes) {
@@ -49,10 +57,10 @@ impl<E> ChunkedMessage<E> {
             self.count = metadata.num_chunks_from_msg();
             self.clear_parts();
         }
-        self.bytes += CHUNK_OVERHEAD_BYTES;
+        self.overhead_bytes += CHUNK_OVERHEAD_BYTES;
         if (0..self.count).contains(&metadata.chunk_id()) {
-            self.bytes += chunk.len();
-            self.bytes -= self.parts.insert(metadata.chunk_id(), chunk).map_or(0, |replaced| replaced.len());
+            self.payload_bytes += chunk.len();
+            self.payload_bytes -= self.parts.insert(metadata.chunk_id(), chunk).map_or(0, |replaced| replaced.len());
         }
     }
 }
@@ -70,14 +78,15 @@ impl<K: Ord, E> Joiner<K, E> {
             entries: Vec::new(),
             parts: BTreeMap::new(),
             count: 0,
-            bytes: MESSAGE_OVERHEAD_BYTES + metadata.uuid().len(),
+            payload_bytes: 0,
+            overhead_bytes: MESSAGE_OVERHEAD_BYTES + metadata.uuid().len(),
         });
         message.insert(metadata, chunk);
         if message.parts.len() == message.count as usize {
             return Some(message);
         }
         message.entries.push(entry);
-        self.bytes += message.bytes;
+        self.bytes += message.bytes();
         self.incomplete.insert(key, message);
         None
     }
@@ -88,13 +97,13 @@ impl<K: Ord, E> Joiner<K, E> {
     }
 
     pub fn remove(&mut self, key: &K) -> Option<ChunkedMessage<E>> {
-        self.incomplete.remove(key).inspect(|message| self.bytes -= message.bytes)
+        self.incomplete.remove(key).inspect(|message| self.bytes -= message.bytes())
     }
 
     /// Gives up the messages whose latest entry `is_stale`, and returns their entries.
     pub fn expire(&mut self, is_stale: impl Fn(&E) -> bool) -> Vec<E> {
         let expired = self.incomplete.extract_if(.., |_, message| message.entries.last().is_some_and(&is_stale));
-        expired.inspect(|(_, message)| self.bytes -= message.bytes).flat_map(|(_, message)| message.entries).collect()
+        expired.inspect(|(_, message)| self.bytes -= message.bytes()).flat_map(|(_, message)| message.entries).collect()
     }
 
     pub fn incomplete(&self) -> &BTreeMap<K, ChunkedMessage<E>> {

@@ -16,11 +16,27 @@ use std::sync::Arc;
 use wire::payload::PayloadView;
 use wire::pulsar::{KeyValue, MessageMetadata, SingleMessageMetadata};
 
-/// Limit on one chunked message, also after decompression, and on all incomplete ones together.
-const CHUNKED_BYTES_MAX: usize = 256 << 20;
-pub(super) const INCOMPLETE_MAX: usize = 1000;
 /// A message whose first chunk is this much older than the current entry counts as abandoned.
 const INCOMPLETE_AGE_MAX_MS: u64 = 600_000;
+
+/// One consumer's limits on chunked messages.
+struct ChunkLimits {
+    /// Of one message, also after decompression.
+    message_bytes: usize,
+    incomplete_messages: usize,
+    /// Of all incomplete messages, with their bookkeeping.
+    incomplete_bytes: usize,
+}
+
+impl ChunkLimits {
+    fn of(mode: Mode) -> Self {
+        match mode {
+            Mode::Tool => Self { message_bytes: 256 << 20, incomplete_messages: 1000, incomplete_bytes: 256 << 20 },
+            // Tenants share the worker's memory. The total is four of the largest messages, and 1 MiB for bookkeeping.
+            Mode::Worker => Self { message_bytes: 32 << 20, incomplete_messages: 100, incomplete_bytes: 129 << 20 },
+        }
+    }
+}
 
 pub struct Received {
     pub message: Message,
@@ -136,10 +152,10 @@ pub(super) enum Unreadable {
 }
 
 impl Unreadable {
-    fn reason(self) -> String {
+    fn reason(self, mode: Mode) -> String {
         match self {
             Self::Encrypted => "it is encrypted end to end".to_owned(),
-            Self::TooLarge => format!("its chunks have more than {} MiB", CHUNKED_BYTES_MAX >> 20),
+            Self::TooLarge => format!("its chunks have more than {} MiB", ChunkLimits::of(mode).message_bytes >> 20),
             Self::Corrupt(reason) => reason,
         }
     }
@@ -150,9 +166,9 @@ impl Unreadable {
             (Self::Encrypted, Mode::Tool) => ClientError::Unsupported("reading encrypted messages".to_owned()),
             (Self::TooLarge, Mode::Tool) => ClientError::Unsupported(format!(
                 "reading a chunked message of over {} MiB ({id} of {topic})",
-                CHUNKED_BYTES_MAX >> 20
+                ChunkLimits::of(mode).message_bytes >> 20
             )),
-            (other, _) => format!("message {id} of {topic} cannot be read: {}{remedy}", other.reason()).into(),
+            (other, _) => format!("message {id} of {topic} cannot be read: {}{remedy}", other.reason(mode)).into(),
         }
     }
 }
@@ -206,7 +222,7 @@ impl Decoder {
         let before = out.len();
         let bytes = match self.unpack(entry.clone(), &body, &delivery.command.ack_set, &template, out) {
             Err(defect) if self.is_lenient => {
-                let entry = self.share(Entry { defect: Some(defect.reason()), ..entry });
+                let entry = self.share(Entry { defect: Some(defect.reason(self.mode)), ..entry });
                 let message = Message { value: Some(body), ..template };
                 out.truncate(before);
                 out.push_back(Received { message, ticket: Ticket { entry, index: 0, ends_entry: false } });
@@ -251,7 +267,7 @@ impl Decoder {
         if metadata.num_chunks_from_msg() > 1 {
             let Some(whole) = self.join(&entry, template, &metadata, &payload)? else { return Ok(0) };
             entry.earlier_chunks = whole.entries.iter().map(|chunk| (chunk.id.ledger, chunk.id.entry)).collect();
-            (payload, limit) = (whole.payload(), CHUNKED_BYTES_MAX);
+            (payload, limit) = (whole.payload(), ChunkLimits::of(self.mode).message_bytes);
         }
         let payload = decompress_within(metadata.compression(), &payload, metadata.uncompressed_size(), limit)
             .map_err(Unreadable::Corrupt)?;
@@ -303,10 +319,11 @@ impl Decoder {
         payload: &[u8],
     ) -> Result<Option<ChunkedMessage<Chunk>>, Unreadable> {
         self.chunks_seen += 1;
-        if usize::try_from(metadata.total_chunk_msg_size()).is_ok_and(|size| size > CHUNKED_BYTES_MAX) {
-            // A lenient consumer goes on, and reports the message only once.
-            let is_last = metadata.chunk_id() == metadata.num_chunks_from_msg() - 1;
-            return if self.is_lenient && !is_last { Ok(None) } else { Err(Unreadable::TooLarge) };
+        let limits = ChunkLimits::of(self.mode);
+        // The worker goes by the bytes that arrive, so that an abandoned or partly skipped message does not stop it.
+        let declared_bytes = usize::try_from(metadata.total_chunk_msg_size()).unwrap_or(0);
+        if self.mode == Mode::Tool && declared_bytes > limits.message_bytes {
+            return Err(Unreadable::TooLarge);
         }
         let key = (entry.partition, metadata.uuid().to_owned());
         let chunk = Chunk {
@@ -321,9 +338,17 @@ impl Decoder {
         } else if !self.chunks.incomplete().contains_key(&key) {
             chunk.note_skipped("its first chunk was not delivered");
         }
+        let can_complete =
+            metadata.chunk_id() == 0 || self.chunks.incomplete().get(&key).is_some_and(ChunkedMessage::has_first_chunk);
         // A slice would keep the socket's whole buffer in memory.
-        let whole = self.chunks.add(key, chunk, metadata, Bytes::copy_from_slice(payload));
-        while self.chunks.incomplete().len() > INCOMPLETE_MAX || self.bytes() > CHUNKED_BYTES_MAX {
+        let payload = if can_complete { Bytes::copy_from_slice(payload) } else { Bytes::new() };
+        let whole = self.chunks.add(key.clone(), chunk, metadata, payload);
+        let message = whole.as_ref().or_else(|| self.chunks.incomplete().get(&key));
+        if message.is_some_and(|message| message.payload_bytes() > limits.message_bytes) {
+            self.chunks.remove(&key);
+            return Err(Unreadable::TooLarge);
+        }
+        while self.chunks.incomplete().len() > limits.incomplete_messages || self.bytes() > limits.incomplete_bytes {
             let latest_chunks = self.chunks.incomplete().values().filter_map(|message| message.entries.last());
             let oldest = latest_chunks.map(|chunk| chunk.number).min();
             let dropped = self.chunks.expire(|chunk| Some(chunk.number) == oldest);

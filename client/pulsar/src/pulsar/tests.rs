@@ -1,8 +1,9 @@
 //! The client against a fake broker.
 
 mod broker;
+mod worker_chunks;
 
-use super::decode::{Decoder, INCOMPLETE_MAX, Unreadable};
+use super::decode::{Decoder, Unreadable};
 use super::inbox::{Inbox, Overflow};
 use super::routes::Routes;
 use super::*;
@@ -353,7 +354,7 @@ fn the_memory_for_chunks_is_bounded() {
             &mut out,
         )
     };
-    assert!((0..=INCOMPLETE_MAX).all(|number| add(number, 0, None).is_ok()));
+    assert!((0..=1000).all(|number| add(number, 0, None).is_ok()));
     assert!(add(1, 1, None).is_ok() && add(0, 1, None).is_ok());
     assert!(matches!(add(0, 0, Some(i32::MAX)), Err(Unreadable::TooLarge)));
     assert_eq!(out.into_iter().map(|whole| whole.message.value.unwrap()).collect::<Vec<_>>(), ["1.0 1.1 "]);
