@@ -158,6 +158,17 @@ impl NodeHandle {
         self.send(input).await
     }
 
+    /// Closes a session without waiting. If the channel is full, a task of its own waits, which no timeout of the caller cancels.
+    pub(crate) fn close(&self, conn: ConnId) {
+        if !self.try_send(ShardInput::ConnClosed { conn }) {
+            let node = self.clone();
+            task::spawn_unnamed(&Handle::current(), async move {
+                // An error means that the process is exiting.
+                let _ = node.send_low_priority(ShardInput::ConnClosed { conn }).await;
+            });
+        }
+    }
+
     /// Returns whether the channel had room.
     pub(crate) fn try_send(&self, input: ShardInput) -> bool {
         self.inputs.try_send(input).is_ok()

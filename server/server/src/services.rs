@@ -110,8 +110,9 @@ impl ServiceHandler {
         let mut admission = Admission::new(clock.now().mono, self.kind, session, hosts.shard_ids(), info, web);
         let mut io = ConnectionIo { conn, channel, shards: hosts.shards.clone(), local_host: None };
         let (evicted, mut pending) = (pending.evicted(), Some(pending));
+        let find_host = |shard, host| hosts.get(shard, host);
         let outcome = tokio::select! {
-            outcome = admission::run(&mut admission, &mut io, hosts, &self.large_handshakes, &mut pending) => outcome,
+            outcome = admission::run(&mut admission, &mut io, clock, find_host, &self.large_handshakes, &mut pending) => outcome,
             () = evicted.notified() => return io.close_session(&admission.into_session()).await,
         };
         let mut session = admission.into_session();

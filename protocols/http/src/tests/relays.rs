@@ -10,7 +10,7 @@ use bytes::{Bytes, BytesMut};
 use wire::commands;
 use wire::frame::{FrameLimits, FrameSplitter, decode_command, encode_message};
 use wire::pulsar::base_command::Command;
-use wire::pulsar::{BaseCommand, FeatureFlags, ServerError};
+use wire::pulsar::{BaseCommand, FeatureFlags, MessageIdData, ServerError};
 
 /// The commands among these bytes.
 fn written_commands(out: &mut Vec<Bytes>) -> Vec<Command> {
@@ -128,4 +128,16 @@ fn a_relay_is_not_done_until_all_requests_are_sent() {
     assert!(!relay.is_done(), "it waits for a consumer");
     receive(&mut relay, commands::success(4), &mut out);
     assert!(relay.is_done());
+}
+
+#[test]
+fn the_last_message_id_is_requested_and_returned() {
+    let (mut relay, mut out) = (connected(), Vec::new());
+    relay.encode_request(ClientRequest::GetLastMessageId { request_id: 3, consumer_id: 5 }, &mut out);
+    let written = written_commands(&mut out);
+    assert!(matches!(&written[..], [Command::GetLastMessageId(get)] if (get.request_id, get.consumer_id) == (3, 5)));
+    let id = MessageIdData { partition: Some(1), batch_index: Some(2), ..commands::message_id(at(9)) };
+    let event = receive(&mut relay, commands::last_message_id(3, id, commands::message_id(at(4))), &mut out);
+    let last = api::position::MessageIdView { position: at(9), partition: 1, batch_index: 2 };
+    assert_eq!(event, Some(ClientEvent::LastMessage { request_id: 3, last, acknowledged: at(4) }));
 }

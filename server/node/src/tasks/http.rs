@@ -95,6 +95,10 @@ impl HttpTask {
         }
     }
 
+    pub fn conn(&self) -> ConnId {
+        self.conn
+    }
+
     pub fn inbox(&self) -> &Arc<Inbox> {
         &self.inbox
     }
@@ -132,6 +136,11 @@ impl HttpTask {
 
     pub fn is_connected(&self) -> bool {
         self.drain_until.is_none()
+    }
+
+    /// When the task of a disconnected client stops processing its requests.
+    pub fn drain_deadline(&self) -> Option<Mono> {
+        self.drain_until
     }
 
     /// The client reads no more. What it has sent is still processed, above all acknowledgements.

@@ -40,7 +40,7 @@ pub(super) struct Client {
     node: NodeHandle,
     clock: Clock,
     legacy: LegacyRelays,
-    /// Calls stay here until the shard has room, so that a cancelled flush loses none.
+    /// Calls stay here until their channel has room, so that a cancelled flush loses none.
     unsent: VecDeque<HttpCall>,
     /// The shard has the task's last call.
     is_disconnected: bool,
@@ -61,6 +61,9 @@ impl Client {
     /// Releases the client's resources on this and other nodes, after they have processed its requests.
     pub(super) async fn close(mut self) {
         let _ = timeout(DRAIN_TIMEOUT, self.disconnect()).await;
+        if !self.is_disconnected {
+            self.node.close(self.task.conn());
+        }
     }
 
     /// The same before the client's last response, with a shorter wait.
@@ -126,7 +129,16 @@ impl Client {
         let (clock, inbox) = (self.clock, Arc::clone(self.task.inbox()));
         let mut invalid = None;
         loop {
-            self.flush().await?;
+            let drain_deadline = self.task.drain_deadline();
+            tokio::select! {
+                biased;
+                flushed = self.flush() => flushed?,
+                () = to.closed(), if drain_deadline.is_none() => {
+                    self.task.handle_disconnect(clock.now());
+                    continue;
+                }
+                () = clock.sleep_until(drain_deadline) => return Ok(invalid),
+            }
             let task = &mut self.task;
             match task.take_event() {
                 Some(_) if !task.is_connected() => return Ok(invalid),
@@ -165,16 +177,19 @@ impl Client {
     }
 
     async fn send_calls(&mut self) -> Result<(), NodeGone> {
-        while !self.unsent.is_empty() {
+        while let Some(next) = self.unsent.front() {
+            if let HttpCall::Legacy { index, .. } = *next {
+                let permit = self.legacy.reserve(index).await;
+                if let (Some(HttpCall::Legacy { command, .. }), Some(permit)) = (self.unsent.pop_front(), permit) {
+                    permit.send(command);
+                }
+                continue;
+            }
             let permit = self.node.reserve().await?;
             match self.unsent.pop_front() {
                 Some(HttpCall::Shard(call)) => permit.send(ShardInput::of_call(call, None)),
                 Some(HttpCall::ConnectLegacy { index, url }) => self.legacy.connect(index, url),
-                Some(HttpCall::Legacy { index, command }) => {
-                    drop(permit);
-                    self.legacy.send(index, command).await;
-                }
-                None => (),
+                _ => (),
             }
         }
         Ok(())

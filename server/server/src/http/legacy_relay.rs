@@ -67,10 +67,9 @@ impl LegacyRelays {
         });
     }
 
-    pub(super) async fn send(&self, node: usize, commands: RelayCommand) {
-        if let Some(conn) = self.senders.get(&node) {
-            let _ = conn.send(commands).await; // A relay that ended has already reported why.
-        }
+    /// Waits for room for a command. `None` if the relay has ended, in which case it has already reported why.
+    pub(super) async fn reserve(&self, node: usize) -> Option<mpsc::Permit<'_, RelayCommand>> {
+        self.senders.get(&node)?.reserve().await.ok()
     }
 
     /// Stops sending and waits until the other nodes have read all requests (I2). Cancel-safe.

@@ -12,6 +12,7 @@ use crate::shard_set::ShardSet;
 use api::hosted::ServiceInput;
 use api::io::ConnId;
 use futures_util::future::OptionFuture;
+use node::tasks::ShardCall;
 use node::tasks::service::{FromClient, Session, SessionEffect};
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
@@ -34,6 +35,9 @@ impl ConnectionIo {
     /// Errors of sends are ignored: the inbox reports the end of the node or the host.
     pub(super) async fn execute(&mut self, effect: SessionEffect) -> Result<(), Closed> {
         match (effect, &self.local_host) {
+            (SessionEffect::Shard(shard, call), _) if matches!(*call, ShardCall::Close { .. }) => {
+                self.shards.all()[shard].close(self.conn)
+            }
             (SessionEffect::Shard(shard, call), _) => {
                 let send = Box::pin(self.shards.all()[shard].send_low_priority(ShardInput::of_call(*call, None)));
                 let _ = send.await;

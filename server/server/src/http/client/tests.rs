@@ -7,6 +7,7 @@ use api::event::{ClientEvent, LookupResult};
 use api::io::ConnId;
 use api::request::ClientRequest;
 use bytes::BytesMut;
+use futures_util::FutureExt;
 use http_protocol::Request;
 use node::tasks::InboxItem;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -81,14 +82,49 @@ async fn an_acknowledgement_counts_though_its_client_leaves_at_once() {
         sender.send(InMessage::Message(r#"{"messageId":"7:1"}"#.into())).await.unwrap();
         drop((pieces, sender));
         client.serve(to, incoming).await.unwrap();
-        let mut acks = 0;
-        while let Ok(input) = inputs.try_recv() {
-            if let ShardInput::Requests { requests, .. } = input {
-                acks += requests.iter().filter(|request| matches!(request, ClientRequest::Ack(_))).count();
-            }
-        }
-        assert_eq!(acks, 1);
+        assert_eq!(take_acks(&mut inputs), 1);
     }
+}
+
+/// Empties the node's channel, and counts the acknowledgements in it.
+fn take_acks(inputs: &mut mpsc::Receiver<ShardInput>) -> usize {
+    let mut acks = 0;
+    while let Ok(input) = inputs.try_recv() {
+        if let ShardInput::Requests { requests, .. } = input {
+            acks += requests.iter().filter(|request| matches!(request, ClientRequest::Ack(_))).count();
+        }
+    }
+    acks
+}
+
+fn acknowledge(client: &mut Client) {
+    client.task.handle_message(client.clock.now(), br#"{"messageId":"7:1"}"#);
+}
+
+/// A consumer with an acknowledgement for a shard whose channel is full.
+async fn blocked_consumer() -> (Client, mpsc::Receiver<ShardInput>) {
+    let (mut client, inputs) = consumer(local_owner()).await;
+    while client.node.try_send(ShardInput::Mailbox) {}
+    acknowledge(&mut client);
+    (client, inputs)
+}
+
+#[tokio::test]
+async fn a_cancelled_flush_loses_no_call_to_the_shard() {
+    let (mut client, mut inputs) = blocked_consumer().await;
+    assert!(client.flush().now_or_never().is_none());
+    assert_eq!(take_acks(&mut inputs), 0);
+    client.close().await;
+    assert_eq!(take_acks(&mut inputs), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_drain_times_out_while_the_shard_is_full_and_the_session_is_still_closed() {
+    let (mut client, mut inputs) = blocked_consumer().await;
+    let ((to, _), (_, incoming)) = (mpsc::channel(1), mpsc::channel(1));
+    timeout(2 * DRAIN_TIMEOUT, client.serve(to, incoming)).await.expect("the drain ends").unwrap();
+    timeout(2 * DRAIN_TIMEOUT, client.close()).await.expect("closing ends");
+    while !matches!(inputs.recv().await.expect("the session is closed"), ShardInput::ConnClosed { .. }) {}
 }
 
 /// A fake remote node with one client. Returns the number of acknowledgements received until it disconnects.
@@ -128,15 +164,34 @@ async fn send_message(stream: &mut TcpStream) {
     }
 }
 
-#[tokio::test]
-async fn a_remote_node_receives_every_ack_of_a_client_that_disconnects_at_once() {
-    const ACKS: usize = 180;
+/// More than a relay's channel holds.
+const ACKS: usize = 180;
+
+/// Starts [`other_node`] as the owner of the topic.
+async fn legacy_owner() -> (LookupResult, JoinSet<usize>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("pulsar://{}", listener.local_addr().unwrap());
     let mut others = JoinSet::new();
     others.spawn(other_node(listener));
     let urls = commands::BrokerUrls { plain: Some(url), ..Default::default() };
-    let (mut client, _inputs) = consumer(LookupResult { is_local: false, urls, ..local_owner() }).await;
+    (LookupResult { is_local: false, urls, ..local_owner() }, others)
+}
+
+#[tokio::test]
+async fn a_cancelled_flush_loses_no_call_to_a_legacy_relay() {
+    let (owner, mut others) = legacy_owner().await;
+    let (mut client, _inputs) = consumer(owner).await;
+    (0..ACKS).for_each(|_| acknowledge(&mut client));
+    assert!(tokio::task::unconstrained(client.flush()).now_or_never().is_none());
+    client.flush().await.unwrap();
+    client.close().await;
+    assert_eq!(others.join_next().await.unwrap().unwrap(), ACKS);
+}
+
+#[tokio::test]
+async fn a_remote_node_receives_every_ack_of_a_client_that_disconnects_at_once() {
+    let (owner, mut others) = legacy_owner().await;
+    let (mut client, _inputs) = consumer(owner).await;
     let (to, _pieces) = mpsc::channel(1);
     let (sender, incoming) = mpsc::channel(ACKS);
     for _ in 0..ACKS {
