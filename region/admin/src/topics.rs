@@ -27,7 +27,9 @@ pub(crate) mod unsupported;
 use crate::HttpResponse;
 use crate::handler::call::{Call, integer};
 use crate::handler::commands::{check_deleted, command};
-use crate::handler::record::{Edit, decode, edit_record, edit_record_then, put_json, require_namespace, transact};
+use crate::handler::record::{
+    Edit, decode, edit_record, edit_record_then, meta_error, put_json, require_namespace, transact,
+};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{exists, is_partition, not_found};
 use crate::http::response::{ApiError, json, no_content};
@@ -35,7 +37,7 @@ use crate::policies::permissions::remove_grants;
 use crate::topics::auto_create::Kind;
 use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force, TopicOp};
 use base::TopicName;
-use meta_api::{Compare, Write};
+use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use serde_json::{Value, json as object};
 use std::collections::BTreeMap;
 use tenancy::{PartitionedRecord, keys};
@@ -305,17 +307,34 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
             Ok(())
         });
     }
-    Step::command(command(topic.clone(), TopicOp::Delete { force: force(&call) }), move |_, _| {
-        let gone = topic.clone();
-        Step::wait(
-            move |core| !core.directory.has_topic(&gone),
-            move |context| match is_partitioned {
-                true => Ok(Step::Reply(no_content())),
-                false => {
-                    schemas::purge_for_topic(context, &topic.clone(), |context| remove_grants(context, vec![topic]))
-                }
-            },
-        )
+    let revision = context.core.revision();
+    Step::command(command(topic.clone(), TopicOp::Delete { force: force(&call) }), move |context, _| {
+        when_deletion_is_visible(context, topic.clone(), move |context| match is_partitioned {
+            true => Ok(Step::Reply(no_content())),
+            false => schemas::purge_for_topic(context, &topic.clone(), revision, |context| {
+                remove_grants(context, vec![topic])
+            }),
+        })
+    })
+}
+
+/// Continues once this node has applied a committed deletion. It may never see the topic absent, if a client recreates it.
+fn when_deletion_is_visible(
+    context: &Context<'_>,
+    topic: TopicName,
+    then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
+) -> Next {
+    if !context.directory().has_topic(&topic) {
+        return then(context);
+    }
+    let compare = vec![Compare::Absent { key: keys::topic_key(&topic) }];
+    Step::meta(MetaRequest::Txn { compare, writes: Vec::new() }, move |_, response| {
+        let revision = match response {
+            MetaResponse::Committed { revision } => revision,
+            MetaResponse::Conflict { actual: Some(recreated), .. } => recreated.version,
+            other => return Err(meta_error(&keys::topic_key(&topic), other)),
+        };
+        Step::wait(move |core| !core.directory.has_topic(&topic) || core.revision() >= revision, then)
     })
 }
 
@@ -398,23 +417,38 @@ fn delete_each(topic: TopicName, existing: Vec<TopicName>) -> Next {
     force_delete(&existing.clone(), move |context| {
         let count = context.directory().partitions(&topic).unwrap_or(0);
         let key = keys::partitioned_key(&topic);
-        let writes = vec![Write::Delete { key: key.clone() }, Write::Delete { key: keys::topic_policies_key(&topic) }];
-        let gone = not_partitioned(&topic);
-        transact(vec![Compare::Exists { key }], writes, gone, move |context| {
-            // Until the record was gone, clients could reconnect and recreate their partitions. By now they may also have
-            // recreated the topic, with fewer.
-            let mut recreated = existing_partitions(context, &topic, count);
-            recreated.retain(|name| !context.core.is_existing_partition(name) && !context.core.is_replicated(name));
-            let finish = move |context: &Context<'_>| {
-                schemas::purge_for_topic(context, &topic.clone(), |context| {
-                    let mut names = existing;
-                    names.push(topic);
-                    remove_grants(context, names)
-                })
-            };
-            if recreated.is_empty() { finish(context) } else { force_delete(&recreated, finish) }
+        let mut writes =
+            vec![Write::Delete { key: key.clone() }, Write::Delete { key: keys::topic_policies_key(&topic) }];
+        writes.extend(context.core.schema_deletions(&topic));
+        let request = MetaRequest::Txn { compare: vec![Compare::Exists { key }], writes };
+        Step::meta(request, move |_, response| match response {
+            MetaResponse::Committed { revision } => Step::wait(
+                move |core| core.revision() >= revision,
+                move |context| delete_leftovers(context, topic, count, existing, revision),
+            ),
+            MetaResponse::Conflict { .. } => Err(not_partitioned(&topic)),
+            other => Err(meta_error("the transaction", other)),
         })
     })
+}
+
+/// Follows the deletion, at `revision`, of the record of a topic with `count` partitions.
+fn delete_leftovers(
+    context: &Context<'_>,
+    topic: TopicName,
+    count: u32,
+    mut deleted: Vec<TopicName>,
+    revision: u64,
+) -> Next {
+    // Until the record was gone, clients could reconnect and recreate their partitions. By now they may also have
+    // recreated the topic, with fewer.
+    let mut recreated = existing_partitions(context, &topic, count);
+    recreated.retain(|name| !context.core.is_existing_partition(name) && !context.core.is_replicated(name));
+    deleted.push(topic.clone());
+    let finish = move |context: &Context<'_>| {
+        schemas::purge_for_topic(context, &topic, revision, |context| remove_grants(context, deleted))
+    };
+    if recreated.is_empty() { finish(context) } else { force_delete(&recreated, finish) }
 }
 
 fn force_delete(names: &[TopicName], then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {

@@ -28,6 +28,24 @@ impl BrokerContext {
         policies.is_some_and(|policies| policies.replication_clusters.iter().any(|region| region != own))
     }
 
+    /// Whether the topic's schemas outlive it, because other partitions, other regions or the other domain use them too.
+    pub fn shares_schemas(&self, topic: &TopicName) -> bool {
+        topic.partition().is_some() || self.is_replicated(topic) || self.directory.exists_in_other_domain(topic)
+    }
+
+    /// Erases a topic's schemas, unless they are shared or too many for one transaction. It belongs in the transaction that
+    /// deletes the topic's record: after that, a client may recreate the topic and rely on the versions that it finds.
+    pub fn schema_deletions(&self, topic: &TopicName) -> Vec<Write> {
+        const VERSIONS_MAX: usize = 1_000;
+        let versions =
+            self.schemas.versions(topic).filter(|all| all.len() <= VERSIONS_MAX && !self.shares_schemas(topic));
+        versions
+            .into_iter()
+            .flatten()
+            .map(|(version, _)| Write::Delete { key: keys::schema_version_key(topic, *version) })
+            .collect()
+    }
+
     /// This region's id if the topic is replicated; used for schema versions.
     pub fn region_if_replicated(&self, topic: &TopicName) -> Option<RegionId> {
         self.is_replicated(topic).then_some(self.options.region)

@@ -104,7 +104,7 @@ pub(crate) fn transact(
 
 /// Deletes every key below `prefix`, then continues.
 pub(crate) fn purge(prefix: String, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
-    purge_if(Vec::new(), vec![prefix], Box::new(then))
+    purge_if(Vec::new(), vec![prefix], u64::MAX, Box::new(then))
 }
 
 /// Deletes the keys that the deleted record `parent` has left below `prefixes`, then continues. Stops deleting if that record is
@@ -115,24 +115,26 @@ pub(crate) fn purge_leftovers(
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
     let is_guarded = !base::seeded::is_active("PurgeAfterRecreation");
-    purge_if(Vec::from_iter(is_guarded.then_some(Compare::Absent { key: parent })), prefixes, Box::new(then))
+    purge_if(Vec::from_iter(is_guarded.then_some(Compare::Absent { key: parent })), prefixes, u64::MAX, Box::new(then))
 }
 
-/// `prefixes` must not be empty.
-fn purge_if(compare: Vec<Compare>, mut prefixes: Vec<String>, then: AfterPurge) -> Next {
+/// Deletes the keys written up to `revision_max`, as long as `compare` holds. `prefixes` must not be empty.
+pub(crate) fn purge_if(compare: Vec<Compare>, mut prefixes: Vec<String>, revision_max: u64, then: AfterPurge) -> Next {
     const BATCH: u32 = 500;
     let request = MetaRequest::Range { prefix: prefixes[0].clone(), after: None, limit: BATCH };
     Step::meta(request, move |context, response| {
-        let MetaResponse::Range { items, .. } = response else { return Err(meta_error(&prefixes[0], response)) };
+        let MetaResponse::Range { mut items, .. } = response else { return Err(meta_error(&prefixes[0], response)) };
+        items.retain(|(_, item)| item.version <= revision_max);
         if items.is_empty() {
             prefixes.remove(0);
-            return if prefixes.is_empty() { then(context) } else { purge_if(compare, prefixes, then) };
+            return if prefixes.is_empty() { then(context) } else { purge_if(compare, prefixes, revision_max, then) };
         }
         let writes = items.into_iter().map(|(key, _)| Write::Delete { key }).collect();
         Step::meta(MetaRequest::Txn { compare: compare.clone(), writes }, move |context, response| match response {
-            MetaResponse::Committed { revision } => {
-                Step::wait(move |core| core.revision() >= revision, move |_| purge_if(compare, prefixes, then))
-            }
+            MetaResponse::Committed { revision } => Step::wait(
+                move |core| core.revision() >= revision,
+                move |_| purge_if(compare, prefixes, revision_max, then),
+            ),
             MetaResponse::Conflict { .. } => then(context),
             other => Err(meta_error("the transaction", other)),
         })

@@ -3,7 +3,7 @@
 use crate::HttpResponse;
 use crate::handler::body::parse_json;
 use crate::handler::call::Call;
-use crate::handler::record::{no_namespace, purge, require_namespace};
+use crate::handler::record::{no_namespace, purge, purge_if, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, bare, json, unset};
 use api::admin_command::{AdminCommand, AdminReply, SchemaVerdict};
@@ -237,20 +237,19 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     mark_deleted(context, topic, 1)
 }
 
-/// Erases a deleted topic's schemas, as Pulsar does, so that a recreated topic accepts any schema. Skipped for a partition, a
-/// topic shared with other regions, or a name that the other domain has too: the schemas are still in use.
+/// Erases the schemas that were not deleted with the topic's record: they were too many, or its owner runs an older version.
+/// Spares those written after `revision_max`, because a client registers its schema before it recreates the topic.
 pub(crate) fn purge_for_topic(
     context: &Context<'_>,
     topic: &TopicName,
+    revision_max: u64,
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
-    if topic.partition().is_some()
-        || context.core.region_if_replicated(topic).is_some()
-        || context.directory().exists_in_other_domain(topic)
-    {
+    if context.core.shares_schemas(topic) {
         return then(context);
     }
-    purge(format!("{}/", keys::schema_key(topic)), then)
+    let not_recreated = [keys::topic_key(topic), keys::partitioned_key(topic)].map(|key| Compare::Absent { key });
+    purge_if(not_recreated.into(), vec![format!("{}/", keys::schema_key(topic))], revision_max, Box::new(then))
 }
 
 /// Writes a deletion marker, retrying if another version took its number.

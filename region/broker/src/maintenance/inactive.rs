@@ -23,7 +23,7 @@ use tenancy::keys;
 use topic::Topic;
 use topic::call::TopicCall;
 
-/// Maximum schema versions or partitions per transaction; if there are more, their records are kept.
+/// Maximum partitions per transaction; if there are more, their records are kept.
 const TXN_KEYS_MAX: u32 = 1_000;
 /// Subscriptions and topics deleted per step, and the pause between steps.
 const DELETIONS_PER_STEP: usize = 16;
@@ -93,10 +93,9 @@ fn owned_key_deletions(name: &TopicName, core: &BrokerContext) -> Vec<Write> {
         let is_retired = core.directory.is_retired_topic(name);
         return is_retired.then(|| Write::Delete { key: keys::topic_policies_key(name) }).into_iter().collect();
     }
-    let is_shared = core.directory.exists_in_other_domain(name);
-    let versions = core.schemas.versions(name).filter(|all| !is_shared && all.len() <= TXN_KEYS_MAX as usize);
-    let schemas = versions.into_iter().flatten().map(|(version, _)| keys::schema_version_key(name, *version));
-    schemas.chain([keys::topic_policies_key(name)]).map(|key| Write::Delete { key }).collect()
+    let mut writes = core.schema_deletions(name);
+    writes.push(Write::Delete { key: keys::topic_policies_key(name) });
+    writes
 }
 
 fn partitioned_deletion(name: &TopicName, core: &BrokerContext) -> Option<MetaRequest> {

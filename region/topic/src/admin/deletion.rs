@@ -49,9 +49,10 @@ impl Admin {
     pub(crate) fn handle_log_deleted(&self, log: &mut TopicLog, account: &Account, env: &mut TopicEnv<'_>) {
         // The tombstone comes first, so that no reader sees the topic deleted without it.
         let mut more = env.core.tombstone_topic(env.now, log.name(), None);
-        // A partitioned topic of the same name keeps the policies.
+        // A partitioned topic of the same name keeps the policies and schemas.
         if env.core.directory.partitions(log.name()).is_none() {
             more.push(Write::Delete { key: tenancy::keys::topic_policies_key(log.name()) });
+            more.extend(env.core.schema_deletions(log.name()));
         }
         let mut writes = self.pending.inactive.clone().unwrap_or(more);
         writes.extend(account.mark_deletion(log));

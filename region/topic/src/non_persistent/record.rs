@@ -50,8 +50,9 @@ impl NonPersistentTopic {
         let compare = env.core.guard_of(&self.name).into_iter().collect(); // I5
         let mut writes = vec![Write::Delete { key: keys::topic_key(&self.name) }];
         if !self.deleting.is_empty() {
-            // Only an explicit deletion removes the policies; an idle topic keeps them for its return.
+            // Only an explicit deletion removes the policies and schemas; an idle topic keeps them for its return.
             writes.push(Write::Delete { key: keys::topic_policies_key(&self.name) });
+            writes.extend(env.core.schema_deletions(&self.name));
         }
         self.send_meta(MetaRequest::Txn { compare, writes }, env);
     }
