@@ -231,10 +231,10 @@ fn describe(principal: &Principal) -> String {
 fn missing_grant_text(actions: &[Action], namespace: &NamespaceName, role: &str, on: Object<'_>) -> (String, String) {
     let names: Vec<&str> = actions.iter().map(|action| action.as_str()).collect();
     let needed = names.join(" or ");
-    let first = names.first().copied().unwrap_or("consume");
+    let choices = names.join("` or `--actions ");
     let remedy = format!(
         "an admin of the tenant grants it with `meridian admin namespaces grant-permission {namespace} --role {role} \
-         --actions {first}`"
+         --actions {choices}`"
     );
     match on.subscription() {
         Some(subscription) => (

@@ -336,6 +336,8 @@ fn a_denial_names_caller_operation_reason_and_remedy() {
          namespace; an admin of the tenant grants it with `meridian admin namespaces grant-permission acme/orders \
          --role consumer --actions produce`"
     );
+    let denied = check(&directory, "revoked", Operation::Lookup, Object::Topic(&name)).unwrap_err();
+    assert!(denied.to_string().ends_with("--role revoked --actions produce` or `--actions consume`"), "{denied}");
     let denied =
         check(&directory, "consumer", Operation::DeleteNamespace, Object::Namespace(name.namespace())).unwrap_err();
     assert_eq!(
