@@ -86,6 +86,11 @@ impl From<NameError> for WebError {
 
 impl From<(ErrorCode, String)> for WebError {
     fn from((code, reason): (ErrorCode, String)) -> Self {
+        // Pulsar's text continues with a request to redo the lookup, which HTTP clients do not make.
+        let reason = match reason.split_once(" not served by this instance.") {
+            Some((bundle, _)) => format!("{bundle} is moving to another node: try again"),
+            None => reason,
+        };
         Self { status: status_of(code), reason }
     }
 }
