@@ -2,7 +2,6 @@
 
 use client::exit::Failure;
 use serde::Serialize;
-use serde_json::Value;
 use term::escape_controls;
 
 /// Severity of a finding.
@@ -80,8 +79,8 @@ pub(crate) fn short_list(names: impl IntoIterator<Item = impl ToString>) -> Stri
 ///
 /// # Errors
 /// If the write fails.
-pub(crate) fn print_json(value: &Value) -> Result<(), Failure> {
-    term::output(&escape_controls(&format!("{value:#}")))
+pub(crate) fn print_json(value: &impl serde::Serialize) -> Result<(), Failure> {
+    term::output(&escape_controls(&serde_json::to_string_pretty(value).map_err(Failure::refused)?))
 }
 
 #[cfg(test)]

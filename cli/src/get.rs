@@ -1,6 +1,7 @@
 //! `meridian get`: the latest value of a key, from the HTTP API's key lookup.
 
 use crate::finding::{one_line, print_json};
+use crate::json_payload::{JsonMessage, JsonPayload};
 use api::key_lookup::KEY_BYTES_MAX;
 use base::TopicName;
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -90,19 +91,18 @@ async fn fetch(args: &GetArgs, topic: &TopicName) -> Result<HttpResponse, Failur
     }
 }
 
-fn as_json(topic: &TopicName, key: &str, response: &HttpResponse) -> Value {
+fn as_json(topic: &TopicName, key: &str, response: &HttpResponse) -> JsonMessage {
     let header = |name: &str| response.header(&format!("x-pulsar-{name}"));
     let mut shown: Value = DETAILS.iter().map(|(field, name)| (*field, header(name))).collect();
     shown["topic"] = json!(topic.partitioned().to_string());
     shown["partition"] = json!(header("partition").and_then(|number| number.parse::<u32>().ok()));
     shown["key"] = json!(key);
     shown["properties"] = header("property").and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
-    // As in `meridian consume`, embedded JSON is easier to use with jq than a string.
-    match std::str::from_utf8(&response.body) {
-        Ok(text) => shown["payload"] = serde_json::from_str(text).unwrap_or_else(|_| json!(text)),
-        Err(_) => shown["payloadBase64"] = json!(BASE64_STANDARD.encode(&response.body)),
+    let payload = std::str::from_utf8(&response.body).is_ok().then(|| JsonPayload::new(&response.body));
+    if payload.is_none() {
+        shown["payloadBase64"] = json!(BASE64_STANDARD.encode(&response.body));
     }
-    shown
+    JsonMessage { details: shown, payload }
 }
 
 #[cfg(test)]
@@ -114,9 +114,11 @@ mod tests {
         let topic = TopicName::parse("acme/orders/t").unwrap();
         let headers = [("Message-ID", "3:4:2"), ("partition", "2"), ("PROPERTY", r#"{"a":"\u00fc"}"#)];
         let headers = headers.map(|(name, value)| (format!("X-Pulsar-{name}"), value.to_owned())).to_vec();
-        let shown = |body: &[u8]| {
+        let message = |body: &[u8]| {
             as_json(&topic, "k", &HttpResponse { status: 200, body: body.to_vec(), headers: headers.clone() })
         };
+        assert!(serde_json::to_string(&message(b"1.10")).unwrap().ends_with(r#""payload":1.10}"#));
+        let shown = |body: &[u8]| json!(message(body));
         let one = shown(br#"{"n":1}"#);
         assert_eq!([&one["messageId"], &one["partition"]], [&json!("3:4:2"), &json!(2)]);
         assert_eq!([&one["properties"], &one["payload"]], [&json!({ "a": "ü" }), &json!({ "n": 1 })]);

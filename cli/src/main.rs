@@ -20,6 +20,7 @@ mod functions_cmd;
 mod geo;
 mod get;
 mod identity;
+mod json_payload;
 mod logging;
 mod master_key;
 mod migrate_cmd;

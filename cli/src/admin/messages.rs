@@ -2,6 +2,8 @@
 
 use super::show;
 use super::show::OutputFormat;
+use crate::finding::print_json;
+use crate::json_payload::JsonPayload;
 use crate::template::rfc3339;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
@@ -59,6 +61,12 @@ pub(super) async fn peek(api: &Api, request: &Request, form: OutputFormat) -> Re
     }
     // For scripts: only the payloads, with JSON payloads printed as JSON.
     for message in &messages {
+        if form == OutputFormat::Json
+            && let JsonPayload::Verbatim(json) = JsonPayload::new(&message.payload)
+        {
+            print_json(&json)?;
+            continue;
+        }
         let parsed = serde_json::from_slice(&message.payload)
             .ok()
             .filter(|_| form != OutputFormat::Table || messages.len() == 1);
