@@ -1,7 +1,7 @@
 //! `meridian consume`: messages of topics on standard output.
 //!
 //! A *quick look* is a run without `-s` whose output is a terminal. It uses a non-durable subscription and creates no topic, so
-//! it leaves nothing behind. All other runs without `-s` share the durable subscription `meridian-cli`.
+//! it leaves nothing behind. All other runs without `-s` or `--non-durable` share the durable subscription `meridian-cli`.
 
 mod render;
 
@@ -36,7 +36,7 @@ pub(crate) struct ConsumeArgs {
     /// Treat the part of each TOPIC after the namespace as a regular expression; also reads topics created later
     #[arg(long, visible_alias = "regex")]
     pattern: bool,
-    /// Name of the subscription [default: a temporary one if the output is a terminal, otherwise meridian-cli]
+    /// Name of the subscription [default: a temporary one at a terminal or with --non-durable, otherwise meridian-cli]
     #[arg(short, long, value_name = "NAME")]
     subscription: Option<String>,
     /// Subscription type: exclusive, shared, failover or key_shared
@@ -96,20 +96,24 @@ impl ConsumeArgs {
     }
 
     fn options(&self) -> ConsumerOptions {
-        let subscription = match (&self.subscription, self.is_quick_look(), self.kind) {
+        let is_temporary = self.non_durable || self.is_quick_look();
+        let subscription = match (&self.subscription, is_temporary, self.kind) {
             (Some(name), ..) => name.clone(),
             (None, false, _) => DEFAULT_SUBSCRIPTION.to_owned(),
             (None, true, SubType::Exclusive) => {
-                format!("{DEFAULT_SUBSCRIPTION}-{:08x}", Rng::new(clock::wall_us()).below(1 << 32))
+                format!(
+                    "{DEFAULT_SUBSCRIPTION}-{:08x}",
+                    Rng::new(clock::wall_us() ^ (u64::from(std::process::id()) << 32)).below(1 << 32)
+                )
             }
-            // These types make sense only if several terminals join the same subscription.
+            // These types make sense only if several runs join the same subscription.
             (None, true, kind) => format!("{DEFAULT_SUBSCRIPTION}-{}", kind.as_str_name().to_lowercase()),
         };
         ConsumerOptions {
             subscription,
             kind: self.kind,
             from: self.from.unwrap_or(InitialPosition::Latest),
-            durable: !self.non_durable && !self.is_quick_look(),
+            durable: !is_temporary,
             ..ConsumerOptions::default()
         }
     }

@@ -131,7 +131,8 @@ fn summary(args: &ProduceArgs, topic: &str, job: &Job<'_>) -> String {
         });
         return summary.to_string();
     }
-    let place = format!("durable on {topic} ({:.1} ms)", took.as_secs_f64() * 1e3);
+    let state = if topic.starts_with("non-persistent://") { "sent, but not stored," } else { "durable" };
+    let place = format!("{state} on {topic} ({:.1} ms)", took.as_secs_f64() * 1e3);
     let stored = confirmed - job.duplicates;
     let text = match first.zip(last) {
         Some((id, _)) if stored == 1 => format!("1 message is {place}, id {id}"),

@@ -245,6 +245,15 @@ def check_scripts():
     assert re.fullmatch(rb"\S+ \d+:0:-1 key=- from=\S+ kept\n", first.stdout) and not first.stderr, first
     assert b"received 1 message, then no more within 2s" in cli("consume", "script", "--timeout", 2, code=1).stderr
     assert list(stats("script")["subscriptions"]) == ["meridian-cli"]
+    cli("produce", "script", "-m", "kept")
+    look = ("consume", "script", "--non-durable", "--from", "earliest")
+    with subprocess.Popen([BINARY, *look, *SERVICE], stdout=subprocess.PIPE) as other:
+        try:
+            assert other.stdout.readline() == cli(*look, "-n", 1).stdout == b"kept\n"
+        finally:
+            other.kill()
+    assert stats("script")["subscriptions"]["meridian-cli"]["msgBacklog"] == 1
+    assert b"is sent, but not stored" in cli("produce", "non-persistent://public/default/script").stdout
     wrong_port = ["--service-url", f"pulsar://127.0.0.1:{cluster.nodes[0].ports['http']}"]
     assert b"is an HTTP port" in cli("produce", "script", code=1, server=wrong_port).stderr
 
