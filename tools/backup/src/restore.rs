@@ -236,8 +236,11 @@ impl Restorer<'_> {
                 let logs = self.contents.logs.iter().filter(|(topic, _)| system_topics::is_catalog(topic) == catalogs);
                 let fills = stream::iter(logs).map(async |(topic, log)| {
                     let versions = versions.get(&topic.partitioned());
+                    let mut existing = None;
                     // I2
-                    with_retry(async || fill::log(self, topic, log, versions).await).await.map_err(in_topic(topic))
+                    with_retry(async || fill::log(self, topic, log, versions, &mut existing).await)
+                        .await
+                        .map_err(in_topic(topic))
                 });
                 sent =
                     fills.buffer_unordered(self.region.jobs).try_fold(sent, async |sum, sent| Ok(sum + sent)).await?;

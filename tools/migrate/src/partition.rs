@@ -3,11 +3,12 @@
 use crate::cursors::Mirror;
 use crate::source::{Context, Observation, Source};
 use crate::spans::at_offset;
+use crate::stamped::Entry;
 use crate::target_log::TargetLog;
 use crate::verify::{compare, mismatch};
 use crate::writer::Writer;
 use backup::shared::path_of;
-use base::TopicName;
+use base::{Position, TopicName};
 use client::clock;
 use client::exit::Failure;
 use std::time::Duration;
@@ -36,12 +37,24 @@ pub(crate) struct Partition<'a> {
     pub(crate) has_changed: bool,
     /// The target's last entry has been compared with the source, which has not been replaced since.
     is_compared: bool,
+    /// The source's position after the last entry that the status counts.
+    counted: Position,
 }
 
 impl<'a> Partition<'a> {
     pub(crate) fn new(context: &'a Context<'a>, source: &'a dyn Source, topic: TopicName) -> Self {
         let (log, mirror, seen) = (TargetLog::new(&context.target, topic), Mirror::default(), Observation::default());
-        Self { context, source, log, mirror, seen, is_synced: false, has_changed: false, is_compared: false }
+        Self {
+            context,
+            source,
+            log,
+            mirror,
+            seen,
+            is_synced: false,
+            has_changed: false,
+            is_compared: false,
+            counted: Position::EARLIEST,
+        }
     }
 
     pub(crate) fn lag(&self) -> u64 {
@@ -183,12 +196,12 @@ impl<'a> Partition<'a> {
                 return Ok(false); // Entries of an interrupted visit have arrived meanwhile.
             }
             loop {
-                let (before, mut bytes) = (writer.sent, 0);
+                let before = writer.sent;
                 for entry in &entries {
-                    bytes += writer.send(entry).await? as u64;
+                    writer.send(entry, |bytes| self.count(entry, bytes)).await?;
                 }
                 let passed = self.seen.spans.ordinal(writer.sent.next) - self.seen.spans.ordinal(before.next);
-                self.count(entries.iter().map(|entry| u64::from(entry.messages())).sum(), bytes, passed);
+                self.reduce_lag(passed);
                 entries = feed.next().await?;
                 if entries.is_empty() || clock::now() >= until {
                     break;
@@ -202,10 +215,18 @@ impl<'a> Partition<'a> {
         Ok(entries.is_empty())
     }
 
-    fn count(&self, messages: u64, bytes: u64, positions: u64) {
+    /// Counts an entry once, however often it is sent.
+    fn count(&mut self, entry: &Entry, bytes: usize) {
+        if entry.end() > self.counted {
+            self.counted = entry.end();
+            let mut status = self.context.status.borrow_mut();
+            status.messages += u64::from(entry.messages());
+            status.bytes += bytes as u64;
+        }
+    }
+
+    fn reduce_lag(&self, positions: u64) {
         let mut status = self.context.status.borrow_mut();
-        status.messages += messages;
-        status.bytes += bytes;
         status.lag = status.lag.saturating_sub(positions);
     }
 

@@ -30,8 +30,8 @@ impl Writer {
         Ok(Self { entries, sent: log.copied, end: log.offsets.as_ref().map(|kept| kept.end), largest: 1024 })
     }
 
-    /// Returns the entry's size.
-    pub(crate) async fn send(&mut self, entry: &Entry) -> Result<usize, Failure> {
+    /// Calls `count` with the entry's size before it is sent, since a send that fails may still store it.
+    pub(crate) async fn send(&mut self, entry: &Entry, count: impl FnOnce(usize)) -> Result<(), Failure> {
         let offset = self.end.map(|_| entry.start().entry.0.cast_unsigned());
         if offset < self.end {
             return Err(mismatch(entry.start()));
@@ -42,6 +42,7 @@ impl Writer {
             Failure::refused(format!("the target cannot store entry {}: {error}; use --exclude", entry.start()))
         })?;
         let bytes = body.len();
+        count(bytes);
         let written = self.entries.send(sequence_id, offset, body).await;
         self.sent = Checkpoint { next: entry.end(), messages: index + u64::from(entry.messages()) };
         self.end = self.end.and(Some(self.sent.messages));
@@ -56,7 +57,7 @@ impl Writer {
         while self.entries.is_full() {
             self.entries.receipt().await.map_err(classify)?;
         }
-        Ok(bytes)
+        Ok(())
     }
 
     async fn drain(&mut self) -> Result<(), Failure> {

@@ -4,7 +4,7 @@
 import sys
 from contextlib import ExitStack
 
-from backups import Operator, numbered, path, publish
+from backups import Operator, ended, numbered, path, publish
 from pulsar import AuthenticationToken
 from region import Region, until
 from tokens import Keys
@@ -32,6 +32,23 @@ def fill(region):
     client.close()
     region.http("POST", f"{NAMESPACE}/subscriptionTypesEnabled", ["Shared"])
     region.http("POST", TENANT, record | QUOTAS)
+
+
+def a_retried_restore_counts_all_messages(region, operator):
+    tenant, record = "/admin/v2/tenants/slow", {"allowedClusters": [region.name]}
+    region.http("PUT", tenant, record | {"publishRate": {"publishThrottlingRateInMsg": 5}})
+    restore = operator.start("restore", "--only", "acme", "--into", "slow", "--existing", "keep")
+
+    def stored():
+        status, stats = region.ask("GET", path("slow/orders/t/internalStats"))
+        return stats["numberOfEntries"] if status == 200 else 0
+
+    until("the restore publishes", stored)
+    region.http("PUT", path("slow/orders/t/unload"))
+    assert stored() < 50
+    region.http("POST", tenant, record | {"publishRate": {"publishThrottlingRateInMsg": -1}})
+    summary = ended(restore)
+    assert " 50 messages" in summary, summary
 
 
 def main():
@@ -63,6 +80,7 @@ def main():
         target.http("POST", TENANT, record)
         target.http("POST", f"{NAMESPACE}/messageTTL", 86_400)
         operator.refused("messageTTL", "restore", "--verify")
+        a_retried_restore_counts_all_messages(target, operator)
 
 
 if __name__ == "__main__":

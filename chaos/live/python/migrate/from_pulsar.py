@@ -208,6 +208,23 @@ def recreated_schema_and_cleared_acknowledgements():
     migration.interrupt()
 
 
+def resent_messages_count_once():
+    name, migration = namespace("resent")
+    topic = f"{name}/t"
+    migration.once()  # Creates the tenant.
+    send(topic, range(300))
+    tenant = f"/admin/v2/tenants/{TENANT}"
+    record = target.http("GET", tenant)
+    target.http("POST", tenant, record | {"publishRate": {"publishThrottlingRateInMsg": 10}})
+    migration.start("--once")
+    until("messages are in flight", lambda: migration.is_running() and migration.status().get("messages"), 60)
+    owner = target.owner(f"persistent://{topic}")
+    assert owner.http("GET", f"{TOPICS}/{topic}/internalStats")["numberOfEntries"] < 300
+    owner.http("PUT", f"{TOPICS}/{topic}/unload")
+    target.http("POST", tenant, record | {"publishRate": {"publishThrottlingRateInMsg": -1}})
+    assert (migration.process.wait(90), migration.status()["messages"]) == (0, 300), migration.status()
+
+
 def kills_and_live_traffic():
     name, migration = namespace("live")
     topic, numbers = f"{name}/orders", iter(range(0, 10**9, MESSAGES))
@@ -245,5 +262,5 @@ if __name__ == "__main__":
     source.http("PUT", f"/admin/v2/tenants/{TENANT}", {"adminRoles": ["boss"], "allowedClusters": clusters})
     old, new = source.client(), target.client()
     checks = [settings_and_schemas, chunks_delays_and_acknowledgements, compacted_and_trimmed, kills_and_live_traffic]
-    checks += [deleted_topic_stays_deleted, recreated_schema_and_cleared_acknowledgements]
+    checks += [deleted_topic_stays_deleted, recreated_schema_and_cleared_acknowledgements, resent_messages_count_once]
     run_checks(checks, target.nodes if ports else [source, *target.nodes])

@@ -26,12 +26,14 @@ use wire::pulsar::{CommandSubscribe, MessageIdData};
 
 const COMPACTION_POLL: Duration = Duration::from_millis(50);
 
-/// Returns the number of messages published.
+/// Returns the number of messages that all attempts together have published. `existing` is the number that the topic had before
+/// them; the first attempt to read the topic sets it.
 pub(super) async fn log(
     restoring: &Restorer<'_>,
     topic: &TopicName,
     log: &Log,
     versions: Option<&Versions>,
+    existing: &mut Option<u64>,
 ) -> Result<u64, Failure> {
     let (region, path) = (&restoring.region, path_of(topic));
     let found = region.snapshot(topic).await?;
@@ -54,7 +56,7 @@ pub(super) async fn log(
     } else {
         Some(writer(region, topic, walk.original.is_some()).await?)
     };
-    let (positions, sent) = entries(region, topic, log, &mut walk, writer.as_mut()).await?;
+    let (positions, sent) = entries(region, topic, log, &mut walk, writer.as_mut(), existing).await?;
     let filled = snapshot(region, topic).await?;
     if filled.entries() != positions.ordinals.end {
         return Err(foreign("another client has published to it, or has truncated it"));
@@ -147,30 +149,38 @@ async fn writer(region: &Region, topic: &TopicName, keeps_offsets: bool) -> Resu
     Ok(writer)
 }
 
-/// Publishes the missing entries. Returns the positions of all entries and the number of messages published.
+/// Publishes the missing entries. Returns the positions of all entries and the number of messages beyond `existing`.
 async fn entries(
     region: &Region,
     topic: &TopicName,
     log: &Log,
     walk: &mut EntryStream<'_>,
     mut writer: Option<&mut Writer>,
+    existing: &mut Option<u64>,
 ) -> Result<(PositionMap, u64), Failure> {
     let shape = snapshot(region, topic).await?;
     if shape.trimmed.is_some() {
         return Err(foreign("it has lost its first messages while it was restored"));
     }
-    let seen = |body: &_, _| writer.iter_mut().for_each(|writer| _ = writer.record(body));
+    let mut stored = 0_u64;
+    let seen = |body: &_, messages: u32| {
+        stored += u64::from(messages);
+        if let Some(writer) = &mut writer {
+            writer.record(body);
+        }
+    };
     let positions = read_back(region, topic, &shape, walk, seen).await?.map_err(|how| foreign(&how))?;
+    let mut sent = stored.saturating_sub(*existing.get_or_insert(stored));
     let Some(writer) = writer else {
         return if walk.next().await?.is_some() {
             Err(foreign("it was terminated too early"))
         } else {
-            Ok((positions, 0))
+            Ok((positions, sent))
         };
     };
     writer.positions = positions;
     writer.end = writer.end.and(Some(walk.offsets.end));
-    let (mut sent, mut horizon) = (0, log.horizon.filter(|_| !shape.is_compacted()));
+    let mut horizon = log.horizon.filter(|_| !shape.is_compacted());
     while let Some(body) = walk.next().await? {
         // A later run would remove tombstones and keyless messages that the readers of the compacted log have yet to get.
         if horizon.take_if(|horizon| walk.is_after(*horizon)).is_some() {
