@@ -250,7 +250,16 @@ pub(super) async fn subscriptions(
     durable.map(info).collect()
 }
 
-/// Consecutive failures to reach the region.
+const FEWER_JOBS: &str = "Each job has its own connections and consumers: use fewer with --jobs";
+
+/// Whether a tenant limit is reached that other jobs may be using up, and no inner retry loop has given up on it.
+fn awaits_other_jobs(failure: &Failure) -> bool {
+    let reason = failure.reason();
+    ["its limit maxConnections is", "its limit maxConsumers is"].iter().any(|limit| reason.contains(limit))
+        && !reason.contains(FEWER_JOBS)
+}
+
+/// Consecutive failures to reach the region, or to connect within the tenant's limits.
 #[derive(Default)]
 pub(super) struct Outage {
     started: Option<Instant>,
@@ -260,8 +269,10 @@ pub(super) struct Outage {
 impl Outage {
     /// Waits before the next attempt. Returns the failure if it is final, or if the outage has lasted too long.
     pub(super) async fn back_off(&mut self, failure: Failure) -> Result<(), Failure> {
-        if !failure.is_unreachable() || self.started.get_or_insert_with(clock::now).elapsed() >= RETRY_TIMEOUT {
-            return Err(failure);
+        let is_limited = awaits_other_jobs(&failure);
+        let is_transient = is_limited || failure.is_unreachable();
+        if !is_transient || self.started.get_or_insert_with(clock::now).elapsed() >= RETRY_TIMEOUT {
+            return Err(if is_limited { failure.hint(FEWER_JOBS) } else { failure });
         }
         tokio::time::sleep(BACKOFF.record_failure(&mut self.failures)).await;
         Ok(())

@@ -51,6 +51,20 @@ def a_retried_restore_counts_all_messages(region, operator):
     assert " 50 messages" in summary, summary
 
 
+def jobs_share_the_limits_of_a_tenant_admin(region, operator):
+    tenant, record = "/admin/v2/tenants/small", {"adminRoles": ["owner"], "allowedClusters": [region.name]}
+    region.http("PUT", tenant, record)
+    region.http("PUT", "/admin/v2/namespaces/small/orders")
+    client = region.client(authentication=AuthenticationToken(region.token))
+    for index in range(8):
+        region.http("PUT", path(f"small/orders/t{index}/subscription/s"))
+        publish(client, f"small/orders/t{index}", numbered(0, 5))
+    client.close()
+    for limit in ("maxConsumers", "maxConnections"):
+        region.http("POST", tenant, record | {limit: 1})
+        assert operator.backup("--tenant", "small", "--full")["added"]["messages"] == 40
+
+
 def main():
     folder = sys.argv[1]
     keys, place = Keys(folder, "secret"), f"{folder}/place"
@@ -81,6 +95,7 @@ def main():
         target.http("POST", f"{NAMESPACE}/messageTTL", 86_400)
         operator.refused("messageTTL", "restore", "--verify")
         a_retried_restore_counts_all_messages(target, operator)
+        jobs_share_the_limits_of_a_tenant_admin(source, Operator([source], f"{folder}/small", keys.token("owner")))
 
 
 if __name__ == "__main__":
