@@ -95,7 +95,7 @@ impl Runner<'_> {
             count += 1;
             let Err(violation) = result else { return ControlFlow::Continue(()) };
             failures += 1;
-            print_line(&format!("FAILED sim {command} --seed {seed}{}: {}", self.args.run_flags, summary(&violation)));
+            print_line(&format!("FAILED {}: {}", self.args.replay_command(command, seed), summary(&violation)));
             if failures < failures_max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });
         let each = (self.elapsed)().saturating_sub(started) / count.max(1);
@@ -149,6 +149,7 @@ fn execute(words: &[String], elapsed: &(dyn Fn() -> Duration + Sync)) -> Result<
     let (command, rest) = words.split_first().ok_or("expected a command")?;
     let mut args = Args::parse(rest)?;
     args.checks_replay |= command == "meta";
+    args.check(command)?;
     let runner = || args.exact_bug().map(|bug| Runner { args: &args, bug, elapsed });
     let seeds = |default| args.seed.map_or_else(|| args.range(args.seeds.unwrap_or(default)), |seed| seed..seed + 1);
     Ok(match command.as_str() {
@@ -158,8 +159,7 @@ fn execute(words: &[String], elapsed: &(dyn Fn() -> Duration + Sync)) -> Result<
         "ledger" => runner()?.ledgers(seeds(1000)),
         "meta" => runner()?.series(Kind::Run, seeds(5)),
         name => {
-            let kind = Kind::all().into_iter().find(|kind| kind.name() == name);
-            let kind = kind.ok_or_else(|| format!("unknown command '{name}'"))?;
+            let kind = args::kind_named(name).ok_or_else(|| format!("unknown command '{name}'"))?;
             match args.seed {
                 Some(seed) if !args.checks_replay => runner()?.single(kind, seed),
                 _ => runner()?.series(kind, seeds(100)),

@@ -13,7 +13,7 @@ Usage:
   sim KIND --seed N [--trace]     run one seed
   sim KIND --seeds N              run many seeds, and print a line for each failure
   sim campaign                    run every kind
-  sim ledger --seeds N            simulate single ledgers
+  sim ledger --seeds N            simulate single ledgers, which record no trace
   sim meta --seeds N              short for `sim run --seeds N --replay`
   sim catch [--bug PART_OF_NAME]  print the first seed that catches each seeded bug
   sim bugs [--bug PART_OF_NAME]   print how many seeds each seeded bug needs
@@ -72,8 +72,8 @@ pub(super) struct Args {
     has_true_clocks: bool,
     has_plain_format: bool,
     pins: Pins,
-    /// The options that change a run, as they were given, each after a space.
-    pub(super) run_flags: String,
+    /// The options that change a run, as they were given.
+    run_flags: Vec<String>,
 }
 
 impl Args {
@@ -128,8 +128,24 @@ impl Args {
             }
             _ => return Err("unknown option".to_owned()),
         }
-        self.run_flags.push_str(format!(" {flag} {value}").trim_end());
+        self.run_flags.push(format!("{flag} {value}").trim_end().to_owned());
         Ok(())
+    }
+
+    /// Rejects the options that the command would ignore.
+    pub(super) fn check(&self, command: &str) -> Result<(), String> {
+        if self.is_traced && (kind_named(command).is_none() || self.seed.is_none() || self.checks_replay) {
+            return Err("--trace applies only to `sim KIND --seed N`, without --replay".to_owned());
+        }
+        let replay = self.checks_replay.then_some("--replay");
+        let ignored = self.run_flags.iter().map(String::as_str).chain(replay).find(|flag| !applies(flag, command));
+        ignored.map_or(Ok(()), |flag| Err(format!("{flag} does not apply to `sim {command}`")))
+    }
+
+    /// The command line that repeats one run.
+    pub(super) fn replay_command(&self, command: &str, seed: u64) -> String {
+        let flags = self.run_flags.iter().filter(|flag| applies(flag, command));
+        flags.fold(format!("sim {command} --seed {seed}"), |line, flag| format!("{line} {flag}"))
     }
 
     pub(super) fn jobs(&self) -> usize {
@@ -159,6 +175,22 @@ impl Args {
     }
 }
 
+pub(super) fn kind_named(name: &str) -> Option<Kind> {
+    Kind::all().into_iter().find(|kind| kind.name() == name)
+}
+
+/// Whether a flag, which its value may follow, changes any run of the command.
+fn applies(flag: &str, command: &str) -> bool {
+    match (command, flag.split(' ').next().unwrap_or(flag)) {
+        ("ledger", _) | ("catch", "--replay") => false,
+        ("bugs", name) => name == "--bug",
+        ("campaign" | "catch" | "mixed", _)
+        | ("geo", "--regions")
+        | (_, "--bug" | "--replay" | "--true-clocks" | "--plain-format" | "--shape") => true,
+        (_, name) => name != "--with" && kind_named(command).is_some_and(Kind::is_composed),
+    }
+}
+
 fn number<T: FromStr>(value: &str) -> Result<T, String> {
     value.parse().map_err(|_| format!("expected a number, found '{value}'"))
 }
@@ -184,11 +216,23 @@ mod tests {
     #[test]
     fn pins_decide_the_shape_and_are_kept_for_the_replay_command() {
         let args = parse("--seeds 9 --nodes=3 --fault-free --regions 3 --jobs 1").unwrap();
-        assert_eq!(args.run_flags, " --nodes 3 --fault-free --regions 3");
+        assert_eq!(args.replay_command("mixed", 7), "sim mixed --seed 7 --nodes 3 --fault-free --regions 3");
+        assert_eq!(args.replay_command("geo", 7), "sim geo --seed 7 --regions 3");
         for seed in 0..20 {
             let options = args.options(Kind::Mixed, seed);
             assert_eq!((options.nodes, options.regions, options.crashes), (3, 3, 0));
         }
+    }
+
+    #[test]
+    fn options_that_a_command_would_ignore_are_errors() {
+        for (line, accepting, rejecting) in
+            [("--seed 1 --trace", "run", "ledger"), ("--nodes 3", "kafka", "run"), ("--with kafka", "mixed", "mqtt")]
+        {
+            let args = parse(line).unwrap();
+            assert!(args.check(accepting).is_ok() && args.check(rejecting).is_err(), "{line}");
+        }
+        assert!(parse("--seeds 2 --trace").unwrap().check("run").is_err());
     }
 
     #[test]
