@@ -120,6 +120,8 @@ pub(crate) struct Input {
     pub(crate) hold: Option<Hold>,
     /// The start of the buffer that the last barrier is valid for.
     pub(crate) ordered_bytes: usize,
+    /// A request has proceeded before that barrier passed.
+    pub(crate) has_barrier_timed_out: bool,
     /// The buffer's allocation still holds processed packets.
     pub(crate) has_consumed: bool,
     /// The connection is gone, and ends after the buffered packets.

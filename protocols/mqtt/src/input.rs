@@ -118,6 +118,12 @@ fn is_resent_qos_2(first_byte: u8) -> bool {
     matches!(first_byte, 0x3C | 0x3D)
 }
 
+/// Whether a packet waits for its barrier without a time-out. The services of other regions have no receipts for this region's
+/// sessions, so they would deliver a second copy of a QoS 2 message.
+fn never_skips_barrier(first_byte: u8, env: &dyn Env) -> bool {
+    is_resent_qos_2(first_byte) && env.is_replicated() && !env.has_primary()
+}
+
 fn step(
     ns: &mut Namespace,
     client: ClientId,
@@ -131,8 +137,15 @@ fn step(
     };
     let input = &mut connection.input;
     if let Some(Hold { waiter, until }) = input.hold {
-        if may_wait && until > env.now().mono && !waiter.is_some_and(|waiter| ns.barrier.has_passed(waiter.barrier)) {
-            return Ok(Status::Waiting);
+        if may_wait && !waiter.is_some_and(|waiter| ns.barrier.has_passed(waiter.barrier)) {
+            if until > env.now().mono {
+                return Ok(Status::Waiting);
+            }
+            if waiter.is_some() && input.buffer.first().is_some_and(|byte| never_skips_barrier(*byte, env)) {
+                ns.connections.hold(client, Some(Hold { waiter, until: env.now().mono + BARRIER_TIMEOUT }));
+                return Ok(Status::Waiting);
+            }
+            input.has_barrier_timed_out |= waiter.is_some();
         }
         end_hold(ns, client);
         return Ok(Status::Progressed);
@@ -150,7 +163,10 @@ fn step(
         return Ok(Status::NeedsInput);
     };
     let size = frame.size;
-    if may_wait && needs_barrier(frame.first_byte) && input.ordered_bytes < size {
+    let lacks_barrier =
+        input.ordered_bytes < size || (input.has_barrier_timed_out && never_skips_barrier(frame.first_byte, env));
+    if may_wait && needs_barrier(frame.first_byte) && lacks_barrier {
+        input.has_barrier_timed_out = false;
         input.ordered_bytes = input.buffer.len();
         let waiter = Some(ns.barrier.add_waiter(client, &ns.log));
         ns.connections.hold(client, Some(Hold { waiter, until: env.now().mono + BARRIER_TIMEOUT }));

@@ -1,9 +1,10 @@
 //! Changes of the primary region, and messages from other regions.
 
-use super::fixture::{Broker, NONE, bytes, clean, message, persistent, retained, subscription};
+use super::fixture::{Broker, NONE, bytes, clean, message, packets, persistent, retained, subscription};
 use mqtt_proto::v5::{Packet, Publish};
 use service::testing::TestHost;
 use service::{Event, StopReason};
+use std::time::Duration;
 
 /// Starts the service in another region, which has the state and the acknowledgements.
 fn move_to_west(broker: &mut Broker, is_switchover: bool) {
@@ -147,4 +148,27 @@ fn the_late_state_of_a_lost_primary_adds_what_the_current_one_lacks() {
     }
     let client = west.subscriber(clean("reader"), "+");
     assert_eq!(west.payloads(client), ["east", "west", "west"]);
+}
+
+#[test]
+fn a_resent_qos_2_message_is_stored_once_for_other_regions_however_long_routing_takes() {
+    for before in [Vec::new(), bytes(subscription("other", 1))] {
+        let mut broker = Broker::new();
+        (broker.host.env.is_replicated, broker.host.env.has_primary) = (true, false);
+        let first = broker.connect(persistent("a"));
+        broker.log().is_stalled = true;
+        broker.host.send(first, &bytes(message("t", "x", 2)));
+        broker.host.settle();
+        let second = broker.connect(persistent("a"));
+        broker.host.send(second, &[before, bytes(Publish { dup: true, ..message("t", "x", 2) })].concat());
+        // The barrier polls a stalled log, so the host does not settle.
+        for _ in 0..100 {
+            broker.host.env.now.mono = broker.host.env.now.mono + Duration::from_secs(1);
+            broker.host.step();
+        }
+        broker.log().is_stalled = false;
+        broker.elapse(1);
+        assert!(matches!(packets(&broker.host.receive(second)).last(), Some(Packet::Pubrec(_))));
+        assert_eq!(broker.log().log.len(), 1);
+    }
 }
