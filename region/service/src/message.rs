@@ -58,7 +58,7 @@ pub struct MessageId {
 }
 
 /// How its producer numbered an entry. Unlike a [`MessageId`], it survives a restore. Each run of a service is a new producer
-/// with growing sequence ids; other producers may repeat a stamp.
+/// whose sequence ids are the tickets of its publishes; other producers may repeat a stamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stamp {
     /// The FNV-1a hash of the producer's name.
@@ -86,4 +86,6 @@ pub struct Received {
     pub is_replicated: bool,
     /// This run of the service published it.
     pub is_own: bool,
+    /// The consumer had read past it before a reconnect, as after a reset of the cursor, so it may have had it already.
+    pub is_rewound: bool,
 }

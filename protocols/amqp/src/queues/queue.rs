@@ -208,7 +208,8 @@ impl Queue {
             return self.regulate(cache, env);
         };
         let is_purged = self.track_purge(reader, &received, env) && awaited.is_none();
-        let is_redelivered = self.inherited.as_ref().is_some_and(|inherited| inherited.includes(&received));
+        let is_redelivered = (received.is_rewound && self.definition.was_consumed)
+            || self.inherited.as_ref().is_some_and(|inherited| inherited.includes(&received));
         let Received { id, message, publish_time_ms, is_own, .. } = received;
         let body_bytes = message.payload.len() as u64;
         if is_own {

@@ -31,6 +31,7 @@ pub(super) struct Consumer {
     owner: ConsumerId,
     partition: u32,
     newest_received: Option<Position>,
+    newest_before_reconnect: Option<Position>,
     flow: Flow,
     chunks: Chunks,
     reading_since: Option<Mono>,
@@ -54,6 +55,7 @@ impl Consumer {
             owner,
             partition: index as u32,
             newest_received: None,
+            newest_before_reconnect: None,
             flow: Flow::default(),
             chunks: Chunks::default(),
             reading_since: None,
@@ -70,6 +72,7 @@ impl Consumer {
         }
         let was_lost = self.handle.take_lost(cx);
         if was_lost {
+            self.newest_before_reconnect = self.newest_received;
             (self.flow.permits, self.request, self.request_at) = (0, None, Mono(0));
             (self.reading_since, self.reloads.acknowledged) = (None, None);
         }
@@ -216,6 +219,8 @@ impl Consumer {
             };
         };
         let (publish_time_ms, is_own) = (metadata.publish_time, metadata.producer_name == cx.producer_name);
+        // A delayed message follows later ones even at its first delivery.
+        let is_rewound = Some(position) <= self.newest_before_reconnect && metadata.deliver_at_time.is_none();
         let stamp = Stamp::new(&metadata.producer_name, metadata.sequence_id);
         let mut messages = unpack::messages(metadata, payload);
         let id = |index| MessageId { partition: self.partition, position, index };
@@ -226,6 +231,7 @@ impl Consumer {
             publish_time_ms,
             is_replicated: origin.is_some(),
             is_own,
+            is_rewound,
         };
         if is_new {
             if messages.len() > 1 {

@@ -54,7 +54,10 @@ impl MemoryTopics {
         topic.refusal.map_or(Ok(()), |kind| Err(error(kind, name)))?;
         // Like Kafka's, the other producers have neither their own names nor sequence ids.
         let stamp = if is_own { Stamp::new(&self.run.to_string(), self.last_id) } else { Stamp::new("other", 0) };
-        topic.log.insert(id, Received { id, stamp, message, publish_time_ms, is_replicated: false, is_own });
+        topic.log.insert(
+            id,
+            Received { id, stamp, message, publish_time_ms, is_replicated: false, is_own, is_rewound: false },
+        );
         let consumers = self.consumers.values_mut().filter(|consumer| consumer.spec.topic == name);
         for ids in topic.subscriptions.values_mut().chain(consumers.filter_map(|consumer| consumer.unread.as_mut())) {
             ids.insert(id);
@@ -65,6 +68,7 @@ impl MemoryTopics {
     /// Resets all subscriptions of a topic to its start.
     pub fn rewind(&mut self, name: &str) {
         let Some(topic) = self.by_name.get_mut(name) else { return };
+        topic.log.values_mut().for_each(|stored| stored.is_rewound = true);
         let consumers = self.consumers.values_mut().filter(|consumer| consumer.spec.topic == name);
         for ids in topic.subscriptions.values_mut().chain(consumers.filter_map(|consumer| consumer.unread.as_mut())) {
             ids.extend(topic.log.keys());
@@ -155,8 +159,13 @@ impl MemoryTopics {
 impl Topics for MemoryEnv {
     fn publish(&mut self, topic: &str, message: Message, _: Option<ClientId>) -> Ticket {
         let (name, time) = (topic.to_owned(), self.now.wall_ms);
-        self.topics
-            .later(topic, true, move |all, ticket| Some(Event::Done(ticket, all.append(&name, message, time, true))))
+        self.topics.later(topic, true, move |all, ticket| {
+            let outcome = all.append(&name, message, time, true);
+            if outcome.is_ok() {
+                all.by_name.get_mut(&name)?.log.values_mut().next_back()?.stamp.sequence_id = ticket.0;
+            }
+            Some(Event::Done(ticket, outcome))
+        })
     }
 
     fn create_topic(&mut self, topic: &str) -> Ticket {

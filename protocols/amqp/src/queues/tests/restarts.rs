@@ -99,3 +99,15 @@ fn line_breaks_are_removed_from_names_unless_a_stored_name_has_them() {
     }
     assert_eq!(["new\r\n", "old\n"].map(|name| f.take_all(name)), [vec![0, 1, 2], vec![3]]);
 }
+
+#[test]
+fn a_message_that_returns_after_a_reset_of_the_cursor_is_flagged_as_redelivered() {
+    let mut f = Fixture::with_queue(&[]);
+    f.fill("q", 0..1);
+    assert!(!f.get("q", true).unwrap().is_redelivered);
+    f.host.settle();
+    f.host.env.topics.rewind("q");
+    f.fill("q", 1..2);
+    assert!(f.get("q", true).unwrap().is_redelivered);
+    assert!(!f.get("q", true).unwrap().is_redelivered);
+}
