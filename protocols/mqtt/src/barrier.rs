@@ -1,7 +1,7 @@
 //! Orders requests after earlier messages. A barrier has passed when every message that was published before it, by any protocol,
 //! has been routed. Barriers are numbered from 1 and run one at a time, so many requests share each.
 
-use crate::log::{Log, Sequence};
+use crate::log::Log;
 use service::{ClientId, Env, Ticket};
 use std::collections::BTreeSet;
 
@@ -25,14 +25,15 @@ pub(crate) struct Barrier {
     requested: u64,
     passed: u64,
     waiters: BTreeSet<(u64, ClientId)>,
-    by_sequence: BTreeSet<(Sequence, ClientId)>,
+    by_ticket: BTreeSet<(Option<Ticket>, ClientId)>,
 }
 
 /// The place of a client's request among the messages.
 #[derive(Clone, Copy)]
 pub(crate) struct Waiter {
     pub(crate) barrier: u64,
-    after: Sequence,
+    /// The service's last publish before the request.
+    after: Option<Ticket>,
 }
 
 impl Barrier {
@@ -48,19 +49,19 @@ impl Barrier {
     pub(crate) fn add_waiter(&mut self, client: ClientId, log: &Log) -> Waiter {
         let waiter = Waiter { barrier: self.request(), after: log.last_published };
         self.waiters.insert((waiter.barrier, client));
-        self.by_sequence.insert((waiter.after, client));
+        self.by_ticket.insert((waiter.after, client));
         waiter
     }
 
     pub(crate) fn remove_waiter(&mut self, waiter: Waiter, client: ClientId) {
         self.waiters.remove(&(waiter.barrier, client));
-        self.by_sequence.remove(&(waiter.after, client));
+        self.by_ticket.remove(&(waiter.after, client));
     }
 
     /// A client whose request arrived before the log's next message was published. It need not wait for its barrier.
     pub(crate) fn preceding(&self, log: &Log) -> Option<ClientId> {
-        let (after, client) = *self.by_sequence.first()?;
-        (after < log.next_sequence()?).then_some(client)
+        let (after, client) = *self.by_ticket.first()?;
+        (after < log.next_ticket()).then_some(client)
     }
 
     /// The clients whose barriers have passed.

@@ -30,20 +30,6 @@ pub(crate) struct Progress {
     publish_time_ms: u64,
 }
 
-/// Orders the publishes of this run, and can be derived again when they are read: the publish time, and a count within it.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Sequence {
-    publish_time_ms: u64,
-    count: u64,
-}
-
-impl Sequence {
-    fn next(self, publish_time_ms: u64) -> Self {
-        let count = if publish_time_ms == self.publish_time_ms { self.count + 1 } else { 0 };
-        Self { publish_time_ms, count }
-    }
-}
-
 /// A message that no durable checkpoint covers yet.
 struct Taken {
     id: MessageId,
@@ -66,8 +52,7 @@ pub(crate) type Positions = BTreeMap<u32, Progress>;
 #[derive(Default)]
 pub(crate) struct Log {
     pending: BTreeMap<Ticket, Sender>,
-    pub(crate) last_published: Sequence,
-    last_taken: Sequence,
+    pub(crate) last_published: Option<Ticket>,
     is_partitioned: bool,
     consumer: Option<ConsumerId>,
     pub(crate) is_subscribed: bool,
@@ -102,7 +87,7 @@ impl Log {
     pub(crate) fn publish(&mut self, message: Message, sender: Sender, env: &mut dyn Env) -> Ticket {
         let client = if let Sender::Client(client) = sender { Some(client) } else { None };
         let ticket = env.publish(TOPIC, message, client);
-        self.last_published = self.last_published.next(env.now().wall_ms);
+        self.last_published = Some(ticket);
         self.pending.insert(ticket, sender);
         ticket
     }
@@ -190,14 +175,13 @@ impl Log {
     }
 
     /// Of the next message, if this run published it and the log has a total order.
-    pub(crate) fn next_sequence(&self) -> Option<Sequence> {
+    pub(crate) fn next_ticket(&self) -> Option<Ticket> {
         let next = self.inbox.front().filter(|next| next.is_own && !self.is_partitioned)?;
-        Some(self.last_taken.next(next.publish_time_ms))
+        Some(Ticket(next.stamp.sequence_id))
     }
 
     /// Takes the next message. `None` also if that was routed before.
     pub(crate) fn take(&mut self, first_entry: u64) -> Option<Received> {
-        self.last_taken = self.next_sequence().unwrap_or(self.last_taken);
         let received = self.inbox.pop_front()?;
         self.inbox_bytes -= received.message.size();
         let Received { id, publish_time_ms, .. } = received;

@@ -220,3 +220,19 @@ fn pubcomp_waits_while_the_log_withholds_earlier_messages() {
     assert_eq!(host.receive(client), b"");
     assert!(matches!(broker.next(client), Packet::Pubcomp(_)));
 }
+
+#[test]
+fn a_subscription_gets_no_earlier_message_after_the_clock_is_set_back() {
+    let mut broker = Broker::new();
+    let client = broker.connect(clean("a"));
+    broker.elapse(10);
+    broker.log().is_stalled = true;
+    broker.publish(message("t", "first", 1));
+    broker.host.env.now.wall_ms -= 5000;
+    broker.publish(message("t", "second", 1));
+    broker.host.send(client, &bytes(subscription("t", 1)));
+    broker.host.step();
+    broker.log().is_stalled = false;
+    assert_eq!(broker.code(client), 1);
+    assert_eq!(broker.payloads(client), NONE);
+}
