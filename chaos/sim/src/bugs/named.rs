@@ -50,7 +50,7 @@ pub const NAMED: &[NamedBug] = &[
     // A restart forgets the wills.
     NamedBug { name: "MqttWillsNotRestored", workload: Workload::Mqtt, seed: 1 },
     // A reconnecting client gets its unacknowledged messages in reverse order.
-    NamedBug { name: "MqttResendsOutOfOrder", workload: Workload::Mqtt, seed: 4 },
+    NamedBug { name: "MqttResendsOutOfOrder", workload: Workload::Mqtt, seed: 6 },
     // A restart brings back subscriptions that were removed.
     NamedBug { name: "MqttUnsubscribeNotStored", workload: Workload::Mqtt, seed: 2 },
     // CONNACK does not wait until the session and the will are durable.
