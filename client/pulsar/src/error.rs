@@ -25,6 +25,9 @@ pub enum ClientError {
     Timeout(u64),
     #[error("the server did not accept the data within {0} s")]
     WriteTimeout(u64),
+    /// The time for reconnecting is up. The text names the loss and the last attempt's error.
+    #[error("{0}")]
+    ReconnectTimeout(String),
     /// Any other error, such as an invalid response or an unreadable message.
     #[error("{0}")]
     Failed(String),
@@ -53,10 +56,18 @@ impl ClientError {
         self.is(ServerError::ServiceNotReady) || self.is(ServerError::TooManyRequests)
     }
 
+    /// Whether a lookup has exceeded the tenant's `lookups` quota. The protocol has no error code for that alone.
+    pub(crate) fn is_over_lookup_quota(&self) -> bool {
+        matches!(self, Self::Refused(ServerError::MetadataError, message) if message.contains("limit lookupRate"))
+    }
+
     /// Whether a connection, producer or consumer was lost, or the server could not be reached.
     pub fn is_disconnect(&self) -> bool {
-        use ClientError::{Closed, Detached, Io, Timeout, Unreachable, WriteTimeout};
-        matches!(self, Unreachable { .. } | Io(_) | Closed | Detached(_) | Timeout(_) | WriteTimeout(_))
+        use ClientError::{Closed, Detached, Io, ReconnectTimeout, Timeout, Unreachable, WriteTimeout};
+        matches!(
+            self,
+            Unreachable { .. } | Io(_) | Closed | Detached(_) | Timeout(_) | WriteTimeout(_) | ReconnectTimeout(_)
+        )
     }
 
     /// Whether the request fails until someone changes a setting or a permission.

@@ -4,6 +4,7 @@
 //! - I1  a worker's Exclusive consumer returns no message twice, so a cumulative acknowledgement covers each message once.
 
 use super::decode::{Decoder, Received, Ticket};
+use super::duplicates::EntryRanges;
 use super::entry_consumer::EntryConsumer;
 use super::inbox::{Delivery, Inbox, Overflow};
 use super::lookup::Client;
@@ -54,6 +55,12 @@ impl ConsumerOptions {
         }
     }
 
+    /// Whether a new subscription must start at the first unacknowledged entry of the lost one. A shared subscription delivers
+    /// out of order, so a delayed message may lie before the last received entry.
+    pub(super) fn resumes_at_mark_delete(&self) -> bool {
+        !self.durable && matches!(self.kind, SubType::Shared | SubType::KeyShared)
+    }
+
     pub fn reader(from: InitialPosition) -> Result<Self, ClientError> {
         let name =
             format!("worker-{:016x}", u64::from_le_bytes(crate::secret::entropy().map_err(ClientError::failed)?));
@@ -85,6 +92,8 @@ struct Partition {
     is_persistent: bool,
     window_max: u32,
     last: Option<Position>,
+    /// With [`ConsumerOptions::resumes_at_mark_delete`]: the entries to skip after a reconnect.
+    returned: EntryRanges,
 }
 
 pub struct Consumer {
@@ -97,6 +106,8 @@ pub struct Consumer {
     ready: VecDeque<Received>,
     ready_bytes: usize,
     schemas: BTreeMap<(TopicName, Bytes), Option<Arc<Schema>>>,
+    /// Whether it acknowledges the entries that it skips because it has already returned their messages.
+    pub(super) acks_duplicates: bool,
 }
 
 impl Consumer {
@@ -109,13 +120,15 @@ impl Consumer {
         };
         let (inbox, decoder) = (Arc::new(Inbox::new(overflow)), Decoder::new(client.mode()));
         let (partitions, ready, schemas) = (Vec::new(), VecDeque::new(), BTreeMap::new());
-        Self { client, options, inbox, partitions, decoder, ready, ready_bytes: 0, schemas }
+        let acks_duplicates = client.mode() == Mode::Worker;
+        Self { client, options, inbox, partitions, decoder, ready, ready_bytes: 0, schemas, acks_duplicates }
     }
 
-    /// Requests [`Ticket::stored`]. Such a consumer creates no topic.
+    /// Requests [`Ticket::stored`]. Such a consumer creates no topic, and leaves all acknowledgements to its caller.
     #[must_use]
     pub fn with_heads(mut self) -> Self {
         self.decoder.has_heads = true;
+        self.acks_duplicates = false;
         self
     }
 
@@ -163,9 +176,10 @@ impl Consumer {
             is_persistent: topic.is_persistent(),
             window_max: queue_size,
             last: None,
+            returned: EntryRanges::default(),
         };
         if let Some(closed) = self.partitions.get_mut(index) {
-            *closed = partition;
+            *closed = Partition { returned: std::mem::take(&mut closed.returned), ..partition };
             self.inbox.remove_partition(index);
         } else {
             self.partitions.push(partition);
@@ -212,21 +226,35 @@ impl Consumer {
         let budget = PREFETCH_BYTES / self.partitions.len();
         let (partition, at) = (&mut self.partitions[delivery.partition], &delivery.command.message_id);
         let id = MessageId { ledger: at.ledger_id, entry: at.entry_id, partition: partition.number, batch_index: -1 };
-        let (topic, position) = (Arc::clone(&partition.topic), Some((id.ledger, id.entry)));
+        let (topic, position) = (Arc::clone(&partition.topic), (id.ledger, id.entry));
         let is_ordered = self.options.kind == SubType::Exclusive && partition.is_persistent;
-        if mode == Mode::Worker && is_ordered && position <= partition.last {
+        if mode == Mode::Worker && is_ordered && Some(position) <= partition.last {
             return Err(format!("the subscription on {topic} was rewound; subscribing again").into()); // I1
         }
-        let template = Message { topic, id, ..Message::default() };
-        let decoded = self.decoder.decode(delivery, &template, &mut self.ready);
-        self.ready_bytes = decoded.map_err(|defect| defect.into_error(&template, mode))?;
-        let cost = delivery.command.message_permits.unwrap_or_else(|| self.ready.len().max(1) as u32);
+        let was_returned = partition.returned.contains(position);
+        let cost = if was_returned {
+            delivery.permits()
+        } else {
+            let template = Message { topic, id, ..Message::default() };
+            let decoded = self.decoder.decode(delivery, &template, &mut self.ready);
+            self.ready_bytes = decoded.map_err(|defect| defect.into_error(&template, mode))?;
+            delivery.command.message_permits.unwrap_or_else(|| self.ready.len().max(1) as u32)
+        };
+        if (was_returned || self.decoder.was_resent_chunk) && self.acks_duplicates && partition.entries.is_open() {
+            partition.entries.queue_ack(AckType::Individual, vec![acks::whole(position)]);
+        }
+        if self.options.resumes_at_mark_delete()
+            && partition.is_persistent
+            && let Some(first) = self.ready.front()
+        {
+            first.ticket.entry.earlier_chunks.iter().chain([&position]).for_each(|at| partition.returned.insert(*at));
+        }
         if mode == Mode::Worker {
             let fitting = u32::try_from(budget * cost as usize / delivery.body.len().max(1)).unwrap_or(u32::MAX);
             let grown = partition.entries.window.saturating_add(cost.saturating_mul(4));
             partition.entries.window = grown.min(fitting.max(2)).min(partition.window_max);
         }
-        partition.last = position;
+        partition.last = Some(position);
         partition.entries.replenish(cost);
         Ok(())
     }
@@ -344,6 +372,10 @@ impl Consumer {
     /// The last entry of a partition that it has decoded.
     pub(super) fn last_received(&self, index: usize) -> Option<Position> {
         self.partitions[index].last
+    }
+
+    pub(super) fn returned(&mut self, index: usize) -> &mut EntryRanges {
+        &mut self.partitions[index].returned
     }
 
     pub fn partition(&self, index: usize) -> &EntryConsumer {

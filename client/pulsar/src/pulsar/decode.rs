@@ -1,6 +1,7 @@
 //! Turns entries into messages: joins chunks, decompresses, and splits batches.
 
 use super::Position;
+use super::duplicates::CompletedMessages;
 use super::encode::in_log;
 use super::inbox::Delivery;
 use super::settings::Mode;
@@ -179,6 +180,9 @@ pub(super) struct Decoder {
     /// By partition and UUID.
     chunks: Joiner<(usize, String), Chunk>,
     chunks_seen: u64,
+    completed: CompletedMessages,
+    /// The last decoded entry repeats a chunk of a completed message, as a producer does after a reconnect.
+    pub was_resent_chunk: bool,
     pub has_heads: bool,
     pub is_lenient: bool,
 }
@@ -219,6 +223,7 @@ impl Decoder {
                 is_kafka: head.format == entry::EntryFormat::Kafka,
             });
         }
+        self.was_resent_chunk = false;
         let before = out.len();
         let bytes = match self.unpack(entry.clone(), &body, &delivery.command.ack_set, &template, out) {
             Err(defect) if self.is_lenient => {
@@ -335,7 +340,12 @@ impl Decoder {
         if metadata.chunk_id() == 0 {
             // Earlier chunks may belong to another message with the same UUID.
             self.chunks.restart(&key);
+            self.completed.remove(&key);
         } else if !self.chunks.incomplete().contains_key(&key) {
+            if self.completed.is_complete_before(&key, entry.position) {
+                self.was_resent_chunk = true;
+                return Ok(None);
+            }
             chunk.note_skipped("its first chunk was not delivered");
         }
         let can_complete =
@@ -357,7 +367,7 @@ impl Decoder {
             }
             dropped[0].note_skipped("too many chunked messages are incomplete");
         }
-        Ok(whole)
+        Ok(whole.inspect(|_| self.completed.insert(key, entry.position)))
     }
 
     pub(super) fn bytes(&self) -> usize {

@@ -78,10 +78,7 @@ impl EntryConsumer {
         self.replenish(0);
         let Ok(delivery) = tokio::time::timeout(wait, self.receive()).await else { return Ok(None) };
         let delivery = delivery?;
-        self.granted -= i64::from(delivery.command.message_permits.unwrap_or_else(|| {
-            let body = entry::with_head::split(&delivery.body).map(|(_, _, body)| body);
-            entry::tagged::view(body.as_ref().unwrap_or(&delivery.body)).map_or(1, |view| view.num_messages)
-        }));
+        self.granted -= i64::from(delivery.permits());
         Ok(Some(delivery))
     }
 
@@ -89,9 +86,14 @@ impl EntryConsumer {
         CommandAck { consumer_id: self.handle.id, ack_type: kind as i32, message_id, ..CommandAck::default() }
     }
 
+    /// Queues an acknowledgement, and requests no response.
+    pub(super) fn queue_ack(&self, kind: AckType, ids: Vec<MessageIdData>) {
+        self.connection().send(self.ack_command(kind, ids));
+    }
+
     /// Writes an acknowledgement, and requests no response.
     pub async fn ack_unconfirmed(&self, kind: AckType, ids: Vec<MessageIdData>) -> Result<(), ClientError> {
-        self.connection().send(self.ack_command(kind, ids));
+        self.queue_ack(kind, ids);
         self.connection().flush().await
     }
 

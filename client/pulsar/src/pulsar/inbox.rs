@@ -26,6 +26,14 @@ impl Delivery {
     pub fn position(&self) -> base::Position {
         wire::commands::position(&self.command.message_id)
     }
+
+    /// The permits that the server has spent on it.
+    pub(super) fn permits(&self) -> u32 {
+        self.command.message_permits.unwrap_or_else(|| {
+            let body = entry::with_head::split(&self.body).map(|(_, _, body)| body);
+            entry::tagged::view(body.as_ref().unwrap_or(&self.body)).map_or(1, |view| view.num_messages)
+        })
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,18 +6,20 @@ use super::settings::{Dialer, Mode, Settings, choose_url};
 use crate::access::{Caller, Credentials, ServiceUrl};
 use crate::clock;
 use crate::error::ClientError;
+use crate::notice::Notice;
 use crate::task::lock;
 use base::{Backoff, NamespaceName, TopicName};
 use bytes::Bytes;
 use entry::message::Schema;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Once};
 use std::time::{Duration, Instant};
 use wire::payload::Partitioner;
 use wire::pulsar::base_command::Command;
 use wire::pulsar::command_lookup_topic_response::LookupType;
 use wire::pulsar::{
-    CommandGetSchema, CommandGetTopicsOfNamespace, CommandLookupTopic, CommandPartitionedTopicMetadata, ServerError,
+    BaseCommand, CommandGetSchema, CommandGetTopicsOfNamespace, CommandLookupTopic, CommandPartitionedTopicMetadata,
+    ServerError,
 };
 
 const REDIRECTS_MAX: usize = 20;
@@ -37,6 +39,14 @@ pub struct Client {
     url: ServiceUrl,
     settings: Arc<Settings>,
     pool: Arc<tokio::sync::Mutex<Pool>>,
+    /// `None` if a lookup over the tenant's quota fails at once.
+    quota_wait: Option<Arc<QuotaWait>>,
+}
+
+/// What the lookups of one client share while they wait for the tenant's quota.
+struct QuotaWait {
+    last_admitted: Mutex<Instant>,
+    notice: Once,
 }
 
 #[derive(Default)]
@@ -80,7 +90,15 @@ impl Client {
     }
 
     fn with_mode(mode: Mode, url: ServiceUrl, caller: Caller, dialer: Option<Dialer>) -> Self {
-        Self { url, settings: Arc::new(Settings { mode, caller: Mutex::new(caller), dialer }), pool: Arc::default() }
+        let settings = Arc::new(Settings { mode, caller: Mutex::new(caller), dialer });
+        let quota_wait = Some(Arc::new(QuotaWait { last_admitted: Mutex::new(clock::now()), notice: Once::new() }));
+        Self { url, settings, pool: Arc::default(), quota_wait }
+    }
+
+    /// A clone whose lookups fail at once if they exceed the tenant's quota.
+    #[must_use]
+    pub fn without_quota_wait(&self) -> Self {
+        Self { quota_wait: None, ..self.clone() }
     }
 
     pub(super) fn mode(&self) -> Mode {
@@ -166,6 +184,28 @@ impl Client {
         }
     }
 
+    /// Sends a request that counts towards the tenant's `lookups` quota. It is repeated while it exceeds the quota, until the
+    /// server has admitted no lookup of this client for the response timeout.
+    async fn call_within_quota<C: Into<BaseCommand>>(
+        &self,
+        connection: &Connection,
+        request: impl Fn(u64) -> C,
+    ) -> Result<Command, ClientError> {
+        let (started, mut failures) = (clock::now(), 0);
+        loop {
+            let response = Box::pin(connection.call(&request)).await;
+            let Some(wait) = &self.quota_wait else { return response };
+            let waited = started.max(*lock(&wait.last_admitted)).elapsed();
+            match response {
+                Err(error) if error.is_over_lookup_quota() && waited < connection.timeout() => {
+                    wait.notice.call_once(|| Notice::Note(&format!("waiting for the lookup quota: {error}")).emit());
+                }
+                response => return response.inspect(|_| *lock(&wait.last_admitted) = clock::now()),
+            }
+            tokio::time::sleep(THROTTLED_BACKOFF.record_failure(&mut failures)).await;
+        }
+    }
+
     async fn look_up(&self, topic: &str) -> Result<Arc<Connection>, ClientError> {
         let (mut connection, mut authoritative) = (self.connect().await?, None);
         for _ in 0..REDIRECTS_MAX {
@@ -175,7 +215,7 @@ impl Client {
                 authoritative,
                 ..Default::default()
             };
-            let Command::LookupTopicResponse(response) = connection.call(request).await? else {
+            let Command::LookupTopicResponse(response) = self.call_within_quota(&connection, request).await? else {
                 return Err(ClientError::unexpected());
             };
             let node = choose_url(
@@ -213,7 +253,8 @@ impl Client {
             metadata_auto_creation_enabled: Some(may_create),
             ..Default::default()
         };
-        let response = match self.connect().await?.call(request).await {
+        let connection = self.connect().await?;
+        let response = match self.call_within_quota(&connection, request).await {
             Ok(Command::PartitionMetadataResponse(response)) => response,
             Err(ClientError::Refused(code @ ServerError::TopicNotFound, _)) => {
                 return Err(ClientError::Refused(code, format!("topic {topic} does not exist; create it first")));

@@ -19,6 +19,7 @@ mod batch;
 mod connection;
 mod consumer;
 mod decode;
+mod duplicates;
 mod encode;
 mod entry_consumer;
 mod entry_writer;

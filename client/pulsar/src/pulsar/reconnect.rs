@@ -46,7 +46,7 @@ impl Reconnector {
     /// Repeats `attempt` until it succeeds, for at most the timeout and at most `limit`.
     ///
     /// # Errors
-    /// `cause` if it is final or the time is up; otherwise the final error of an attempt.
+    /// `cause` or the error of an attempt, if that is final. When the time is up, an error that names both.
     pub async fn recover(
         &mut self,
         cause: ClientError,
@@ -64,19 +64,27 @@ impl Reconnector {
             Outage { started: clock::now(), reconnected: clock::now(), failures: 0 }
         });
         let left = self.timeout.saturating_sub(outage.started.elapsed()).min(limit);
+        let mut last_error = None;
         let retry = async {
             loop {
                 sleep(BACKOFF.record_failure(&mut outage.failures)).await;
                 match attempt().await {
-                    Err(error) if is_transient(&error) || is_transient_on_reconnect(&error) => (),
+                    Err(error) if is_transient(&error) || is_transient_on_reconnect(&error) => last_error = Some(error),
                     outcome => return outcome,
                 }
             }
         };
-        timeout(left, Box::pin(retry)).await.map_err(|_| cause)??;
+        timeout(left, Box::pin(retry)).await.map_err(|_| timed_out(&cause, last_error.as_ref()))??;
         outage.reconnected = clock::now();
         Ok(())
     }
+}
+
+/// It has the exit code of `cause`.
+fn timed_out(cause: &ClientError, last_error: Option<&ClientError>) -> ClientError {
+    let detail = last_error.map(|error| format!(": {}", error.describe())).unwrap_or_default();
+    let text = format!("{}; could not reconnect in time{detail}", cause.describe());
+    if cause.is_disconnect() { ClientError::ReconnectTimeout(text) } else { ClientError::Failed(text) }
 }
 
 fn is_transient(error: &ClientError) -> bool {

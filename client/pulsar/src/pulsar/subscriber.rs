@@ -21,7 +21,7 @@ use wire::pulsar::{CommandSubscribe, ServerError};
 
 /// Limit on the permits of all partitions together.
 const PERMITS_MAX: usize = 50_000;
-/// How often to look for new topics.
+/// How often to look for new topics, and to ask for mark-delete positions.
 const DISCOVERY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The topics to consume.
@@ -60,8 +60,8 @@ enum Create {
 /// It has the same index as in the [`Consumer`].
 struct Partition {
     topic: TopicName,
-    /// The entry after which a non-durable subscription has started.
-    started_after: Option<Position>,
+    /// The last known mark-delete position of a non-durable subscription; at first, the entry after which it has started.
+    mark_delete: Option<Position>,
     last_acked: Option<Ticket>,
 }
 
@@ -129,7 +129,10 @@ impl Subscriber {
         let (named, matched) = found.topics.split_at(named);
         subscriber.subscribe(named, options.from, Create::TopicAndSubscription).await?;
         subscriber.subscribe(matched, options.from, Create::Subscription).await?;
-        subscriber.record_start().await?;
+        if !options.durable && options.from != InitialPosition::Earliest {
+            // A reconnect before the first message must skip nothing.
+            subscriber.record_mark_delete((0..subscriber.partitions.len()).collect()).await?;
+        }
         Ok((subscriber, found))
     }
 
@@ -147,8 +150,7 @@ impl Subscriber {
         let count = opened.iter().flatten().count();
         for (topic, entries) in wanted.into_iter().zip(opened) {
             let Some(entries) = entries else { continue };
-            let partition =
-                Partition { topic: topic.clone(), started_after: self.resume_after(topic), last_acked: None };
+            let partition = Partition { topic: topic.clone(), mark_delete: self.resume_after(topic), last_acked: None };
             let index = *self.indexes.entry(topic.clone()).or_insert(self.partitions.len());
             match self.partitions.get_mut(index) {
                 Some(closed) => *closed = partition,
@@ -167,7 +169,8 @@ impl Subscriber {
     /// A non-durable subscription loses its position when the server closes its consumer.
     fn resume_after(&self, topic: &TopicName) -> Option<Position> {
         let index = *self.indexes.get(topic).filter(|_| !self.options.durable && topic.is_persistent())?;
-        self.consumer.last_received(index).or(self.partitions[index].started_after)
+        let last = self.consumer.last_received(index).filter(|_| !self.options.resumes_at_mark_delete());
+        last.or(self.partitions[index].mark_delete)
     }
 
     /// `None` if the topic or the subscription is missing, and may not be created.
@@ -193,23 +196,24 @@ impl Subscriber {
         }
     }
 
-    /// Asks where non-durable subscriptions have started, so that a reconnect before their first message skips nothing.
-    async fn record_start(&mut self) -> Result<(), ClientError> {
-        if self.options.durable || self.options.from == InitialPosition::Earliest {
-            return Ok(());
-        }
-        let (consumer, partitions) = (&self.consumer, &self.partitions);
-        let query = |index: usize| async move {
-            if !partitions[index].topic.is_persistent() {
-                return Ok(None);
-            }
-            match consumer.partition(index).last_message_id().await {
-                Err(ClientError::Refused(..)) => Ok(None),
-                response => Ok(response?.consumer_mark_delete_position.map(|id| (id.ledger_id, id.entry_id))),
+    /// Asks up to where the non-durable subscriptions of these partitions are acknowledged.
+    async fn record_mark_delete(&mut self, mut indexes: Vec<usize>) -> Result<(), ClientError> {
+        indexes.retain(|index| self.partitions[*index].topic.is_persistent());
+        let query = |at: usize| {
+            let entries = self.consumer.partition(indexes[at]);
+            async move {
+                match entries.last_message_id().await {
+                    Err(ClientError::Refused(..)) => Ok(None),
+                    response => Ok(response?.consumer_mark_delete_position.map(|id| (id.ledger_id, id.entry_id))),
+                }
             }
         };
-        let starts = request_all(self.partitions.len(), query).await?;
-        self.partitions.iter_mut().zip(starts).for_each(|(partition, start)| partition.started_after = start);
+        let positions = request_all(indexes.len(), query).await?;
+        for (index, position) in indexes.into_iter().zip(positions) {
+            let Some(position) = position else { continue };
+            self.partitions[index].mark_delete = Some(position);
+            self.consumer.returned(index).remove_up_to(position);
+        }
         Ok(())
     }
 
@@ -229,12 +233,27 @@ impl Subscriber {
             if self.subscribe(&persistent, InitialPosition::Earliest, create).await? < persistent.len()
                 && let Some(gone) = persistent.iter().find(|topic| !self.consumes(topic))
             {
-                let reason = format!("topic {gone} or its subscription {} no longer exists", self.options.subscription);
+                let reason = self.explain_missing(gone, self.client.connect().await?.url());
                 return Err(ClientError::Refused(ServerError::TopicNotFound, reason));
             }
             self.subscribe(&others, self.options.from, Create::TopicAndSubscription).await?;
         }
         self.discover().await
+    }
+
+    /// Why a reconnect to `server` has not found a topic or its subscription.
+    fn explain_missing(&self, topic: &TopicName, server: &ServiceUrl) -> String {
+        let name = &self.options.subscription;
+        let previous = self.consumer.partition(self.indexes[topic]).connection();
+        if !self.options.durable || previous.url() == server {
+            return format!("topic {topic} or its subscription {name} no longer exists");
+        }
+        // The protocol does not say to which region a server belongs.
+        format!(
+            "subscription {name} of topic {topic} was not found after moving from {} to {server}: if that is another region, \
+             it was not replicated (see `meridian admin topics set-replicated-subscription-status`); otherwise it no longer exists",
+            previous.url()
+        )
     }
 
     /// The next message, or `None` if none arrives within `limit`.
@@ -244,9 +263,15 @@ impl Subscriber {
     pub async fn next(&mut self, limit: Option<Duration>) -> Result<Option<Received>, ClientError> {
         let mut deadline = limit.and_then(|limit| clock::now().checked_add(limit));
         loop {
-            let is_watching = !(self.patterns.is_empty() && self.awaited.is_empty() && self.partitioned.is_empty());
+            let is_watching = !(self.patterns.is_empty() && self.awaited.is_empty() && self.partitioned.is_empty())
+                || self.options.resumes_at_mark_delete();
             let now = clock::now();
             if is_watching && now >= self.next_discovery {
+                let mut active: Vec<_> = (0..self.partitions.len()).collect();
+                active.retain(|index| {
+                    self.consumer.partition(*index).is_open() && !self.consumer.returned(*index).is_empty()
+                });
+                Box::pin(self.record_mark_delete(active)).await?;
                 Box::pin(self.discover()).await?;
                 // Subscribing is not time spent waiting for a message.
                 deadline = deadline.and_then(|deadline| deadline.checked_add(now.elapsed()));
@@ -290,6 +315,8 @@ impl Subscriber {
     /// with its last message, or in part by [`Self::close`].
     pub async fn ack(&mut self, ticket: &Ticket) -> Result<(), ClientError> {
         self.partitions[ticket.partition()].last_acked = Some(ticket.clone());
+        // Not earlier, since a caller that never acknowledges must leave the subscription unchanged.
+        self.consumer.acks_duplicates = true;
         let entries = self.consumer.partition(ticket.partition());
         if !ticket.ends_entry || !entries.is_open() {
             return Ok(());
@@ -350,10 +377,10 @@ impl Subscriber {
         self.subscribe(&topics, InitialPosition::Earliest, Create::TopicAndSubscription).await?;
         self.awaited = awaited;
         for (topic, count) in self.partitioned.clone() {
-            let added = match self.client.probe(&topic, false).await {
+            let added = match self.client.without_quota_wait().probe(&topic, false).await {
                 Ok(layout) => layout.topics.into_iter().skip(count).collect::<Vec<_>>(),
                 // The next round asks again.
-                Err(error) if error.is_throttled() => continue,
+                Err(error) if error.is_throttled() || error.is_over_lookup_quota() => continue,
                 Err(error) => return Err(error),
             };
             if !added.is_empty() {

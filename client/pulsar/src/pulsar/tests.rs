@@ -32,6 +32,9 @@ macro_rules! next {
     };
 }
 
+// After the macro, which it uses.
+mod recovery;
+
 fn batch_body(size: usize) -> Vec<u8> {
     let send = CommandSend { num_messages: Some(size as i32), ..Default::default() };
     let entry = encode::entry(send, Default::default(), &vec![Outgoing::default(); size], CompressionType::None);

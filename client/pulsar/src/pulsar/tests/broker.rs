@@ -15,12 +15,17 @@ use wire::pulsar::{self, BaseCommand, CommandSend, MessageIdData};
 pub(super) const MESSAGE_BYTES_MAX: usize = 100_000;
 const TIMEOUT: Duration = Duration::from_secs(60);
 
+type Reject = dyn FnMut(&Command) -> Option<pulsar::CommandError>;
+
 pub(super) struct Broker {
     pub url: ServiceUrl,
     /// Where lookups are redirected.
     pub redirect: Option<ServiceUrl>,
     /// Of the last subscribe request.
     pub consumer_id: u64,
+    pub mark_delete: Option<MessageIdData>,
+    /// Returns the response to a request that fails.
+    pub reject: Box<Reject>,
     listener: TcpListener,
     stream: Option<TcpStream>,
     splitter: FrameSplitter,
@@ -41,6 +46,8 @@ impl Broker {
             url,
             redirect: None,
             consumer_id: 0,
+            mark_delete: None,
+            reject: Box::new(|_| None),
             listener,
             stream: None,
             splitter,
@@ -110,7 +117,7 @@ impl Broker {
         };
         if let Some(frame) = self.splitter.next(&mut self.buffer).unwrap() {
             let command = decode_command(&frame.command).unwrap().command.unwrap();
-            let response = self.respond(&command);
+            let response = (self.reject)(&command).map(Into::into).or_else(|| self.respond(&command));
             self.received.push_back((command, frame.payload.unwrap_or_default()));
             if let Some(response) = response {
                 self.send(response, &[]).await;
@@ -152,9 +159,12 @@ impl Broker {
                 self.consumer_id = r.consumer_id;
                 success(r.request_id)
             }
-            Command::GetLastMessageId(r) => {
-                pulsar::CommandGetLastMessageIdResponse { request_id: r.request_id, ..Default::default() }.into()
+            Command::GetLastMessageId(r) => pulsar::CommandGetLastMessageIdResponse {
+                request_id: r.request_id,
+                consumer_mark_delete_position: self.mark_delete.clone(),
+                ..Default::default()
             }
+            .into(),
             Command::Ack(r) => success(r.request_id?),
             Command::CloseConsumer(r) => success(r.request_id),
             _ => return None,
