@@ -36,7 +36,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     }
     let (began, from) = (clock::now(), args.from.as_deref().unwrap_or_default());
     let report = with_progress("restore", |report| {
-        block_on(Box::pin(backup::restore(&args.s3.repository(from), &args.region.options(), &args.options(), report)))
+        block_on(Box::pin(backup::restore(&args.s3.repository(from), &args.region.options(), &args.options, report)))
     });
     let RestoreReport { flags, namespaces, topics, subscriptions, outcome, notes, missing } =
         report.map_err(|failure| failure.map_reason(escape_controls))?;
@@ -95,7 +95,7 @@ fn with_progress<T>(label: &str, run: impl FnOnce(backup::OnProgress<'_>) -> T) 
 fn create(args: &CreateArgs) -> Result<(), Failure> {
     let (began, repository) = (clock::now(), args.s3.repository(args.to.as_deref().unwrap_or_default()));
     let Summary { id, scope, begun_ms, topics, size, added, notes, missing, .. } = with_progress("backup", |report| {
-        block_on(Box::pin(backup::create(&repository, &args.region.options(), &args.options(), report)))
+        block_on(Box::pin(backup::create(&repository, &args.region.options(), &args.options, report)))
     })?;
     let seconds = (clock::now() - began).as_secs_f64();
     term::output(&match args.output.is_json() {
@@ -170,9 +170,10 @@ fn verify(args: &VerifyArgs) -> Result<(), Failure> {
 
 fn prune(args: &PruneArgs) -> Result<(), Failure> {
     let PruneReport { backups, files, bytes, kept } =
-        block_on(backup::prune(&args.source.repository(), &args.options()))?;
-    let value = json!({ "dryRun": args.dry_run, "deleted": backups, "files": files, "bytes": bytes, "kept": kept });
-    let verb = if args.dry_run { "would delete" } else { "deleted" };
+        block_on(backup::prune(&args.source.repository(), &args.options))?;
+    let value =
+        json!({ "dryRun": args.options.dry_run, "deleted": backups, "files": files, "bytes": bytes, "kept": kept });
+    let verb = if args.options.dry_run { "would delete" } else { "deleted" };
     let lines: String = backups.iter().map(|id| format!("{verb} {id}\n")).collect();
     let (files, size, kept) = (pluralize(files, "file"), format_bytes(bytes), pluralize(kept, "backup"));
     args.output.print(&value, &format!("{lines}{verb} {files} with {size}; {kept} kept"))

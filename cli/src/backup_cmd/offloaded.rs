@@ -5,17 +5,14 @@ use backup::{OffloadRestoreReport, RestoredTopic, first_lines, format_ms};
 use client::exit::Failure;
 use client::runtime::block_on;
 use serde_json::json;
-use term::progress::Progress;
 use term::{escape_controls, format_bytes, pluralize};
 
 pub(super) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     let (options, region) = (args.offload_options()?, args.region.options());
     let stores: Vec<_> = args.offload.from_offload.iter().map(|store| args.s3.repository(store)).collect();
-    let report = {
-        let progress = Progress::bar("restore");
-        let update = |done, total| progress.update(done, total);
-        block_on(Box::pin(backup::restore_offloaded(&stores, &region, &options, &update)))?
-    };
+    let report = super::with_progress("restore", |update| {
+        block_on(Box::pin(backup::restore_offloaded(&stores, &region, &options, update)))
+    })?;
     let OffloadRestoreReport { source, topics, notes, missing, problems } = &report;
     let lines = topics.iter().map(|topic| line(topic, options.keep_retention));
     let text: String = lines.chain(notes.iter().map(|note| format!("note: {note}\n"))).collect();

@@ -3,6 +3,7 @@
 use super::CommonArgs;
 use base::RegionName;
 use client::access::{ClientConfig, Security, WebUrl};
+use client::admin::api::ensure_success;
 use client::clock;
 use client::exit::Failure;
 use client::geo::scope::Scope;
@@ -130,9 +131,7 @@ fn address(node: &NodeAddress, security: Security) -> Result<WebUrl, Failure> {
 
 async fn fetch_survey(http: &HttpClient, path: &str) -> Result<GeoStatus, Failure> {
     let response = http.send("GET", path, None).await?;
-    if !response.is_success() {
-        return Err(Failure::refused(response.reason()));
-    }
+    let response = ensure_success(response)?;
     serde_json::from_slice(&response.body)
         .map_err(|error| Failure::refused(format!("{path}: cannot parse the response ({error})")))
 }

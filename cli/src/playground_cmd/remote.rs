@@ -1,5 +1,6 @@
 //! Subcommands of `meridian playground`: clients of a running playground's control port.
 
+use client::admin::api::ensure_success;
 use client::exit::Failure;
 use client::http::{HttpClient, encode};
 use playground::{LinkChange, NodeAction};
@@ -114,9 +115,7 @@ pub(super) async fn run(command: ControlCommand) -> Result<(), Failure> {
 
 async fn status(control: &Control) -> Result<(), Failure> {
     let response = HttpClient::anonymous(&control.url)?.send("GET", "/status", None).await?;
-    if !response.is_success() {
-        return Err(Failure::refused(response.reason()));
-    }
+    let response = ensure_success(response)?;
     if control.output.is_json() {
         term::print_lossy(String::from_utf8_lossy(&response.body).trim());
     } else {
@@ -142,7 +141,7 @@ async fn act(node: &Node, action: NodeAction, done: &str) -> Result<(), Failure>
 async fn post(control: &Control, path: &str, body: &impl Serialize) -> Result<(), Failure> {
     let body = serde_json::to_value(body).map_err(Failure::usage)?;
     let response = HttpClient::anonymous(&control.url)?.send("POST", path, Some(&body)).await?;
-    if response.is_success() { Ok(()) } else { Err(Failure::refused(response.reason())) }
+    ensure_success(response).map(drop)
 }
 
 /// The whole status, for `meridian playground status`.

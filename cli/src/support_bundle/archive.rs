@@ -2,13 +2,14 @@
 //!
 //! **Tests**  A live scenario opens it with Python's `gzip` and `tarfile`, which verify both checksums.
 
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use std::collections::BTreeMap;
+use std::io::Write;
 
 const BLOCK: usize = 512;
 const NAME_BYTES_MAX: usize = 100;
-/// Deflate, no flags, no time, Unix.
-const GZIP_HEAD: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3];
-const LEVEL: u8 = 3;
+const LEVEL: Compression = Compression::new(3);
 
 /// Packs all files under one directory.
 pub(super) fn pack(dir: &str, files: &BTreeMap<String, String>, now_s: u64) -> Vec<u8> {
@@ -19,9 +20,8 @@ pub(super) fn pack(dir: &str, files: &BTreeMap<String, String>, now_s: u64) -> V
         tar.resize(tar.len().next_multiple_of(BLOCK), 0);
     }
     tar.resize(tar.len() + 2 * BLOCK, 0);
-    // The format keeps the low 32 bits of the length.
-    let tail = [crc32(&tar), tar.len() as u32].map(u32::to_le_bytes).concat();
-    [&GZIP_HEAD[..], &miniz_oxide::deflate::compress_to_vec(&tar, LEVEL), &tail].concat()
+    let mut gzip = GzEncoder::new(Vec::new(), LEVEL);
+    gzip.write_all(&tar).and_then(|()| gzip.finish()).expect("writing to a Vec cannot fail")
 }
 
 fn header(name: &str, bytes: usize, now_s: u64) -> [u8; BLOCK] {
@@ -37,17 +37,12 @@ fn header(name: &str, bytes: usize, now_s: u64) -> [u8; BLOCK] {
     head
 }
 
-/// The IEEE 802.3 CRC, not the CRC32C of Pulsar payloads.
-fn crc32(bytes: &[u8]) -> u32 {
-    let of_byte = |byte: usize| (0..8).fold(byte as u32, |crc, _| (crc >> 1) ^ ((crc & 1) * 0xedb8_8320));
-    let table: [u32; 256] = std::array::from_fn(of_byte);
-    !bytes.iter().fold(!0, |crc: u32, byte| table[usize::from(crc as u8 ^ byte)] ^ (crc >> 8))
-}
-
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_checksum_has_its_published_check_value() {
-        assert_eq!(super::crc32(b"123456789"), 0xcbf4_3926);
+    fn the_archive_decompresses_with_a_valid_checksum() {
+        let packed = super::pack("bundle", &[("a.txt".to_owned(), "text".to_owned())].into(), 0);
+        let tar = std::io::read_to_string(flate2::read::GzDecoder::new(&packed[..])).unwrap();
+        assert!(tar.starts_with("bundle/a.txt\0") && tar[super::BLOCK..].starts_with("text\0"));
     }
 }

@@ -1,8 +1,11 @@
-//! The inputs of each operation.
+//! The inputs of each operation. Where a type derives `clap::Args`, its fields are flags, and their comments the help.
 
 use crate::names::{BackupId, Selector};
+use crate::time::parse_time;
 use base::TenantName;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::access::Overrides;
+use client::units::duration;
 use object::{Addressing, Checksum};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,24 +19,48 @@ pub struct Repository {
 }
 
 /// Settings of an S3 repository. Unset ones are taken from the `AWS_…` environment variables.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, clap::Args)]
+#[command(next_help_heading = "S3")]
 pub struct S3Options {
+    /// Address of the S3 service, http(s)://host:port [default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, else Amazon's for the region]
+    #[arg(long = "s3-endpoint", value_name = "URL")]
     pub endpoint: Option<String>,
+    /// The bucket's region [default: AWS_REGION, AWS_DEFAULT_REGION]
+    #[arg(long = "s3-region", value_name = "NAME")]
     pub region: Option<String>,
-    /// Used only together with `secret_file`.
+    /// The id of an access key [default: AWS_ACCESS_KEY_ID, with AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN]
+    #[arg(long = "s3-access-key-id", value_name = "ID", requires = "secret_file")]
     pub access_key_id: Option<String>,
+    /// File with the secret of that key
+    #[arg(long = "s3-secret-file", value_name = "FILE", requires = "access_key_id")]
     pub secret_file: Option<PathBuf>,
-    /// CA certificates for verifying the endpoint.
+    /// CA certificates for verifying the endpoint [default: AWS_CA_BUNDLE, else the system trust store]
+    #[arg(long = "s3-trust-certs", value_name = "FILE")]
     pub trust_certs: Option<PathBuf>,
-    /// Allows credentials from the metadata service of the instance or container.
+    /// Without a key or web identity, get credentials from the metadata service of this EC2 instance, ECS task or EKS pod
+    #[arg(long = "s3-instance-credentials")]
     pub instance_credentials: bool,
+    /// Whether the bucket's name is in the path or the host name [default: virtual at Amazon, path with an endpoint]
+    #[arg(long = "s3-addressing", value_name = "STYLE", value_parser = addressing())]
     pub addressing: Option<Addressing>,
+    /// The checksum header of uploads
+    #[arg(long = "s3-checksum", value_name = "KIND", value_parser = checksum(), default_value = "sha256")]
     pub checksum: Checksum,
-    /// The server-side encryption algorithm.
+    /// Server-side encryption of uploads [default: the bucket's]
+    #[arg(long = "s3-sse", value_name = "KIND", value_parser = ["AES256", "aws:kms", "aws:kms:dsse"])]
     pub sse: Option<String>,
+    /// The KMS key for server-side encryption; implies --s3-sse aws:kms
+    #[arg(long = "s3-sse-kms-key-id", value_name = "ID")]
     pub sse_kms_key_id: Option<String>,
-    /// How long a request is retried after transient errors.
+    /// How long a request is retried after timeouts, throttling and server errors
+    #[arg(long = "s3-retry-for", value_name = "DURATION", value_parser = duration, default_value = "5m")]
     pub retry_for: Duration,
+}
+
+impl S3Options {
+    pub fn repository(&self, location: &str) -> Repository {
+        Repository { location: location.to_owned(), s3: self.clone() }
+    }
 }
 
 /// How to reach the region.
@@ -49,58 +76,77 @@ pub struct RegionOptions {
 }
 
 /// What to back up.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct CreateOptions {
-    /// `None`: the whole region.
+    /// Back up only this tenant [default: the whole region]
+    #[arg(long, value_parser = TenantName::parse)]
     pub tenant: Option<TenantName>,
-    /// Parts of which only the settings are kept.
+    /// Back up only the settings of TENANT, TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC; may be repeated
+    #[arg(long, value_name = "NAME", value_parser = Selector::parse)]
     pub without: Vec<Selector>,
-    /// Copies every message, including those in the last backup.
+    /// Copy every message, including those already in the last backup
+    #[arg(long)]
     pub full: bool,
 }
 
 /// Which backups to keep.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, clap::Args)]
 pub struct PruneOptions {
-    /// Number of newest backups to keep, for the region and for each tenant; at least 1.
+    /// Number of newest backups to keep, for the region and for each tenant
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub keep: u32,
-    /// Younger backups are kept, too.
+    /// Also keep backups younger than this: 12h, 30d
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "0s", hide_default_value = true)]
     pub keep_within: Duration,
-    /// A running backup counts as dead after this long without a heartbeat.
+    /// Treat a running backup as dead after this long without a heartbeat
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
     pub dead_after: Duration,
+    /// Show what would be deleted, and delete nothing
+    #[arg(long)]
     pub dry_run: bool,
 }
 
 /// What to restore, and how.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct RestoreOptions {
-    /// Without it and `at`, the newest backup.
+    /// The backup to restore, from `backup list` [default: the newest]
+    #[arg(long, value_name = "ID", value_parser = BackupId::parse, conflicts_with = "at")]
     pub backup: Option<BackupId>,
-    /// A point in time, in Unix milliseconds.
+    /// Restore to a point in time: 2026-06-28T16:53:08Z, Unix milliseconds, or 2h for two hours ago
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
     pub at: Option<u64>,
+    /// Restore only this tenant [default: all]
+    #[arg(long, value_parser = TenantName::parse)]
     pub tenant: Option<TenantName>,
-    /// Namespaces and topics as named in the backup; empty for all.
+    /// Only TENANT/NAMESPACE or TENANT/NAMESPACE/TOPIC, as named in the backup; may be repeated
+    #[arg(long, value_name = "NAME", value_parser = Selector::parse)]
     pub only: Vec<Selector>,
-    /// A new name for the tenant.
+    /// Restore the tenant under this name
+    #[arg(long, value_name = "TENANT", value_parser = TenantName::parse)]
     pub into: Option<TenantName>,
-    /// `None`: conflicting settings are an error.
+    /// Which settings win if a tenant, namespace or resource group exists with different ones [default: nothing is restored]
+    #[arg(long, value_name = "WHICH", ignore_case = true)]
     pub existing: Option<Existing>,
-    /// Keeps replication enabled.
+    /// Keep replication enabled: other regions receive the restored messages as new ones
+    #[arg(long)]
     pub replicate: bool,
-    /// Restores tenants that were encrypted at rest without encryption.
-    pub unencrypted: bool,
-    /// Changes nothing, and reports what would be restored.
+    /// Allow restoring a tenant that was encrypted at rest without encryption
+    #[arg(long, alias = "in-clear")]
+    pub allow_unencrypted: bool,
+    /// Show what would be restored, and change nothing
+    #[arg(long)]
     pub dry_run: bool,
-    /// Changes nothing, and compares the region with the backup.
+    /// Change nothing, and compare the region with what these flags restore
+    #[arg(long, conflicts_with = "dry_run")]
     pub verify: bool,
 }
 
 /// Which settings win if an object exists with different ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Existing {
-    /// The region's.
+    /// The region's settings
     Keep,
-    /// The backup's.
+    /// The backup's settings
     Replace,
 }
 
@@ -118,4 +164,17 @@ pub struct OffloadRestoreOptions {
     /// Does not raise a retention that would delete restored messages.
     pub keep_retention: bool,
     pub dry_run: bool,
+}
+
+fn addressing() -> impl TypedValueParser<Value = Addressing> {
+    PossibleValuesParser::new(["path", "virtual"])
+        .map(|style| if style == "path" { Addressing::Path } else { Addressing::VirtualHosted })
+}
+
+fn checksum() -> impl TypedValueParser<Value = Checksum> {
+    PossibleValuesParser::new(["sha256", "crc64nvme", "off"]).map(|kind| match kind.as_str() {
+        "sha256" => Checksum::Sha256,
+        "crc64nvme" => Checksum::Crc64Nvme,
+        _ => Checksum::Off,
+    })
 }

@@ -35,23 +35,35 @@ const REGIONS: [&str; 4] = ["east", "west", "south", "north"];
 const CONTROL_PORT: u16 = 7070;
 
 /// What to start.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct Options {
-    /// Directory for tokens, logs and data.
+    /// Directory for tokens, logs and data
+    #[arg(long, value_name = "DIR", default_value = "./playground")]
     pub data: PathBuf,
-    /// Number of regions, 1 to 4.
+    /// Number of regions, 1 to 4; they are named east, west, south and north
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..=4))]
     pub regions: u8,
-    /// Nodes per region, 1 to 3.
+    /// Nodes per region, 1 to 3; with 3, a region survives the loss of any one
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=3))]
     pub nodes: u8,
+    /// Port of the control API [default: 7070]
+    #[arg(long, value_name = "PORT")]
     pub control_port: Option<u16>,
-    /// Base for all ports, instead of the standard ones.
+    /// Use ports from N to N+500 instead of the defaults. Node n of region k has its Pulsar port at N+100k+10n, Kafka 2 higher,
+    /// SQL 4 higher, MQTT 6 higher, AMQP 8 higher, HTTP 30 higher and QUIC 60 higher; the control API is at N+90
+    #[arg(long, value_name = "N")]
     pub port_base: Option<u16>,
+    /// Do not run the background load
+    #[arg(long)]
     pub no_load: bool,
-    /// Messages per second that the load publishes in every region.
+    /// Messages per second that the load publishes in every region
+    #[arg(long, value_name = "N", default_value_t = 100)]
     pub load_rate: u32,
-    /// Adds TLS ports to every node, and uses them for the load.
+    /// Add TLS ports to every node, and use them for the load
+    #[arg(long)]
     pub tls: bool,
-    /// Keeps the data at the end, and uses what an earlier run kept.
+    /// Keep the data on exit, and reuse the data of an earlier run
+    #[arg(long)]
     pub keep: bool,
 }
 

@@ -2,6 +2,7 @@
 
 use super::regions::send_with_retry;
 use super::scope::namespace_path;
+use crate::admin::api::ensure_success;
 use crate::exit::Failure;
 use crate::http::{HttpClient, encode};
 use base::NamespaceName;
@@ -16,9 +17,7 @@ pub async fn read(http: &HttpClient, namespace: &NamespaceName) -> Result<Replic
         if response.status == 404 {
             break;
         }
-        if !response.is_success() {
-            return Err(Failure::refused(response.reason()));
-        }
+        let response = ensure_success(response)?;
         let page: ReplicationPolicies = serde_json::from_slice(&response.body)
             .map_err(|error| Failure::refused(format!("cannot parse the policies of {namespace}: {error}")))?;
         all.topics.extend(page.topics);

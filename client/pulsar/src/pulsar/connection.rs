@@ -8,7 +8,7 @@ use super::settings::{Mode, Settings, choose_url};
 use super::socket::Socket;
 use crate::access::ServiceUrl;
 use crate::error::ClientError;
-use crate::stream::Stream;
+use crate::stream;
 use crate::task::lock;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -49,7 +49,7 @@ impl Connection {
         let started = tokio::time::Instant::now();
         let stream = match &settings.dialer {
             Some(dial) => timeout(limit, dial(url.clone())).await,
-            None => timeout(limit, Box::pin(Stream::connect(&url.authority(), url.security, &caller))).await,
+            None => timeout(limit, Box::pin(stream::connect(&url.authority(), url.security, &caller))).await,
         };
         let stream = match stream {
             Ok(stream) => stream,

@@ -4,7 +4,7 @@ use super::routes::Routes;
 use super::settings::{Mode, Settings};
 use crate::access::ServiceUrl;
 use crate::error::ClientError;
-use crate::stream::Stream;
+use crate::stream::{Stream, explain};
 use crate::task::lock;
 use bytes::{Buf, Bytes, BytesMut};
 use std::collections::VecDeque;
@@ -153,7 +153,7 @@ impl Socket {
             if buffer.capacity() - buffer.len() < 1024 {
                 buffer.reserve((4 * last_read).clamp(2048, 1 << 20));
             }
-            last_read = reader.read_buf(&mut buffer).await?;
+            last_read = reader.read_buf(&mut buffer).await.map_err(explain)?;
             if last_read == 0 {
                 return Err(ClientError::Closed);
             }

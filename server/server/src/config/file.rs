@@ -35,7 +35,7 @@ pub(super) fn unknown_key_message(section: &str, key: &str) -> String {
             format!("{}.{}", setting.section, setting.key)
         }
     });
-    let nearest = names.map(|name| (edit_distance(&wanted, &name), name)).min();
+    let nearest = names.map(|name| (strsim::levenshtein(&wanted, &name), name)).min();
     match nearest {
         Some((steps, name)) if steps <= 1 + wanted.len() / 4 => format!("unknown setting; did you mean {name}?"),
         _ => "unknown setting; the manual lists all settings in docs/reference/configuration.md".to_owned(),
@@ -111,27 +111,4 @@ fn as_text(value: &DeValue<'_>, expected: SettingType) -> Option<String> {
 
 fn line_of(content: &str, offset: usize) -> usize {
     content.bytes().take(offset).filter(|byte| *byte == b'\n').count() + 1
-}
-
-/// The Levenshtein distance between `a` and `b`.
-pub(super) fn edit_distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, left) in a.chars().enumerate() {
-        let mut diagonal = i;
-        let mut before = i + 1;
-        for (j, right) in b.iter().enumerate() {
-            let above = row.get(j + 1).copied().unwrap_or(usize::MAX);
-            let here = (diagonal + usize::from(left != *right)).min(before + 1).min(above + 1);
-            if let Some(place) = row.get_mut(j) {
-                *place = before;
-            }
-            diagonal = above;
-            before = here;
-        }
-        if let Some(last) = row.last_mut() {
-            *last = before;
-        }
-    }
-    row.last().copied().unwrap_or(0)
 }

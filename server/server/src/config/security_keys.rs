@@ -6,7 +6,6 @@
 //! **Tests**  `broker_conf/tests.rs`.
 
 use super::broker_conf::{Property, split_key};
-use super::file::edit_distance;
 use super::settings::Setting;
 
 /// Edits by which a misspelled key may differ. The nearest real keys of Pulsar, such as `servicePortTls`, differ by three.
@@ -41,7 +40,7 @@ pub(super) fn near_miss(entry: &Property) -> Option<&'static str> {
     let key = normalize(key);
     let near = security_keys().filter_map(|name| {
         let known = normalize(name);
-        let edits = (known.len().abs_diff(key.len()) <= EDITS_MAX).then(|| edit_distance(&key, &known))?;
+        let edits = (known.len().abs_diff(key.len()) <= EDITS_MAX).then(|| strsim::levenshtein(&key, &known))?;
         (edits <= EDITS_MAX).then_some((edits, name))
     });
     let synonym = || SYNONYMS.into_iter().find(|(other, _)| *other == key).map(|(_, name)| name);

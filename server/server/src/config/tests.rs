@@ -1,6 +1,6 @@
 //! Loading of settings, and errors for invalid ones.
 
-use super::file::edit_distance;
+use super::file::unknown_key_message;
 use super::{DeduplicationConfig, ReplicationConfig, ServerConfig, Setting, Settings};
 use base::RegionName;
 use std::path::PathBuf;
@@ -193,12 +193,11 @@ fn quorums_are_not_read_from_broker_conf_and_must_be_consistent() {
 }
 
 #[test]
-fn distance_counts_single_letters() {
-    assert_eq!(edit_distance("", ""), 0);
-    assert_eq!(edit_distance("region", "region"), 0);
-    assert_eq!(edit_distance("regoin", "region"), 2);
-    assert_eq!(edit_distance("port", "ports"), 1);
-    assert_eq!(edit_distance("abc", ""), 3);
+fn a_suggestion_is_a_few_letters_away() {
+    for key in ["regoin", "regions", "regin"] {
+        assert_eq!(unknown_key_message("", key), "unknown setting; did you mean region?");
+    }
+    assert!(unknown_key_message("", "xyz").contains("the manual lists all settings"));
 }
 
 fn with_seed_nodes(founders: &[&str]) -> ServerConfig {

@@ -50,7 +50,7 @@ pub(super) async fn image(catalog: &Catalog, options: &RestoreOptions) -> Result
         image.flags += &format!(" --into {tenant}");
     }
     image.report_logs_without_messages();
-    if options.unencrypted {
+    if options.allow_unencrypted {
         image.contents.encrypted.clear();
     }
     if options.replicate {

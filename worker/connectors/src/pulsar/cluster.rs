@@ -61,8 +61,8 @@ async fn dial(context: &dyn Context, settings: &TlsSettings, node: &ServiceUrl) 
     let (host, port) = address(node).ok_or_else(|| Error::new("the address is not HOST:PORT"))?;
     let stream = context.connect(&host, port).await?;
     Ok(match node.security {
-        Security::Plaintext => Stream::Plaintext(stream),
-        Security::Tls => Stream::Tls(Box::new(tls::handshake(settings.load(context)?, &host, stream).await?)),
+        Security::Plaintext => Box::new(stream),
+        Security::Tls => Box::new(tls::handshake(settings.load(context)?, &host, stream).await?),
     })
 }
 

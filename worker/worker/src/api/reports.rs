@@ -6,12 +6,15 @@ use crate::worker::Worker;
 use functions::catalog::Function;
 use functions::name::FunctionName;
 use functions::placement::{Assignment, WorkerView, place};
+use futures_util::future::join_all;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
 
-const PEER_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const PEER_TIMEOUT: Duration = Duration::from_secs(3);
 /// Longer than an instance may take to stop.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -26,24 +29,25 @@ pub(super) fn placement(worker: &Worker) -> Vec<(Arc<Function>, Vec<Assignment>)
     place(&worker.region.view(), &worker.region.workers(), worker.catalogs.functions(&worker.region))
 }
 
-/// Workers that do not respond are left out.
-async fn collect(worker: &Worker, selector: &str) -> Vec<Report> {
-    let ask = |peer: WorkerView| async move {
+/// The `own` reports, and those that the other workers return on `route`. Workers that do not respond are left out.
+pub(super) async fn from_all_workers<T>(worker: &Worker, route: &str, body: &Value, own: impl Fn() -> T) -> T
+where
+    T: DeserializeOwned + IntoIterator + FromIterator<T::Item>,
+{
+    let own = &own;
+    let request = |peer: WorkerView| async move {
         if peer.id == worker.identity.id {
-            return Some(worker.instances.reports(selector));
+            return Some(own());
         }
-        let (path, body) = (format!("/admin/v2/worker/peers/{}/reports", peer.id), selector.into());
-        serde_json::from_slice(
-            &timeout(PEER_TIMEOUT, worker.region.call("POST", &path, Some(&body))).await.ok()?.ok()?.body,
-        )
-        .ok()
+        let path = format!("/admin/v2/worker/peers/{}/{route}", peer.id);
+        let response = timeout(PEER_TIMEOUT, worker.region.call("POST", &path, Some(body))).await.ok()?.ok()?;
+        serde_json::from_slice(&response.body).ok()
     };
-    futures_util::future::join_all(worker.region.workers().into_iter().map(ask))
-        .await
-        .into_iter()
-        .flatten()
-        .flatten()
-        .collect()
+    join_all(worker.region.workers().into_iter().map(request)).await.into_iter().flatten().flatten().collect()
+}
+
+async fn collect(worker: &Worker, selector: &str) -> Vec<Report> {
+    from_all_workers(worker, "reports", &selector.into(), || worker.instances.reports(selector)).await
 }
 
 /// The selected functions, by name.

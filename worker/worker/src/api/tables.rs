@@ -1,6 +1,7 @@
 //! The routes that enable, disable and observe the table of a topic, and the metrics of all tables.
 
 use super::http::{Reply, Request, Response, no_route};
+use super::reports::{PEER_TIMEOUT, from_all_workers};
 use crate::error::ApiError;
 use crate::table_reports::TableReport;
 use crate::tables::lifecycle::{self, no_table};
@@ -8,13 +9,11 @@ use crate::tables::record::Table;
 use crate::tables::topic;
 use crate::worker::Worker;
 use base::{Domain, NamespaceName, TopicName};
-use functions::placement::{Assignment, WorkerView};
+use functions::placement::Assignment;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
-
-const PEER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The end of a name, a help text and a value.
 type Metric = (&'static str, &'static str, fn(&TableReport) -> f64);
@@ -77,22 +76,7 @@ pub(super) async fn handle(worker: &Worker, request: &Request, namespace: Namesp
 
 /// By the IDs of the tables. Workers that do not respond are left out.
 async fn collect(worker: &Worker, id: Option<&str>) -> BTreeMap<String, TableReport> {
-    let request = |peer: WorkerView| async move {
-        if peer.id == worker.identity.id {
-            return Some(worker.tables.select(id));
-        }
-        let (path, body) = (format!("/admin/v2/worker/peers/{}/tables", peer.id), json!([id]));
-        serde_json::from_slice(
-            &timeout(PEER_TIMEOUT, worker.region.call("POST", &path, Some(&body))).await.ok()?.ok()?.body,
-        )
-        .ok()
-    };
-    futures_util::future::join_all(worker.region.workers().into_iter().map(request))
-        .await
-        .into_iter()
-        .flatten()
-        .flatten()
-        .collect()
+    from_all_workers(worker, "tables", &json!([id]), || worker.tables.select(id)).await
 }
 
 pub(super) fn own_reports(worker: &Worker, request: &Request) -> Reply {
