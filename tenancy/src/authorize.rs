@@ -29,7 +29,7 @@ use crate::operation::{Needs, Object, Operation};
 use crate::tenant::TenantInfo;
 use crate::values::SubscriptionAuthMode;
 use auth::{Access, Action, FunctionScope, InternalIdentity, Principal, ROLES_MAX};
-use base::{ErrorClass, NamespaceName, TenantName, TopicName};
+use base::{NamespaceName, TenantName, TopicName};
 
 /// An authorization denial.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -43,10 +43,6 @@ pub struct Denied {
 }
 
 impl Denied {
-    pub fn class(&self) -> ErrorClass {
-        ErrorClass::Reject
-    }
-
     /// For an action that needs the same permission as the denied operation.
     #[must_use]
     pub fn with_verb(self, verb: &'static str) -> Self {

@@ -15,7 +15,6 @@
 use crate::directory::Directory;
 use crate::revocation::RevokedToken;
 use auth::{InternalIdentity, Principal};
-use base::ErrorClass;
 use std::collections::BTreeSet;
 
 /// Which roles are proxies, and whether the original principal must authenticate too.
@@ -102,12 +101,6 @@ pub enum CallerError {
     NotAProxy { role: String, original: String },
     #[error(transparent)]
     Revoked(#[from] RevokedToken),
-}
-
-impl CallerError {
-    pub fn class(&self) -> ErrorClass {
-        ErrorClass::Reject
-    }
 }
 
 /// Decides whether to accept a caller that authenticated at `wall_ms` (Unix milliseconds).

@@ -5,9 +5,7 @@
 use crate::backlog::BacklogQuota;
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
 use crate::retention::Retention;
-use crate::values::{
-    AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, SchemaCompatibility, SubscriptionKind,
-};
+use crate::values::{AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, SchemaCompatibility, SubType};
 use base::NamespaceName;
 use std::collections::BTreeSet;
 
@@ -45,7 +43,7 @@ pub struct BrokerDefaults {
     /// Bytes in flight to the disks while several tenants publish on one node; 0 is no limit.
     pub shared_window_bytes: u64,
     /// Empty: all four kinds.
-    pub subscription_types_enabled: BTreeSet<SubscriptionKind>,
+    pub subscription_types_enabled: BTreeSet<SubType>,
     /// 0 is no limit, here and below.
     pub max_producers_per_topic: u32,
     pub max_consumers_per_topic: u32,

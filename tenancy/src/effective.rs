@@ -17,9 +17,7 @@ use crate::rates::{DispatchRate, PublishRate, Rate};
 use crate::retention::Retention;
 use crate::tenant::TenantInfo;
 use crate::topic_policies::TopicPolicies;
-use crate::values::{
-    AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, SchemaCompatibility, SubscriptionKind,
-};
+use crate::values::{AutoTopicCreation, DelayedDelivery, InactiveTopics, Persistence, SchemaCompatibility, SubType};
 use base::RegionName;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,7 +53,7 @@ pub struct EffectivePolicies {
     /// The names of tables' subscriptions are reserved.
     pub may_have_table: bool,
     /// Empty: all four kinds.
-    pub subscription_types_enabled: BTreeSet<SubscriptionKind>,
+    pub subscription_types_enabled: BTreeSet<SubType>,
     /// The regions to which the topic is replicated.
     pub replication_clusters: BTreeSet<RegionName>,
     /// `None`: as the consumer asks.

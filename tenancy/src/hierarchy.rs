@@ -57,16 +57,6 @@ pub enum LimitLevel {
     Topic,
 }
 
-impl LimitLevel {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Tenant => "tenant",
-            Self::Namespace => "namespace",
-            Self::Topic => "topic",
-        }
-    }
-}
-
 /// Handle of an open topic in the tree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LimitId {
@@ -169,18 +159,6 @@ impl HierarchicalLimit {
             pass_at = pass_at.max(self.node_mut(slot).limiter.reserve(now, messages, bytes));
         }
         pass_at
-    }
-
-    /// Charges all three levels only if none of them is throttling. For callers that share a level and keep their own order:
-    /// another topic may have charged since the last call.
-    ///
-    /// # Errors
-    /// The instant until which to wait; nothing is charged.
-    pub fn try_charge(&mut self, now: Mono, id: LimitId, messages: u32, bytes: u64) -> Result<Mono, Mono> {
-        match self.waits_for(now, id) {
-            Some((until, _)) => Err(until),
-            None => Ok(self.charge(now, id, messages, bytes)),
-        }
     }
 
     /// The instant until which the caller must wait, and the level with the longest wait; `None` if not throttled.

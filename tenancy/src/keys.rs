@@ -277,10 +277,6 @@ pub fn managed_ledger_key(topic: &TopicName) -> String {
     topic_text(MANAGED_LEDGERS, topic)
 }
 
-pub fn managed_ledgers_prefix(namespace: &NamespaceName) -> String {
-    format!("{MANAGED_LEDGERS}{namespace}/")
-}
-
 /// The position up to which a topic's usage is counted.
 pub fn usage_mark_key(topic: &TopicName) -> String {
     managed_ledger_key(topic) + USAGE_MARK

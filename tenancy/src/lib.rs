@@ -76,7 +76,7 @@ pub use placement::{
     AutoFailover, BookieInfo, FailureDomain, FailureDomains, IsolationPolicies, IsolationPolicy, Racks, ResourceQuota,
     UnloadScope,
 };
-pub use policies::{LocalPolicies, Policies, PolicyRecord};
+pub use policies::{LocalPolicies, OffloadThreshold, Policies, PolicyRecord};
 pub use primary::{PrimaryAuthor, PrimaryError, PrimaryPhase, PrimaryRecord, PrimaryTransition, Publishers, ServedBy};
 pub use rates::{DispatchRate, PublishRate, PublishRates, Rate, SubscribeRate};
 pub use request_rates::RequestRates;
@@ -93,6 +93,6 @@ pub use topic_policies::{TopicPolicies, TopicPolicyRecord};
 pub use usage::{LimitReached, Resource, TenantLimits, TenantUsage};
 pub use values::{
     AutoSubscriptionCreation, AutoTopicCreation, BookieAffinity, DelayedDelivery, EntryFilters,
-    InactiveTopicDeleteMode, InactiveTopics, Persistence, PolicyError, SchemaCompatibility, SubscriptionAuthMode,
-    SubscriptionKind,
+    InactiveTopicDeleteMode, InactiveTopics, Persistence, PolicyError, SchemaCompatibility, SubType,
+    SubscriptionAuthMode,
 };

@@ -29,8 +29,8 @@ impl EffectiveOffload {
     /// I1
     pub fn resolve(namespace: &Policies, topic: &TopicPolicies) -> Self {
         let single = Self {
-            threshold_bytes: Some(namespace.offload_threshold_bytes).filter(|bytes| *bytes != -1),
-            threshold_s: Some(namespace.offload_threshold_s).filter(|seconds| *seconds != -1),
+            threshold_bytes: Some(namespace.offload_threshold_bytes.0).filter(|bytes| *bytes != -1),
+            threshold_s: Some(namespace.offload_threshold_s.0).filter(|seconds| *seconds != -1),
             deletion_lag_ms: namespace.offload_deletion_lag_ms,
             ..Self::default()
         };

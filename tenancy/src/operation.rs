@@ -205,22 +205,14 @@ impl Operation {
 
     /// Whether the operation applies to this kind of object.
     pub fn applies_to(self, on: Object<'_>) -> bool {
-        match (self.rule().1, on) {
-            (ObjectKind::Broker, Object::Broker)
-            | (ObjectKind::Cluster, Object::Cluster(_))
-            | (ObjectKind::Tenant, Object::Tenant(_))
-            | (ObjectKind::Namespace, Object::Namespace(_))
-            | (ObjectKind::Topic, Object::Topic(_))
-            | (ObjectKind::Subscription, Object::Subscription(..)) => true,
-            (
-                ObjectKind::Broker
-                | ObjectKind::Cluster
-                | ObjectKind::Tenant
-                | ObjectKind::Namespace
-                | ObjectKind::Topic
-                | ObjectKind::Subscription,
-                _,
-            ) => false,
-        }
+        let kind = match on {
+            Object::Broker => ObjectKind::Broker,
+            Object::Cluster(_) => ObjectKind::Cluster,
+            Object::Tenant(_) => ObjectKind::Tenant,
+            Object::Namespace(_) => ObjectKind::Namespace,
+            Object::Topic(_) => ObjectKind::Topic,
+            Object::Subscription(..) => ObjectKind::Subscription,
+        };
+        self.rule().1 == kind
     }
 }

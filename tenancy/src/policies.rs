@@ -16,7 +16,7 @@ use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
 use crate::retention::Retention;
 use crate::values::{
     AutoSubscriptionCreation, AutoTopicCreation, BookieAffinity, DelayedDelivery, EntryFilters, InactiveTopics,
-    Persistence, SchemaCompatibility, SubscriptionAuthMode, SubscriptionKind,
+    Persistence, SchemaCompatibility, SubType, SubscriptionAuthMode,
 };
 use auth::Grants;
 use base::RegionName;
@@ -24,8 +24,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The policies of a namespace. Field names are ours, JSON keys are Pulsar's.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// The policies of a namespace. Field names are ours, JSON keys are Pulsar's. The default grants and overrides nothing.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Policies {
     #[serde(rename = "auth_policies", deserialize_with = "lenient::or_default")]
@@ -103,10 +103,10 @@ pub struct Policies {
     pub max_topics_per_namespace: Option<i32>,
     #[serde(rename = "compaction_threshold", deserialize_with = "lenient::maybe_number")]
     pub compaction_threshold_bytes: Option<i64>,
-    #[serde(rename = "offload_threshold", deserialize_with = "lenient::number_or_unset")]
-    pub offload_threshold_bytes: i64,
-    #[serde(rename = "offload_threshold_in_seconds", deserialize_with = "lenient::number_or_unset")]
-    pub offload_threshold_s: i64,
+    #[serde(rename = "offload_threshold")]
+    pub offload_threshold_bytes: OffloadThreshold,
+    #[serde(rename = "offload_threshold_in_seconds")]
+    pub offload_threshold_s: OffloadThreshold,
     #[serde(deserialize_with = "lenient::maybe_number")]
     pub offload_deletion_lag_ms: Option<i64>,
     #[serde(deserialize_with = "offload_credentials::without_credentials")]
@@ -119,7 +119,7 @@ pub struct Policies {
     #[serde(deserialize_with = "lenient::flag")]
     pub schema_validation_enforced: bool,
     #[serde(deserialize_with = "lenient::or_default")]
-    pub subscription_types_enabled: BTreeSet<SubscriptionKind>,
+    pub subscription_types_enabled: BTreeSet<SubType>,
     #[serde(deserialize_with = "lenient::or_default")]
     pub properties: BTreeMap<String, String>,
     pub resource_group_name: Option<String>,
@@ -146,67 +146,14 @@ pub struct Policies {
     pub mqtt_permissions: FilterGrants,
 }
 
-impl Default for Policies {
-    /// Nothing granted, nothing overridden, four bundles.
+/// Bytes or seconds after which ledgers are offloaded; Pulsar writes −1 if it is not set.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct OffloadThreshold(#[serde(deserialize_with = "lenient::number_or_unset")] pub i64);
+
+impl Default for OffloadThreshold {
     fn default() -> Self {
-        Self {
-            grants: Grants::default(),
-            replication_clusters: BTreeSet::new(),
-            allowed_clusters: BTreeSet::new(),
-            bundles: Bundles::default(),
-            backlog_quotas: BacklogQuotas::new(),
-            cluster_dispatch_rate: BTreeMap::new(),
-            topic_dispatch_rate: BTreeMap::new(),
-            subscription_dispatch_rate: BTreeMap::new(),
-            replicator_dispatch_rate: BTreeMap::new(),
-            subscribe_rate: BTreeMap::new(),
-            topic_publish_rate: BTreeMap::new(),
-            namespace_publish_rate: None,
-            namespace_dispatch_rate: None,
-            namespace_replication_rate: None,
-            persistence: None,
-            deduplication_enabled: None,
-            deduplication_snapshot_interval_s: None,
-            auto_topic_creation: None,
-            auto_subscription_creation: None,
-            latency_stats_sample_rate: BTreeMap::new(),
-            message_ttl_s: None,
-            subscription_expiration_minutes: None,
-            retention: None,
-            deleted: false,
-            encryption_required: false,
-            delayed_delivery: None,
-            inactive_topics: None,
-            subscription_auth_mode: SubscriptionAuthMode::None,
-            max_producers_per_topic: None,
-            max_consumers_per_topic: None,
-            max_consumers_per_subscription: None,
-            max_unacked_messages_per_consumer: None,
-            max_unacked_messages_per_subscription: None,
-            max_subscriptions_per_topic: None,
-            max_topics_per_namespace: None,
-            compaction_threshold_bytes: None,
-            offload_threshold_bytes: -1,
-            offload_threshold_s: -1,
-            offload_deletion_lag_ms: None,
-            offload_policies: None,
-            schema_auto_update_compatibility_strategy: None,
-            schema_compatibility: SchemaCompatibility::Undefined,
-            is_allow_auto_update_schema: None,
-            schema_validation_enforced: false,
-            subscription_types_enabled: BTreeSet::new(),
-            properties: BTreeMap::new(),
-            resource_group_name: None,
-            migrated: false,
-            replicate_subscription_state: None,
-            entry_filters: None,
-            dispatcher_pause_on_ack_state_persistent: None,
-            metric_property_keys: None,
-            scalable_topic_auto_scale: None,
-            auto_update_schema_with_replicator: None,
-            geo_durability: None,
-            mqtt_permissions: FilterGrants::default(),
-        }
+        Self(-1)
     }
 }
 

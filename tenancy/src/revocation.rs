@@ -13,7 +13,6 @@
 //! **Tests**  `tests/caller.rs`.
 
 use auth::{AuthMethod, Principal};
-use base::ErrorClass;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -77,12 +76,6 @@ pub enum RevokedToken {
          {subject}`"
     )]
     Subject { subject: String },
-}
-
-impl RevokedToken {
-    pub fn class(&self) -> ErrorClass {
-        ErrorClass::Reject
-    }
 }
 
 /// All revocations of a region.

@@ -15,90 +15,97 @@ use crate::offload_credentials::{self, OffloadPolicies};
 use crate::rates::{DispatchRate, PublishRate, SubscribeRate};
 use crate::retention::Retention;
 use crate::values::{
-    AutoSubscriptionCreation, DelayedDelivery, EntryFilters, InactiveTopics, Persistence, SchemaCompatibility,
-    SubscriptionKind,
+    AutoSubscriptionCreation, DelayedDelivery, EntryFilters, InactiveTopics, Persistence, SchemaCompatibility, SubType,
 };
 use base::RegionName;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Overrides of one topic. `None` and empty maps mean "as the namespace says".
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct TopicPolicies {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub message_ttl_s: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub subscription_expiration_minutes: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub retention: Option<Retention>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub persistence: Option<Persistence>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub delayed_delivery: Option<DelayedDelivery>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub inactive_topics: Option<InactiveTopics>,
-    #[serde(deserialize_with = "offload_credentials::without_credentials", skip_serializing_if = "Option::is_none")]
-    pub offload_policies: Option<OffloadPolicies>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub auto_subscription_creation: Option<AutoSubscriptionCreation>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub entry_filters: Option<EntryFilters>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub publish_rate: Option<PublishRate>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub dispatch_rate: Option<DispatchRate>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub subscription_dispatch_rate: Option<DispatchRate>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub replicator_dispatch_rate: Option<DispatchRate>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub subscribe_rate: Option<SubscribeRate>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub max_producers: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub max_consumers: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub max_consumers_per_subscription: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub max_subscriptions_per_topic: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub max_message_size: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub max_unacked_messages_on_consumer: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub max_unacked_messages_on_subscription: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub compaction_threshold_bytes: Option<i64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub deduplication_enabled: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub deduplication_snapshot_interval_s: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub schema_compatibility: Option<SchemaCompatibility>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub schema_validation_enforced: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub subscription_types_enabled: Option<BTreeSet<SubscriptionKind>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub replication_clusters: Option<BTreeSet<RegionName>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub replicate_subscription_state: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub geo_durability: Option<GeoDurability>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub dispatcher_pause_on_ack_state_persistent: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub resource_group: Option<String>,
-    /// Every region deletes the topic, and this record, once none of them uses it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub is_retired: Option<bool>,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub backlog_quotas: BacklogQuotas,
-    /// Dispatch rates of single subscriptions.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub dispatch_rate_of_subscription: BTreeMap<String, DispatchRate>,
+/// Defines [`TopicPolicies`] and the operations that visit each of its fields.
+macro_rules! topic_policies {
+    (
+        values { $($(#[$value_attribute:meta])* $value:ident: $value_type:ty,)* }
+        maps { $($(#[$map_attribute:meta])* $map:ident: $map_type:ty,)* }
+    ) => {
+        /// Overrides of one topic. `None` and empty maps mean "as the namespace says".
+        #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+        #[serde(default, rename_all = "camelCase")]
+        pub struct TopicPolicies {
+            $($(#[$value_attribute])* #[serde(skip_serializing_if = "Option::is_none")] pub $value: $value_type,)*
+            $($(#[$map_attribute])* #[serde(skip_serializing_if = "BTreeMap::is_empty")] pub $map: $map_type,)*
+        }
+
+        impl TopicPolicies {
+            /// These policies, falling back to `below` where they are unset.
+            fn over(self, below: Self) -> Self {
+                Self {
+                    $($value: self.$value.or(below.$value),)*
+                    $($map: below.$map.into_iter().chain(self.$map).collect(),)*
+                }
+            }
+
+            /// Drops the local values that another region's change, from `before` to `after`, replaces (I3).
+            fn drop_superseded(&mut self, before: &TopicPolicyRecord, after: &TopicPolicyRecord) {
+                let global = |record: &TopicPolicyRecord| record.global.clone().unwrap_or_default().policies;
+                let (global, pinned) = (global(before).over(global(after)), before.pinned.clone().unwrap_or_default());
+                let (before, after) = (&before.policies, &after.policies);
+                $(if before.$value != after.$value && global.$value.is_none() && pinned.$value != self.$value {
+                    self.$value = None;
+                })*
+                $(self.$map.retain(|key, value| {
+                    before.$map.get(key) == after.$map.get(key)
+                        || global.$map.contains_key(key)
+                        || pinned.$map.get(key) == Some(&*value)
+                });)*
+            }
+        }
+    };
+}
+
+topic_policies! {
+    values {
+        message_ttl_s: Option<i32>,
+        subscription_expiration_minutes: Option<i32>,
+        retention: Option<Retention>,
+        persistence: Option<Persistence>,
+        delayed_delivery: Option<DelayedDelivery>,
+        inactive_topics: Option<InactiveTopics>,
+        #[serde(deserialize_with = "offload_credentials::without_credentials")]
+        offload_policies: Option<OffloadPolicies>,
+        auto_subscription_creation: Option<AutoSubscriptionCreation>,
+        entry_filters: Option<EntryFilters>,
+        publish_rate: Option<PublishRate>,
+        dispatch_rate: Option<DispatchRate>,
+        subscription_dispatch_rate: Option<DispatchRate>,
+        replicator_dispatch_rate: Option<DispatchRate>,
+        subscribe_rate: Option<SubscribeRate>,
+        max_producers: Option<i32>,
+        max_consumers: Option<i32>,
+        max_consumers_per_subscription: Option<i32>,
+        max_subscriptions_per_topic: Option<i32>,
+        max_message_size: Option<i32>,
+        max_unacked_messages_on_consumer: Option<i32>,
+        max_unacked_messages_on_subscription: Option<i32>,
+        compaction_threshold_bytes: Option<i64>,
+        deduplication_enabled: Option<bool>,
+        deduplication_snapshot_interval_s: Option<i32>,
+        schema_compatibility: Option<SchemaCompatibility>,
+        schema_validation_enforced: Option<bool>,
+        subscription_types_enabled: Option<BTreeSet<SubType>>,
+        replication_clusters: Option<BTreeSet<RegionName>>,
+        replicate_subscription_state: Option<bool>,
+        geo_durability: Option<GeoDurability>,
+        dispatcher_pause_on_ack_state_persistent: Option<bool>,
+        resource_group: Option<String>,
+        /// Every region deletes the topic, and this record, once none of them uses it.
+        is_retired: Option<bool>,
+    }
+    maps {
+        backlog_quotas: BacklogQuotas,
+        /// Dispatch rates of single subscriptions.
+        dispatch_rate_of_subscription: BTreeMap<String, DispatchRate>,
+    }
 }
 
 /// The metadata record of a topic's policies.
@@ -193,57 +200,7 @@ impl TopicPolicyRecord {
     }
 }
 
-/// Calls a macro with the names of all policies: the single values, then the maps.
-macro_rules! with_policies {
-    ($then:ident) => {
-        $then! {
-            message_ttl_s subscription_expiration_minutes retention persistence delayed_delivery inactive_topics
-            offload_policies auto_subscription_creation entry_filters publish_rate dispatch_rate
-            subscription_dispatch_rate replicator_dispatch_rate subscribe_rate max_producers max_consumers
-            max_consumers_per_subscription max_subscriptions_per_topic max_message_size
-            max_unacked_messages_on_consumer max_unacked_messages_on_subscription compaction_threshold_bytes
-            deduplication_enabled deduplication_snapshot_interval_s schema_compatibility schema_validation_enforced
-            subscription_types_enabled replication_clusters replicate_subscription_state geo_durability
-            dispatcher_pause_on_ack_state_persistent resource_group is_retired;
-            backlog_quotas dispatch_rate_of_subscription
-        }
-    };
-}
-
 impl TopicPolicies {
-    /// These policies, falling back to `below` where they are unset.
-    fn over(self, below: Self) -> Self {
-        macro_rules! first_of {
-            ($($value:ident)*; $($map:ident)*) => {
-                Self {
-                    $($value: self.$value.or(below.$value),)*
-                    $($map: below.$map.into_iter().chain(self.$map).collect(),)*
-                }
-            };
-        }
-        with_policies!(first_of)
-    }
-
-    /// Drops the local values that another region's change, from `before` to `after`, replaces (I3).
-    fn drop_superseded(&mut self, before: &TopicPolicyRecord, after: &TopicPolicyRecord) {
-        let global = |record: &TopicPolicyRecord| record.global.clone().unwrap_or_default().policies;
-        let (global, pinned) = (global(before).over(global(after)), before.pinned.clone().unwrap_or_default());
-        let (before, after) = (&before.policies, &after.policies);
-        macro_rules! drop_replaced {
-            ($($value:ident)*; $($map:ident)*) => {
-                $(if before.$value != after.$value && global.$value.is_none() && pinned.$value != self.$value {
-                    self.$value = None;
-                })*
-                $(self.$map.retain(|key, value| {
-                    before.$map.get(key) == after.$map.get(key)
-                        || global.$map.contains_key(key)
-                        || pinned.$map.get(key) == Some(&*value)
-                });)*
-            };
-        }
-        with_policies!(drop_replaced);
-    }
-
     /// Whether nothing is overridden, so that the record can be deleted.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

@@ -7,7 +7,7 @@
 //! - I1  `try_take` never raises a count above its limit; a limit lowered below the count only stops further takes.
 //! - I2  every release matches an earlier take.
 
-use base::{ErrorClass, TenantName};
+use base::TenantName;
 use std::fmt;
 
 /// A kind of thing that a tenant holds open.
@@ -79,25 +79,17 @@ pub struct LimitReached {
     pub limit: u32,
 }
 
-impl LimitReached {
-    pub fn class(&self) -> ErrorClass {
-        ErrorClass::Reject
-    }
-}
-
 /// The counters of one tenant.
 #[derive(Clone, Debug)]
 pub struct TenantUsage {
     tenant: TenantName,
-    topics: u32,
-    producers: u32,
-    consumers: u32,
-    connections: u32,
+    /// Indexed by [`Resource`].
+    counts: [u32; 4],
 }
 
 impl TenantUsage {
     pub fn new(tenant: TenantName) -> Self {
-        Self { tenant, topics: 0, producers: 0, consumers: 0, connections: 0 }
+        Self { tenant, counts: [0; 4] }
     }
 
     /// Takes one of `resource`, of which other nodes have `elsewhere`.
@@ -118,7 +110,7 @@ impl TenantUsage {
 
     /// Takes one of `resource` whatever the limit: for what exists already, such as topics found at start.
     pub fn take(&mut self, resource: Resource) {
-        let count = self.count(resource);
+        let count = &mut self.counts[resource as usize];
         *count = count.saturating_add(1);
     }
 
@@ -127,32 +119,18 @@ impl TenantUsage {
     /// # Panics
     /// When none is taken (I2).
     pub fn release(&mut self, resource: Resource) {
-        let count = self.count(resource);
+        let count = &mut self.counts[resource as usize];
         assert!(*count > 0, "TenantUsage I2: a released {resource} was taken");
         *count -= 1;
     }
 
     pub fn used(&self, resource: Resource) -> u32 {
-        match resource {
-            Resource::Topics => self.topics,
-            Resource::Producers => self.producers,
-            Resource::Consumers => self.consumers,
-            Resource::Connections => self.connections,
-        }
+        self.counts[resource as usize]
     }
 
     /// Whether nothing is open, so that the counters may be forgotten.
     pub fn is_idle(&self) -> bool {
-        self.topics == 0 && self.producers == 0 && self.consumers == 0 && self.connections == 0
-    }
-
-    fn count(&mut self, resource: Resource) -> &mut u32 {
-        match resource {
-            Resource::Topics => &mut self.topics,
-            Resource::Producers => &mut self.producers,
-            Resource::Consumers => &mut self.consumers,
-            Resource::Connections => &mut self.connections,
-        }
+        self.counts == [0; 4]
     }
 }
 

@@ -161,14 +161,30 @@ pub enum SubscriptionAuthMode {
     Prefix,
 }
 
-/// Pulsar's four subscription types.
+/// How the consumers of a subscription share its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum SubscriptionKind {
+pub enum SubType {
+    /// A single consumer.
     Exclusive,
+    /// Each message goes to one of the consumers.
     Shared,
+    /// One active consumer gets everything; the others are standbys.
     Failover,
+    /// Each key goes to one of the consumers.
     #[serde(rename = "Key_Shared")]
     KeyShared,
+}
+
+impl SubType {
+    /// Pulsar's name for it.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Exclusive => "Exclusive",
+            Self::Shared => "Shared",
+            Self::Failover => "Failover",
+            Self::KeyShared => "Key_Shared",
+        }
+    }
 }
 
 /// Which new schemas a topic accepts.

@@ -31,12 +31,12 @@ fn run(limit: &mut HierarchicalLimit, start: Mono, senders: &[LimitId], span: Du
         if now >= start + span {
             break;
         }
-        let until = match limit.try_charge(now, senders[sender], 1, 100) {
-            Ok(until) => {
+        let until = match limit.waits_for(now, senders[sender]) {
+            None => {
                 passed[sender] += 1;
-                until
+                limit.charge(now, senders[sender], 1, 100)
             }
-            Err(until) => until,
+            Some((until, _)) => until,
         };
         turn += 1;
         // An unlimited sender would spin, so it sends every millisecond.

@@ -103,7 +103,6 @@ fn a_prefix_covers_its_own_namespace_and_no_neighbour() {
         (keys::topics_prefix(&namespace), keys::topic_key as fn(&TopicName) -> String),
         (keys::partitioned_prefix(&namespace), keys::partitioned_key),
         (keys::topic_policies_prefix(&namespace), keys::topic_policies_key),
-        (keys::managed_ledgers_prefix(&namespace), keys::managed_ledger_key),
         (keys::schemas_prefix(&namespace), keys::schema_key),
     ] {
         assert!(key(&inside).starts_with(&prefix));

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use tenancy::{
     AutoTopicCreation, BacklogPolicy, BacklogQuota, BacklogQuotaType, GeoDurability, Persistence, Policies,
-    PolicyRecord, PublishRate, Retention, SubscriptionKind, TenantInfo, TopicPolicies,
+    PolicyRecord, PublishRate, Retention, SubType, TenantInfo, TopicPolicies,
 };
 
 /// Every key that Pulsar's broker writes.
@@ -124,12 +124,12 @@ fn nulls_texts_for_numbers_and_unknown_keys_are_accepted() {
     assert_eq!(lenient.max_producers_per_topic, Some(5));
     assert_eq!(lenient.max_consumers_per_topic, None);
     assert_eq!(lenient.deduplication_enabled, Some(true));
-    assert_eq!(lenient.offload_threshold_bytes, 12);
+    assert_eq!(lenient.offload_threshold_bytes.0, 12);
     let quota = lenient.backlog_quotas[&BacklogQuotaType::DestinationStorage];
     assert_eq!((quota.limit_bytes, quota.policy), (Some(10_240), BacklogPolicy::ProducerException));
     assert_eq!(lenient.persistence.unwrap().bookkeeper_ensemble, 3);
     assert_eq!(lenient.topic_publish_rate["standalone"].rate().messages, Some(7));
-    let kinds = BTreeSet::from([SubscriptionKind::Exclusive, SubscriptionKind::KeyShared]);
+    let kinds = BTreeSet::from([SubType::Exclusive, SubType::KeyShared]);
     assert_eq!(lenient.subscription_types_enabled, kinds);
 }
 

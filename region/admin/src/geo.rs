@@ -14,7 +14,7 @@ use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{exists, require_persistent, single};
 use crate::http::response::{ApiError, json};
-use api::admin_command::{AdminCommand, AdminReply, LagScope, SurveyCursor, TopicOp};
+use api::admin_command::{AdminCommand, AdminReply, SurveyCursor, TopicOp, TopicScope};
 use base::{NamespaceName, RegionName, TopicName};
 use context::BrokerContext;
 use parity::{NodeAddress, RegionConnection, ReplicationPolicies, ReplicationPolicy, StatusBuilder};
@@ -29,7 +29,7 @@ const REGIONS_MAX: usize = 255;
 const POLICIES_MAX: usize = 1_000;
 
 pub(crate) fn of_region(context: &Context<'_>, call: Call) -> Next {
-    status(context, &call, LagScope::Region)
+    status(context, &call, TopicScope::Region)
 }
 
 pub(crate) fn of_tenant(context: &Context<'_>, call: Call) -> Next {
@@ -37,13 +37,12 @@ pub(crate) fn of_tenant(context: &Context<'_>, call: Call) -> Next {
     if context.directory().tenant(&tenant).is_none() {
         return Err(ApiError::new(404, format!("Tenant {tenant} does not exist")));
     }
-    status(context, &call, LagScope::Tenant(tenant))
+    status(context, &call, TopicScope::Tenant(tenant))
 }
 
 pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
-    status(context, &call, LagScope::Namespace(namespace))
+    let namespace = call.known_namespace(context)?;
+    status(context, &call, TopicScope::Namespace(namespace))
 }
 
 pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
@@ -53,10 +52,10 @@ pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
     if !exists(context, &topic) {
         return Err(ApiError::new(404, format!("Topic {topic} not found")));
     }
-    status(context, &call, LagScope::Topic(topic))
+    status(context, &call, TopicScope::Topic(topic))
 }
 
-fn status(context: &Context<'_>, call: &Call, scope: LagScope) -> Next {
+fn status(context: &Context<'_>, call: &Call, scope: TopicScope) -> Next {
     let topics_max = match call.query.get("topics").map(|text| text.parse::<usize>()) {
         None => TOPICS_DEFAULT,
         Some(Ok(count)) if count <= TOPICS_MAX => count,
@@ -88,7 +87,7 @@ pub(crate) fn connections(
     (regions.map(|(region, _)| (region.clone(), connected(region))).collect(), unreplicated)
 }
 
-fn gather(mut surveyor: Box<StatusBuilder>, scope: LagScope, unreplicated: u64, from: Option<SurveyCursor>) -> Next {
+fn gather(mut surveyor: Box<StatusBuilder>, scope: TopicScope, unreplicated: u64, from: Option<SurveyCursor>) -> Next {
     Step::command(AdminCommand::Survey { from, scope: scope.clone() }, move |context, reply| {
         let AdminReply::Survey { list, next } = reply else { return Err(unexpected()) };
         for (topic, state) in list {

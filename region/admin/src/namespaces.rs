@@ -12,9 +12,7 @@ pub(crate) mod sweep;
 use crate::cluster::hand_over::hand_over;
 use crate::handler::call::Call;
 use crate::handler::commands::{check_deleted, command, unexpected};
-use crate::handler::record::{
-    Edit, edit_namespace, edit_record, policies, purge, purge_leftovers, put_json, require_namespace, transact,
-};
+use crate::handler::record::{Edit, edit_namespace, edit_record, policies, purge, purge_leftovers, put_json, transact};
 use crate::handler::step::{Context, Next, Step, VISIBLE_TIME_MAX};
 use crate::http::response::{ApiError, fields, json, no_content, without_nulls};
 use crate::namespaces::sweep::Sweep;
@@ -88,8 +86,7 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
 // ── Deletion
 
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     if call.flag("force") {
         return delete_all(context, vec![namespace], |_| Ok(Step::Reply(no_content())));
     }
@@ -225,8 +222,7 @@ fn delete_record(
 }
 
 pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     if context.core.cluster.view().is_some() {
         return hand_over(context, namespace, View::unload, |_| Ok(Step::Reply(no_content())));
     }

@@ -6,7 +6,6 @@
 
 use crate::handler::call::Call;
 use crate::handler::commands::unexpected;
-use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
 use api::admin_command::{AdminCommand, AdminReply};
@@ -74,8 +73,7 @@ impl Declaration {
 
 /// The service of a request, and the segments after its namespace.
 fn target(context: &Context<'_>, call: &Call) -> Result<(Kind, NamespaceName, Vec<String>), ApiError> {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     let (prefix, rest) = call.pattern.split_once("/:tenant/:namespace").unwrap_or_default();
     let kind = if prefix.ends_with(Kind::Mqtt.name()) { Kind::Mqtt } else { Kind::Amqp };
     let segments = rest.split('/').skip(1).map(|word| word.strip_prefix(':').map_or(word, |name| call.param(name)));

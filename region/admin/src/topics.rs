@@ -26,7 +26,7 @@ pub(crate) mod unsupported;
 
 use crate::HttpResponse;
 use crate::handler::call::{Call, integer};
-use crate::handler::commands::{check_deleted, command};
+use crate::handler::commands::{check_all, check_deleted, command};
 use crate::handler::record::{
     Edit, decode, edit_record, edit_record_then, meta_error, put_json, require_namespace, transact,
 };
@@ -60,8 +60,7 @@ fn properties(call: &Call, value: Value) -> Result<BTreeMap<String, String>, Api
 }
 
 pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     if context.directory().partitions(&topic).is_some() {
         return Err(ApiError::new(409, format!("This topic already exists: {topic} is partitioned")));
     }
@@ -214,8 +213,7 @@ fn write_growth(
 
 /// Creates the partitions that do not exist yet.
 pub(crate) fn create_missed(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     let count = context.directory().partitions(&topic).ok_or_else(|| not_partitioned(&topic))?;
     create_missing(context, &topic, count, |_| Ok(Step::Reply(no_content())))
 }
@@ -231,14 +229,8 @@ pub(crate) fn create_missing(
     let missing = missing.filter(|name| !context.directory().has_topic(name));
     let commands = missing.map(|name| command(name, TopicOp::Create { properties: BTreeMap::new() })).collect();
     Step::commands(commands, |context, replies| {
-        for reply in replies {
-            match reply {
-                // A client created it meanwhile.
-                AdminReply::Failed(failure) if failure.kind == FailureKind::AlreadyExists => (),
-                AdminReply::Failed(failure) => return Err(failure.into()),
-                _ => (),
-            }
-        }
+        // A client may have created one meanwhile.
+        check_all(replies, Some(FailureKind::AlreadyExists))?;
         then(context)
     })
 }
@@ -288,8 +280,7 @@ pub(crate) fn metadata(record: &PartitionedRecord) -> Value {
 // ── Deletion
 
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     // Replication by older versions could create both kinds under one name: then this deletes the non-partitioned one.
     let is_partitioned = context.directory().partitions(&topic).is_some();
     if is_partitioned && !context.directory().has_topic(&topic) {
@@ -460,8 +451,7 @@ fn force_delete(names: &[TopicName], then: impl FnOnce(&Context<'_>) -> Next + S
 }
 
 pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     let names = match context.directory().partitions(&topic) {
         Some(count) => existing_partitions(context, &topic, count),
         None if context.directory().has_topic(&topic) || is_partition(context, &topic) => vec![topic],

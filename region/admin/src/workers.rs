@@ -172,8 +172,7 @@ fn node_urls(core: &BrokerContext, scheme: Scheme) -> Vec<&String> {
 }
 
 pub(crate) fn create_topic(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     match FunctionTopic::of(&topic) {
         None => {
             let reason = format!("{topic} is not a system topic of functions: create it under /admin/v2/persistent");

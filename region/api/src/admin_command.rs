@@ -5,7 +5,7 @@
 use crate::delayed::{DelayedOp, DelayedPage};
 use crate::insight::{DispatchStatus, MessageTrace};
 use crate::key_lookup::KeyValue;
-use crate::log_command::{BacklogAnalysis, LogLayout, LogOp};
+use crate::log_command::{BacklogAnalysis, LogLayout, LogOp, RunState};
 pub use crate::position::{MessageIdView, StartAt};
 use crate::stats::{BacklogAgeScope, BalanceCounts, InternalStats, OffloaderStats, TopicMetrics, TopicStats};
 use crate::throttling::Throttling;
@@ -92,7 +92,7 @@ pub enum AdminCommand {
     /// Replication lag of all topics; starts loading those that are not loaded.
     Survey {
         from: Option<SurveyCursor>,
-        scope: LagScope,
+        scope: TopicScope,
     },
     /// Broker-wide stats.
     BrokerStats,
@@ -117,9 +117,9 @@ pub struct SurveyCursor {
     pub after: Option<TopicName>,
 }
 
-/// The topics whose replication lag is reported.
+/// The topics that a report or a policy change applies to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum LagScope {
+pub enum TopicScope {
     Region,
     Tenant(TenantName),
     Namespace(NamespaceName),
@@ -295,7 +295,7 @@ pub enum AdminReply {
     Drain(Box<TopicDrain>),
     Heard(Vec<OriginWatermark>),
     Failed(AdminFailure),
-    Compaction(CompactionStatus),
+    Compaction(RunState),
     Dispatching(Box<DispatchStatus>),
     Journey(Box<MessageTrace>),
     /// `None`: the topic has no message with the key.
@@ -317,18 +317,6 @@ pub enum AdminReply {
     HottestBundle(Option<BundleRange>),
     #[serde(skip)]
     IsCreatingTopics(bool),
-}
-
-/// Status of a topic's last compaction.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum CompactionStatus {
-    #[default]
-    NotRun,
-    Running,
-    Done,
-    Failed {
-        reason: String,
-    },
 }
 
 /// A topic's outstanding work with clients and other regions.
@@ -470,7 +458,7 @@ pub enum SchemaVerdict {
     Incompatible(String),
 }
 
-impl LagScope {
+impl TopicScope {
     /// Whether the scope includes topics of this namespace.
     pub fn covers_namespace(&self, namespace: &NamespaceName) -> bool {
         match self {
@@ -483,7 +471,9 @@ impl LagScope {
 
     pub fn covers(&self, topic: &TopicName) -> bool {
         match self {
-            Self::Topic(name) => topic == name || topic.partitioned() == *name,
+            Self::Topic(name) => {
+                topic.local().starts_with(name.local()) && (topic == name || topic.partitioned() == *name)
+            }
             _ => self.covers_namespace(topic.namespace()),
         }
     }

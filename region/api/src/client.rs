@@ -4,30 +4,7 @@ pub use crate::conn::{ConnId, ConnInfo};
 use crate::event::{ClientEvent, ErrorCode};
 use std::collections::BTreeMap;
 
-/// How the consumers of a subscription share its messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SubType {
-    /// A single consumer.
-    Exclusive,
-    /// Each message goes to one of the consumers.
-    Shared,
-    /// One active consumer gets everything; the others are standbys.
-    Failover,
-    /// Each key goes to one of the consumers.
-    KeyShared,
-}
-
-impl SubType {
-    /// Pulsar's name for it.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Exclusive => "Exclusive",
-            Self::Shared => "Shared",
-            Self::Failover => "Failover",
-            Self::KeyShared => "Key_Shared",
-        }
-    }
-}
+pub use tenancy::SubType;
 
 /// Identifies a consumer: its connection and the id that the client chose on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

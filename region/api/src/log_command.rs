@@ -166,7 +166,7 @@ pub struct LedgerLayout {
 /// How much of a topic is in tiered storage.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OffloadStatus {
-    pub state: OffloadState,
+    pub state: RunState,
     pub first_unoffloaded: Position,
     pub offloaded_bytes: u64,
     /// The part of `offloaded_bytes` whose replicas on bookies are deleted.
@@ -174,15 +174,25 @@ pub struct OffloadStatus {
     pub pending_bytes: u64,
 }
 
+/// The state of a topic's last compaction or offload. A failed offload is repeated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OffloadState {
+pub enum RunState {
     NotRun,
     Running,
     Done,
-    /// The last attempt; it is repeated.
-    Failed {
-        reason: String,
-    },
+    Failed { reason: String },
+}
+
+impl RunState {
+    /// Pulsar's `status` and `lastError`.
+    pub fn status_and_error(&self) -> (&'static str, &str) {
+        match self {
+            Self::NotRun => ("NOT_RUN", ""),
+            Self::Running => ("RUNNING", ""),
+            Self::Done => ("SUCCESS", ""),
+            Self::Failed { reason } => ("ERROR", reason),
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

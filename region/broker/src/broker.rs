@@ -26,10 +26,9 @@ use crate::session::env::SessionEnv;
 use crate::session::table::Sessions;
 use crate::topics::Topics;
 use crate::topics::deleting_namespaces::DeletingNamespaces;
-use crate::topics::refresh::Scope;
 use crate::txn_routing::TxnRouting;
 use crate::usage::sweep::Sweeper;
-use api::admin_command::{BrokerStats, FailureKind, PrimaryStats};
+use api::admin_command::{BrokerStats, FailureKind, PrimaryStats, TopicScope};
 use api::io::{BrokerEffect, BrokerInput};
 use api::protocol::WireProtocol;
 use base::{Mono, NamespaceName, NodeId, Now, RequestId, Rng, earliest};
@@ -288,7 +287,7 @@ impl Broker {
         primaries.start(router);
     }
 
-    fn handle_policy_change(&mut self, now: Now, scope: Scope) {
+    fn handle_policy_change(&mut self, now: Now, scope: TopicScope) {
         let RouterUsers { router, maintenance, .. } = &mut self.split(now);
         maintenance.handle_policy_change(scope, router);
     }

@@ -18,7 +18,7 @@ use crate::maintenance::loader::BackgroundLoader;
 use crate::maintenance::offload::OffloadConditions;
 use crate::router::TopicRouter;
 use crate::topics::Topics;
-use crate::topics::refresh::Scope;
+use api::admin_command::TopicScope;
 use base::{Mono, earliest};
 
 /// The background jobs that policies require.
@@ -38,7 +38,7 @@ impl Maintenance {
     }
 
     /// Queues a policy change for loaded and unloaded topics. If few topics are loaded, they are refreshed before this returns.
-    pub(crate) fn handle_policy_change(&mut self, scope: Scope, router: &mut TopicRouter<'_>) {
+    pub(crate) fn handle_policy_change(&mut self, scope: TopicScope, router: &mut TopicRouter<'_>) {
         self.loader.handle_policy_change(router.now.mono, &scope, router.core);
         if router.topics.refresh.push(scope) {
             router.refresh_step();

@@ -80,7 +80,7 @@ pub struct Assignment {
 }
 
 /// One node's view of membership and bundle ownership.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct View {
     me: NodeId,
     incarnation: u64,
@@ -106,19 +106,7 @@ const BUNDLE_TRAFFIC_MIN: u64 = 100;
 impl View {
     /// An empty view for this node, which runs as `incarnation`.
     pub fn new(me: NodeId, incarnation: u64) -> Self {
-        Self {
-            me,
-            incarnation,
-            nodes: BTreeMap::new(),
-            shards: ActiveShards::default(),
-            alive: BTreeMap::new(),
-            owners: BTreeMap::new(),
-            released: BTreeMap::new(),
-            revision: 0,
-            isolated: false,
-            loads: BTreeMap::new(),
-            rules: Box::default(),
-        }
+        Self { me, incarnation, ..Self::default() }
     }
 
     pub fn me(&self) -> NodeId {

@@ -5,7 +5,7 @@
 
 use base::NodeId;
 use bytes::Bytes;
-use meta::{MetaHandle, MetaOptions, MetaStore};
+use meta::{MemberChange, MetaHandle, MetaOptions, MetaStore};
 use meta_api::{MetaRequest, MetaResponse, Write};
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
@@ -58,7 +58,7 @@ async fn put(handle: &MetaHandle, keys: impl Iterator<Item = String>, bytes: usi
 #[expect(clippy::disallowed_methods, reason = "it measures")]
 async fn probe(handle: &MetaHandle) -> anyhow::Result<Duration> {
     let asked = Instant::now();
-    handle.promote(NodeId(1)).await?;
+    handle.change_members(MemberChange::Promote(NodeId(1))).await?;
     Ok(asked.elapsed())
 }
 

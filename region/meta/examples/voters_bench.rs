@@ -9,7 +9,9 @@
 use anyhow::{Context, Result, ensure};
 use base::NodeId;
 use bytes::Bytes;
-use meta::{MetaHandle, MetaOptions, MetaStore, PeerError, PeerFuture, PeerRequest, PeerTransport, Start};
+use meta::{
+    MemberChange, MetaHandle, MetaOptions, MetaStore, PeerError, PeerFuture, PeerRequest, PeerTransport, Start,
+};
 use meta_api::{Compare, MetaRequest, MetaResponse, Write};
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -87,8 +89,8 @@ async fn open_three(dir: &Path, memory: &Arc<Memory>) -> Result<Vec<MetaStore>> 
         stores.push(store);
         if node != NodeId(1) {
             let seed = stores[0].handle();
-            seed.add_learner(node).await?;
-            seed.promote(node).await?;
+            seed.change_members(MemberChange::AddLearner(node)).await?;
+            seed.change_members(MemberChange::Promote(node)).await?;
         }
     }
     Ok(stores)

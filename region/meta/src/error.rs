@@ -1,6 +1,5 @@
 //! Startup errors and fatal errors of the metadata store.
 
-use base::ErrorClass;
 use std::io;
 use std::path::PathBuf;
 
@@ -49,15 +48,6 @@ pub enum OpenError {
     Raft { reason: String },
 }
 
-impl OpenError {
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::Io(_) | Self::Damaged { .. } | Self::Foreign { .. } | Self::Raft { .. } => ErrorClass::Fatal,
-            Self::NoTransport => ErrorClass::Reject,
-        }
-    }
-}
-
 /// An error that must end the process. All acknowledged writes are durable, and the store serves no more requests.
 #[derive(Debug, thiserror::Error)]
 pub enum MetaFatal {
@@ -65,14 +55,6 @@ pub enum MetaFatal {
     Io(#[from] IoFailure),
     #[error("the raft node of the metadata store stopped: {reason}")]
     Raft { reason: String },
-}
-
-impl MetaFatal {
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::Io(_) | Self::Raft { .. } => ErrorClass::Fatal,
-        }
-    }
 }
 
 #[cfg(test)]

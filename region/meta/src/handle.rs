@@ -157,36 +157,12 @@ impl MetaHandle {
         self.parts.connectivity.send_if_modified(|known| known.replace(nodes.clone()).as_ref() != Some(&nodes));
     }
 
-    /// Adds a learner, to which the leader starts replicating. No-op if the node is already a member.
+    /// Changes the membership, on any node of the region.
     ///
     /// # Errors
     /// [`MemberError`]; a change with an unknown outcome may be retried on any node.
-    pub async fn add_learner(&self, node: NodeId) -> Result<(), MemberError> {
-        self.parts.members.change(MemberChange::AddLearner(node)).await
-    }
-
-    /// Promotes a learner to voter, waiting up to ten seconds for it to catch up. No-op for a voter.
-    ///
-    /// # Errors
-    /// [`MemberError`]; a change with an unknown outcome may be retried on any node.
-    pub async fn promote(&self, node: NodeId) -> Result<(), MemberError> {
-        self.parts.members.change(MemberChange::Promote(node)).await
-    }
-
-    /// Demotes a voter to learner. No-op if the node is not a voter.
-    ///
-    /// # Errors
-    /// [`MemberError`]; a change with an unknown outcome may be retried on any node.
-    pub async fn demote(&self, node: NodeId) -> Result<(), MemberError> {
-        self.parts.members.change(MemberChange::Demote(node)).await
-    }
-
-    /// Removes a node, which may be the leader or this node. No-op if it is not a member.
-    ///
-    /// # Errors
-    /// [`MemberError`]; a change with an unknown outcome may be retried on any node.
-    pub async fn remove(&self, node: NodeId) -> Result<(), MemberError> {
-        self.parts.members.change(MemberChange::Remove(node)).await
+    pub async fn change_members(&self, change: MemberChange) -> Result<(), MemberError> {
+        self.parts.members.change(change).await
     }
 
     pub fn status(&self) -> MetaStatus {

@@ -2,7 +2,7 @@
 
 use crate::cluster::{Cluster, must_put, put, value};
 use base::NodeId;
-use meta::Start;
+use meta::{MemberChange, Start};
 use meta_api::{Admission, MetaResponse};
 
 async fn region() -> Cluster {
@@ -17,8 +17,8 @@ async fn region() -> Cluster {
     cluster.start(1, Start::Bootstrap).await;
     for node in [2, 3] {
         cluster.start(node, Start::Join).await;
-        cluster.node(1).add_learner(NodeId(node)).await.unwrap();
-        cluster.node(1).promote(NodeId(node)).await.unwrap();
+        cluster.node(1).change_members(MemberChange::AddLearner(NodeId(node))).await.unwrap();
+        cluster.node(1).change_members(MemberChange::Promote(NodeId(node))).await.unwrap();
     }
     cluster
 }

@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, must_put, value};
 use base::NodeId;
 use bytes::Bytes;
-use meta::{MetaRole, Start};
+use meta::{MemberChange, MetaRole, Start};
 use meta_api::{Compare, KEY_BYTES_MAX, MetaRequest, MetaResponse, VALUE_BYTES_MAX, Write};
 
 const BYTES_PER_SECOND: usize = 4 << 20;
@@ -19,7 +19,7 @@ async fn a_node_on_a_slow_link_gets_a_log_with_large_entries() {
     }
     cluster.network.slow_down(NodeId(2), BYTES_PER_SECOND);
     cluster.start(2, Start::Join).await;
-    seed.add_learner(NodeId(2)).await.unwrap();
+    seed.change_members(MemberChange::AddLearner(NodeId(2))).await.unwrap();
     cluster.node(2).role().wait_for(|now| *now == MetaRole::Learner).await.unwrap();
     must_put(&seed, "/end", "v").await;
     assert_eq!(value(&cluster.node(2), "/end").await.as_deref(), Some("v"));

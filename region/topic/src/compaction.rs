@@ -28,8 +28,9 @@ use crate::log::requests::{Completion, Ticket};
 use crate::log::{COMPACTION_CURSOR, TopicLog};
 use crate::settings::TopicSettings;
 use crate::subscriptions::Subscriptions;
-use api::admin_command::{AdminReply, CompactionStatus, FailureKind};
+use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
+use api::log_command::RunState;
 use api::stats::CompactionStats;
 use base::{Mono, Position, earliest};
 use managed::{SetName, TrimHolder};
@@ -88,12 +89,12 @@ impl Compaction {
         self.state.as_ref().is_some_and(|state| state.requested_ms.is_some())
     }
 
-    pub(crate) fn status(&self) -> CompactionStatus {
+    pub(crate) fn status(&self) -> RunState {
         match self.state.as_deref() {
-            Some(State { requested_ms: Some(_), .. }) => CompactionStatus::Running,
-            Some(State { failure: Some(reason), .. }) => CompactionStatus::Failed { reason: reason.clone() },
-            Some(State { has_compacted_log: true, .. }) => CompactionStatus::Done,
-            Some(_) | None => CompactionStatus::NotRun,
+            Some(State { requested_ms: Some(_), .. }) => RunState::Running,
+            Some(State { failure: Some(reason), .. }) => RunState::Failed { reason: reason.clone() },
+            Some(State { has_compacted_log: true, .. }) => RunState::Done,
+            Some(_) | None => RunState::NotRun,
         }
     }
 

@@ -1,6 +1,6 @@
 //! Case-insensitive parsing and formatting of setting values.
 
-use crate::values::SubscriptionKind;
+use crate::values::SubType;
 use base::NamespaceName;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -63,11 +63,11 @@ fn items(value: &str) -> impl Iterator<Item = &str> {
     value.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
 
-pub(super) fn kinds(value: &str) -> Result<BTreeSet<SubscriptionKind>, String> {
-    use SubscriptionKind::{Exclusive, Failover, KeyShared, Shared};
+pub(super) fn kinds(value: &str) -> Result<BTreeSet<SubType>, String> {
+    use SubType::{Exclusive, Failover, KeyShared, Shared};
     let kind = |item: &str| {
         let mut all = [Exclusive, Shared, Failover, KeyShared].into_iter();
-        all.find(|kind| show_choice(kind).eq_ignore_ascii_case(item))
+        all.find(|kind| kind.name().eq_ignore_ascii_case(item))
             .ok_or_else(|| format!("'{item}' is none of Exclusive, Shared, Failover and Key_Shared"))
     };
     items(value).map(kind).collect()

@@ -13,11 +13,11 @@ pub(crate) mod quotas;
 
 use crate::HttpResponse;
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode, edit_record_then, meta_error, put_json};
+use crate::handler::record::{Edit, decode, edit_record_then, get_record, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, no_content};
 use base::RegionName;
-use meta_api::{MetaRequest, MetaResponse, Write};
+use meta_api::Write;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -29,9 +29,8 @@ pub(crate) fn read<T: DeserializeOwned>(
     key: String,
     then: impl FnOnce(&Context<'_>, Option<T>) -> Next + Send + 'static,
 ) -> Next {
-    Step::meta(MetaRequest::Get { key: key.clone() }, move |context, response| match response {
-        MetaResponse::Value(found) => then(context, found.map(|found| decode(&found.value, &key)).transpose()?),
-        other => Err(meta_error(&key, other)),
+    get_record(key.clone(), move |context, found| {
+        then(context, found.map(|found| decode(&found.value, &key)).transpose()?)
     })
 }
 

@@ -10,10 +10,10 @@
 //! **Out of scope**  Rejecting tokens and closing connections (`broker::session`).
 
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, edit_record, meta_error, put_json};
+use crate::handler::record::{Edit, edit_record, get_record, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
-use meta_api::{Compare, MetaRequest, MetaResponse, Write};
+use meta_api::{Compare, Write};
 use serde::{Deserialize, Serialize};
 use tenancy::{Revocation, RevocationTarget, keys};
 
@@ -125,10 +125,9 @@ pub(crate) fn revoke(context: &Context<'_>, call: Call) -> Next {
     let known = all.iter().any(|(own, _)| own == tokens);
     let ended = all.iter().find(|(_, record)| record.has_expired(now_ms)).map(|(tokens, _)| keys::revoked_key(&tokens));
     match ended.filter(|_| !known) {
-        Some(ended) => Step::meta(MetaRequest::Get { key: ended.clone() }, move |_, response| match response {
-            MetaResponse::Value(found) => put(key, record, found.map(|found| (ended, found.version))),
-            other => Err(meta_error(&ended, other)),
-        }),
+        Some(ended) => {
+            get_record(ended.clone(), move |_, found| put(key, record, found.map(|found| (ended, found.version))))
+        }
         // I1
         None if !known && all.len() >= REVOKED_MAX => {
             let reason = format!(

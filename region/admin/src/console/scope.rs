@@ -1,7 +1,6 @@
 //! Scope, search filter and row limit of a console request.
 
 use crate::handler::call::Call;
-use crate::handler::record::require_namespace;
 use crate::handler::step::Context;
 use crate::http::response::ApiError;
 use base::{NamespaceName, TenantName};
@@ -19,8 +18,7 @@ impl Scope {
     /// 404 if the tenant or namespace does not exist.
     pub(super) fn of(context: &Context<'_>, call: &Call) -> Result<Self, ApiError> {
         if call.params.contains_key("namespace") {
-            let namespace = call.namespace()?;
-            require_namespace(context, &namespace)?;
+            let namespace = call.known_namespace(context)?;
             return Ok(Self::Namespace(namespace));
         }
         if !call.params.contains_key("tenant") {

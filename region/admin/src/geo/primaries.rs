@@ -11,7 +11,7 @@
 use crate::HttpResponse;
 use crate::cluster::clusters;
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode, edit_record, put_json, require_namespace};
+use crate::handler::record::{Edit, decode, edit_record, put_json};
 use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminCommand, AdminReply};
@@ -100,15 +100,13 @@ pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     let none = PrimaryRecord::default();
     Ok(Step::Reply(json(context.directory().primary(&namespace).unwrap_or(&none))))
 }
 
 pub(crate) fn change(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     let wish: ChangeBody =
         call.required("primary region change ({\"do\":\"leave\"|\"settle\"|\"take\"|\"clear\"|\"learn\", …})")?;
     let by = call.identity.as_ref().map(|identity| identity.caller().role().to_owned());

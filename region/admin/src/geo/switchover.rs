@@ -3,11 +3,10 @@
 //! Queries all topics of the namespace, whichever nodes serve them, and sums the replies.
 
 use crate::handler::call::Call;
-use crate::handler::commands::{command, unexpected};
-use crate::handler::record::require_namespace;
+use crate::handler::commands::{query_each, unexpected};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::json;
-use api::admin_command::{AdminReply, FailureKind, TopicDrain, TopicOp};
+use api::admin_command::{AdminReply, TopicDrain, TopicOp};
 use base::{Domain, NamespaceName, RegionName, TopicName};
 use parity::{BlockingTopics, DrainStatus, ReceivedStatus, ReceivedTopic};
 use std::collections::BTreeMap;
@@ -25,18 +24,7 @@ fn query_all(
     let mut topics = context.directory().topics_of(namespace, Domain::Persistent, None, usize::MAX);
     topics.retain(|topic| matches!(op, TopicOp::Drain) || !topic.is_group_coordinator());
     topics.retain(|topic| !tenancy::is_temporary_topic(topic));
-    let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
-    Step::commands(commands, move |context, replies| {
-        let mut results = Vec::with_capacity(topics.len());
-        for (name, reply) in topics.into_iter().zip(replies) {
-            match reply {
-                AdminReply::Failed(failure) if failure.kind == FailureKind::NotFound => (),
-                AdminReply::Failed(failure) => return Err(failure.into()),
-                reply => results.push((name, reply)),
-            }
-        }
-        then(context, results)
-    })
+    query_each(topics, &op, then)
 }
 
 fn add(sum: &mut DrainStatus, topic: &TopicName, to: Option<&RegionName>, one: TopicDrain) {
@@ -79,8 +67,7 @@ fn separate_state(topic: &TopicName, region: &RegionName) -> String {
 }
 
 pub(crate) fn drain(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     query_all(context, &namespace.clone(), TopicOp::Drain, move |context, replies| {
         let to = context.directory().primary(&namespace).and_then(|record| record.to.as_ref());
         let mut sum = DrainStatus { drained: true, ..DrainStatus::default() };
@@ -97,8 +84,7 @@ pub(crate) fn drain(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn last_received(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     query_all(context, &namespace.clone(), TopicOp::Heard, move |context, replies| {
         let core = context.core;
         let regions = context.directory().namespace(&namespace).map(|policies| policies.replication_clusters.clone());

@@ -1,6 +1,8 @@
 //! A routed request, with accessors for its path parameters, query and body.
 
 use crate::handler::body::{Reader, UnknownFields, parse_json, text_of};
+use crate::handler::record::require_namespace;
+use crate::handler::step::Context;
 use crate::http::Scheme;
 use crate::http::response::ApiError;
 use crate::http::warnings::Warnings;
@@ -80,6 +82,18 @@ impl Call {
     pub(crate) fn topic(&self) -> Result<TopicName, ApiError> {
         let domain = Domain::parse(self.param("domain")).unwrap_or(Domain::Persistent);
         Ok(TopicName::new(domain, self.namespace()?, self.param("topic"))?)
+    }
+
+    /// The topic in the path; 404 if its namespace does not exist.
+    pub(crate) fn topic_in_known_namespace(&self, context: &Context<'_>) -> Result<TopicName, ApiError> {
+        let topic = self.topic()?;
+        require_namespace(context, topic.namespace()).map(|()| topic)
+    }
+
+    /// The namespace in the path; 404 if it does not exist.
+    pub(crate) fn known_namespace(&self, context: &Context<'_>) -> Result<NamespaceName, ApiError> {
+        let namespace = self.namespace()?;
+        require_namespace(context, &namespace).map(|()| namespace)
     }
 
     /// Topic `t`, if the path has the registry subject `t-value` or `t-key`.

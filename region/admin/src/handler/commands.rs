@@ -24,13 +24,20 @@ pub(crate) fn throttling(
     })
 }
 
+/// Returns the first failure that is not of the `tolerated` kind.
+pub(crate) fn check_all(replies: Vec<AdminReply>, tolerated: Option<FailureKind>) -> Result<(), ApiError> {
+    for reply in replies {
+        match reply {
+            AdminReply::Failed(failure) if Some(failure.kind) != tolerated => return Err(failure.into()),
+            _ => (),
+        }
+    }
+    Ok(())
+}
+
 /// Returns the first failure other than `NotFound`: an already deleted topic counts as success.
 pub(crate) fn check_deleted(replies: Vec<AdminReply>) -> Result<(), ApiError> {
-    let failure = replies.into_iter().find_map(|reply| match reply {
-        AdminReply::Failed(failure) if failure.kind != FailureKind::NotFound => Some(failure),
-        _ => None,
-    });
-    failure.map_or(Ok(()), |failure| Err(failure.into()))
+    check_all(replies, Some(FailureKind::NotFound))
 }
 
 pub(crate) fn command(topic: TopicName, op: TopicOp) -> AdminCommand {
@@ -39,4 +46,24 @@ pub(crate) fn command(topic: TopicName, op: TopicOp) -> AdminCommand {
 
 pub(crate) fn unexpected() -> ApiError {
     ApiError::new(500, "unexpected reply from the broker")
+}
+
+/// Runs `op` on each topic, skipping topics deleted meanwhile.
+pub(crate) fn query_each(
+    topics: Vec<TopicName>,
+    op: &TopicOp,
+    then: impl FnOnce(&Context<'_>, Vec<(TopicName, AdminReply)>) -> Next + Send + 'static,
+) -> Next {
+    let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
+    Step::commands(commands, move |context, replies| {
+        let mut results = Vec::with_capacity(topics.len());
+        for (name, reply) in topics.into_iter().zip(replies) {
+            match reply {
+                AdminReply::Failed(failure) if failure.kind == FailureKind::NotFound => (),
+                AdminReply::Failed(failure) => return Err(failure.into()),
+                reply => results.push((name, reply)),
+            }
+        }
+        then(context, results)
+    })
 }

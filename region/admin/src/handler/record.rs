@@ -30,6 +30,17 @@ type EditFn = Arc<dyn Fn(&Context<'_>, Option<&[u8]>) -> Result<Edit, ApiError> 
 type AfterPurge = Box<dyn FnOnce(&Context<'_>) -> Next + Send>;
 type ThenFn = Box<dyn FnOnce(&Context<'_>, HttpResponse) -> Next + Send>;
 
+/// Reads the record under `key` from the metadata store.
+pub(crate) fn get_record(
+    key: String,
+    then: impl FnOnce(&Context<'_>, Option<Versioned>) -> Next + Send + 'static,
+) -> Next {
+    Step::meta(MetaRequest::Get { key: key.clone() }, move |context, response| match response {
+        MetaResponse::Value(found) => then(context, found),
+        other => Err(meta_error(&key, other)),
+    })
+}
+
 /// Edits the record under `key`; `edit` gets its current value.
 pub(crate) fn edit_record(
     key: String,
@@ -48,11 +59,7 @@ pub(crate) fn edit_record_then(
 }
 
 fn attempt(key: String, edit: EditFn, then: ThenFn, tries: u32) -> Next {
-    let request = MetaRequest::Get { key: key.clone() };
-    Step::meta(request, move |context, response| match response {
-        MetaResponse::Value(found) => put(context, key, found, (edit, then), tries),
-        other => Err(meta_error(&key, other)),
-    })
+    get_record(key.clone(), move |context, found| put(context, key, found, (edit, then), tries))
 }
 
 fn put(
@@ -202,10 +209,7 @@ pub(crate) fn no_namespace(context: &Context<'_>, namespace: &NamespaceName) -> 
 
 /// Checks that the namespace exists in this node's view.
 pub(crate) fn require_namespace(context: &Context<'_>, namespace: &NamespaceName) -> Result<(), ApiError> {
-    match context.directory().namespace(namespace) {
-        Some(_) => Ok(()),
-        None => Err(no_namespace(context, namespace)),
-    }
+    policies(context, namespace).map(drop)
 }
 
 pub(crate) fn no_tenant() -> ApiError {

@@ -1,7 +1,6 @@
 //! The topic in a request's path: whether it exists and is of the required kind.
 
 use crate::handler::call::Call;
-use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::ApiError;
 use base::{Domain, TopicName};
@@ -40,8 +39,7 @@ pub(crate) fn unpartitioned(context: &Context<'_>, call: &Call) -> Result<TopicN
 
 /// The topic in the path; 404 if it does not exist.
 pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     if exists(context, &topic) { Ok(topic) } else { Err(not_found(&topic)) }
 }
 

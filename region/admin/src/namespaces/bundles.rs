@@ -5,7 +5,7 @@
 use crate::handler::call::Call;
 use crate::handler::commands::unexpected;
 use crate::handler::forwarding::{redirect, unreachable};
-use crate::handler::record::{policies, require_namespace};
+use crate::handler::record::policies;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
 use crate::namespaces::operations::{done, run};
@@ -74,8 +74,7 @@ struct HashPositions {
 
 /// Continues with the bundle in the path: a range, `LARGEST` (most topics) or `HOT` (most traffic).
 fn with_bundle(context: &Context<'_>, call: Call, then: fn(&Context<'_>, &Call, BundleId) -> Next) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     let range = match call.param("bundle") {
         "LARGEST" => largest(context, &namespace),
         "HOT" => {

@@ -23,8 +23,8 @@ pub(crate) fn remove_credentials(call: &Call, value: &mut Value) {
 pub(crate) fn singles_without_effect(core: &BrokerContext, policies: &Policies) -> Vec<NoEffect> {
     let above = policies.offload_policies.as_ref().map(EffectiveOffload::of).unwrap_or_default();
     let singles = [
-        ("offloadThreshold", policies.offload_threshold_bytes, above.threshold_bytes),
-        ("offloadThresholdInSeconds", policies.offload_threshold_s, above.threshold_s),
+        ("offloadThreshold", policies.offload_threshold_bytes.0, above.threshold_bytes),
+        ("offloadThresholdInSeconds", policies.offload_threshold_s.0, above.threshold_s),
         ("offloadDeletionLagMs", policies.offload_deletion_lag_ms.unwrap_or(-1), above.deletion_lag_ms),
     ];
     let reason = |own, above: Option<i64>| match offload_rules::store(core) {

@@ -210,8 +210,7 @@ pub(crate) fn remove(context: &Context<'_>, call: Call) -> Next {
 
 /// Removes both local and global policies, as Pulsar does. The record stays, to propagate the removal.
 pub(crate) fn remove_all(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     if !exists(context, &topic) {
         return Ok(Step::Reply(no_content()));
     }

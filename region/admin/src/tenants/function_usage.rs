@@ -4,7 +4,7 @@
 //! - I1  a report is added in one transaction, so that a worker can repeat a rejected one.
 
 use crate::handler::call::Call;
-use crate::handler::record::{TRIES_MAX, decode, meta_error, put_json};
+use crate::handler::record::{TRIES_MAX, decode, get_record, meta_error, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, no_content};
 use base::NamespaceName;
@@ -83,14 +83,13 @@ pub(crate) fn add(_context: &Context<'_>, call: Call) -> Next {
 impl Addition {
     fn read_next(mut self) -> Next {
         let Some((key, mut sum)) = self.amounts.get(self.writes.len()).cloned() else { return self.commit() };
-        Step::meta(MetaRequest::Get { key: key.clone() }, move |_, response| {
-            self.compare.push(match response {
-                MetaResponse::Value(Some(found)) => {
+        get_record(key.clone(), move |_, found| {
+            self.compare.push(match found {
+                Some(found) => {
                     sum.include(decode(&found.value, &key)?);
                     Compare::Version { key: key.clone(), version: found.version }
                 }
-                MetaResponse::Value(None) => Compare::Absent { key: key.clone() },
-                other => return Err(meta_error(&key, other)),
+                None => Compare::Absent { key: key.clone() },
             });
             self.writes.push(put_json(key, &sum)?);
             self.read_next()

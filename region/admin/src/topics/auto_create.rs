@@ -1,16 +1,15 @@
 //! Topic auto-creation for admin requests, following the namespace policy.
 
 use crate::HttpResponse;
-use crate::handler::commands::command;
-use crate::handler::record::{Edit, decode, edit_record_then, meta_error, no_namespace, put_json, require_namespace};
+use crate::handler::commands::{check_all, command};
+use crate::handler::record::{Edit, decode, edit_record_then, get_record, no_namespace, put_json, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::exists;
 use crate::http::response::{ApiError, json};
-use crate::topics::subscriptions::check_all;
 use crate::topics::{check_limits, metadata};
 use api::admin_command::{FailureKind, TopicOp};
 use base::TopicName;
-use meta_api::{Compare, MetaRequest, MetaResponse};
+use meta_api::Compare;
 use std::collections::BTreeMap;
 use tenancy::{PartitionedRecord, keys};
 
@@ -75,10 +74,9 @@ pub(crate) fn catch_up(
 }
 
 fn when_visible(key: String, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
-    Step::meta(MetaRequest::Get { key: key.clone() }, move |context, response| match response {
-        MetaResponse::Value(Some(found)) => Step::wait(move |core| core.revision() >= found.version, then),
-        MetaResponse::Value(None) => then(context),
-        other => Err(meta_error(&key, other)),
+    get_record(key, move |context, found| match found {
+        Some(found) => Step::wait(move |core| core.revision() >= found.version, then),
+        None => then(context),
     })
 }
 

@@ -68,8 +68,7 @@ fn with_partitions(domains: &[Domain]) -> Vec<Source> {
 }
 
 fn list(context: &Context<'_>, call: &Call, sources: Vec<Source>, bundle: Option<BundleRange>) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     let with_system = call.flag("includeSystemTopic");
     Listing { namespace, bundle, with_system, sources, names: BTreeSet::new(), text: vec![b'['] }.advance(context)
 }

@@ -1,12 +1,12 @@
 //! Endpoints on a topic's managed ledger: ledgers, cursors, backlog, trimming and truncation.
 
 use crate::handler::call::Call;
-use crate::handler::commands::{command, unexpected};
+use crate::handler::commands::{check_all, command, unexpected};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::single;
 use crate::http::response::{ApiError, json, unset};
 use crate::topics::message_id::{position, start_after, start_at};
-use crate::topics::subscriptions::{check_all, on_parts, parts};
+use crate::topics::subscriptions::{on_parts, parts};
 use api::admin_command::{AdminReply, StartAt, TopicOp};
 use api::log_command::{BacklogAnalysis, LedgerLayout, LogLayout, LogOp, SEQUENCE_IDS_MAX};
 use api::stats::iso_time;

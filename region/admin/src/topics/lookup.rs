@@ -4,7 +4,7 @@
 //! the host that the client used.
 
 use crate::handler::call::Call;
-use crate::handler::record::{no_namespace, require_namespace};
+use crate::handler::record::no_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::existing;
 use crate::http::response::{ApiError, json, text};
@@ -21,8 +21,7 @@ use tenancy::keys;
 use wire::commands::BrokerUrls;
 
 pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     let listener = call.query.get("listenerName").map_or("", String::as_str);
     if !listener.is_empty() && listener != "internal" {
         let listener: String = listener.chars().take(64).collect();

@@ -7,7 +7,7 @@ use crate::handler::topic::{existing, unpartitioned};
 use crate::http::response::{ApiError, json, no_content};
 use crate::topics::message_id::{message_id, required_start};
 use api::admin_command::{AdminReply, MessageIdView, TopicOp};
-use api::log_command::{LogOp, OffloadState, OffloadStatus};
+use api::log_command::{LogOp, OffloadStatus, RunState};
 use base::Position;
 use context::offload_rules;
 use serde_json::{Value, json as object};
@@ -26,7 +26,7 @@ pub(crate) fn status(context: &Context<'_>, call: Call) -> Next {
     let topic = unpartitioned(context, &call)?;
     if offload_rules::store(context.core).is_err() {
         // The owner may be too old to know the command.
-        return Ok(Step::Reply(json(&in_pulsar_format(&OffloadState::NotRun, Position::EARLIEST))));
+        return Ok(Step::Reply(json(&in_pulsar_format(&RunState::NotRun, Position::EARLIEST))));
     }
     Step::command(command(topic, TopicOp::Log(LogOp::OffloadStatus)), |_, reply| {
         let AdminReply::Offload(status) = reply else { return Err(unexpected()) };
@@ -39,13 +39,8 @@ pub(crate) fn status(context: &Context<'_>, call: Call) -> Next {
     })
 }
 
-fn in_pulsar_format(state: &OffloadState, position: Position) -> Value {
-    let (status, error) = match state {
-        OffloadState::NotRun => ("NOT_RUN", ""),
-        OffloadState::Running => ("RUNNING", ""),
-        OffloadState::Done => ("SUCCESS", ""),
-        OffloadState::Failed { reason } => ("ERROR", reason.as_str()),
-    };
+fn in_pulsar_format(state: &RunState, position: Position) -> Value {
+    let (status, error) = state.status_and_error();
     let first = message_id(MessageIdView { position, partition: -1, batch_index: -1 });
     object!({ "status": status, "lastError": error, "firstUnoffloadedMessage": first })
 }

@@ -2,7 +2,7 @@
 
 use crate::handler::call::Call;
 use crate::handler::commands::command;
-use crate::handler::record::{Edit, decode, edit_record, meta_error, put_json};
+use crate::handler::record::{Edit, decode, edit_record, get_record, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::existing;
 use crate::http::response::{ApiError, json, no_content};
@@ -11,7 +11,6 @@ use crate::topics::unsupported::warn_of_shadow;
 use api::admin_command::TopicOp;
 use api::log_command::{LogOp, PropertyChange};
 use api::topic_configs::ChangedConfigs;
-use meta_api::{MetaRequest, MetaResponse};
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use tenancy::{PartitionedRecord, keys};
@@ -29,12 +28,11 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
         Some(_) => keys::partitioned_key(&topic),
         None => keys::topic_key(&topic),
     };
-    Step::meta(MetaRequest::Get { key: key.clone() }, move |_, response| {
-        let record = match response {
-            MetaResponse::Value(Some(found)) => decode(&found.value, &key)?,
+    get_record(key.clone(), move |_, found| {
+        let record = match found {
+            Some(found) => decode(&found.value, &key)?,
             // A partition that is not created yet.
-            MetaResponse::Value(None) => Record::default(),
-            other => return Err(meta_error(&key, other)),
+            None => Record::default(),
         };
         Ok(Step::Reply(json(&record.properties)))
     })

@@ -13,7 +13,7 @@ mod request;
 
 use crate::handler::call::Call;
 use crate::handler::commands::{check_deleted, command};
-use crate::handler::record::{TRIES_MAX, decode, meta_error, put_json, require_namespace};
+use crate::handler::record::{TRIES_MAX, decode, get_record, meta_error, put_json, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminReply, FailureKind, TopicOp};
@@ -34,7 +34,7 @@ const RECORD_CONDITIONS: usize = 2;
 
 pub(crate) fn attach(context: &Context<'_>, call: Call) -> Next {
     let mut restore = Restore::parse(context, &call)?;
-    let step = get(keys::managed_ledger_key(&restore.topic), move |context, found| {
+    let step = get_record(keys::managed_ledger_key(&restore.topic), move |context, found| {
         let log = found.as_ref().map(|found| decode_log(&restore, found)).transpose()?;
         if let Some(restored) = log.as_ref().and_then(ManagedRecord::restored) {
             if let Some(skipped) = restore.ledgers.iter().find(|ledger| restored.has_skipped(&ledger.description)) {
@@ -55,7 +55,7 @@ pub(crate) fn attach(context: &Context<'_>, call: Call) -> Next {
 /// Refuses ledgers that this region has offloaded itself. It still has their locations just after their topic is deleted, and
 /// from then on a garbage record (I2).
 fn check_origin(restore: Restore, log: Option<ManagedRecord>) -> Next {
-    get(offload::keys::location(restore.ledgers[0].location.ledger), move |_, found| {
+    get_record(offload::keys::location(restore.ledgers[0].location.ledger), move |_, found| {
         let known = found.and_then(|stored| serde_json::from_slice::<offload::Location>(&stored.value).ok());
         if known.is_some_and(|known| !known.is_borrowed && known.upload == restore.ledgers[0].location.upload) {
             let reason = format!(
@@ -66,7 +66,7 @@ fn check_origin(restore: Restore, log: Option<ManagedRecord>) -> Next {
             return Err(ApiError::new(409, reason));
         }
         log.iter().try_for_each(|log| restore.check_log(log))?;
-        get(offload::keys::garbage(&restore.ledgers[0].location.upload), move |_, garbage| match garbage {
+        get_record(offload::keys::garbage(&restore.ledgers[0].location.upload), move |_, garbage| match garbage {
             Some(_) => Err(being_deleted(&restore)),
             None => {
                 let samples = restore.samples();
@@ -82,13 +82,6 @@ fn being_deleted(restore: &Restore) -> ApiError {
         409,
         format!("this region owns objects of {topic} and is deleting them: restore again once they are gone"),
     )
-}
-
-fn get(key: String, then: impl FnOnce(&Context<'_>, Option<Versioned>) -> Next + Send + 'static) -> Next {
-    Step::meta(MetaRequest::Get { key: key.clone() }, move |context, response| match response {
-        MetaResponse::Value(found) => then(context, found),
-        other => Err(meta_error(&key, other)),
-    })
 }
 
 fn not_insertable(restore: &Restore, ledger: LedgerId) -> ApiError {
@@ -174,8 +167,8 @@ fn renumber(restore: Restore, tries: u32) -> Next {
 
 fn read_records(restore: Restore, ids: Vec<LedgerId>, tries: u32) -> Next {
     let changed = ApiError::new(409, format!("Concurrent modification of {}: run the restore again", restore.topic));
-    get(keys::topic_key(&restore.topic), move |_, topic| {
-        get(keys::managed_ledger_key(&restore.topic), move |_, log| {
+    get_record(keys::topic_key(&restore.topic), move |_, topic| {
+        get_record(keys::managed_ledger_key(&restore.topic), move |_, log| {
             let (topic, stored) = topic.zip(log).filter(|_| tries <= TRIES_MAX).ok_or_else(|| changed.clone())?;
             let log = decode_log(&restore, &stored)?;
             match log.restored() {

@@ -2,44 +2,22 @@
 
 use crate::HttpResponse;
 use crate::handler::call::Call;
-use crate::handler::commands::{command, unexpected};
-use crate::handler::record::require_namespace;
+use crate::handler::commands::{check_all, command, query_each, unexpected};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{single, unpartitioned};
 use crate::http::response::{ApiError, json, no_content};
 use crate::topics::create_missing;
 use crate::topics::message_id::message_id;
-use api::admin_command::{AdminReply, CompactionStatus, FailureKind, TopicOp};
-use api::log_command::LogOp;
+use api::admin_command::{AdminReply, FailureKind, TopicOp};
+use api::log_command::{LogOp, RunState};
 use base::TopicName;
 use serde_json::json as object;
 use std::collections::BTreeMap;
 
 /// The topic in the path, partitioned or not, after checking that its namespace exists.
 fn topic_in_namespace(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     Ok(topic)
-}
-
-/// Runs `op` on each topic and responds from the replies, skipping topics deleted meanwhile.
-fn query_each(
-    topics: Vec<TopicName>,
-    op: TopicOp,
-    response: impl FnOnce(Vec<(TopicName, AdminReply)>) -> Result<HttpResponse, ApiError> + Send + 'static,
-) -> Next {
-    let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
-    Step::commands(commands, move |_, replies| {
-        let mut results = Vec::with_capacity(topics.len());
-        for (name, reply) in topics.into_iter().zip(replies) {
-            match reply {
-                AdminReply::Failed(failure) if failure.kind == FailureKind::NotFound => (),
-                AdminReply::Failed(failure) => return Err(failure.into()),
-                reply => results.push((name, reply)),
-            }
-        }
-        Ok(Step::Reply(response(results)?))
-    })
 }
 
 /// Runs an operation that returns a message id.
@@ -99,13 +77,13 @@ pub(crate) fn terminate_partitions(context: &Context<'_>, call: Call) -> Next {
     })?;
     let all: Vec<TopicName> = (0..count).map(|index| topic.with_partition(index)).collect();
     create_missing(context, &topic, count, move |_| {
-        query_each(all, TopicOp::Terminate, |replies| {
+        query_each(all, &TopicOp::Terminate, |_, replies| {
             let mut last = BTreeMap::new();
             for (name, reply) in replies {
                 let AdminReply::MessageId(view) = reply else { return Err(unexpected()) };
                 last.insert(name.partition().unwrap_or_default(), message_id(view));
             }
-            Ok(json(&last))
+            Ok(Step::Reply(json(&last)))
         })
     })
 }
@@ -118,7 +96,7 @@ pub(crate) fn compact(context: &Context<'_>, call: Call) -> Next {
         Some(_) => crate::topics::subscriptions::parts(context, &call)?,
         None => return Step::command(command(topic, TopicOp::Compact), |_, _| Ok(Step::Reply(no_content()))),
     };
-    query_each(topics, TopicOp::Compact, |_| Ok(no_content()))
+    query_each(topics, &TopicOp::Compact, |_, _| Ok(Step::Reply(no_content())))
 }
 
 /// Compacts new partitions if only an admin's request has compacted the first one, so that they keep their values too.
@@ -134,11 +112,11 @@ pub(crate) fn compact_like(
         return Ok(Step::Reply(response));
     }
     Step::command(command(first, TopicOp::Compaction), move |_, reply| {
-        if matches!(reply, AdminReply::Compaction(CompactionStatus::NotRun)) {
+        if matches!(reply, AdminReply::Compaction(RunState::NotRun)) {
             return Ok(Step::Reply(response));
         }
         Step::commands(added.into_iter().map(|topic| command(topic, TopicOp::Compact)).collect(), |_, replies| {
-            crate::topics::subscriptions::check_all(replies, Some(FailureKind::AlreadyExists))?;
+            check_all(replies, Some(FailureKind::AlreadyExists))?;
             Ok(Step::Reply(response))
         })
     })
@@ -147,12 +125,7 @@ pub(crate) fn compact_like(
 pub(crate) fn compaction(context: &Context<'_>, call: Call) -> Next {
     Step::command(command(unpartitioned(context, &call)?, TopicOp::Compaction), |_, reply| {
         let AdminReply::Compaction(status) = reply else { return Err(unexpected()) };
-        let (status, last_error) = match status {
-            CompactionStatus::NotRun => ("NOT_RUN", String::new()),
-            CompactionStatus::Running => ("RUNNING", String::new()),
-            CompactionStatus::Done => ("SUCCESS", String::new()),
-            CompactionStatus::Failed { reason } => ("ERROR", reason),
-        };
+        let (status, last_error) = status.status_and_error();
         Ok(Step::Reply(json(&object!({ "status": status, "lastError": last_error }))))
     })
 }

@@ -6,7 +6,6 @@ pub(crate) mod render;
 
 use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
-use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::ApiError;
 use crate::topics::{existing_partitions, metadata, not_partitioned};
@@ -73,8 +72,7 @@ pub(crate) fn partitioned_internal_stats(context: &Context<'_>, call: Call) -> N
 }
 
 fn unpartitioned(context: &Context<'_>, call: &Call, endpoint: &str) -> Result<TopicName, ApiError> {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     if context.directory().partitions(&topic).is_some_and(|count| count > 0) {
         return Err(ApiError::new(
             404,
@@ -86,8 +84,7 @@ fn unpartitioned(context: &Context<'_>, call: &Call, endpoint: &str) -> Result<T
 
 /// The existing partitions and the partitioned topic's metadata.
 fn partitions(context: &Context<'_>, call: &Call) -> Result<(Vec<TopicName>, Value), ApiError> {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     if topic.partition().is_some() {
         let whole = topic.partitioned();
         return Err(ApiError::bad_value(format!(

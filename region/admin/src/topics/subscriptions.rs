@@ -1,7 +1,7 @@
 //! Subscription endpoints: list, create, seek, delete. On a partitioned topic most apply to every partition.
 
 use crate::handler::call::{Call, integer, read};
-use crate::handler::commands::{command, unexpected};
+use crate::handler::commands::{check_all, command, unexpected};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::single;
 use crate::http::response::{ApiError, json, no_content};
@@ -16,8 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The topic, or all its partitions.
 pub(crate) fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, ApiError> {
-    let topic = call.topic()?;
-    crate::handler::record::require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     Ok(match context.directory().partitions(&topic) {
         Some(count) if count > 0 => (0..count).map(|index| topic.with_partition(index)).collect(),
         Some(_) | None => vec![topic],
@@ -131,16 +130,6 @@ pub(crate) fn copy_to_partitions(
     })?;
     // The number of partitions is already stored: a redirected request would find none to add.
     Ok(Step::NoRedirect(Box::new(step)))
-}
-
-pub(crate) fn check_all(replies: Vec<AdminReply>, tolerated: Option<FailureKind>) -> Result<(), ApiError> {
-    for reply in replies {
-        match reply {
-            AdminReply::Failed(failure) if Some(failure.kind) != tolerated => return Err(failure.into()),
-            _ => (),
-        }
-    }
-    Ok(())
 }
 
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {

@@ -3,8 +3,8 @@
 use crate::broker::Broker;
 use crate::maintenance::loader::START_DELAY;
 use crate::ownership::load::LoadSample;
-use crate::topics::refresh::Scope;
 use crate::usage::reports::UsageReports;
+use api::admin_command::TopicScope;
 use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, NodeId, Now, earliest};
 use membership::{NodeLoad, Ownership};
@@ -42,7 +42,7 @@ impl Broker {
         alarm.into_iter().for_each(|text| self.out.effect(BrokerEffect::Alarm { text: text.to_owned() }));
         self.topics.sweep.schedule(now.mono);
         self.maintenance.loader.begin_by(now.mono + START_DELAY);
-        self.handle_policy_change(now, Scope::Region);
+        self.handle_policy_change(now, TopicScope::Region);
         self.settle(now);
     }
 

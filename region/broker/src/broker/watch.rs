@@ -7,8 +7,8 @@ use crate::ownership::placement::place_namespace;
 use crate::replication::policy_sync;
 use crate::replication::policy_sync::schemas::TransferScope;
 use crate::session::handles::revocation::{Permissions, RevocationScope};
-use crate::topics::refresh::Scope;
 use crate::usage::storage_quota;
+use api::admin_command::TopicScope;
 use api::io::BrokerEffect;
 use base::{NamespaceName, Now, RegionName};
 use context::BrokerContext;
@@ -65,7 +65,7 @@ impl Broker {
                 && generation != self.core.directory.generation()
                 && !gone
             {
-                self.handle_policy_change(now, Scope::Topic(topic.partitioned()));
+                self.handle_policy_change(now, TopicScope::Topic(topic.partitioned()));
             }
             if let DirectoryChange::Namespace(namespace) = change {
                 if clusters != clusters_at(&event.key, &self.core) {
@@ -101,14 +101,14 @@ impl Broker {
         match change {
             DirectoryChange::Cluster(_) => {
                 router.core.refresh_regions();
-                maintenance.handle_policy_change(Scope::Region, router);
+                maintenance.handle_policy_change(TopicScope::Region, router);
             }
             DirectoryChange::Tenant(tenant) => {
                 router.limits.classes.update(tenant, &router.core.directory);
                 sessions.usage.remote.track(tenant, &router.core.directory);
                 clients.listings.watchers.record_permission_change(now, tenant);
                 storage_quota::apply(tenant, router);
-                maintenance.handle_policy_change(Scope::Tenant(tenant.clone()), router);
+                maintenance.handle_policy_change(TopicScope::Tenant(tenant.clone()), router);
             }
             DirectoryChange::Namespace(namespace) => {
                 clients.listings.watchers.record_permission_change(now, namespace.tenant());
@@ -122,10 +122,10 @@ impl Broker {
                     return router.remove_namespace(namespace);
                 }
                 policy_sync::send_records_of(namespace, router.core, router.out);
-                maintenance.handle_policy_change(Scope::Namespace(namespace.clone()), router);
+                maintenance.handle_policy_change(TopicScope::Namespace(namespace.clone()), router);
             }
             DirectoryChange::TopicPolicies(topic) => {
-                maintenance.handle_policy_change(Scope::Topic(topic.partitioned()), router);
+                maintenance.handle_policy_change(TopicScope::Topic(topic.partitioned()), router);
             }
             DirectoryChange::Damaged { key, reason } => router.out.effect(damage_alarm(key, reason)),
             DirectoryChange::Partitioned(topic) => {
@@ -135,7 +135,7 @@ impl Broker {
             }
             DirectoryChange::Topic(topic) => {
                 if affects_namespace(topic) {
-                    maintenance.handle_policy_change(Scope::Namespace(topic.namespace().clone()), router);
+                    maintenance.handle_policy_change(TopicScope::Namespace(topic.namespace().clone()), router);
                 }
                 clients.listings.watchers.record_topic(now, topic);
                 if !gone {
@@ -162,7 +162,7 @@ impl Broker {
                 }
             }
             DirectoryChange::DynamicConfig(_) | DirectoryChange::ResourceGroup(_) => {
-                maintenance.handle_policy_change(Scope::Region, router);
+                maintenance.handle_policy_change(TopicScope::Region, router);
             }
             DirectoryChange::RevokedTokens(_) | DirectoryChange::Unrelated => (),
         }
@@ -181,7 +181,7 @@ impl Broker {
             self.with_clients(now, |clients, env| clients.schema_queries.finish_schema_queries(Some(key), env));
         } else if key.starts_with(keys::ENCRYPTION) {
             if let Some(tenant) = maintenance.keys.handle_record(now, event, &mut router.core.keyring, router.out) {
-                maintenance.handle_policy_change(Scope::Tenant(tenant), router);
+                maintenance.handle_policy_change(TopicScope::Tenant(tenant), router);
             }
         } else if key.starts_with(keys::USAGE) {
             if let Some(tenant) = router.core.usage.apply(event) {

@@ -8,7 +8,7 @@
 //! - I2  rounds stop when no namespace needs them and no topic has topic-level policies.
 
 use crate::router::TopicRouter;
-use crate::topics::refresh::Scope;
+use api::admin_command::TopicScope;
 use base::{Domain, Mono, NamespaceName, OwnerId, TopicName, earliest};
 use context::BrokerContext;
 use membership::Owner;
@@ -74,12 +74,12 @@ impl BackgroundLoader {
         self.round.as_ref().map(|round| round.due).or(self.next)
     }
 
-    pub(super) fn handle_policy_change(&mut self, now: Mono, scope: &Scope, core: &BrokerContext) {
+    pub(super) fn handle_policy_change(&mut self, now: Mono, scope: &TopicScope, core: &BrokerContext) {
         let is_needed = match scope {
-            Scope::Region => has_work(&core.default_policies(), core),
-            Scope::Tenant(_) => false,
-            Scope::Namespace(namespace) => may_have_work(namespace, core),
-            Scope::Topic(topic) => may_have_work(topic.namespace(), core),
+            TopicScope::Region => has_work(&core.default_policies(), core),
+            TopicScope::Tenant(_) => false,
+            TopicScope::Namespace(namespace) => may_have_work(namespace, core),
+            TopicScope::Topic(topic) => may_have_work(topic.namespace(), core),
         };
         if is_needed {
             self.begin_by(now + START_DELAY);

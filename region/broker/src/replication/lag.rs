@@ -8,7 +8,7 @@
 
 use crate::maintenance::loader::BackgroundLoader;
 use crate::topics::Topics;
-use api::admin_command::{AdminReply, LagScope, SurveyCursor};
+use api::admin_command::{AdminReply, SurveyCursor, TopicScope};
 use base::{Domain, NamespaceName, Now, OwnerId, TopicName};
 use context::BrokerContext;
 use membership::Owner;
@@ -41,7 +41,7 @@ impl Topics {
 /// One page of the topics in the directory (I1, I2).
 pub(crate) fn page(
     from: Option<SurveyCursor>,
-    scope: &LagScope,
+    scope: &TopicScope,
     now: Now,
     topics: &Topics,
     core: &BrokerContext,

@@ -3,7 +3,8 @@
 use super::replicated::{EAST, Regions, WEST};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TestBroker, options};
-use api::admin_command::{AdminReply, CompactionStatus, TopicOp};
+use api::admin_command::{AdminReply, TopicOp};
+use api::log_command::RunState;
 use base::{Position, Rng, SubscriptionName};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -67,7 +68,7 @@ fn compact(broker: &mut TestBroker) {
     broker.topic_op(TopicOp::Compact);
     broker.advance(SECOND);
     let replies = broker.topic_op(TopicOp::Compaction);
-    assert!(matches!(replies[..], [AdminReply::Compaction(CompactionStatus::Done)]), "{replies:?}");
+    assert!(matches!(replies[..], [AdminReply::Compaction(RunState::Done)]), "{replies:?}");
 }
 
 fn stored_entries(broker: &mut TestBroker) -> u64 {

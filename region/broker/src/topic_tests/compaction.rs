@@ -4,7 +4,8 @@ mod runs;
 
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};
-use api::admin_command::{AdminReply, CompactionStatus, FailureKind, Force, TopicOp};
+use api::admin_command::{AdminReply, FailureKind, Force, TopicOp};
+use api::log_command::RunState;
 use base::SubscriptionName;
 use std::time::Duration;
 use wire::payload::BatchBuilder;
@@ -30,10 +31,10 @@ fn compact(broker: &mut TestBroker) {
     let replies = broker.topic_op(TopicOp::Compact);
     assert!(matches!(replies[..], [AdminReply::Done]), "{replies:?}");
     broker.advance(Duration::from_secs(1));
-    assert_eq!(status(broker), CompactionStatus::Done);
+    assert_eq!(status(broker), RunState::Done);
 }
 
-fn status(broker: &mut TestBroker) -> CompactionStatus {
+fn status(broker: &mut TestBroker) -> RunState {
     let replies = broker.topic_op(TopicOp::Compaction);
     let [AdminReply::Compaction(status)] = &replies[..] else { panic!("{replies:?}") };
     status.clone()
@@ -71,7 +72,7 @@ fn read_compacted_gets_the_latest_value_of_each_key_and_later_messages() {
     assert_eq!(read(&mut broker, 5, read_compacted(5)), ["2 2", "6 2"]);
     broker.restart();
     assert_eq!(read(&mut broker, 6, read_compacted(6)), ["2 2", "6 2"]);
-    assert_eq!(status(&mut broker), CompactionStatus::Done);
+    assert_eq!(status(&mut broker), RunState::Done);
 }
 
 #[test]
@@ -139,7 +140,7 @@ fn compaction_ends_with_its_subscription() {
     put(&mut broker, 1, "a=2");
     let name = SubscriptionName::parse("__compaction").unwrap();
     let delete = || TopicOp::DeleteSubscription { name: name.clone(), force: Force::No };
-    assert_eq!(status(&mut broker), CompactionStatus::NotRun);
+    assert_eq!(status(&mut broker), RunState::NotRun);
     assert_eq!(broker.failure(delete(), &[TOPIC, "never compacted"]), FailureKind::NotFound);
     compact(&mut broker);
     let replies = broker.topic_op(delete());

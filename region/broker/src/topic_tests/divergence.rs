@@ -4,7 +4,7 @@ use super::primary;
 use super::replicated::{EAST, Regions, WEST, region};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker};
-use api::admin_command::{AdminCommand, AdminReply, Force, LagScope, StartAt, TopicOp};
+use api::admin_command::{AdminCommand, AdminReply, Force, StartAt, TopicOp, TopicScope};
 use base::TopicName;
 use meta_api::Write;
 use parity::{GeoStatus, RegionConnection, StatusBuilder};
@@ -25,7 +25,7 @@ fn status(regions: &mut Regions, at: usize) -> GeoStatus {
     surveyor.add_region(&region(1 - at), RegionConnection { is_up: true, ..RegionConnection::default() });
     let mut from = None;
     loop {
-        let replies = broker.command(AdminCommand::Survey { from, scope: LagScope::Region });
+        let replies = broker.command(AdminCommand::Survey { from, scope: TopicScope::Region });
         let [AdminReply::Survey { list, next }] = &replies[..] else { panic!("{replies:?}") };
         assert!(list.len() <= crate::replication::lag::PAGE_SIZE, "survey I1");
         for (topic, state) in list {

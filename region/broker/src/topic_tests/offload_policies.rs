@@ -3,7 +3,7 @@
 use crate::fixture::clients::named;
 use crate::fixture::{TOPIC, TestBroker, options};
 use api::admin_command::{AdminReply, FailureKind, StartAt, TopicOp};
-use api::log_command::{LogOp, OffloadState};
+use api::log_command::{LogOp, RunState};
 use base::{RegionId, RegionName, TopicName};
 use context::{BrokerOptions, OffloadOptions};
 use managed::ManagedRecord;
@@ -66,7 +66,7 @@ pub(super) fn counts(broker: &TestBroker) -> (usize, usize) {
     (up_to(record.offloaded().stored), up_to(record.offloaded().released))
 }
 
-fn state(broker: &mut TestBroker) -> OffloadState {
+fn state(broker: &mut TestBroker) -> RunState {
     match broker.topic_op(TopicOp::Log(LogOp::OffloadStatus)).pop() {
         Some(AdminReply::Offload(status)) => status.state,
         other => panic!("{other:?}"),
@@ -166,22 +166,22 @@ fn a_policy_that_names_a_forbidden_bucket_offloads_nothing_and_says_why() {
     broker.set_disk_usage(99);
     broker.advance(MINUTE);
     assert_eq!(counts(&broker), (0, 0));
-    assert!(matches!(state(&mut broker), OffloadState::Failed { reason } if reason.ends_with("name cold or own-acme")));
+    assert!(matches!(state(&mut broker), RunState::Failed { reason } if reason.ends_with("name cold or own-acme")));
     let replies = broker.topic_op(TopicOp::Log(LogOp::Offload(StartAt::Latest)));
     assert!(matches!(&replies[..], [AdminReply::Failed(failure)] if failure.kind == FailureKind::Precondition));
     let own = json!({ "offloadPolicies": { "managedLedgerOffloadBucket": "own-acme" } });
     broker.put(keys::topic_policies_key(&topic()), &json!({ "policies": own }));
     broker.advance(MINUTE);
-    assert_eq!((counts(&broker), state(&mut broker)), ((3, 2), OffloadState::Done));
+    assert_eq!((counts(&broker), state(&mut broker)), ((3, 2), RunState::Done));
 }
 
 #[test]
 fn the_lag_of_a_requested_offload_ends_after_an_unload_or_a_restart() {
     for is_restarted in [false, true] {
         let mut broker = fixture();
-        assert_eq!(state(&mut broker), OffloadState::NotRun);
+        assert_eq!(state(&mut broker), RunState::NotRun);
         broker.topic_op(TopicOp::Log(LogOp::Offload(StartAt::Latest)));
-        assert_eq!((state(&mut broker), counts(&broker)), (OffloadState::Done, (3, 0)));
+        assert_eq!((state(&mut broker), counts(&broker)), (RunState::Done, (3, 0)));
         broker.topic_op(TopicOp::Unload);
         if is_restarted {
             broker.restart();

@@ -4,7 +4,8 @@
 //! - I1  a step refreshes at most [`REFRESHED_MAX`] topics, then yields to other inputs.
 //! - I2  a topic that gets a request before its turn is refreshed first.
 
-use base::{Mono, NamespaceName, OwnerId, TenantName, TopicName};
+use api::admin_command::TopicScope;
+use base::{Mono, OwnerId, TopicName};
 use std::collections::BTreeMap;
 use std::collections::VecDeque;
 use std::ops::Bound;
@@ -15,31 +16,10 @@ const SCANNED_MAX: usize = 8_192;
 /// Maximum queued changes; more are collapsed into one for the whole region.
 const WAITING_MAX: usize = 256;
 
-/// The scope of a policy change.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Scope {
-    Region,
-    Tenant(TenantName),
-    Namespace(NamespaceName),
-    /// Includes its partitions.
-    Topic(TopicName),
-}
-
-impl Scope {
-    fn covers(&self, name: &TopicName) -> bool {
-        match self {
-            Self::Region => true,
-            Self::Tenant(tenant) => name.tenant() == tenant,
-            Self::Namespace(namespace) => name.namespace() == namespace,
-            Self::Topic(topic) => name.local().starts_with(topic.local()) && name.partitioned() == *topic,
-        }
-    }
-}
-
 /// Policy changes not yet applied to all topics.
 #[derive(Debug, Default)]
 pub(crate) struct PolicyRefresh {
-    waiting: VecDeque<Scope>,
+    waiting: VecDeque<TopicScope>,
     /// The last topic scanned for the first change.
     after: Option<TopicName>,
     due: Option<Mono>,
@@ -56,15 +36,15 @@ impl PolicyRefresh {
     }
 
     /// Queues a change; returns true if it is the only one, so that its first step can run at once.
-    pub(crate) fn push(&mut self, scope: Scope) -> bool {
+    pub(crate) fn push(&mut self, scope: TopicScope) -> bool {
         // The first change may already have passed some topics.
-        if self.waiting.iter().skip(1).any(|other| *other == scope || *other == Scope::Region) {
+        if self.waiting.iter().skip(1).any(|other| *other == scope || *other == TopicScope::Region) {
             return false;
         }
         self.waiting.push_back(scope);
         if self.waiting.len() > WAITING_MAX {
             self.waiting.truncate(1);
-            self.waiting.push_back(Scope::Region);
+            self.waiting.push_back(TopicScope::Region);
         }
         self.waiting.len() == 1
     }

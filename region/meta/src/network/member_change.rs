@@ -1,18 +1,18 @@
 //! Membership changes and their errors, as callers and peers see them.
 
-use base::{ErrorClass, NodeId};
+use base::NodeId;
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
-
-/// Suggested retry delay for a failed change.
-const RETRY_AFTER: Duration = Duration::from_secs(1);
 
 /// A change of the membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MemberChange {
+    /// Adds a learner, to which the leader starts replicating. No-op if the node is already a member.
     AddLearner(NodeId),
+    /// Promotes a learner to voter, waiting up to ten seconds for it to catch up. No-op for a voter.
     Promote(NodeId),
+    /// Removes a node, which may be the leader or this node. No-op if it is not a member.
     Remove(NodeId),
+    /// Demotes a voter to learner. No-op if the node is not a voter.
     Demote(NodeId),
 }
 
@@ -30,13 +30,6 @@ pub enum MemberError {
 }
 
 impl MemberError {
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::NotLearner { .. } | Self::LastVoter { .. } => ErrorClass::Reject,
-            Self::Behind { .. } | Self::Unavailable { .. } => ErrorClass::Retry { after: RETRY_AFTER },
-        }
-    }
-
     pub(crate) fn is_retryable(&self) -> bool {
         matches!(self, Self::Behind { .. } | Self::Unavailable { .. })
     }

@@ -3,8 +3,8 @@
 use base::NodeId;
 use bytes::Bytes;
 use meta::{
-    Leadership, MetaHandle, MetaOptions, MetaStore, PeerError, PeerFuture, PeerRequest, PeerResponse, PeerTransport,
-    Start,
+    Leadership, MemberChange, MetaHandle, MetaOptions, MetaStore, PeerError, PeerFuture, PeerRequest, PeerResponse,
+    PeerTransport, Start,
 };
 use meta_api::{Admission, MetaRequest, MetaResponse, Write};
 use std::collections::{BTreeMap, BTreeSet};
@@ -157,8 +157,8 @@ impl Cluster {
         let mut cluster = Self::bootstrap().await;
         for node in [2, 3] {
             cluster.start(node, Start::Join).await;
-            cluster.node(1).add_learner(NodeId(node)).await.unwrap();
-            cluster.node(1).promote(NodeId(node)).await.unwrap();
+            cluster.node(1).change_members(MemberChange::AddLearner(NodeId(node))).await.unwrap();
+            cluster.node(1).change_members(MemberChange::Promote(NodeId(node))).await.unwrap();
         }
         cluster
     }

@@ -5,7 +5,7 @@ use crate::call::reply::{fail, reply};
 use crate::log::TopicLog;
 use api::admin_command::{AdminReply, FailureKind, StartAt};
 use api::io::AdminId;
-use api::log_command::{OffloadState, OffloadStatus};
+use api::log_command::{OffloadStatus, RunState};
 use base::{LedgerId, Position};
 use context::offload_rules;
 
@@ -38,10 +38,10 @@ pub(super) fn status(log: &TopicLog, env: &TopicEnv<'_>) -> OffloadStatus {
     let blocked = log.settings().offload_rule(log.name(), env.core).err().filter(|_| is_wanted && !is_table);
     let has_run = marks.stored > LedgerId(0) || log.meters().offload().is_some_and(|meters| meters.was_requested);
     let state = match blocked.map(|reason| cannot_offload(log, &reason)).or(progress.error) {
-        Some(reason) => OffloadState::Failed { reason },
-        None if progress.is_running || progress.pending_bytes > 0 => OffloadState::Running,
-        None if has_run => OffloadState::Done,
-        None => OffloadState::NotRun,
+        Some(reason) => RunState::Failed { reason },
+        None if progress.is_running || progress.pending_bytes > 0 => RunState::Running,
+        None if has_run => RunState::Done,
+        None => RunState::NotRun,
     };
     let chain = log.chain();
     let next = chain.ledgers_from(LedgerId(marks.stored.0 + 1)).next().map(|info| Position::new(info.ledger, 0));

@@ -11,7 +11,7 @@
 use super::handler::{list_alive, list_nodes};
 use crate::shard_set::ShardSet;
 use base::NodeId;
-use meta::{MemberError, MetaHandle, MetaStatus};
+use meta::{MemberChange, MemberError, MetaHandle, MetaStatus};
 use node::Input;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,15 +22,6 @@ const VOTERS_MAX: usize = 5;
 /// The smallest even voter count that is reduced: with two voters, neither can be spared.
 const VOTERS_EVEN: usize = 4;
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-
-/// One change of the membership.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Change {
-    AddLearner(NodeId),
-    Promote(NodeId),
-    Demote(NodeId),
-    Remove(NodeId),
-}
 
 /// The leader's view of a registered node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,10 +58,10 @@ pub(crate) async fn wait_for_voters(meta: &MetaHandle, seed_nodes: usize) {
 
 impl Members {
     /// The next change toward the target membership; `None` when there is nothing to do.
-    fn next_change(&self) -> Option<Change> {
+    fn next_change(&self) -> Option<MemberChange> {
         self.unregistered_member()
-            .map(Change::Remove)
-            .or_else(|| self.newcomer().map(Change::AddLearner))
+            .map(MemberChange::Remove)
+            .or_else(|| self.newcomer().map(MemberChange::AddLearner))
             .or_else(|| self.next_voter_change())
     }
 
@@ -86,18 +77,18 @@ impl Members {
         self.nodes.keys().find(is_new).copied()
     }
 
-    fn next_voter_change(&self) -> Option<Change> {
+    fn next_voter_change(&self) -> Option<MemberChange> {
         let known = |node: &NodeId| self.nodes.get(node).copied();
         let eligible = |node: &&NodeId| known(node).is_some_and(|known| known.started && known.alive); // I2
         let lost = self.voters.iter().find(|node| known(node).is_some_and(|known| known.lost));
         let (voters, wanted) = (self.voters.len(), target_voters(self.nodes.len()));
         if voters < wanted || voters == wanted && lost.is_some() {
-            return self.learners.iter().find(eligible).map(|node| Change::Promote(*node)); // I3
+            return self.learners.iter().find(eligible).map(|node| MemberChange::Promote(*node)); // I3
         }
         if voters > wanted && voters >= VOTERS_EVEN {
             let others = || self.voters.iter().filter(|node| **node != self.me);
             let down = || others().find(|node| !known(node).is_some_and(|known| known.alive)); // I3
-            return lost.or_else(down).or_else(|| others().next_back()).map(|node| Change::Demote(*node)); // I1
+            return lost.or_else(down).or_else(|| others().next_back()).map(|node| MemberChange::Demote(*node)); // I1
         }
         None
     }
@@ -168,19 +159,15 @@ async fn read_members(
     Some(Members { me: meta.status().node, nodes: known.collect(), voters, learners })
 }
 
-async fn apply(meta: &MetaHandle, change: Change) -> Result<(), MemberError> {
+async fn apply(meta: &MetaHandle, change: MemberChange) -> Result<(), MemberError> {
     match change {
-        Change::AddLearner(node) => meta.add_learner(node).await,
-        Change::Promote(node) => meta.promote(node).await,
-        Change::Demote(node) => {
-            tracing::info!("node {node} is demoted to a metadata learner: there are enough voters");
-            meta.demote(node).await
+        MemberChange::AddLearner(_) | MemberChange::Promote(_) => (),
+        MemberChange::Demote(node) => {
+            tracing::info!("node {node} is demoted to a metadata learner: there are enough voters")
         }
-        Change::Remove(node) => {
-            tracing::info!("node {node} was removed from the region and leaves its metadata");
-            meta.remove(node).await
-        }
+        MemberChange::Remove(node) => tracing::info!("node {node} was removed from the region and leaves its metadata"),
     }
+    meta.change_members(change).await
 }
 
 #[cfg(test)]

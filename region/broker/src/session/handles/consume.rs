@@ -253,13 +253,7 @@ impl Consumers {
 
     fn check_type_enabled(policies: &EffectivePolicies, name: &TopicName, kind: SubType) -> Result<(), BrokerError> {
         let enabled = &policies.subscription_types_enabled;
-        let wanted = match kind {
-            SubType::Exclusive => tenancy::SubscriptionKind::Exclusive,
-            SubType::Shared => tenancy::SubscriptionKind::Shared,
-            SubType::Failover => tenancy::SubscriptionKind::Failover,
-            SubType::KeyShared => tenancy::SubscriptionKind::KeyShared,
-        };
-        if enabled.is_empty() || enabled.contains(&wanted) {
+        if enabled.is_empty() || enabled.contains(&kind) {
             return Ok(());
         }
         Err((ErrorCode::NotAllowed, format!("Subscription type {} is not enabled on topic {name}", kind.name())))

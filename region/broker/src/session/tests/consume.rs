@@ -6,7 +6,7 @@ use api::admin_command::{StartAt, TopicOp};
 use base::SubscriptionName;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tenancy::{AutoSubscriptionCreation, AutoTopicCreation, Policies, SubscriptionKind, TenantInfo};
+use tenancy::{AutoSubscriptionCreation, AutoTopicCreation, Policies, TenantInfo};
 use wire::pulsar::command_subscribe::{InitialPosition, SubType};
 use wire::pulsar::{CommandCloseConsumer, CommandFlow, CommandProducer, CommandSubscribe, CommandUnsubscribe};
 
@@ -108,7 +108,7 @@ fn a_subscription_keeps_its_type_while_a_consumer_is_connected() {
 #[test]
 fn a_type_that_the_namespace_does_not_enable_is_refused() {
     let mut fixture =
-        setup(2, |policies| policies.subscription_types_enabled = BTreeSet::from([SubscriptionKind::Shared]));
+        setup(2, |policies| policies.subscription_types_enabled = BTreeSet::from([tenancy::SubType::Shared]));
     fixture.subscribe(2, earliest(7, SubType::KeyShared));
     assert_eq!(fixture.error_line(2, &["Key_Shared", "not enabled", TOPIC]), "error 7 NotAllowedError");
     fixture.subscribe(2, earliest(8, SubType::Shared));

@@ -2,9 +2,9 @@
 
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{SMALL_LEDGERS, TOPIC, TestBroker, options};
-use api::admin_command::{AdminReply, CompactionStatus, FailureKind, Force, TopicOp};
+use api::admin_command::{AdminReply, FailureKind, Force, TopicOp};
 use api::key_lookup::KEY_BYTES_MAX;
-use api::log_command::LogOp;
+use api::log_command::{LogOp, RunState};
 use api::usage::{Amount, Meter, Usage};
 use base::{OwnerId, Position, SubscriptionName};
 use context::BrokerOptions;
@@ -48,13 +48,13 @@ fn get(broker: &mut TestBroker, key: &str) -> Option<String> {
     Some(String::from_utf8(found.as_ref()?.payload.clone()?).unwrap())
 }
 
-fn status(broker: &mut TestBroker) -> CompactionStatus {
+fn status(broker: &mut TestBroker) -> RunState {
     let replies = broker.topic_op(TopicOp::Compaction);
     let [AdminReply::Compaction(status)] = &replies[..] else { panic!("{replies:?}") };
     status.clone()
 }
 
-fn compact(broker: &mut TestBroker) -> CompactionStatus {
+fn compact(broker: &mut TestBroker) -> RunState {
     assert!(matches!(broker.topic_op(TopicOp::Compact)[..], [AdminReply::Done]));
     broker.advance(SECOND);
     status(broker)
@@ -87,7 +87,7 @@ fn read_compacted(broker: &mut TestBroker, conn: u64) -> usize {
 fn a_run_frees_the_log_and_what_follows_is_kept_for_the_next() {
     let mut broker = fixture(threshold);
     put(&mut broker, "still=1 a=1 a=2 b=1 a=3 b= a=4");
-    assert_eq!(compact(&mut broker), CompactionStatus::Done);
+    assert_eq!(compact(&mut broker), RunState::Done);
     broker.advance(5 * SECOND);
     assert_eq!(log_entries(&mut broker), 1, "closed ledgers are freed at once, also without a subscription");
     broker.advance(HOUR);
@@ -113,7 +113,7 @@ fn a_lookup_needs_no_compaction_and_sees_what_the_topic_stores() {
         put(&mut broker, &format!("a={value}"));
         assert_eq!(get(&mut broker, "a").as_deref(), Some(value));
     }
-    assert_eq!(status(&mut broker), CompactionStatus::NotRun);
+    assert_eq!(status(&mut broker), RunState::NotRun);
     broker.topic_op(TopicOp::SkipAll { name: SubscriptionName::parse("s").unwrap() });
     broker.advance(HOUR / 2);
     assert_eq!((log_entries(&mut broker), get(&mut broker, "a")), (0, None));
@@ -162,11 +162,11 @@ fn a_requested_run_of_a_compacted_topic_continues_after_a_restart() {
     put(&mut broker, "a=1 a=2 b=1");
     let (others, now) = ([OwnerId(9_001), OwnerId(9_002)], broker.now.mono);
     others.into_iter().for_each(|other| broker.broker.limits.key_indexes.admit_run(now, other).unwrap());
-    assert_eq!(compact(&mut broker), CompactionStatus::Running);
+    assert_eq!(compact(&mut broker), RunState::Running);
     broker.restart();
     status(&mut broker);
     broker.advance(60 * SECOND);
-    assert_eq!((status(&mut broker), read_compacted(&mut broker, 2)), (CompactionStatus::Done, 2));
+    assert_eq!((status(&mut broker), read_compacted(&mut broker, 2)), (RunState::Done, 2));
     assert_eq!(loaded(&mut broker).path.log.compaction_cursor(), None);
 }
 
@@ -177,18 +177,18 @@ fn a_full_disk_fails_the_run_and_loses_nothing() {
     broker.set_disk_full(true);
     broker.topic_op(TopicOp::Compact);
     broker.advance(60 * SECOND);
-    assert!(matches!(status(&mut broker), CompactionStatus::Failed { reason } if reason.contains(TOPIC)));
+    assert!(matches!(status(&mut broker), RunState::Failed { reason } if reason.contains(TOPIC)));
     assert_eq!((log_entries(&mut broker), get(&mut broker, "a").as_deref()), (3, Some("2")));
     broker.set_disk_full(false);
-    assert_eq!((compact(&mut broker), read_compacted(&mut broker, 2)), (CompactionStatus::Done, 2));
+    assert_eq!((compact(&mut broker), read_compacted(&mut broker, 2)), (RunState::Done, 2));
 }
 
 #[test]
 fn deleting_the_subscription_or_truncating_removes_compacted_values() {
     let name = SubscriptionName::parse("__compaction").unwrap();
     for (op, after) in [
-        (TopicOp::DeleteSubscription { name, force: Force::No }, CompactionStatus::NotRun),
-        (TopicOp::Log(LogOp::Truncate), CompactionStatus::Done),
+        (TopicOp::DeleteSubscription { name, force: Force::No }, RunState::NotRun),
+        (TopicOp::Log(LogOp::Truncate), RunState::Done),
     ] {
         let mut broker = fixture(threshold);
         put(&mut broker, "a=1 a=2 b=1");
@@ -201,7 +201,7 @@ fn deleting_the_subscription_or_truncating_removes_compacted_values() {
         assert!(matches!(replies[..], [AdminReply::Done]), "{replies:?}");
         assert_eq!((get(&mut broker, "a"), read_compacted(&mut broker, 2), status(&mut broker)), (None, 0, after));
         put(&mut broker, "b=2");
-        assert_eq!((compact(&mut broker), read_compacted(&mut broker, 3)), (CompactionStatus::Done, 1));
+        assert_eq!((compact(&mut broker), read_compacted(&mut broker, 3)), (RunState::Done, 1));
     }
 }
 
@@ -217,13 +217,13 @@ fn a_topic_with_the_cursor_of_an_earlier_version_migrates() {
     broker.restart();
     let (others, now) = ([OwnerId(9_001), OwnerId(9_002)], broker.now.mono);
     others.into_iter().for_each(|other| broker.broker.limits.key_indexes.admit_run(now, other).unwrap());
-    assert_eq!(status(&mut broker), CompactionStatus::Running);
+    assert_eq!(status(&mut broker), RunState::Running);
     broker.advance(60 * SECOND);
     assert_eq!(read_compacted(&mut broker, 2), 3, "Compaction I4");
     broker.broker.limits.key_indexes.end_run(others[0]);
     broker.advance(HOUR);
     broker.restart();
-    assert_eq!((status(&mut broker), read_compacted(&mut broker, 3)), (CompactionStatus::Done, 2));
+    assert_eq!((status(&mut broker), read_compacted(&mut broker, 3)), (RunState::Done, 2));
     let log = &loaded(&mut broker).path.log;
     assert_eq!((log.compaction_cursor(), log.chain().entries_after(Position::EARLIEST)), (None, 0));
 }
@@ -236,18 +236,18 @@ fn i2_a_request_for_the_first_run_survives_a_crash() {
     for other in [OwnerId(9_001), OwnerId(9_002)] {
         broker.broker.limits.key_indexes.admit_run(now, other).unwrap();
     }
-    assert_eq!(compact(&mut broker), CompactionStatus::Running);
+    assert_eq!(compact(&mut broker), RunState::Running);
     broker.restart();
     loaded(&mut broker);
     broker.advance(HOUR);
-    assert_eq!((status(&mut broker), log_entries(&mut broker)), (CompactionStatus::Done, 0));
+    assert_eq!((status(&mut broker), log_entries(&mut broker)), (RunState::Done, 0));
     assert_eq!(read_compacted(&mut broker, 2), 3);
 }
 
 #[test]
 fn an_empty_topic_is_compacted_once_and_keeps_later_values() {
     let mut broker = fixture(|_| ());
-    assert_eq!(compact(&mut broker), CompactionStatus::Done);
+    assert_eq!(compact(&mut broker), RunState::Done);
     put(&mut broker, "a=1 b=1 c=1 d=1 e=1");
     broker.advance(HOUR);
     assert_eq!((loaded(&mut broker).compaction.totals().succeeded, read_compacted(&mut broker, 2)), (1, 5));

@@ -2,8 +2,8 @@
 
 use crate::storage::wal::FileOptions;
 use crate::{
-    Connectivity, Leadership, MetaHandle, MetaOptions, MetaStore, PeerError, PeerFuture, PeerRequest, PeerResponse,
-    PeerTransport, Start,
+    Connectivity, Leadership, MemberChange, MetaHandle, MetaOptions, MetaStore, PeerError, PeerFuture, PeerRequest,
+    PeerResponse, PeerTransport, Start,
 };
 use base::NodeId;
 use bytes::Bytes;
@@ -68,8 +68,8 @@ impl Region {
         region.start(1, sizes[0]).await;
         for node in [2, 3] {
             region.start(node, sizes[usize::try_from(node).unwrap() - 1]).await;
-            region.node(1).add_learner(NodeId(node)).await.unwrap();
-            region.node(1).promote(NodeId(node)).await.unwrap();
+            region.node(1).change_members(MemberChange::AddLearner(NodeId(node))).await.unwrap();
+            region.node(1).change_members(MemberChange::Promote(NodeId(node))).await.unwrap();
         }
         for node in 1..=3 {
             region.set_exited(node, &[]);

@@ -6,7 +6,9 @@ use crate::raft_types::{LogId, Vote};
 use crate::storage::directory::{LOG_FILE, open_directory};
 use crate::storage::log_store::LogStore;
 use crate::storage::snapshots::SnapshotCoverage;
-use crate::{MetaHandle, MetaOptions, MetaStore, PeerError, PeerFuture, PeerRequest, PeerTransport, Start};
+use crate::{
+    MemberChange, MetaHandle, MetaOptions, MetaStore, PeerError, PeerFuture, PeerRequest, PeerTransport, Start,
+};
 use base::NodeId;
 use bytes::Bytes;
 use meta_api::{MetaRequest, MetaResponse, Write};
@@ -74,8 +76,8 @@ async fn a_voter_that_lost_a_snapshot_while_it_installed_it_gets_the_metadata_fr
     let mut others = BTreeMap::new();
     for node in [2, 3] {
         others.insert(node, start(dir.path(), &nodes, node, Start::Join).await);
-        seed.handle().add_learner(NodeId(node)).await.unwrap();
-        seed.handle().promote(NodeId(node)).await.unwrap();
+        seed.handle().change_members(MemberChange::AddLearner(NodeId(node))).await.unwrap();
+        seed.handle().change_members(MemberChange::Promote(NodeId(node))).await.unwrap();
     }
     // The seed node has a snapshot, and a log that starts after it.
     for number in 0..WRITES {

@@ -1,6 +1,6 @@
 //! Membership changes for given members and nodes.
 
-use super::{Change, DownSince, Members, NodeHealth};
+use super::{DownSince, MemberChange, Members, NodeHealth};
 use base::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,18 +14,18 @@ fn set(ids: &[u64]) -> BTreeSet<NodeId> {
     ids.iter().copied().map(NodeId).collect()
 }
 
-fn next(nodes: &[(u64, NodeHealth)], voters: &[u64], learners: &[u64]) -> Option<Change> {
+fn next(nodes: &[(u64, NodeHealth)], voters: &[u64], learners: &[u64]) -> Option<MemberChange> {
     let nodes: BTreeMap<NodeId, NodeHealth> = nodes.iter().map(|(node, known)| (NodeId(*node), *known)).collect();
     Members { me: NodeId(1), nodes, voters: set(voters), learners: set(learners) }.next_change()
 }
 
 #[test]
 fn nodes_become_learners_and_then_voters_two_at_a_time() {
-    assert_eq!(next(&[(1, UP), (2, UP)], &[1], &[]), Some(Change::AddLearner(NodeId(2))));
+    assert_eq!(next(&[(1, UP), (2, UP)], &[1], &[]), Some(MemberChange::AddLearner(NodeId(2))));
     assert_eq!(next(&[(1, UP), (2, UP)], &[1], &[2]), None, "I1: two voters tolerate no failure");
     let three = [(1, UP), (2, UP), (3, UP)];
-    assert_eq!(next(&three, &[1], &[2, 3]), Some(Change::Promote(NodeId(2))));
-    assert_eq!(next(&three, &[1, 2], &[3]), Some(Change::Promote(NodeId(3))));
+    assert_eq!(next(&three, &[1], &[2, 3]), Some(MemberChange::Promote(NodeId(2))));
+    assert_eq!(next(&three, &[1, 2], &[3]), Some(MemberChange::Promote(NodeId(3))));
     assert_eq!(next(&three, &[1, 2, 3], &[]), None);
 }
 
@@ -34,20 +34,23 @@ fn i2_a_node_is_promoted_only_when_started_and_alive() {
     let joining = NodeHealth { started: false, ..UP };
     let nodes = |third, fourth| [(1, UP), (2, UP), (3, third), (4, fourth)];
     assert_eq!(next(&nodes(joining, DOWN), &[1, 2], &[3, 4]), None);
-    assert_eq!(next(&nodes(joining, UP), &[1, 2], &[3, 4]), Some(Change::Promote(NodeId(4))));
+    assert_eq!(next(&nodes(joining, UP), &[1, 2], &[3, 4]), Some(MemberChange::Promote(NodeId(4))));
 }
 
 #[test]
 fn a_removed_node_leaves_whatever_it_was() {
-    assert_eq!(next(&[(1, UP), (2, UP), (3, UP)], &[1, 2], &[9]), Some(Change::Remove(NodeId(9))));
-    assert_eq!(next(&[(1, UP), (2, UP)], &[1, 2, 3], &[]), Some(Change::Remove(NodeId(3))));
-    assert_eq!(next(&[(2, UP), (3, UP)], &[1, 2, 3], &[]), Some(Change::Remove(NodeId(1))), "the leader itself");
+    assert_eq!(next(&[(1, UP), (2, UP), (3, UP)], &[1, 2], &[9]), Some(MemberChange::Remove(NodeId(9))));
+    assert_eq!(next(&[(1, UP), (2, UP)], &[1, 2, 3], &[]), Some(MemberChange::Remove(NodeId(3))));
+    assert_eq!(next(&[(2, UP), (3, UP)], &[1, 2, 3], &[]), Some(MemberChange::Remove(NodeId(1))), "the leader itself");
     assert_eq!(next(&[(1, UP), (2, UP)], &[1, 2], &[]), None, "of two voters neither is spared");
     // The new node takes the place of the removed one.
-    assert_eq!(next(&[(1, UP), (2, UP), (4, UP)], &[1, 2], &[]), Some(Change::AddLearner(NodeId(4))));
-    assert_eq!(next(&[(1, UP), (2, UP), (4, UP)], &[1, 2], &[4]), Some(Change::Promote(NodeId(4))));
-    assert_eq!(next(&[(1, UP), (2, UP), (3, UP), (4, UP)], &[1, 2, 3, 4, 5], &[]), Some(Change::Remove(NodeId(5))));
-    assert_eq!(next(&[(1, UP), (2, UP), (3, UP), (4, UP)], &[1, 2, 3, 4], &[]), Some(Change::Demote(NodeId(4))));
+    assert_eq!(next(&[(1, UP), (2, UP), (4, UP)], &[1, 2], &[]), Some(MemberChange::AddLearner(NodeId(4))));
+    assert_eq!(next(&[(1, UP), (2, UP), (4, UP)], &[1, 2], &[4]), Some(MemberChange::Promote(NodeId(4))));
+    assert_eq!(
+        next(&[(1, UP), (2, UP), (3, UP), (4, UP)], &[1, 2, 3, 4, 5], &[]),
+        Some(MemberChange::Remove(NodeId(5)))
+    );
+    assert_eq!(next(&[(1, UP), (2, UP), (3, UP), (4, UP)], &[1, 2, 3, 4], &[]), Some(MemberChange::Demote(NodeId(4))));
 }
 
 #[test]
@@ -55,16 +58,16 @@ fn i3_a_voter_that_stays_down_gives_its_vote_to_a_live_node() {
     let four = |second, fourth| [(1, UP), (2, second), (3, UP), (4, fourth)];
     assert_eq!(next(&four(DOWN, UP), &[1, 2, 3], &[4]), None, "its grace is not over");
     assert_eq!(next(&four(LOST, DOWN), &[1, 2, 3], &[4]), None, "no live learner can replace it");
-    assert_eq!(next(&four(LOST, UP), &[1, 2, 3], &[4]), Some(Change::Promote(NodeId(4))));
-    assert_eq!(next(&four(LOST, UP), &[1, 2, 3, 4], &[]), Some(Change::Demote(NodeId(2))));
+    assert_eq!(next(&four(LOST, UP), &[1, 2, 3], &[4]), Some(MemberChange::Promote(NodeId(4))));
+    assert_eq!(next(&four(LOST, UP), &[1, 2, 3, 4], &[]), Some(MemberChange::Demote(NodeId(2))));
     assert_eq!(next(&four(LOST, UP), &[1, 3, 4], &[2]), None);
     assert_eq!(
         next(&four(DOWN, UP), &[1, 2, 3, 4], &[]),
-        Some(Change::Demote(NodeId(2))),
+        Some(MemberChange::Demote(NodeId(2))),
         "three that live can lose one"
     );
     // The node came back in between, so another voter is demoted.
-    assert_eq!(next(&four(UP, UP), &[1, 2, 3, 4], &[]), Some(Change::Demote(NodeId(4))));
+    assert_eq!(next(&four(UP, UP), &[1, 2, 3, 4], &[]), Some(MemberChange::Demote(NodeId(4))));
 }
 
 #[test]
