@@ -62,6 +62,7 @@ impl Checkpointing {
     /// Called when the log grew: saves now or sets the deadline.
     pub(crate) fn consider_checkpoint(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
         self.start_for_idempotence(path, env);
+        self.save_failover(path, env);
         // An offloaded ledger keeps its replicas until a checkpoint covers it, even if there is no state to save yet.
         let delays_release = || {
             env.core.options.offload.is_some()
@@ -90,6 +91,24 @@ impl Checkpointing {
         if log.state().has_idempotent_producers() && log.ledger().options().checkpoint == CheckpointRule::Unused {
             log.apply_checkpoint_rule(env);
             self.checkpoint_change(path, env);
+        }
+    }
+
+    /// Applies a failover to the state of idempotent producers. Called when the topic is open, and when the primary region changed.
+    pub(crate) fn apply_failover(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if path.log.is_ready()
+            && let Some(record) = env.core.directory.primary(path.log.name().namespace())
+            && record.failed_over
+        {
+            path.log.observe_failover(record.term);
+            self.save_failover(path, env);
+        }
+    }
+
+    /// The log does not show which batches precede a failover, so only a checkpoint tells the next owner.
+    fn save_failover(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
+        if path.log.take_unsaved_failover() {
+            self.checkpoint_now(path, env);
         }
     }
 

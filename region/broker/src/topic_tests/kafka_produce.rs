@@ -2,6 +2,8 @@
 
 mod configs;
 
+use super::primary::{change_primary, regions, set_primary};
+use super::replicated::{EAST, WEST, region};
 use crate::fixture::clients::{earliest, named};
 use crate::fixture::{TOPIC, TestBroker, options};
 use api::client::ConnInfo;
@@ -12,6 +14,7 @@ use bytes::Bytes;
 use entry::kafka::{Builder, ProducerSequence, Record};
 use entry::{EntryFormat, tagged};
 use std::time::Duration;
+use tenancy::PrimaryTransition;
 use wire::pulsar::command_subscribe::SubType;
 use wire::pulsar::{CommandSend, CommandSubscribe, KeyValue};
 
@@ -113,6 +116,35 @@ fn an_unknown_producer_starts_anywhere_and_a_new_epoch_at_0() {
     let batches = [(0, 2), (0, 0), (1, 2), (1, 0), (0, 2)].map(|(epoch, first)| numbered(7, epoch, first));
     let expected = [Ok(Some(0)), OUT_OF_ORDER, OUT_OF_ORDER, Ok(Some(2)), Err(ErrorCode::ProducerFenced)];
     assert_eq!(send(&mut fixture(false), batches), expected);
+}
+
+#[test]
+fn a_failover_excuses_one_gap_despite_clock_jumps_later_changes_and_restarts() {
+    for is_loaded in [true, false] {
+        let mut regions = regions();
+        set_primary(&mut regions, EAST, EAST);
+        publish_idempotent_batch(&mut regions.brokers[EAST]);
+        assert_eq!(send(&mut regions.brokers[EAST], [numbered(8, 0, 0)]), [Ok(Some(2))]);
+        set_primary(&mut regions, EAST, WEST);
+        regions.cut();
+        if !is_loaded {
+            regions.brokers[EAST].restart();
+        }
+        regions.brokers[EAST].now.wall_ms -= 60_000;
+        change_primary(&mut regions, EAST, PrimaryTransition::Failover { home: region(EAST) });
+        change_primary(&mut regions, EAST, PrimaryTransition::Set { home: region(EAST) });
+
+        let east = &mut regions.brokers[EAST];
+        let mut restart_and_send = |batches: [Bytes; 2]| {
+            east.restart();
+            east.connect(1); // The first input starts the wait for another region's confirmation.
+            east.advance(context::primary::CONFIRM_TIMEOUT + Duration::from_secs(1));
+            connect(east);
+            send(east, batches)
+        };
+        assert_eq!(restart_and_send([numbered(7, 0, 10), numbered(7, 0, 20)]), [Ok(Some(4)), OUT_OF_ORDER]);
+        assert_eq!(restart_and_send([numbered(7, 0, 20), numbered(8, 0, 20)]), [OUT_OF_ORDER, Ok(Some(6))]);
+    }
 }
 
 #[test]

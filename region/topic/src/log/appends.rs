@@ -69,6 +69,17 @@ impl TopicLog {
         self.state.idempotence.or_default().push(sequence);
     }
 
+    /// Lets each of Kafka's idempotent producers continue once after a gap.
+    pub(crate) fn observe_failover(&mut self, term: u64) {
+        self.state.idempotence.or_default().observe_failover(term);
+    }
+
+    /// Whether [`Self::observe_failover`] needs a checkpoint, which the caller then saves.
+    pub(crate) fn take_unsaved_failover(&mut self) -> bool {
+        let Some(idempotence) = self.state.idempotence.if_used() else { return false };
+        idempotence.take_unsaved_failover()
+    }
+
     /// Releases the sequence ids of the adds whose outcome is unknown.
     pub(crate) fn release_reserved_sequences(&mut self) {
         self.state.dedup.forget_unpersisted();

@@ -5,7 +5,7 @@
 //!
 //! **Invariants**
 //! - I1  accepted batches have no gaps, so a batch is never stored after an earlier one of a known producer was rejected.
-//! - I2  `stored` follows the durable entries only, and is all that a checkpoint saves.
+//! - I2  `stored` follows the durable entries only, and a checkpoint has no batch that is in flight.
 //! - I3  at most [`PRODUCERS_MAX`] ids are remembered. Those that have been idle for longest are evicted first.
 //!
 //! **Tests**  Below, and `region/broker/src/topic_tests/kafka_produce.rs`.
@@ -52,9 +52,9 @@ struct Stored {
     /// Its last batch was published in another region.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_remote: bool,
-    /// When its last batch was stored, in Unix milliseconds; 0 in the checkpoints of older versions.
-    #[serde(default)]
-    stored_ms: u64,
+    /// It has not published here since the last failover, so the lost region may have later batches.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    precedes_failover: bool,
 }
 
 impl Stored {
@@ -70,6 +70,12 @@ pub(crate) struct Idempotence {
     /// The producers that have batches in flight.
     #[serde(skip)] // I2
     pushed: BTreeMap<u64, Progress>,
+    /// The term of the last failover that was applied to `stored`.
+    #[serde(default)]
+    failover_term: u64,
+    /// No checkpoint has `failover_term` yet.
+    #[serde(skip)]
+    is_failover_unsaved: bool,
 }
 
 base::untouched!(Idempotence);
@@ -111,19 +117,19 @@ impl Idempotence {
     }
 
     /// Records a durable batch, whose last message has this index.
-    pub(crate) fn observe(&mut self, batch: ProducerSequence, index: u64, stored_ms: u64) {
+    pub(crate) fn observe(&mut self, batch: ProducerSequence, index: u64) {
         let id = batch.producer_id;
         let progress = Progress::after(self.stored.get(&id).map(|stored| stored.progress), batch);
         let stored = self.stored.entry(id).or_insert_with(|| Stored {
             progress,
             recent: VecDeque::new(),
             is_remote: false,
-            stored_ms,
+            precedes_failover: false,
         });
         stored.recent.truncate(if stored.progress.epoch == batch.epoch { RECENT_MAX - 1 } else { 0 });
         stored.recent.push_front((batch.first, (index + 1).saturating_sub(batch.records.into())));
         (stored.progress, stored.is_remote) = (progress, false);
-        stored.stored_ms = stored_ms;
+        stored.precedes_failover = false;
         if self.pushed.get(&id).is_some_and(|pushed| (pushed.epoch, pushed.next) == (progress.epoch, progress.next)) {
             self.pushed.remove(&id);
         }
@@ -136,20 +142,37 @@ impl Idempotence {
     }
 
     /// Records a replicated batch, unless it is a late one of a producer that has continued elsewhere.
-    pub(crate) fn observe_replicated(&mut self, batch: ProducerSequence, index: u64, stored_ms: u64) {
+    pub(crate) fn observe_replicated(&mut self, batch: ProducerSequence, index: u64) {
         if self.is_advanced_by(batch) {
-            self.observe(batch, index, stored_ms);
-            self.stored.entry(batch.producer_id).and_modify(|stored| stored.is_remote = true);
+            let precedes_failover = self.stored.get(&batch.producer_id).is_some_and(|stored| stored.precedes_failover);
+            self.observe(batch, index);
+            if let Some(stored) = self.stored.get_mut(&batch.producer_id) {
+                stored.is_remote = true;
+                stored.precedes_failover = precedes_failover;
+            }
         }
     }
 
-    /// Whether the batches that are missing before this one may be in the region that its producer comes from.
+    /// Lets each known producer continue once after a gap. Does nothing for a term that was applied before.
+    pub(crate) fn observe_failover(&mut self, term: u64) {
+        if term != self.failover_term {
+            self.failover_term = term;
+            self.is_failover_unsaved = true;
+            self.stored.values_mut().for_each(|stored| stored.precedes_failover = true);
+        }
+    }
+
+    /// Whether a checkpoint is needed now, so that the next owner does not apply the same failover again.
+    pub(crate) fn take_unsaved_failover(&mut self) -> bool {
+        !self.is_empty() && std::mem::take(&mut self.is_failover_unsaved)
+    }
+
+    /// Whether the batches that are missing before this one may be in another region.
     ///
-    /// `failover_ms` is when this region took over. A producer that last wrote here before then may have been away in between.
-    pub(crate) fn continues_remote(&self, batch: ProducerSequence, failover_ms: Option<u64>) -> bool {
+    /// `is_switchover`: this region became the primary in a switchover, and so has all batches of the previous one.
+    pub(crate) fn continues_remote(&self, batch: ProducerSequence, is_switchover: bool) -> bool {
         let Some(stored) = self.stored.get(&batch.producer_id) else { return false };
-        let may_have_moved =
-            stored.is_remote || failover_ms.is_some_and(|failover_ms| (1..failover_ms).contains(&stored.stored_ms));
+        let may_have_moved = stored.precedes_failover || (stored.is_remote && !is_switchover);
         may_have_moved && !self.pushed.contains_key(&batch.producer_id) && self.is_advanced_by(batch)
     }
 
@@ -204,7 +227,7 @@ mod tests {
     #[test]
     fn sequences_wrap_and_only_accepted_records_are_duplicates() {
         let mut state = Idempotence::default();
-        state.observe(batch(1, SEQUENCE_MASK - 1, 5), 4, 0);
+        state.observe(batch(1, SEQUENCE_MASK - 1, 5), 4);
         let check = |first, records| state.check(batch(1, first, records)).ok();
         assert_eq!([check(3, 1), check(SEQUENCE_MASK - 1, 5)], [Some(DedupResult::New), Some(DedupResult::Duplicate)]);
         assert_eq!([check(4, 1), check(2, 2), check(SEQUENCE_MASK - 2, 1)], [None; 3]);
@@ -213,24 +236,26 @@ mod tests {
     #[test]
     fn a_producer_continues_once_after_unreplicated_batches_and_those_change_nothing_later() {
         let mut state = Idempotence::default();
-        state.observe_replicated(batch(1, 0, 2), 1, 0);
+        state.observe_replicated(batch(1, 0, 2), 1);
         assert_eq!(state.check(batch(1, 0, 2)), Ok(DedupResult::Duplicate));
-        assert!(state.continues_remote(batch(1, 5, 1), None));
-        state.observe(batch(1, 5, 1), 2, 0);
-        state.observe_replicated(batch(1, 2, 3), 5, 0);
+        assert!(state.continues_remote(batch(1, 5, 1), false));
+        state.observe(batch(1, 5, 1), 2);
+        state.observe_replicated(batch(1, 2, 3), 5);
         assert_eq!(state.check(batch(1, 6, 1)), Ok(DedupResult::New));
-        assert!(!state.continues_remote(batch(1, 7, 1), None));
+        assert!(!state.continues_remote(batch(1, 7, 1), false));
     }
 
     #[test]
     fn a_producer_that_returns_in_a_failover_continues_once_after_a_gap() {
         let mut state = Idempotence::default();
-        state.observe(batch(2, 0, 1), 0, 0);
-        assert!(!state.continues_remote(batch(2, 5, 1), Some(200)), "an unknown time excuses no gap");
-        state.observe(batch(1, 0, 2), 1, 100);
-        assert!(state.continues_remote(batch(1, 5, 1), Some(200)));
-        state.observe(batch(1, 5, 1), 2, 300);
-        assert!(!state.continues_remote(batch(1, 7, 1), Some(200)));
+        state.observe(batch(1, 0, 2), 1);
+        assert!(!state.continues_remote(batch(1, 5, 1), false));
+        state.observe_failover(1);
+        state.observe_replicated(batch(1, 2, 1), 2);
+        assert!(state.continues_remote(batch(1, 5, 1), true), "also after a late batch and a switchover");
+        state.observe(batch(1, 5, 1), 3);
+        state.observe_failover(1);
+        assert!(!state.continues_remote(batch(1, 7, 1), false));
     }
 
     #[test]
@@ -241,7 +266,7 @@ mod tests {
             {
                 assert_eq!(state.check(batch), Ok(DedupResult::New));
                 state.push(batch);
-                state.observe(batch, index.into(), 0);
+                state.observe(batch, index.into());
             }
             assert!(state.stored.len() <= PRODUCERS_MAX && state.pushed.is_empty());
         }

@@ -181,10 +181,8 @@ impl LogState {
 
     fn observe_idempotent(&mut self, batch: Option<ProducerSequence>, head: &StoredHead) {
         match (batch, head.origin) {
-            (Some(batch), None) => self.idempotence.or_default().observe(batch, head.index, head.broker_timestamp_ms),
-            (Some(batch), Some(_)) => {
-                self.idempotence.or_default().observe_replicated(batch, head.index, head.broker_timestamp_ms)
-            }
+            (Some(batch), None) => self.idempotence.or_default().observe(batch, head.index),
+            (Some(batch), Some(_)) => self.idempotence.or_default().observe_replicated(batch, head.index),
             (None, _) => (),
         }
     }

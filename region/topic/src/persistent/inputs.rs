@@ -216,6 +216,7 @@ impl Topic {
 
     /// Called when the primary region or the set of replicated subscriptions changed.
     pub fn apply_primary(&mut self, env: &mut TopicEnv<'_>) {
+        self.checkpointing.apply_failover(&mut self.path, env);
         self.path.apply_primary(env);
     }
 

@@ -160,6 +160,7 @@ impl Topic {
         self.open_features(env);
         self.path.publishing.queue.apply_durability(&self.path.log, env);
         self.checkpointing.init_dedup(&mut self.path, env);
+        self.checkpointing.apply_failover(&mut self.path, env);
         self.path.replication.replicated.refresh_all_replicated(&self.path.log, &mut self.path.subs, env);
         self.path.reconcile_links(env);
         self.compaction.consider_compaction(&mut self.path.log, env);

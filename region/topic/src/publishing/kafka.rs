@@ -81,8 +81,7 @@ fn check_batch(
     let producer = sequence.map(|own| ProducerEpoch { id: own.producer_id, epoch: own.epoch }).unwrap_or_default();
     let txn = batch.request.txn.map(|_| log.txns().check_producer(producer, Access::Publish, role)).transpose()?;
     check_replicas(log, env.core)?;
-    let result =
-        sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core, env.now.wall_ms))?;
+    let result = sequence.map_or(Ok(DedupResult::New), |sequence| check_sequence(sequence, log, env.core))?;
     if result == DedupResult::New {
         check_configs(batch, log, env)?;
     }
@@ -168,17 +167,11 @@ fn check_sequence(
     batch: kafka::ProducerSequence,
     log: &TopicLog,
     core: &BrokerContext,
-    now_ms: u64,
 ) -> Result<DedupResult, BrokerError> {
     let may_leave_gap = || {
         let record = core.primary_record(log.name().namespace());
-        let is_unplanned = record.is_none_or(|record| record.step == 0 || record.failed_over);
-        // Each later step overwrites the time of the failover.
-        let failover_ms =
-            record.filter(|record| record.failed_over && record.step == 0).and_then(|record| record.changed_ms);
-        // On a clock that is behind, even new batches would seem to precede the failover.
-        let failover_ms = failover_ms.filter(|failover_ms| *failover_ms <= now_ms);
-        is_unplanned && log.state().idempotence.continues_remote(batch, failover_ms)
+        let is_switchover = record.is_some_and(|record| record.step > 0 && !record.failed_over);
+        log.state().idempotence.continues_remote(batch, is_switchover)
     };
     match log.state().idempotence.check(batch) {
         Err(_) if may_leave_gap() => Ok(DedupResult::New),
