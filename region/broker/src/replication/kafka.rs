@@ -20,10 +20,13 @@ use topic::group_host::peer_regions;
 use topic::log::replay::CreateTopic;
 use wire::region::RegionFrame;
 
+/// A region without a Kafka port responds to each announcement with this record, so that a switchover need not wait for it.
+const NO_PORT_KEY: &str = "kafka/no-port";
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(1);
 /// A connected region that misses this many announcements was rolled back, or has closed its Kafka port.
 const MISSED_MAX: u32 = 30;
-/// The same for a region that has announced nothing since this node started. A stalled connection times out sooner.
+/// The same for a region of an older version, which has sent neither record since this node started. A stalled connection times
+/// out sooner.
 const FIRST_MISSED_MAX: u32 = 12;
 /// The bundles in an announcement. A standby region guesses the owners of any others.
 const BUNDLES_MAX: usize = 4_096;
@@ -105,6 +108,8 @@ fn owners(core: &BrokerContext) -> BTreeMap<String, BundleOwners> {
 pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut TopicRouter<'_>) {
     if let Some(Ok(namespace)) = key.strip_prefix(KAFKA_GROUPS_KEY).map(NamespaceName::parse) {
         pass_to_coordinator(&from, &namespace, value, router);
+    } else if key == NO_PORT_KEY && !router.core.kafka_regions.contains_key(&from) {
+        router.core.regions_without_kafka.insert(from);
     } else if key == KAFKA_NODES_KEY
         && let Ok(mut region) = serde_json::from_slice::<RegionNodes>(&value)
     {
@@ -112,6 +117,11 @@ pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut To
             for address in region.nodes.iter_mut().flat_map(|node| [&mut node.kafka, &mut node.kafka_tls]).flatten() {
                 address.replace_range(..address.rfind(':').unwrap_or(0), &host);
             }
+        }
+        if router.core.is_gateway && !router.core.options.has_kafka_port() {
+            let writer = router.core.options.region;
+            let frame = RegionFrame::Policy { key: NO_PORT_KEY.to_owned(), version: 0, writer, value: None };
+            router.out.effect(BrokerEffect::Region { to: from.clone(), group: 0, frame });
         }
         region.received_at = router.now.mono;
         router.core.regions_without_kafka.remove(&from);

@@ -100,6 +100,23 @@ fn a_switchover_waits_for_groups_until_its_target_is_known_to_have_no_kafka_port
 }
 
 #[test]
+fn a_switchover_to_a_region_without_a_kafka_port_does_not_wait_after_a_start() {
+    let [east, _] = with_kafka_ports().brokers;
+    let mut regions = regions();
+    regions.brokers[EAST] = east;
+    regions.cut();
+    regions.brokers[EAST].restart();
+    regions.connect();
+    set_primary(&mut regions, EAST, EAST);
+    commit(&mut regions.brokers[EAST]);
+    start_switchover(&mut regions);
+    regions.settle();
+    let topic = coordinator_topic(&namespace()).unwrap();
+    let replies = regions.brokers[EAST].command(AdminCommand::Topic { topic, op: TopicOp::Drain });
+    assert!(matches!(&replies[..], [AdminReply::Drain(drain)] if drain.untold == 0), "{replies:?}");
+}
+
+#[test]
 fn a_consumer_from_another_region_goes_back_even_if_its_request_loads_the_topic() {
     let mut regions = with_kafka_ports();
     create_coordinator(&mut regions, EAST);
