@@ -6,7 +6,7 @@ use crate::primary::UnconfirmedPrimaries;
 use crate::routes::RegionRoute;
 use crate::schema::SchemaRegistry;
 use auth::Authenticator;
-use base::{FixedSet, Mono, NodeId, RegionId, RegionName, TopicName};
+use base::{FixedSet, Mono, NamespaceName, NodeId, RegionId, RegionName, TopicName};
 use entry::{EntryFormat, FormatSet};
 use ledger::Zones;
 use membership::{Ownership, ShardAddresses, View};
@@ -181,6 +181,8 @@ pub struct BrokerContext {
     pub kafka_regions: BTreeMap<RegionName, api::nodes::RegionNodes>,
     /// Regions that were connected and announced no Kafka port. After a start, a region is in neither collection for a while.
     pub regions_without_kafka: FixedSet<RegionName>,
+    /// When each switchover away from this region is rolled back.
+    pub switchover_deadlines: BTreeMap<NamespaceName, Mono>,
     /// The last known state of the route to each region.
     pub(crate) routes: BTreeMap<RegionName, RegionRoute>,
     /// Namespaces whose primary was this region before startup and is not yet confirmed.
@@ -265,6 +267,7 @@ impl BrokerContext {
             regions_up: FixedSet::default(),
             kafka_regions: BTreeMap::new(),
             regions_without_kafka: FixedSet::default(),
+            switchover_deadlines: BTreeMap::new(),
             routes: BTreeMap::new(),
             unconfirmed_primaries: UnconfirmedPrimaries::default(),
             deleted_claims: DeletedClaims::default(),

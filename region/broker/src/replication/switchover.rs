@@ -2,7 +2,7 @@
 //!
 //! **Invariants**
 //! - I4  a switchover that is not completed in time is rolled back by the old primary's gateway, with a compare-and-swap on the
-//!   record.
+//!   record. Each node measures that time on its monotonic clock, because its wall clock may differ from the writer's.
 
 use crate::router::TopicRouter;
 use api::admin_command::PrimaryStats;
@@ -30,7 +30,7 @@ pub(crate) struct PrimaryState {
     has_started: bool,
     /// When unconfirmed namespaces are served without confirmation.
     confirm_by: Option<Mono>,
-    /// Switchovers away from this region, with their deadlines.
+    /// Switchovers away from this region, with the time of the next attempt to roll them back.
     switchovers: BTreeMap<NamespaceName, Mono>,
 }
 
@@ -52,7 +52,10 @@ impl PrimaryState {
                 core.unconfirmed_primaries.add(namespace.clone());
                 self.confirm_by = Some(now.mono + CONFIRM_TIMEOUT);
             }
-            self.track_switchover(now, &namespace, core);
+            // Only the wall clock tells how long a switchover has run before this start.
+            let begun_ms = core.directory.primary(&namespace).and_then(|record| record.changed_ms);
+            let elapsed_ms = begun_ms.map_or(0, |begun_ms| now.wall_ms.saturating_sub(begun_ms));
+            self.track_switchover(now, elapsed_ms, &namespace, core);
         }
     }
 
@@ -62,17 +65,20 @@ impl PrimaryState {
             return false; // Its namespace may not be known yet.
         }
         core.unconfirmed_primaries.confirm(namespace);
-        self.track_switchover(now, namespace, core);
+        self.track_switchover(now, 0, namespace, core);
         true
     }
 
     /// Records the deadline of a switchover away from this region.
-    fn track_switchover(&mut self, now: Now, namespace: &NamespaceName, core: &BrokerContext) {
+    fn track_switchover(&mut self, now: Now, elapsed_ms: u64, namespace: &NamespaceName, core: &mut BrokerContext) {
         self.switchovers.remove(namespace);
+        core.switchover_deadlines.remove(namespace);
         let record = core.primary_record(namespace).filter(|record| record.phase == PrimaryPhase::Leaving);
         if let Some(record) = record.filter(|_| is_primary_of(namespace, core)) {
-            let left = record.until_ms.unwrap_or(0).saturating_sub(now.wall_ms);
-            self.switchovers.insert(namespace.clone(), now.mono + Duration::from_millis(left + 1));
+            let timeout_ms = record.until_ms.unwrap_or(0).saturating_sub(record.changed_ms.unwrap_or(now.wall_ms));
+            let deadline = now.mono + Duration::from_millis(timeout_ms.saturating_sub(elapsed_ms));
+            self.switchovers.insert(namespace.clone(), deadline);
+            core.switchover_deadlines.insert(namespace.clone(), deadline);
         }
     }
 
@@ -132,7 +138,9 @@ fn roll_back(now: Now, namespace: &NamespaceName, core: &BrokerContext, out: &mu
     let key = keys::primary_key(namespace);
     let (Some(version), true) = (core.version_of(&key), core.is_gateway) else { return };
     let own = &core.options.region_name;
-    let returned = core.directory.primary(namespace).and_then(|record| record.abort_if_overdue(own, now.wall_ms));
+    let Some(record) = core.directory.primary(namespace) else { return };
+    // The deadline has passed, even if this node's wall clock is behind.
+    let returned = record.abort_if_overdue(own, now.wall_ms.max(record.until_ms.unwrap_or(0)));
     let Some(Ok(value)) = returned.map(|record| serde_json::to_vec(&record)) else { return };
     let text =
         format!("the switchover of namespace {namespace} was not completed in time: {own} is its primary region again");

@@ -232,6 +232,30 @@ fn an_unfinished_switchover_is_rolled_back_and_clients_stay() {
 }
 
 #[test]
+fn a_switchover_keeps_its_timeout_if_a_node_with_another_wall_clock_began_it() {
+    for skew_ms in [-60_000, 60_000] {
+        let mut regions = regions();
+        set_primary(&mut regions, EAST, EAST);
+        regions.consume(EAST, 2, SubType::Shared, true);
+        regions.publish(EAST, &["a0"]);
+        regions.texts(EAST, 2);
+        let now_ms = regions.brokers[EAST].now.wall_ms.saturating_add_signed(skew_ms);
+        let begin = PrimaryTransition::BeginSwitchover { to: region(WEST), until_ms: now_ms + 10_000 };
+        let author = PrimaryAuthor { writer: region(EAST), by: None, now_ms };
+        let leaving = record(&regions, EAST).apply(begin, None, author).unwrap();
+        regions.brokers[EAST].put(keys::primary_key(&namespace()), &leaving);
+
+        regions.brokers[EAST].advance(Duration::from_secs(9));
+        assert!(regions.brokers[EAST].lines(2).is_empty());
+        regions.brokers[EAST].advance(Duration::from_millis(600));
+        assert_eq!(regions.brokers[EAST].lines(2).last().unwrap(), "close consumer 1");
+        assert_eq!(record(&regions, EAST).phase, PrimaryPhase::Leaving);
+        regions.brokers[EAST].advance(Duration::from_millis(600));
+        assert_eq!(record(&regions, EAST).phase, PrimaryPhase::Settled);
+    }
+}
+
+#[test]
 fn dispatch_resumes_after_a_cancelled_switchover() {
     let mut regions = regions();
     let everywhere = PrimaryRecord { publishers: Publishers::Everywhere, ..PrimaryRecord::default() };

@@ -212,8 +212,8 @@ pub(crate) fn store_served_property(
 
 /// When consumers are redirected even if they have unacknowledged messages.
 pub(crate) fn drain_end(log: &TopicLog, env: &TopicEnv<'_>) -> Mono {
-    let until_ms = env.core.primary_record(log.name().namespace()).and_then(|record| record.until_ms).unwrap_or(0);
-    let left = Duration::from_millis(until_ms.saturating_sub(env.now.wall_ms));
+    let deadline = env.core.switchover_deadlines.get(log.name().namespace());
+    let left = deadline.map_or(Duration::ZERO, |deadline| deadline.since(env.now.mono));
     env.now.mono + left.saturating_sub(DRAIN_MARGIN)
 }
 
