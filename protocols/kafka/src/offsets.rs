@@ -36,6 +36,8 @@ fn partition(
     has_epoch: bool,
 ) -> Task<ListOffsetsPartitionResponse> {
     let ListOffsetsPartition { partition_index, timestamp, .. } = *wanted;
+    let is_taken_for_latest = timestamp < LARGEST_TIME && base::seeded::is_active("KafkaUnknownTimestampIsLatest");
+    let timestamp = if is_taken_for_latest { LATEST } else { timestamp };
     let query = match timestamp {
         LATEST => latest,
         LARGEST_TIME => OffsetQuery::LargestTime,

@@ -168,7 +168,8 @@ impl<'a> Batch<'a> {
         let (producer_id, epoch, first, count) = (rest.get_i64(), rest.get_i16(), rest.get_i32(), rest.get_u32());
         let offsets = u32::try_from(last_delta).ok().map(|last| last + 1).filter(|offsets| count <= *offsets);
         let offsets = offsets.ok_or(EntryError::InvalidBatch("its last offset delta does not cover its records"))?;
-        if attributes & CODEC == 0 && count as usize > rest.len() {
+        if attributes & CODEC == 0 && count as usize > rest.len() && !base::seeded::is_active("KafkaFalseCountTooLarge")
+        {
             return Err(EntryError::InvalidBatch("it declares more records than it has bytes"));
         }
         if offsets > BATCH_MESSAGES_MAX {

@@ -2,7 +2,7 @@
 //!
 //! | modules | contents |
 //! |---|---|
-//! | `writers`, `readers`, `share`, `admin`, `failback` | the applications |
+//! | `writers`, `readers`, `share`, `admin`, `failback`, `probes` | the applications |
 //! | `producer`, `txn_producer`, `consumer`, `member`, `fetcher`, `offsets` | the clients, with the habits of Java's and of librdkafka |
 //! | `client`, `metadata`, `connection`, `apis`, `records` | routing and encoding |
 
@@ -17,6 +17,7 @@ mod fetcher;
 mod member;
 mod metadata;
 mod offsets;
+mod probes;
 mod producer;
 mod readers;
 mod records;
@@ -71,6 +72,11 @@ pub(super) async fn run(app: App, layout: Layout) {
         for group in &groups {
             Box::pin(readers::record_offsets(&context, &mut client, group.name)).await;
         }
+    }
+    // Other workloads may still restart nodes, and expect no pause after the faults.
+    if context.layout.options.workloads.len() == 1 {
+        Box::pin(probes::send_invalid_requests(&context)).await;
+        Box::pin(probes::bootstrap_at_standby(&context)).await;
     }
 }
 

@@ -36,6 +36,12 @@ pub const NAMED: &[NamedBug] = &[
     NamedBug { name: "KafkaUnstableOffsetsFetched", workload: Workload::Kafka, seed: 7 },
     // An idempotent producer's retry is stored again.
     NamedBug { name: "KafkaSequenceNotChecked", workload: Workload::Kafka, seed: 18 },
+    // A standby region lists only the nodes of a primary that does not respond (3391141d).
+    NamedBug { name: "KafkaStandbyNotListed", workload: Workload::Kafka, seed: 0 },
+    // A batch with a false record count is refused as too large, so that clients split it and try again (352c540d).
+    NamedBug { name: "KafkaFalseCountTooLarge", workload: Workload::Kafka, seed: 0 },
+    // ListOffsets returns the end of the log for a special timestamp that it does not support (4507e38c).
+    NamedBug { name: "KafkaUnknownTimestampIsLatest", workload: Workload::Kafka, seed: 0 },
     // MQTT
     // A host whose state producer a switchover has closed stops before it learns the reason (1c7c5c64).
     NamedBug { name: "HostMissesSwitchover", workload: Workload::Mqtt, seed: 34 },

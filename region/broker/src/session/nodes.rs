@@ -33,7 +33,7 @@ pub(crate) fn list(conn: ConnId, request_id: u64, namespace: &NamespaceName, env
         region: primary.map_or(core.options.region, |(region, _)| region),
         own_region: core.options.region,
         extra: match primary {
-            Some(_) if announcement_age.is_some() => Vec::new(),
+            Some(_) if announcement_age.is_some() || base::seeded::is_active("KafkaStandbyNotListed") => Vec::new(),
             Some(_) => vec![(core.options.region, own_addresses(core))],
             None => {
                 let down = recently_down(&env.router.bundles.liveness_changed_at, env.now.mono, core);

@@ -3,7 +3,7 @@
 use super::metadata::NO_EPOCH;
 use crate::apps::runtime::App;
 use crate::history::apps::kafka::{Partition, RecordNumber};
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use kafka_protocol::records::{
     Compression, Record, RecordBatchDecoder, RecordBatchEncoder, RecordEncodeOptions, TimestampType,
 };
@@ -11,6 +11,10 @@ use kafka_protocol::records::{
 /// Where a batch has its leader epoch, and the distance to its last offset. An empty batch has both too.
 const LEADER_EPOCH_AT: usize = 12;
 const LAST_OFFSET_DELTA_AT: usize = 23;
+const CHECKSUM_AT: usize = 17;
+/// The checksum covers everything from here on.
+const ATTRIBUTES_AT: usize = 21;
+const RECORD_COUNT_AT: usize = 57;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ProducerIdentity {
@@ -70,6 +74,16 @@ pub(super) fn encode(mut records: Vec<Record>) -> Bytes {
     let (mut batch, options) = (BytesMut::new(), RecordEncodeOptions { version: 2, compression: Compression::None });
     RecordBatchEncoder::encode(&mut batch, &records, &options).expect("the records are valid");
     batch.freeze()
+}
+
+/// A copy of a batch whose header declares another number of records, with a valid checksum.
+pub(super) fn with_record_count(batch: &[u8], count: i32) -> Bytes {
+    let mut batch = batch.to_vec();
+    (&mut batch[LAST_OFFSET_DELTA_AT..]).put_i32(count - 1);
+    (&mut batch[RECORD_COUNT_AT..]).put_i32(count);
+    let checksum = crc32c::crc32c(&batch[ATTRIBUTES_AT..]);
+    (&mut batch[CHECKSUM_AT..]).put_u32(checksum);
+    batch.into()
 }
 
 /// The records of a response, and the position after its last batch. Reports records that were not produced like this.
