@@ -4,6 +4,7 @@ use super::context::{Context, namespace};
 use crate::apps::runtime::Effect;
 use crate::history::apps::kafka::Failback;
 use crate::queue::{MS, SECOND};
+use crate::region::name_of;
 use admin::Method;
 use tenancy::PrimaryRecord;
 
@@ -16,10 +17,7 @@ pub(super) async fn fail_back(context: &Context) {
     }
     wait_for_moves(context).await;
     let from = app.region_or(0);
-    let path = format!("/admin/v2/meridian/geo/homes/{}", namespace());
-    let record = context.layout.admin(app, from).call(Method::Get, &path, "").await;
-    let record: PrimaryRecord = serde_json::from_value(record).expect("the response is a primary record");
-    if !record.failed_over {
+    if !read_own_record(context, from).await.failed_over {
         return;
     }
     let to = (from + 1) % context.layout.regions;
@@ -31,6 +29,20 @@ pub(super) async fn fail_back(context: &Context) {
     }
     // Slow members keep their backlog until they have followed.
     app.pause(3 * SECOND).await;
+}
+
+/// The record that names the current primary. A node may still have the one from before the last move.
+async fn read_own_record(context: &Context, primary: usize) -> PrimaryRecord {
+    let path = format!("/admin/v2/meridian/geo/homes/{}", namespace());
+    loop {
+        let record = context.layout.admin(&context.app, primary).call(Method::Get, &path, "").await;
+        let record: PrimaryRecord = serde_json::from_value(record).expect("the response is a primary record");
+        if record.home.as_ref().is_some_and(|home| home.as_str() == name_of(primary)) {
+            return record;
+        }
+        context.app.set_status(format!("region {primary} still has {record:?}"));
+        context.app.sleep(100 * MS).await;
+    }
 }
 
 async fn wait_for_moves(context: &Context) {
