@@ -7,7 +7,10 @@ use crate::fixture::{TestBroker, options};
 use api::admin_command::{AdminCommand, AdminReply, TopicOp};
 use api::client::ConnInfo;
 use api::event::ClientEvent;
-use api::group::{CommittedOffset, GroupOp, GroupReply, GroupRequest, Isolation, Member, Partition, coordinator_topic};
+use api::group::consumer::{ConsumerHeartbeat, ConsumerOp};
+use api::group::{
+    CommittedOffset, GroupError, GroupOp, GroupReply, GroupRequest, Isolation, Member, Partition, coordinator_topic,
+};
 use api::io::{BrokerInput, ClientInput, ConnId, RegionEvent};
 use api::leader_epoch::LeaderEpochs;
 use api::nodes::{KAFKA_GROUPS_KEY, KAFKA_NODES_KEY};
@@ -36,10 +39,25 @@ fn create_coordinator(regions: &mut Regions, at: usize) {
 }
 
 fn commit(broker: &mut TestBroker) {
-    let (conn, info) = (ConnId(9), ConnInfo { peer: "10.0.0.9:1".to_owned(), tls_common_name: None, tls: false });
-    broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }));
     let offsets = vec![(Partition { topic: "t".to_owned(), index: 0 }, CommittedOffset::default())];
     let op = GroupOp::Commit { member: Member::default(), generation: -1, offsets };
+    assert_eq!(call_group(broker, op), Ok(GroupReply::Each(vec![Ok(())])));
+}
+
+fn heartbeat(broker: &mut TestBroker, epoch: i32) -> Result<GroupReply, GroupError> {
+    let request = ConsumerHeartbeat {
+        member: Member { id: "m".to_owned(), instance_id: None },
+        epoch,
+        rebalance_timeout_ms: Some(10_000),
+        topics: Some(["t".to_owned()].into()),
+        ..ConsumerHeartbeat::default()
+    };
+    call_group(broker, GroupOp::Consumer(ConsumerOp::Heartbeat(Box::new(request))))
+}
+
+fn call_group(broker: &mut TestBroker, op: GroupOp) -> Result<GroupReply, GroupError> {
+    let (conn, info) = (ConnId(9), ConnInfo { peer: "10.0.0.9:1".to_owned(), tls_common_name: None, tls: false });
+    broker.handle(BrokerInput::Client(ClientInput::ApiClientOpened { conn, info }));
     let group =
         GroupRequest { request_id: 1, namespace: namespace(), group: "g".to_owned(), op, isolation: Isolation::None };
     for request in [ClientRequest::Authenticate(Box::default()), ClientRequest::Group(Box::new(group))] {
@@ -48,7 +66,7 @@ fn commit(broker: &mut TestBroker) {
     }
     let events = broker.events.remove(&9).unwrap();
     let Some(ClientEvent::Group(response)) = events.last() else { panic!("{events:?}") };
-    assert_eq!(response.outcome, Ok(GroupReply::Each(vec![Ok(())])));
+    response.outcome.clone()
 }
 
 #[test]
@@ -114,6 +132,24 @@ fn a_switchover_to_a_region_without_a_kafka_port_does_not_wait_after_a_start() {
     let topic = coordinator_topic(&namespace()).unwrap();
     let replies = regions.brokers[EAST].command(AdminCommand::Topic { topic, op: TopicOp::Drain });
     assert!(matches!(&replies[..], [AdminReply::Drain(drain)] if drain.untold == 0), "{replies:?}");
+}
+
+#[test]
+fn a_region_that_returns_during_the_failback_forgets_its_old_members() {
+    let mut regions = with_kafka_ports();
+    set_primary(&mut regions, EAST, EAST);
+    let joined = heartbeat(&mut regions.brokers[EAST], 0);
+    let Ok(GroupReply::ConsumerHeartbeat(joined)) = joined else { panic!("{joined:?}") };
+    regions.cut();
+    change_primary(&mut regions, WEST, PrimaryTransition::Failover { home: region(WEST) });
+    let until_ms = regions.brokers[WEST].now.wall_ms + 10_000;
+    change_primary(&mut regions, WEST, PrimaryTransition::BeginSwitchover { to: region(EAST), until_ms });
+    regions.brokers[EAST].restart();
+    regions.connect();
+    regions.settle();
+    create_coordinator(&mut regions, EAST);
+    set_primary(&mut regions, WEST, EAST);
+    assert_eq!(heartbeat(&mut regions.brokers[EAST], joined.epoch), Err(GroupError::UnknownMember));
 }
 
 #[test]

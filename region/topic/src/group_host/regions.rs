@@ -12,13 +12,18 @@ use wire::region::RegionFrame;
 
 pub(super) fn role(namespace: &NamespaceName, core: &BrokerContext) -> RegionRole {
     let own = &core.options.region_name;
+    // The target of a failback gets no members. It stays a standby, and so removes any that it has from before the failover.
+    let is_failback = || {
+        core.directory.primary(namespace).is_some_and(|record| record.failed_over)
+            && !base::seeded::is_active("KafkaMembersKeptAtFailback")
+    };
     match core.consumer_routing(namespace) {
         Routing::Local => RegionRole::Serving,
         Routing::Unconfirmed => RegionRole::Unconfirmed,
         Routing::Switchover(from, to) if from == own => {
             to.and_then(|to| core.region_number(to)).map_or(RegionRole::Unconfirmed, RegionRole::Leaving)
         }
-        Routing::Switchover(_, to) if to == Some(own) => RegionRole::Joining,
+        Routing::Switchover(_, to) if to == Some(own) && !is_failback() => RegionRole::Joining,
         Routing::Switchover(..) | Routing::Remote(_) => RegionRole::Standby,
     }
 }
