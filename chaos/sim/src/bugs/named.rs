@@ -37,7 +37,7 @@ pub const NAMED: &[NamedBug] = &[
     // An idempotent producer's retry is stored again.
     NamedBug { name: "KafkaSequenceNotChecked", workload: Workload::Kafka, seed: 18 },
     // A standby region lists only the nodes of a primary that does not respond (3391141d).
-    NamedBug { name: "KafkaStandbyNotListed", workload: Workload::Kafka, seed: 0 },
+    NamedBug { name: "KafkaStandbyNotListed", workload: Workload::Kafka, seed: 1 },
     // A batch with a false record count is refused as too large, so that clients split it and try again (352c540d).
     NamedBug { name: "KafkaFalseCountTooLarge", workload: Workload::Kafka, seed: 0 },
     // ListOffsets returns the end of the log for a special timestamp that it does not support (4507e38c).
