@@ -3,7 +3,7 @@
 //! Runs the simulator, the model checker and the crates' own simulations. Each prints a line `seeded bug: BUG | HARNESS | EFFORT
 //! | OBSERVATION` per bug and harness; these become one table with a total. A bug counts as caught only by a line from this run.
 //!
-//! **Out of scope**  The bugs themselves (features `seeded-bugs`) and the checkers.
+//! **Out of scope**  The bugs themselves (`base::seeded`) and the checkers.
 
 use crate::steps;
 use anyhow::{Context, Result, ensure};

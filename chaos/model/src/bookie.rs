@@ -19,7 +19,7 @@ pub struct ModelBookie {
 }
 
 impl ModelBookie {
-    /// Drops all data. Without `limbo`, the bookie denies the lost entries ([`ledger::SeededBug::LimboDenies`]).
+    /// Drops all data. Without `limbo`, the bookie denies the lost entries (the seeded bug `Ledger(LimboDenies)`).
     pub fn lose_disk(&mut self, limbo: bool) {
         *self = Self { known: true, fenced: true, limbo, entries: BTreeMap::new() };
     }

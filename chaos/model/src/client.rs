@@ -74,12 +74,7 @@ impl Client {
     }
 
     pub(crate) fn writer(scene: &Scenario, metadata: VersionedMetadata) -> Self {
-        let options = WriterOptions {
-            pending_adds_max: 8,
-            pending_bytes_max: 1 << 10,
-            add_timeout: Duration::ZERO,
-            seeded: scene.seeded,
-        };
+        let options = WriterOptions { pending_adds_max: 8, pending_bytes_max: 1 << 10, add_timeout: Duration::ZERO };
         let ids = RequestIds::new(OwnerId(0), MACHINE);
         let writer = LedgerWriter::new(ids, LEDGER, metadata, options, placement(scene));
         Self::new(0, Role::Writer(writer), scene.writer_timeouts)
@@ -95,7 +90,6 @@ impl Client {
             attempts_max: 100,
             window_entries: u32::from(scene.read_window),
             read_bytes_max: 1 << 10,
-            seeded: scene.seeded,
         };
         let mut fx = Effects::new();
         let ids = RequestIds::new(OwnerId(self.number), MACHINE);

@@ -1,6 +1,6 @@
 //! Model scenarios: the numbers of bookies, entries and clients, and the fault budgets.
 
-use ledger::{ReplicationConfig, Seeded};
+use ledger::ReplicationConfig;
 
 /// One configuration to explore. The ledger starts open on the first `ensemble` bookies; the others are spares.
 #[derive(Clone, Copy, Debug)]
@@ -28,10 +28,8 @@ pub struct Scenario {
     pub read_window: u8,
     /// Bookies that may lose their disk, one after the other.
     pub disks_lost: u8,
-    /// [`Seeded::NONE`], or the seeded bug to find.
-    pub seeded: Seeded,
-    /// Enables the seeded bug that is in the bookie.
-    pub limbo_denies: bool,
+    /// The seeded bug to find, by its name in [`base::seeded`].
+    pub bug: Option<&'static str>,
 }
 
 impl Scenario {
@@ -51,8 +49,7 @@ impl Scenario {
             store_is_lossy: false,
             read_window: 1,
             disks_lost: 0,
-            seeded: Seeded::NONE,
-            limbo_denies: false,
+            bug: None,
         };
         let two = Self { name: "2/2/2, two recoveries", replication: replication(2, 2, 2), bookies: 2, ..three };
         let spare = Self { bookies: 3, writer_timeouts: 1, ..two };

@@ -37,7 +37,7 @@ impl Model for LedgerModel {
     type Action = Action;
 
     fn init_states(&self) -> Vec<State> {
-        vec![State::initial(&self.0)]
+        vec![base::seeded::with(self.0.bug, || State::initial(&self.0))]
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
@@ -45,7 +45,8 @@ impl Model for LedgerModel {
     }
 
     fn next_state(&self, state: &State, action: Action) -> Option<State> {
-        state.next_state(&self.0, action)
+        // The switch is per thread, and the checker has its own threads.
+        base::seeded::with(self.0.bug, || state.next_state(&self.0, action))
     }
 
     fn properties(&self) -> Vec<Property<Self>> {

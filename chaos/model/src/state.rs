@@ -217,7 +217,7 @@ impl State {
             Action::LoseDisk(index) => {
                 next.disks_lost += 1;
                 let mut bookie = ModelBookie::clone(&self.bookies[index]);
-                bookie.lose_disk(!scene.limbo_denies);
+                bookie.lose_disk(!base::seeded::is_active("Ledger(LimboDenies)"));
                 next.bookies[index] = Hashed::new(bookie);
             }
         }

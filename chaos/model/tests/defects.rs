@@ -3,7 +3,6 @@
 //! **Out of scope**  Fencing one bookie too few (the reads fence it here), ensemble changes that skip pending adds (liveness
 //! only), an early close, and bugs that need three entries. `sim` and `ledger/tests` find those.
 
-use ledger::{Seeded, SeededBug};
 use model::{Scenario, explore};
 
 /// Step limit per search.
@@ -21,24 +20,23 @@ const SCENARIOS: [&str; 6] = [
 
 /// Searches the small scenarios until one exposes the bug.
 #[expect(clippy::print_stdout, reason = "the search cost is this test's result")]
-fn assert_found(bug: SeededBug) {
-    let limbo_denies = bug == SeededBug::LimboDenies;
+fn assert_found(bug: &'static str) {
     let all = Scenario::all();
     let scenes = SCENARIOS.iter().filter_map(|name| all.iter().find(|(scene, _)| scene.name == *name));
     let found = scenes.map(|(scene, _)| *scene).find_map(|scene| {
-        let report = explore(Scenario { seeded: Seeded::with(bug), limbo_denies, ..scene }, 2, STEPS_MAX);
+        let report = explore(Scenario { bug: Some(bug), ..scene }, 2, STEPS_MAX);
         report.counterexample.map(|finding| (scene.name, report.states, finding))
     });
     let (scene, states, finding) = found.unwrap_or_else(|| panic!("{bug:?} is not found"));
     let steps = finding.trace.len();
-    println!("seeded bug: Ledger({bug:?}) | model | {states} states | {scene}, {steps} steps: {}", finding.property);
+    println!("seeded bug: {bug} | model | {states} states | {scene}, {steps} steps: {}", finding.property);
 }
 
 macro_rules! found {
     ($($test:ident: $bug:ident,)*) => {$(
         #[test]
         fn $test() {
-            assert_found(SeededBug::$bug);
+            assert_found(concat!("Ledger(", stringify!($bug), ")"));
         }
     )*};
 }

@@ -108,9 +108,9 @@ pub enum Bug {
     /// Gateways: the metadata leader is the only gateway.
     GatewayFollowsLeader,
     /// A bug inside of a topic's log.
-    Managed(managed::SeededBug),
+    Managed(&'static str),
     /// A bug inside of both ends of every link.
-    Link(link::SeededBug),
+    Link(&'static str),
     /// A bug anywhere else in the product.
     Named(&'static NamedBug),
 }
@@ -152,15 +152,15 @@ const CLUSTER: [Bug; 11] = [
 ];
 
 /// Bugs of `link`.
-const LINK: [link::SeededBug; 8] = [
-    link::SeededBug::OffByOneSuccessor,
-    link::SeededBug::WatermarkAsDuplicateAck,
-    link::SeededBug::AckBeforeDurable,
-    link::SeededBug::ForgottenLastForwarded,
-    link::SeededBug::RewindIgnored,
-    link::SeededBug::SkipPassesUnacked,
-    link::SeededBug::IncarnationIgnored,
-    link::SeededBug::CreditIgnored,
+const LINK: [&str; 8] = [
+    "Link(OffByOneSuccessor)",
+    "Link(WatermarkAsDuplicateAck)",
+    "Link(AckBeforeDurable)",
+    "Link(ForgottenLastForwarded)",
+    "Link(RewindIgnored)",
+    "Link(SkipPassesUnacked)",
+    "Link(IncarnationIgnored)",
+    "Link(CreditIgnored)",
 ];
 
 impl Bug {
@@ -198,7 +198,7 @@ impl Bug {
 
     /// Every bug for whole-region runs.
     pub fn all() -> Vec<Self> {
-        let managed = managed::SeededBug::ALL.map(Self::Managed);
+        let managed = managed::testing::SEEDED_BUGS.map(Self::Managed);
         IO_LAYER
             .into_iter()
             .chain(managed)
@@ -238,28 +238,13 @@ impl Bug {
     pub(crate) fn switch(self) -> Option<&'static str> {
         match self {
             Self::Named(bug) => Some(bug.name),
+            Self::Managed(name) | Self::Link(name) => Some(name),
             _ => None,
-        }
-    }
-
-    /// What a topic's log is seeded with.
-    pub(crate) fn managed(self) -> managed::Seeded {
-        match self {
-            Self::Managed(bug) => managed::Seeded::with(bug),
-            _ => managed::Seeded::NONE,
         }
     }
 
     /// What is added to all wall clocks: ten years ago they are too early for ledger ids to follow them.
     pub(crate) fn clock_offset_ms(self) -> i64 {
         if self == Self::LedgerIdsReused { -10 * 365 * 86_400_000 } else { 0 }
-    }
-
-    /// What links are seeded with.
-    pub(crate) fn link(self) -> Option<link::SeededBug> {
-        match self {
-            Self::Link(bug) => Some(bug),
-            _ => None,
-        }
     }
 }

@@ -247,7 +247,7 @@ impl Host {
         if bug == Some(Bug::OrphansByMistake) {
             listing.known.clear();
         }
-        let common = BrokerOptions { shards: setup.shards, ..self.broker_options(region, incarnation, options, bug) };
+        let common = BrokerOptions { shards: setup.shards, ..self.broker_options(region, incarnation, options) };
         self.shard_count = common.shard_count();
         let broker = |shard| self.broker(common.for_shard(shard), options, rng);
         let admin = || AdminApi::new(AdminOptions { owner: ADMIN_OWNER, metrics_roles: None });
@@ -314,7 +314,7 @@ impl Host {
         Broker::new(core, rng.fork(&name))
     }
 
-    fn broker_options(&self, region: &Region, incarnation: u64, options: &Options, bug: Option<Bug>) -> BrokerOptions {
+    fn broker_options(&self, region: &Region, incarnation: u64, options: &Options) -> BrokerOptions {
         BrokerOptions {
             node: self.node,
             incarnation,
@@ -333,8 +333,6 @@ impl Host {
                 cursor_log_bytes_max: options.cursor_log_bytes,
                 checkpoint_entries: options.checkpoint_entries,
                 index_records: options.index_records,
-                managed: bug.map_or(managed::Seeded::NONE, Bug::managed),
-                link: bug.and_then(Bug::link),
             }),
             ..BrokerOptions::standard(region.name.clone(), region.number)
         }

@@ -17,7 +17,6 @@ use bookie::disk::{DiskEvent, DiskOp};
 use bookie::layout::LayoutOptions;
 use bookie::{Bookie, BookieEffect, BookieOptions, BookieStart, LedgerListing};
 use ledger::testing::{Bookies, LEDGER, Plan, Violation, World};
-use ledger::{Seeded, SeededBug};
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, LacOutcome, ReadOutcome};
@@ -34,8 +33,8 @@ type Turn<'a> = ledger::testing::SimContext<'a, Event>;
 ///
 /// # Errors
 /// What was broken.
-pub fn run(seed: u64, bug: Option<SeededBug>) -> Result<(), String> {
-    play(plan(seed, bug), None)
+pub fn run(seed: u64, bug: Option<&'static str>) -> Result<(), String> {
+    base::seeded::with(bug, || play(plan(seed), None))
 }
 
 /// Whether a single ledger can expose this cluster bug.
@@ -48,12 +47,12 @@ pub fn supports(bug: Bug) -> bool {
 /// # Errors
 /// The violation.
 pub fn run_with_bug(seed: u64, bug: Bug) -> Result<(), String> {
-    let plan = plan(seed, None);
+    let plan = plan(seed);
     play(if bug == Bug::LedgerWithoutCompare { plan.with_unchecked_versions() } else { plan }, Some(bug))
 }
 
-fn plan(seed: u64, bug: Option<SeededBug>) -> Plan {
-    Plan::draw(seed, bug.map_or(Seeded::NONE, Seeded::with)).with_frozen_bookies(seed)
+fn plan(seed: u64) -> Plan {
+    Plan::draw(seed).with_frozen_bookies(seed)
 }
 
 fn play(plan: Plan, bug: Option<Bug>) -> Result<(), String> {
@@ -151,7 +150,7 @@ struct Hosts {
 impl Hosts {
     fn new(plan: &Plan, bug: Option<Bug>) -> Self {
         let hosts = plan.nodes().map(|node| (node, Host::default())).collect();
-        Self { hosts, denies: plan.seeded() == Seeded::with(SeededBug::LimboDenies), bug }
+        Self { hosts, denies: base::seeded::is_active("Ledger(LimboDenies)"), bug }
     }
 
     fn with_bookie(

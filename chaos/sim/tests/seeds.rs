@@ -196,7 +196,7 @@ fn a_thousand_ledger_seeds_pass() {
 
 #[test]
 fn each_bug_of_a_ledger_is_caught() {
-    for bug in ledger::SeededBug::ALL {
+    for bug in ledger::testing::SEEDED_BUGS {
         let caught = seeds_to_catch(0, 2000, |seed| sim::ledgers::run(seed, Some(bug)).is_err());
         assert!(caught.is_some(), "{bug:?} was not caught in 2000 ledger seeds");
     }

@@ -97,9 +97,6 @@ pub(crate) const SMALL_LEDGERS: SimOverrides = SimOverrides {
     cursor_log_bytes_max: 1 << 20,
     checkpoint_entries: 1_000,
     index_records: None,
-    managed: managed::Seeded::NONE,
-    #[cfg(feature = "seeded-bugs")]
-    link: None,
 };
 
 /// Options with keep-alive and credential checks effectively disabled.

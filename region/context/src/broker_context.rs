@@ -115,7 +115,7 @@ impl BrokerOptions {
     }
 }
 
-/// Per-topic overrides for simulation: small limits and seeded bugs that make rare production paths frequent.
+/// Per-topic overrides for simulation: small limits that make rare production paths frequent.
 #[derive(Clone, Copy, Debug)]
 pub struct SimOverrides {
     /// Entries after which a ledger rolls over.
@@ -126,11 +126,6 @@ pub struct SimOverrides {
     pub checkpoint_entries: u64,
     /// Records that an index of keys or delayed messages keeps in memory before it writes a run; `None`: as in production.
     pub index_records: Option<usize>,
-    /// A seeded bug in the managed ledger.
-    pub managed: managed::Seeded,
-    /// A seeded bug in replication links.
-    #[cfg(feature = "seeded-bugs")]
-    pub link: Option<link::SeededBug>,
 }
 
 /// Settings and the metadata view.

@@ -194,7 +194,6 @@ impl TopicSettings {
             options.ledger_entries_max = overrides.ledger_entries_max;
             options.cursor_log_bytes_max = overrides.cursor_log_bytes_max;
             options.cursor_plain_max = 3;
-            options.seeded = overrides.managed;
         }
         if self.derives_state() {
             options.checkpoint = CheckpointRule::Required;

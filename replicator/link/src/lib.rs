@@ -29,7 +29,6 @@ mod relay;
 mod relay_cache;
 mod resume;
 mod routes;
-mod seeded;
 mod sender;
 mod tracker;
 
@@ -43,6 +42,5 @@ pub use receiver::{EntryAction, LinkReceiver, ReceiverEffect};
 pub use relay::{HOPS_MAX, RelayEffect, RelayRouter};
 pub use resume::{LinkResume, LogView};
 pub use routes::{ROUTE_LEN_MAX, Route, RouteTable};
-pub use seeded::SeededBug;
 pub use sender::{LinkHealth, LinkSender, LinkTimes};
 pub use tracker::{EntryOrder, OriginTracker, TrackerError};

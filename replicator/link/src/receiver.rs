@@ -13,8 +13,7 @@
 //!
 //! **Tests**  `receiver_tests.rs`, `tests/lossy.rs`.
 
-use crate::seeded::SeededBugSlot;
-use crate::{EntryOrder, OriginTracker, ReceiverOptions, SeededBug, entry_cost, link_number};
+use crate::{EntryOrder, OriginTracker, ReceiverOptions, entry_cost, link_number};
 use base::{Effects, EntryData, Mono, Now, Position, RegionId};
 use entry::FormatSet;
 use std::collections::VecDeque;
@@ -67,7 +66,6 @@ pub struct LinkReceiver {
     acked: Option<Position>,
     /// A frame has arrived on this link.
     used: bool,
-    seeded: SeededBugSlot,
 }
 
 impl LinkReceiver {
@@ -95,7 +93,6 @@ impl LinkReceiver {
             pending_bytes: 0,
             acked: watermark,
             used: false,
-            seeded: SeededBugSlot::default(),
         }
     }
 
@@ -104,12 +101,6 @@ impl LinkReceiver {
         if formats != FormatSet::PULSAR {
             fx.push(ReceiverEffect::Send(crate::formats::announcement(self.link, formats)));
         }
-    }
-
-    /// Enables a seeded bug, to prove that the checkers detect it.
-    #[cfg(feature = "seeded-bugs")]
-    pub fn plant_bug(&mut self, bug: SeededBug) {
-        self.seeded.plant(bug);
     }
 
     /// Decides whether to store one `Entry` frame of this link.
@@ -166,7 +157,7 @@ impl LinkReceiver {
         }
         let ackable = self.ackable(tracker);
         assert!(
-            ackable <= durable || self.seeded.has(SeededBug::AckBeforeDurable),
+            ackable <= durable || base::seeded::is_active("Link(AckBeforeDurable)"),
             "LinkReceiver I2: acknowledged is durable"
         );
         if ackable > self.acked {
@@ -240,7 +231,8 @@ impl LinkReceiver {
 
     fn check(&self, tracker: &OriginTracker, previous: Position, position: Position) -> EntryOrder {
         match tracker.check(self.region, previous, position) {
-            EntryOrder::Gap { .. } if self.seeded.has(SeededBug::OffByOneSuccessor) => EntryOrder::Next,
+            // Seeded bug: the receiver accepts an entry that is one step past the successor.
+            EntryOrder::Gap { .. } if base::seeded::is_active("Link(OffByOneSuccessor)") => EntryOrder::Next,
             verdict => verdict,
         }
     }
@@ -259,7 +251,8 @@ impl LinkReceiver {
     }
 
     fn ack_duplicate(&mut self, tracker: &OriginTracker, position: Position, fx: &mut Effects<ReceiverEffect>) {
-        if self.seeded.has(SeededBug::WatermarkAsDuplicateAck) {
+        // Seeded bug: the receiver acknowledges any entry at or below its watermark, durable or not.
+        if base::seeded::is_active("Link(WatermarkAsDuplicateAck)") {
             return self.send_ack(Some(position), fx);
         }
         // The acknowledgement may have been lost; while nothing is durable there is none to repeat.
@@ -280,7 +273,8 @@ impl LinkReceiver {
 
     /// I2: all that may be acknowledged.
     fn ackable(&self, tracker: &OriginTracker) -> Option<Position> {
-        if self.seeded.has(SeededBug::AckBeforeDurable) {
+        // Seeded bug: the receiver acknowledges what it accepted, before it is durable.
+        if base::seeded::is_active("Link(AckBeforeDurable)") {
             return tracker.accepted(self.region);
         }
         tracker.durable(self.region)

@@ -33,7 +33,6 @@ mod window;
 
 use crate::effect::{LinkEffect, LinkEntry, LinkLag, LinkPhase, LinkStats, ReadFailed, Transport};
 use crate::link_id::frame_link;
-use crate::seeded::SeededBugSlot;
 use crate::{LinkAlarm, LinkOptions, LinkResume, LogView};
 use backoff::RetryTimers;
 use base::{Effects, Mono, Now, OwnerId, Position, RegionId, RequestId, Rng, TopicName, earliest};
@@ -69,7 +68,6 @@ pub struct LinkSender {
     /// For a backfill link: the third region whose entries are sent.
     origin: Option<RegionId>,
     options: LinkOptions,
-    seeded: SeededBugSlot,
     phase: Phase,
     attempt: u32,
     transport: Transport,
@@ -123,7 +121,6 @@ impl LinkSender {
             topic,
             origin: None,
             options,
-            seeded: SeededBugSlot::default(),
             phase: Phase::Offline,
             attempt: 0,
             transport: Transport::Writable,
@@ -154,12 +151,6 @@ impl LinkSender {
         self.origin = Some(origin);
         self.cursor_high = Position::LATEST;
         self
-    }
-
-    /// Enables a seeded bug, to prove that the checkers detect it.
-    #[cfg(feature = "seeded-bugs")]
-    pub fn plant_bug(&mut self, bug: crate::SeededBug) {
-        self.seeded.plant(bug);
     }
 
     /// The remote region has (re)connected: everything that was in flight is discarded.

@@ -1,16 +1,15 @@
 //! Tests of the checkers: each seeded bug is caught, and the median number of seeds needed is printed.
 
 use crate::world::{Setup, World};
-use link::SeededBug;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 const TRIALS: u64 = 9;
 const SEEDS_MAX: u64 = 400;
 
 /// The checker's message or the broken invariant, if this seed exposes the bug.
-fn detect(seed: u64, bug: SeededBug, scenario: fn(u64, Setup) -> Result<(), String>) -> Option<String> {
+fn detect(seed: u64, bug: &'static str, scenario: fn(u64, Setup) -> Result<(), String>) -> Option<String> {
     let setup = if seed.is_multiple_of(2) { Setup::cutting() } else { Setup::lossy() };
-    let run = catch_unwind(AssertUnwindSafe(|| scenario(seed, Setup { bug: Some(bug), ..setup })));
+    let run = catch_unwind(AssertUnwindSafe(|| base::seeded::with(Some(bug), || scenario(seed, setup))));
     match run {
         Ok(Ok(())) => None,
         Ok(Err(text)) => Some(text),
@@ -52,7 +51,7 @@ fn remote_replaced(seed: u64, setup: Setup) -> Result<(), String> {
 }
 
 #[expect(clippy::print_stdout, reason = "the number of seeds that a bug takes is this test's result")]
-fn is_caught(bug: SeededBug, scenario: fn(u64, Setup) -> Result<(), String>) {
+fn is_caught(bug: &'static str, scenario: fn(u64, Setup) -> Result<(), String>) {
     let mut needed = Vec::new();
     let mut example = String::new();
     for trial in 0..TRIALS {
@@ -63,47 +62,47 @@ fn is_caught(bug: SeededBug, scenario: fn(u64, Setup) -> Result<(), String>) {
         example = text;
     }
     needed.sort_unstable();
-    println!("seeded bug: Link({bug:?}) | tests of link | {} seeds | {example}", needed[needed.len() / 2]);
+    println!("seeded bug: {bug} | tests of link | {} seeds | {example}", needed[needed.len() / 2]);
 }
 
 #[test]
 fn an_off_by_one_successor_is_caught() {
-    is_caught(SeededBug::OffByOneSuccessor, plain);
+    is_caught("Link(OffByOneSuccessor)", plain);
 }
 
 #[test]
 fn a_watermark_taken_for_a_duplicate_ack_is_caught() {
-    is_caught(SeededBug::WatermarkAsDuplicateAck, plain);
+    is_caught("Link(WatermarkAsDuplicateAck)", plain);
 }
 
 #[test]
 fn an_ack_before_durability_is_caught() {
-    is_caught(SeededBug::AckBeforeDurable, plain);
+    is_caught("Link(AckBeforeDurable)", plain);
 }
 
 #[test]
 fn a_forgotten_last_forwarded_is_caught() {
-    is_caught(SeededBug::ForgottenLastForwarded, remote_loses);
+    is_caught("Link(ForgottenLastForwarded)", remote_loses);
 }
 
 #[test]
 fn an_ignored_rewind_is_caught() {
-    is_caught(SeededBug::RewindIgnored, plain);
+    is_caught("Link(RewindIgnored)", plain);
 }
 
 #[test]
 fn a_skip_that_passes_unacked_entries_is_caught() {
-    is_caught(SeededBug::SkipPassesUnacked, plain);
+    is_caught("Link(SkipPassesUnacked)", plain);
 }
 
 #[test]
 fn an_ignored_incarnation_is_caught() {
-    is_caught(SeededBug::IncarnationIgnored, remote_replaced);
+    is_caught("Link(IncarnationIgnored)", remote_replaced);
 }
 
 #[test]
 fn an_ignored_credit_is_caught() {
-    is_caught(SeededBug::CreditIgnored, plain);
+    is_caught("Link(CreditIgnored)", plain);
 }
 
 #[test]

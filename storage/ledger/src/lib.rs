@@ -33,7 +33,6 @@ mod reader;
 mod recovery;
 mod repair;
 mod replication;
-mod seeded;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod under_replication;
@@ -48,6 +47,5 @@ pub use reader::{LedgerReader, ReadError, ReadId, ReaderEffects, ReaderEvent, Re
 pub use recovery::{LedgerRecovery, RecoveryEffects, RecoveryError, RecoveryEvent, RecoveryOptions};
 pub use repair::{LedgerRepair, RepairEffects, RepairError, RepairEvent, RepairOptions, RepairThrottle, RepairWork};
 pub use replication::{ENSEMBLE_MAX, ReplicationConfig, ReplicationError};
-pub use seeded::{Seeded, SeededBug};
 pub use under_replication::{UnderReplicatedFragment, UnderReplication};
 pub use writer::{AddError, LedgerWriter, WriterEffects, WriterEvent, WriterOptions};

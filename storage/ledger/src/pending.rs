@@ -7,7 +7,7 @@
 //! - I4  `bytes` is the sum over the entries held.
 //! - I5  an empty window keeps capacity for at most [`IDLE_CAPACITY_MAX`] entries, so an idle ledger is small.
 
-use crate::{ReplicationConfig, Seeded, SeededBug, SlotSet};
+use crate::{ReplicationConfig, SlotSet};
 use base::{EntryData, EntryId, Mono};
 use std::collections::VecDeque;
 
@@ -39,7 +39,6 @@ pub(crate) struct PendingAdds {
     replication: ReplicationConfig,
     /// The acks that confirm an entry: the ack quorum or more. One byte, because every open ledger has it.
     acks: u8,
-    seeded: Seeded,
     first: EntryId,
     entries: VecDeque<PendingAdd>,
     bytes: usize,
@@ -52,8 +51,8 @@ fn narrow(quorum: u32) -> u8 {
 
 impl PendingAdds {
     /// An empty window whose next entry is `first`.
-    pub(crate) fn new(replication: ReplicationConfig, first: EntryId, seeded: Seeded) -> Self {
-        Self { replication, acks: narrow(replication.ack_quorum()), seeded, first, entries: VecDeque::new(), bytes: 0 }
+    pub(crate) fn new(replication: ReplicationConfig, first: EntryId) -> Self {
+        Self { replication, acks: narrow(replication.ack_quorum()), first, entries: VecDeque::new(), bytes: 0 }
     }
 
     /// Sets the acks that confirm an entry, between the ack quorum and the write quorum. Returns whether they are fewer now.
@@ -106,10 +105,12 @@ impl PendingAdds {
 
     fn front_is_confirmed(&self) -> bool {
         let quorum = u32::from(self.acks);
-        if self.seeded.has(SeededBug::AckBelowAckQuorum) {
+        // Seeded bug (B1): the writer confirms with one ack too few.
+        if base::seeded::is_active("Ledger(AckBelowAckQuorum)") {
             return self.entries.front().is_some_and(|add| add.acked.count() >= (quorum - 1).max(1));
         }
-        if self.seeded.has(SeededBug::ConfirmOutOfOrder) {
+        // Seeded bug (B1): the writer confirms an entry while an earlier one is not.
+        if base::seeded::is_active("Ledger(ConfirmOutOfOrder)") {
             return self.entries.iter().any(|add| add.acked.count() >= quorum);
         }
         self.entries.front().is_some_and(|add| add.acked.count() >= quorum)
@@ -188,7 +189,7 @@ mod tests {
     use bytes::Bytes;
 
     fn window(e: u32, w: u32, a: u32) -> PendingAdds {
-        let mut pending = PendingAdds::new(ReplicationConfig::new(e, w, a).unwrap(), EntryId(0), Seeded::NONE);
+        let mut pending = PendingAdds::new(ReplicationConfig::new(e, w, a).unwrap(), EntryId(0));
         for ctx in 0..4 {
             let data = EntryData::new(Bytes::new(), Bytes::from_static(b"abc"));
             assert_eq!(pending.push(ctx, data, Mono(ctx)), EntryId(i64::try_from(ctx).unwrap()));
@@ -238,7 +239,7 @@ mod tests {
 
     #[test]
     fn an_empty_window_gives_its_memory_back() {
-        let mut pending = PendingAdds::new(ReplicationConfig::SINGLE, EntryId(0), Seeded::NONE);
+        let mut pending = PendingAdds::new(ReplicationConfig::SINGLE, EntryId(0));
         for _ in 0..1_000 {
             let entry = pending.push(0, EntryData::default(), Mono(0));
             pending.record_ack(entry, 0);

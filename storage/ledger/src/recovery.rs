@@ -24,8 +24,8 @@ mod write_back;
 
 use crate::cas::{CasStatus, MetadataCas};
 use crate::{
-    FenceCoverage, LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, Placement, RequestIds, Seeded,
-    SeededBug, VACANT, VersionedMetadata,
+    FenceCoverage, LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, Placement, RequestIds, VACANT,
+    VersionedMetadata,
 };
 use base::{Effects, EntryId, ErrorClass, LedgerId, Mono, NodeId, Now, RequestId};
 use std::time::Duration;
@@ -47,8 +47,6 @@ pub struct RecoveryOptions {
     pub window_entries: u32,
     /// Maximum bytes per read.
     pub read_bytes_max: u32,
-    /// [`Seeded::NONE`].
-    pub seeded: Seeded,
 }
 
 /// The final event of a recovery.
@@ -253,7 +251,8 @@ impl LedgerRecovery {
             }
             LedgerState::InRecovery => {
                 let replication = self.metadata.replication;
-                let mut coverage = if self.options.seeded.has(SeededBug::FenceCoverageShort) {
+                // Seeded bug (B2): the fence is considered complete one node early.
+                let mut coverage = if base::seeded::is_active("Ledger(FenceCoverageShort)") {
                     FenceCoverage::with_required(replication.fence_coverage() - 1)
                 } else {
                     FenceCoverage::new(replication)
@@ -298,7 +297,8 @@ impl LedgerRecovery {
 
     fn start_copying(&mut self, now: Now, lac: EntryId, fx: &mut RecoveryEffects) {
         let fragment = self.metadata.last_fragment();
-        let from_start = self.options.seeded.has(SeededBug::RecoveryFromMinusOne);
+        // Seeded bug (B4): recovery ignores where the current fragment starts.
+        let from_start = base::seeded::is_active("Ledger(RecoveryFromMinusOne)");
         let first_entry = if from_start { EntryId(0) } else { fragment.first_entry };
         let start = lac.next().max(first_entry);
         assert!(start >= fragment.first_entry || from_start, "LedgerRecovery I2: start {start} in the last fragment");
@@ -325,7 +325,8 @@ impl LedgerRecovery {
                 }
             }
         }
-        let early = self.options.seeded.has(SeededBug::CloseBeforeWriteBack);
+        // Seeded bug (B6): the ledger is closed while recovered entries are still being written back.
+        let early = base::seeded::is_active("Ledger(CloseBeforeWriteBack)");
         if copying.end_found && (copying.write_back.len() == 0 || early) {
             assert!(copying.write_back.len() == 0 || early, "LedgerRecovery I3: everything is written back");
             let closed = copying.closed_metadata();
@@ -344,7 +345,8 @@ impl LedgerRecovery {
         self.send_fences(fx);
         let Phase::Copying(copying) = &mut self.phase else { return };
         let changed = copying.write_back.on_deadline(now, &mut self.placement, &mut self.ids, fx);
-        if changed && self.options.seeded.has(SeededBug::RecoveryReadsItsOwnEnsemble) {
+        // Seeded bug (B6): recovery reads the old writer's entries from its own replacement bookies.
+        if changed && base::seeded::is_active("Ledger(RecoveryReadsItsOwnEnsemble)") {
             copying.reads.read_from(copying.write_back.metadata().last_fragment().bookies.clone());
         }
         copying.reads.time_out_reads();

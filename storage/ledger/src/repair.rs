@@ -40,7 +40,7 @@ mod work;
 use crate::cas::{CasStatus, MetadataCas};
 use crate::{
     LedgerEffect, LedgerMetadata, LedgerReader, LedgerState, MetadataOutcome, ReaderEvent, ReaderOptions, RequestIds,
-    Seeded, SeededBug, VACANT, VersionedMetadata,
+    VACANT, VersionedMetadata,
 };
 use base::{Effects, EntryId, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use copying::{CopyStep, FragmentCopy};
@@ -315,7 +315,8 @@ impl LedgerRepair {
     /// One above the last entry of the fragment that begins at `first`; `None` while it may still grow (I1).
     fn settled_end(&self, first: EntryId) -> Option<EntryId> {
         let end = self.metadata.settled_end(first);
-        let open = self.options.seeded.has(SeededBug::RepairOfOpenFragment);
+        // Seeded bug (LedgerRepair I1): the last fragment of a ledger that is not closed is repaired.
+        let open = base::seeded::is_active("Ledger(RepairOfOpenFragment)");
         if open { end.or(Some(EntryId(i64::MAX - 1))) } else { end }
     }
 
@@ -413,7 +414,10 @@ impl LedgerRepair {
     /// Called when all entries of the fragment have been copied or skipped.
     fn on_fragment_copied(&mut self, now: Now, fx: &mut RepairEffects) {
         let Phase::Copying(copied) = std::mem::replace(&mut self.phase, Phase::Ended) else { return };
-        assert!(copied.is_complete() || self.options.seeded != Seeded::NONE, "LedgerRepair I2: every entry is written");
+        assert!(
+            copied.is_complete() || base::seeded::is_any_active("Ledger"),
+            "LedgerRepair I2: every entry is written"
+        );
         match self.work {
             RepairWork::Refill { .. } => self.fragment_done(now, &copied, fx),
             RepairWork::Replace { .. } => self.swap(now, copied, fx),
@@ -429,7 +433,7 @@ impl LedgerRepair {
             return self.fragment_done(now, &copied, fx); // I7: the replicas remain, so the next repair need not copy them.
         }
         let settled = self.metadata.settled_end(first).is_some();
-        assert!(settled || self.options.seeded != Seeded::NONE, "LedgerRepair I1: {first} is settled");
+        assert!(settled || base::seeded::is_any_active("Ledger"), "LedgerRepair I1: {first} is settled");
         let cas = MetadataCas::start(self.reader.ids(), self.ledger, self.version, proposed, now, fx);
         self.phase = Phase::Swapping { copied, cas: Box::new(cas) };
     }

@@ -31,8 +31,8 @@ mod unacked;
 use crate::cas::{CasStatus, MetadataCas};
 use crate::pending::PendingAdds;
 use crate::{
-    LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, Placement, RequestIds, Seeded, SeededBug, SlotSet,
-    VACANT, VersionedMetadata, Zones,
+    LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, Placement, RequestIds, SlotSet, VACANT,
+    VersionedMetadata, Zones,
 };
 use base::{Effects, EntryData, EntryId, ErrorClass, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use change::EnsembleChange;
@@ -55,8 +55,6 @@ pub struct WriterOptions {
     pub pending_bytes_max: usize,
     /// A bookie that does not respond to an add within this time is replaced; without a spare, the add is resent.
     pub add_timeout: Duration,
-    /// [`Seeded::NONE`].
-    pub seeded: Seeded,
 }
 
 /// An event for the writer's owner.
@@ -143,7 +141,7 @@ impl LedgerWriter {
         assert!(metadata.check().is_ok(), "LedgerWriter I1: {metadata:?}");
         assert!(metadata.state == LedgerState::Open && metadata.fragments.len() == 1, "LedgerWriter I2: a new ledger");
         Self {
-            pending: PendingAdds::new(metadata.replication, EntryId(0), options.seeded),
+            pending: PendingAdds::new(metadata.replication, EntryId(0)),
             slots: SlotMonitor::new(metadata.replication, options.add_timeout),
             ids,
             ledger,
@@ -213,7 +211,8 @@ impl LedgerWriter {
         let slot = self.slot_of(from); // None: a bookie that was replaced meanwhile.
         match (outcome, slot) {
             (AddOutcome::Stored, Some(slot)) => self.record_stored(now, slot, *entry, fx),
-            (AddOutcome::Fenced, Some(slot)) if self.options.seeded.has(SeededBug::AnyAnswerCountsAsAck) => {
+            // Seeded bug (B1): the writer counts a `Fenced` response as an ack.
+            (AddOutcome::Fenced, Some(slot)) if base::seeded::is_active("Ledger(AnyAnswerCountsAsAck)") => {
                 self.record_stored(now, slot, *entry, fx);
             }
             (AddOutcome::Fenced, _) => self.become_fenced(fx),

@@ -153,7 +153,6 @@ impl Context {
             pending_adds_max: usize::MAX,
             pending_bytes_max: usize::MAX,
             add_timeout: self.options.bookie_timeout,
-            seeded: self.options.seeded.ledger,
         };
         LedgerWriter::new(self.machine_ids(), ledger, metadata, options, self.placement())
     }
@@ -194,7 +193,6 @@ impl Context {
             attempts_max: 30,
             window_entries: 256,
             read_bytes_max: self.options.read_block_bytes,
-            seeded: self.options.seeded.ledger,
         }
     }
 

@@ -30,7 +30,7 @@ use crate::pending_ops::{CommitGroup, PendingOps, Waiter};
 use crate::roll::{RECORD, Roll, RollTarget, SNAPSHOT, SnapshotLedger};
 use crate::store::RecordStore;
 use crate::summary::{SUMMARY_BYTES_MAX, last_summary_entry, summary};
-use crate::{Checkpoint, CursorId, SeededBug};
+use crate::{Checkpoint, CursorId};
 use base::{Effects, EntryData, LedgerId, Mono, NodeId, Now, Position, RequestId, earliest};
 use bytes::Bytes;
 use ledger::{LedgerMetadata, LedgerWriter, MetadataOutcome, VersionedMetadata, WriterEffects, WriterEvent};
@@ -206,7 +206,8 @@ impl CursorLog {
         let mut inner = Effects::new();
         // A rejected add means that the writer was fenced: its event stops this log, and the group never completes (I1).
         let _ = writing.writer.add_entry(now, RECORD, EntryData::new(head.unwrap_or_default(), record), &mut inner);
-        if cx.options.seeded.has(SeededBug::CursorDoneBeforeDurable) {
+        // Seeded bug (CursorLog I1): a cursor operation completes before its record is durable.
+        if base::seeded::is_active("Managed(CursorDoneBeforeDurable)") {
             writing.group = Some(CommitGroup::default());
             let mut outcomes = vec![LogOutcome::Durable(group)];
             outcomes.extend(self.handle_events(relay_all(&mut inner, fx)));

@@ -48,7 +48,6 @@ mod recover;
 mod removal;
 mod replay;
 mod roll;
-mod seeded;
 mod store;
 mod summary;
 #[cfg(any(test, feature = "testing"))]
@@ -82,6 +81,5 @@ pub use record::offloaded::Offloaded;
 pub use record::pages::{PAGES_PREFIX, log_of_page};
 pub use record::restored::{Restored, RestoredEnd};
 pub use record::{CreateTxn, LedgerRecord, LedgerStart, ManagedRecord};
-pub use seeded::{Seeded, SeededBug};
 pub use store::RecordStore;
 pub use trimmer::TrimHolder;

@@ -1,6 +1,5 @@
 //! Options of a managed ledger: replication, sizes, retention and limits.
 
-use crate::Seeded;
 use base::{NodeId, Now, RegionId};
 use ledger::ReplicationConfig;
 use meta_api::Compare;
@@ -141,8 +140,6 @@ pub struct ManagedOptions {
     pub guard: Option<Compare>,
     /// Whether to emit [`crate::ManagedEffect::Log`].
     pub debug_log: bool,
-    /// [`Seeded::NONE`].
-    pub seeded: Seeded,
 }
 
 impl ManagedOptions {
@@ -182,7 +179,6 @@ impl ManagedOptions {
             local_bookie: None,
             guard: None,
             debug_log: false,
-            seeded: Seeded::NONE,
         }
     }
 

@@ -11,7 +11,7 @@ use crate::context::{Context, Fx, relay_all};
 use crate::cursor_record::{CursorOp, decode};
 use crate::cursor_set::CursorSet;
 use crate::summary::last_summary_entry;
-use crate::{Checkpoint, CursorId, SeededBug};
+use crate::{Checkpoint, CursorId};
 use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now};
 use ledger::{LedgerMetadata, LedgerReader, ReaderEffects, ReaderEvent};
 use wire::bookie::BookieResponse;
@@ -58,7 +58,8 @@ impl Replay {
         fx: &mut Fx,
     ) -> (Self, ReplayOutcome) {
         let mut last = metadata.closed().map_or(EntryId::NONE, |(last, _)| last);
-        if cx.options.seeded.has(SeededBug::ReplayStopsEarly) {
+        // Seeded bug (Replay I1): the last record of the cursor ledger is left out.
+        if base::seeded::is_active("Managed(ReplayStopsEarly)") {
             last = last.previous();
         }
         let reader = LedgerReader::new(cx.machine_ids(), ledger, metadata, cx.reader_options());

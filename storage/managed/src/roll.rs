@@ -16,7 +16,7 @@ use crate::cursor_record::{CursorOp, RecordWriter, pack};
 use crate::cursor_set::CursorSet;
 use crate::pending_ops::CommitGroup;
 use crate::store::{Change, RecordStore};
-use crate::{Checkpoint, ManagedEffect, SeededBug};
+use crate::{Checkpoint, ManagedEffect};
 use base::{Effects, EntryData, LedgerId, Now, RequestId};
 use bytes::Bytes;
 use ledger::{LedgerWriter, WriterEvent};
@@ -139,7 +139,8 @@ impl Roll {
                 (event @ (WriterEvent::Fenced { .. } | WriterEvent::Closed { .. }), _) => others.push(event),
             }
         }
-        let early = cx.options.seeded.has(SeededBug::SwitchBeforeSnapshot);
+        // Seeded bug (CursorLog I3): the cursor ledger is replaced before the snapshot is durable.
+        let early = base::seeded::is_active("Managed(SwitchBeforeSnapshot)");
         if matches!(self.step, Step::Filling { unconfirmed, .. } if unconfirmed == 0 || early)
             && let Step::Filling { filled, .. } = std::mem::replace(&mut self.step, Step::Registering)
         {
@@ -211,7 +212,8 @@ impl Roll {
 
 /// Encodes all durable cursor state as records.
 fn snapshot(cursors: &CursorSet, checkpoint: Option<&Checkpoint>, cx: &Context) -> Vec<Bytes> {
-    let forgets = cx.options.seeded.has(SeededBug::SnapshotForgetsBatchAcks);
+    // Seeded bug (CursorLog I2): a snapshot leaves partly acknowledged batches out.
+    let forgets = base::seeded::is_active("Managed(SnapshotForgetsBatchAcks)");
     let (mut records, mut record) = (Vec::new(), RecordWriter::default());
     let ops = cursors.snapshot(cx.options.cursor_plain_max);
     let ops = ops.filter(|op| !(forgets && matches!(op, CursorOp::Partial { .. })));

@@ -16,6 +16,17 @@ use offload::{MemoryStore, OffloadRequest, OffloadResult};
 use std::collections::BTreeMap;
 use wire::bookie::{AddOutcome, BookieRequest, BookieResponse, LacOutcome, ReadOutcome, StoredEntry};
 
+/// The names of this crate's seeded bugs, for [`base::seeded`].
+pub const SEEDED_BUGS: [&str; 7] = [
+    "Managed(CursorDoneBeforeDurable)",
+    "Managed(SwitchBeforeSnapshot)",
+    "Managed(SnapshotForgetsBatchAcks)",
+    "Managed(TrimIgnoresCursors)",
+    "Managed(TrimBeforeDurable)",
+    "Managed(TakeoverWithoutEpoch)",
+    "Managed(ReplayStopsEarly)",
+];
+
 /// A response to be delivered to the requesting log.
 #[derive(Clone, Debug, PartialEq)]
 pub enum StorageResponse {

@@ -15,7 +15,7 @@ use crate::freeing::{Freeing, slowest_with_holes};
 use crate::pending_ops::CommitGroup;
 use crate::store::{Change, RecordStore};
 use crate::trim::{Floor, TrimPlan, plan};
-use crate::{CheckpointRule, FreeRule, ManagedOptions, SeededBug};
+use crate::{CheckpointRule, FreeRule, ManagedOptions};
 use base::{Mono, Now, Position, earliest};
 use std::time::Duration;
 
@@ -200,11 +200,12 @@ impl Trimmer {
     }
 
     fn floor(&self, cursors: &Cursors, options: &ManagedOptions) -> Floor {
-        let seeded = options.seeded;
-        if seeded.has(SeededBug::TrimIgnoresCursors) {
+        // Seeded bug (Trimmer I1): a ledger is trimmed although a durable cursor has not passed it.
+        if base::seeded::is_active("Managed(TrimIgnoresCursors)") {
             return Floor::Nothing;
         }
-        let unacked = if seeded.has(SeededBug::TrimBeforeDurable) {
+        // Seeded bug (Trimmer I1): a ledger is trimmed based on a mark-delete that is not durable yet.
+        let unacked = if base::seeded::is_active("Managed(TrimBeforeDurable)") {
             cursors.set().durable().map(|(_, cursor)| cursor.mark_delete()).min()
         } else {
             cursors.set().floor()

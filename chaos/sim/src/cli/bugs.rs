@@ -55,11 +55,10 @@ pub(super) fn measure(args: &Args) -> bool {
         }
         are_caught &= is_caught;
     }
-    for bug in ledger::SeededBug::ALL {
-        let name = format!("Ledger({bug:?})");
-        if args.selects_bug(&name) {
+    for bug in ledger::testing::SEEDED_BUGS {
+        if args.selects_bug(bug) {
             are_caught &=
-                search_bug(&name, "ledgers", LEDGERS_PER_SEED * seeds, &|seed| ledgers::run(seed, Some(bug)).err());
+                search_bug(bug, "ledgers", LEDGERS_PER_SEED * seeds, &|seed| ledgers::run(seed, Some(bug)).err());
         }
     }
     are_caught

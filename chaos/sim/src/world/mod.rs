@@ -369,12 +369,11 @@ impl World {
 
     /// Runs to the end. A failed assertion ends the run, and keeps its trace.
     pub fn run(mut self) -> Outcome {
-        base::seeded::activate(self.injector.bug.and_then(Bug::switch));
-        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| self.process_events())) {
+        let bug = self.injector.bug.and_then(Bug::switch);
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| base::seeded::with(bug, || self.process_events()))) {
             let text = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref().copied());
             self.broken = Some(format!("panic: {}", text.unwrap_or("an assertion failed")));
         }
-        base::seeded::activate(None);
         let Self { mut history, apps, trace, step, now, alarms, broken, .. } = self;
         apps.finish(&mut history);
         Outcome { history, trace, events: step, time: now, alarms, broken }

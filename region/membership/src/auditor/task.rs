@@ -7,7 +7,7 @@ use super::scan::encode;
 use base::{Effects, LedgerId, Mono, NodeId, Now, RequestId};
 use ledger::{
     LedgerEffect, LedgerRecovery, LedgerRepair, MetadataOutcome, Placement, RecoveryEvent, RecoveryOptions,
-    RepairError, RepairEvent, RepairOptions, RepairThrottle, RepairWork, RequestIds, Seeded, VersionedMetadata,
+    RepairError, RepairEvent, RepairOptions, RepairThrottle, RepairWork, RequestIds, VersionedMetadata,
 };
 use meta_api::{Compare, MetaRequest, Write};
 use std::time::Duration;
@@ -64,7 +64,6 @@ impl LedgerTask {
             attempts_max: 2,
             window_entries: 256,
             read_bytes_max: 1 << 20,
-            seeded: Seeded::NONE,
         };
         let mut inner = Effects::new();
         let recovery = LedgerRecovery::start(ids, ledger, metadata, options, placement, now, &mut inner);

@@ -72,10 +72,6 @@ impl DataPath {
         let rng = log.fork_rng(region.as_str());
         let mut sender =
             LinkSender::new(log.slot(), number, log.name().clone(), resume, view, LinkOptions::standard(), rng);
-        #[cfg(feature = "seeded-bugs")]
-        if let Some(bug) = env.core.options.sim_overrides.and_then(|overrides| overrides.link) {
-            sender.plant_bug(bug);
-        }
         let mut fx = Effects::new();
         if env.core.is_region_up(region) {
             sender.handle_connected(env.now, &mut fx);

@@ -5,7 +5,7 @@
 use super::plan::{LocalState, RemoteReplica, ResumeDecision, Resumption, decide, decide_backfill};
 use super::{Fx, LinkSender, Phase};
 use crate::link_id::frame_link;
-use crate::{LinkAlarm, LinkEffect, SeededBug};
+use crate::{LinkAlarm, LinkEffect};
 use base::Now;
 use entry::FormatSet;
 use wire::region::RegionFrame;
@@ -25,11 +25,13 @@ impl LinkSender {
     }
 
     pub(super) fn handle_opened(&mut self, now: Now, mut remote: RemoteReplica, fx: &mut Fx) {
-        if self.seeded.has(SeededBug::IncarnationIgnored) {
+        // Seeded bug: the sender treats any incarnation of the remote replica as the one that acknowledged.
+        if base::seeded::is_active("Link(IncarnationIgnored)") {
             remote.incarnation = self.durable.incarnation.unwrap_or(remote.incarnation);
         }
         let mut local = self.local_state();
-        if self.seeded.has(SeededBug::ForgottenLastForwarded) {
+        // Seeded bug: the sender restarts without `last_forwarded`.
+        if base::seeded::is_active("Link(ForgottenLastForwarded)") {
             local.durable.last_forwarded = None;
         }
         let decision = if self.origin.is_some() { decide_backfill(local, remote) } else { decide(local, remote) };

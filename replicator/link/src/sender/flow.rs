@@ -9,7 +9,7 @@ use super::alias::Aliases;
 use super::window::WindowItem;
 use super::{Fx, LinkSender, Phase};
 use crate::link_id::frame_link;
-use crate::{Forward, LinkEffect, LinkEntry, SeededBug, Transport, entry_cost};
+use crate::{Forward, LinkEffect, LinkEntry, Transport, entry_cost};
 use base::{Now, Position, RequestId};
 use entry::EntryFormat;
 use std::num::NonZeroU64;
@@ -33,7 +33,8 @@ impl LinkSender {
     }
 
     pub(super) fn handle_rewind(&mut self, now: Now, watermark: Position, fx: &mut Fx) {
-        if self.seeded.has(SeededBug::RewindIgnored) {
+        // Seeded bug: the sender ignores `Rewind`.
+        if base::seeded::is_active("Link(RewindIgnored)") {
             return;
         }
         self.stats.rewinds += 1;
@@ -82,7 +83,8 @@ impl LinkSender {
             published_ms: entry.published_ms,
             cost: None,
         });
-        if self.seeded.has(SeededBug::SkipPassesUnacked) {
+        // Seeded bug: a skipped entry moves the cursor over unacknowledged ones.
+        if base::seeded::is_active("Link(SkipPassesUnacked)") {
             self.durable.mark_delete = entry.position;
             self.unreported = true;
         }
@@ -103,7 +105,8 @@ impl LinkSender {
         }
         let cost = entry_cost(&entry.data);
         let fits = self.window.has_room_for(cost, &self.options);
-        if !fits && !self.seeded.has(SeededBug::CreditIgnored) {
+        // Seeded bug: the sender exceeds the window.
+        if !fits && !base::seeded::is_active("Link(CreditIgnored)") {
             self.reader.wait_for_room(cost); // I3
             return ControlFlow::Break(());
         }
@@ -138,7 +141,7 @@ impl LinkSender {
         let settled = self.window.pop_acked(acked.map(|(_, position)| position));
         let Some(last) = settled.last else { return };
         assert!(
-            last.position > self.durable.mark_delete || self.seeded.has(SeededBug::SkipPassesUnacked),
+            last.position > self.durable.mark_delete || base::seeded::is_active("Link(SkipPassesUnacked)"),
             "LinkSender I1: the cursor moves forward, {} to {}",
             self.durable.mark_delete,
             last.position

@@ -15,8 +15,6 @@ mod run;
 pub(crate) use origin::Disposition;
 pub(crate) use run::World;
 
-use link::SeededBug;
-
 /// A checker's failure message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Violation(pub String);
@@ -47,7 +45,6 @@ pub(crate) struct Setup {
     pub(crate) credit_bytes: u64,
     /// Whether the origin trims what its cursor has passed.
     pub(crate) trim: bool,
-    pub(crate) bug: Option<SeededBug>,
 }
 
 impl Setup {
@@ -66,7 +63,6 @@ impl Setup {
             window_bytes_max: 4_000,
             credit_bytes: 3_000,
             trim: true,
-            bug: None,
         }
     }
 

@@ -71,10 +71,7 @@ impl Remote {
             return;
         }
         let options = ReceiverOptions { credit_bytes: setup.credit_bytes, refused_retry: Duration::from_millis(20) };
-        let mut receiver = LinkReceiver::open(link, ORIGIN, self.incarnation, options, &self.tracker, &mut self.fx);
-        if let Some(bug) = setup.bug {
-            receiver.plant_bug(bug);
-        }
+        let receiver = LinkReceiver::open(link, ORIGIN, self.incarnation, options, &self.tracker, &mut self.fx);
         self.receiver = Some(receiver);
     }
 

@@ -59,11 +59,7 @@ fn make_sender(origin: &Origin, setup: &Setup, rng: &Rng, life: u64) -> LinkSend
     };
     let topic = TopicName::parse("persistent://acme/orders/t").expect("a name");
     let rng = rng.fork(&format!("sender {life}"));
-    let mut sender = LinkSender::new(OWNER, LINK, topic, origin.cursor, origin.view(), options, rng);
-    if let Some(bug) = setup.bug {
-        sender.plant_bug(bug);
-    }
-    sender
+    LinkSender::new(OWNER, LINK, topic, origin.cursor, origin.view(), options, rng)
 }
 
 impl World {

@@ -16,9 +16,7 @@
 
 use super::{RecoveryEffects, RecoveryOptions};
 use crate::validate::is_consecutive_from;
-use crate::{
-    LedgerEffect, ReadTally, Recoverability, ReplicationConfig, RequestIds, Seeded, SeededBug, SlotSet, VACANT,
-};
+use crate::{LedgerEffect, ReadTally, Recoverability, ReplicationConfig, RequestIds, SlotSet, VACANT};
 use base::{EntryData, EntryId, LedgerId, NodeId, RequestId};
 use std::collections::BTreeMap;
 use wire::bookie::{BookieRequest, ReadOutcome, StoredEntry};
@@ -91,9 +89,10 @@ impl TailReads {
             }
             let entries_max =
                 self.options.window_entries.min(self.replication.run_length(from, slot).unwrap_or(u32::MAX));
-            let (id, fence) = (ids.allocate(), !self.options.seeded.has(SeededBug::RecoveryReadWithoutFence));
+            // Seeded bug (B3): recovery reads do not fence.
+            let (id, fence) = (ids.allocate(), !base::seeded::is_active("Ledger(RecoveryReadWithoutFence)"));
             let (ledger, bytes_max) = (self.ledger, self.options.read_bytes_max);
-            assert!(fence || self.options.seeded != Seeded::NONE, "TailReads I3: recovery reads fence");
+            assert!(fence || base::seeded::is_any_active("Ledger"), "TailReads I3: recovery reads fence");
             let request = BookieRequest::Read { id, ledger, from, entries_max, bytes_max, fence };
             fx.push(LedgerEffect::Bookie { to: self.bookies[index], request });
             self.in_flight[index] = Some(InFlightRead { id, from });
@@ -173,7 +172,8 @@ impl TailReads {
 
     fn mark_unresponsive(&mut self, slot: u32, from: EntryId) {
         self.unresponsive.insert(slot);
-        if self.options.seeded.has(SeededBug::UnknownCountedNegative) && from >= self.next {
+        // Seeded bug (B5, B8): timeouts and `Unknown` count as "no such entry".
+        if base::seeded::is_active("Ledger(UnknownCountedNegative)") && from >= self.next {
             self.responses_for(from).tally.record_negative(slot);
         }
     }

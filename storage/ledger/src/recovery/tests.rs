@@ -51,7 +51,6 @@ impl Setup {
             attempts_max: 2,
             window_entries: 4,
             read_bytes_max: 1_000,
-            seeded: Seeded::NONE,
         };
         let (ids, mut fx) = (RequestIds::new(OwnerId(1), 2), Effects::new());
         let metadata = VersionedMetadata { metadata, version: 1 };

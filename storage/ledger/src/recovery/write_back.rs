@@ -15,7 +15,7 @@
 
 use super::{RecoveryEffects, RecoveryOptions};
 use crate::pending::PendingAdds;
-use crate::{LedgerEffect, LedgerMetadata, Placement, RequestIds, SeededBug, SlotSet, VACANT};
+use crate::{LedgerEffect, LedgerMetadata, Placement, RequestIds, SlotSet, VACANT};
 use base::{EntryData, EntryId, LedgerId, NodeId, Now};
 use wire::bookie::{AddOutcome, BookieRequest};
 
@@ -36,7 +36,7 @@ pub(super) struct WriteBack {
 impl WriteBack {
     /// Nothing recovered yet; `first` will be the first entry. `metadata` is as the store has it.
     pub(super) fn new(ledger: LedgerId, options: RecoveryOptions, metadata: LedgerMetadata, first: EntryId) -> Self {
-        let pending = PendingAdds::new(metadata.replication, first, options.seeded);
+        let pending = PendingAdds::new(metadata.replication, first);
         let lac = first.previous();
         Self { ledger, options, metadata, pending, lac, suspects: SlotSet::EMPTY, bytes: 0 }
     }
@@ -147,7 +147,8 @@ impl WriteBack {
         ids: &mut RequestIds,
         fx: &mut RecoveryEffects,
     ) {
-        let advanced = self.options.seeded.has(SeededBug::RecoveryAdvancesLac);
+        // Seeded bug (B6): recovery advances the LAC over entries in an ensemble that no close has committed yet.
+        let advanced = base::seeded::is_active("Ledger(RecoveryAdvancesLac)");
         let (ledger, lac) = (self.ledger, if advanced { self.pending.first().previous() } else { self.lac });
         assert!(lac == self.lac || advanced, "WriteBack I3: the LAC stays at {}", self.lac);
         for (&to, slot) in self.metadata.last_fragment().bookies.iter().zip(0..) {

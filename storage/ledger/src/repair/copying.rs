@@ -13,7 +13,7 @@
 use super::search::Search;
 use super::targets::Targets;
 use super::{RepairEffects, RepairOptions};
-use crate::{LedgerEffect, ReplicationConfig, RequestIds, SeededBug};
+use crate::{LedgerEffect, ReplicationConfig, RequestIds};
 use base::{EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -152,7 +152,8 @@ impl FragmentCopy {
     }
 
     pub(super) fn next_step(&mut self, now: Now, throttled_until: Mono) -> CopyStep {
-        let early = self.options.seeded.has(SeededBug::RepairSwapsEarly) && self.next > self.first;
+        // Seeded bug (LedgerRepair I2): a replacement takes its slot before every entry is durable on it.
+        let early = base::seeded::is_active("Ledger(RepairSwapsEarly)") && self.next > self.first;
         match &mut self.stage {
             Stage::Writing { .. } | Stage::Pausing(_) if early => CopyStep::Copied,
             Stage::Querying { .. } | Stage::Reading | Stage::Searching(_) | Stage::Writing { .. } => CopyStep::Wait,

@@ -84,7 +84,6 @@ impl Setup {
             attempts_max: 3,
             batch_bytes: 300,
             bytes_per_s: 1_000,
-            seeded: Seeded::NONE,
         };
         let (ids, mut fx) = (RequestIds::new(OwnerId(1), 5), Effects::new());
         let repair = LedgerRepair::start(ids, LEDGER, self.store.clone(), work, options, ms(self.now), &mut fx);

@@ -1,7 +1,7 @@
 //! Repair tasks, options and events.
 
 use super::RepairError;
-use crate::{Placement, Seeded, VACANT};
+use crate::{Placement, VACANT};
 use base::{EntryId, NodeId};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -48,8 +48,6 @@ pub struct RepairOptions {
     pub batch_bytes: u32,
     /// How fast entries are copied, bytes per second; at least 1.
     pub bytes_per_s: u64,
-    /// [`Seeded::NONE`].
-    pub seeded: Seeded,
 }
 
 impl RepairOptions {
@@ -61,7 +59,6 @@ impl RepairOptions {
             attempts_max: 6,
             batch_bytes: 1 << 20,
             bytes_per_s: 16 << 20,
-            seeded: Seeded::NONE,
         }
     }
 }

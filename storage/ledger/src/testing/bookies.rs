@@ -2,7 +2,6 @@
 
 use super::bookie::ModelBookie;
 use super::{Plan, Violation};
-use crate::{Seeded, SeededBug};
 use base::{EntryData, EntryId, Mono, NodeId, Now, Rng};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -115,7 +114,8 @@ pub struct ModelBookies {
 impl ModelBookies {
     pub fn new(plan: &Plan) -> Self {
         let bookies = plan.nodes().map(|node| (node, ModelBookie::default())).collect();
-        Self { bookies, denies: plan.seeded() == Seeded::with(SeededBug::LimboDenies) }
+        // Seeded bug (B8): a bookie that may have lost data denies what it does not have.
+        Self { bookies, denies: base::seeded::is_active("Ledger(LimboDenies)") }
     }
 
     fn down(&mut self, node: NodeId) -> Option<&mut ModelBookie> {

@@ -38,6 +38,28 @@ pub use bookies::{Bookies, ModelBookies, SimContext};
 pub use check::Violation;
 pub use plan::Plan;
 
+/// The names of this crate's seeded bugs, for [`base::seeded`].
+pub const SEEDED_BUGS: [&str; 18] = [
+    "Ledger(AckBelowAckQuorum)",
+    "Ledger(AnyAnswerCountsAsAck)",
+    "Ledger(ConfirmOutOfOrder)",
+    "Ledger(LacCountsReplacedBookies)",
+    "Ledger(FenceCoverageShort)",
+    "Ledger(RecoveryReadWithoutFence)",
+    "Ledger(RecoveryFromMinusOne)",
+    "Ledger(UnknownCountedNegative)",
+    "Ledger(CloseBeforeWriteBack)",
+    "Ledger(RecoveryReadsItsOwnEnsemble)",
+    "Ledger(RecoveryAdvancesLac)",
+    "Ledger(EnsembleStartsAtLac)",
+    "Ledger(EnsembleBeforeCas)",
+    "Ledger(EnsembleWithoutResend)",
+    "Ledger(WriterOverwritesRecovery)",
+    "Ledger(LimboDenies)",
+    "Ledger(RepairSwapsEarly)",
+    "Ledger(RepairOfOpenFragment)",
+];
+
 /// The ledger of every run.
 pub const LEDGER: LedgerId = LedgerId(1);
 /// Simulated time that a healed world gets to finish everything.

@@ -1,6 +1,6 @@
 //! The plan of one run, drawn from its seed: sizes, fault rates and a fault schedule.
 
-use crate::{RecoveryOptions, RepairOptions, ReplicationConfig, Seeded, WriterOptions};
+use crate::{RecoveryOptions, RepairOptions, ReplicationConfig, WriterOptions};
 use base::{NodeId, Rng};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -78,7 +78,7 @@ const CONFIGS: [(u32, u32, u32); 8] =
     [(3, 3, 2), (3, 3, 2), (3, 2, 2), (3, 2, 2), (5, 3, 2), (1, 1, 1), (4, 3, 3), (3, 3, 1)];
 
 impl Plan {
-    pub fn draw(seed: u64, seeded: Seeded) -> Self {
+    pub fn draw(seed: u64) -> Self {
         let mut rng = Rng::new(seed).fork("plan");
         let (e, w, a) = *rng.pick(&CONFIGS).unwrap();
         let replication = ReplicationConfig::new(e, w, a).unwrap();
@@ -91,14 +91,12 @@ impl Plan {
             pending_adds_max: usize::try_from(rng.range(2, 12)).unwrap(),
             pending_bytes_max: usize::try_from(rng.range(30, 2_000)).unwrap(),
             add_timeout: Duration::from_millis(rng.range(8, 40)),
-            seeded,
         };
         let recovery = RecoveryOptions {
             request_timeout: Duration::from_millis(rng.range(8, 40)),
             attempts_max: 5,
             window_entries: u32::try_from(rng.range(1, 6)).unwrap(),
             read_bytes_max: u32::try_from(rng.range(10, 200)).unwrap(),
-            seeded,
         };
         let mut repairs = Rng::new(seed).fork("repairs");
         let repair = RepairOptions {
@@ -107,7 +105,6 @@ impl Plan {
             attempts_max: 5,
             batch_bytes: u32::try_from(repairs.range(10, 200)).unwrap(),
             bytes_per_s: *repairs.pick(&[2_000, 50_000, 10_000_000]).unwrap(),
-            seeded,
         };
         let mut plan = Self {
             replication,
@@ -158,11 +155,6 @@ impl Plan {
     /// All bookies.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=self.bookies).map(NodeId)
-    }
-
-    /// The seeded bug.
-    pub fn seeded(&self) -> Seeded {
-        self.writer.seeded
     }
 
     fn draw_faults(&mut self, rng: &mut Rng, busy: u64) {

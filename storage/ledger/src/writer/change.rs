@@ -16,8 +16,7 @@
 use super::{LedgerWriter, Phase, WriterEffects, WriterEvent};
 use crate::cas::{CasStatus, MetadataCas};
 use crate::{
-    LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, RequestIds, Seeded, SeededBug, SlotSet, VACANT,
-    VersionedMetadata,
+    LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, RequestIds, SlotSet, VACANT, VersionedMetadata,
 };
 use base::{EntryData, EntryId, Mono, Now, RequestId};
 use std::time::Duration;
@@ -77,12 +76,15 @@ impl LedgerWriter {
         self.replace_at = None;
         let start = self.pending.first();
         assert!(start == self.last_confirmed().next(), "EnsembleChange I1: the new ensemble starts at LAC + 1");
-        let start = if self.options.seeded.has(SeededBug::EnsembleStartsAtLac) { start.previous() } else { start };
+        // Seeded bug (B7): the new ensemble starts at the LAC instead of LAC + 1.
+        let start = if base::seeded::is_active("Ledger(EnsembleStartsAtLac)") { start.previous() } else { start };
         let proposed = self.with_unacked_vacated(replaced).with_ensemble(start.max(EntryId(0)), bookies);
-        if !self.options.seeded.has(SeededBug::LacCountsReplacedBookies) {
+        // Seeded bug (B1, B7): acks from a replaced bookie still count for the new ensemble.
+        if !base::seeded::is_active("Ledger(LacCountsReplacedBookies)") {
             self.pending.forget_acks(replaced);
         }
-        let early = self.options.seeded.has(SeededBug::EnsembleBeforeCas).then(|| proposed.clone());
+        // Seeded bug (B7): the new ensemble is used before its compare-and-put has won.
+        let early = base::seeded::is_active("Ledger(EnsembleBeforeCas)").then(|| proposed.clone());
         let cas = MetadataCas::start(&mut self.ids, self.ledger, self.version, proposed, now, fx);
         if let Some(metadata) = early {
             let won = VersionedMetadata { metadata, version: self.version };
@@ -147,7 +149,8 @@ impl LedgerWriter {
         change: EnsembleChange,
         fx: &mut WriterEffects,
     ) {
-        if self.options.seeded.has(SeededBug::WriterOverwritesRecovery) {
+        // Seeded bug (B7): a writer that conflicts with a recovery reopens the ledger and continues.
+        if base::seeded::is_active("Ledger(WriterOverwritesRecovery)") {
             actual.metadata.state = LedgerState::Open;
         }
         match actual.metadata.state {
@@ -181,7 +184,7 @@ impl LedgerWriter {
             !self.metadata.replication.write_set(entry).intersection(replaced).without(missing).is_empty()
         });
         assert!(
-            !counted || self.options.seeded != Seeded::NONE,
+            !counted || base::seeded::is_any_active("Ledger"),
             "EnsembleChange I2: nothing counted before it was sent"
         );
         self.adopt(won);
@@ -192,7 +195,8 @@ impl LedgerWriter {
             self.slots.record_confirmed(entry, self.metadata.replication.write_set(entry).intersection(occupied));
         }
         fx.push(LedgerEffect::Event(WriterEvent::EnsembleChanged));
-        if !self.options.seeded.has(SeededBug::EnsembleWithoutResend) {
+        // Seeded bug (B7): after an ensemble change the unconfirmed entries are not sent to the new bookies.
+        if !base::seeded::is_active("Ledger(EnsembleWithoutResend)") {
             self.resend(now, self.pending.len(), replaced, fx); // I2
         }
         for (entry, data) in kept {

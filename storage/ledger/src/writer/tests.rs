@@ -39,12 +39,8 @@ impl Setup {
         let ensemble: Vec<u64> = (1..=u64::from(e)).collect();
         let all: Vec<u64> = (1..=u64::from(e) + spares).collect();
         let metadata = LedgerMetadata::new(replication, nodes(&ensemble), 0).unwrap();
-        let options = WriterOptions {
-            pending_adds_max: 8,
-            pending_bytes_max: 100,
-            add_timeout: Duration::from_millis(100),
-            seeded: Seeded::NONE,
-        };
+        let options =
+            WriterOptions { pending_adds_max: 8, pending_bytes_max: 100, add_timeout: Duration::from_millis(100) };
         let placement = Placement::new(nodes(&all), Rng::new(1));
         let ids = RequestIds::new(OwnerId(1), 1);
         let writer = LedgerWriter::new(ids, LEDGER, VersionedMetadata { metadata, version: 1 }, options, placement);

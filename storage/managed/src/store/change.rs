@@ -1,6 +1,5 @@
 //! The changes of a managed ledger's record, and the conditions and writes of each.
 
-use crate::SeededBug;
 use crate::context::{Context, encode_json};
 use crate::record::attached::AttachedChange;
 use crate::record::offloaded::OffloadChange;
@@ -99,7 +98,8 @@ pub(super) fn apply_change(
     writes: &mut Vec<Write>,
 ) {
     match change {
-        Change::TakeOver if cx.options.seeded.has(SeededBug::TakeoverWithoutEpoch) => (),
+        // Seeded bug (RecordStore I2): opening does not raise the epoch.
+        Change::TakeOver if base::seeded::is_active("Managed(TakeoverWithoutEpoch)") => (),
         Change::TakeOver => (proposed.epoch, proposed.serial) = (Epoch(proposed.epoch.0 + 1), 0),
         Change::StartLedger { ledger, metadata, key, start } => {
             put_ledger(*ledger, metadata, compare, writes);

@@ -89,8 +89,6 @@ impl Links {
         let options = ReceiverOptions::standard();
         let receiver = LinkReceiver::open(number, region, incarnation, options, &log.state().origins, &mut fx);
         receiver.announce_formats(env.core.entry_formats(), &mut fx);
-        #[cfg(feature = "seeded-bugs")]
-        let receiver = with_bug(receiver, env.core);
         self.incoming.insert(key, receiver);
         env.out.notify(TopicEvent::LinkAccepted {
             slot: log.slot(),
@@ -101,13 +99,4 @@ impl Links {
         self.report_replica_state(|region| region == from, env.out, log);
         true
     }
-}
-
-/// Plants the bug that a simulation has selected.
-#[cfg(feature = "seeded-bugs")]
-fn with_bug(mut receiver: LinkReceiver, core: &context::BrokerContext) -> LinkReceiver {
-    if let Some(bug) = core.options.sim_overrides.and_then(|overrides| overrides.link) {
-        receiver.plant_bug(bug);
-    }
-    receiver
 }

@@ -8,7 +8,7 @@
 use super::model::positions;
 use super::world::{Check, World};
 use crate::testing::Executed;
-use crate::{Entry, ManagedEffect, ManagedEvent, Read, ReadId, SeededBug};
+use crate::{Entry, ManagedEffect, ManagedEvent, Read, ReadId};
 use base::{NodeId, Position};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -137,8 +137,8 @@ impl World {
     }
 }
 
-fn run(seed: u64, bug: Option<SeededBug>) -> Result<World, String> {
-    let mut world = World::new(seed, bug);
+fn run(seed: u64) -> Result<World, String> {
+    let mut world = World::new(seed);
     for _ in 0..700 {
         world.step()?;
         world.check_cursors()?;
@@ -156,7 +156,7 @@ fn acknowledged_state_survives_any_crash_and_takeover() {
     let (first, count) = (number_from("MANAGED_SEED", 0), number_from("MANAGED_SEEDS", 150));
     let mut events: BTreeMap<&str, u64> = BTreeMap::new();
     for seed in first..first + count {
-        match run(seed, None) {
+        match run(seed) {
             Err(violation) => panic!("MANAGED_SEED={seed} MANAGED_SEEDS=1: {violation}"),
             Ok(world) => world.events.iter().for_each(|(kind, n)| *events.entry(kind).or_default() += n),
         }
@@ -169,19 +169,21 @@ fn acknowledged_state_survives_any_crash_and_takeover() {
 
 #[test]
 fn every_seeded_bug_is_noticed() {
-    for bug in SeededBug::ALL {
-        let notices =
-            |seed: &u64| std::panic::catch_unwind(|| run(*seed, Some(bug))).map_or(true, |check| check.is_err());
+    for bug in crate::testing::SEEDED_BUGS {
+        let notices = |seed: &u64| {
+            std::panic::catch_unwind(|| base::seeded::with(Some(bug), || run(*seed)))
+                .map_or(true, |check| check.is_err())
+        };
         let found = (0..400).find(notices);
         assert!(found.is_some(), "{bug:?} goes unnoticed");
-        println!("seeded bug: Managed({bug:?}) | tests of managed | {} seeds | ", found.unwrap_or(0) + 1);
+        println!("seeded bug: {bug} | tests of managed | {} seeds | ", found.unwrap_or(0) + 1);
     }
 }
 
 #[test]
 fn the_same_seed_is_the_same_run() {
     let trace = |seed| {
-        let mut world = World::new(seed, None);
+        let mut world = World::new(seed);
         (0..400).for_each(|_| world.step().unwrap());
         format!("{world:?}")
     };

@@ -3,8 +3,7 @@
 use super::model::{History, State, positions};
 use crate::testing::{Executed, Storage, StorageResponse};
 use crate::{
-    Checkpoint, CheckpointRule, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, OpenMode, ReadId,
-    Retention, Seeded, SeededBug,
+    Checkpoint, CheckpointRule, ManagedEffect, ManagedEvent, ManagedLedger, ManagedOptions, OpenMode, ReadId, Retention,
 };
 use base::{Effects, Mono, NodeId, Now, OwnerId, Position, RegionId, Rng};
 use ledger::ReplicationConfig;
@@ -60,7 +59,7 @@ pub(super) struct World {
     pub(super) gone: BTreeSet<Position>,
 }
 
-fn random_options(rng: &mut Rng, bug: Option<SeededBug>) -> ManagedOptions {
+fn random_options(rng: &mut Rng) -> ManagedOptions {
     let (e, w, a) = *rng.pick(&[(1, 1, 1), (3, 3, 2), (3, 2, 2)]).unwrap();
     let second = Duration::from_secs(1);
     ManagedOptions {
@@ -76,15 +75,14 @@ fn random_options(rng: &mut Rng, bug: Option<SeededBug>) -> ManagedOptions {
         checkpoint: if rng.one_in(3) { CheckpointRule::Required } else { CheckpointRule::Unused },
         consumed_age_min: second,
         bookie_timeout: second,
-        seeded: bug.map_or(Seeded::NONE, Seeded::with),
         ..ManagedOptions::new(RegionId(1), ReplicationConfig::new(e, w, a).unwrap())
     }
 }
 
 impl World {
-    pub(super) fn new(seed: u64, bug: Option<SeededBug>) -> Self {
+    pub(super) fn new(seed: u64) -> Self {
         let mut rng = Rng::new(seed);
-        let options = random_options(&mut rng, bug);
+        let options = random_options(&mut rng);
         Self {
             rng,
             storage: Storage::new(4),
