@@ -3,5 +3,6 @@
 pub mod http_client;
 pub mod identity;
 pub mod peer;
+mod signature;
 pub mod tls;
 pub mod transport;

@@ -5,12 +5,13 @@
 
 use crate::identity::Identity;
 use crate::identity::trust::{PresentedChain, Trust};
+use crate::signature::signature_methods;
 use base::RegionName;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
+use rustls::client::danger::{ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{CipherSuite, DigitallySignedStruct, DistinguishedName, SignatureScheme};
+use rustls::{CipherSuite, DistinguishedName};
 use std::fmt;
 use std::sync::Arc;
 
@@ -79,11 +80,13 @@ pub trait CertificatePolicy: fmt::Debug + Send + Sync {
 pub struct Verifier<A> {
     policy: A,
     provider: Arc<CryptoProvider>,
+    algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl<A: CertificatePolicy> Verifier<A> {
     pub fn of(policy: A) -> Self {
-        Self { policy, provider: provider() }
+        let provider = provider();
+        Self { policy, algorithms: provider.signature_verification_algorithms, provider }
     }
 
     fn verify(
@@ -131,27 +134,7 @@ impl<A: CertificatePolicy> ServerCertVerifier for Verifier<A> {
         Ok(ServerCertVerified::assertion())
     }
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, cert, dss, &self.provider.signature_verification_algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, cert, dss, &self.provider.signature_verification_algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider.signature_verification_algorithms.supported_schemes()
-    }
+    signature_methods!();
 }
 
 impl<A: CertificatePolicy> ClientCertVerifier for Verifier<A> {
@@ -169,25 +152,5 @@ impl<A: CertificatePolicy> ClientCertVerifier for Verifier<A> {
         Ok(ClientCertVerified::assertion())
     }
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, cert, dss, &self.provider.signature_verification_algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, cert, dss, &self.provider.signature_verification_algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider.signature_verification_algorithms.supported_schemes()
-    }
+    signature_methods!();
 }

@@ -4,16 +4,17 @@
 //! - I1  a server is accepted only if its certificate is trusted and names the host, unless the user disabled
 //!   these checks.
 
+use crate::signature::signature_methods;
 use crate::tls::cert_file::FileError;
 use crate::tls::pair::CertificateAndKey;
-use crate::tls::trust::{TrustStore, verify_handshake_signature};
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use crate::tls::trust::{TrustStore, verify_x509_v1_signature};
+use rustls::client::danger::{ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::sign::SingleCertAndKey;
-use rustls::{CipherSuite, DigitallySignedStruct, Error, ProtocolVersion, SignatureScheme};
+use rustls::{CipherSuite, Error};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -115,25 +116,5 @@ impl ServerCertVerifier for ServerVerifier {
         Ok(ServerCertVerified::assertion())
     }
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_handshake_signature(ProtocolVersion::TLSv1_2, message, certificate, signed, &self.algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_handshake_signature(ProtocolVersion::TLSv1_3, message, certificate, signed, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
-    }
+    signature_methods!(or_else = verify_x509_v1_signature);
 }

@@ -3,14 +3,14 @@
 //! **Invariants**
 //! - I1  only a certificate trusted by the trust file yields a name, even where untrusted ones are accepted.
 
+use crate::signature::signature_methods;
 use crate::tls::certificate::{Validity, common_name};
-use crate::tls::trust::{TrustStore, verify_handshake_signature};
-use rustls::client::danger::HandshakeSignatureValid;
+use crate::tls::trust::{TrustStore, verify_x509_v1_signature};
 use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{DigitallySignedStruct, DistinguishedName, Error, ProtocolVersion, SignatureScheme};
+use rustls::{DistinguishedName, Error};
 use std::sync::Arc;
 
 /// The requirements for client certificates.
@@ -93,25 +93,5 @@ impl ClientCertVerifier for ClientVerifier {
         Ok(ClientCertVerified::assertion())
     }
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_handshake_signature(ProtocolVersion::TLSv1_2, message, certificate, signed, &self.algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        verify_handshake_signature(ProtocolVersion::TLSv1_3, message, certificate, signed, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
-    }
+    signature_methods!(or_else = verify_x509_v1_signature);
 }

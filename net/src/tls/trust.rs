@@ -12,10 +12,7 @@ use crate::tls::certificate::Validity;
 use crate::tls::explain::{SUPPORTED_SIGNATURES, Unusable};
 use crate::tls::revoked::Revoked;
 use rustls::client::danger::HandshakeSignatureValid;
-use rustls::crypto::{
-    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
-    verify_tls13_signature_with_raw_key,
-};
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use rustls::pki_types::{CertificateDer, SubjectPublicKeyInfoDer, UnixTime};
 use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, ProtocolVersion, RootCertStore};
 use std::path::Path;
@@ -163,19 +160,15 @@ fn may_issue(certificate: &X509Certificate<'_>) -> bool {
     }
 }
 
-/// Verifies the handshake signature as rustls does, but also for X.509 version 1.
-pub(crate) fn verify_handshake_signature(
+/// Verifies a handshake signature that rustls refused with `error`, if the certificate is of X.509 version 1.
+pub(crate) fn verify_x509_v1_signature(
+    error: Error,
     version: ProtocolVersion,
     message: &[u8],
     certificate: &CertificateDer<'_>,
     signed: &DigitallySignedStruct,
     algorithms: &WebPkiSupportedAlgorithms,
 ) -> Result<HandshakeSignatureValid, Error> {
-    let standard = match version {
-        ProtocolVersion::TLSv1_2 => verify_tls12_signature(message, certificate, signed, algorithms),
-        _ => verify_tls13_signature(message, certificate, signed, algorithms),
-    };
-    let Err(error) = standard else { return standard };
     let (_, parsed) = X509Certificate::from_der(certificate).map_err(|_| CertificateError::BadEncoding)?;
     if parsed.version() != X509Version::V1 {
         return Err(error);
