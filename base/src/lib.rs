@@ -25,6 +25,7 @@ pub mod storage_stats;
 mod time;
 pub mod timers;
 mod traffic;
+pub mod varint;
 
 pub use backoff::Backoff;
 pub use effects::{Effects, OwnerId, RequestId};

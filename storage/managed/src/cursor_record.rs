@@ -17,7 +17,7 @@ mod packed;
 pub(crate) use packed::pack;
 
 use crate::{AckSet, Checkpoint, RecordChange};
-use base::{EntryId, LedgerId, Position};
+use base::{EntryId, LedgerId, Position, varint};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 
@@ -177,15 +177,15 @@ fn put_op(out: &mut Vec<u8>, op: &CursorOp) {
         }
         CursorOp::Ack { id, ledger, start, end } => {
             put_head(out, ACK, *id);
-            put_varint(out, ledger.0);
+            varint::put(out, ledger.0);
             put_entry(out, *start);
-            put_varint(out, end.abs_diff(*start));
+            varint::put(out, end.abs_diff(*start));
         }
         CursorOp::Bitmap { id, ledger, first, words } => bitmap::put(out, *id, *ledger, *first, words),
         CursorOp::Partial { id, position, left } => {
             put_head(out, PARTIAL, *id);
             put_position(out, *position);
-            put_varint(out, left.words().len() as u64);
+            varint::put(out, left.words().len() as u64);
             left.words().iter().for_each(|word| out.extend_from_slice(&word.to_le_bytes()));
         }
         CursorOp::Reset { id, to } => {
@@ -216,33 +216,25 @@ fn put_op(out: &mut Vec<u8>, op: &CursorOp) {
 
 fn put_head(out: &mut Vec<u8>, tag: u8, id: u64) {
     out.push(tag);
-    put_varint(out, id);
-}
-
-fn put_varint(out: &mut Vec<u8>, mut value: u64) {
-    while value >= 0x80 {
-        out.push((value & 0x7f) as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
+    varint::put(out, id);
 }
 
 fn put_entry(out: &mut Vec<u8>, entry: i64) {
-    put_varint(out, entry.wrapping_add(1).cast_unsigned());
+    varint::put(out, entry.wrapping_add(1).cast_unsigned());
 }
 
 fn put_position(out: &mut Vec<u8>, position: Position) {
-    put_varint(out, position.ledger.0);
+    varint::put(out, position.ledger.0);
     put_entry(out, position.entry.0);
 }
 
 fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
-    put_varint(out, bytes.len() as u64);
+    varint::put(out, bytes.len() as u64);
     out.extend_from_slice(bytes);
 }
 
 fn put_properties(out: &mut Vec<u8>, properties: &BTreeMap<String, String>) {
-    put_varint(out, properties.len() as u64);
+    varint::put(out, properties.len() as u64);
     for (key, value) in properties {
         put_bytes(out, key.as_bytes());
         put_bytes(out, value.as_bytes());
@@ -295,19 +287,7 @@ fn take<'a>(rest: &mut &'a [u8], count: usize, what: &'static str) -> Result<&'a
 }
 
 fn take_varint(rest: &mut &[u8]) -> Result<u64, RecordError> {
-    let mut value = 0u64;
-    for shift in (0..64).step_by(7) {
-        let byte = take(rest, 1, "number")?[0];
-        let bits = u64::from(byte & 0x7f);
-        if bits << shift >> shift != bits {
-            return Err(RecordError::Field("number"));
-        }
-        value |= bits << shift;
-        if byte & 0x80 == 0 {
-            return Ok(value);
-        }
-    }
-    Err(RecordError::Field("number"))
+    varint::take(rest).map_err(|_| RecordError::Field("number"))
 }
 
 /// A count of items of at least `item_bytes` each, which must fit what is left.

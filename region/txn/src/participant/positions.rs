@@ -6,7 +6,7 @@
 //! **Invariants**
 //! - I1  a block of a [`PositionSet`] ends before the key of the next one.
 
-use base::{LedgerId, Position};
+use base::{LedgerId, Position, varint};
 use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -50,8 +50,8 @@ pub(super) fn encode_blocks(runs: &[Run]) -> impl Iterator<Item = Block> + '_ {
     by_ledger.flat_map(|runs| runs.chunks(runs.len().div_ceil(runs.len().div_ceil(BLOCK_RUNS_MAX)))).map(|runs| {
         let (mut bytes, mut at) = (Vec::new(), runs[0].first);
         for run in runs {
-            put_varint(&mut bytes, run.first - at);
-            put_varint(&mut bytes, run.last - run.first);
+            varint::put(&mut bytes, (run.first - at).cast_unsigned());
+            varint::put(&mut bytes, (run.last - run.first).cast_unsigned());
             at = run.last;
         }
         (runs[0].start(), Bytes::from(bytes.into_boxed_slice()))
@@ -61,25 +61,10 @@ pub(super) fn encode_blocks(runs: &[Run]) -> impl Iterator<Item = Block> + '_ {
 pub(super) fn decode_block(key: Position, mut bytes: &[u8]) -> impl Iterator<Item = Run> + '_ {
     let mut at = key.entry.0;
     std::iter::from_fn(move || {
-        let first = at + take_varint(&mut bytes)?;
-        at = first + take_varint(&mut bytes)?;
+        let first = at + varint::take(&mut bytes).ok()?.cast_signed();
+        at = first + varint::take(&mut bytes).ok()?.cast_signed();
         Some(Run { ledger: key.ledger, first, last: at })
     })
-}
-
-fn put_varint(out: &mut Vec<u8>, value: i64) {
-    let mut value = value.cast_unsigned();
-    while value >= 0x80 {
-        out.push((value & 0x7f) as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
-}
-
-fn take_varint(bytes: &mut &[u8]) -> Option<i64> {
-    let (number, rest) = bytes.split_at(bytes.iter().position(|byte| byte & 0x80 == 0)? + 1);
-    *bytes = rest;
-    Some(number.iter().rev().fold(0, |value, byte| value << 7 | i64::from(byte & 0x7f)))
 }
 
 /// A set of positions.

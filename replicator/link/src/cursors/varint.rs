@@ -1,32 +1,16 @@
 //! Varint encoding for frames and checkpoints.
 
 use crate::cursors::FrameError;
+use base::varint::VarintError;
 use base::{LedgerId, Position};
 
-/// Appends 7 bits a byte, lowest first; the highest bit says that more follow.
-pub(crate) fn put(out: &mut Vec<u8>, mut value: u64) {
-    while value >= 0x80 {
-        out.push(u8::try_from(value & 0x7f).unwrap_or(0) | 0x80);
-        value >>= 7;
-    }
-    out.push(u8::try_from(value).unwrap_or(0));
-}
+pub(crate) use base::varint::put;
 
 pub(crate) fn take(rest: &mut &[u8]) -> Result<u64, FrameError> {
-    let mut value = 0_u64;
-    for shift in (0..64).step_by(7) {
-        let (byte, tail) = rest.split_first().ok_or(FrameError::Truncated)?;
-        *rest = tail;
-        let bits = u64::from(byte & 0x7f);
-        if bits << shift >> shift != bits {
-            return Err(FrameError::OutOfRange);
-        }
-        value |= bits << shift;
-        if byte & 0x80 == 0 {
-            return Ok(value);
-        }
-    }
-    Err(FrameError::OutOfRange)
+    base::varint::take(rest).map_err(|error| match error {
+        VarintError::Truncated => FrameError::Truncated,
+        VarintError::Overflow => FrameError::OutOfRange,
+    })
 }
 
 /// Reads an item count and checks it against the remaining input, at `bytes` or more per item.

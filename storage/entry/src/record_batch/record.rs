@@ -102,10 +102,6 @@ fn put_length(length: usize, out: &mut Vec<u8>) {
 }
 
 fn put_varint(number: i64, out: &mut Vec<u8>) {
-    let mut zigzag = ((number << 1) ^ (number >> 63)).cast_unsigned();
-    while zigzag >= 0x80 {
-        out.push(zigzag.to_le_bytes()[0] | 0x80);
-        zigzag >>= 7;
-    }
-    out.push(zigzag.to_le_bytes()[0]);
+    let zigzag = (number << 1) ^ (number >> 63);
+    base::varint::put(out, zigzag.cast_unsigned());
 }

@@ -6,7 +6,7 @@
 //! A record is five varints (ledger and entry id as differences, the words of the live set, the lengths of head and body), then
 //! the live set, the head and the body.
 
-use base::{EntryData, LedgerId, Position};
+use base::{EntryData, LedgerId, Position, varint};
 use bytes::{Buf, BufMut, Bytes};
 use entry::EntryView;
 use managed::AckSet;
@@ -87,10 +87,10 @@ fn encode(entries: &[LiveEntry]) -> Block {
     for LiveEntry { position, data, live } in entries {
         let words = live.as_ref().map(AckSet::to_wire).unwrap_or_default();
         let entry_base = if position.ledger == before.ledger { before.entry.0 } else { 0 };
-        put_varint(&mut records, position.ledger.0 - before.ledger.0);
-        put_varint(&mut records, position.entry.0.abs_diff(entry_base));
+        varint::put(&mut records, position.ledger.0 - before.ledger.0);
+        varint::put(&mut records, position.entry.0.abs_diff(entry_base));
         for length in [words.len(), data.head.len(), data.body.len()] {
-            put_varint(&mut records, length as u64);
+            varint::put(&mut records, length as u64);
         }
         words.into_iter().for_each(|word| records.put_i64(word));
         records.put_slice(&data.head);
@@ -135,32 +135,12 @@ fn decompress(body: &[u8]) -> Option<Bytes> {
 }
 
 fn take_record(records: &mut Bytes, before: Position) -> Option<LiveEntry> {
-    let ledger = LedgerId(before.ledger.0.checked_add(take_varint(records)?)?);
+    let ledger = LedgerId(before.ledger.0.checked_add(varint::take(records).ok()?)?);
     let entry_base = if ledger == before.ledger { before.entry.0 } else { 0 };
-    let position = Position::new(ledger, entry_base.checked_add_unsigned(take_varint(records)?)?);
-    let (words, head, body) = (take_varint(records)?, take_varint(records)?, take_varint(records)?);
+    let position = Position::new(ledger, entry_base.checked_add_unsigned(varint::take(records).ok()?)?);
+    let (words, head, body) = (varint::take(records).ok()?, varint::take(records).ok()?, varint::take(records).ok()?);
     let words = (0..words).map(|_| records.try_get_i64().ok()).collect::<Option<Vec<_>>>()?;
     let mut take = |length| usize::try_from(length).ok().filter(|n| *n <= records.len()).map(|n| records.split_to(n));
     let data = EntryData::new(take(head)?, take(body)?);
     Some(LiveEntry { position, data, live: (!words.is_empty()).then(|| AckSet::from_wire(&words)) })
-}
-
-fn put_varint(out: &mut Vec<u8>, mut value: u64) {
-    while value >= 0x80 {
-        out.push(value.to_le_bytes()[0] | 0x80);
-        value >>= 7;
-    }
-    out.push(value.to_le_bytes()[0]);
-}
-
-fn take_varint(bytes: &mut Bytes) -> Option<u64> {
-    let mut value = 0;
-    for shift in (0..64).step_by(7) {
-        let byte = bytes.try_get_u8().ok()?;
-        value |= u64::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return Some(value);
-        }
-    }
-    None
 }

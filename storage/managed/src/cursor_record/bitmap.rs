@@ -3,8 +3,8 @@
 //! One operation holds consecutive words of one ledger: tag, cursor id, ledger, index of the first word, then the words as a byte
 //! string. Versions before data format 6 cannot read it.
 
-use super::{BITMAP, CursorOp, RecordError, put_head, put_varint, take_bytes, take_varint};
-use base::LedgerId;
+use super::{BITMAP, CursorOp, RecordError, put_head, take_bytes, take_varint};
+use base::{LedgerId, varint};
 
 /// Maximum words of one operation, so that a snapshot can be cut into records.
 const WORDS_MAX: usize = 2 << 10;
@@ -17,9 +17,9 @@ pub(super) fn split(id: u64, ledger: LedgerId, first: usize, words: &[u64]) -> i
 
 pub(super) fn put(out: &mut Vec<u8>, id: u64, ledger: LedgerId, first: usize, words: &[u64]) {
     put_head(out, BITMAP, id);
-    put_varint(out, ledger.0);
-    put_varint(out, first as u64);
-    put_varint(out, 8 * words.len() as u64);
+    varint::put(out, ledger.0);
+    varint::put(out, first as u64);
+    varint::put(out, 8 * words.len() as u64);
     words.iter().for_each(|word| out.extend_from_slice(&word.to_le_bytes()));
 }
 

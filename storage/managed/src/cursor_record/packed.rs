@@ -7,9 +7,9 @@
 //! Versions up to 8d82549 cannot read it, so it is written only for cursors that they cannot hold
 //! (`ManagedOptions::cursor_plain_max`).
 
-use super::{CursorOp, PACKED, RecordError, bitmap, put_bytes, put_head, put_op, put_varint, take_bytes, take_varint};
+use super::{CursorOp, PACKED, RecordError, bitmap, put_bytes, put_head, put_op, take_bytes, take_varint};
 use crate::{AckSet, Cursor};
-use base::{LedgerId, Position};
+use base::{LedgerId, Position, varint};
 
 /// An operation ends when its items reach this size, so that a snapshot can be cut into records.
 const ITEMS_BYTES: usize = 16 << 10;
@@ -31,7 +31,7 @@ pub(crate) fn pack(id: u64, cursor: &Cursor, uses_bitmaps: bool, emit: impl FnMu
     packer.flush();
     for (Position { ledger, entry }, left) in cursor.batch_acks() {
         packer.push(ledger, entry.0, entry.0, (left.words().len() as u64) << 1 | 1);
-        left.words().iter().for_each(|word| put_varint(&mut packer.items, *word));
+        left.words().iter().for_each(|word| varint::put(&mut packer.items, *word));
     }
     packer.flush();
 }
@@ -50,8 +50,8 @@ impl<E: FnMut(&[u8])> Packer<E> {
         if ledger != self.ledger || self.items.len() >= ITEMS_BYTES {
             self.flush();
         }
-        put_varint(&mut self.items, start.abs_diff(self.last));
-        put_varint(&mut self.items, kind);
+        varint::put(&mut self.items, start.abs_diff(self.last));
+        varint::put(&mut self.items, kind);
         (self.ledger, self.last) = (ledger, end);
     }
 
@@ -61,7 +61,7 @@ impl<E: FnMut(&[u8])> Packer<E> {
         }
         let mut op = Vec::new();
         put_head(&mut op, PACKED, self.id);
-        put_varint(&mut op, self.ledger.0);
+        varint::put(&mut op, self.ledger.0);
         put_bytes(&mut op, &self.items);
         (self.emit)(&op);
         self.items.clear();
