@@ -114,45 +114,31 @@ pub fn unsolicited_error(code: ServerError, message: &str) -> BaseCommand {
 
 /// This broker or the one at `urls` serves the topic.
 pub fn lookup_connect(request_id: u64, urls: BrokerUrls) -> BaseCommand {
-    CommandLookupTopicResponse {
-        broker_service_url: urls.plain,
-        broker_service_url_tls: urls.tls,
-        response: Some(LookupType::Connect as i32),
-        request_id,
-        authoritative: Some(true),
-        proxy_through_service_url: Some(false),
-        ..CommandLookupTopicResponse::default()
-    }
-    .into()
+    lookup_found(request_id, LookupType::Connect, urls).into()
 }
 
 /// This broker serves the topic, and the client must reconnect through the service URL that it already used: `urls` may be
 /// unreachable for it.
 pub fn lookup_via_service_url(request_id: u64, urls: BrokerUrls) -> BaseCommand {
-    CommandLookupTopicResponse {
-        broker_service_url: urls.plain,
-        broker_service_url_tls: urls.tls,
-        response: Some(LookupType::Connect as i32),
-        request_id,
-        authoritative: Some(true),
-        proxy_through_service_url: Some(true),
-        ..CommandLookupTopicResponse::default()
-    }
-    .into()
+    let found = lookup_found(request_id, LookupType::Connect, urls);
+    CommandLookupTopicResponse { proxy_through_service_url: Some(true), ..found }.into()
 }
 
 /// Redirects the lookup to the broker at `urls`, which is authoritative.
 pub fn lookup_redirect(request_id: u64, urls: BrokerUrls) -> BaseCommand {
+    lookup_found(request_id, LookupType::Redirect, urls).into()
+}
+
+fn lookup_found(request_id: u64, kind: LookupType, urls: BrokerUrls) -> CommandLookupTopicResponse {
     CommandLookupTopicResponse {
         broker_service_url: urls.plain,
         broker_service_url_tls: urls.tls,
-        response: Some(LookupType::Redirect as i32),
+        response: Some(kind as i32),
         request_id,
         authoritative: Some(true),
         proxy_through_service_url: Some(false),
         ..CommandLookupTopicResponse::default()
     }
-    .into()
 }
 
 /// Redirects the producer's next lookups to the brokers at `urls`, in another region.

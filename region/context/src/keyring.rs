@@ -254,7 +254,7 @@ impl Keyring {
 
     /// A compare that the region's master key is still the one known to this node.
     pub fn master_unchanged(&self) -> Compare {
-        unchanged(MASTER_KEY.to_owned(), self.region.as_ref().map(|(version, _)| *version))
+        Compare::unchanged(MASTER_KEY.to_owned(), self.region.as_ref().map(|(version, _)| *version))
     }
 
     pub fn scope(&self) -> EncryptionScope {
@@ -315,13 +315,6 @@ impl Keyring {
 
 fn put_region_master(master: &MasterId) -> Write {
     Write::Put { key: MASTER_KEY.to_owned(), value: json(master) }
-}
-
-pub fn unchanged(key: String, version: Option<u64>) -> Compare {
-    match version {
-        Some(version) => Compare::Version { key, version },
-        None => Compare::Absent { key },
-    }
 }
 
 pub fn json(record: &impl Serialize) -> Bytes {

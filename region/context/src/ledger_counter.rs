@@ -1,7 +1,7 @@
 //! The region's counter of ledger ids, and the floor under it that grows with the clock.
 
 use base::LEDGER_COUNTER_BITS;
-use meta_api::{MetaRequest, Versioned, Write};
+use meta_api::{Compare, MetaRequest, Versioned, Write};
 use std::ops::Range;
 use tenancy::keys::{LEDGER_COUNTER, SKIPPED_LEDGERS};
 
@@ -29,7 +29,7 @@ pub fn take_above(floor: u64, count: u64, stored: Option<&Versioned>) -> Option<
     if let Some(Range { start, end }) = first_jump(counter, floor) {
         writes.push(Write::Put { key: SKIPPED_LEDGERS.to_owned(), value: format!("[{start},{end}]").into() });
     }
-    let compare = crate::keyring::unchanged(key, stored.map(|stored| stored.version));
+    let compare = Compare::unchanged(key, stored.map(|stored| stored.version));
     Some((first, MetaRequest::Txn { compare: vec![compare], writes }))
 }
 

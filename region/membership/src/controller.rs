@@ -332,10 +332,7 @@ impl Controller {
 
 /// The condition that `/alive/NODE` is as the view shows it.
 fn alive_unchanged(key: &str, alive: Option<(u64, u64)>) -> Compare {
-    match alive {
-        Some((_, version)) => Compare::Version { key: key.to_owned(), version },
-        None => Compare::Absent { key: key.to_owned() },
-    }
+    Compare::unchanged(key.to_owned(), alive.map(|(_, version)| version))
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ pub mod record;
 
 pub use api::stats::drops::{DropReason, DropStats};
 
+use crate::call::spec::send_close_producer;
 use crate::call::takeover::{ConnSet, PendingTakeovers};
 use crate::call::{ClientHandle, TopicCall, reply as answers};
 use crate::log::meters::TopicMeters;
@@ -241,10 +242,10 @@ impl NonPersistentTopic {
     /// Closes all producers and consumers; their clients repeat the lookup.
     pub(crate) fn disconnect_all(&mut self, env: &mut TopicEnv<'_>) {
         for key in self.producers.take_all() {
-            produce::close(key, env);
+            send_close_producer(key, env);
         }
         for spec in self.producers.take_waiting() {
-            produce::close(spec.key, env);
+            send_close_producer(spec.key, env);
         }
         self.producer_drops = FixedMap::default();
         for (_, mut sub) in std::mem::take(&mut self.subs) {

@@ -129,10 +129,7 @@ impl RecordStore {
         let changes = std::mem::take(&mut self.queued);
         let mut proposed = self.record.clone();
         proposed.serial += 1;
-        let first = match self.version {
-            Some(version) => Compare::Version { key: cx.key.clone(), version: version.get() },
-            None => Compare::Absent { key: cx.key.clone() },
-        };
+        let first = Compare::unchanged(cx.key.clone(), self.version.map(u64::from));
         let (mut compare, mut writes, mut removes) = (vec![first], Vec::new(), Removes::Nothing);
         compare.extend(cx.options.guard.clone()); // I4
         for change in &changes {

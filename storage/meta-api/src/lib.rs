@@ -53,6 +53,16 @@ pub enum Compare {
     Admitted,
 }
 
+impl Compare {
+    /// The key is still as it was read: at this version, or absent.
+    pub fn unchanged(key: String, version: Option<u64>) -> Self {
+        match version {
+            Some(version) => Self::Version { key, version },
+            None => Self::Absent { key },
+        }
+    }
+}
+
 /// A write of a transaction. Writes of one transaction apply in the order given.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Write {

@@ -73,10 +73,7 @@ fn put(
     if writes.is_empty() {
         return then(context, reply);
     }
-    let own = match found {
-        Some(item) => Compare::Version { key: key.clone(), version: item.version },
-        None => Compare::Absent { key: key.clone() },
-    };
+    let own = Compare::unchanged(key.clone(), found.map(|item| item.version));
     let (conditions, errors): (Vec<Compare>, Vec<ApiError>) = compare.into_iter().unzip();
     let compare = std::iter::once(own).chain(conditions).collect();
     Step::meta(MetaRequest::Txn { compare, writes }, move |_, response| match response {

@@ -10,7 +10,7 @@ use api::io::BrokerEffect;
 use auth::{AuditCaller, AuditEvent, AuditKind, AuditResult};
 use base::{Mono, Now, RequestId, TenantName};
 use context::BrokerContext;
-use context::keyring::{EncryptionScope, Keyring, NodeKeys, TenantKey, json, unchanged};
+use context::keyring::{EncryptionScope, Keyring, NodeKeys, TenantKey, json};
 use context::outbox::Outbox;
 use context::owners::NO_REPLY;
 use crypt::KeyRecord;
@@ -90,7 +90,7 @@ impl KeyMaintenance {
         }
         if self.announce_at <= now.mono {
             let key = format!("{NODE_MASTER_KEYS}{}", options.node);
-            let compare = vec![unchanged(key.clone(), stored.map(|(version, _)| *version))];
+            let compare = vec![Compare::unchanged(key.clone(), stored.map(|(version, _)| *version))];
             let value = json(&NodeKeys { incarnation: options.incarnation, masters: keyring.master_ids() });
             self.announce_at = now.mono + RETRY_AFTER;
             out.effect(unawaited(compare, vec![Write::Put { key, value }]));

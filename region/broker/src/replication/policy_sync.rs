@@ -166,10 +166,7 @@ impl PolicySync {
             }
         };
         let compared = core.version_of(&key);
-        let condition = match compared {
-            Some(version) => Compare::Version { key: key.clone(), version },
-            None => Compare::Absent { key: key.clone() },
-        };
+        let condition = Compare::unchanged(key.clone(), compared);
         let writes = vec![Write::Put { key: key.clone(), value: written.into() }];
         let request = MetaRequest::Txn { compare: vec![condition], writes };
         let incoming = IncomingRecord { from: from.clone(), key, value, compared };

@@ -198,18 +198,18 @@ impl Accountant {
         }
         let node = core.options.node;
         let token = Bytes::from(format!("\"{:x}-{}-{}\"", self.incarnation, now.wall_ms, self.seq));
-        let mut compare = vec![unchanged(keys::accountant_key(node), self.version)];
+        let mut compare = vec![Compare::unchanged(keys::accountant_key(node), self.version)];
         let mut writes = vec![Write::Put { key: keys::accountant_key(node), value: token.clone() }];
         for (namespace, sum) in &mut sums {
             let known = self.own_records.get(namespace).copied().unwrap_or_else(|| core.usage.record(namespace, node));
             *sum += known.map(|(_, usage)| usage).unwrap_or_default();
-            compare.push(unchanged(keys::usage_key(namespace, node), known.map(|(version, _)| version)));
+            compare.push(Compare::unchanged(keys::usage_key(namespace, node), known.map(|(version, _)| version)));
             writes.push(Write::Put { key: keys::usage_key(namespace, node), value: sum.encode() });
         }
         for (_, topic, update) in &updates {
             let key = keys::usage_mark_key(topic);
-            compare.push(unchanged(keys::managed_ledger_key(topic), update.log_version));
-            compare.push(unchanged(key.clone(), update.mark_version));
+            compare.push(Compare::unchanged(keys::managed_ledger_key(topic), update.log_version));
+            compare.push(Compare::unchanged(key.clone(), update.mark_version));
             writes.push(match update.log_version {
                 // Numbers always serialise.
                 Some(_) => Write::Put { key, value: serde_json::to_vec(&update.mark).unwrap_or_default().into() },
@@ -286,12 +286,5 @@ impl Accountant {
             index / 2,
             if index.is_multiple_of(2) { UpdateOutcome::Outdated } else { UpdateOutcome::MarkConflict(actual) },
         ))
-    }
-}
-
-pub fn unchanged(key: String, version: Option<u64>) -> Compare {
-    match version {
-        Some(version) => Compare::Version { key, version },
-        None => Compare::Absent { key },
     }
 }

@@ -4,6 +4,7 @@ use crate::TopicEnv;
 use api::admin_command::StartAt;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, ProducerKey};
 use api::event::{ClientEvent, ErrorCode};
+use api::io::ConnId;
 use api::request::AccessMode;
 use base::SubscriptionName;
 use context::outbox::{Outbox, TopicEvent};
@@ -49,7 +50,15 @@ pub fn reject_consumer(consumer: &ConsumerSpec, code: ErrorCode, text: &str, out
     out.notify(TopicEvent::ConsumerGone { conn, consumer_id });
 }
 
-pub(crate) fn send_close_producer(key: api::client::ProducerKey, env: &mut TopicEnv<'_>) {
+/// Sends the reason as an unsolicited error, which clients log. The close commands have no field for it.
+pub(crate) fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
+    if let Some(reason) = reason {
+        env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
+    }
+}
+
+/// Closes a producer from the broker's side; its client repeats the lookup.
+pub(crate) fn send_close_producer(key: ProducerKey, env: &mut TopicEnv<'_>) {
     env.out.emit(key.conn, ClientEvent::ProducerClosed { producer_id: key.producer_id });
     env.out.notify(TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id });
 }

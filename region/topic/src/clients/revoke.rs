@@ -7,20 +7,13 @@
 //! **Out of scope**  Finding the affected clients (`session::revoked`).
 
 use crate::TopicEnv;
+use crate::call::spec::send_revoke_reason;
 use crate::clients::Clients;
 use crate::data_path::DataPath;
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::{ClientEvent, ErrorCode};
-use api::io::ConnId;
 use base::SubscriptionName;
 use context::outbox::TopicEvent;
-
-/// Sends the reason as an unsolicited error, which clients log. The close commands have no field for it.
-fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
-    if let Some(reason) = reason {
-        env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
-    }
-}
 
 impl Clients {
     /// Closes a producer from the broker's side; false if the topic is not ready.

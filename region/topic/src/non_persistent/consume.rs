@@ -1,10 +1,10 @@
 //! Consumers of a non-persistent topic. A subscription exists only while it has consumers.
 
 use crate::TopicEnv;
-use crate::call::spec::{SubscribeSpec, reject_consumer};
+use crate::call::spec::{SubscribeSpec, reject_consumer, send_revoke_reason};
 use crate::call::takeover::{Conflict, ConnSet};
 use crate::call::{ClientHandle, TopicCall};
-use crate::non_persistent::{NonPersistentTopic, produce};
+use crate::non_persistent::NonPersistentTopic;
 use api::client::ConsumerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use base::SubscriptionName;
@@ -138,7 +138,7 @@ impl NonPersistentTopic {
         if !self.is_ready() || !self.has_consumer(name, key) {
             return false;
         }
-        produce::send_revoke_reason(key.conn, reason, env);
+        send_revoke_reason(key.conn, reason, env);
         self.close_consumer(name, key, env);
         env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id: key.consumer_id });
         env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });

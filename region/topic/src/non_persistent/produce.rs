@@ -1,7 +1,7 @@
 //! Producer admission on a non-persistent topic. As on a persistent topic, except that epochs are not stored.
 
 use crate::TopicEnv;
-use crate::call::spec::ProducerSpec;
+use crate::call::spec::{ProducerSpec, send_close_producer, send_revoke_reason};
 use crate::call::takeover::ConnSet;
 use crate::call::{ClientHandle, TopicCall};
 use crate::non_persistent::NonPersistentTopic;
@@ -9,27 +9,13 @@ use crate::publishing::producers::Admission;
 use crate::replication::replicated::redirects::{LastSequenceId, redirect_if_remote, redirect_urls};
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady, Redirected};
-use api::io::ConnId;
 use base::TopicName;
 use context::outbox::TopicEvent;
 use context::primary::Routing;
 
-/// Closes a producer from the broker's side; its client repeats the lookup.
-pub fn close(key: ProducerKey, env: &mut TopicEnv<'_>) {
-    env.out.emit(key.conn, ClientEvent::ProducerClosed { producer_id: key.producer_id });
-    env.out.notify(TopicEvent::ProducerGone { conn: key.conn, producer_id: key.producer_id });
-}
-
 pub fn reject(spec: &ProducerSpec, error: BrokerError, env: &mut TopicEnv<'_>) {
     env.out.reject(spec.key.conn, spec.request_id, error);
     env.out.notify(TopicEvent::ProducerGone { conn: spec.key.conn, producer_id: spec.key.producer_id });
-}
-
-/// Sends the reason as an unsolicited error, which clients log. The close commands have no field for it.
-pub(super) fn send_revoke_reason(conn: ConnId, reason: Option<&str>, env: &mut TopicEnv<'_>) {
-    if let Some(reason) = reason {
-        env.out.emit(conn, ClientEvent::ConnectionError { code: ErrorCode::Unauthorized, text: reason.to_owned() });
-    }
 }
 
 impl NonPersistentTopic {
@@ -81,7 +67,7 @@ impl NonPersistentTopic {
         for key in fenced {
             self.producers.remove(*key);
             self.producer_drops.remove(key);
-            close(*key, env);
+            send_close_producer(*key, env);
         }
         self.takeovers.record_departure();
     }
@@ -146,7 +132,7 @@ impl NonPersistentTopic {
             }
             None => {
                 send_revoke_reason(key.conn, reason, env);
-                close(key, env);
+                send_close_producer(key, env);
             }
         }
         true
@@ -166,7 +152,7 @@ impl NonPersistentTopic {
         for key in waiting.chain(self.producers.take_all()) {
             let handle = Redirected::Producer(key.producer_id);
             env.out.emit(key.conn, ClientEvent::Redirect { handle, urls: redirect.clone() });
-            close(key, env);
+            send_close_producer(key, env);
         }
     }
 }

@@ -88,10 +88,7 @@ async fn write(meta: &MetaHandle, data: &Path, address_book: &AddressBook, ident
         Err(error) => stop::storage_failed("node.json", &error),
     }
     let key = keys::stamp_key(node);
-    let compare = match found {
-        Some(found) => Compare::Version { key: key.clone(), version: found.version },
-        None => Compare::Absent { key: key.clone() },
-    };
+    let compare = Compare::unchanged(key.clone(), found.map(|found| found.version));
     let writes = vec![Write::Put { key, value: Bytes::from(next.to_string()) }];
     // The next round reads the outcome.
     let _ = meta.request(MetaRequest::Txn { compare: vec![compare], writes }).await;

@@ -164,10 +164,7 @@ impl Markers {
 
     async fn put(&self, bucket: &str, marker: &Marker, version: Option<u64>) -> MetaResponse {
         let key = format!("{KEY_PREFIX}{bucket}");
-        let compare = match version {
-            Some(version) => Compare::Version { key: key.clone(), version },
-            None => Compare::Absent { key: key.clone() },
-        };
+        let compare = Compare::unchanged(key.clone(), version);
         let writes = vec![Write::Put { key, value: to_json(marker) }];
         self.meta.request(MetaRequest::Txn { compare: vec![compare], writes }).await
     }
