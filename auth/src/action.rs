@@ -15,11 +15,6 @@ pub enum Action {
     Packages,
 }
 
-/// An unrecognized action name.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown action '{0}': use produce, consume, functions, sources, sinks or packages")]
-pub struct UnknownAction(pub String);
-
 impl Action {
     pub const ALL: [Self; 6] =
         [Self::Produce, Self::Consume, Self::Functions, Self::Sources, Self::Sinks, Self::Packages];
@@ -33,15 +28,6 @@ impl Action {
             Self::Sinks => "sinks",
             Self::Packages => "packages",
         }
-    }
-
-    /// # Errors
-    /// [`UnknownAction`] with at most 64 characters of the text.
-    pub fn parse(text: &str) -> Result<Self, UnknownAction> {
-        Self::ALL
-            .into_iter()
-            .find(|action| action.as_str() == text)
-            .ok_or_else(|| UnknownAction(text.chars().take(64).collect()))
     }
 }
 
@@ -58,9 +44,9 @@ mod tests {
     #[test]
     fn every_action_has_the_same_name_in_text_and_json() {
         for action in Action::ALL {
-            assert_eq!(Action::parse(action.as_str()), Ok(action));
+            assert_eq!(serde_json::from_value::<Action>(action.as_str().into()).unwrap(), action);
             assert_eq!(serde_json::to_string(&action).unwrap(), format!("\"{action}\""));
         }
-        assert!(Action::parse("Produce").is_err());
+        serde_json::from_value::<Action>("Produce".into()).unwrap_err();
     }
 }

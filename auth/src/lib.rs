@@ -38,7 +38,7 @@ mod source;
 mod text;
 mod token;
 
-pub use action::{Action, UnknownAction};
+pub use action::Action;
 pub use audit::{AuditCaller, AuditEvent, AuditKind, AuditResult};
 pub use authenticator::{Authenticator, Providers, TlsAuth};
 pub use basic::BasicUsers;

@@ -1,4 +1,4 @@
-//! Types shared by all Meridian crates: ids, names, time, randomness, effects and bounded collections.
+//! Types shared by all Meridian crates: ids, names, time, randomness, effects and collections.
 //!
 //! Plain data and small pure algorithms. This crate reads no clock, file, socket or entropy: time is passed in as [`Now`],
 //! randomness as [`Rng`], and state machines return the I/O they need as data in [`Effects`].
@@ -37,7 +37,7 @@ pub use log::LogRecord;
 pub use map::{FixedMap, FixedSet};
 pub use names::{Domain, NameError, NamespaceName, RegionName, SubscriptionName, TenantName, TopicName};
 pub use position::{EntryId, Position};
-pub use queue::{BoundedQueue, QueueFull, release_if_empty};
+pub use queue::release_if_empty;
 pub use rng::Rng;
 pub use small_map::SmallMap;
 pub use time::{Mono, Now, earliest};

@@ -14,7 +14,6 @@
 use crate::protobuf::{self, FieldReader, FieldValue};
 use crate::pulsar::{BaseCommand, CommandMessage, CommandSend, CommandSendReceipt, base_command};
 use crate::split;
-use base::ErrorClass;
 use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
 
@@ -93,20 +92,6 @@ pub enum FrameError {
     /// The type is known, but its field is absent or another type's field is present instead.
     #[error("the command says {0:?} but does not carry it")]
     CommandMismatch(base_command::Type),
-}
-
-impl FrameError {
-    /// Always the peer's fault.
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::FrameTooLarge { .. }
-            | Self::CommandTooLarge { .. }
-            | Self::SizesDisagree { .. }
-            | Self::MalformedCommand { .. }
-            | Self::UnknownCommand(_)
-            | Self::CommandMismatch(_) => ErrorClass::Reject,
-        }
-    }
 }
 
 /// Cuts frames out of a read buffer.

@@ -19,7 +19,7 @@
 mod tests;
 
 use crate::split;
-use base::{EntryData, EntryId, ErrorClass, LedgerId, NameError, Position, RequestId};
+use base::{EntryData, EntryId, LedgerId, NameError, Position, RequestId};
 use bytes::{Buf, BufMut, Bytes, BytesMut, TryGetError};
 
 /// The current envelope version. Version 1 had one checksum over fields and bodies.
@@ -58,26 +58,6 @@ pub enum PeerFrameError {
     BadEntryId(i64),
     #[error("a name in the frame is invalid: {0}")]
     BadName(#[from] NameError),
-}
-
-impl PeerFrameError {
-    /// The peer is broken or newer: the connection ends.
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::FrameTooLarge { .. }
-            | Self::Truncated
-            | Self::TrailingBytes(_)
-            | Self::ChecksumMismatch { .. }
-            | Self::UnknownVersion(_)
-            | Self::UnknownKind(_)
-            | Self::UnknownOutcome(_)
-            | Self::BadFlag(_)
-            | Self::BadCompression
-            | Self::BadText
-            | Self::BadEntryId(_)
-            | Self::BadName(_) => ErrorClass::Reject,
-        }
-    }
 }
 
 impl From<TryGetError> for PeerFrameError {

@@ -16,7 +16,7 @@
 //!
 //! **Tests**  `tests/conformance.rs`, `tests/properties.rs`.
 
-use base::{EntryId, ErrorClass, LedgerId, Position, RegionId, TxnId};
+use base::{EntryId, LedgerId, Position, RegionId, TxnId};
 use bytes::{Buf, BufMut, BytesMut};
 
 /// Which protocol's bytes the body holds.
@@ -115,17 +115,6 @@ pub enum StoredError {
     InvalidProducerName,
 }
 
-impl StoredError {
-    /// The topic's own data cannot be read.
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::Truncated | Self::UnknownVersion(_) | Self::TrailingBytes(_) | Self::InvalidProducerName => {
-                ErrorClass::Fatal
-            }
-        }
-    }
-}
-
 impl StoredHead {
     /// The index of the entry's first message.
     pub fn first_index(&self) -> u64 {
@@ -138,14 +127,6 @@ impl StoredHead {
     /// When the origin has region number 0, which is never assigned.
     pub fn encode(&self, out: &mut BytesMut) {
         self.write(VERSION, out);
-    }
-
-    /// Appends the bytes of a head with a deduplication key.
-    ///
-    /// # Panics
-    /// As [`StoredHead::encode`].
-    pub fn encode_with_dedup_key(&self, key: DedupKey<'_>, out: &mut BytesMut) {
-        self.encode_with(None, Some(key), out);
     }
 
     /// Appends the bytes of a head with its optional parts.

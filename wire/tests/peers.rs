@@ -64,7 +64,7 @@ fn stored_heads_have_fixed_bytes() {
     }
     let bytes = take(&mut table, "sent as 9 of producer p");
     let (sent, mut out) = (DedupKey { highest_sequence_id: 9, producer: "p" }, BytesMut::new());
-    here.encode_with_dedup_key(sent, &mut out);
+    here.encode_with(None, Some(sent), &mut out);
     assert_eq!(to_hex(&out), to_hex(&bytes));
     assert_eq!(StoredHead::decode_with_dedup_key(&bytes), Ok((here, Some(sent))));
     assert_eq!(StoredHead::decode(&bytes), Ok(here), "decode ignores the deduplication key");

@@ -77,7 +77,7 @@ proptest! {
         if let Ok((head, sent)) = StoredHead::decode_with_dedup_key(&data) {
             let mut out = BytesMut::new();
             match sent {
-                Some(sent) => head.encode_with_dedup_key(sent, &mut out),
+                Some(sent) => head.encode_with(None, Some(sent), &mut out),
                 None => head.encode(&mut out),
             }
             prop_assert_eq!(&out, &data, "a stored head has one form");
@@ -161,7 +161,7 @@ proptest! {
         prop_assert_eq!(StoredHead::decode(&out), Ok(head), "wire I3");
         out.clear();
         let sent = DedupKey { highest_sequence_id: head.index, producer: "p" };
-        head.encode_with_dedup_key(sent, &mut out);
+        head.encode_with(None, Some(sent), &mut out);
         prop_assert_eq!(StoredHead::decode_with_dedup_key(&out), Ok((head, Some(sent))));
     }
 

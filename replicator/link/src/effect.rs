@@ -86,8 +86,6 @@ pub struct LinkLag {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LinkStats {
     pub entries_sent: u64,
-    pub bytes_sent: u64,
-    pub entries_acked: u64,
     pub rewinds: u64,
     pub opens: u64,
     /// Number of times that the link was reopened after a stall.

@@ -135,13 +135,10 @@ pub struct BookieStats {
     pub read_only: bool,
     pub free_bytes: u64,
     pub total_bytes: u64,
-    /// In-flight adds and fences.
-    pub pending_appends: u64,
     pub pending_bytes: u64,
     pub pending_reads: u64,
     pub entries_added_total: u64,
     pub bytes_added_total: u64,
-    pub entries_read_total: u64,
     pub bytes_read_total: u64,
     /// Adds refused because the ledger was fenced.
     pub adds_fenced_total: u64,
@@ -155,8 +152,6 @@ pub struct BookieStats {
     pub scrub_passes_total: u64,
     /// Damaged locations found when the log was opened.
     pub damaged_at_open: u64,
-    /// Records the cleaner has copied to newer files.
-    pub relocated_records_total: u64,
     pub relocated_bytes_total: u64,
     pub files_freed_total: u64,
 }

@@ -27,7 +27,7 @@ mod tests;
 
 use crate::validate::is_consecutive_from;
 use crate::{LedgerEffect, LedgerMetadata, LedgerState, RequestIds, SlotSet};
-use base::{Effects, EntryData, EntryId, ErrorClass, LedgerId, Mono, NodeId, Now, RequestId, earliest};
+use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use parts::{Part, PartRequest, PendingRead};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -74,16 +74,6 @@ pub enum ReadError {
     Unavailable { ledger: LedgerId, entry: EntryId },
     #[error("entry {entry} of ledger {ledger} is lost: no bookie of its write set has it")]
     Lost { ledger: LedgerId, entry: EntryId },
-}
-
-impl ReadError {
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::Busy { .. } => ErrorClass::Retry { after: Duration::from_millis(10) },
-            Self::Unavailable { .. } => ErrorClass::Retry { after: Duration::from_millis(200) },
-            Self::BeyondEnd { .. } | Self::Lost { .. } => ErrorClass::Fatal,
-        }
-    }
 }
 
 /// The reader of one ledger, open or closed.

@@ -27,7 +27,7 @@ use crate::{
     FenceCoverage, LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, Placement, RequestIds, VACANT,
     VersionedMetadata,
 };
-use base::{Effects, EntryId, ErrorClass, LedgerId, Mono, NodeId, Now, RequestId};
+use base::{Effects, EntryId, LedgerId, Mono, NodeId, Now, RequestId};
 use std::time::Duration;
 use tail::{RetryUnresponsive, TailReads, TailStep};
 use wire::bookie::{BookieRequest, BookieResponse, LacOutcome};
@@ -70,17 +70,6 @@ pub enum RecoveryError {
     MetadataUnavailable { ledger: LedgerId },
     #[error("ledger {ledger} was deleted")]
     Deleted { ledger: LedgerId },
-}
-
-impl RecoveryError {
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::BookiesUnavailable { .. } | Self::MetadataUnavailable { .. } => {
-                ErrorClass::Retry { after: Duration::from_millis(500) }
-            }
-            Self::Deleted { .. } => ErrorClass::Fatal,
-        }
-    }
 }
 
 #[derive(Clone, Debug, Hash)]

@@ -34,7 +34,7 @@ use crate::{
     LedgerEffect, LedgerMetadata, LedgerState, MetadataOutcome, Placement, RequestIds, SlotSet, VACANT,
     VersionedMetadata, Zones,
 };
-use base::{Effects, EntryData, EntryId, ErrorClass, LedgerId, Mono, NodeId, Now, RequestId, earliest};
+use base::{Effects, EntryData, EntryId, LedgerId, Mono, NodeId, Now, RequestId, earliest};
 use change::EnsembleChange;
 use slots::SlotMonitor;
 use std::time::Duration;
@@ -83,15 +83,6 @@ pub enum AddError {
     Closed,
     #[error("the ledger was taken over by another owner; reopen it")]
     Fenced,
-}
-
-impl AddError {
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::Full { .. } => ErrorClass::Retry { after: Duration::from_millis(10) },
-            Self::Closed | Self::Fenced => ErrorClass::Fatal,
-        }
-    }
 }
 
 #[derive(Clone, Debug, Hash)]

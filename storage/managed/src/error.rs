@@ -44,14 +44,6 @@ pub enum AddRejected {
     Busy { pending: usize, bytes: u64, pending_max: usize, bytes_max: u64 },
 }
 
-impl AddRejected {
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::NotOpen { .. } | Self::Busy { .. } => ErrorClass::Retry { after: RETRY_AFTER },
-        }
-    }
-}
-
 /// A failed read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
@@ -112,12 +104,4 @@ pub enum DeleteError {
     Superseded,
     #[error("the managed ledger is {state}; open it again")]
     NotOpen { state: &'static str },
-}
-
-impl DeleteError {
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::Metadata { .. } | Self::Superseded | Self::NotOpen { .. } => ErrorClass::Retry { after: RETRY_AFTER },
-        }
-    }
 }

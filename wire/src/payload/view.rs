@@ -5,7 +5,7 @@
 
 use crate::protobuf::FieldError;
 use crate::pulsar::MessageMetadata;
-use base::{EntryData, ErrorClass};
+use base::EntryData;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
 
@@ -37,23 +37,6 @@ pub enum PayloadError {
     TooManyRegions { max: usize },
     #[error("the batch does not hold the {messages} messages it declares")]
     BatchMismatch { messages: u32 },
-}
-
-impl PayloadError {
-    /// Always the sender's fault.
-    pub fn class(&self) -> ErrorClass {
-        match self {
-            Self::Truncated { .. }
-            | Self::ChecksumMismatch { .. }
-            | Self::MalformedMetadata(_)
-            | Self::UndecodableMetadata { .. }
-            | Self::MissingField { .. }
-            | Self::BatchCount { .. }
-            | Self::TooManyProperties { .. }
-            | Self::TooManyRegions { .. }
-            | Self::BatchMismatch { .. } => ErrorClass::Reject,
-        }
-    }
 }
 
 /// The result of verifying a body's checksum.

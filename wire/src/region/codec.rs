@@ -308,11 +308,6 @@ impl RegionFrameSplitter {
         Self { frame_max }
     }
 
-    /// Valid from the next frame on.
-    pub fn set_frame_max(&mut self, frame_max: u32) {
-        self.frame_max = frame_max;
-    }
-
     /// Removes and returns the next complete frame from `buf`. Returns `None` until more bytes have arrived, and reserves room
     /// for some of them.
     ///

@@ -125,7 +125,6 @@ impl LinkSender {
             cost: Some(cost),
         });
         self.stats.entries_sent += 1;
-        self.stats.bytes_sent += entry.data.len() as u64;
         fx.push(LinkEffect::Send(RegionFrame::Entry {
             link: frame_link(self.number, self.attempt),
             previous: self.last_sent,
@@ -154,7 +153,6 @@ impl LinkSender {
         if let (Some(last_sent), Some((incarnation, _))) = (settled.last_sent, acked) {
             self.durable.last_forwarded = Some(last_sent);
             self.durable.incarnation = Some(incarnation);
-            self.stats.entries_acked += settled.sent;
             self.backoff.record_progress(now.mono);
             self.times.acked_ms = Some(now.wall_ms);
             self.last_error = None;

@@ -31,7 +31,6 @@ pub(crate) struct Popped {
     pub(crate) last: Option<WindowItem>,
     /// The last sent one among them.
     pub(crate) last_sent: Option<Position>,
-    pub(crate) sent: u64,
 }
 
 /// How fast the connection takes a link's entries.
@@ -93,7 +92,6 @@ impl Window {
                 }
                 self.bytes -= cost;
                 self.sent -= 1;
-                popped.sent += 1;
                 popped.last_sent = Some(item.sent_as);
             }
             popped.last = Some(item);

@@ -169,7 +169,6 @@ impl Bookie {
             | RecordKind::Files
             | RecordKind::Freed => return,
         };
-        self.stats.relocated_records_total += 1;
         self.stats.relocated_bytes_total += record.len() as u64;
         self.append(op, record, None, fx);
     }

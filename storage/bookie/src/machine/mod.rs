@@ -223,7 +223,6 @@ impl Bookie {
             total_bytes,
             ledgers: self.index.ledger_count() as u64,
             read_only: self.read_only,
-            pending_appends: self.pending.len() as u64,
             pending_bytes: self.pending.bytes(),
             pending_reads: self.reads.len() as u64,
             ..self.stats

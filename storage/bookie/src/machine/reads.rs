@@ -127,7 +127,6 @@ impl Bookie {
         let mut found = layout::collect(walk, params.ledger, params.from, params.entries_max, params.bytes_max);
         if !found.entries.is_empty() {
             // I4: `collect` returns only verified entries.
-            self.stats.entries_read_total += found.entries.len() as u64;
             self.stats.bytes_read_total += found.entries.iter().map(|e| e.data.len() as u64).sum::<u64>();
             release_if_mostly_unused(&mut found.entries, block_bytes);
             let outcome = ReadOutcome::Entries(found.entries);

@@ -144,7 +144,7 @@ impl Writer {
         &self.summary
     }
 
-    /// Discards the ledger. While [`Self::is_creating`], that takes one more call of [`Self::handle`].
+    /// Discards the ledger. While its creation is in flight, that takes one more call of [`Self::handle`].
     pub fn abort(&mut self, submit: Submit<'_>) {
         self.queue.clear();
         if let Stage::Appending(ledger) | Stage::Closing(ledger) | Stage::Closed(ledger) = self.stage {
@@ -152,11 +152,6 @@ impl Writer {
             submit(AttachmentRequest::Discard { ledger });
         }
         self.stage = Stage::Aborted;
-    }
-
-    /// Whether the ledger's creation is in flight.
-    pub fn is_creating(&self) -> bool {
-        matches!(self.stage, Stage::Creating | Stage::Aborted) && !self.in_flight.is_empty()
     }
 
     fn pump(&mut self, submit: Submit<'_>) {

@@ -1,7 +1,6 @@
 //! Repair errors.
 
-use base::{EntryId, ErrorClass, LedgerId, NodeId};
-use std::time::Duration;
+use base::{EntryId, LedgerId, NodeId};
 
 /// A failed repair. Entries already copied remain, and another repair may continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, thiserror::Error)]
@@ -19,10 +18,4 @@ pub enum RepairError {
     MetadataUnavailable { ledger: LedgerId },
     #[error("ledger {ledger} is not closed; recover it before a bookie is refilled")]
     NotClosed { ledger: LedgerId },
-}
-
-impl RepairError {
-    pub fn class(&self) -> ErrorClass {
-        ErrorClass::Retry { after: Duration::from_secs(10) }
-    }
 }
