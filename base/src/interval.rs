@@ -88,13 +88,6 @@ impl IntervalSet {
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (i64, i64)> + '_ {
         self.ranges.iter().map(|(&s, &e)| (s, e))
     }
-
-    /// Adds every member of `other`.
-    pub fn union(&mut self, other: &Self) {
-        for (s, e) in other.iter() {
-            self.insert(s, e);
-        }
-    }
 }
 
 #[cfg(test)]

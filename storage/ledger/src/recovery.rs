@@ -215,10 +215,6 @@ impl LedgerRecovery {
         self.ids.owns(id)
     }
 
-    pub fn ledger(&self) -> LedgerId {
-        self.ledger
-    }
-
     /// After `Recovered`: the closed metadata.
     pub fn metadata(&self) -> &LedgerMetadata {
         &self.metadata

@@ -248,15 +248,6 @@ impl LedgerRepair {
         self.reader.owns(id)
     }
 
-    pub fn ledger(&self) -> LedgerId {
-        self.ledger
-    }
-
-    /// The metadata as last committed by or read by this repair.
-    pub fn metadata(&self) -> &LedgerMetadata {
-        &self.metadata
-    }
-
     /// The number and total size of the replicas written durably so far.
     pub fn copied(&self) -> (u64, u64) {
         (self.entries, self.bytes)

@@ -104,11 +104,6 @@ impl Writer {
         self.summary.kafka = state;
     }
 
-    /// Whether this writer waits for the request with this context.
-    pub fn owns(&self, ctx: u64) -> bool {
-        self.in_flight.contains_key(&ctx)
-    }
-
     /// Handles the response to one of its requests.
     ///
     /// # Errors
@@ -138,10 +133,6 @@ impl Writer {
             _ => return None,
         };
         Some(SetCommit { set: SetName::Compacted, ledgers, state: self.summary.encode() })
-    }
-
-    pub fn summary(&self) -> &Summary {
-        &self.summary
     }
 
     /// Discards the ledger. While its creation is in flight, that takes one more call of [`Self::handle`].
