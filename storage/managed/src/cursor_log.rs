@@ -351,7 +351,6 @@ impl CursorLog {
         now: Now,
         id: RequestId,
         store: &mut RecordStore,
-        cx: &Context,
         fx: &mut Fx,
         input: impl FnOnce(&mut LedgerWriter, Now, &mut WriterEffects),
     ) -> Option<Vec<LogOutcome>> {
@@ -366,7 +365,7 @@ impl CursorLog {
         let roll = self.roll.as_mut()?;
         let writer = roll.writer_mut().filter(|writer| writer.owns(id))?;
         input(writer, now, &mut inner);
-        let events = roll.handle_events(relay_all(&mut inner, fx), cx, store);
+        let events = roll.handle_events(relay_all(&mut inner, fx), store);
         Some(self.handle_events(events))
     }
 
@@ -377,10 +376,9 @@ impl CursorLog {
         from: NodeId,
         response: &BookieResponse,
         store: &mut RecordStore,
-        cx: &Context,
         fx: &mut Fx,
     ) -> Option<Vec<LogOutcome>> {
-        self.with_writer(now, response.id(), store, cx, fx, |writer, now, fx| {
+        self.with_writer(now, response.id(), store, fx, |writer, now, fx| {
             writer.handle_add_response(now, from, response, fx);
         })
     }
@@ -392,10 +390,9 @@ impl CursorLog {
         id: RequestId,
         outcome: MetadataOutcome,
         store: &mut RecordStore,
-        cx: &Context,
         fx: &mut Fx,
     ) -> Option<Vec<LogOutcome>> {
-        self.with_writer(now, id, store, cx, fx, |writer, now, fx| writer.handle_metadata(now, id, outcome, fx))
+        self.with_writer(now, id, store, fx, |writer, now, fx| writer.handle_metadata(now, id, outcome, fx))
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
@@ -408,17 +405,11 @@ impl CursorLog {
         earliest(writing, self.roll.as_ref().and_then(|roll| roll.writer()?.next_deadline()))
     }
 
-    pub(crate) fn on_deadline(
-        &mut self,
-        now: Now,
-        store: &mut RecordStore,
-        cx: &Context,
-        fx: &mut Fx,
-    ) -> Vec<LogOutcome> {
+    pub(crate) fn on_deadline(&mut self, now: Now, store: &mut RecordStore, fx: &mut Fx) -> Vec<LogOutcome> {
         if let Phase::Open(writing) | Phase::Closing(writing) = &mut self.phase {
             self.is_purge_due |= writing.purge_at.take_if(|at| *at <= now.mono).is_some();
         }
-        self.with_all_writers(now, store, cx, fx, |writer, now, fx| writer.on_deadline(now, fx))
+        self.with_all_writers(now, store, fx, |writer, now, fx| writer.on_deadline(now, fx))
     }
 
     /// Passes an input to every writer.
@@ -426,7 +417,6 @@ impl CursorLog {
         &mut self,
         now: Now,
         store: &mut RecordStore,
-        cx: &Context,
         fx: &mut Fx,
         input: impl Fn(&mut LedgerWriter, Now, &mut WriterEffects),
     ) -> Vec<LogOutcome> {
@@ -439,7 +429,7 @@ impl CursorLog {
             && let Some(writer) = roll.writer_mut()
         {
             input(writer, now, &mut inner);
-            events.extend(roll.handle_events(relay_all(&mut inner, fx), cx, store));
+            events.extend(roll.handle_events(relay_all(&mut inner, fx), store));
         }
         self.handle_events(events)
     }
@@ -452,7 +442,7 @@ impl CursorLog {
         cx: &Context,
         fx: &mut Fx,
     ) -> Vec<LogOutcome> {
-        self.with_all_writers(now, store, cx, fx, |writer, now, fx| {
+        self.with_all_writers(now, store, fx, |writer, now, fx| {
             writer.set_zones(cx.zones.clone());
             writer.set_available(now, cx.bookies.clone(), fx)
         })

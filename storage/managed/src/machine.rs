@@ -160,7 +160,7 @@ impl ManagedLedger {
         if let Some(events) = self.appender.handle_meta(now, id, &outcome, fx) {
             return self.handle_writer(now, events, fx);
         }
-        let log = self.cursors.log.handle_meta(now, id, outcome, &mut self.store, &self.cx, fx);
+        let log = self.cursors.log.handle_meta(now, id, outcome, &mut self.store, fx);
         self.handle_log(now, log.unwrap_or_default(), fx);
     }
 
@@ -196,7 +196,7 @@ impl ManagedLedger {
         if let Some(events) = self.appender.handle_added(now, from, response, fx) {
             return self.handle_writer(now, events, fx);
         }
-        let log = self.cursors.log.handle_added(now, from, response, &mut self.store, &self.cx, fx);
+        let log = self.cursors.log.handle_added(now, from, response, &mut self.store, fx);
         self.handle_log(now, log.unwrap_or_default(), fx);
     }
 
@@ -240,7 +240,7 @@ impl ManagedLedger {
                     self.handle_writer(now, events, fx);
                 }
                 if is_due(self.cursors.log.next_deadline(), now) {
-                    let outcomes = self.cursors.log.on_deadline(now, &mut self.store, &self.cx, fx);
+                    let outcomes = self.cursors.log.on_deadline(now, &mut self.store, fx);
                     self.handle_log(now, outcomes, fx);
                 }
                 if is_due(self.read_path.next_deadline(), now) {

@@ -121,16 +121,11 @@ impl Roll {
             let _ = writer.add_entry(now, SNAPSHOT, EntryData::new(Bytes::new(), record), &mut inner);
         }
         self.step = Step::Filling { filled: SnapshotLedger { writer, group, bytes }, unconfirmed };
-        self.handle_events(relay_all(&mut inner, fx), cx, store)
+        self.handle_events(relay_all(&mut inner, fx), store)
     }
 
     /// Counts confirmations and requests the switch after the last (I1). Returns the other events.
-    pub(crate) fn handle_events(
-        &mut self,
-        events: Vec<WriterEvent>,
-        cx: &Context,
-        store: &mut RecordStore,
-    ) -> Vec<WriterEvent> {
+    pub(crate) fn handle_events(&mut self, events: Vec<WriterEvent>, store: &mut RecordStore) -> Vec<WriterEvent> {
         let mut others = Vec::new();
         for event in events {
             match (event, &mut self.step) {
