@@ -15,6 +15,8 @@ use std::time::Duration;
 
 /// After this time a request proceeds without its barrier, so a backlog or a throttled publisher cannot block it.
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(5);
+/// After this time, a packet that may not skip its barrier ends the connection. The client sends it again.
+const REQUIRED_BARRIER_TIMEOUT: Duration = Duration::from_secs(60);
 /// A connection that waits is paused when it has buffered this much.
 const PAUSE_BYTES: usize = 4096;
 
@@ -118,7 +120,7 @@ fn is_resent_qos_2(first_byte: u8) -> bool {
     matches!(first_byte, 0x3C | 0x3D)
 }
 
-/// Whether a packet waits for its barrier without a time-out. The services of other regions have no receipts for this region's
+/// Whether a packet may only be processed after its barrier. The services of other regions have no receipts for this region's
 /// sessions, so they would deliver a second copy of a QoS 2 message.
 fn never_skips_barrier(first_byte: u8, env: &dyn Env) -> bool {
     is_resent_qos_2(first_byte) && env.is_replicated() && !env.has_primary()
@@ -142,7 +144,8 @@ fn step(
                 return Ok(Status::Waiting);
             }
             if waiter.is_some() && input.buffer.first().is_some_and(|byte| never_skips_barrier(*byte, env)) {
-                ns.connections.hold(client, Some(Hold { waiter, until: env.now().mono + BARRIER_TIMEOUT }));
+                let text = "a resent QoS 2 message has waited too long for earlier messages to be routed: reconnect";
+                interrupt(ns, client, text.to_owned(), env);
                 return Ok(Status::Waiting);
             }
             input.has_barrier_timed_out |= waiter.is_some();
@@ -166,10 +169,12 @@ fn step(
     let lacks_barrier =
         input.ordered_bytes < size || (input.has_barrier_timed_out && never_skips_barrier(frame.first_byte, env));
     if may_wait && needs_barrier(frame.first_byte) && lacks_barrier {
+        let timeout =
+            if never_skips_barrier(frame.first_byte, env) { REQUIRED_BARRIER_TIMEOUT } else { BARRIER_TIMEOUT };
         input.has_barrier_timed_out = false;
         input.ordered_bytes = input.buffer.len();
         let waiter = Some(ns.barrier.add_waiter(client, &ns.log));
-        ns.connections.hold(client, Some(Hold { waiter, until: env.now().mono + BARRIER_TIMEOUT }));
+        ns.connections.hold(client, Some(Hold { waiter, until: env.now().mono + timeout }));
         return Ok(Status::Waiting);
     }
     // Without its barrier, the message could be stored twice. Later ones must not overtake it.

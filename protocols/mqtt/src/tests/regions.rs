@@ -152,7 +152,7 @@ fn the_late_state_of_a_lost_primary_adds_what_the_current_one_lacks() {
 
 #[test]
 fn a_resent_qos_2_message_is_stored_once_for_other_regions_however_long_routing_takes() {
-    for before in [Vec::new(), bytes(subscription("other", 1))] {
+    for (before, seconds) in [(Vec::new(), 50), (bytes(subscription("other", 1)), 50), (Vec::new(), 100)] {
         let mut broker = Broker::new();
         (broker.host.env.is_replicated, broker.host.env.has_primary) = (true, false);
         let first = broker.connect(persistent("a"));
@@ -162,13 +162,17 @@ fn a_resent_qos_2_message_is_stored_once_for_other_regions_however_long_routing_
         let second = broker.connect(persistent("a"));
         broker.host.send(second, &[before, bytes(Publish { dup: true, ..message("t", "x", 2) })].concat());
         // The barrier polls a stalled log, so the host does not settle.
-        for _ in 0..100 {
+        for _ in 0..seconds {
             broker.host.env.now.mono = broker.host.env.now.mono + Duration::from_secs(1);
             broker.host.step();
         }
         broker.log().is_stalled = false;
         broker.elapse(1);
-        assert!(matches!(packets(&broker.host.receive(second)).last(), Some(Packet::Pubrec(_))));
+        let last = packets(&broker.host.receive(second)).pop();
+        assert!(
+            matches!((seconds, &last), (50, Some(Packet::Pubrec(_))) | (100, Some(Packet::Disconnect(_)))),
+            "{last:?}"
+        );
         assert_eq!(broker.log().log.len(), 1);
     }
 }
