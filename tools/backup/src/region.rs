@@ -250,7 +250,7 @@ pub(super) async fn subscriptions(
     durable.map(info).collect()
 }
 
-const FEWER_JOBS: &str = "Each job has its own connections and consumers: use fewer with --jobs";
+const FEWER_JOBS: &str = "Each job needs a consumer and up to two connections: raise the limit, or lower --jobs";
 
 /// Whether a tenant limit is reached that other jobs may be using up, and no inner retry loop has given up on it.
 fn awaits_other_jobs(failure: &Failure) -> bool {

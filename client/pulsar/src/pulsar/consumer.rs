@@ -108,6 +108,8 @@ pub struct Consumer {
     schemas: BTreeMap<(TopicName, Bytes), Option<Arc<Schema>>>,
     /// Whether it acknowledges the entries that it skips because it has already returned their messages.
     pub(super) acks_duplicates: bool,
+    /// The number of entries skipped after reconnects.
+    pub(super) skipped: u64,
 }
 
 impl Consumer {
@@ -121,7 +123,18 @@ impl Consumer {
         let (inbox, decoder) = (Arc::new(Inbox::new(overflow)), Decoder::new(client.mode()));
         let (partitions, ready, schemas) = (Vec::new(), VecDeque::new(), BTreeMap::new());
         let acks_duplicates = client.mode() == Mode::Worker;
-        Self { client, options, inbox, partitions, decoder, ready, ready_bytes: 0, schemas, acks_duplicates }
+        Self {
+            client,
+            options,
+            inbox,
+            partitions,
+            decoder,
+            ready,
+            ready_bytes: 0,
+            schemas,
+            acks_duplicates,
+            skipped: 0,
+        }
     }
 
     /// Requests [`Ticket::stored`]. Such a consumer creates no topic, and leaves all acknowledgements to its caller.
@@ -233,6 +246,7 @@ impl Consumer {
         }
         let was_returned = partition.returned.contains(position);
         let cost = if was_returned {
+            self.skipped += 1;
             delivery.permits()
         } else {
             let template = Message { topic, id, ..Message::default() };

@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, VecDeque};
 const COMPLETED_MAX: usize = 1000;
 /// Bounds the memory, since producers choose the UUIDs.
 const UUID_BYTES_MAX: usize = 1024;
+/// Beyond it, the oldest entries are forgotten, and may be returned again after a reconnect.
+const RANGES_MAX: usize = 10_000;
 
 /// A partition's index and a UUID.
 type ChunkKey = (usize, String);
@@ -38,10 +40,6 @@ impl CompletedMessages {
 pub(super) struct EntryRanges(BTreeMap<Position, Position>);
 
 impl EntryRanges {
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     pub(super) fn contains(&self, (ledger, entry): Position) -> bool {
         let position = in_log(ledger, entry);
         self.0.range(..=position).next_back().is_some_and(|(_, last)| position <= *last)
@@ -53,6 +51,9 @@ impl EntryRanges {
             Some((_, last)) if position <= (last.0, last.1.saturating_add(1)) => *last = position.max(*last),
             _ => drop(self.0.insert(position, position)),
         }
+        if self.0.len() > RANGES_MAX {
+            self.0.pop_first();
+        }
     }
 
     /// Forgets the entries up to a mark-delete position, whose ledger or entry may be -1.
@@ -61,5 +62,17 @@ impl EntryRanges {
             let (ledger, entry) = in_log(ledger, entry);
             self.0.retain(|_, last| *last >= (ledger, entry.wrapping_add(1)));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{EntryRanges, RANGES_MAX};
+
+    #[test]
+    fn only_the_latest_ranges_are_kept() {
+        let mut ranges = EntryRanges::default();
+        (0..=RANGES_MAX as u64).for_each(|number| ranges.insert((1, 2 * number)));
+        assert_eq!([0, 1, 2].map(|entry| ranges.contains((1, entry))), [false, false, true]);
     }
 }

@@ -23,6 +23,8 @@ use wire::pulsar::{CommandSubscribe, ServerError};
 const PERMITS_MAX: usize = 50_000;
 /// How often to look for new topics, and to ask for mark-delete positions.
 const DISCOVERY_INTERVAL: Duration = Duration::from_secs(2);
+/// A request suspends backpressure until its response arrives, so none asks for mark-delete positions above this.
+const POLL_BUFFERED_BYTES_MAX: usize = 16 << 20;
 
 /// The topics to consume.
 #[derive(Debug, Default)]
@@ -261,17 +263,18 @@ impl Subscriber {
     /// # Errors
     /// [`ClientError`] of any kind.
     pub async fn next(&mut self, limit: Option<Duration>) -> Result<Option<Received>, ClientError> {
-        let mut deadline = limit.and_then(|limit| clock::now().checked_add(limit));
+        let next_deadline = || limit.and_then(|limit| clock::now().checked_add(limit));
+        let mut deadline = next_deadline();
         loop {
             let is_watching = !(self.patterns.is_empty() && self.awaited.is_empty() && self.partitioned.is_empty())
                 || self.options.resumes_at_mark_delete();
             let now = clock::now();
             if is_watching && now >= self.next_discovery {
-                let mut active: Vec<_> = (0..self.partitions.len()).collect();
-                active.retain(|index| {
-                    self.consumer.partition(*index).is_open() && !self.consumer.returned(*index).is_empty()
-                });
-                Box::pin(self.record_mark_delete(active)).await?;
+                if self.options.resumes_at_mark_delete() && self.consumer.buffered_bytes() < POLL_BUFFERED_BYTES_MAX {
+                    let open =
+                        (0..self.partitions.len()).filter(|index| self.consumer.partition(*index).is_open()).collect();
+                    Box::pin(self.record_mark_delete(open)).await?;
+                }
                 Box::pin(self.discover()).await?;
                 // Subscribing is not time spent waiting for a message.
                 deadline = deadline.and_then(|deadline| deadline.checked_add(now.elapsed()));
@@ -279,8 +282,11 @@ impl Subscriber {
             let Some(wake) = deadline.into_iter().chain(is_watching.then_some(self.next_discovery)).min() else {
                 return self.receive().await.map(Some);
             };
+            let skipped = self.consumer.skipped;
             match tokio::time::timeout_at(wake.into(), self.receive()).await {
                 Ok(message) => return message.map(Some),
+                // New messages may lie behind the entries that are delivered again after a reconnect.
+                Err(_) if self.consumer.skipped > skipped => deadline = next_deadline(),
                 Err(_) if Some(wake) == deadline => return Ok(None),
                 Err(_) => (),
             }
