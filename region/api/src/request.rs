@@ -239,7 +239,7 @@ pub struct PublishRequest {
     pub txn: Option<TxnId>,
 }
 
-/// Consumer metadata key: join an existing subscription, but never create one. Pulsar's protocol, which relays HTTP clients
+/// Metadata key: a consumer creates no subscription, and a producer no topic. Pulsar's protocol, which relays HTTP clients
 /// to and from older nodes, has no field for this.
 pub const ONLY_EXISTING: &str = "meridian.only-existing";
 

@@ -4,14 +4,15 @@
 //! - I1  unconfirmed batches stay in `pending`, in order, until their receipt; [`ResendingProducer::reconnect`] resends them with
 //!   the same sequence ids and producer name, so that a topic with deduplication stores them once.
 
-use super::Position;
 use super::batch::{Batch, Batcher};
 use super::encode::EncodedEntry;
 use super::lookup::{Client, request_all};
 use super::producer::{Producer, Receipt};
+use super::{Position, flags};
 use crate::access::{Caller, ServiceUrl};
 use crate::clock;
 use crate::error::ClientError;
+use api::request::ONLY_EXISTING;
 use base::{Rng, TopicName};
 use entry::message::MessageId;
 use futures_util::FutureExt;
@@ -23,7 +24,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use tokio::sync::mpsc;
 use tokio::task::unconstrained;
 use wire::payload::Partitioner;
-use wire::pulsar::ServerError;
+use wire::pulsar::{CommandProducer, ServerError};
 
 /// Limits on what waits for a receipt; see [`ResendingProducer::is_full`].
 const UNCONFIRMED_MAX: u64 = 5_000;
@@ -107,6 +108,8 @@ impl BatchReceipt {
 pub struct ResendingProducer {
     client: Client,
     name: Option<String>,
+    /// Whether a producer request may create a missing topic.
+    may_create: bool,
     partitions: Vec<Partition>,
     partitioner: Partitioner,
     /// Where round robin starts. Random, so that many short runs spread over the partitions too.
@@ -138,6 +141,7 @@ impl ResendingProducer {
         let mut producer = Self {
             client,
             name: name.map(str::to_owned),
+            may_create: true,
             first_partition: Rng::new(clock::wall_us()).below(layout.topics.len() as u64) as usize,
             partitions: layout.topics.into_iter().enumerate().map(partition).collect(),
             partitioner: layout.partitioner,
@@ -156,7 +160,14 @@ impl ResendingProducer {
     async fn attach(&mut self, indexes: &[usize]) -> Result<(), ClientError> {
         indexes.iter().for_each(|index| self.partitions[*index].is_used = true);
         let open = |at: usize| {
-            Producer::open(&self.client, self.partitions[indexes[at]].topic.to_string(), self.name.as_deref(), None)
+            let (client, topic) = (&self.client, &self.partitions[indexes[at]].topic);
+            let command = CommandProducer {
+                topic: topic.to_string(),
+                producer_name: self.name.clone(),
+                metadata: flags((!self.may_create && topic.is_persistent()).then_some(ONLY_EXISTING)),
+                ..CommandProducer::default()
+            };
+            async move { Producer::create(&client.owner(&command.topic).await?, command).await }
         };
         let producers = request_all(indexes.len(), open).await?;
         for (index, mut producer) in indexes.iter().zip(producers) {
@@ -183,20 +194,23 @@ impl ResendingProducer {
     /// Also if the topic was deleted. The call may be repeated.
     pub async fn reconnect(&mut self) -> Result<(), ClientError> {
         self.client.reconnect(true).await?;
-        // A producer request would create a missing topic. The owner is the first to know of a deletion, so only it stays connected.
+        self.may_create = false;
+        // Pulsar and older nodes ignore `ONLY_EXISTING`, so ask first. The owner knows of a deletion before the other nodes.
         let first = &self.partitions[self.first_partition].topic;
         let _owner = self.client.owner(&first.to_string()).await?;
         self.client.close_unused().await;
         let topic = first.partitioned().to_string();
+        let deleted = ClientError::Refused(ServerError::TopicNotFound, format!("topic {topic} was deleted"));
         if self.client.probe(&topic, false).await?.was_missing {
-            return Err(ClientError::Refused(ServerError::TopicNotFound, format!("topic {topic} was deleted")));
+            return Err(deleted);
         }
-        self.attach_used().await
+        self.attach_used().await.map_err(|error| if error.is(ServerError::TopicNotFound) { deleted } else { error })
     }
 
     /// Like [`Self::reconnect`], but always connects to the service URL, and creates the topic if it is missing.
     pub async fn reopen(&mut self) -> Result<(), ClientError> {
         self.client.reconnect(false).await?;
+        self.may_create = true;
         self.attach_used().await
     }
 

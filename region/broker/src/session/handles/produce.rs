@@ -12,7 +12,7 @@ use crate::session::handles::{check_handles, check_metadata};
 use api::client::ProducerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use api::io::ConnId;
-use api::request::{CreateProducer, KEEPS_OFFSETS, PublishRequest};
+use api::request::{CreateProducer, KEEPS_OFFSETS, ONLY_EXISTING, PublishRequest};
 use base::{Mono, OwnerId, TopicName};
 use context::BrokerOptions;
 use context::limits::{Charge, Throttle};
@@ -156,7 +156,7 @@ impl Producers {
             return Ok(());
         }
         // A host creates topics explicitly, so that a retry does not bring a deleted one back.
-        let create = env.creation_rule(&name, !is_host, check)?;
+        let create = env.creation_rule(&name, !is_host && !request.metadata.contains_key(ONLY_EXISTING), check)?;
         let schema = request.schema.take();
         env.require_schema(&name, schema.as_ref())?;
         let spec = self.producer_spec(conn, request, env)?;

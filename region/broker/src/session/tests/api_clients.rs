@@ -200,6 +200,18 @@ fn a_returning_client_acknowledges_without_a_consumer() {
 }
 
 #[test]
+fn only_existing_never_creates_a_topic() {
+    let mut fixture = opened(1);
+    let metadata = BTreeMap::from([(ONLY_EXISTING.to_owned(), "true".to_owned())]);
+    let wanted = Box::new(CreateProducer { topic: TOPIC.to_owned(), metadata, ..CreateProducer::default() });
+    let events = request(&mut fixture, 1, ClientRequest::CreateProducer(wanted.clone()));
+    assert!(matches!(events[..], [ClientEvent::Rejected { code: ErrorCode::TopicNotFound, .. }]), "{events:?}");
+    produce(&mut fixture, 1);
+    let events = request(&mut fixture, 1, ClientRequest::CreateProducer(wanted));
+    assert!(matches!(events[..], [ClientEvent::ProducerReady(_)]), "{events:?}");
+}
+
+#[test]
 fn only_existing_never_creates_a_subscription() {
     let mut fixture = opened(1);
     produce(&mut fixture, 1);
