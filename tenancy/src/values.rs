@@ -162,9 +162,10 @@ pub enum SubscriptionAuthMode {
 }
 
 /// How the consumers of a subscription share its messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum SubType {
     /// A single consumer.
+    #[default]
     Exclusive,
     /// Each message goes to one of the consumers.
     Shared,

@@ -10,14 +10,9 @@ mod v091;
 mod v1;
 
 /// The handshake of the AMQP port. The client's protocol header selects the version.
-pub fn handshake() -> Box<dyn service::Handshake> {
-    Box::<v091::Negotiation>::default()
-}
-
-/// The same for a client with a certificate, to which AMQP 1.0 also offers SASL EXTERNAL.
-pub fn handshake_with_certificate() -> Box<dyn service::Handshake> {
+pub fn handshake(has_certificate: bool) -> Box<dyn service::Handshake> {
     let mut negotiation = Box::<v091::Negotiation>::default();
-    negotiation.has_certificate = true;
+    negotiation.has_certificate = has_certificate;
     negotiation
 }
 

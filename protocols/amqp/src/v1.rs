@@ -29,5 +29,5 @@ mod transactions;
 mod window;
 
 pub(crate) use connections::Connections;
-pub(crate) use handshake::{HELLO_TAG, handshake, handshake_with_certificate, is_header, namespace_of};
+pub(crate) use handshake::{HELLO_TAG, handshake, is_header, namespace_of};
 pub(crate) use message::annotation_headers;

@@ -1,7 +1,8 @@
 //! A request to the admin API about one topic, repeated while the topic is unavailable.
 
 use crate::context::{Context, Ids, OPERATION_TIMEOUT, RETRY, Reply};
-use crate::io::{Effect, Method};
+use crate::io::Effect;
+use api::admin_command::Method;
 use base::Mono;
 use serde_json::Value;
 use service::{Error, ErrorKind};

@@ -2,6 +2,7 @@
 
 use crate::io::{Effect, HostConfig, LOCAL};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
+use api::hosted::HostRequest;
 use api::request::ClientRequest;
 use base::{Backoff, Mono, NodeId, Now};
 use bytes::Bytes;
@@ -113,6 +114,10 @@ impl Context {
 
     pub(crate) fn request(&mut self, session: usize, request: ClientRequest) {
         self.effects.push(Effect::Request(session, request));
+    }
+
+    pub(crate) fn request_node(&mut self, request: HostRequest) {
+        self.request(LOCAL, ClientRequest::Host(Box::new(request)));
     }
 
     pub(crate) fn wake(&mut self, at: Mono) {

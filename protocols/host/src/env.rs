@@ -6,6 +6,8 @@ use crate::io::Effect;
 use crate::state::StateLog;
 use crate::topics::TopicTasks;
 use crate::writer::Publish;
+use api::hosted::HostRequest;
+use api::io::ConnId;
 use api::request::Credentials;
 use base::{NamespaceName, Now, Position, Rng};
 use service::{
@@ -116,9 +118,8 @@ impl Clients for HostEnv {
 
     fn renew_credentials(&mut self, client: ClientId, secret: &[u8]) {
         let data = secret.strip_prefix(b"token:").unwrap_or(secret).trim_ascii().to_vec().into();
-        self.cx
-            .effects
-            .push(Effect::RenewCredentials(client, Box::new(Credentials { data, ..Credentials::default() })));
+        let credentials = Box::new(Credentials { data, ..Credentials::default() });
+        self.cx.request_node(HostRequest::RenewCredentials(ConnId(client.0), credentials));
     }
 
     fn audit_denied(&mut self, client: ClientId, action: Action, object: &str, reason: &str) {

@@ -13,9 +13,10 @@ use crate::ownership::OwnershipGate;
 use crate::state::StateLog;
 use crate::topics::TopicTasks;
 use api::event::ClientEvent;
+use api::hosted::{HostEvent, HostRequest, ServiceInput};
 use api::request::ClientRequest;
 use base::{Mono, Now, Rng, earliest};
-use service::{AdminRequest, AdminResponse, Event, Metric, Service, StopReason, Version};
+use service::{AdminRequest, AdminResponse, ClientId, Event, Metric, Service, StopReason, Version};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
@@ -91,50 +92,60 @@ impl Host {
     /// Stops the host because its process is stopping. It still stores the messages that it has received.
     pub fn shut_down(&mut self, now: Now) {
         let is_running = self.phase == Phase::Running;
-        self.handle(now, Input::Stop("the server is stopping".into()));
+        self.handle(now, Input::Node(HostEvent::Stop("the server is stopping".into())));
         self.is_shutting_down = is_running;
     }
 
     fn apply(&mut self, now: Now, input: Input) {
         let HostEnv { cx, clients, topics, state, .. } = &mut self.env;
         cx.now = now;
-        self.is_shutting_down &= !matches!(input, Input::Stop(_));
+        self.is_shutting_down &= !matches!(input, Input::Node(HostEvent::Stop(_)));
         match input {
-            Input::Attached(id, info) => {
+            Input::Node(HostEvent::Attached(conn, info)) => {
+                let id = ClientId(conn.0);
                 clients.add(id);
                 clients.push(id, Event::Attached(id, info));
             }
-            Input::Data(id, data) => clients.push(id, Event::Data(id, data)),
-            Input::PermissionsChanged(id, permissions) => clients.push(id, Event::PermissionsChanged(id, permissions)),
-            Input::CredentialsRenewed(id) => clients.push(id, Event::CredentialsRenewed(id)),
-            Input::CredentialsExpired(id, text) => clients.push(id, Event::CredentialsExpired(id, text)),
-            Input::Interrupted(id) => {
-                let text = "the node of this connection is stopping or unreachable; connect again";
-                clients.push(id, Event::Interrupted(id, text.to_owned()));
-            }
-            Input::Detached(id) => clients.detach(id),
-            Input::Written(id, bytes) => {
-                cx.events.extend(clients.confirm_written(id, bytes).then_some(Event::Writable(id)))
-            }
-            Input::Stop(reason) if self.phase == Phase::Running => {
+            Input::Node(HostEvent::Client(conn, input)) => self.apply_client(ClientId(conn.0), input),
+            Input::Node(HostEvent::Stop(reason)) if self.phase == Phase::Running => {
                 self.phase = Phase::Draining(reason, now.mono + DRAIN_TIMEOUT)
             }
             Input::Event(LOCAL, ClientEvent::ConnectionError { text, .. }) => self.stop(text.into()),
-            Input::Stop(reason) => self.stop(reason),
+            Input::Node(HostEvent::Stop(reason)) => self.stop(reason),
             Input::Event(session, event) => self.from_broker.push_back((session, Some(event))),
             Input::SessionEnded(session) => self.from_broker.push_back((session, None)),
             Input::Paused(session) => drop(cx.paused_sessions.insert(session)),
             Input::Resumed(session) => drop(cx.paused_sessions.remove(&session)),
             Input::HttpResponse(id, status, body) => topics.handle_reply(id, Reply::Http(status, body), cx),
-            Input::Admin(id, request) => self.admin_requests.push_back((id, request)),
-            Input::Replication(replication) if replication == cx.config.replication => (),
-            Input::Replication(replication) => {
+            Input::Node(HostEvent::Admin(id, request)) => self.admin_requests.push_back((id, request)),
+            Input::Node(HostEvent::Regions(replication)) if replication == cx.config.replication => (),
+            Input::Node(HostEvent::Regions(replication)) => {
                 cx.config.replication = replication;
                 state.start_epoch(topics, cx);
             }
-            Input::Metadata(metadata) => cx.config.metadata = metadata,
-            Input::OwnershipConfirmed => self.unconfirmed.confirm(),
-            Input::Throttled(time) => cx.throttled_until = now.mono + time,
+            Input::Node(HostEvent::Metadata(metadata)) => cx.config.metadata = metadata,
+            Input::Node(HostEvent::OwnershipConfirmed) => self.unconfirmed.confirm(),
+            Input::Node(HostEvent::Throttled(time)) => cx.throttled_until = now.mono + time,
+        }
+    }
+
+    fn apply_client(&mut self, id: ClientId, input: ServiceInput) {
+        let HostEnv { cx, clients, .. } = &mut self.env;
+        match input {
+            ServiceInput::Data(data) => clients.push(id, Event::Data(id, data)),
+            ServiceInput::PermissionsChanged(permissions) => {
+                clients.push(id, Event::PermissionsChanged(id, permissions))
+            }
+            ServiceInput::CredentialsRenewed => clients.push(id, Event::CredentialsRenewed(id)),
+            ServiceInput::CredentialsExpired(text) => clients.push(id, Event::CredentialsExpired(id, text)),
+            ServiceInput::Interrupted => {
+                let text = "the node of this connection is stopping or unreachable; connect again";
+                clients.push(id, Event::Interrupted(id, text.to_owned()));
+            }
+            ServiceInput::Detached => clients.detach(id),
+            ServiceInput::Written(bytes) => {
+                cx.events.extend(clients.confirm_written(id, bytes).then_some(Event::Writable(id)))
+            }
         }
     }
 
@@ -145,14 +156,12 @@ impl Host {
         }
         self.env.cx.now = now;
         if self.unconfirmed.take_request(now.mono) {
-            self.env.cx.effects.push(Effect::ConfirmOwnership);
+            self.env.cx.request_node(HostRequest::ConfirmOwnership);
         }
         self.serve_storage();
         if self.phase == Phase::Running && self.env.state.restart_at.is_some_and(|at| at <= now.mono) {
-            self.handle(
-                now,
-                Input::Stop("the service restarts to add the state of the previous primary region".into()),
-            );
+            let reason = "the service restarts to add the state of the previous primary region";
+            self.handle(now, Input::Node(HostEvent::Stop(reason.into())));
         }
         if let Phase::Draining(reason, deadline) = &self.phase
             && (*deadline <= now.mono || self.env.state.written <= self.env.state.durable)
@@ -172,7 +181,7 @@ impl Host {
         clients.flush(&mut cx.effects, &mut cx.events);
         let Deliveries { messages, bytes } = std::mem::take(uncharged);
         if messages > 0 {
-            cx.effects.push(Effect::ChargeDeliveries { messages, bytes });
+            cx.request_node(HostRequest::ChargeDeliveries { messages, bytes });
         }
         if let Some(error) = topics.state_error.clone() {
             self.fail(error.text);
@@ -186,7 +195,7 @@ impl Host {
                 .map(|(id, _)| id)
                 .chain(std::mem::take(&mut self.env.deferred.waiting).into_values())
                 .chain(self.admin_responses.drain(..).map(|(_, id, _)| id));
-            self.env.cx.effects.extend(waiting.map(|id| Effect::AdminResponse(id, Err((503, reason.clone())))));
+            waiting.for_each(|id| self.env.cx.request_node(HostRequest::AdminResponse(id, Err((503, reason.clone())))));
             self.env.cx.effects.push(Effect::Stopped(reason.clone()));
             self.phase = Phase::Stopped;
         }
@@ -234,8 +243,8 @@ impl Host {
             Phase::Stopping(..) | Phase::Stopped => return,
         }
         for input in self.unconfirmed.drain() {
-            if let Input::Attached(id, _) = input {
-                self.env.clients.add(id);
+            if let Input::Node(HostEvent::Attached(conn, _)) = input {
+                self.env.clients.add(ClientId(conn.0));
             }
         }
         self.env.clients.close_all(&mut self.env.cx.effects);
@@ -276,7 +285,7 @@ impl Host {
             Ok(Some(event)) => {
                 if matches!((&event, &self.phase), (Event::Started, Phase::Loading)) {
                     self.phase = Phase::Running;
-                    self.env.cx.effects.push(Effect::Started);
+                    self.env.cx.request_node(HostRequest::Started);
                 }
                 if matches!(self.phase, Phase::Running | Phase::Draining(..)) {
                     self.service.handle(event, &mut self.env);
@@ -329,7 +338,7 @@ impl Host {
         while let Some((_, id, response)) =
             self.admin_responses.pop_front_if(|(version, ..)| *version <= self.env.state.durable)
         {
-            self.env.cx.effects.push(Effect::AdminResponse(id, response));
+            self.env.cx.request_node(HostRequest::AdminResponse(id, response));
         }
     }
 }

@@ -2,7 +2,8 @@
 
 use crate::call::Call;
 use crate::context::{Context, Ids, REQUEST_TIMEOUT, RETRY, Reply, error_of};
-use crate::io::{LOCAL, Method};
+use crate::io::LOCAL;
+use api::admin_command::Method;
 use api::event::ClientEvent;
 use api::request::ClientRequest;
 use api::topic_id::TopicQuery;

@@ -29,4 +29,4 @@ mod topics;
 mod writer;
 
 pub use host::Host;
-pub use io::{Effect, HostConfig, Input, LOCAL, Method, Replication};
+pub use io::{Effect, HostConfig, Input, LOCAL};

@@ -2,8 +2,8 @@
 
 use crate::call::{Call, segment};
 use crate::context::{Context, Ids, Reply, unavailable};
-use crate::io::Method;
 use crate::layout::Layout;
+use api::admin_command::Method;
 use serde_json::Value;
 use service::{Error, Ticket};
 

@@ -133,24 +133,16 @@ impl TopicTasks {
 
     pub(crate) fn handle_event(&mut self, event: ClientEvent, cx: &mut Context) {
         let id = match &event {
-            ClientEvent::Entry(entry) => entry.consumer_id,
-            ClientEvent::ProducerReady(ready) => ready.request_id,
-            ClientEvent::FoundTopic(found) => found.request_id,
+            ClientEvent::Entry(entry) => Some(entry.consumer_id),
             ClientEvent::SendReceipt { producer_id: id, .. }
             | ClientEvent::SendError { producer_id: id, .. }
             | ClientEvent::ProducerClosed { producer_id: id }
-            | ClientEvent::ConsumerClosed { consumer_id: id }
-            | ClientEvent::Success { request_id: id }
-            | ClientEvent::Rejected { request_id: id, .. }
-            | ClientEvent::ConsumerRejected { request_id: id, .. }
-            | ClientEvent::Partitions { request_id: id, .. }
-            | ClientEvent::Lookup { request_id: id, .. }
-            | ClientEvent::Acked { request_id: id, .. }
-            | ClientEvent::LastMessage { request_id: id, .. }
-            | ClientEvent::ConsumerStats { request_id: id, .. } => *id,
-            _ => return,
+            | ClientEvent::ConsumerClosed { consumer_id: id } => Some(*id),
+            other => other.request_id(),
         };
-        self.handle_reply(id, Reply::Event(event), cx);
+        if let Some(id) = id {
+            self.handle_reply(id, Reply::Event(event), cx);
+        }
     }
 
     pub(crate) fn handle_reply(&mut self, id: u64, reply: Reply, cx: &mut Context) {

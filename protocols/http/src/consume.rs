@@ -29,7 +29,7 @@ const PENDING_ACKS_MAX: usize = 1000;
 /// The ids of the requests for a start position, by consumer. A late response must not pass for that of a new subscribe request.
 const START_REQUESTS: Range<u64> = 1 << 32..1 << 33;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct PartitionConsumer {
     partition: i32,
     /// Where a new subscription begins.
@@ -58,15 +58,8 @@ impl PartitionConsumer {
         Self {
             partition: topic.partition().and_then(|index| i32::try_from(index).ok()).unwrap_or(-1),
             start,
-            is_deleted: false,
             skip_through,
-            last: None,
-            subscribed: false,
-            awaits_start: false,
-            ended: false,
-            permits: 0,
-            queued: 0,
-            acks: Vec::new(),
+            ..Self::default()
         }
     }
 }
@@ -150,15 +143,9 @@ impl Subscriber {
             durability: spec.durability,
             consumer_name: spec.name.clone(),
             priority_level: spec.priority,
-            key_shared: None,
-            epoch: None,
-            metadata: BTreeMap::new(),
             start: last.map_or(self.consumers[index].start, |last| after(last).0),
-            properties: BTreeMap::new(),
-            schema: None,
-            read_compacted: false,
-            replicated: false,
             create_topic: !spec.is_by_pattern,
+            ..SubscribeRequest::default()
         }))));
     }
 
@@ -417,13 +404,7 @@ impl Subscriber {
         if let Some(CurrentEntry { consumer, unpacked, messages, bytes }) = self.current.take() {
             self.consumers[consumer].queued -= messages;
             if self.spec.auto_ack {
-                let acked = AckedIds::Individual(vec![unpacked.remaining()]);
-                fx.push(HandlerAction::Request(ClientRequest::Ack(AckRequest {
-                    consumer_id: consumer as u64,
-                    request_id: None,
-                    acked,
-                    txn: None,
-                })));
+                acknowledge(consumer as u64, vec![unpacked.remaining()], fx);
             }
             fx.push(HandlerAction::Consumed { consumer_id: consumer as u64, bytes });
             // The entry may have had no message for the client.

@@ -241,16 +241,12 @@ impl TopicLookup {
 
     fn decide(&mut self) -> Result<LookupProgress, WebError> {
         let topics = (0..).zip(std::mem::take(&mut self.topics)).collect();
+        let local = Placement { topics, may_log_in: self.may_log_in, is_kafka: self.is_kafka, ..Placement::default() };
         let Some(other) = self.owners.values().find(|owner| !owner.is_local) else {
-            return Ok(LookupProgress::Resolved(Placement {
-                topics,
-                may_log_in: self.may_log_in,
-                is_kafka: self.is_kafka,
-                ..Placement::default()
-            }));
+            return Ok(LookupProgress::Resolved(local));
         };
         let region = self.owners.values().find_map(|owner| owner.region.as_ref());
-        let placement = self.placement(topics);
+        let placement = self.placement(local);
         let is_one = self.owners.values().all(|owner| !owner.is_local && owner.urls == other.urls);
         let is_sibling_shard = other.http_url.is_none() && other.https_url.is_none() && other.relay_to.is_some();
         // Browsers follow no redirect of a WebSocket.
@@ -275,9 +271,7 @@ impl TopicLookup {
     }
 
     /// Maps each partition to its node; `None` if requests cannot be relayed to one of them.
-    fn placement(&self, topics: BTreeMap<u64, TopicName>) -> Option<Placement> {
-        let mut placement =
-            Placement { topics, may_log_in: self.may_log_in, is_kafka: self.is_kafka, ..Placement::default() };
+    fn placement(&self, mut placement: Placement) -> Option<Placement> {
         for (id, owner) in self.owners.iter().filter(|(_, owner)| !owner.is_local) {
             let node = placement.index_of(owner)?;
             placement.owners.insert(*id, node);

@@ -71,7 +71,7 @@ pub(crate) fn fetch_groups(scope: &Scope, request: OffsetFetchRequest, version: 
             topics.collect()
         });
         let one = OffsetFetchRequest::default().with_group_id(id.clone()).with_topics(topics);
-        fetch_as(sender, scope, &one.with_require_stable(request.require_stable), version)
+        fetch(sender, scope, &one.with_require_stable(request.require_stable), version)
             .map(|found| as_group(found).with_group_id(id))
     });
     Task::all(groups).map(|groups| OffsetFetchResponse::default().with_groups(groups))
@@ -92,11 +92,7 @@ fn as_group(response: OffsetFetchResponse) -> OffsetFetchResponseGroup {
     OffsetFetchResponseGroup::default().with_error_code(response.error_code).with_topics(topics.collect())
 }
 
-pub(crate) fn fetch(scope: &Scope, request: &OffsetFetchRequest, version: i16) -> Task<OffsetFetchResponse> {
-    fetch_as(None, scope, request, version)
-}
-
-fn fetch_as(
+pub(crate) fn fetch(
     member: Option<(Member, i32)>,
     scope: &Scope,
     request: &OffsetFetchRequest,

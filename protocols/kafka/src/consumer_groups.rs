@@ -10,9 +10,8 @@ use api::group::consumer::{
     RegexMatch, STATIC_LEAVE_EPOCH, by_topic,
 };
 use api::group::{GroupError, GroupOp, GroupReply};
-use api::request::{ClientRequest, ListNamespaceRequest};
 use api::topic_id::TopicId;
-use base::{Domain, TopicName};
+use base::TopicName;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
@@ -129,17 +128,8 @@ fn match_topics(scope: &Scope, regex: String) -> Fallible<RegexMatch> {
         1..=REGEX_BYTES_MAX => (),
         _ => return Task::Done(Err(too_complex())),
     }
-    let (scope, namespace, pattern) = (scope.clone(), scope.namespace.to_string(), Some(regex.clone()));
-    let domains = &[Domain::Persistent];
-    let list = move |request_id| ListNamespaceRequest {
-        request_id,
-        namespace,
-        domains,
-        pattern,
-        is_pattern_local: true,
-        known_hash: None,
-    };
-    scope::call(|id| ClientRequest::ListNamespace(Box::new(list(id)))).map(move |event| match event {
+    let scope = scope.clone();
+    scope.list(Some(regex.clone())).map(move |event| match event {
         Some(ClientEvent::NamespaceTopics { is_filtered: false, .. }) => Err(too_complex()),
         Some(ClientEvent::NamespaceTopics { names, .. }) => {
             let parsed = names.into_iter().flatten().filter_map(|name| TopicName::parse(&name).ok());

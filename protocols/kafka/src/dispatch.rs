@@ -10,7 +10,7 @@ use crate::frame::{Header, Request, Response};
 use crate::produce::{Producers, Receipt};
 use crate::scope::Scope;
 use crate::share::{self, ShareSession};
-use crate::task::{Effect, Output, Reply, Task, Tasks, request_id_of};
+use crate::task::{Effect, Output, Reply, Task, Tasks};
 use crate::transactions::{self, listing};
 use crate::{acls, apis, commits, configs, epochs, groups, metadata, offsets, records, topics};
 use api::event::ClientEvent;
@@ -127,7 +127,7 @@ impl Dispatcher {
             }
             ClientEvent::ProducerClosed { producer_id } => self.producers.handle_closed(producer_id),
             event => {
-                if let Some(id) = request_id_of(&event) {
+                if let Some(id) = event.request_id() {
                     self.handle_reply(now, id, Reply::Node(event), out);
                 }
             }
@@ -200,7 +200,7 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::OffsetFetch if version >= 8 => {
             encoded(header, commits::fetch_groups(scope, request.decode()?, version))
         }
-        ApiKey::OffsetFetch => encoded(header, commits::fetch(scope, &request.decode()?, version)),
+        ApiKey::OffsetFetch => encoded(header, commits::fetch(None, scope, &request.decode()?, version)),
         ApiKey::OffsetDelete => encoded(header, commits::delete(scope, request.decode()?)),
 
         ApiKey::CreateTopics => encoded(header, topics::create(scope, request.decode()?)),
@@ -223,6 +223,13 @@ fn task_for(request: &Request, scope: &Scope) -> Result<Task<Response>, String> 
         ApiKey::DescribeAcls => Task::Done(header.respond(&acls::describe())),
         ApiKey::CreateAcls => Task::Done(header.respond(&acls::create(&request.decode()?))),
         ApiKey::DeleteAcls => Task::Done(header.respond(&acls::delete(&request.decode()?))),
-        key => share::task_for(request, scope)?.ok_or_else(|| format!("{key:?} is not valid after the login"))?,
+        ApiKey::ShareGroupHeartbeat => {
+            encoded(header, share::members::heartbeat(scope, request.decode()?, &request.client_id))
+        }
+        ApiKey::ShareGroupDescribe => encoded(header, share::members::describe(scope, request.decode()?)),
+        ApiKey::DescribeShareGroupOffsets => encoded(header, share::offsets::describe(scope, request.decode()?)),
+        ApiKey::AlterShareGroupOffsets => encoded(header, share::offsets::alter(scope, request.decode()?)),
+        ApiKey::DeleteShareGroupOffsets => encoded(header, share::offsets::delete(scope, request.decode()?)),
+        key => return Err(format!("{key:?} is not valid after the login")),
     })
 }

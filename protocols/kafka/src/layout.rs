@@ -35,6 +35,12 @@ pub(crate) struct Scanner<'a> {
     items_left: usize,
 }
 
+/// The bytes after the compact string that starts here.
+pub(crate) fn after_text(bytes: &[u8]) -> Option<&[u8]> {
+    let mut scanner = Scanner::new(bytes, 0, true);
+    scanner.field(&Field::Text).map(|()| scanner.rest)
+}
+
 impl<'a> Scanner<'a> {
     pub(crate) fn new(bytes: &'a [u8], version: i16, is_flexible: bool) -> Self {
         Self { rest: bytes, version, is_flexible, items_left: ITEMS_MAX }

@@ -6,7 +6,7 @@ use crate::errors::{self, Error};
 use crate::replicas;
 use crate::scope::{self, Fallible, Scope, log_of};
 use crate::task::{Call, Task};
-use api::event::LookupResult;
+use api::event::{ClientEvent, LookupResult};
 use api::group::coordinator_topic;
 use api::nodes::{BundleOwners, NodeAddresses, NodeList, OwnerEpochs};
 use api::topic_id::Replicas;
@@ -167,8 +167,9 @@ pub(crate) fn metadata(scope: &Scope, request: MetadataRequest, version: i16) ->
 
 /// A role that may not list the namespace sees no topics, as in Kafka.
 pub(crate) fn topic_names(scope: &Scope) -> Task<BTreeSet<StrBytes>> {
-    scope.list().map(|listed| {
-        let parsed = listed.into_iter().flatten().filter_map(|name| TopicName::parse(&name).ok());
+    scope.list(None).map(|event| {
+        let Some(ClientEvent::NamespaceTopics { names, .. }) = event else { return BTreeSet::new() };
+        let parsed = names.into_iter().flatten().filter_map(|name| TopicName::parse(&name).ok());
         parsed.map(|topic| topic.partitioned().local().to_owned().into()).collect()
     })
 }

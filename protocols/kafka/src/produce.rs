@@ -81,6 +81,7 @@ struct Checked {
     addition: Option<Fallible<()>>,
 }
 
+#[derive(Default)]
 struct Producer {
     topic: String,
     index: i32,
@@ -221,16 +222,7 @@ impl Producers {
         }
         let producer_id = out.next_id();
         self.ids.entry(topic.to_owned()).or_default().insert(index, producer_id);
-        let producer = Producer {
-            topic: topic.to_owned(),
-            index,
-            unsent: VecDeque::new(),
-            is_waiting: true,
-            is_open: false,
-            added_for: None,
-            slots: VecDeque::new(),
-            first_batch: None,
-        };
+        let producer = Producer { topic: topic.to_owned(), index, is_waiting: true, ..Producer::default() };
         self.by_id.insert(producer_id, producer);
         let opened = scope.log(topic, index).and_then(move |topic| {
             let log = topic.clone();

@@ -101,21 +101,18 @@ impl Scope {
         })
     }
 
-    /// The full names of the namespace's topics, each partition separately.
-    pub(crate) fn list(&self) -> Fallible<Vec<String>> {
+    /// Lists the full names of the topics, each partition separately. A pattern selects by local name.
+    pub(crate) fn list(&self, pattern: Option<String>) -> Task<Option<ClientEvent>> {
         let (namespace, domains) = (self.namespace.to_string(), &[Domain::Persistent]);
         let list = move |request_id| ListNamespaceRequest {
             request_id,
             namespace,
             domains,
-            pattern: None,
-            is_pattern_local: false,
+            is_pattern_local: pattern.is_some(),
+            pattern,
             known_hash: None,
         };
-        call(|id| ClientRequest::ListNamespace(Box::new(list(id)))).map(|event| match event {
-            Some(ClientEvent::NamespaceTopics { names, .. }) => Ok(names.unwrap_or_default()),
-            other => Err(rejection(other)),
-        })
+        call(|id| ClientRequest::ListNamespace(Box::new(list(id))))
     }
 
     pub(crate) fn group(&self, group: &str, op: GroupOp) -> Task<Result<GroupReply, GroupError>> {
@@ -250,6 +247,10 @@ pub(crate) fn rejection(event: Option<ClientEvent>) -> Error {
         }
         _ => Error::new(Code::UnknownServerError, "the broker sent an unexpected response"),
     }
+}
+
+pub(crate) fn succeeded(event: Option<ClientEvent>) -> Result<(), Error> {
+    if matches!(event, Some(ClientEvent::Success { .. })) { Ok(()) } else { Err(rejection(event)) }
 }
 
 pub(crate) fn nodes(namespace: NamespaceName) -> Fallible<NodeList> {

@@ -4,6 +4,7 @@
 //! - I1  a task has at most [`CALLS_MAX`] calls in flight, however many topics a request names.
 
 use crate::forwarded::{ForwardedAck, ShareSessionKey};
+pub use api::admin_command::Method as AdminMethod;
 use api::event::ClientEvent;
 use api::request::ClientRequest;
 use base::Effects;
@@ -34,14 +35,6 @@ pub enum Effect {
     Write(Bytes),
     /// Closes the connection after the earlier writes, for this reason.
     Close(String),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AdminMethod {
-    Get,
-    Put,
-    Post,
-    Delete,
 }
 
 /// A request to the admin API, which authorizes and audits it like any other.
@@ -218,25 +211,5 @@ impl<T> Tasks<T> {
             Call::Forward(request) => Effect::Forward(call_id, request),
             Call::Sleep(time) => Effect::Timer(call_id, time),
         });
-    }
-}
-
-/// The id of the request that an event answers.
-pub(crate) fn request_id_of(event: &ClientEvent) -> Option<u64> {
-    match event {
-        ClientEvent::Success { request_id }
-        | ClientEvent::Rejected { request_id, .. }
-        | ClientEvent::ConsumerRejected { request_id, .. }
-        | ClientEvent::Partitions { request_id, .. }
-        | ClientEvent::Lookup { request_id, .. }
-        | ClientEvent::LastMessage { request_id, .. }
-        | ClientEvent::NamespaceTopics { request_id, .. } => Some(*request_id),
-        ClientEvent::ProducerReady(ready) => Some(ready.request_id),
-        ClientEvent::FoundTopic(found) => Some(found.request_id),
-        ClientEvent::ProducerTxn(response) => Some(response.request_id),
-        ClientEvent::Nodes(list) => Some(list.request_id),
-        ClientEvent::Offsets(response) => Some(response.request_id),
-        ClientEvent::Group(response) => Some(response.request_id),
-        _ => None,
     }
 }

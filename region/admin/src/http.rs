@@ -14,14 +14,7 @@ use bytes::Bytes;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HttpId(pub u64);
 
-/// The supported HTTP methods.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Method {
-    Get,
-    Put,
-    Post,
-    Delete,
-}
+pub use api::admin_command::Method;
 
 /// The request's scheme. A TLS client is only redirected to TLS addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -18,6 +18,15 @@ use std::collections::BTreeMap;
 use tenancy::{BundleRange, Directory};
 use wire::stored::StoredHead;
 
+/// The HTTP methods of the admin API.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Method {
+    Get,
+    Put,
+    Post,
+    Delete,
+}
+
 /// An operator's command.
 #[derive(Clone, Debug)]
 pub enum AdminCommand {

@@ -79,8 +79,9 @@ pub enum KeyOrder {
 }
 
 /// Whether the subscription outlives its consumers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Durability {
+    #[default]
     Durable,
     NonDurable,
 }

@@ -308,6 +308,28 @@ impl From<Delivery<'_>> for OwnedDelivery {
 const EVENT_OVERHEAD_BYTES: u64 = 64;
 
 impl ClientEvent {
+    /// The request that this event answers; `None` also for the responses that only Pulsar clients get.
+    pub fn request_id(&self) -> Option<u64> {
+        match self {
+            Self::Success { request_id }
+            | Self::Rejected { request_id, .. }
+            | Self::ConsumerRejected { request_id, .. }
+            | Self::Partitions { request_id, .. }
+            | Self::Lookup { request_id, .. }
+            | Self::Acked { request_id, .. }
+            | Self::ConsumerStats { request_id, .. }
+            | Self::LastMessage { request_id, .. }
+            | Self::NamespaceTopics { request_id, .. } => Some(*request_id),
+            Self::ProducerReady(ready) => Some(ready.request_id),
+            Self::FoundTopic(found) => Some(found.request_id),
+            Self::ProducerTxn(response) => Some(response.request_id),
+            Self::Nodes(list) => Some(list.request_id),
+            Self::Offsets(response) => Some(response.request_id),
+            Self::Group(response) => Some(response.request_id),
+            _ => None,
+        }
+    }
+
     /// The size charged to the connection's window; `ClientInput::Written` releases the same amount.
     pub fn bytes(&self) -> u64 {
         match self {

@@ -222,8 +222,9 @@ impl GroupKind {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum GroupState {
+    #[default]
     Empty,
     PreparingRebalance,
     CompletingRebalance,

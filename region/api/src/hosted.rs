@@ -96,7 +96,7 @@ pub enum HostRequest {
 /// An event for a host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HostEvent {
-    /// A forwarded client.
+    /// The broker sends this only for a forwarded client.
     Attached(ConnId, ClientInfo),
     Client(ConnId, ServiceInput),
     /// With the id of its command.
@@ -111,11 +111,17 @@ pub enum HostEvent {
     OwnershipConfirmed,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NamespaceRegions {
     /// The term and step of the primary record, if there is one.
     pub primary: Option<(u64, u64)>,
     pub regions: Vec<String>,
+}
+
+impl NamespaceRegions {
+    pub fn term(&self) -> u64 {
+        self.primary.map_or(0, |(term, _)| term)
+    }
 }
 
 /// What a host starts with.

@@ -4,9 +4,10 @@ use base::Position;
 use serde::{Deserialize, Serialize};
 
 /// Where a subscription starts or is moved to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StartAt {
     Earliest,
+    #[default]
     Latest,
     /// This entry is the next one read.
     Position(Position),

@@ -262,7 +262,7 @@ pub const IMPORTER: &str = "meridian.import";
 pub const KEEPS_OFFSETS: &str = "meridian.keep-offsets";
 
 /// Creates a consumer.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct SubscribeRequest {
     pub request_id: u64,
     pub consumer_id: u64,

@@ -281,7 +281,8 @@ impl Coordinator {
                     stored.remove_obsolete(now.wall_ms);
                 }
                 let retention_ms = offsets.first().map_or(0, |(_, committed)| committed.retention_ms);
-                let outcomes = stored.commit(offsets, &self.pending, step);
+                let (outcomes, new) = stored.check(offsets, &self.pending, step);
+                stored.store(&new);
                 if outcomes.iter().any(Result::is_ok) {
                     slot.group.used_ms = now.wall_ms;
                     slot.extend_retention(retention_ms);
@@ -303,7 +304,7 @@ impl Coordinator {
         self.table.write(&[Change::RemovePrefix(&rows::key(consumer_rows::PREFIX, name))]);
         let (group, offsets) = (rows::key(rows::GROUPS, name), rows::key(rows::OFFSETS, name));
         self.table.write(&[Change::Remove(&group), Change::RemovePrefix(&offsets)]);
-        (slot.group, slot.row_bytes, slot.offset_bytes) = (Group::new(), 0, 0);
+        (slot.group, slot.row_bytes, slot.offset_bytes) = (Group::default(), 0, 0);
     }
 
     // ---- bookkeeping ----
@@ -313,7 +314,7 @@ impl Coordinator {
         let found = self.groups.remove(name);
         let has_room = found.is_some() || self.groups.len() < GROUPS_MAX;
         let room = if has_room { NAMESPACE_BYTES_MAX.saturating_sub(self.bytes) } else { 0 };
-        let slot = found.unwrap_or_else(|| Slot::new(Group::new(), self.opened, 0));
+        let slot = found.unwrap_or_else(|| Slot::new(Group::default(), self.opened, 0));
         self.bytes -= slot.charged;
         slot.due.map(|due| self.timers.remove(&(due, name.to_owned())));
         (slot, Step { now, room, responses: Vec::new(), must_store: false })
@@ -414,7 +415,8 @@ fn read_groups(table: &mut Table, version: Version, now: Now) -> Option<BTreeMap
         }
     }
     for (key, value) in table.rows(rows::OFFSETS) {
-        let slot = groups.entry(rows::group_of(key)?.to_owned()).or_insert_with(|| Slot::new(Group::new(), version, 0));
+        let slot =
+            groups.entry(rows::group_of(key)?.to_owned()).or_insert_with(|| Slot::new(Group::default(), version, 0));
         slot.offset_bytes += row_bytes(key, value);
         let row = OffsetRow::decode(value)?;
         slot.group.used_ms = slot.group.used_ms.max(row.committed_ms);

@@ -36,7 +36,7 @@ impl Step {
     }
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Group {
     pub state: GroupState,
     pub generation: i32,
@@ -59,23 +59,6 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    pub(crate) fn new() -> Self {
-        Self {
-            state: GroupState::Empty,
-            generation: 0,
-            protocol_type: String::new(),
-            protocol: String::new(),
-            leader: String::new(),
-            members: BTreeMap::new(),
-            instances: BTreeMap::new(),
-            used_ms: 0,
-            consumer: None,
-            pending: BTreeMap::new(),
-            rebalance_deadline: None,
-            delayed_until: None,
-        }
-    }
-
     pub(crate) fn is_idle(&self) -> bool {
         self.state == GroupState::Empty && self.pending.is_empty()
     }

@@ -45,17 +45,6 @@ pub(crate) struct Offsets<'a> {
 }
 
 impl Offsets<'_> {
-    pub(crate) fn commit(
-        &mut self,
-        offsets: Vec<(Partition, CommittedOffset)>,
-        pending: &PendingOffsets,
-        step: &Step,
-    ) -> Vec<Result<(), GroupError>> {
-        let (outcomes, new) = self.check(offsets, pending, step);
-        self.store(&new);
-        outcomes
-    }
-
     /// Stores committed offsets, also those of a transaction.
     pub(crate) fn store(&mut self, new: &Rows) {
         for (key, value) in new {

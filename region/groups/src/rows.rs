@@ -117,7 +117,7 @@ pub(crate) fn encode_group(group: &Group) -> Vec<u8> {
 
 /// The members' sessions start at `now`.
 pub(crate) fn decode_group(mut input: &[u8], now: Mono) -> Option<Group> {
-    let (input, mut group) = (&mut input, Group::new());
+    let (input, mut group) = (&mut input, Group::default());
     (group.generation, group.used_ms) = (input.try_get_i32().ok()?, input.try_get_u64().ok()?);
     (group.protocol_type, group.protocol, group.leader) = (take_text(input)?, take_text(input)?, take_text(input)?);
     for _ in 0..input.try_get_u32().ok()? {

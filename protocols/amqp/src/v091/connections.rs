@@ -8,14 +8,15 @@ use crate::v091::frame;
 use crate::v091::handshake::Hello;
 use crate::v091::memory::{Budget, MemoryLimits};
 use base::Mono;
+use base::timers::Timers;
 use service::{ClientId, ClientInfo, Env};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
 #[derive(Default)]
 pub(crate) struct Connections {
     by_id: BTreeMap<ClientId, Box<(Peer, Connection)>>,
-    deadlines: BTreeSet<(Mono, ClientId)>,
+    deadlines: Timers<ClientId>,
     budget: Budget,
     buffer: Vec<u8>,
 }
@@ -29,7 +30,7 @@ impl Connections {
         let peer = Peer { id, address: info.peer, is_tls: info.is_tls, role: info.role, hello };
         let budget = self.budget.for_connection(MemoryLimits { message_bytes_max: env.message_bytes_max() });
         let connection = Connection::open(budget, &mut Context { host, env, peer: &peer, buffer: &mut self.buffer });
-        self.deadlines.extend(connection.deadline().map(|at| (at, id)));
+        self.deadlines.set(id, connection.deadline());
         self.by_id.insert(id, Box::new((peer, connection)));
     }
 
@@ -45,10 +46,7 @@ impl Connections {
         let before = connection.deadline();
         apply(connection, &mut Context { host, env, peer, buffer: &mut self.buffer });
         if connection.deadline() != before {
-            if let Some(at) = before {
-                self.deadlines.remove(&(at, id));
-            }
-            self.deadlines.extend(connection.deadline().map(|at| (at, id)));
+            self.deadlines.set(id, connection.deadline());
         }
         if connection.is_closed() {
             self.by_id.remove(&id);
@@ -58,13 +56,13 @@ impl Connections {
     pub(crate) fn advance(&mut self, host: &mut VirtualHost, env: &mut dyn Env) {
         const DEADLINES_PER_TURN: usize = 1000;
         for _ in 0..DEADLINES_PER_TURN {
-            let Some(&(_, id)) = self.deadlines.first().filter(|(at, _)| *at <= env.now().mono) else { break };
+            let Some(id) = self.deadlines.due(env.now().mono).next() else { break };
             self.with(id, host, env, Connection::on_deadline);
         }
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.deadlines.first().map(|(at, _)| *at)
+        self.deadlines.next()
     }
 
     /// Only tells the clients: cancelling their consumers would delete auto-delete queues.

@@ -126,10 +126,9 @@ impl Negotiation {
         match &mut self.stage {
             Stage::Amqp1(handshake) => return Ok(Some(handshake.advance(input, output))),
             Stage::Header if input.len() < PROTOCOL_HEADER.len() => return Ok(Some(Step::NeedMore)),
-            Stage::Header if crate::v1::is_header(input) && self.has_certificate => {
-                self.stage = Stage::Amqp1(crate::v1::handshake_with_certificate());
+            Stage::Header if crate::v1::is_header(input) => {
+                self.stage = Stage::Amqp1(crate::v1::handshake(self.has_certificate))
             }
-            Stage::Header if crate::v1::is_header(input) => self.stage = Stage::Amqp1(crate::v1::handshake()),
             // Older clients of 0-9-1 send the header of 0-9.
             Stage::Header if input.starts_with(PROTOCOL_HEADER) || input.starts_with(b"AMQP\x01\x01\0\x09") => {
                 input.advance(PROTOCOL_HEADER.len());

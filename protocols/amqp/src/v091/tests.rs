@@ -80,7 +80,7 @@ impl Output {
 
 /// A client with channel 1 open and the queue `q` declared.
 fn connect(host: &mut TestHost) -> ClientId {
-    let client = host.connect(crate::handshake(), &greeting("PLAIN", b"\0guest\0guest", "/")).unwrap();
+    let client = host.connect(crate::handshake(false), &greeting("PLAIN", b"\0guest\0guest", "/")).unwrap();
     let output = call(host, client, &[command!(1, Channel, channel::Open), declare("q")]);
     assert_eq!(output.methods.last(), Some(&method!(Channel, channel::OpenOk {})));
     client

@@ -25,13 +25,9 @@ pub(crate) fn is_header(input: &[u8]) -> bool {
 }
 
 /// Its input includes the protocol header.
-pub(crate) fn handshake() -> Box<dyn Handshake> {
-    Box::new(Expecting::FirstHeader { has_certificate: false })
-}
-
-/// Also offers SASL EXTERNAL. Qpid Proton chooses it whenever it is offered, even if it has only a password.
-pub(crate) fn handshake_with_certificate() -> Box<dyn Handshake> {
-    Box::new(Expecting::FirstHeader { has_certificate: true })
+/// Offers SASL EXTERNAL only with a certificate: Qpid Proton always chooses it, even if it has only a password.
+pub(crate) fn handshake(has_certificate: bool) -> Box<dyn Handshake> {
+    Box::new(Expecting::FirstHeader { has_certificate })
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

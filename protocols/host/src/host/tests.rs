@@ -150,7 +150,10 @@ fn a_shutdown_stores_the_pending_messages() {
 
 #[test]
 fn a_shutdown_opens_no_producer_once_another_host_may_be_running() {
-    assert_eq!(stored_at_shutdown(|fixture| fixture.host.handle(fixture.now, Input::Stop("moved".into()))), 0);
+    assert_eq!(
+        stored_at_shutdown(|fixture| fixture.host.handle(fixture.now, Input::Node(HostEvent::Stop("moved".into())))),
+        0
+    );
     let fence =
         |fixture: &mut Fixture| fixture.emit(ClientEvent::ProducerClosed { producer_id: fixture.state_producer });
     assert_eq!(stored_at_shutdown(fence), 0);

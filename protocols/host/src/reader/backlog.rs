@@ -6,7 +6,7 @@
 use crate::call::Call;
 use crate::context::{Context, Reply};
 use crate::handle::Handle;
-use crate::io::Method;
+use api::admin_command::Method;
 use base::Mono;
 use service::{Blocker, ConsumerSpec, Mode};
 use std::time::Duration;

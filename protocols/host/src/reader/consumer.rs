@@ -17,7 +17,6 @@ use api::position::StartAt;
 use api::request::{AckRequest, AckedIds, ClientRequest, ONLY_EXISTING, SubscribeRequest};
 use base::{Mono, Position};
 use service::{Blocker, ConsumerId, ConsumerSpec, Event, MessageId, Mode, Received, Stamp};
-use std::collections::BTreeMap;
 use wire::payload::PayloadView;
 
 pub(super) struct Consumer {
@@ -102,8 +101,6 @@ impl Consumer {
                 sub_type: if spec.mode == Mode::Log { SubType::Exclusive } else { SubType::Shared },
                 durability: Durability::Durable,
                 consumer_name: cx.producer_name.clone(),
-                priority_level: 0,
-                key_shared: None,
                 // The broker closes the consumers of earlier hosts, which would share the queue's messages.
                 epoch: cx.host_epoch.filter(|_| spec.mode == Mode::Queue),
                 metadata: self
@@ -112,14 +109,11 @@ impl Consumer {
                     .into_iter()
                     .collect(),
                 start: if spec.start.is_latest(topic_id) { StartAt::Latest } else { StartAt::Earliest },
-                properties: BTreeMap::new(),
                 // Without a primary, each region's service needs every message of a log.
                 replicated: spec.mode == Mode::Queue
                     || spec.topic == cx.config.kind.state_topic()
                     || cx.config.replication.primary.is_some(),
-                schema: None,
-                read_compacted: false,
-                create_topic: false,
+                ..SubscribeRequest::default()
             }))
         });
     }

@@ -8,22 +8,10 @@ use api::event::{ClientEvent, ErrorCode, LookupResult};
 use api::request::ClientRequest;
 use base::{Effects, Now, seeded};
 
-/// The id of the producer or consumer that a response concerns.
-fn response_id(event: &ClientEvent) -> Option<u64> {
-    match event {
-        ClientEvent::Lookup { request_id, .. }
-        | ClientEvent::Success { request_id }
-        | ClientEvent::Rejected { request_id, .. }
-        | ClientEvent::ConsumerRejected { request_id, .. } => Some(*request_id),
-        ClientEvent::ProducerReady(ready) => Some(ready.request_id),
-        _ => None,
-    }
-}
-
 impl Session {
     /// Whether an event belongs to the reconnection of a lost partition. A successful reopen goes to the handler.
     pub(super) fn is_reconnect_event(&mut self, now: Now, event: &ClientEvent) -> bool {
-        let Some(id) = response_id(event).filter(|id| self.reconnects.is_lost(*id)) else { return false };
+        let Some(id) = event.request_id().filter(|id| self.reconnects.is_lost(*id)) else { return false };
         match event {
             ClientEvent::Lookup { .. } => true,
             ClientEvent::Rejected { code, .. } | ClientEvent::ConsumerRejected { code, .. }

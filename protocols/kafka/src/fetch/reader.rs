@@ -89,10 +89,8 @@ impl Reader {
                 let request = subscribe_request(id, log.clone(), name, position);
                 let subscribe =
                     move |request_id| ClientRequest::Subscribe(Box::new(SubscribeRequest { request_id, ..request }));
-                scope::call(subscribe).map(move |event| match event {
-                    Some(ClientEvent::Success { .. }) => Ok(Self::new(id, log, next, offsets, position)),
-                    other => Err(scope::rejection(other)),
-                })
+                let reader = Self::new(id, log, next, offsets, position);
+                scope::call(subscribe).map(|event| scope::succeeded(event).map(|()| reader))
             })
         })
     }
@@ -254,22 +252,15 @@ impl Reader {
 
 fn subscribe_request(consumer_id: u64, topic: String, name: String, after: Position) -> SubscribeRequest {
     SubscribeRequest {
-        request_id: 0,
         consumer_id,
         topic,
         subscription: name.clone(),
         sub_type: SubType::Exclusive,
         durability: Durability::NonDurable,
         consumer_name: name,
-        priority_level: 0,
-        key_shared: None,
-        epoch: None,
         metadata: BTreeMap::from([(BY_OFFSET.to_owned(), "true".to_owned())]),
         start: StartAt::After(after),
-        properties: BTreeMap::new(),
-        replicated: false,
-        schema: None,
         read_compacted: true,
-        create_topic: false,
+        ..SubscribeRequest::default()
     }
 }

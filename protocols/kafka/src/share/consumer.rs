@@ -9,11 +9,10 @@
 
 use super::locks::{AckBatch, Acknowledged, Lock, Locks};
 use crate::errors::Error;
-use crate::scope::{self, Fallible};
+use crate::scope::{self, Fallible, succeeded};
 use crate::task::{Effect, Output, Task};
 use api::admin_command::StartAt;
 use api::client::{Durability, SubType};
-use api::event::ClientEvent;
 use api::offsets::{BY_OFFSET, OffsetQuery, StoredDelivery};
 use api::request::{
     AckRequest, AckSubscriptionRequest, AckedId, AckedIds, ClientRequest, OrderedNackRequest, RedeliverRequest,
@@ -25,7 +24,7 @@ use bytes::{Bytes, BytesMut};
 use entry::kafka::append_live;
 use kafka_protocol::ResponseError as Code;
 use kafka_protocol::messages::share_fetch_response::AcquiredRecords;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 use wire::stored::StoredHead;
 
@@ -64,10 +63,6 @@ pub(super) struct Consumer {
     pub has_backlog: bool,
 }
 
-fn succeeded(event: Option<ClientEvent>) -> Result<(), Error> {
-    if matches!(event, Some(ClientEvent::Success { .. })) { Ok(()) } else { Err(scope::rejection(event)) }
-}
-
 /// Unlike `Ack`, this request gets a response even if the broker has just closed the consumer.
 pub(super) fn store_acks(topic: String, subscription: String, ids: Vec<AckedId>) -> Fallible<()> {
     let request = move |request_id| AckSubscriptionRequest { request_id, topic, subscription, ids };
@@ -97,16 +92,10 @@ impl Consumer {
             sub_type: SubType::Shared,
             durability: Durability::Durable,
             consumer_name: member,
-            priority_level: 0,
-            key_shared: None,
-            epoch: None,
             metadata: [BY_OFFSET, SHARE_CONSUMER].map(|key| (key.to_owned(), "true".to_owned())).into(),
             start,
-            properties: BTreeMap::new(),
             replicated: true,
-            schema: None,
-            read_compacted: false,
-            create_topic: false,
+            ..SubscribeRequest::default()
         };
         let reply = scope::call(|request_id| ClientRequest::Subscribe(Box::new(request(request_id))));
         // This query fails as a client expects if the partition has another owner.

@@ -6,7 +6,8 @@ use super::consumer::Room;
 use super::locks::AckBatch;
 use crate::errors::{self, Error};
 use crate::frame::{Header, LENGTH_BYTES, Request, Response};
-use bytes::{Buf, Bytes};
+use crate::layout::after_text;
+use bytes::Bytes;
 use kafka_protocol::messages::share_acknowledge_response::{self, ShareAcknowledgeTopicResponse};
 use kafka_protocol::messages::share_fetch_response::{PartitionData, ShareFetchableTopicResponse};
 use kafka_protocol::messages::{
@@ -74,19 +75,6 @@ impl ShareRequest {
         let wait = Duration::from_millis(request.max_wait_ms.clamp(0, WAIT_MAX_MS).cast_unsigned().into());
         Ok(Self { forgotten, room, wait, ..common_fields!(request) })
     }
-}
-
-/// What follows the compact string at the start of `bytes`.
-fn after_text(mut bytes: &[u8]) -> Option<&[u8]> {
-    let mut length = 0;
-    for shift in [0, 7, 14, 21] {
-        let byte = bytes.try_get_u8().ok()?;
-        length |= usize::from(byte & 0x7f) << shift;
-        if byte < 0x80 {
-            return bytes.get(length.saturating_sub(1)..);
-        }
-    }
-    None
 }
 
 /// A request starts with two strings and `fixed` bytes, after which version 2 has `added` more.

@@ -201,10 +201,6 @@ impl Links {
         self.by_key.extract_if(.., |(shard, _), _| shard.node() == node).map(|(key, _)| key).collect()
     }
 
-    fn remove(&mut self, key: LinkKey) {
-        self.by_key.remove(&key);
-    }
-
     /// Queues a message for an owner, and returns its encoded size.
     pub(super) fn send_to_owner(
         &mut self,
@@ -254,7 +250,7 @@ impl Links {
                 return received;
             }
             Some(_) => {
-                self.remove(key);
+                self.by_key.remove(&key);
                 received.ended = Some("data between the nodes was lost");
             }
             None => (),

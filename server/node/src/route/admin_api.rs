@@ -42,7 +42,7 @@ impl Node {
     }
 
     pub(super) fn run_command(&mut self, now: Now, id: AdminId, command: AdminCommand) {
-        let (uploader, collector) = (self.uploader.stats(), self.collector_stats());
+        let (uploader, collector) = (self.uploader.stats(), self.collector.stats());
         self.broker.set_offloader_stats(OffloaderStats { uploader, collector });
         self.send_to_broker(now, BrokerInput::Admin { id, command });
     }

@@ -5,17 +5,9 @@ use api::io::BrokerInput;
 use base::{Effects, Now, RequestId};
 use context::owners::Component;
 use offload::{Destination, OffloadRequest, StoreRequest, StoreResponse, StoreResult};
-use offloader::{CollectorEffect, CollectorStats, Uploader, UploaderEffect};
+use offloader::{CollectorEffect, Uploader, UploaderEffect};
 
 impl Node {
-    pub fn uploader(&self) -> &Uploader {
-        &self.uploader
-    }
-
-    pub fn collector_stats(&self) -> CollectorStats {
-        self.collector.stats()
-    }
-
     /// The collector runs on the metadata leader, if that has an object store.
     pub(super) fn set_collecting(&mut self, is_leader: bool) {
         let options = &self.broker.core().options;

@@ -11,13 +11,13 @@ pub use share_sessions::ShareSessions;
 
 use super::calls::ShardCall;
 use super::inbox::{Inbox, InboxItem, LOCAL};
-use admin::{HttpRequest, Method, Scheme};
+use admin::{HttpRequest, Scheme};
 use api::client::ConnInfo;
 use api::io::ConnId;
 use api::request::ClientRequest;
 use base::{Mono, earliest};
 use bytes::{Bytes, BytesMut};
-use kafka::{AdminMethod, AdminReply, AdminRequest, Effect, Session};
+use kafka::{AdminReply, AdminRequest, Effect, Session};
 use request_memory::RequestMemory;
 use share_sessions::ShareEndpoint;
 use std::collections::{BTreeSet, VecDeque};
@@ -248,12 +248,7 @@ fn http_request(
 ) -> HttpRequest {
     HttpRequest {
         scheme: if info.tls { Scheme::Https } else { Scheme::Http },
-        method: match method {
-            AdminMethod::Get => Method::Get,
-            AdminMethod::Put => Method::Put,
-            AdminMethod::Post => Method::Post,
-            AdminMethod::Delete => Method::Delete,
-        },
+        method,
         path,
         query,
         peer: info.peer.clone(),

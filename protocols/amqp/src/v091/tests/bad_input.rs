@@ -43,7 +43,7 @@ fn mutated_frames_harm_no_other_client() {
         let (other, mut rng) = (connect(&mut host), Rng::new(seed));
         let mut hello = greeting("PLAIN", b"\0guest\0guest", "/");
         mutate(&mut hello, &mut rng);
-        _ = host.connect(crate::handshake(), &hello);
+        _ = host.connect(crate::handshake(false), &hello);
         let mut input: Vec<u8> = (0..12).flat_map(|_| rng.pick(&commands).unwrap().clone()).collect();
         mutate(&mut input, &mut rng);
         input.chunks(rng.range(1, 200) as usize).for_each(|chunk| host.send(client, chunk));

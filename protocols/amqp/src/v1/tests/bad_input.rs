@@ -141,7 +141,7 @@ fn a_mutated_handshake_fails_or_gives_a_hello_that_the_service_accepts() {
     for _ in 0..1_000 {
         let mut input = valid.clone();
         mutate(&mut input, &mut rng);
-        if let Ok(client) = fixture.host.connect(crate::v1::handshake(), &input) {
+        if let Ok(client) = fixture.host.connect(crate::v1::handshake(false), &input) {
             fixture.host.settle();
             assert_eq!(fixture.host.client(client).error, None);
         }

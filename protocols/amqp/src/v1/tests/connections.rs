@@ -30,7 +30,7 @@ fn each_mechanism_gives_its_login_and_the_hostname_its_namespace() {
         (init("PLAIN", &secret), password.clone(), "vhost:a/b", Some("a/b")),
         ([init("PLAIN", NULL), sasl(d::SASL_RESPONSE, &[&secret])].concat(), password, "", None),
     ] {
-        let (mut handshake, mut input) = (crate::v1::handshake(), BytesMut::new());
+        let (mut handshake, mut input) = (crate::v1::handshake(false), BytesMut::new());
         let mut steps = [&start, AMQP_HEADER, &frame(d::OPEN, &[&"id", &hostname])].concat().into_iter().map(|byte| {
             input.extend_from_slice(&[byte]);
             handshake.advance(&mut input, &mut Vec::new())
@@ -43,7 +43,7 @@ fn each_mechanism_gives_its_login_and_the_hostname_its_namespace() {
 
 #[test]
 fn external_is_offered_only_to_a_client_with_a_certificate() {
-    let offers = [crate::v1::handshake(), crate::v1::handshake_with_certificate()].map(|mut handshake| {
+    let offers = [crate::v1::handshake(false), crate::v1::handshake(true)].map(|mut handshake| {
         let mut output = Vec::new();
         handshake.advance(&mut SASL_HEADER.into(), &mut output);
         String::from_utf8_lossy(&output).contains("EXTERNAL")
@@ -54,7 +54,7 @@ fn external_is_offered_only_to_a_client_with_a_certificate() {
 #[test]
 fn a_refusal_is_a_sasl_outcome_or_a_close() {
     let refuse = |input: &[u8]| {
-        let (mut handshake, mut output) = (crate::v1::handshake(), Vec::new());
+        let (mut handshake, mut output) = (crate::v1::handshake(false), Vec::new());
         handshake.advance(&mut input.into(), &mut output);
         handshake.refuse(Refusal::Unauthenticated, "no token", &mut output);
         output

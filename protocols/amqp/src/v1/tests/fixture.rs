@@ -74,7 +74,7 @@ impl Fixture {
 
     pub(super) fn open(&mut self, fields: &[&dyn Encode]) -> Responses {
         self.client =
-            self.host.connect(crate::v1::handshake(), &[AMQP_HEADER, &frame(d::OPEN, fields)].concat()).unwrap();
+            self.host.connect(crate::v1::handshake(false), &[AMQP_HEADER, &frame(d::OPEN, fields)].concat()).unwrap();
         self.exchange(&[])
     }
 

@@ -93,8 +93,7 @@ impl Admission {
     ) -> Self {
         let handshake = match kind {
             Kind::Mqtt => mqtt::handshake(),
-            Kind::Amqp if info.tls_common_name.is_some() => amqp::handshake_with_certificate(),
-            Kind::Amqp => amqp::handshake(),
+            Kind::Amqp => amqp::handshake(info.tls_common_name.is_some()),
         };
         Self {
             kind,

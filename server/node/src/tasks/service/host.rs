@@ -7,16 +7,16 @@ use super::host_clients::{FromClient, HostClients};
 use crate::route;
 use crate::tasks::calls::ShardCall;
 use crate::tasks::inbox::{Inbox, InboxItem, LOCAL};
-use admin::{HttpRequest, Scheme};
+use admin::{HttpRequest, Method, Scheme};
 use api::event::ClientEvent;
-use api::hosted::{HostEvent, HostRequest, HostSpec, NamespaceRegions, ServiceEvent, ServiceId};
+use api::hosted::{HostEvent, HostSpec, ServiceEvent, ServiceId};
 use api::io::{ClientInput, ConnId};
 use api::remote::RemoteId;
 use api::request::ClientRequest;
 use auth::{AuditEvent, InternalIdentity, InternalKey};
 use base::{Mono, Now, earliest};
 use bytes::Bytes;
-use hosting::{Effect, Host, HostConfig, Input, Method, Replication};
+use hosting::{Effect, Host, HostConfig, Input};
 use service::{ClientId, Kind, Metric};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -64,10 +64,6 @@ pub struct HostTask<S> {
     has_input: bool,
 }
 
-fn replication(NamespaceRegions { primary, regions }: NamespaceRegions) -> Replication {
-    Replication { primary, regions }
-}
-
 impl<S> HostTask<S> {
     pub fn new(
         now: Now,
@@ -82,7 +78,7 @@ impl<S> HostTask<S> {
             kind: service.kind,
             namespace: service.namespace.clone(),
             region: options.region.clone(),
-            replication: replication(regions),
+            replication: regions,
             metadata,
             message_bytes_max: options.message_bytes_max,
             seed,
@@ -120,18 +116,13 @@ impl<S> HostTask<S> {
             InboxItem::Event(_, ClientEvent::Host(event)) => match *event {
                 HostEvent::Attached(conn, info) => self.clients.attach(conn, info, None),
                 HostEvent::Client(conn, input) => self.clients.receive(conn, input),
-                HostEvent::Admin(id, request) => Input::Admin(id, request),
-                HostEvent::Regions(regions) => Input::Replication(replication(regions)),
-                HostEvent::Metadata(metadata) => Input::Metadata(metadata),
-                HostEvent::Throttled(time) => Input::Throttled(time),
-                HostEvent::OwnershipConfirmed => Input::OwnershipConfirmed,
-                HostEvent::Stop(reason) => Input::Stop(reason),
+                other => Input::Node(other),
             },
             InboxItem::Event(index, event) => Input::Event(index, event),
             InboxItem::Paused(index) => Input::Paused(index),
             InboxItem::Resumed(index) => Input::Resumed(index),
             InboxItem::SessionEnded(index, _) => Input::SessionEnded(index),
-            InboxItem::Closed(reason) => Input::Stop(reason.into()),
+            InboxItem::Closed(reason) => Input::Node(HostEvent::Stop(reason.into())),
             InboxItem::AdminResponse { id, status, body } => {
                 let Some(place) = self.admin_requests.iter().position(|(_, pending)| *pending == id) else { return };
                 self.admin_requests.remove(place);
@@ -207,15 +198,6 @@ impl<S> HostTask<S> {
             Effect::Write(client, bytes) => self.output.push_back((client, ServiceEvent::Write(bytes))),
             Effect::Consumed(client, bytes) => self.output.push_back((client, ServiceEvent::Consumed(bytes))),
             Effect::Close(client, error) => self.output.push_back((client, ServiceEvent::Close(error))),
-            Effect::ConfirmOwnership => self.request(HostRequest::ConfirmOwnership),
-            Effect::Started => self.request(HostRequest::Started),
-            Effect::RenewCredentials(client, token) => {
-                self.request(HostRequest::RenewCredentials(ConnId(client.0), token))
-            }
-            Effect::ChargeDeliveries { messages, bytes } => {
-                self.request(HostRequest::ChargeDeliveries { messages, bytes })
-            }
-            Effect::AdminResponse(id, response) => self.request(HostRequest::AdminResponse(id, response)),
             Effect::OpenSession(index, owner) => {
                 self.calls.push(ShardCall::OpenRemote { id: RemoteId { conn, index }, owner })
             }
@@ -237,10 +219,6 @@ impl<S> HostTask<S> {
         None
     }
 
-    fn request(&mut self, request: HostRequest) {
-        self.requests.push(ClientRequest::Host(Box::new(request)));
-    }
-
     fn flush_requests(&mut self) {
         let mut rest = std::mem::take(&mut self.requests).into_iter();
         while rest.len() > 0 {
@@ -254,11 +232,7 @@ impl<S> HostTask<S> {
         let token = self.options.key.as_ref().map(|key| key.issue(identity, now_ms, Some(now_ms + TOKEN_LIFETIME_MS)));
         HttpRequest {
             scheme: Scheme::Http,
-            method: match method {
-                Method::Get => admin::Method::Get,
-                Method::Put => admin::Method::Put,
-                Method::Delete => admin::Method::Delete,
-            },
+            method,
             path,
             query: query.to_owned(),
             peer: format!("{}-service:0", self.service.kind.name()),

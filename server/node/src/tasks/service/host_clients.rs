@@ -5,7 +5,7 @@
 
 use crate::tasks::inbox::{Inbox, InboxItem, LOCAL};
 use api::event::ClientEvent;
-use api::hosted::{HostRequest, ServiceEvent, ServiceInput};
+use api::hosted::{HostEvent, HostRequest, ServiceEvent, ServiceInput};
 use api::io::ConnId;
 use api::request::ClientRequest;
 use auth::{AuditCaller, AuditEvent};
@@ -69,28 +69,21 @@ impl<S> HostClients<S> {
     pub(super) fn attach(&mut self, conn: ConnId, info: ClientInfo, local: Option<LocalClient<S>>) -> Input {
         let (id, peer, role) = (ClientId(conn.0), info.peer.as_str().into(), info.role.as_str().into());
         self.by_id.insert(id, Client { peer, role, local });
-        Input::Attached(id, info)
+        Input::Node(HostEvent::Attached(conn, info))
     }
 
     pub(super) fn receive(&mut self, conn: ConnId, input: ServiceInput) -> Input {
         let id = ClientId(conn.0);
         match input {
-            ServiceInput::Data(bytes) => Input::Data(id, bytes),
-            ServiceInput::PermissionsChanged(permissions) => Input::PermissionsChanged(id, permissions),
-            ServiceInput::CredentialsRenewed => Input::CredentialsRenewed(id),
-            ServiceInput::CredentialsExpired(text) => Input::CredentialsExpired(id, text),
             ServiceInput::Written(bytes) => {
                 if let Some(Client { local: Some(local), .. }) = self.by_id.get_mut(&id) {
                     local.queued = local.queued.saturating_sub(bytes);
                 }
-                Input::Written(id, bytes)
             }
-            ServiceInput::Interrupted => Input::Interrupted(id),
-            ServiceInput::Detached => {
-                self.detached.push(id);
-                Input::Detached(id)
-            }
+            ServiceInput::Detached => self.detached.push(id),
+            _ => (),
         }
+        Input::Node(HostEvent::Client(conn, input))
     }
 
     pub(super) fn forget_detached(&mut self) {
@@ -131,7 +124,8 @@ impl<S> HostClients<S> {
             local.queued += rest.len();
             local.send(ServiceEvent::Write(rest));
         }
-        (local.unreported >= WRITTEN_STEP_BYTES).then(|| Input::Written(id, std::mem::take(&mut local.unreported)))
+        let written = (local.unreported >= WRITTEN_STEP_BYTES).then(|| std::mem::take(&mut local.unreported))?;
+        Some(Input::Node(HostEvent::Client(ConnId(id.0), ServiceInput::Written(written))))
     }
 
     pub(super) fn denial(&self, id: ClientId, action: Action, object: &str, reason: &str) -> AuditEvent {
