@@ -12,7 +12,7 @@ use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
 use crate::handler::record::require_namespace;
 use crate::handler::step::{Context, Next, Step};
-use crate::handler::topic::{exists, require_persistent, single};
+use crate::handler::topic::{existing, require_persistent, single};
 use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminCommand, AdminReply, SurveyCursor, TopicOp, TopicScope};
 use base::{NamespaceName, RegionName, TopicName};
@@ -46,13 +46,8 @@ pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_persistent(&topic)?;
-    require_namespace(context, topic.namespace())?;
-    if !exists(context, &topic) {
-        return Err(ApiError::new(404, format!("Topic {topic} not found")));
-    }
-    status(context, &call, TopicScope::Topic(topic))
+    require_persistent(&call.topic()?)?;
+    status(context, &call, TopicScope::Topic(existing(context, &call)?))
 }
 
 fn status(context: &Context<'_>, call: &Call, scope: TopicScope) -> Next {

@@ -23,6 +23,12 @@ pub enum Scheme {
     Https,
 }
 
+impl Scheme {
+    pub(crate) fn url_of(self, node: &membership::NodeRecord) -> Option<&String> {
+        if self == Self::Https { node.https_url.as_ref() } else { Some(&node.http_url) }
+    }
+}
+
 /// An unparsed request.
 #[derive(Clone, Debug)]
 pub struct HttpRequest {

@@ -41,7 +41,7 @@ pub use http::compressed::CompressedPayload;
 pub use http::report::Report;
 pub use http::worker_call::{RelayedRequest, WorkerCall};
 pub use http::{HttpBody, HttpId, HttpRequest, HttpResponse, Method, Scheme};
-pub use metrics::MetricsPage;
 pub use metrics::process::{ProcessUsage, ResourceUsage};
+pub use metrics::{Labels, MetricsPage};
 pub use state_machine::peer_requests::Requester;
 pub use state_machine::{AdminApi, AdminEffect, AdminOptions};

@@ -20,6 +20,7 @@ mod text;
 pub(crate) mod usage;
 
 pub use page::MetricsPage;
+pub use text::Labels;
 
 /// Converts a counter to a sample value; exact below 2^53.
 fn number(count: u64) -> f64 {

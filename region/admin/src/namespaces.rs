@@ -11,7 +11,7 @@ pub(crate) mod sweep;
 
 use crate::cluster::hand_over::hand_over;
 use crate::handler::call::Call;
-use crate::handler::commands::{check_deleted, command, unexpected};
+use crate::handler::commands::{query_each, unexpected};
 use crate::handler::record::{Edit, edit_namespace, edit_record, policies, purge, purge_leftovers, put_json, transact};
 use crate::handler::step::{Context, Next, Step, VISIBLE_TIME_MAX};
 use crate::http::response::{ApiError, fields, json, no_content, without_nulls};
@@ -26,10 +26,8 @@ use std::collections::BTreeSet;
 use tenancy::{BundleRange, FunctionTopic, PolicyRecord, ServiceTopic, keys};
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
-    let tenant = call.tenant()?;
-    let directory = context.directory();
-    directory.tenant(&tenant).ok_or_else(crate::handler::record::no_tenant)?;
-    let names: Vec<&NamespaceName> = directory.namespaces_of(&tenant).map(|(name, _)| name).collect();
+    let tenant = call.known_tenant(context)?;
+    let names: Vec<&NamespaceName> = context.directory().namespaces_of(&tenant).map(|(name, _)| name).collect();
     Ok(Step::Reply(json(&names)))
 }
 
@@ -109,10 +107,8 @@ pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     if own.is_empty() {
         return delete_record(context, namespace, |_| Ok(Step::Reply(no_content())));
     }
-    let deletions = own.into_iter().map(|topic| command(topic, TopicOp::Delete { force: Force::Yes })).collect();
     Step::command(AdminCommand::BeginNamespaceDeletion { namespace: namespace.clone() }, move |_, _| {
-        Step::commands(deletions, move |context, replies| {
-            check_deleted(replies)?;
+        query_each(own, &TopicOp::Delete { force: Force::Yes }, move |context, _| {
             delete_record(context, namespace, |_| Ok(Step::Reply(no_content())))
         })
     })

@@ -11,7 +11,7 @@ mod store;
 
 use crate::HttpResponse;
 use crate::handler::call::Call;
-use crate::handler::record::{meta_error, require_namespace};
+use crate::handler::record::meta_error;
 use crate::handler::step::{Context, Next, Prepare, Step};
 use crate::http::response::{ApiError, bare};
 use crate::registry::{Endpoint, Outcome, Request};
@@ -32,8 +32,7 @@ struct Pending {
 }
 
 pub(crate) fn serve(context: &Context<'_>, call: Call, endpoint: Endpoint) -> Next {
-    let namespace = call.namespace()?;
-    require_namespace(context, &namespace)?;
+    let namespace = call.known_namespace(context)?;
     let first_key = keys::schemas_prefix(&namespace);
     let [subject, version, id] = ["subject", "version", "id"].map(|name| call.param(name).to_owned());
     let topic = call.subject_topic().filter(|_| subject.ends_with("-value"));
@@ -51,9 +50,7 @@ impl Pending {
                 break;
             }
             if index == TOPICS_PER_STEP {
-                return Ok(Step::Queue {
-                    then: Box::new(move |context, ()| self.list_topics(context, keys::schema_key(&topic))),
-                });
+                return Step::queue(move |context| self.list_topics(context, keys::schema_key(&topic)));
             }
             if !topic.is_system()
                 && versions.values().next_back().is_some_and(|latest| crate::registry::is_adoptable(&latest.schema))
@@ -69,10 +66,7 @@ impl Pending {
         Step::meta(self.store.read_unseen(context.core), move |_, response| {
             let MetaResponse::Range { items, more } = response else { return self.run() };
             let revision = items.iter().map(|(_, item)| item.version).max().unwrap_or(0);
-            Step::wait(
-                move |core| core.revision() >= revision,
-                move |context| if more { self.retry(context) } else { self.run() },
-            )
+            Step::at_revision(revision, move |context| if more { self.retry(context) } else { self.run() })
         })
     }
 
@@ -116,7 +110,7 @@ impl Pending {
                 Step::reply_when(move |core| core.revision() >= revision, render(outcome.response))
             }
             MetaResponse::Conflict { actual: Some(other), .. } => {
-                Step::wait(move |core| core.revision() >= other.version, move |context| self.retry(context)) // I2
+                Step::at_revision(other.version, move |context| self.retry(context)) // I2
             }
             MetaResponse::Conflict { .. } => {
                 Err(crate::handler::record::no_namespace(context, self.store.log.namespace()))

@@ -9,8 +9,8 @@ use crate::handler::commands;
 use crate::handler::record::{Edit, decode, edit_record, no_tenant, purge_leftovers, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, fields, json, no_content};
+use crate::namespaces;
 use crate::policies::rules::warn_of_negatives;
-use crate::{Scheme, namespaces};
 use base::{NamespaceName, TenantName};
 use meta_api::{Compare, Write};
 use tenancy::{TenantInfo, keys};
@@ -28,17 +28,9 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
 /// The tenant's throttling state on this node, and the URLs of the other nodes.
 pub(crate) fn throttling(_context: &Context<'_>, call: Call) -> Next {
     commands::throttling(call.tenant()?, move |context, throttling| {
-        let core = context.core;
         let mut response = fields(&throttling.ok_or_else(no_tenant)?)?;
-        let others = core.cluster.view().into_iter().flat_map(|view| {
-            view.live_nodes().filter(|node| *node != core.options.node).filter_map(|node| view.node(node))
-        });
-        let urls = others.filter_map(|node| match call.scheme {
-            Scheme::Http => Some(node.http_url.as_str()),
-            Scheme::Https => node.https_url.as_deref(),
-        });
-        response.insert("node".to_owned(), core.options.node.0.into());
-        response.insert("otherNodes".to_owned(), urls.collect());
+        response.insert("node".to_owned(), context.core.options.node.0.into());
+        response.insert("otherNodes".to_owned(), context.other_node_urls(call.scheme).into());
         Ok(Step::Reply(json(&response)))
     })
 }
@@ -124,8 +116,7 @@ fn check(context: &Context<'_>, info: &TenantInfo) -> Result<(), ApiError> {
 }
 
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
-    let tenant = call.tenant()?;
-    context.directory().tenant(&tenant).ok_or_else(no_tenant)?;
+    let tenant = call.known_tenant(context)?;
     if call.flag("force") && !context.directory().defaults().force_delete_tenant_allowed {
         let reason = format!(
             "Broker doesn't allow forced deletion of tenants: delete the namespaces of {tenant} first, or set \

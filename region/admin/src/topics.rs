@@ -26,7 +26,7 @@ pub(crate) mod unsupported;
 
 use crate::HttpResponse;
 use crate::handler::call::{Call, integer};
-use crate::handler::commands::{check_all, check_deleted, command};
+use crate::handler::commands::{check_all, command, query_each};
 use crate::handler::record::{
     Edit, decode, edit_record, edit_record_then, meta_error, put_json, require_namespace, transact,
 };
@@ -127,18 +127,17 @@ fn partitions_of(call: &Call) -> Result<PartitionedRecord, ApiError> {
     }
 }
 
-fn require_base_name(topic: &TopicName) -> Result<(), ApiError> {
+fn base_name(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
+    let topic = call.topic()?;
     if topic.partition().is_none() {
-        return Ok(());
+        return call.topic_in_known_namespace(context);
     }
     let reason = format!("Partitioned Topic Name should not contain '-partition-': {topic}; use the name without it");
     Err(ApiError::bad_value(reason))
 }
 
 pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_base_name(&topic)?;
-    require_namespace(context, topic.namespace())?;
+    let topic = base_name(context, &call)?;
     let record = PartitionedRecord { created_ms: Some(context.now.wall_ms), ..partitions_of(&call)? };
     crate::cluster::settings::check_partitions(context, record.partitions)?;
     check_limits(context, &topic, record.partitions as usize)?;
@@ -162,9 +161,7 @@ pub(crate) fn create_partitioned(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn grow_partitions(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_base_name(&topic)?;
-    require_namespace(context, topic.namespace())?;
+    let topic = base_name(context, &call)?;
     let before = context.directory().partitions(&topic).ok_or_else(|| {
         ApiError::new(
             409,
@@ -343,9 +340,7 @@ pub(crate) fn existing_partitions(context: &Context<'_>, topic: &TopicName, coun
 }
 
 pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_base_name(&topic)?;
-    require_namespace(context, topic.namespace())?;
+    let topic = base_name(context, &call)?;
     let count = context.directory().partitions(&topic).ok_or_else(|| match context.directory().has_topic(&topic) {
         true => ApiError::new(409, format!("{topic} is a non-partitioned topic: delete it without /partitions")),
         false => not_partitioned(&topic),
@@ -356,38 +351,24 @@ pub(crate) fn delete_partitioned(context: &Context<'_>, call: Call) -> Next {
         return delete_partitions(context, topic, existing);
     }
     // Check all partitions before deleting any, so that a rejection leaves nothing half done.
-    let queries = existing.iter().map(|name| command(name.clone(), TopicOp::Stats)).collect();
-    Step::commands(queries, move |context, replies| {
-        let in_use = |reply: &AdminReply| match reply {
-            AdminReply::Stats(stats) => {
-                !stats.publishers.is_empty() || stats.subscriptions.values().any(|sub| !sub.consumers.is_empty())
-            }
-            _ => false,
-        };
-        let unknown = replies.iter().find_map(|reply| match reply {
-            AdminReply::Failed(failure) if failure.kind != FailureKind::NotFound => Some(failure.clone()),
+    query_each(existing.clone(), &TopicOp::Stats, move |context, replies| {
+        let all = replies.iter().filter_map(|(_, reply)| match reply {
+            AdminReply::Stats(stats) => Some(&**stats),
             _ => None,
         });
-        if let Some(failure) = unknown {
-            return Err(failure.into());
-        }
-        if replies.iter().any(in_use) {
+        let has_consumers =
+            all.clone().flat_map(|stats| stats.subscriptions.values()).any(|sub| !sub.consumers.is_empty());
+        if has_consumers || all.clone().any(|stats| !stats.publishers.is_empty()) {
             let reason = format!("Topic {topic} has active producers/subscriptions; close them or use force");
             return Err(ApiError::bad_value(reason));
         }
-        if replies
-            .iter()
-            .any(|reply| matches!(reply, AdminReply::Stats(stats) if stats.transactions.ongoing_txn_count > 0))
-        {
+        if all.clone().any(|stats| stats.transactions.ongoing_txn_count > 0) {
             let reason = format!("Topic {topic} takes part in an open transaction; wait for it or use force");
             return Err(ApiError::bad_value(reason));
         }
-        for reply in &replies {
-            if let AdminReply::Stats(stats) = reply
-                && let Some((region, link)) = stats.replication.iter().find(|(_, link)| link.replication_backlog > 0)
-            {
-                return Err(AdminFailure::not_replicated(&topic, region, link.replication_backlog).into());
-            }
+        let mut links = all.flat_map(|stats| &stats.replication);
+        if let Some((region, link)) = links.find(|(_, link)| link.replication_backlog > 0) {
+            return Err(AdminFailure::not_replicated(&topic, region, link.replication_backlog).into());
         }
         delete_partitions(context, topic, existing)
     })
@@ -405,7 +386,7 @@ fn delete_partitions(context: &Context<'_>, topic: TopicName, existing: Vec<Topi
 }
 
 fn delete_each(topic: TopicName, existing: Vec<TopicName>) -> Next {
-    force_delete(&existing.clone(), move |context| {
+    query_each(existing.clone(), &TopicOp::Delete { force: Force::Yes }, move |context, _| {
         let count = context.directory().partitions(&topic).unwrap_or(0);
         let key = keys::partitioned_key(&topic);
         let mut writes =
@@ -413,10 +394,9 @@ fn delete_each(topic: TopicName, existing: Vec<TopicName>) -> Next {
         writes.extend(context.core.schema_deletions(&topic));
         let request = MetaRequest::Txn { compare: vec![Compare::Exists { key }], writes };
         Step::meta(request, move |_, response| match response {
-            MetaResponse::Committed { revision } => Step::wait(
-                move |core| core.revision() >= revision,
-                move |context| delete_leftovers(context, topic, count, existing, revision),
-            ),
+            MetaResponse::Committed { revision } => {
+                Step::at_revision(revision, move |context| delete_leftovers(context, topic, count, existing, revision))
+            }
             MetaResponse::Conflict { .. } => Err(not_partitioned(&topic)),
             other => Err(meta_error("the transaction", other)),
         })
@@ -439,15 +419,10 @@ fn delete_leftovers(
     let finish = move |context: &Context<'_>| {
         schemas::purge_for_topic(context, &topic, revision, |context| remove_grants(context, deleted))
     };
-    if recreated.is_empty() { finish(context) } else { force_delete(&recreated, finish) }
-}
-
-fn force_delete(names: &[TopicName], then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
-    let deletions = names.iter().map(|name| command(name.clone(), TopicOp::Delete { force: Force::Yes })).collect();
-    Step::commands(deletions, move |context, replies| {
-        check_deleted(replies)?;
-        then(context)
-    })
+    if recreated.is_empty() {
+        return finish(context);
+    }
+    query_each(recreated, &TopicOp::Delete { force: Force::Yes }, |context, _| finish(context))
 }
 
 pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
@@ -457,9 +432,5 @@ pub(crate) fn unload(context: &Context<'_>, call: Call) -> Next {
         None if context.directory().has_topic(&topic) || is_partition(context, &topic) => vec![topic],
         None => return Err(not_found(&topic)),
     };
-    let commands = names.into_iter().map(|name| command(name, TopicOp::Unload)).collect();
-    Step::commands(commands, |_, replies| {
-        check_deleted(replies)?;
-        Ok(Step::Reply(no_content()))
-    })
+    query_each(names, &TopicOp::Unload, |_, _| Ok(Step::Reply(no_content())))
 }

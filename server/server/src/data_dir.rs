@@ -135,9 +135,7 @@ impl DataDirState {
 /// The number of ledgers with data in the log, excluding deleted ones.
 pub(crate) fn count_ledgers(log: &RecoveredLog) -> usize {
     let deleted = |ledger| log.files.iter().any(|file| file.index.deleted.contains(ledger));
-    let mut kept: Vec<_> = log.files.iter().flat_map(|file| file.index.ledgers.keys()).collect();
-    kept.sort_unstable();
-    kept.dedup();
+    let kept: std::collections::BTreeSet<_> = log.files.iter().flat_map(|file| file.index.ledgers.keys()).collect();
     kept.into_iter().filter(|ledger| !deleted(ledger)).count()
 }
 

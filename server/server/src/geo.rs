@@ -93,20 +93,10 @@ impl GeoHandle {
 
 fn peer(name: &RegionName, data: &ClusterData) -> Option<Peer> {
     let (url, trust, number) = (data.replicator_url.as_ref()?, data.replicator_trust.as_ref()?, data.number?);
-    let urls = match PeerAddress::parse_url(url) {
-        Ok(urls) => urls,
-        Err(error) => {
-            tracing::warn!("region {name} is not connected: {error}");
-            return None;
-        }
-    };
-    match Trust::parse(trust) {
-        Ok(trust) => Some(Peer { region: name.clone(), number, urls, trust }),
-        Err(error) => {
-            tracing::warn!("region {name} is not connected: {error}");
-            None
-        }
-    }
+    let warn = |error: &dyn std::fmt::Display| tracing::warn!("region {name} is not connected: {error}");
+    let urls = PeerAddress::parse_url(url).inspect_err(|error| warn(error)).ok()?;
+    let trust = Trust::parse(trust).inspect_err(|error| warn(error)).ok()?;
+    Some(Peer { region: name.clone(), number, urls, trust })
 }
 
 /// Passes the endpoint's events to the node.

@@ -16,7 +16,7 @@ mod shares;
 mod websocket;
 pub(crate) mod worker_calls;
 
-use crate::acceptor::{AcceptedConn, Acceptor};
+use crate::acceptor::AcceptedConn;
 use crate::handshake_limiter::UnauthenticatedConn;
 use crate::listener::{ConnectionFuture, ConnectionHandler, Incoming};
 use crate::metrics::{Encoding, ServerMetrics};
@@ -44,7 +44,6 @@ use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot};
 
@@ -93,11 +92,11 @@ impl HttpHandler {
 }
 
 impl ConnectionHandler for HttpHandler {
-    fn serve(&self, Incoming { stream, from, acceptor, pending, .. }: Incoming) -> ConnectionFuture {
-        let (handler, evicted) = (self.clone(), pending.evicted());
+    fn serve(&self, incoming: Incoming) -> ConnectionFuture {
+        let (handler, evicted) = (self.clone(), incoming.pending.evicted());
         Box::pin(async move {
             tokio::select! {
-                () = serve_connection(stream, from, &acceptor, handler, pending) => (),
+                () = serve_connection(handler, incoming) => (),
                 () = evicted.notified() => tracing::debug!("HTTP connection closed: the oldest of too many without a request"),
             }
         })
@@ -123,50 +122,27 @@ pub(crate) struct Renderer {
 /// State shared by the requests of one connection.
 #[derive(Clone)]
 struct ConnState {
-    view: ViewSync,
-    node: NodeHandle,
-    renderer: Renderer,
+    handler: HttpHandler,
     local: SocketAddr,
     address: SocketAddr,
     /// Held until the first request is complete.
     pending: Arc<Mutex<Option<UnauthenticatedConn>>>,
     scheme: Scheme,
     tls_common_name: Option<String>,
-    sessions: SessionRegistry,
-    pages: Option<Arc<dyn Pages>>,
-    mqtt: Option<Arc<ServiceHandler>>,
 }
 
-async fn serve_connection(
-    stream: TcpStream,
-    from: SocketAddr,
-    acceptor: &Acceptor,
-    web: HttpHandler,
-    pending: UnauthenticatedConn,
-) {
+async fn serve_connection(handler: HttpHandler, Incoming { stream, from, acceptor, pending, .. }: Incoming) {
     if let Err(error) = sessions::enable_keepalive(&stream) {
         tracing::debug!("cannot enable TCP keepalive for an HTTP client: {error}");
     }
     let Ok(local) = stream.local_addr() else { return };
     let Some(AcceptedConn { reader, tls, tls_common_name }) = acceptor.accept(stream, from).await else { return };
     let scheme = if tls { Scheme::Https } else { Scheme::Http };
-    let (node, renderer, pending) = (web.node, web.renderer, Arc::new(Mutex::new(Some(pending))));
-    let state = ConnState {
-        view: web.view,
-        node,
-        renderer,
-        local,
-        address: from,
-        pending,
-        scheme,
-        tls_common_name,
-        sessions: web.sessions,
-        pages: web.pages,
-        mqtt: web.mqtt,
-    };
+    let timer = HeadTimer::new(keep_alive::IDLE_TIME_MAX, Arc::clone(&handler.free_connections));
+    let pending = Arc::new(Mutex::new(Some(pending)));
+    let state = ConnState { handler, local, address: from, pending, scheme, tls_common_name };
     let app = Router::new().fallback(handle).layer(map_response(keep_alive::announce)).with_state(state);
     let mut builder = Builder::new(TokioExecutor::new()).http1_only();
-    let timer = HeadTimer::new(keep_alive::IDLE_TIME_MAX, web.free_connections);
     builder.http1().timer(timer).header_read_timeout(HEAD_TIME_MAX).max_buf_size(HEAD_BYTES_MAX);
     let service = TowerToHyperService::new(app);
     if let Err(error) =
@@ -189,7 +165,7 @@ fn needs_current_view(state: &ConnState, path: &str) -> bool {
 
 async fn handle(State(state): State<ConnState>, request: Request) -> Response {
     if needs_current_view(&state, request.uri().path()) {
-        state.view.wait().await;
+        state.handler.view.wait().await;
     }
     if iceberg::is_catalog_path(request.uri().path()) {
         return Box::pin(iceberg::adapt(request, |request| respond(state, request))).await;
@@ -203,11 +179,12 @@ async fn respond(state: ConnState, request: Request) -> Response {
     if request.uri().path() == mqtt_upgrade::PATH {
         return mqtt_upgrade::respond(state, request);
     }
-    let request = match state.sessions.try_handle(&state, request).await {
+    let request = match state.handler.sessions.try_handle(&state, request).await {
         Ok(response) => return response,
         Err(request) => request,
     };
-    let ConnState { node, renderer, address, pending, scheme, tls_common_name, pages, .. } = state;
+    let ConnState { handler, address, pending, scheme, tls_common_name, .. } = state;
+    let HttpHandler { node, renderer, pages, .. } = handler;
     let (parts, body) = request.into_parts();
     let Some(method) = method_of(&parts.method) else {
         return error_response(StatusCode::METHOD_NOT_ALLOWED, "use GET, PUT, POST or DELETE");
@@ -298,10 +275,7 @@ fn method_of(method: &axum::http::Method) -> Option<Method> {
 
 fn error_response(status: StatusCode, reason: &str) -> Response {
     let body = serde_json::json!({ "reason": reason }).to_string();
-    let mut response = Response::new(Body::from(body));
-    *response.status_mut() = status;
-    response.headers_mut().insert(header::CONTENT_TYPE, header::HeaderValue::from_static("application/json"));
-    response
+    (status, [(header::CONTENT_TYPE, "application/json")], body).into_response()
 }
 
 async fn render(admin_response: HttpResponse, renderer: &Renderer, encoding: Encoding) -> Response {

@@ -83,8 +83,7 @@ impl LogThrottle {
     /// Counts one occurrence. Returns the total since the last line if a line is due.
     fn count(&mut self, now: Mono) -> Option<u64> {
         self.unlogged += 1;
-        let wait = u64::try_from(LOG_INTERVAL.as_nanos()).unwrap_or(u64::MAX);
-        if self.last.is_some_and(|last| now.0.saturating_sub(last.0) < wait) {
+        if self.last.is_some_and(|last| now.since(last) < LOG_INTERVAL) {
             return None;
         }
         self.last = Some(now);

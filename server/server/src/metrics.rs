@@ -100,15 +100,8 @@ impl ServerMetrics {
     }
 
     fn format_labels(&self, labels: Labels<'_>) -> String {
-        let mut written = String::from("cluster=\"");
-        escape(&self.cluster, &mut written);
-        for (key, text) in labels {
-            // Writing to a String cannot fail.
-            let _ = write!(written, "\",{key}=\"");
-            escape(text, &mut written);
-        }
-        written.push('"');
-        written
+        let cluster = admin::Labels::default().and("cluster", &self.cluster);
+        labels.iter().fold(cluster, |all, (key, text)| all.and(key, text)).into_text()
     }
 
     fn set(&self, name: &'static str, help: &'static str, kind: &'static str, labels: Labels<'_>, value: f64) {
@@ -150,17 +143,6 @@ impl ServerMetrics {
                 };
                 task::run_blocking(write).await.map(Body::from)
             }
-        }
-    }
-}
-
-fn escape(text: &str, out: &mut String) {
-    for c in text.chars() {
-        match c {
-            '\\' => out.push_str("\\\\"),
-            '"' => out.push_str("\\\""),
-            '\n' => out.push_str("\\n"),
-            c => out.push(c),
         }
     }
 }

@@ -8,7 +8,7 @@ mod source;
 
 use crate::meter::{Meter, OnProgress};
 use crate::options::{OffloadRestoreOptions, RegionOptions, Repository};
-use crate::region::{Region, path_of, with_retry};
+use crate::region::{Region, batches, path_of, with_retry};
 use base::{NamespaceName, TopicName};
 use client::exit::Failure;
 use client::http::encode;
@@ -133,7 +133,7 @@ impl Restore<'_> {
             would_trim: false,
         };
         let (path, allow_trim) = (format!("{}/restore", path_of(topic)), self.options.keep_retention);
-        for batch in batches(ledgers) {
+        for batch in batches(ledgers, BATCH_LEDGERS, BATCH_BYTES, |ledger| offload::format::to_json(ledger).len()) {
             let body = json!({ "ledgers": batch, "totalBytes": restored.bytes, "dryRun": is_dry_run, "allowTrim": allow_trim });
             let response = with_retry(async || match self.region.api.request("POST", &path, Some(&body)).await? {
                 // A node may not yet see a namespace that another node just created.
@@ -198,17 +198,4 @@ impl Restore<'_> {
     async fn change(&self, method: &str, path: &str, body: Option<&Value>) -> Result<bool, Failure> {
         Ok(with_retry(async || self.region.change(method, path, body).await).await?.is_some())
     }
-}
-
-fn batches(mut ledgers: &[Ledger]) -> impl Iterator<Item = &[Ledger]> {
-    std::iter::from_fn(move || {
-        let mut bytes = 0;
-        let fitting = ledgers.iter().take(BATCH_LEDGERS).take_while(|ledger| {
-            bytes += offload::format::to_json(ledger).len();
-            bytes <= BATCH_BYTES
-        });
-        let batch;
-        (batch, ledgers) = ledgers.split_at_checked(fitting.count().max(1))?;
-        Some(batch)
-    })
 }

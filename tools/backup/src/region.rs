@@ -331,3 +331,20 @@ fn schema_of(shown: &Value) -> Option<Schema> {
         definition,
     })
 }
+
+/// Splits `items` into request bodies within both limits. An item above `bytes_max` is sent alone.
+pub(super) fn batches<T>(
+    mut items: &[T],
+    count_max: usize,
+    bytes_max: usize,
+    size: fn(&T) -> usize,
+) -> impl Iterator<Item = &[T]> {
+    std::iter::from_fn(move || {
+        let mut bytes = 0;
+        let fitting = items.iter().take(count_max).take_while(|item| {
+            bytes += size(item);
+            bytes <= bytes_max
+        });
+        items.split_off(..fitting.count().max(1))
+    })
+}

@@ -1,6 +1,6 @@
 //! The schema registries of namespaces. Their records are copied unchanged, because messages contain the ids.
 
-use crate::region::{REQUESTS_MAX, Region};
+use crate::region::{REQUESTS_MAX, Region, batches};
 use base::NamespaceName;
 use client::admin::api::strings;
 use client::exit::Failure;
@@ -37,17 +37,10 @@ pub(super) async fn read(
 pub(super) async fn restore(region: &Region, all: &Registries, is_dry_run: bool) -> Result<Vec<String>, Failure> {
     let mut differences = Vec::new();
     for (namespace, records) in all {
-        let (path, mut rest, mut missing) = (format!("{}?dryRun={is_dry_run}", path(namespace)), records.as_slice(), 0);
-        while !rest.is_empty() {
-            let mut bytes = 0;
-            let fitting = rest.iter().take(BATCH_RECORDS_MAX).take_while(|record| {
-                bytes += record.len();
-                bytes <= BATCH_BYTES_MAX
-            });
-            let (batch, after) = rest.split_at(fitting.count().max(1));
+        let (path, mut missing) = (format!("{}?dryRun={is_dry_run}", path(namespace)), 0);
+        for batch in batches(records, BATCH_RECORDS_MAX, BATCH_BYTES_MAX, String::len) {
             let response = region.change("POST", &path, Some(&json!(batch))).await?;
             missing += response.and_then(|response| response["missing"].as_u64()).unwrap_or(0);
-            rest = after;
         }
         if missing > 0 {
             differences

@@ -50,7 +50,7 @@ pub(super) fn run(args: &ConnectionsArgs) -> Result<(), Failure> {
 
 async fn open(target: &Target, args: &ConnectionsArgs) -> Result<(Latencies, Vec<Arc<Connection>>), ClientError> {
     let mut in_flight = JoinSet::new();
-    let mut latencies = Latencies::new();
+    let mut latencies = Latencies::default();
     let mut held = Vec::new();
     let start = clock::now();
     for number in 0..args.count {

@@ -85,7 +85,7 @@ async fn publish(
 }
 
 async fn read(mut consumer: Subscriber, wanted: u64, timeout: Duration) -> Result<(u64, Latencies), ClientError> {
-    let mut lag = Latencies::new();
+    let mut lag = Latencies::default();
     while lag.count() < wanted {
         let Some(received) = consumer.next(Some(timeout)).await? else {
             return Err(ClientError::Timeout(timeout.as_secs()));

@@ -147,7 +147,7 @@ impl DiskProbe {
 /// Writes and fsyncs blocks of `size` bytes for the given duration.
 pub(super) fn disk_probe(file: &mut ProbeFile, size: usize, duration: Duration) -> io::Result<DiskProbe> {
     let block = vec![0xa5; size];
-    let mut syncs = Latencies::new();
+    let mut syncs = Latencies::default();
     let start = clock::now();
     let mut bytes = 0;
     while bytes == 0 || start.elapsed() < duration {
@@ -161,7 +161,7 @@ pub(super) fn disk_probe(file: &mut ProbeFile, size: usize, duration: Duration) 
 }
 
 /// Latency of sequential writes and fsyncs at a server's pace.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct PacedProbe {
     /// From when a write was due.
     pub(super) intended: Latencies,
@@ -171,10 +171,6 @@ pub(super) struct PacedProbe {
 }
 
 impl PacedProbe {
-    pub(super) fn new() -> Self {
-        Self { intended: Latencies::new(), from_ready: Latencies::new() }
-    }
-
     pub(super) fn json(&self) -> Value {
         json!({ "latency_from_intended": self.intended.json(), "latency_from_able": self.from_ready.json() })
     }
@@ -189,7 +185,7 @@ impl PacedProbe {
 /// from idle for each write, as they do for a server at this rate.
 pub(super) fn paced_probe(file: &mut ProbeFile, size: usize, rate: f64, duration: Duration) -> io::Result<PacedProbe> {
     let block = vec![0xa5; size];
-    let mut paced = PacedProbe::new();
+    let mut paced = PacedProbe::default();
     let pace = Duration::from_secs_f64(1.0 / rate.max(1.0));
     let start = clock::now();
     let mut due = start;

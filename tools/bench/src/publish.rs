@@ -107,7 +107,7 @@ impl Load {
 }
 
 /// Totals of the acknowledged messages.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Outcome {
     pub(super) messages: u64,
     pub(super) payload_bytes: u64,
@@ -119,10 +119,6 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
-    fn new() -> Self {
-        Self { messages: 0, payload_bytes: 0, took: Duration::ZERO, sent: Latencies::new(), intended: Latencies::new() }
-    }
-
     pub(super) fn mb_per_s(&self) -> f64 {
         mb_per_s(self.payload_bytes, self.took)
     }
@@ -150,7 +146,7 @@ pub(super) async fn run(target: &Target, topic: &str, load: Load) -> Result<Outc
         ready.push(Publisher::open(target, &format!("{topic}-{k}"), load, u64::from(k) + 1).await?);
     }
     let start = clock::now();
-    let mut sum = Outcome::new();
+    let mut sum = Outcome::default();
     for outcome in join_all(ready.into_iter().map(|publisher| publisher.run(start)).collect()).await? {
         sum.messages += outcome.messages;
         sum.payload_bytes += outcome.payload_bytes;
@@ -204,7 +200,7 @@ impl Publisher {
             windows: Vec::new(),
             pending: VecDeque::new(),
             sent: 0,
-            outcome: Outcome::new(),
+            outcome: Outcome::default(),
         })
     }
 

@@ -11,11 +11,13 @@ use std::time::Duration;
 #[derive(Clone, Debug)]
 pub(super) struct Latencies(Histogram<u64>);
 
-impl Latencies {
-    pub(super) fn new() -> Self {
+impl Default for Latencies {
+    fn default() -> Self {
         Self(Histogram::new_with_bounds(1, 600_000_000, 3).expect("the bounds are right"))
     }
+}
 
+impl Latencies {
     pub(super) fn record(&mut self, latency: Duration) {
         self.0.saturating_record(u64::try_from(latency.as_micros()).unwrap_or(u64::MAX).max(1));
     }
@@ -131,7 +133,7 @@ mod tests {
 
     #[test]
     fn latencies_keep_every_bucket() {
-        let mut latencies = Latencies::new();
+        let mut latencies = Latencies::default();
         latencies.record(Duration::from_micros(10));
         latencies.record(Duration::from_micros(10));
         latencies.record(Duration::from_secs(3600));

@@ -42,18 +42,13 @@ struct Created {
 }
 
 /// The results of producer requests.
+#[derive(Default)]
 struct Responses {
     latencies: Latencies,
     /// The topics that their node no longer owns.
     moved: Vec<String>,
     /// Dropping a producer sends a request, so they are kept until the time is taken.
     open: Vec<Producer>,
-}
-
-impl Responses {
-    fn new() -> Self {
-        Self { latencies: Latencies::new(), moved: Vec::new(), open: Vec::new() }
-    }
 }
 
 /// What happens to the producer that created a topic.
@@ -128,7 +123,7 @@ async fn create(client: &Client, plan: &Plan<'_>) -> Result<Created, ClientError
     let topics = (0..plan.count).map(|number| format!("{}-{number}", plan.prefix)).collect();
     let mut owners = find(client, topics).await?;
     let nodes = owners.len();
-    let mut all = Responses::new();
+    let mut all = Responses::default();
     let start = clock::now();
     for _ in 0..ROUNDS_MAX {
         create_round(owners, plan, &mut all).await?;
@@ -199,7 +194,7 @@ async fn create_at(
         (topic, Producer::create(&connection, command).await, sent.elapsed())
     };
     let mut responses = stream::iter(topics).map(create).buffer_unordered(in_flight);
-    let (mut latencies, mut moved, mut open) = (Latencies::new(), Vec::new(), Vec::new());
+    let (mut latencies, mut moved, mut open) = (Latencies::default(), Vec::new(), Vec::new());
     while let Some((topic, created, took)) = responses.next().await {
         match created {
             Ok(producer) => {

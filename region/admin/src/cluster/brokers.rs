@@ -60,12 +60,10 @@ fn redirect_to_cluster(context: &Context<'_>, call: &Call, rest: &str) -> Result
 
 pub(crate) fn leader(context: &Context<'_>, _call: Call) -> Next {
     let core = context.core;
-    let url = match (core.cluster.view(), core.leader) {
-        (None, _) => &core.options.http_url,
-        (Some(view), Some(leader)) if view.node(leader).is_some() => {
-            view.node(leader).map_or(&core.options.http_url, |record| &record.http_url)
-        }
-        (Some(_), _) => return Err(ApiError::new(503, "a leader election is in progress: try again")),
+    let electing = || ApiError::new(503, "a leader election is in progress: try again");
+    let url = match core.cluster.view() {
+        None => &core.options.http_url,
+        Some(view) => &core.leader.and_then(|leader| view.node(leader)).ok_or_else(electing)?.http_url,
     };
     Ok(Step::Reply(json(&object!({ "serviceUrl": url, "brokerId": address_of(url) }))))
 }

@@ -42,8 +42,7 @@ fn attempt(context: &Context<'_>, namespace: NamespaceName, moves: Moves, tries:
         // Retry once the view shows the changed owner.
         MetaResponse::Conflict { actual, .. } if tries < TRIES_MAX => {
             let revision = actual.map_or(0, |found| found.version);
-            let shown = move |core: &BrokerContext| core.revision() >= revision;
-            Step::wait(shown, move |context| attempt(context, namespace, moves, tries + 1, then))
+            Step::at_revision(revision, move |context| attempt(context, namespace, moves, tries + 1, then))
         }
         MetaResponse::Conflict { .. } => Err(ApiError::new(409, "the owners of its bundles keep changing: try again")),
         MetaResponse::Unavailable { reason } => {

@@ -7,7 +7,6 @@
 
 use super::decode;
 use super::decode::Payloads;
-use super::scope::limit;
 use crate::handler::call::Call;
 use crate::handler::commands::{command, unexpected};
 use crate::handler::step::{Context, Next, Step};
@@ -81,7 +80,7 @@ fn read(
     call: &Call,
     plan: impl FnOnce(&LogLayout, usize) -> Result<VecDeque<TopicOp>, ApiError> + Send + 'static,
 ) -> Next {
-    let (topic, limit) = (single(context, call)?, limit(call, ENTRIES, ENTRIES_MAX)?);
+    let (topic, limit) = (single(context, call)?, call.limit(ENTRIES, ENTRIES_MAX)?);
     require_persistent(&topic)?;
     let payloads = if call.flag("whole") { Payloads::Whole } else { Payloads::Truncated };
     Step::command(command(topic.clone(), TopicOp::Log(LogOp::Shape)), move |_, reply| {

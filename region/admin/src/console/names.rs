@@ -4,7 +4,7 @@
 //! batches. With `count`, the same scan returns the number of listed topics per namespace instead of their names.
 
 use super::Scope;
-use super::scope::{Search, limit};
+use super::scope::Search;
 use crate::handler::call::Call;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::json;
@@ -51,7 +51,7 @@ pub(crate) fn page(context: &Context<'_>, call: Call) -> Next {
         }
         (None, Scope::Namespace(namespace)) => Some(ListCursor::first_of(namespace)),
     };
-    let (search, limit) = (Search::of(&call), limit(&call, PAGE, PAGE_MAX)?);
+    let (search, limit) = (Search::of(&call), call.limit(PAGE, PAGE_MAX)?);
     let counts = call.flag("count").then(BTreeMap::new);
     Walk { scope, search, limit, cursor, found: Vec::new(), counts }.advance(context)
 }
@@ -84,7 +84,7 @@ impl Walk {
             };
             handled += 1 + self.step(cursor, context.directory());
         }
-        Ok(Step::Queue { then: Box::new(move |context, ()| self.advance(context)) })
+        Step::queue(move |context| self.advance(context))
     }
 
     /// Returns the number of names read.

@@ -24,9 +24,7 @@ impl Scope {
         if !call.params.contains_key("tenant") {
             return Ok(Self::Region);
         }
-        let tenant = call.tenant()?;
-        context.directory().tenant(&tenant).ok_or_else(crate::handler::record::no_tenant)?;
-        Ok(Self::Tenant(tenant))
+        Ok(Self::Tenant(call.known_tenant(context)?))
     }
 
     pub(super) fn covers(&self, namespace: &NamespaceName) -> bool {
@@ -66,17 +64,5 @@ impl Search {
 
     pub(super) fn matches_text(&self, text: &str) -> bool {
         text.to_lowercase().contains(&self.0)
-    }
-}
-
-/// The requested number of rows.
-///
-/// # Errors
-/// 412 beyond `max`.
-pub(super) fn limit(call: &Call, default: usize, max: usize) -> Result<usize, ApiError> {
-    match call.query_param("limit").map(str::parse) {
-        None => Ok(default),
-        Some(Ok(count)) if (1..=max).contains(&count) => Ok(count),
-        Some(_) => Err(ApiError::bad_value(format!("limit must be a number from 1 to {max}"))),
     }
 }

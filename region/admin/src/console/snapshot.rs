@@ -75,7 +75,7 @@ impl Collector {
     }
 
     fn yield_then(self, stage: Stage) -> Next {
-        Ok(Step::Queue { then: Box::new(move |_, ()| self.unless_fresh(stage)) })
+        Step::queue(move |_| self.unless_fresh(stage))
     }
 
     fn collect(mut self, context: &Context<'_>, stage: Stage) -> Next {

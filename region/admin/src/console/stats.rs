@@ -1,6 +1,6 @@
 //! Totals, per-topic stats and top topics from the snapshot, computed off the node thread.
 
-use super::scope::{Search, limit};
+use super::scope::Search;
 use super::{Scope, snapshot};
 use crate::handler::call::Call;
 use crate::handler::step::{Context, Next, Step};
@@ -34,7 +34,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
         scope: Scope::of(context, &call)?,
         named: named.iter().map(|name| TopicName::parse(name)).collect::<Result<_, _>>()?,
         rank: call.query_param("rank").map(rank_fn).transpose()?,
-        limit: limit(&call, 10, TOPICS_MAX)?,
+        limit: call.limit(10, TOPICS_MAX)?,
         search: Search::of(&call),
         with_tenants: call.flag("tenants"),
     };

@@ -3,7 +3,7 @@
 //! A node reports its own partitions only. The browser merges the top rows of all nodes, and then requests by name the rows that
 //! some nodes left out.
 
-use super::scope::{Search, limit};
+use super::scope::Search;
 use super::{Scope, snapshot};
 use crate::handler::call::Call;
 use crate::handler::step::{Context, Next, Step};
@@ -44,7 +44,7 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
         named.entry(TopicName::parse(topic)?).or_default().insert(name);
     }
     let (scope, search) = (Scope::of(context, &call)?, Search::of(&call));
-    let query = Query { scope, search, limit: limit(&call, PAGE, ROWS_MAX)?, named };
+    let query = Query { scope, search, limit: call.limit(PAGE, ROWS_MAX)?, named };
     snapshot::with(context, move |_, handle| Step::report(move |_| to_vec(&query.render(handle.snapshot()))))
 }
 

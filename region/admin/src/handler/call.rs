@@ -1,7 +1,7 @@
 //! A routed request, with accessors for its path parameters, query and body.
 
 use crate::handler::body::{Reader, UnknownFields, parse_json, text_of};
-use crate::handler::record::require_namespace;
+use crate::handler::record::{no_tenant, require_namespace};
 use crate::handler::step::Context;
 use crate::http::Scheme;
 use crate::http::response::ApiError;
@@ -74,14 +74,18 @@ impl Call {
         Ok(TenantName::parse(self.param("tenant"))?)
     }
 
+    pub(crate) fn known_tenant(&self, context: &Context<'_>) -> Result<TenantName, ApiError> {
+        let tenant = self.tenant()?;
+        context.directory().tenant(&tenant).map(|_| tenant).ok_or_else(no_tenant)
+    }
+
     pub(crate) fn namespace(&self) -> Result<NamespaceName, ApiError> {
         Ok(NamespaceName::new(self.param("tenant"), self.param("namespace"))?)
     }
 
     /// The topic of the path; without a domain there (schemas) it is persistent.
     pub(crate) fn topic(&self) -> Result<TopicName, ApiError> {
-        let domain = Domain::parse(self.param("domain")).unwrap_or(Domain::Persistent);
-        Ok(TopicName::new(domain, self.namespace()?, self.param("topic"))?)
+        Ok(TopicName::new(self.domain(), self.namespace()?, self.param("topic"))?)
     }
 
     /// The topic in the path; 404 if its namespace does not exist.
@@ -139,6 +143,18 @@ impl Call {
     pub(crate) fn query_values(&self, name: &str) -> Vec<String> {
         let pairs = self.query_text.split('&').flat_map(query);
         pairs.filter(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value).collect()
+    }
+
+    /// The requested number of rows.
+    ///
+    /// # Errors
+    /// 412 beyond `max`.
+    pub(crate) fn limit(&self, default: usize, max: usize) -> Result<usize, ApiError> {
+        match self.query_param("limit").map(str::parse) {
+            None => Ok(default),
+            Some(Ok(count)) if (1..=max).contains(&count) => Ok(count),
+            Some(_) => Err(ApiError::bad_value(format!("limit must be a number from 1 to {max}"))),
+        }
     }
 
     /// Whether a boolean query parameter is `true` or present without a value.

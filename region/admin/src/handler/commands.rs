@@ -54,8 +54,7 @@ pub(crate) fn query_each(
     op: &TopicOp,
     then: impl FnOnce(&Context<'_>, Vec<(TopicName, AdminReply)>) -> Next + Send + 'static,
 ) -> Next {
-    let commands = topics.iter().map(|name| command(name.clone(), op.clone())).collect();
-    Step::commands(commands, move |context, replies| {
+    Step::commands(for_each(&topics, op), move |context, replies| {
         let mut results = Vec::with_capacity(topics.len());
         for (name, reply) in topics.into_iter().zip(replies) {
             match reply {
@@ -66,4 +65,14 @@ pub(crate) fn query_each(
         }
         then(context, results)
     })
+}
+
+/// One command with `op` for each topic.
+pub(crate) fn for_each(topics: &[TopicName], op: &TopicOp) -> Vec<AdminCommand> {
+    topics.iter().map(|topic| command(topic.clone(), op.clone())).collect()
+}
+
+/// The error for a reply that is not of the expected kind.
+pub(crate) fn failure_of(reply: AdminReply) -> ApiError {
+    if let AdminReply::Failed(failure) = reply { failure.into() } else { unexpected() }
 }

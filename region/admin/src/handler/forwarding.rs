@@ -213,11 +213,7 @@ pub(crate) fn unowned_failure() -> AdminReply {
 /// port, which would expose its token.
 pub(crate) fn redirect(core: &BrokerContext, node: NodeId, scheme: Scheme, target: &str) -> Option<HttpResponse> {
     let record = core.cluster.view().and_then(|view| view.node(node))?;
-    let url = match scheme {
-        Scheme::Http => Some(&record.http_url),
-        Scheme::Https => record.https_url.as_ref(),
-    };
-    let url = url.filter(|url| !url.is_empty())?;
+    let url = scheme.url_of(record).filter(|url| !url.is_empty())?;
     let location = format!("{}{target}", url.trim_end_matches('/'));
     let mut response = no_content();
     (response.status, response.headers) = (307, vec![("Location".to_owned(), location)]);

@@ -79,7 +79,7 @@ fn put(
     Step::meta(MetaRequest::Txn { compare, writes }, move |_, response| match response {
         MetaResponse::Committed { revision } => {
             // I2; I4 of the API
-            Step::wait(move |core| core.revision() >= revision, move |context| then(context, reply))
+            Step::at_revision(revision, move |context| then(context, reply))
         }
         MetaResponse::Conflict { index: 0, .. } if tries < TRIES_MAX => attempt(key, edit, then, tries + 1), // I1
         MetaResponse::Conflict { index, .. } => {
@@ -100,7 +100,7 @@ pub(crate) fn transact(
     then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
 ) -> Next {
     Step::meta(MetaRequest::Txn { compare, writes }, move |_, response| match response {
-        MetaResponse::Committed { revision } => Step::wait(move |core| core.revision() >= revision, then),
+        MetaResponse::Committed { revision } => Step::at_revision(revision, then),
         MetaResponse::Conflict { .. } => Err(on_conflict),
         other => Err(meta_error("the transaction", other)),
     })
@@ -135,10 +135,9 @@ pub(crate) fn purge_if(compare: Vec<Compare>, mut prefixes: Vec<String>, revisio
         }
         let writes = items.into_iter().map(|(key, _)| Write::Delete { key }).collect();
         Step::meta(MetaRequest::Txn { compare: compare.clone(), writes }, move |context, response| match response {
-            MetaResponse::Committed { revision } => Step::wait(
-                move |core| core.revision() >= revision,
-                move |_| purge_if(compare, prefixes, revision_max, then),
-            ),
+            MetaResponse::Committed { revision } => {
+                Step::at_revision(revision, move |_| purge_if(compare, prefixes, revision_max, then))
+            }
             MetaResponse::Conflict { .. } => then(context),
             other => Err(meta_error("the transaction", other)),
         })

@@ -8,7 +8,7 @@ use crate::http::report::{Measure, Report};
 use crate::http::response::ApiError;
 use crate::metrics::console::Snapshot;
 use crate::registry::Registry;
-use crate::{HttpBody, HttpRequest, HttpResponse};
+use crate::{HttpBody, HttpRequest, HttpResponse, Scheme};
 use api::admin_command::{AdminCommand, AdminReply};
 use base::{Mono, Now};
 use context::BrokerContext;
@@ -30,6 +30,13 @@ pub(crate) struct Context<'a> {
 impl Context<'_> {
     pub(crate) fn directory(&self) -> &Directory {
         &self.core.directory
+    }
+
+    /// The admin URLs of the region's other live nodes.
+    pub(crate) fn other_node_urls(&self, scheme: Scheme) -> Vec<String> {
+        let Some(view) = self.core.cluster.view() else { return Vec::new() };
+        let others = view.live_nodes().filter(|node| *node != self.core.options.node);
+        others.filter_map(|node| scheme.url_of(view.node(node)?).cloned()).collect()
     }
 }
 
@@ -166,5 +173,14 @@ impl Step {
         then: impl FnOnce(&Context<'_>) -> Next + Send + 'static,
     ) -> Next {
         Ok(Self::Wait { until: Box::new(until), deadline: None, then: Box::new(move |context, ()| then(context)) })
+    }
+
+    /// Continues once this node has applied the metadata up to `revision`.
+    pub(crate) fn at_revision(revision: u64, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
+        Self::wait(move |core| core.revision() >= revision, then)
+    }
+
+    pub(crate) fn queue(then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
+        Ok(Self::Queue { then: Box::new(move |context, ()| then(context)) })
     }
 }

@@ -45,12 +45,9 @@ pub(crate) fn existing(context: &Context<'_>, call: &Call) -> Result<TopicName, 
 
 /// The topic in the path, or its partitions, without those that were never used; 404 if it does not exist.
 pub(crate) fn stored_parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, ApiError> {
-    let (topic, directory) = (existing(context, call)?, context.directory());
-    let mut parts = match directory.partitions(&topic) {
-        Some(count) if count > 0 => (0..count).map(|index| topic.with_partition(index)).collect(),
-        Some(_) | None => vec![topic],
-    };
-    parts.retain(|part| directory.has_topic(part));
+    existing(context, call)?;
+    let mut parts = parts(context, call)?;
+    parts.retain(|part| context.directory().has_topic(part));
     Ok(parts)
 }
 
@@ -83,4 +80,13 @@ pub(crate) fn when_visible(
 pub(crate) fn is_partition(context: &Context<'_>, topic: &TopicName) -> bool {
     let count = context.directory().partitions(&topic.partitioned());
     topic.partition().is_some_and(|index| count.is_some_and(|count| index < count))
+}
+
+/// The topic, or all its partitions.
+pub(crate) fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, ApiError> {
+    let topic = call.topic_in_known_namespace(context)?;
+    Ok(match context.directory().partitions(&topic) {
+        Some(count) if count > 0 => (0..count).map(|index| topic.with_partition(index)).collect(),
+        Some(_) | None => vec![topic],
+    })
 }

@@ -2,7 +2,7 @@
 
 use super::{check_consume, kafka_command, log_of, not_found, partition_count, require_empty, with_group};
 use crate::handler::call::Call;
-use crate::handler::commands::unexpected;
+use crate::handler::commands::failure_of;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json};
 use api::admin_command::AdminReply;
@@ -140,8 +140,7 @@ impl Reset {
             AdminReply::Kafka(KafkaReply::Offsets { start, end, at_time }) => {
                 [start, end, at_time.unwrap_or(end)].map(u64::cast_signed)
             }
-            AdminReply::Failed(failure) => return Err(failure.into()),
-            _ => return Err(unexpected()),
+            other => return Err(failure_of(other)),
         };
         let wanted = match (self.shift_by, previous) {
             (Some(shift), Some(previous)) => previous.saturating_add(shift),

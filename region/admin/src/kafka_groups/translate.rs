@@ -2,7 +2,7 @@
 
 use super::log_of;
 use crate::handler::call::Call;
-use crate::handler::commands::{command, unexpected};
+use crate::handler::commands::{command, failure_of};
 use crate::handler::step::{Context, Next, Step};
 use api::admin_command::{AdminReply, TopicOp};
 use api::group_admin::GroupPage;
@@ -31,8 +31,7 @@ pub(super) fn offsets(
         for (one, reply) in remote.zip(replies) {
             match reply {
                 AdminReply::Translated { offset, .. } => (one.offset, one.region) = (offset.cast_signed(), None),
-                AdminReply::Failed(failure) => return Err(failure.into()),
-                _ => return Err(unexpected()),
+                other => return Err(failure_of(other)),
             }
         }
         then(context, call, page)

@@ -14,11 +14,12 @@ const CHUNK_BYTES: usize = 64 * 1024;
 
 /// Formatted `key="value"` pairs.
 #[derive(Clone, Default)]
-pub(super) struct Labels(String);
+pub struct Labels(String);
 
 impl Labels {
     /// Returns these labels plus one more.
-    pub(super) fn and(&self, key: &str, text: &str) -> Self {
+    #[must_use]
+    pub fn and(&self, key: &str, text: &str) -> Self {
         let mut all = String::with_capacity(self.0.len() + key.len() + text.len() + 4);
         all.extend([self.0.as_str(), if self.0.is_empty() { "" } else { "," }, key, "=\""]);
         for c in text.chars() {
@@ -31,6 +32,10 @@ impl Labels {
         }
         all.push('"');
         Self(all)
+    }
+
+    pub fn into_text(self) -> String {
+        self.0
     }
 }
 

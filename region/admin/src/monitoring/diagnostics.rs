@@ -5,7 +5,7 @@
 use crate::handler::call::Call;
 use crate::handler::commands;
 use crate::handler::commands::{command, unexpected};
-use crate::handler::record::{meta_error, no_namespace, require_namespace};
+use crate::handler::record::{meta_error, policies, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{require_persistent, single};
 use crate::http::response::{ApiError, json};
@@ -71,8 +71,7 @@ fn throttles_dispatch(throttle: &ThrottleInfo, topic: &TopicName) -> bool {
 /// The roles whose grants let them consume a subscription, and why `role` is denied, if it is.
 pub(crate) fn consumers(context: &Context<'_>, call: Call) -> Next {
     let (topic, subscription, core) = (call.topic()?, call.subscription()?, context.core);
-    let policies = context.directory().namespace(topic.namespace());
-    let grants = &policies.ok_or_else(|| no_namespace(context, topic.namespace()))?.grants;
+    let grants = &policies(context, topic.namespace())?.grants;
     let requester = call.identity.as_ref().map(|identity| identity.caller());
     // Only super users may learn which other roles are super users.
     let without = Authorization::Enforced { super_users: BTreeSet::new() };

@@ -3,7 +3,6 @@
 //! **Invariants**
 //! - I1  memory is bounded by the requested rows plus one batch, whatever the number of topics.
 
-use crate::Scheme;
 use crate::handler::call::Call;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json};
@@ -43,15 +42,9 @@ fn rank(call: &Call, tenant: Option<TenantName>) -> Next {
     let scheme = call.scheme;
     collect::gather(Ranking { tenant, by, rows, found: TopTopics::default() }, None, add, move |context, ranking| {
         let core = context.core;
-        let others = core.cluster.view().into_iter().flat_map(|view| {
-            view.live_nodes().filter(|node| *node != core.options.node).filter_map(|node| view.node(node))
-        });
-        let urls = others.filter_map(|node| match scheme {
-            Scheme::Http => Some(node.http_url.clone()),
-            Scheme::Https => node.https_url.clone(),
-        });
+        let other_nodes = context.other_node_urls(scheme);
         let (region, node) = (core.options.region_name.to_string(), core.options.node.0);
-        Ok(Step::Reply(json(&TopTopics { region, node, other_nodes: urls.collect(), ..ranking.found })))
+        Ok(Step::Reply(json(&TopTopics { region, node, other_nodes, ..ranking.found })))
     })
 }
 

@@ -1,7 +1,7 @@
 //! Operations on all topics of a namespace or bundle, and region-local namespace settings.
 
 use crate::handler::call::Call;
-use crate::handler::commands::{check_deleted, command};
+use crate::handler::commands::{check_deleted, command, for_each};
 use crate::handler::record::edit_namespace;
 use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, no_content};
@@ -45,8 +45,7 @@ pub(crate) fn clear_backlog(context: &Context<'_>, call: Call) -> Next {
         return sweep.each(context, TopicOp::SkipAll { name: call.subscription()? }, done);
     }
     let work: Work = Arc::new(|topics, then| {
-        let queries = topics.iter().map(|topic| command(topic.clone(), TopicOp::Subscriptions)).collect();
-        Step::commands(queries, move |context, replies| {
+        Step::commands(for_each(&topics, &TopicOp::Subscriptions), move |context, replies| {
             let mut commands = Vec::new();
             for (topic, reply) in topics.iter().zip(&replies) {
                 let AdminReply::Names(names) = reply else { continue };
@@ -72,7 +71,7 @@ fn run_in_steps(
         if commands.as_slice().is_empty() {
             return then(context, replies);
         }
-        Ok(Step::Queue { then: Box::new(move |_, ()| run_in_steps(commands, replies, then)) })
+        Step::queue(move |_| run_in_steps(commands, replies, then))
     })
 }
 

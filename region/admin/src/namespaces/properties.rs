@@ -1,7 +1,7 @@
 //! User-defined namespace properties.
 
 use crate::handler::call::Call;
-use crate::handler::record::{edit_namespace, edit_namespace_with_response, no_namespace};
+use crate::handler::record::{edit_namespace, edit_namespace_with_response, policies};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, bare, json, no_content, unset};
 use std::collections::BTreeMap;
@@ -23,9 +23,7 @@ pub(crate) fn check(properties: &Properties) -> Result<(), ApiError> {
 }
 
 fn of<'a>(context: &'a Context<'_>, call: &Call) -> Result<&'a Properties, ApiError> {
-    let namespace = call.namespace()?;
-    let policies = context.directory().namespace(&namespace).ok_or_else(|| no_namespace(context, &namespace))?;
-    Ok(&policies.properties)
+    Ok(&policies(context, &call.namespace()?)?.properties)
 }
 
 pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {

@@ -2,7 +2,7 @@
 
 use crate::handler::call::Call;
 use crate::handler::grant_batch::check_role;
-use crate::handler::record::{edit_namespace, no_namespace};
+use crate::handler::record::{edit_namespace, policies};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
 use crate::policies::permissions::role;
@@ -17,9 +17,7 @@ pub(crate) fn check(grants: &FilterGrants) -> Result<(), ApiError> {
 }
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
-    let namespace = call.namespace()?;
-    let policies = context.directory().namespace(&namespace).ok_or_else(|| no_namespace(context, &namespace))?;
-    let rules = policies.mqtt_permissions.rules();
+    let rules = policies(context, &call.namespace()?)?.mqtt_permissions.rules();
     let items: Vec<_> =
         rules.map(|(role, filter, actions)| json!({ "role": role, "filter": filter, "actions": actions })).collect();
     Ok(Step::Reply(json(&json!({ "items": items, "next": null }))))

@@ -159,7 +159,7 @@ impl Scan {
                 return Ok(Step::Reply(json(&self.found.values().collect::<Vec<_>>())));
             }
         }
-        Ok(Step::Queue { then: Box::new(move |context, ()| self.run(context)) })
+        Step::queue(move |context| self.run(context))
     }
 
     fn count(&mut self, name: &impl Display, found: Vec<NoEffect>) {

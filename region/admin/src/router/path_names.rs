@@ -8,12 +8,11 @@
 
 use crate::HttpRequest;
 use crate::handler::call::{Call, Params};
-use crate::handler::commands::command;
+use crate::handler::commands::query_each;
 use crate::handler::step::{Context, Next, Step};
-use crate::handler::topic::exists;
+use crate::handler::topic::{exists, parts};
 use crate::router::routes::RouteMatch;
-use crate::topics::subscriptions::parts;
-use api::admin_command::{AdminReply, FailureKind, TopicOp};
+use api::admin_command::{AdminReply, TopicOp};
 use base::TopicName;
 use tenancy::keys;
 
@@ -78,20 +77,10 @@ impl AmbiguousName {
         let (space, plus) =
             (call.subscription()?.to_string(), self.as_plus(&mut call, Call::subscription)?.to_string());
         let used = parts(context, &call)?.into_iter().filter(|topic| context.directory().has_topic(topic));
-        Step::commands(used.map(|topic| command(topic, TopicOp::Subscriptions)).collect(), move |_, replies| {
-            let mut names = Vec::new();
-            for reply in replies {
-                match reply {
-                    AdminReply::Names(more) => names.extend(more),
-                    AdminReply::Failed(failure) if failure.kind != FailureKind::NotFound => return Err(failure.into()),
-                    _ => (),
-                }
-            }
-            Ok(self.redispatch(&keys::encode(if names.contains(&plus) && !names.contains(&space) {
-                &plus
-            } else {
-                &space
-            })))
+        query_each(used.collect(), &TopicOp::Subscriptions, move |_, replies| {
+            let has =
+                |name| replies.iter().any(|(_, reply)| matches!(reply, AdminReply::Names(all) if all.contains(name)));
+            Ok(self.redispatch(&keys::encode(if has(&plus) && !has(&space) { &plus } else { &space })))
         })
     }
 

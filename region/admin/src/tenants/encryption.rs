@@ -55,8 +55,7 @@ pub(crate) fn delete(_context: &Context<'_>, call: Call) -> Next {
 
 /// The tenant's key as it is stored. Like a copy of a data directory, it is useless without the master key.
 pub(crate) fn export(context: &Context<'_>, call: Call) -> Next {
-    let tenant = call.tenant()?;
-    context.directory().tenant(&tenant).ok_or_else(no_tenant)?;
+    let tenant = call.known_tenant(context)?;
     let key = context.core.keyring.tenant(&tenant).filter(|key| !key.record.versions().is_empty());
     Ok(Step::Reply(json(&key.ok_or_else(|| no_key(&tenant))?.record)))
 }

@@ -84,13 +84,10 @@ impl Addition {
     fn read_next(mut self) -> Next {
         let Some((key, mut sum)) = self.amounts.get(self.writes.len()).cloned() else { return self.commit() };
         get_record(key.clone(), move |_, found| {
-            self.compare.push(match found {
-                Some(found) => {
-                    sum.include(decode(&found.value, &key)?);
-                    Compare::Version { key: key.clone(), version: found.version }
-                }
-                None => Compare::Absent { key: key.clone() },
-            });
+            if let Some(found) = &found {
+                sum.include(decode(&found.value, &key)?);
+            }
+            self.compare.push(Compare::unchanged(key.clone(), found.map(|found| found.version)));
             self.writes.push(put_json(key, &sum)?);
             self.read_next()
         })

@@ -5,7 +5,7 @@
 
 use crate::HttpResponse;
 use crate::handler::call::Call;
-use crate::handler::record::{meta_error, no_tenant};
+use crate::handler::record::meta_error;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, text};
 use crate::tenants::function_usage::FunctionUsage;
@@ -57,8 +57,7 @@ struct UsageScan {
 }
 
 pub(crate) fn of_tenant(context: &Context<'_>, call: Call) -> Next {
-    let tenant = call.tenant()?;
-    context.directory().tenant(&tenant).ok_or_else(no_tenant)?;
+    let tenant = call.known_tenant(context)?;
     let tenants = Tenants::from([(tenant.clone(), Namespaces::new())]);
     UsageScan { tenant: Some(tenant), format: format_of(&call)?, tenants }.read(None)
 }

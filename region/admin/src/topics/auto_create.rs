@@ -75,7 +75,7 @@ pub(crate) fn catch_up(
 
 fn when_visible(key: String, then: impl FnOnce(&Context<'_>) -> Next + Send + 'static) -> Next {
     get_record(key, move |context, found| match found {
-        Some(found) => Step::wait(move |core| core.revision() >= found.version, then),
+        Some(found) => Step::at_revision(found.version, then),
         None => then(context),
     })
 }

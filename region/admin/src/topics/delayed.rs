@@ -7,7 +7,7 @@
 //! **Tests**  `tests/delayed.rs`.
 
 use crate::handler::call::Call;
-use crate::handler::commands::{command, unexpected};
+use crate::handler::commands::{command, failure_of, for_each};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{existing, require_persistent, stored_parts, when_visible};
 use crate::http::response::{ApiError, no_content};
@@ -18,7 +18,7 @@ use base::{LedgerId, Position, TopicName};
 use serde::Deserialize;
 use serde_json::{Value, json, to_vec};
 
-const PAGE_DEFAULT: u32 = 100;
+const PAGE_DEFAULT: usize = 100;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -29,20 +29,17 @@ struct Schedule {
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
     require_persistent(&call.topic()?)?;
-    let limit = call.query_param("limit").map_or(Some(PAGE_DEFAULT), |text| text.parse().ok());
-    let limit = limit.filter(|limit| (1..=PAGE_MAX).contains(limit));
-    let limit = limit.ok_or_else(|| ApiError::bad_value(format!("limit must be a number from 1 to {PAGE_MAX}")))?;
+    let limit = call.limit(PAGE_DEFAULT, PAGE_MAX as usize)? as u32;
     let after = call.query_param("after").filter(|text| !text.is_empty()).map(parse_token).transpose()?;
     when_visible(context, call.topic()?, move |context| list_parts(stored_parts(context, &call)?, after, limit))
 }
 
 fn list_parts(parts: Vec<TopicName>, after: Option<DelayedMessage>, limit: u32) -> Next {
     let op = TopicOp::Delayed(DelayedOp::List { after, limit });
-    Step::commands(parts.iter().map(|part| command(part.clone(), op.clone())).collect(), move |_, replies| {
+    Step::commands(for_each(&parts, &op), move |_, replies| {
         let pages = parts.iter().zip(replies).map(|(part, reply)| match reply {
             AdminReply::Delayed(page) => Ok((part.partition(), *page)),
-            AdminReply::Failed(failure) => Err(failure.into()),
-            _ => Err(unexpected()),
+            other => Err(failure_of(other)),
         });
         let pages = pages.collect::<Result<Vec<_>, ApiError>>()?;
         Step::report(move |_| to_vec(&merge(&pages, limit as usize)))

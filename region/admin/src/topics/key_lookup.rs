@@ -12,7 +12,7 @@
 //! **Tests**  `tests/key_lookup.rs`.
 
 use crate::handler::call::Call;
-use crate::handler::commands::{command, unexpected};
+use crate::handler::commands::{command, failure_of, for_each};
 use crate::handler::forwarding::{self, Destination, TOO_LARGE};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{require_persistent, stored_parts, when_visible};
@@ -68,8 +68,7 @@ fn find_in_parts(
     then: impl FnOnce(&TopicName, &[u8], Option<Box<KeyValue>>) -> Next + Send + 'static,
 ) -> Next {
     let parts = stored_parts(context, &call)?;
-    let commands = parts.iter().map(|part| command(part.clone(), TopicOp::GetKey { key: key.clone() })).collect();
-    Step::commands(commands, move |context, replies| {
+    Step::commands(for_each(&parts, &TopicOp::GetKey { key: key.clone() }), move |context, replies| {
         if let [AdminReply::Failed(failure)] = &replies[..]
             && failure.reason.contains(TOO_LARGE)
             && let Some(redirect) = redirect_to_owner(context, &call, &parts[0], &key)
@@ -99,8 +98,7 @@ fn latest(replies: Vec<AdminReply>) -> Result<Option<(usize, Box<KeyValue>)>, Ap
                     ..ApiError::new(429, failure.reason)
                 });
             }
-            AdminReply::Failed(failure) => return Err(failure.into()),
-            _ => return Err(unexpected()),
+            other => return Err(failure_of(other)),
         }
     }
     Ok(found.into_iter().max_by_key(|(index, value)| (value.publish_time_ms, *index)))

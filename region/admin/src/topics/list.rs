@@ -3,7 +3,7 @@
 
 use crate::HttpResponse;
 use crate::handler::call::Call;
-use crate::handler::record::require_namespace;
+use crate::handler::record::policies;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, unset};
 use base::{Domain, NamespaceName, TopicName};
@@ -45,10 +45,9 @@ pub(crate) fn of_bundle(context: &Context<'_>, call: Call) -> Next {
         let reason = "this lists non-persistent topics; for others write ?bundle= behind the namespace";
         return Err(ApiError::new(405, reason));
     }
-    require_namespace(context, &namespace)?;
+    let bundles = &policies(context, &namespace)?.bundles;
     let bundle = bundle_of(call.param("bundle"))?;
-    let bundles = context.directory().namespace(&namespace).map(|policies| &policies.bundles);
-    if !bundles.is_some_and(|bundles| bundles.ranges().any(|own| own == bundle)) {
+    if !bundles.ranges().any(|own| own == bundle) {
         return Err(ApiError::bad_value(format!("namespace {namespace} has no bundle {bundle}")));
     }
     list(context, &call, with_partitions(&[Domain::NonPersistent]), Some(bundle))
@@ -104,7 +103,7 @@ impl Listing {
                 None => self.write(),
             };
         }
-        Ok(Step::Queue { then: Box::new(move |context, ()| self.advance(context)) })
+        Step::queue(move |context| self.advance(context))
     }
 
     /// Takes the next names from a source and requeues its remainder. Returns the number taken.

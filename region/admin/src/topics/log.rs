@@ -1,12 +1,12 @@
 //! Endpoints on a topic's managed ledger: ledgers, cursors, backlog, trimming and truncation.
 
 use crate::handler::call::Call;
-use crate::handler::commands::{check_all, command, unexpected};
+use crate::handler::commands::{check_all, command, failure_of, for_each, unexpected};
 use crate::handler::step::{Context, Next, Step};
-use crate::handler::topic::single;
+use crate::handler::topic::{parts, single};
 use crate::http::response::{ApiError, json, unset};
 use crate::topics::message_id::{position, start_after, start_at};
-use crate::topics::subscriptions::{on_parts, parts};
+use crate::topics::subscriptions::on_parts;
 use api::admin_command::{AdminReply, StartAt, TopicOp};
 use api::log_command::{BacklogAnalysis, LedgerLayout, LogLayout, LogOp, SEQUENCE_IDS_MAX};
 use api::stats::iso_time;
@@ -25,8 +25,9 @@ pub(crate) fn truncate(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn trim(context: &Context<'_>, call: Call) -> Next {
-    let commands = parts(context, &call)?.into_iter().map(|topic| command(topic, TopicOp::Log(LogOp::Trim)));
-    Step::commands(commands.collect(), |_, replies| check_all(replies, None).map(|()| Step::Reply(unset())))
+    Step::commands(for_each(&parts(context, &call)?, &TopicOp::Log(LogOp::Trim)), |_, replies| {
+        check_all(replies, None).map(|()| Step::Reply(unset()))
+    })
 }
 
 pub(crate) fn raise_sequence_ids(context: &Context<'_>, call: Call) -> Next {
@@ -51,12 +52,10 @@ fn with_shapes(
     show: impl FnOnce(&Context<'_>, BTreeMap<TopicName, LogLayout>) -> Value + Send + 'static,
 ) -> Next {
     let parts = parts(context, call)?;
-    let commands = parts.iter().map(|topic| command(topic.clone(), TopicOp::Log(op.clone()))).collect();
-    Step::commands(commands, move |context, replies| {
+    Step::commands(for_each(&parts, &TopicOp::Log(op.clone())), move |context, replies| {
         let shapes = parts.into_iter().zip(replies).map(|(topic, reply)| match reply {
             AdminReply::Shape(shape) => Ok((topic, *shape)),
-            AdminReply::Failed(failure) => Err(failure.into()),
-            _ => Err(unexpected()),
+            other => Err(failure_of(other)),
         });
         Ok(Step::Reply(json(&show(context, shapes.collect::<Result<_, ApiError>>()?))))
     })
@@ -234,7 +233,7 @@ impl BacklogScan {
             let AdminReply::Analysis(piece) = reply else { return Err(unexpected()) };
             self.so_far = self.so_far.followed_by(*piece);
             match self.so_far.next.filter(|_| self.entries_left() > 0 && context.now.mono < self.until) {
-                Some(next) => Ok(Step::Queue { then: Box::new(move |_, ()| self.advance(StartAt::Position(next))) }),
+                Some(next) => Step::queue(move |_| self.advance(StartAt::Position(next))),
                 None => Ok(Step::Reply(json(&analyzed(&self.so_far)))),
             }
         })

@@ -4,7 +4,7 @@
 //! the host that the client used.
 
 use crate::handler::call::Call;
-use crate::handler::record::no_namespace;
+use crate::handler::record::policies;
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::existing;
 use crate::http::response::{ApiError, json, text};
@@ -18,7 +18,6 @@ use context::primary::HttpLookup;
 use membership::Owner;
 use serde_json::json as object;
 use tenancy::keys;
-use wire::commands::BrokerUrls;
 
 pub(crate) fn broker(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic_in_known_namespace(context)?;
@@ -84,7 +83,13 @@ fn lookup_local(context: &Context<'_>, call: Call) -> Next {
     let there = |url: String| host.map(|host| at_host(&url, host)).unwrap_or(url);
     let [plain, tls, http, https] =
         [owner.urls.plain, owner.urls.tls, owner.http_url, owner.https_url].map(|url| url.map(there));
-    lookup_response(&BrokerUrls { plain, tls }, http.as_deref(), https.as_deref())
+    Ok(Step::Reply(json(&object!({
+        "brokerUrl": plain,
+        "brokerUrlTls": tls,
+        "httpUrl": http,
+        "httpUrlTls": https,
+        "nativeUrl": plain,
+    }))))
 }
 
 /// The host in `host:port`; `None` if it is not valid in a URL.
@@ -108,20 +113,7 @@ fn at_host(url: &str, host: &str) -> String {
     }
 }
 
-/// Clients fail when one of the two broker keys is missing.
-fn lookup_response(urls: &BrokerUrls, http: Option<&str>, https: Option<&str>) -> Next {
-    Ok(Step::Reply(json(&object!({
-        "brokerUrl": urls.plain,
-        "brokerUrlTls": urls.tls,
-        "httpUrl": http,
-        "httpUrlTls": https,
-        "nativeUrl": urls.plain,
-    }))))
-}
-
 pub(crate) fn bundle(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    let policies =
-        context.directory().namespace(topic.namespace()).ok_or_else(|| no_namespace(context, topic.namespace()))?;
-    Ok(Step::Reply(text(policies.bundles.range_of(&topic).to_string())))
+    Ok(Step::Reply(text(policies(context, topic.namespace())?.bundles.range_of(&topic).to_string())))
 }

@@ -12,7 +12,7 @@
 mod request;
 
 use crate::handler::call::Call;
-use crate::handler::commands::{check_deleted, command};
+use crate::handler::commands::{command, query_each};
 use crate::handler::record::{TRIES_MAX, decode, get_record, meta_error, put_json, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json};
@@ -230,10 +230,7 @@ fn commit(restore: Restore, ids: Vec<LedgerId>, topic: &Versioned, log: (Managed
 
 /// I3
 fn unload(restore: Restore, keeps_ids: bool) -> Next {
-    Step::commands(vec![command(restore.topic.clone(), TopicOp::Unload)], move |context, replies| {
-        check_deleted(replies)?;
-        reply(context, &restore, keeps_ids)
-    })
+    query_each(vec![restore.topic.clone()], &TopicOp::Unload, move |context, _| reply(context, &restore, keeps_ids))
 }
 
 fn reply(context: &Context<'_>, restore: &Restore, keeps_ids: bool) -> Next {

@@ -89,16 +89,14 @@ pub(crate) fn get_version(context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn all(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     let first = context.core.schemas.first_in_force(&topic);
     Listing { topic, show: shown, body: r#"{"getSchemaResponses":["#.to_owned() }.write(context, first)
 }
 
 /// The live versions. Pulsar reports each one's ledger; here they are in none.
 pub(crate) fn metadata(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     let show = |stored: &StoredSchema| object!({ "ledgerId": -1, "entryId": -1, "version": stored.version });
     let Some(info) = context.core.schemas.latest(&topic).map(show) else { return Ok(Step::Reply(unset())) };
     let first = context.core.schemas.first_in_force(&topic);
@@ -225,8 +223,7 @@ fn version_response(version: Option<u64>) -> HttpResponse {
 
 /// Deletes a topic's schemas. Messages written with them stay readable, unless `force` erases the versions.
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
-    let topic = call.topic()?;
-    require_namespace(context, topic.namespace())?;
+    let topic = call.topic_in_known_namespace(context)?;
     if call.flag("force") {
         let prefix = format!("{}/", keys::schema_key(&topic.partitioned()));
         return purge(prefix, |_| Ok(Step::Reply(version_response(None))));
@@ -266,10 +263,9 @@ fn mark_deleted(context: &Context<'_>, topic: TopicName, tries: u32) -> Next {
         }
         MetaResponse::Conflict { index: 0, .. } => Err(no_namespace(context, topic.namespace())),
         // Another registration took the number: retry once it is visible here.
-        MetaResponse::Conflict { actual: Some(other), .. } if tries < TRIES_MAX => Step::wait(
-            move |core| core.revision() >= other.version,
-            move |context| mark_deleted(context, topic, tries + 1),
-        ),
+        MetaResponse::Conflict { actual: Some(other), .. } if tries < TRIES_MAX => {
+            Step::at_revision(other.version, move |context| mark_deleted(context, topic, tries + 1))
+        }
         MetaResponse::Conflict { .. } => Err(ApiError::new(409, "Concurrent modification: try again")),
         _ => Err(ApiError::new(
             503,

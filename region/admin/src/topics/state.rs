@@ -4,7 +4,7 @@ use crate::HttpResponse;
 use crate::handler::call::Call;
 use crate::handler::commands::{check_all, command, query_each, unexpected};
 use crate::handler::step::{Context, Next, Step};
-use crate::handler::topic::{single, unpartitioned};
+use crate::handler::topic::{parts, single, unpartitioned};
 use crate::http::response::{ApiError, json, no_content};
 use crate::topics::create_missing;
 use crate::topics::message_id::message_id;
@@ -13,12 +13,6 @@ use api::log_command::{LogOp, RunState};
 use base::TopicName;
 use serde_json::json as object;
 use std::collections::BTreeMap;
-
-/// The topic in the path, partitioned or not, after checking that its namespace exists.
-fn topic_in_namespace(context: &Context<'_>, call: &Call) -> Result<TopicName, ApiError> {
-    let topic = call.topic_in_known_namespace(context)?;
-    Ok(topic)
-}
 
 /// Runs an operation that returns a message id.
 fn query_message_id(topic: TopicName, op: TopicOp) -> Next {
@@ -51,7 +45,7 @@ pub(crate) fn translated_offset(context: &Context<'_>, call: Call) -> Next {
             ApiError::new(400, format!("query parameter {name} is missing or out of range; pass a number"))
         })
     }
-    let mut topic = topic_in_namespace(context, &call)?;
+    let mut topic = call.topic_in_known_namespace(context)?;
     if context.directory().partitions(&topic).is_some() {
         topic = topic.with_partition(number(&call, "partition")?);
     }
@@ -70,7 +64,7 @@ pub(crate) fn terminate(context: &Context<'_>, call: Call) -> Next {
 
 /// Terminates every partition. Missing ones are created first, or a later producer would create them unterminated.
 pub(crate) fn terminate_partitions(context: &Context<'_>, call: Call) -> Next {
-    let topic = topic_in_namespace(context, &call)?;
+    let topic = call.topic_in_known_namespace(context)?;
     let count = context.directory().partitions(&topic).ok_or_else(|| {
         let reason = format!("{topic} is not partitioned: terminate it with POST …/{}/terminate", topic.local());
         ApiError::new(405, reason)
@@ -90,10 +84,10 @@ pub(crate) fn terminate_partitions(context: &Context<'_>, call: Call) -> Next {
 
 /// Begins to compact a topic, or each of its partitions.
 pub(crate) fn compact(context: &Context<'_>, call: Call) -> Next {
-    let topic = topic_in_namespace(context, &call)?;
+    let topic = call.topic_in_known_namespace(context)?;
     let topics = match context.directory().partitions(&topic) {
         // Also those that were never used, which must keep their values from now on.
-        Some(_) => crate::topics::subscriptions::parts(context, &call)?,
+        Some(_) => parts(context, &call)?,
         None => return Step::command(command(topic, TopicOp::Compact), |_, _| Ok(Step::Reply(no_content()))),
     };
     query_each(topics, &TopicOp::Compact, |_, _| Ok(Step::Reply(no_content())))

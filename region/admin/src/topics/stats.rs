@@ -5,7 +5,7 @@
 pub(crate) mod render;
 
 use crate::handler::call::Call;
-use crate::handler::commands::{command, unexpected};
+use crate::handler::commands::{command, for_each, unexpected};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::ApiError;
 use crate::topics::{existing_partitions, metadata, not_partitioned};
@@ -60,8 +60,7 @@ pub(crate) fn internal_stats(context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn partitioned_internal_stats(context: &Context<'_>, call: Call) -> Next {
     let (names, metadata) = partitions(context, &call)?;
-    let commands = names.iter().map(|name| command(name.clone(), TopicOp::InternalStats)).collect();
-    Step::commands(commands, move |_, replies| {
+    Step::commands(for_each(&names, &TopicOp::InternalStats), move |_, replies| {
         let parts =
             by_name(&names, replies, |reply| if let AdminReply::Internal(stats) = reply { Some(stats) } else { None })?;
         Step::report(move |_| {

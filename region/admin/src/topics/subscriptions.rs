@@ -1,9 +1,9 @@
 //! Subscription endpoints: list, create, seek, delete. On a partitioned topic most apply to every partition.
 
 use crate::handler::call::{Call, integer, read};
-use crate::handler::commands::{check_all, command, unexpected};
+use crate::handler::commands::{check_all, command, failure_of, for_each, unexpected};
 use crate::handler::step::{Context, Next, Step};
-use crate::handler::topic::single;
+use crate::handler::topic::{parts, single};
 use crate::http::response::{ApiError, json, no_content};
 use crate::topics::message_id::{start_after, start_at, within_batch};
 use api::admin_command::{AdminCommand, AdminReply, FailureKind, Force, StartAt, TopicOp};
@@ -14,34 +14,20 @@ use selector::check_rule;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The topic, or all its partitions.
-pub(crate) fn parts(context: &Context<'_>, call: &Call) -> Result<Vec<TopicName>, ApiError> {
-    let topic = call.topic_in_known_namespace(context)?;
-    Ok(match context.directory().partitions(&topic) {
-        Some(count) if count > 0 => (0..count).map(|index| topic.with_partition(index)).collect(),
-        Some(_) | None => vec![topic],
-    })
-}
-
 /// Runs `op` on the topic or on every partition, and returns the first failure.
 pub(crate) fn on_parts(context: &Context<'_>, call: &Call, op: &TopicOp) -> Next {
-    let commands = parts(context, call)?.into_iter().map(|topic| command(topic, op.clone())).collect();
-    Step::commands(commands, |_, replies| {
+    Step::commands(for_each(&parts(context, call)?, op), |_, replies| {
         check_all(replies, None)?;
         Ok(Step::Reply(no_content()))
     })
 }
 
 pub(crate) fn list(context: &Context<'_>, call: Call) -> Next {
-    let commands = parts(context, &call)?.into_iter().map(|topic| command(topic, TopicOp::Subscriptions)).collect();
-    Step::commands(commands, |_, replies| {
+    Step::commands(for_each(&parts(context, &call)?, &TopicOp::Subscriptions), |_, replies| {
         let mut all = BTreeSet::new();
         for reply in replies {
-            match reply {
-                AdminReply::Names(names) => all.extend(names),
-                AdminReply::Failed(failure) => return Err(failure.into()),
-                _ => return Err(unexpected()),
-            }
+            let AdminReply::Names(names) = reply else { return Err(failure_of(reply)) };
+            all.extend(names);
         }
         Ok(Step::Reply(json(&all)))
     })
@@ -58,22 +44,15 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
         mark_replicated(&mut properties);
     }
     let op = TopicOp::CreateSubscription { name: call.subscription()?, start: start_at(&body)?, properties };
-    crate::topics::auto_create::create(context, call.topic()?, move |context| create_on(parts(context, &call)?, &op))
+    crate::topics::auto_create::create(context, call.topic()?, move |context| create_on(&parts(context, &call)?, &op))
 }
 
-fn create_on(parts: Vec<TopicName>, op: &TopicOp) -> Next {
-    let commands = parts.into_iter().map(|topic| command(topic, op.clone())).collect();
-    Step::commands(commands, |_, replies| {
+fn create_on(parts: &[TopicName], op: &TopicOp) -> Next {
+    Step::commands(for_each(parts, op), |_, replies| {
         // On a partitioned topic this fills in the missing ones: `AlreadyExists` is an error only if all partitions report it.
-        let failures: Vec<_> = replies
-            .iter()
-            .filter_map(|reply| if let AdminReply::Failed(failure) = reply { Some(failure.clone()) } else { None })
-            .collect();
-        let all = failures.len() == replies.len();
-        match failures.into_iter().find(|failure| all || failure.kind != FailureKind::AlreadyExists) {
-            Some(failure) => Err(failure.into()),
-            None => Ok(Step::Reply(no_content())),
-        }
+        let all_failed = replies.iter().all(|reply| matches!(reply, AdminReply::Failed(_)));
+        check_all(replies, (!all_failed).then_some(FailureKind::AlreadyExists))?;
+        Ok(Step::Reply(no_content()))
     })
 }
 
@@ -135,19 +114,12 @@ pub(crate) fn copy_to_partitions(
 pub(crate) fn delete(context: &Context<'_>, call: Call) -> Next {
     let force = if call.flag("force") { Force::Yes } else { Force::No };
     let op = TopicOp::DeleteSubscription { name: call.subscription()?, force };
-    let commands = parts(context, &call)?.into_iter().map(|topic| command(topic, op.clone())).collect();
-    Step::commands(commands, |_, replies| {
+    Step::commands(for_each(&parts(context, &call)?, &op), |_, replies| {
         // Partitions without the subscription count as done, so that a partly failed deletion can be retried.
-        let all = replies.len();
-        let failures: Vec<_> = replies
-            .into_iter()
-            .filter_map(|reply| if let AdminReply::Failed(failure) = reply { Some(failure) } else { None })
-            .collect();
-        let nowhere = failures.len() == all && failures.iter().all(|failure| failure.kind == FailureKind::NotFound);
-        match failures.into_iter().find(|failure| nowhere || failure.kind != FailureKind::NotFound) {
-            Some(failure) => Err(failure.into()),
-            None => Ok(Step::Reply(no_content())),
-        }
+        let is_missing = |reply: &_| matches!(reply, AdminReply::Failed(it) if it.kind == FailureKind::NotFound);
+        let exists = !replies.iter().all(is_missing);
+        check_all(replies, exists.then_some(FailureKind::NotFound))?;
+        Ok(Step::Reply(no_content()))
     })
 }
 
@@ -232,20 +204,12 @@ pub(crate) fn set_replicated(context: &Context<'_>, call: Call) -> Next {
 /// Topic or partition → whether the subscription is replicated.
 pub(crate) fn is_replicated(context: &Context<'_>, call: Call) -> Next {
     let (parts, name) = (parts(context, &call)?, call.subscription()?);
-    let commands = parts.iter().map(|topic| command(topic.clone(), TopicOp::Stats)).collect();
-    Step::commands(commands, move |_, replies| {
+    Step::commands(for_each(&parts, &TopicOp::Stats), move |_, replies| {
         let mut all = BTreeMap::new();
         for (topic, reply) in parts.iter().zip(replies) {
-            match reply {
-                AdminReply::Stats(stats) => match stats.subscriptions.get(name.as_str()) {
-                    Some(subscription) => all.insert(topic.to_string(), subscription.is_replicated),
-                    None => {
-                        return Err(ApiError::new(404, format!("Subscription {name} not found on topic {topic}")));
-                    }
-                },
-                AdminReply::Failed(failure) => return Err(failure.into()),
-                _ => return Err(unexpected()),
-            };
+            let AdminReply::Stats(stats) = reply else { return Err(failure_of(reply)) };
+            let missing = || ApiError::new(404, format!("Subscription {name} not found on topic {topic}"));
+            all.insert(topic.to_string(), stats.subscriptions.get(name.as_str()).ok_or_else(missing)?.is_replicated);
         }
         Ok(Step::Reply(json(&all)))
     })

@@ -133,7 +133,7 @@ impl Listing {
                 (None, None) => context.directory().namespace_after(Some(&namespace)).cloned(),
             };
         }
-        Ok(Step::Queue { then: Box::new(move |context, ()| self.advance(context)) })
+        Step::queue(move |context| self.advance(context))
     }
 
     /// Returns the number of names read. `query.after` stays set if the namespace has more.

@@ -1,13 +1,12 @@
 //! Derives the thread pool and the options of the state machines from the configuration.
 
 use crate::cluster::startup::LocalNode;
-use crate::config::{DeduplicationConfig, ServerConfig, StoreConfig};
+use crate::config::{ServerConfig, StoreConfig};
 use crate::urls::Urls;
 use base::RegionId;
 use context::BrokerOptions;
 use node::Node;
 use std::time::Duration;
-use tenancy::BrokerDefaults;
 use tokio::runtime::{Builder, Runtime};
 
 pub(super) fn io_threads(config: &ServerConfig) -> std::io::Result<Runtime> {
@@ -57,17 +56,4 @@ pub(super) fn set_cluster_options(machines: &mut Node, config: &ServerConfig) {
     let every = membership::BalanceOptions::interval(Duration::from_secs(config.node.balance_interval_s.max(1)));
     let excluded = config.topics.balancing.excluded.clone();
     machines.set_balance_options(membership::BalanceOptions { excluded, ..every });
-}
-
-pub(super) fn defaults(config: &ServerConfig) -> BrokerDefaults {
-    let DeduplicationConfig { enabled, snapshot_interval_s, entries_interval, inactivity_minutes } =
-        config.deduplication;
-    BrokerDefaults {
-        max_message_bytes: config.message_bytes_max,
-        deduplication_enabled: enabled,
-        deduplication_snapshot_interval_s: snapshot_interval_s,
-        deduplication_entries_interval: entries_interval,
-        deduplication_inactivity_minutes: inactivity_minutes,
-        ..config.topics.clone()
-    }
 }

@@ -4,7 +4,7 @@
 //! - I1  existing records are only read: startup must not need space in the metadata log when the disk is full.
 
 use crate::boot_error::BootError;
-use crate::cluster::handler::list_nodes;
+use crate::cluster::handler::{list, list_nodes};
 use crate::config::{ConfigError, ServerConfig};
 use crate::urls::Urls;
 use auth::{InternalKey, TokenKey};
@@ -24,8 +24,6 @@ const PUBLISH_TRIES: usize = 20;
 /// Attempts per request; each attempt also waits for a leader.
 const REQUEST_TRIES: usize = 12;
 const RETRY_DELAY: Duration = Duration::from_millis(200);
-/// Keys read at once.
-const PAGE: u32 = 1000;
 
 /// Sends a metadata request and retries while there is no leader, as when all nodes are starting. All requests in this module are
 /// idempotent.
@@ -235,23 +233,9 @@ fn decimal(found: &Versioned) -> Option<u64> {
 }
 
 async fn known_ledgers(meta: &MetaHandle) -> Result<BTreeSet<LedgerId>, BootError> {
-    let mut known = BTreeSet::new();
-    let mut after = None;
-    loop {
-        let request = MetaRequest::Range { prefix: keys::LEDGERS.to_owned(), after: after.clone(), limit: PAGE };
-        let MetaResponse::Range { items, more } = request_with_retry(meta, request).await else {
-            return Err(BootError::Storage("the list of ledgers cannot be read from the metadata".to_owned()));
-        };
-        for (key, _) in &items {
-            if let Some(Key::Ledger(ledger)) = Key::parse(key) {
-                known.insert(ledger);
-            }
-        }
-        match items.into_iter().next_back() {
-            Some((key, _)) if more => after = Some(key),
-            _ => return Ok(known),
-        }
-    }
+    let read = |key: &str, _: &[u8]| if let Some(Key::Ledger(ledger)) = Key::parse(key) { Some(ledger) } else { None };
+    let known = list(|request| request_with_retry(meta, request), keys::LEDGERS, read).await;
+    known.map_err(|_| BootError::Storage("the list of ledgers cannot be read from the metadata".to_owned()))
 }
 
 #[cfg(test)]

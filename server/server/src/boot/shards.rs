@@ -1,6 +1,6 @@
 //! Builds the state machines of each shard, and starts the shards' threads.
 
-use super::options::{defaults, set_cluster_options};
+use super::options::set_cluster_options;
 use crate::boot_error::{BootError, io_error};
 use crate::config::{ConfigError, ServerConfig};
 use crate::conn::ConnContext;
@@ -17,6 +17,7 @@ use context::keyring::Keyring;
 use context::{BrokerContext, BrokerOptions};
 use node::{ADMIN_OWNER, Node, Output};
 use std::thread::JoinHandle;
+use tenancy::BrokerDefaults;
 use tokio::runtime::Builder;
 use tokio::sync::mpsc;
 
@@ -41,8 +42,8 @@ pub(super) fn brokers(
         if let Authenticator::On(providers) = &mut authenticator {
             providers.internal = internal_key.cloned();
         }
-        let mut core =
-            BrokerContext::new(options.for_shard(index), defaults(config), authenticator, config.authorization());
+        let defaults = BrokerDefaults { max_message_bytes: config.message_bytes_max, ..config.topics.clone() };
+        let mut core = BrokerContext::new(options.for_shard(index), defaults, authenticator, config.authorization());
         core.proxies = config.auth.proxies.clone();
         core.keyring = keyring;
         core.keep_client_address = name_detected && !options.shared;

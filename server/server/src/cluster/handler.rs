@@ -101,25 +101,25 @@ pub(crate) async fn list_nodes(meta: &MetaHandle) -> Result<BTreeMap<NodeId, Nod
         Some(Key::Node(node)) => Some((node, NodeRecord::decode(value)?)),
         _ => None,
     };
-    list(meta, keys::NODES, read).await
+    list(|request| meta.request(request), keys::NODES, read).await
 }
 
 /// Every node that counts as alive.
 pub(super) async fn list_alive(meta: &MetaHandle) -> Result<BTreeSet<NodeId>, String> {
     let read = |key: &str, _: &[u8]| if let Some(Key::Alive(node)) = Key::parse(key) { Some(node) } else { None };
-    list(meta, keys::ALIVE, read).await
+    list(|request| meta.request(request), keys::ALIVE, read).await
 }
 
 /// All parsable records under a prefix.
-async fn list<T, C: Default + Extend<T>>(
-    meta: &MetaHandle,
+pub(crate) async fn list<T, C: Default + Extend<T>, F: Future<Output = MetaResponse>>(
+    send: impl Fn(MetaRequest) -> F,
     prefix: &str,
     read: impl Fn(&str, &[u8]) -> Option<T>,
 ) -> Result<C, String> {
     let (mut all, mut after) = (C::default(), None);
     loop {
         let request = MetaRequest::Range { prefix: prefix.to_owned(), after, limit: 1000 };
-        let MetaResponse::Range { items, more } = meta.request(request).await else {
+        let MetaResponse::Range { items, more } = send(request).await else {
             return Err(META_UNAVAILABLE.to_owned());
         };
         all.extend(items.iter().filter_map(|(key, found)| read(key, &found.value)));
@@ -132,11 +132,10 @@ async fn list<T, C: Default + Extend<T>>(
 
 /// Assigns a node id, or returns the one that the cookie already has.
 async fn assign_node_id(meta: &MetaHandle, request: JoinRequest) -> Result<(NodeId, BTreeMap<NodeId, String>), String> {
-    let cookie = keys::cookie_key(request.cookie);
-    let known = meta.request(MetaRequest::Get { key: cookie.clone() }).await;
+    let known = meta.request(MetaRequest::Get { key: keys::cookie_key(request.cookie) }).await;
     let node = match known {
         MetaResponse::Value(Some(found)) => parse_node(&found.value)?,
-        MetaResponse::Value(None) => create_node(meta, cookie, &request).await?,
+        MetaResponse::Value(None) => create_node(meta, &request).await?,
         _ => return Err(META_UNAVAILABLE.to_owned()),
     };
     let members = list_nodes(meta).await?.into_iter().map(|(node, record)| (node, record.peer_address)).collect();
@@ -148,19 +147,13 @@ fn parse_node(value: &[u8]) -> Result<NodeId, String> {
     number.map(NodeId).ok_or_else(|| "the metadata of this cookie is damaged".to_owned())
 }
 
-async fn create_node(meta: &MetaHandle, cookie: String, request: &JoinRequest) -> Result<NodeId, String> {
+async fn create_node(meta: &MetaHandle, request: &JoinRequest) -> Result<NodeId, String> {
     let reserve = MetaRequest::Reserve { key: keys::NODE_COUNTER.to_owned(), by: 1 };
     let MetaResponse::Reserved { first } = meta.request(reserve).await else {
         return Err("cannot allocate a node id: the region's metadata is unavailable; retry later".to_owned());
     };
     let node = NodeId(first + 1);
-    let record = NodeRecord {
-        cookie: request.cookie,
-        peer_address: request.peer_address.clone(),
-        zone: request.zone.clone(),
-        ..NodeRecord::default()
-    };
-    match meta.request(create_node_txn(node, cookie, &record, Vec::new())).await {
+    match meta.request(create_node_txn(node, request, Vec::new())).await {
         MetaResponse::Committed { .. } => Ok(node),
         // I1: a concurrent request from the same node won.
         MetaResponse::Conflict { actual: Some(found), .. } => parse_node(&found.value),
@@ -169,9 +162,10 @@ async fn create_node(meta: &MetaHandle, cookie: String, request: &JoinRequest) -
 }
 
 /// The transaction that registers a node.
-pub(super) fn create_node_txn(node: NodeId, cookie: String, record: &NodeRecord, more: Vec<Write>) -> MetaRequest {
-    let key = keys::node_key(node);
-    let value = record.encode();
+pub(super) fn create_node_txn(node: NodeId, request: &JoinRequest, more: Vec<Write>) -> MetaRequest {
+    let (key, cookie) = (keys::node_key(node), keys::cookie_key(request.cookie));
+    let (peer_address, zone) = (request.peer_address.clone(), request.zone.clone());
+    let value = NodeRecord { cookie: request.cookie, peer_address, zone, ..NodeRecord::default() }.encode();
     let compare = vec![Compare::Absent { key: cookie.clone() }, Compare::Absent { key: key.clone() }];
     let mut writes =
         vec![Write::Put { key: cookie, value: Bytes::from(node.0.to_string()) }, Write::Put { key, value }];

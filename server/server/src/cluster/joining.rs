@@ -215,18 +215,14 @@ async fn lookup_on_any_peer(
 async fn lookup_node(peers: &PeerEndpoint, address: &str, node: NodeId) -> Result<Option<RegisteredNode>, ProbeError> {
     match call_peer(peers, address, &ClusterCall::Known(node), LOOKUP_TIMEOUT).await? {
         ClusterResponse::Known(known) => Ok(known),
-        ClusterResponse::Standing { .. } | ClusterResponse::Joined { .. } | ClusterResponse::Time { .. } => {
-            Err(unexpected_response())
-        }
+        _ => Err(unexpected_response()),
     }
 }
 
 async fn join_status(peers: &PeerEndpoint, address: &str) -> Result<(RegionName, JoinStatus), ProbeError> {
     match call_peer(peers, address, &ClusterCall::Standing, CALL_TIMEOUT).await? {
         ClusterResponse::Standing { region, standing } => Ok((region, standing)),
-        ClusterResponse::Joined { .. } | ClusterResponse::Known(_) | ClusterResponse::Time { .. } => {
-            Err(unexpected_response())
-        }
+        _ => Err(unexpected_response()),
     }
 }
 
@@ -255,9 +251,7 @@ async fn join(
 ) -> Result<(NodeId, BTreeMap<NodeId, String>), ProbeError> {
     match call_peer(peers, address, &ClusterCall::Join(request), CALL_TIMEOUT).await? {
         ClusterResponse::Joined { node, members } => Ok((node, members)),
-        ClusterResponse::Standing { .. } | ClusterResponse::Known(_) | ClusterResponse::Time { .. } => {
-            Err(unexpected_response())
-        }
+        _ => Err(unexpected_response()),
     }
 }
 
@@ -270,15 +264,10 @@ pub(crate) async fn register_first_node(
     config: &ServerConfig,
     membership: &mut Membership,
 ) -> Result<(), BootError> {
-    let record = NodeRecord {
-        cookie: membership.identity.cookie,
-        peer_address: config.peer_address(),
-        zone: config.node.zone.clone(),
-        ..NodeRecord::default()
-    };
+    let (cookie, zone) = (membership.identity.cookie, config.node.zone.clone());
+    let node = JoinRequest { cookie, peer_address: config.peer_address(), zone };
     let counter = Write::Put { key: keys::NODE_COUNTER.to_owned(), value: Bytes::from(FIRST_NODE.0.to_string()) };
-    let cookie = keys::cookie_key(membership.identity.cookie);
-    match meta.request(create_node_txn(membership.node, cookie, &record, vec![counter])).await {
+    match meta.request(create_node_txn(membership.node, &node, vec![counter])).await {
         // A conflict means that an earlier start already wrote the record.
         MetaResponse::Committed { .. } | MetaResponse::Conflict { .. } => (),
         other => return Err(BootError::Storage(format!("the region cannot be founded: {other:?}"))),

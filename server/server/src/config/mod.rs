@@ -94,7 +94,6 @@ pub struct ServerConfig {
     pub storage: StorageConfig,
     pub node: NodeConfig,
     pub replication: ReplicationConfig,
-    pub deduplication: DeduplicationConfig,
     pub audit: AuditConfig,
     pub metrics: api::stats::MetricsOptions,
     /// Overrides the network speed that the interfaces report.
@@ -126,16 +125,6 @@ impl WorkerConfig {
     pub fn is_enabled(&self) -> bool {
         self.enabled || self.process_functions
     }
-}
-
-/// Deduplication defaults for topics whose policies do not override them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DeduplicationConfig {
-    pub enabled: bool,
-    /// 0: take snapshots only by `entries_interval`.
-    pub snapshot_interval_s: u32,
-    pub entries_interval: u32,
-    pub inactivity_minutes: u32,
 }
 
 /// Settings of the links to other regions.
@@ -207,12 +196,6 @@ impl ServerConfig {
                 ..NodeConfig::default()
             },
             replication: ReplicationConfig { congestion: quic::Congestion::Bbr, compression: true, gateways: 1 },
-            deduplication: DeduplicationConfig {
-                enabled: false,
-                snapshot_interval_s: 30,
-                entries_interval: 20_000,
-                inactivity_minutes: 360,
-            },
             audit: AuditConfig::default(),
             metrics: api::stats::MetricsOptions::default(),
             network_gbps: None,

@@ -22,7 +22,7 @@ const COMPANION_TIMES: usize = 10;
 const COMPANION_WINDOW: usize = 1_000;
 
 /// Latencies from the send.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct VictimStats {
     pub(super) receipt: Latencies,
     pub(super) delivery: Latencies,
@@ -109,7 +109,7 @@ impl Victim {
     }
 
     async fn run(&mut self, duration: Duration) -> Result<VictimStats, ClientError> {
-        let mut stats = VictimStats { receipt: Latencies::new(), delivery: Latencies::new(), in_time: 0 };
+        let mut stats = VictimStats::default();
         let mut undelivered = VecDeque::<Instant>::new();
         let (mut due, end) = (clock::now(), clock::now() + duration);
         while due < end || !self.sender.pending.is_empty() || !undelivered.is_empty() {
