@@ -13,7 +13,7 @@ pub(crate) mod quotas;
 
 use crate::HttpResponse;
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode, edit_record_then, get_record, put_json};
+use crate::handler::record::{Edit, decode, decode_or_default, edit_record_then, get_record, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, no_content};
 use base::RegionName;
@@ -42,7 +42,7 @@ fn change<T: DeserializeOwned + Serialize + Default>(
 ) -> Next {
     let own = key.clone();
     let edit = move |_: &Context<'_>, found: Option<&[u8]>| {
-        let mut record: T = found.map(|found| decode(found, &own)).transpose()?.unwrap_or_default();
+        let mut record: T = decode_or_default(found, &own)?;
         edit(&mut record)?;
         let write = put_json(own.clone(), &record)?;
         if matches!(&write, Write::Put { value, .. } if value.len() > RECORD_BYTES_MAX) {

@@ -11,7 +11,7 @@
 use crate::HttpResponse;
 use crate::cluster::clusters;
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode, edit_record, put_json};
+use crate::handler::record::{Edit, decode_or_default, edit_record, put_json};
 use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, json};
 use api::admin_command::{AdminCommand, AdminReply};
@@ -151,7 +151,7 @@ fn await_services(states: Vec<TopicName>, deadline: Mono, then: Then<()>) -> Nex
 fn write_change(namespace: NamespaceName, wish: ChangeBody, by: Option<String>) -> Next {
     let key = keys::primary_key(&namespace);
     edit_record(key.clone(), move |context, found| {
-        let current: PrimaryRecord = found.map(|bytes| decode(bytes, &key)).transpose()?.unwrap_or_default();
+        let current: PrimaryRecord = decode_or_default(found, &key)?;
         let next = match &wish {
             ChangeBody::Learn { record } => learn(context, &namespace, &current, record)?,
             wish => match decide(context, &namespace, &current, wish, by.clone())? {

@@ -7,7 +7,7 @@
 
 use crate::HttpResponse;
 use crate::handler::step::{Context, Next, Step};
-use crate::http::response::ApiError;
+use crate::http::response::{ApiError, no_content};
 use base::NamespaceName;
 use meta_api::{Compare, MetaRequest, MetaResponse, Versioned, Write};
 use serde::Serialize;
@@ -214,4 +214,19 @@ pub(crate) fn no_tenant() -> ApiError {
 
 pub(crate) fn policies<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Policies, ApiError> {
     context.directory().namespace(namespace).ok_or_else(|| no_namespace(context, namespace))
+}
+
+/// Applies a change that cannot fail to the namespace's record, and responds with 204.
+pub(crate) fn update_namespace(
+    name: NamespaceName,
+    change: impl Fn(&mut PolicyRecord) + Send + Sync + 'static,
+) -> Next {
+    edit_namespace_with_response(name, move |_, record| {
+        change(record);
+        Ok(no_content())
+    })
+}
+
+pub(crate) fn decode_or_default<T: DeserializeOwned + Default>(found: Option<&[u8]>, key: &str) -> Result<T, ApiError> {
+    found.map_or_else(|| Ok(T::default()), |value| decode(value, key))
 }

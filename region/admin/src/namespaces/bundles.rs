@@ -3,12 +3,12 @@
 //! **Out of scope**  Closing topics and ownership meanwhile (`broker`); whole namespaces (`hand_over`).
 
 use crate::handler::call::Call;
-use crate::handler::commands::unexpected;
+use crate::handler::commands::{check_deleted, unexpected};
 use crate::handler::forwarding::{redirect, unreachable};
 use crate::handler::record::policies;
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
-use crate::namespaces::operations::{done, run};
+use crate::namespaces::operations::done;
 use crate::namespaces::sweep::Sweep;
 use api::admin_command::{AdminCommand, AdminReply, SplitStrategy, TopicOp};
 use base::{Domain, NamespaceName, NodeId, TopicName};
@@ -160,7 +160,8 @@ fn release(context: &Context<'_>, scheme: crate::Scheme, bundle: BundleId, path:
         }
         Owner::Unowned => Ok(Step::Reply(no_content())),
         Owner::Local { .. } | Owner::Remote(_) => {
-            run(vec![AdminCommand::UnloadBundle { namespace: bundle.0, bundle: bundle.1 }])
+            let unload = AdminCommand::UnloadBundle { namespace: bundle.0, bundle: bundle.1 };
+            Step::commands(vec![unload], |context, replies| check_deleted(replies).and_then(|()| done(context)))
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Operations on all topics of a namespace or bundle, and region-local namespace settings.
 
 use crate::handler::call::Call;
-use crate::handler::commands::{check_deleted, command, for_each};
-use crate::handler::record::edit_namespace;
+use crate::handler::commands::{command, for_each};
+use crate::handler::record::{edit_namespace, update_namespace};
 use crate::handler::step::{Context, Next, Step, Then};
 use crate::http::response::{ApiError, no_content};
 use crate::namespaces::sweep::{Sweep, Work};
@@ -29,14 +29,6 @@ fn sweep(context: &Context<'_>, call: &Call) -> Result<Sweep, ApiError> {
 
 pub(crate) fn done(_context: &Context<'_>) -> Next {
     Ok(Step::Reply(no_content()))
-}
-
-/// Runs commands, treating `NotFound` as success.
-pub(crate) fn run(commands: Vec<AdminCommand>) -> Next {
-    Step::commands(commands, |_, replies| {
-        check_deleted(replies)?;
-        Ok(Step::Reply(no_content()))
-    })
 }
 
 pub(crate) fn clear_backlog(context: &Context<'_>, call: Call) -> Next {
@@ -100,8 +92,5 @@ pub(crate) fn set_resource_group(_context: &Context<'_>, call: Call) -> Next {
 }
 
 pub(crate) fn remove_offload_policies(_context: &Context<'_>, call: Call) -> Next {
-    edit_namespace(call.namespace()?, no_content(), |_, record| {
-        record.policies.offload_policies = None;
-        Ok(())
-    })
+    update_namespace(call.namespace()?, |record| record.policies.offload_policies = None)
 }

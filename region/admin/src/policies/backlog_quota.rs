@@ -2,7 +2,7 @@
 
 use crate::handler::call::Call;
 use crate::handler::record;
-use crate::handler::record::edit_namespace;
+use crate::handler::record::{edit_namespace, update_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
 use crate::policies::applied::Inherited;
@@ -29,9 +29,8 @@ pub(crate) fn set_of_namespace(_context: &Context<'_>, call: Call) -> Next {
 
 pub(crate) fn remove_of_namespace(_context: &Context<'_>, call: Call) -> Next {
     let kind = kind(&call)?;
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
+    update_namespace(call.namespace()?, move |record| {
         record.policies.backlog_quotas.remove(&kind);
-        Ok(())
     })
 }
 

@@ -3,17 +3,12 @@
 
 use crate::handler::call::Call;
 use crate::handler::grant_batch::{TopicGrant, batch, check_role};
-use crate::handler::record::{edit_namespace, no_namespace};
+use crate::handler::record::{edit_namespace, policies, update_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json, no_content};
 use auth::{Action, Grants};
-use base::{NamespaceName, TopicName};
+use base::TopicName;
 use std::collections::{BTreeMap, BTreeSet};
-
-pub(crate) fn grants<'a>(context: &'a Context<'_>, namespace: &NamespaceName) -> Result<&'a Grants, ApiError> {
-    let policies = context.directory().namespace(namespace);
-    policies.map(|policies| &policies.grants).ok_or_else(|| no_namespace(context, namespace))
-}
 
 pub(crate) fn role(call: &Call) -> Result<String, ApiError> {
     check_role(call.param("role")).map(|()| call.param("role").to_owned())
@@ -38,41 +33,38 @@ pub(crate) fn check_grants(call: &Call, grants: &Grants) -> Result<(), ApiError>
 }
 
 pub(crate) fn of_namespace(context: &Context<'_>, call: Call) -> Next {
-    Ok(Step::Reply(json(grants(context, &call.namespace()?)?.namespace_grants())))
+    Ok(Step::Reply(json(policies(context, &call.namespace()?)?.grants.namespace_grants())))
 }
 
 pub(crate) fn of_subscriptions(context: &Context<'_>, call: Call) -> Next {
-    Ok(Step::Reply(json(grants(context, &call.namespace()?)?.subscription_roles())))
+    Ok(Step::Reply(json(policies(context, &call.namespace()?)?.grants.subscription_roles())))
 }
 
 pub(crate) fn of_topic(context: &Context<'_>, call: Call) -> Next {
     let topic = call.topic()?;
-    Ok(Step::Reply(json(&grants(context, topic.namespace())?.topic_grants(&topic))))
+    Ok(Step::Reply(json(&policies(context, topic.namespace())?.grants.topic_grants(&topic))))
 }
 
 pub(crate) fn grant_namespace(_context: &Context<'_>, call: Call) -> Next {
     let role = role(&call)?;
     let actions: BTreeSet<Action> = call.required("list of actions")?;
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
+    update_namespace(call.namespace()?, move |record| {
         record.policies.grants.grant_namespace(&role, actions.clone());
-        Ok(())
     })
 }
 
 pub(crate) fn revoke_namespace(_context: &Context<'_>, call: Call) -> Next {
     let role = role(&call)?;
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
+    update_namespace(call.namespace()?, move |record| {
         record.policies.grants.revoke_namespace(&role);
-        Ok(())
     })
 }
 
 pub(crate) fn grant_topic(_context: &Context<'_>, call: Call) -> Next {
     let (role, topic) = (role(&call)?, call.topic()?);
     let actions: BTreeSet<Action> = call.required("list of actions")?;
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
+    update_namespace(call.namespace()?, move |record| {
         record.policies.grants.grant_topic(&topic, &role, actions.clone());
-        Ok(())
     })
 }
 
@@ -91,17 +83,15 @@ pub(crate) fn grant_subscription(_context: &Context<'_>, call: Call) -> Next {
     let subscription = call.subscription()?;
     let roles: BTreeSet<String> = call.required("list of roles")?;
     roles.iter().try_for_each(|role| check_role(role))?;
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
+    update_namespace(call.namespace()?, move |record| {
         record.policies.grants.restrict_subscription(&subscription, roles.clone());
-        Ok(())
     })
 }
 
 pub(crate) fn revoke_subscription(_context: &Context<'_>, call: Call) -> Next {
     let (role, subscription) = (role(&call)?, call.subscription()?);
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
+    update_namespace(call.namespace()?, move |record| {
         record.policies.grants.revoke_subscription(&subscription, &role);
-        Ok(())
     })
 }
 

@@ -153,22 +153,17 @@ impl Policy {
         value: Option<&Value>,
     ) -> Result<T, ApiError> {
         let mut fields = fields(record)?;
-        match (self.location, value) {
-            (Location::Field, Some(value)) => {
-                fields.insert(self.key.to_owned(), value.clone());
+        let (object, key) = match self.location {
+            Location::Field => (Some(&mut fields), self.key),
+            Location::PerCluster => {
+                (fields.entry(self.key).or_insert_with(|| Map::new().into()).as_object_mut(), cluster)
             }
-            (Location::Field, None) => {
-                fields.remove(self.key);
-            }
-            (Location::PerCluster, value) => {
-                let entry = fields.entry(self.key).or_insert_with(|| Value::Object(Map::new()));
-                if let Value::Object(by_cluster) = entry {
-                    match value {
-                        Some(value) => by_cluster.insert(cluster.to_owned(), value.clone()),
-                        None => by_cluster.remove(cluster),
-                    };
-                }
-            }
+        };
+        if let Some(object) = object {
+            match value {
+                Some(value) => object.insert(key.to_owned(), value.clone()),
+                None => object.remove(key),
+            };
         }
         serde_json::from_value(Value::Object(fields))
             .map_err(|error| ApiError::bad_value(format!("invalid value of {}: {error}", self.path)))

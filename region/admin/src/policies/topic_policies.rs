@@ -2,7 +2,7 @@
 
 use crate::handler::call::Call;
 use crate::handler::record;
-use crate::handler::record::{Edit, decode, edit_record, put_json, require_namespace};
+use crate::handler::record::{Edit, decode_or_default, edit_record, put_json, require_namespace};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::{exists, when_visible};
 use crate::http::response::{ApiError, fields, json, no_content, unset};
@@ -178,10 +178,7 @@ fn edit_existing(
         None => keys::topic_key(&topic),
     };
     edit_record(key.clone(), move |context, found| {
-        let before: TopicPolicyRecord = match found {
-            Some(bytes) => decode(bytes, &key)?,
-            None => TopicPolicyRecord::default(),
-        };
+        let before: TopicPolicyRecord = decode_or_default(found, &key)?;
         let mut record = before.clone();
         change(context, &mut record)?;
         let record = record.versioned(&before, context.directory().cluster_name());

@@ -3,7 +3,7 @@
 //! **Out of scope**  The rules for using master keys (`context::keyring`).
 
 use crate::handler::call::Call;
-use crate::handler::record::{Edit, decode, edit_record_then, no_tenant, put_json, transact};
+use crate::handler::record::{Edit, decode, decode_or_default, edit_record_then, no_tenant, put_json, transact};
 use crate::handler::step::{Context, Next, Step};
 use crate::http::response::{ApiError, json};
 use base::TenantName;
@@ -127,7 +127,7 @@ fn change(tenant: TenantName, action: KeyAction) -> Next {
     let edit = move |context: &Context<'_>, found: Option<&[u8]>| {
         context.directory().tenant(&tenant).ok_or_else(no_tenant)?;
         let (core, key) = (context.core, keys::tenant_keys_key(&tenant));
-        let record: KeyRecord = found.map(|found| decode(found, &key)).transpose()?.unwrap_or_default();
+        let record: KeyRecord = decode_or_default(found, &key)?;
         let mut compare = vec![(Compare::Exists { key: keys::tenant_key(&tenant) }, no_tenant())];
         let writes = match (action, record.versions().is_empty()) {
             (KeyAction::Enable, false) => Vec::new(),

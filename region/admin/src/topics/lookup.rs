@@ -83,6 +83,7 @@ fn lookup_local(context: &Context<'_>, call: Call) -> Next {
     let there = |url: String| host.map(|host| at_host(&url, host)).unwrap_or(url);
     let [plain, tls, http, https] =
         [owner.urls.plain, owner.urls.tls, owner.http_url, owner.https_url].map(|url| url.map(there));
+    // Clients fail when one of the two broker keys is missing.
     Ok(Step::Reply(json(&object!({
         "brokerUrl": plain,
         "brokerUrlTls": tls,

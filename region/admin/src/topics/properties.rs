@@ -2,7 +2,7 @@
 
 use crate::handler::call::Call;
 use crate::handler::commands::command;
-use crate::handler::record::{Edit, decode, edit_record, get_record, put_json};
+use crate::handler::record::{Edit, decode, decode_or_default, edit_record, get_record, put_json};
 use crate::handler::step::{Context, Next, Step};
 use crate::handler::topic::existing;
 use crate::http::response::{ApiError, json, no_content};
@@ -29,11 +29,8 @@ pub(crate) fn get(context: &Context<'_>, call: Call) -> Next {
         None => keys::topic_key(&topic),
     };
     get_record(key.clone(), move |_, found| {
-        let record = match found {
-            Some(found) => decode(&found.value, &key)?,
-            // A partition that is not created yet.
-            None => Record::default(),
-        };
+        // A partition that is not created yet has no record.
+        let record: Record = decode_or_default(found.as_ref().map(|found| &found.value[..]), &key)?;
         Ok(Step::Reply(json(&record.properties)))
     })
 }

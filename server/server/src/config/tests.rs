@@ -1,7 +1,7 @@
 //! Loading of settings, and errors for invalid ones.
 
 use super::file::unknown_key_message;
-use super::{DeduplicationConfig, ReplicationConfig, ServerConfig, Setting, Settings};
+use super::{ReplicationConfig, ServerConfig, Setting, Settings};
 use base::RegionName;
 use std::path::PathBuf;
 use tenancy::SettingType;
@@ -61,9 +61,11 @@ fn deduplication_is_set_as_in_pulsar() {
     let mut settings = settings();
     settings.broker_conf(&path).unwrap();
     let (config, ignored) = settings.finish().unwrap();
-    let expected =
-        DeduplicationConfig { enabled: true, snapshot_interval_s: 120, entries_interval: 1000, inactivity_minutes: 60 };
-    assert_eq!((config.deduplication, ignored), (expected, vec![]));
+    let topics = config.topics;
+    assert!(topics.deduplication_enabled && ignored.is_empty());
+    assert_eq!(topics.deduplication_snapshot_interval_s, 120);
+    assert_eq!(topics.deduplication_entries_interval, 1000);
+    assert_eq!(topics.deduplication_inactivity_minutes, 60);
 }
 
 #[test]

@@ -32,12 +32,7 @@ impl PageRequest {
     }
 
     pub fn method(&self) -> &'static str {
-        match self.request.method {
-            Method::Get => "GET",
-            Method::Put => "PUT",
-            Method::Post => "POST",
-            Method::Delete => "DELETE",
-        }
+        self.request.method.as_str()
     }
 
     /// Percent-encoded, without the query.

@@ -2,9 +2,9 @@
 
 use super::{cluster_of, parse_name};
 use crate::handler::call::{Call, Identity};
-use crate::handler::record::{edit_namespace, no_namespace};
+use crate::handler::record::{no_namespace, update_namespace};
 use crate::handler::step::{Context, Next, Step};
-use crate::http::response::{ApiError, bare, json, no_content, unset, without_nulls};
+use crate::http::response::{ApiError, bare, json, unset, without_nulls};
 use base::{NamespaceName, TenantName};
 use serde_json::Value;
 use tenancy::{BookieAffinity, LocalPolicies, Object, Operation, authorize};
@@ -15,13 +15,6 @@ fn local<'a>(context: &'a Context<'_>, call: &Call) -> Result<&'a LocalPolicies,
     let namespace = call.namespace()?;
     let record = context.directory().namespace_record(&namespace);
     record.map(|record| &record.local).ok_or_else(|| no_namespace(context, &namespace))
-}
-
-fn change(call: &Call, edit: impl Fn(&mut LocalPolicies) + Send + Sync + 'static) -> Next {
-    edit_namespace(call.namespace()?, no_content(), move |_, record| {
-        edit(&mut record.local);
-        Ok(())
-    })
 }
 
 pub(crate) fn bookies(context: &Context<'_>, call: Call) -> Next {
@@ -43,11 +36,11 @@ pub(crate) fn set_bookies(_context: &Context<'_>, call: Call) -> Next {
     for list in lists.flatten().filter(|list| !list.is_empty()) {
         parse_name("A list of bookie groups", list)?;
     }
-    change(&call, move |local| local.bookie_affinity.clone_from(&affinity))
+    update_namespace(call.namespace()?, move |record| record.local.bookie_affinity.clone_from(&affinity))
 }
 
 pub(crate) fn remove_bookies(_context: &Context<'_>, call: Call) -> Next {
-    change(&call, |local| local.bookie_affinity = None)
+    update_namespace(call.namespace()?, |record| record.local.bookie_affinity = None)
 }
 
 pub(crate) fn group(context: &Context<'_>, call: Call) -> Next {
@@ -67,11 +60,11 @@ pub(crate) fn set_group(_context: &Context<'_>, call: Call) -> Next {
         }
     };
     let group = parse_name(GROUP, &group)?;
-    change(&call, move |local| local.anti_affinity_group = Some(group.clone()))
+    update_namespace(call.namespace()?, move |record| record.local.anti_affinity_group = Some(group.clone()))
 }
 
 pub(crate) fn remove_group(_context: &Context<'_>, call: Call) -> Next {
-    change(&call, |local| local.anti_affinity_group = None)
+    update_namespace(call.namespace()?, |record| record.local.anti_affinity_group = None)
 }
 
 /// The namespaces of a group. The tenant is in the query, which `access` does not read, so this authorizes it.
