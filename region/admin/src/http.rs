@@ -16,17 +16,6 @@ pub struct HttpId(pub u64);
 
 pub use api::admin_command::Method;
 
-impl Method {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Get => "GET",
-            Self::Put => "PUT",
-            Self::Post => "POST",
-            Self::Delete => "DELETE",
-        }
-    }
-}
-
 /// The request's scheme. A TLS client is only redirected to TLS addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scheme {

@@ -24,7 +24,12 @@ const REDIRECT: u16 = 307;
 
 /// The method and route, with the names from the path.
 pub(crate) fn request_line(method: Method, found: Option<(&Route, &Params)>) -> String {
-    let word = method.as_str();
+    let word = match method {
+        Method::Get => "GET",
+        Method::Put => "PUT",
+        Method::Post => "POST",
+        Method::Delete => "DELETE",
+    };
     let Some((route, params)) = found else { return format!("{word} (no such path)") };
     let parts = route.pattern.split('/').map(|part| match part.strip_prefix(':') {
         Some(VALUE) | None => part, // D1

@@ -32,7 +32,12 @@ impl PageRequest {
     }
 
     pub fn method(&self) -> &'static str {
-        self.request.method.as_str()
+        match self.request.method {
+            Method::Get => "GET",
+            Method::Put => "PUT",
+            Method::Post => "POST",
+            Method::Delete => "DELETE",
+        }
     }
 
     /// Percent-encoded, without the query.
