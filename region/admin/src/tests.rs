@@ -34,6 +34,7 @@ mod services;
 mod settings;
 mod stats;
 mod sweeps;
+mod topic_recreation;
 mod topic_routes;
 mod topics;
 mod transactions;
