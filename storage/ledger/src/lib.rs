@@ -20,8 +20,8 @@
 //! **Out of scope**  Ledger chains, epochs and trimming (`managed`); fence tables, disk identity, limbo and deletion (`bookie`);
 //! scheduling repairs.
 //!
-//! **Tests**  A test named `b1_…` to `b8_…` for each rule. `testing` simulates the writer, recoveries and bookies under every
-//! fault that the rules guard against, and uses seeded bugs to show that it detects violations.
+//! **Tests**  A test named `b1_…` to `b8_…` for each rule, most in `recovery/tests.rs`. `testing` simulates the writer,
+//! recoveries and bookies under every fault that the rules guard against, and uses seeded bugs to show that it detects violations.
 
 mod cas;
 mod effects;
