@@ -162,7 +162,7 @@ impl Broker {
     pub fn set_log_full(&mut self, full: bool) -> bool {
         let alarm = self.core.set_log_full(full);
         if let Some(text) = alarm.filter(|_| self.core.options.node.shard_index() == 0) {
-            self.out.effect(BrokerEffect::Alarm { text: text.to_owned() });
+            self.out.alarm(text.to_owned());
         }
         alarm.is_some()
     }
@@ -328,7 +328,6 @@ impl Broker {
 
     fn deliver_event(&mut self, now: Now, event: TopicEvent) {
         match event {
-            TopicEvent::TopicChanged { .. } => (),
             TopicEvent::ProducerGone { conn, producer_id } => {
                 self.with_clients(now, |clients, env| clients.handles.producers.forget(conn, producer_id, env));
             }

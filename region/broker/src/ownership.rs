@@ -16,7 +16,6 @@
 use crate::pending_meta::PendingMeta;
 pub(crate) use actions::{BundleEnv, OwnershipAction, topics_in};
 use api::event::{BrokerError, ErrorCode};
-use api::io::BrokerEffect;
 use base::{Domain, Mono, NamespaceName, NodeId, RequestId, TopicName};
 use context::BrokerContext;
 use context::owners::Component;
@@ -193,7 +192,7 @@ impl Bundles {
         if key.starts_with(tenancy::keys::PLACEMENT) {
             if let Err(error) = placement::apply(key, value, env) {
                 let text = format!("metadata record {key} cannot be read and is ignored: {error}");
-                env.out.effect(BrokerEffect::Alarm { text });
+                env.out.alarm(text);
             }
             return true;
         }
@@ -224,7 +223,7 @@ impl Bundles {
             }
             ViewChange::Corrupt => {
                 let text = format!("metadata record {key} cannot be read and counts as absent");
-                env.out.effect(BrokerEffect::Alarm { text });
+                env.out.alarm(text);
                 self.refresh_all(env);
             }
             ViewChange::Unchanged => (),

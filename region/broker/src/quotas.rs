@@ -6,7 +6,6 @@
 //! **Tests**  `session/tests/quotas.rs`.
 
 use crate::resource_usage::ResourceUsage;
-use api::io::BrokerEffect;
 use api::throttling::{Quota, ThrottleInfo};
 use base::{Now, TenantName};
 use context::BrokerContext;
@@ -42,7 +41,7 @@ pub(crate) fn warn(now: Now, core: &BrokerContext, limits: &mut Limits, usage: &
             let text = format!(
                 "tenant {tenant} uses {used} of its {value} {unit} ({limit}): see `meridian explain throttle {tenant}`"
             );
-            out.effect(BrokerEffect::Alarm { text });
+            out.alarm(text);
         }
     }
 }

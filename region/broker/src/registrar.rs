@@ -18,7 +18,7 @@ mod queue;
 use crate::pending_meta::PendingMeta;
 use api::admin_command::SchemaVerdict;
 use api::event::{BrokerError, ErrorCode};
-use api::io::{AdminId, BrokerEffect, ConnId};
+use api::io::{AdminId, ConnId};
 use base::{Mono, Now, RequestId, TopicName};
 use bytes::Bytes;
 use check::SchemaCheck;
@@ -314,7 +314,7 @@ impl Registrar {
             MetaResponse::Committed { .. } => {
                 core.schemas.apply(&key, Some(&value));
                 if let Some(text) = warning.clone() {
-                    out.effect(BrokerEffect::Alarm { text });
+                    out.alarm(text);
                 }
                 let registered = self.finish(request, Ok(SchemaVerdict::Registered(version)));
                 return registered.map(|registered| Registered { warning, ..registered });

@@ -69,7 +69,7 @@ impl ResourceUsage {
         self.remote.take_due(now, |tenant| self.tenants.contains_key(tenant))
     }
 
-    fn release(&mut self, tenant: &TenantName, resource: Resource) {
+    pub(crate) fn release(&mut self, tenant: &TenantName, resource: Resource) {
         self.remote.record_released(tenant);
         if let Some(usage) = self.tenants.get_mut(tenant) {
             usage.release(resource);
@@ -77,17 +77,5 @@ impl ResourceUsage {
                 self.tenants.remove(tenant);
             }
         }
-    }
-
-    pub(crate) fn release_producer(&mut self, tenant: &TenantName) {
-        self.release(tenant, Resource::Producers);
-    }
-
-    pub(crate) fn release_consumer(&mut self, tenant: &TenantName) {
-        self.release(tenant, Resource::Consumers);
-    }
-
-    pub(crate) fn release_connection(&mut self, tenant: &TenantName) {
-        self.release(tenant, Resource::Connections);
     }
 }

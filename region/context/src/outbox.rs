@@ -12,21 +12,22 @@ mod unconfirmed;
 
 pub use unconfirmed::Discarded;
 
-use crate::owners::{Component, TOPIC_REQUEST};
+use crate::owners::{Component, NO_REPLY, TOPIC_REQUEST};
 use crate::scheduling::SchedulingClass;
 use crate::tenant_memory::{ConnMemory, GRAIN_BYTES, TenantMemory};
 use crate::work::WorkMeter;
-use api::client::HANDLES_MAX;
+use api::client::{ConsumerKey, HANDLES_MAX};
 use api::client_library::ClientLibrary;
 use api::event::{BrokerError, BrokerUrls, ClientEvent, Delivery, OwnedDelivery, Redirected};
 use api::io::{AdminId, BrokerEffect, ClientEffect, ConnId, Outgoing};
 use api::offsets::StoredDelivery;
 use api::protocol::{ClientProfile, Receipt, WireProtocol};
-use base::{FixedMap, OwnerId, RegionName, RequestId, TopicName};
-use bytes::BytesMut;
+use base::{FixedMap, OwnerId, RegionId, RegionName, RequestId, TopicName};
+use bytes::{Bytes, BytesMut};
 use effect_queue::EffectQueue;
 use meta_api::MetaRequest;
 use std::collections::BTreeMap;
+use wire::region::RegionFrame;
 
 /// Unwritten bytes of one connection at which dispatch to it pauses. Far below the limit at which the server closes a slow
 /// socket, so that responses fit beside the messages.
@@ -36,8 +37,6 @@ pub const TENANT_UNSENT_BYTES_MAX: u64 = 256 << 20;
 /// An event from a topic to another broker component, delivered after the current input.
 #[derive(Debug)]
 pub enum TopicEvent {
-    /// The topic finished opening, failed to, or is gone: its waiters can be served.
-    TopicChanged { slot: OwnerId },
     /// A producer ended from the topic's side (unload, fencing, deletion): the session forgets it.
     ProducerGone { conn: ConnId, producer_id: u64 },
     /// A consumer ended from the topic's side (seek, unload, unsubscribe): the session forgets it.
@@ -266,6 +265,12 @@ impl Outbox {
         self.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
     }
 
+    /// Closes a consumer from the broker's side: its client repeats the lookup, and its session forgets it.
+    pub fn close_consumer(&mut self, ConsumerKey { conn, consumer_id }: ConsumerKey) {
+        self.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
+        self.notify(TopicEvent::ConsumerGone { conn, consumer_id });
+    }
+
     /// Whether a client can be redirected, which needs a URL for its kind of connection.
     pub fn can_redirect(&self, conn: ConnId, urls: &BrokerUrls) -> bool {
         self.wire_protocol(conn).is_some_and(|(wire, client)| wire.supports_redirects(client) && client.can_reach(urls))
@@ -328,6 +333,20 @@ impl Outbox {
 
     pub fn effect(&mut self, effect: BrokerEffect) {
         self.effects.push(effect);
+    }
+
+    pub fn alarm(&mut self, text: String) {
+        self.effect(BrokerEffect::Alarm { text });
+    }
+
+    /// Sends a metadata request whose response is ignored.
+    pub fn send_unawaited(&mut self, request: MetaRequest) {
+        self.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
+    }
+
+    /// Sends a record to another region, outside the topics' links.
+    pub fn send_record(&mut self, to: RegionName, key: String, version: u64, writer: RegionId, value: Option<Bytes>) {
+        self.effect(BrokerEffect::Region { to, group: 0, frame: RegionFrame::Policy { key, version, writer, value } });
     }
 
     pub fn notify(&mut self, event: TopicEvent) {

@@ -401,11 +401,6 @@ impl Ownership {
             Self::Shared(view) => view.owner(bundle),
         }
     }
-
-    /// The condition for changes of a topic's log; `None` for the sole node, which needs none.
-    pub fn guard(&self, bundle: &BundleId) -> Option<Compare> {
-        self.view()?.guard(bundle)
-    }
 }
 
 /// The keys and values of a committed write, as watch events would carry them.

@@ -1,6 +1,6 @@
 //! Consumer admission: conflicts with the connected consumers, repeated subscribes, and the selector.
 
-use super::{Dispatcher, SubscribeError, Subscription};
+use super::Subscription;
 use crate::env::Env;
 use api::client::{ConsumerKey, ConsumerSpec, KeySharedMode};
 use api::event::ErrorCode;
@@ -9,11 +9,11 @@ use std::collections::BTreeSet;
 
 impl Subscription {
     /// The consumers that caused a rejection; empty if it would be rejected regardless of them.
-    pub fn conflicting_consumers(&self, spec: &ConsumerSpec, error: &SubscribeError) -> BTreeSet<ConsumerKey> {
-        match (error.code, &self.dispatcher, spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
+    pub fn conflicting_consumers(&self, spec: &ConsumerSpec, code: ErrorCode) -> BTreeSet<ConsumerKey> {
+        match (code, self.dispatcher.by_key(), spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
             (ErrorCode::ConsumerBusy, _, _) => self.consumers.one_per_connection().collect(),
-            (ErrorCode::HashRangeConflict, Dispatcher::Shared(shared), Some(KeySharedMode::Sticky(named))) => {
-                shared.route.by_key().map(|by_key| by_key.owners_within(named)).unwrap_or_default()
+            (ErrorCode::HashRangeConflict, Some(by_key), Some(KeySharedMode::Sticky(named))) => {
+                by_key.ranges().owners_within(named)
             }
             _ => BTreeSet::new(),
         }

@@ -1,13 +1,13 @@
 //! Connected consumers: identity, subscribe parameters, permits and counters.
 
+use super::FlowError;
 use super::meters::ConsumerMeters;
-use super::{SubscribeError, rejected};
 use api::admin_command::Force;
 use api::client::{ConsumerKey, ConsumerSpec, SubType};
-use api::event::ErrorCode;
+use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use api::share_group::SHARE_CONSUMER;
-use base::{Position, SubscriptionName};
+use base::{Now, Position, SubscriptionName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
@@ -31,6 +31,17 @@ impl Consumer {
     /// Whether it belongs to a share group; see [`SHARE_CONSUMER`].
     pub(crate) fn is_share_member(&self) -> bool {
         self.spec.sub_type == SubType::Shared && self.spec.metadata.contains_key(SHARE_CONSUMER)
+    }
+
+    /// Grants `requested` permits on top of the `held` ones.
+    pub(crate) fn grant(&mut self, held: i64, requested: u32, now: Now) -> Result<(), FlowError> {
+        let consumer_id = self.spec.key.consumer_id;
+        if held + i64::from(requested) > PERMITS_MAX {
+            return Err(FlowError { consumer_id, requested, held, permits_max: PERMITS_MAX });
+        }
+        self.permits = held + i64::from(requested);
+        self.meters.record_flow(now);
+        Ok(())
     }
 }
 
@@ -108,8 +119,8 @@ impl Consumers {
         spec: &ConsumerSpec,
         kind: Option<SubType>,
         name: &SubscriptionName,
-    ) -> Result<(), SubscribeError> {
-        let busy = |reason: String| Err(rejected(ErrorCode::ConsumerBusy, reason));
+    ) -> Result<(), BrokerError> {
+        let busy = |reason: String| Err((ErrorCode::ConsumerBusy, reason));
         if self.contains(spec.key) {
             return busy(format!("consumer id {} is in use on this connection", spec.key.consumer_id));
         }
@@ -128,22 +139,17 @@ impl Consumers {
     /// Checks that this consumer may delete the subscription: it is the only one, or uses `force`.
     ///
     /// # Errors
-    /// [`SubscribeError`] otherwise.
-    pub fn can_unsubscribe(
-        &self,
-        key: ConsumerKey,
-        force: Force,
-        name: &SubscriptionName,
-    ) -> Result<(), SubscribeError> {
+    /// [`BrokerError`] otherwise.
+    pub fn can_unsubscribe(&self, key: ConsumerKey, force: Force, name: &SubscriptionName) -> Result<(), BrokerError> {
         if !self.contains(key) {
-            return Err(rejected(ErrorCode::Invalid, "Consumer not found".to_owned()));
+            return Err((ErrorCode::Invalid, "Consumer not found".to_owned()));
         }
         if self.len() > 1 && force == Force::No {
             let others = self.len() - 1;
             let text = format!(
                 "subscription '{name}' has {others} other connected consumers; close them or unsubscribe with force"
             );
-            return Err(rejected(ErrorCode::Invalid, text));
+            return Err((ErrorCode::Invalid, text));
         }
         Ok(())
     }

@@ -5,8 +5,7 @@
 use super::Subscription;
 use super::consumer::Consumers;
 use crate::env::Env;
-use api::client::ConsumerKey;
-use api::event::{BrokerUrls, ClientEvent, Redirected};
+use api::event::BrokerUrls;
 use context::outbox::TopicEvent;
 use managed::ManagedLedger;
 
@@ -34,10 +33,7 @@ impl Subscription {
 
     /// Closes every consumer from the broker's side; the clients reconnect.
     pub fn disconnect_all(&mut self, env: &mut Env<'_>) {
-        for ConsumerKey { conn, consumer_id } in self.consumers.keys() {
-            env.out.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
-            env.out.notify(TopicEvent::ConsumerGone { conn, consumer_id });
-        }
+        self.consumers.keys().into_iter().for_each(|key| env.out.close_consumer(key));
         self.consumers = Consumers::default();
         self.release_if_idle();
     }
@@ -46,11 +42,7 @@ impl Subscription {
     pub fn redirect_all(&mut self, urls: &BrokerUrls, env: &mut Env<'_>) {
         for key in self.consumers.keys() {
             let consumer_id = key.consumer_id;
-            env.out.emit(
-                key.conn,
-                ClientEvent::Redirect { handle: Redirected::Consumer(consumer_id), urls: urls.clone() },
-            );
-            env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id });
+            env.out.redirect_consumer(key.conn, consumer_id, urls.clone());
             env.out.notify(TopicEvent::ConsumerRedirected { conn: key.conn, consumer_id });
         }
         self.consumers = Consumers::default();

@@ -5,14 +5,12 @@ use crate::cursor_ops::CursorOps;
 use crate::deliver::DispatchCtx;
 use crate::env::Env;
 use crate::filter::Filter;
-use crate::route::Split;
+use crate::route::ByKey;
 use crate::shared::Shared;
 use crate::single_active::SingleActive;
-use crate::{SubscribeError, rejected};
 use api::client::{ConsumerKey, ConsumerSpec, SubType};
-use api::event::ErrorCode;
 use api::insight::DeliveryStage;
-use base::{Position, SubscriptionName};
+use base::Position;
 use managed::{CursorId, ManagedLedger};
 use txn::participant::Remaining;
 
@@ -42,23 +40,16 @@ impl Dispatcher {
         }
     }
 
+    pub(crate) fn by_key(&self) -> Option<&ByKey> {
+        self.shared()?.route.by_key()
+    }
+
     /// The active consumer of an Exclusive or Failover subscription.
     pub(crate) fn active<'c>(&self, consumers: &'c Consumers) -> Option<&'c Consumer> {
         match self {
             Self::Single(single) => single.active().and_then(|key| consumers.get(key)),
             Self::Idle | Self::Shared(_) => None,
         }
-    }
-
-    /// Checks that a joining consumer has the Key_Shared mode of the connected ones.
-    pub(crate) fn check_key_mode(&self, spec: &ConsumerSpec, name: &SubscriptionName) -> Result<(), SubscribeError> {
-        let Some(by_key) = self.shared().and_then(|shared| shared.route.by_key()) else { return Ok(()) };
-        let key_shared = spec.key_shared.clone().unwrap_or_default();
-        if by_key.split() == Split::of(&key_shared.mode) && by_key.order() == key_shared.order {
-            return Ok(());
-        }
-        let detail = "its consumers use another Key_Shared mode or another rule for out-of-order delivery";
-        Err(rejected(ErrorCode::ConsumerBusy, format!("Subscription is of different type: '{name}': {detail}")))
     }
 
     /// Where the next read of the log starts; `None` without consumers.

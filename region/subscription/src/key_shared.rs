@@ -11,7 +11,8 @@
 
 use super::rebalance::Rebalance;
 use super::slot_table::{SLOTS, SlotTable, Span};
-use api::client::ConsumerKey;
+use api::client::{ConsumerKey, ConsumerSpec, KeySharedMode};
+use api::event::{BrokerError, ErrorCode};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Slots from `start` to `end`, both inclusive.
@@ -48,6 +49,12 @@ pub enum RangeError {
     Overlap { start: u16, end: u16, with_start: u16, with_end: u16 },
 }
 
+impl From<RangeError> for BrokerError {
+    fn from(error: RangeError) -> Self {
+        (ErrorCode::HashRangeConflict, error.to_string())
+    }
+}
+
 /// The division of the slots among consumers.
 #[derive(Clone, Debug, Default)]
 pub struct KeyRanges {
@@ -57,6 +64,14 @@ pub struct KeyRanges {
 impl KeyRanges {
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// Adds a consumer in the mode that it asks for.
+    pub(crate) fn add(&mut self, spec: &ConsumerSpec) -> Result<MovedRanges, RangeError> {
+        match spec.key_shared.as_ref().map(|key_shared| &key_shared.mode) {
+            None | Some(KeySharedMode::AutoSplit) => self.add_auto(spec.key),
+            Some(KeySharedMode::Sticky(named)) => self.add_sticky(spec.key, named),
+        }
     }
 
     /// Gives `consumer` its share of all slots.

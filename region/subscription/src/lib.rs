@@ -111,13 +111,12 @@ pub use crate::reply::respond_unsubscribe;
 pub use acknowledger::Acknowledger;
 pub use analysis::analyze;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, SubType};
-use api::event::ErrorCode;
+use api::event::BrokerError;
 use api::request::{OrderedNackRequest, RedeliverRequest};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, SubscriptionName, earliest};
 pub use compacted_acks::FreedAcks;
 pub use consumer::Consumers;
-use consumer::PERMITS_MAX;
 #[cfg(feature = "testing")]
 pub use consumer::VISITS;
 use cursor_ops::OpTarget;
@@ -159,14 +158,6 @@ impl SubscriptionOptions {
         }
         Self { unacked_max_per_consumer: 0, unacked_max_per_subscription: self.unacked_max_of_host, ..self }
     }
-}
-
-/// Why a consumer's command was rejected.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{message}")]
-pub struct SubscribeError {
-    pub code: ErrorCode,
-    pub message: String,
 }
 
 /// A Flow command that would overflow a consumer's permits; the connection should be closed.
@@ -238,11 +229,11 @@ impl Subscription {
     /// Adds a consumer. The caller sends Success right after `Ok` and then calls [`Self::after_added`].
     ///
     /// # Errors
-    /// [`SubscribeError`]: nothing changed.
-    pub fn add_consumer(&mut self, spec: ConsumerSpec, env: &mut Env<'_>) -> Result<(), SubscribeError> {
+    /// [`BrokerError`]: nothing changed.
+    pub fn add_consumer(&mut self, spec: ConsumerSpec, env: &mut Env<'_>) -> Result<(), BrokerError> {
         self.consumers.check_joining(&spec, self.kind, &self.name)?; // I7
-        self.dispatcher.check_key_mode(&spec, &self.name)?; // I7
-        self.filter.set_key_ranges(&spec).map_err(|error| rejected(ErrorCode::HashRangeConflict, error.to_string()))?;
+        self.dispatcher.by_key().map_or(Ok(()), |by_key| by_key.mode.check_joining(&spec, &self.name))?; // I7
+        self.filter.set_key_ranges(&spec)?;
         self.reload_filter(env);
         let (key, kind) = (spec.key, spec.sub_type);
         if self.consumers.is_empty() {
@@ -257,7 +248,7 @@ impl Subscription {
         };
         if let Err(error) = taken {
             self.release_if_idle();
-            return Err(rejected(ErrorCode::HashRangeConflict, error.to_string()));
+            return Err(error.into());
         }
         self.consumers.insert(spec, read_from);
         self.reset.handle_consumer_added();
@@ -296,11 +287,7 @@ impl Subscription {
     pub fn handle_flow(&mut self, key: ConsumerKey, permits: u32, env: &mut Env<'_>) -> Result<(), FlowError> {
         let Some(consumer) = self.consumers.get_mut(key) else { return Ok(()) };
         let held = if consumer.is_share_member() { 0 } else { consumer.permits };
-        if held + i64::from(permits) > PERMITS_MAX {
-            return Err(FlowError { consumer_id: key.consumer_id, requested: permits, held, permits_max: PERMITS_MAX });
-        }
-        consumer.permits = held + i64::from(permits);
-        consumer.meters.record_flow(env.now);
+        consumer.grant(held, permits, env.now)?;
         self.meters.or_default().traffic.last_flow_ms = env.now.wall_ms;
         if let Dispatcher::Shared(shared) = &mut self.dispatcher {
             shared.resume(key);
@@ -467,8 +454,4 @@ impl Subscription {
             self.dispatcher = Dispatcher::Idle;
         }
     }
-}
-
-pub fn rejected(code: ErrorCode, message: String) -> SubscribeError {
-    SubscribeError { code, message }
 }

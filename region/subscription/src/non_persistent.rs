@@ -9,23 +9,23 @@
 //!
 //! **Out of scope**  Topic and publisher counters (`topic::non_persistent`).
 
-use super::consumer::{Consumer, Consumers, PERMITS_MAX};
+use super::FlowError;
+use super::consumer::{Consumer, Consumers};
 use super::elect::{Candidates, record_change};
 use super::filter::Filter;
 use super::key_shared::KeyRanges;
 use super::meters::{ConsumerMeters, Sent};
 use super::round_robin::{Readiness, RoundRobin};
-use super::route::Split;
-use super::{FlowError, SubscribeError, rejected};
+use super::route::{KeyMode, Split};
 use api::client::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, SubType};
-use api::event::{ClientEvent, Delivery, ErrorCode};
+use api::event::{BrokerError, ClientEvent, Delivery, ErrorCode};
 use api::stats::drops::DropCounters;
 use api::stats::drops::DropReason;
 use api::stats::{SubscriptionMetrics, SubscriptionStats, SubscriptionTraffic};
 use api::usage::Amount;
 use base::{Now, Position, RegionName, SubscriptionName};
 use context::limits::DispatchLimit;
-use context::outbox::{Outbox, TopicEvent};
+use context::outbox::Outbox;
 use entry::EntryView;
 use managed::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -50,15 +50,14 @@ pub(crate) enum Routing {
     RoundRobin(RoundRobin),
     ByKey {
         ranges: KeyRanges,
-        split: Split,
-        order: KeyOrder,
+        mode: KeyMode,
     },
 }
 
 #[derive(Debug)]
 pub struct NonPersistentSubscription {
     kind: SubType,
-    consumers: Consumers,
+    pub consumers: Consumers,
     routing: Routing,
     /// Messages that the filter excludes do not count as drops.
     filter: Filter,
@@ -82,11 +81,7 @@ impl NonPersistentSubscription {
         let routing = match spec.sub_type {
             SubType::Exclusive | SubType::Failover => Routing::Active(None, Candidates::default()),
             SubType::Shared => Routing::RoundRobin(RoundRobin::default()),
-            SubType::KeyShared => {
-                let key_shared = spec.key_shared.clone().unwrap_or_default();
-                let (split, order) = (Split::of(&key_shared.mode), key_shared.order);
-                Routing::ByKey { ranges: KeyRanges::new(), split, order }
-            }
+            SubType::KeyShared => Routing::ByKey { ranges: KeyRanges::new(), mode: KeyMode::of(spec) },
         };
         Self {
             kind: spec.sub_type,
@@ -107,20 +102,18 @@ impl NonPersistentSubscription {
     /// Adds a consumer. The caller sends the success response and then calls [`Self::announce`].
     ///
     /// # Errors
-    /// [`SubscribeError`]: nothing changed.
-    pub fn add(&mut self, spec: ConsumerSpec, name: &SubscriptionName, partition: i32) -> Result<(), SubscribeError> {
-        self.check_joining(&spec, name)?;
-        self.filter.set_key_ranges(&spec).map_err(|error| rejected(ErrorCode::HashRangeConflict, error.to_string()))?;
+    /// [`BrokerError`]: nothing changed.
+    pub fn add(&mut self, spec: ConsumerSpec, name: &SubscriptionName, partition: i32) -> Result<(), BrokerError> {
+        self.consumers.check_joining(&spec, Some(self.kind), name)?;
+        if let Routing::ByKey { mode, .. } = self.routing {
+            mode.check_joining(&spec, name)?;
+        }
+        self.filter.set_key_ranges(&spec)?;
         let key = spec.key;
         match &mut self.routing {
             Routing::Active(..) => self.unannounced.push(key),
             Routing::RoundRobin(roster) => roster.add(key, spec.priority_level),
-            Routing::ByKey { ranges, .. } => match spec.key_shared.as_ref().map(|key_shared| &key_shared.mode) {
-                None | Some(KeySharedMode::AutoSplit) => ranges.add_auto(key),
-                Some(KeySharedMode::Sticky(named)) => ranges.add_sticky(key, named),
-            }
-            .map(drop)
-            .map_err(|error| rejected(ErrorCode::HashRangeConflict, error.to_string()))?,
+            Routing::ByKey { ranges, .. } => drop(ranges.add(&spec)?),
         }
         self.consumers.insert(spec, Position::EARLIEST);
         if let (Routing::Active(_, candidates), Some(consumer)) = (&mut self.routing, self.consumers.get(key)) {
@@ -130,33 +123,9 @@ impl NonPersistentSubscription {
         Ok(())
     }
 
-    fn check_joining(&self, spec: &ConsumerSpec, name: &SubscriptionName) -> Result<(), SubscribeError> {
-        let busy = |reason: String| Err(rejected(ErrorCode::ConsumerBusy, reason));
-        if self.consumers.contains(spec.key) {
-            return busy(format!("consumer id {} is in use on this connection", spec.key.consumer_id));
-        }
-        if self.consumers.is_empty() {
-            return Ok(());
-        }
-        if spec.sub_type == SubType::Exclusive && self.kind == SubType::Exclusive {
-            return busy(format!("Exclusive consumer is already connected to subscription '{name}'"));
-        }
-        if self.kind != spec.sub_type {
-            return busy(format!("Subscription is of different type: '{name}' is in use with another type"));
-        }
-        let wanted = spec.key_shared.clone().unwrap_or_default();
-        match &self.routing {
-            Routing::ByKey { split, order, .. } if (*split, *order) != (Split::of(&wanted.mode), wanted.order) => {
-                let detail = "its consumers use another Key_Shared mode or another rule for out-of-order delivery";
-                busy(format!("Subscription is of different type: '{name}': {detail}"))
-            }
-            Routing::Active(..) | Routing::RoundRobin(_) | Routing::ByKey { .. } => Ok(()),
-        }
-    }
-
     /// The consumers that caused a rejection; empty if it would be rejected regardless of them.
-    pub fn conflicting_consumers(&self, spec: &ConsumerSpec, error: &SubscribeError) -> BTreeSet<ConsumerKey> {
-        match (error.code, &self.routing, spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
+    pub fn conflicting_consumers(&self, spec: &ConsumerSpec, code: ErrorCode) -> BTreeSet<ConsumerKey> {
+        match (code, &self.routing, spec.key_shared.as_ref().map(|key_shared| &key_shared.mode)) {
             (ErrorCode::ConsumerBusy, _, _) => self.consumers.one_per_connection().collect(),
             (ErrorCode::HashRangeConflict, Routing::ByKey { ranges, .. }, Some(KeySharedMode::Sticky(named))) => {
                 ranges.owners_within(named)
@@ -174,8 +143,8 @@ impl NonPersistentSubscription {
                 self.unannounced.retain(|waiting| *waiting != key);
             }
             Routing::RoundRobin(roster) => roster.remove(key),
-            Routing::ByKey { ranges, split: Split::Auto, .. } => drop(ranges.remove_auto(key)),
-            Routing::ByKey { ranges, split: Split::Sticky, .. } => drop(ranges.remove_sticky(key)),
+            Routing::ByKey { ranges, mode } if mode.split == Split::Auto => drop(ranges.remove_auto(key)),
+            Routing::ByKey { ranges, .. } => drop(ranges.remove_sticky(key)),
         }
         self.elect(partition);
         self.announce(out);
@@ -206,12 +175,7 @@ impl NonPersistentSubscription {
     /// [`FlowError`]: nothing changed.
     pub fn handle_flow(&mut self, key: ConsumerKey, permits: u32, now: Now) -> Result<(), FlowError> {
         let Some(consumer) = self.consumers.get_mut(key) else { return Ok(()) };
-        let held = consumer.permits;
-        if held + i64::from(permits) > PERMITS_MAX {
-            return Err(FlowError { consumer_id: key.consumer_id, requested: permits, held, permits_max: PERMITS_MAX });
-        }
-        consumer.permits += i64::from(permits);
-        consumer.meters.record_flow(now);
+        consumer.grant(consumer.permits, permits, now)?;
         self.traffic.last_flow_ms = now.wall_ms;
         if let Routing::RoundRobin(roster) = &mut self.routing {
             roster.resume(key);
@@ -306,23 +270,7 @@ impl NonPersistentSubscription {
 
     /// Closes every consumer from the broker's side; the clients reconnect.
     pub fn disconnect_all(&mut self, out: &mut Outbox) {
-        for ConsumerKey { conn, consumer_id } in self.consumers.keys() {
-            out.emit(conn, ClientEvent::ConsumerClosed { consumer_id });
-            out.notify(TopicEvent::ConsumerGone { conn, consumer_id });
-        }
-        self.consumers = Consumers::default();
-    }
-
-    pub fn has(&self, key: ConsumerKey) -> bool {
-        self.consumers.contains(key)
-    }
-
-    pub fn consumer_count(&self) -> usize {
-        self.consumers.len()
-    }
-
-    pub fn keys(&self) -> Vec<ConsumerKey> {
-        self.consumers.keys()
+        std::mem::take(&mut self.consumers).keys().into_iter().for_each(|key| out.close_consumer(key));
     }
 
     /// Outgoing messages and bytes per second.
@@ -343,9 +291,9 @@ impl NonPersistentSubscription {
             dropped: Some(self.drops.stats(now.mono)),
             ..SubscriptionStats::default()
         };
-        if let Routing::ByKey { split, order, .. } = &self.routing {
-            stats.allow_out_of_order_delivery = *order == KeyOrder::Relaxed;
-            stats.key_shared_mode = Some(super::stats::split_name(*split).to_owned());
+        if let Routing::ByKey { mode, .. } = &self.routing {
+            stats.allow_out_of_order_delivery = mode.order == KeyOrder::Relaxed;
+            stats.key_shared_mode = Some(super::stats::split_name(mode.split).to_owned());
         }
         stats.traffic = self.traffic(now.mono);
         stats.times.last_consumed_flow_timestamp = self.traffic.last_flow_ms;

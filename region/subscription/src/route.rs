@@ -19,7 +19,8 @@ use super::retrying::Retrying;
 use super::round_robin::{Readiness, RoundRobin};
 use crate::chunks::Source;
 use api::client::{ConsumerKey, ConsumerSpec, KeyOrder, KeySharedMode, SubType};
-use base::Position;
+use api::event::{BrokerError, ErrorCode};
+use base::{Position, SubscriptionName};
 use entry::EntryView;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::payload::{key_hash, sticky_key_slot};
@@ -35,8 +36,7 @@ pub(crate) enum Route {
 #[derive(Debug)]
 pub(crate) struct ByKey {
     ranges: KeyRanges,
-    split: Split,
-    order: KeyOrder,
+    pub(super) mode: KeyMode,
     holders: SlotHolders,
     retrying: Retrying,
     ready: BTreeMap<ConsumerKey, BTreeSet<u16>>,
@@ -53,12 +53,29 @@ pub(crate) enum Split {
     Sticky,
 }
 
-impl Split {
-    pub(super) fn of(mode: &KeySharedMode) -> Self {
-        match mode {
-            KeySharedMode::AutoSplit => Self::Auto,
-            KeySharedMode::Sticky(_) => Self::Sticky,
+/// The Key_Shared settings on which all consumers of a subscription must agree.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct KeyMode {
+    pub split: Split,
+    pub order: KeyOrder,
+}
+
+impl KeyMode {
+    pub(super) fn of(spec: &ConsumerSpec) -> Self {
+        let key_shared = spec.key_shared.clone().unwrap_or_default();
+        let split = match key_shared.mode {
+            KeySharedMode::AutoSplit => Split::Auto,
+            KeySharedMode::Sticky(_) => Split::Sticky,
+        };
+        Self { split, order: key_shared.order }
+    }
+
+    pub(super) fn check_joining(self, spec: &ConsumerSpec, name: &SubscriptionName) -> Result<(), BrokerError> {
+        if self == Self::of(spec) {
+            return Ok(());
         }
+        let detail = "its consumers use another Key_Shared mode or another rule for out-of-order delivery";
+        Err((ErrorCode::ConsumerBusy, format!("Subscription is of different type: '{name}': {detail}")))
     }
 }
 
@@ -68,11 +85,9 @@ impl Route {
         if spec.sub_type != SubType::KeyShared {
             return Self::RoundRobin(Chunks::default());
         }
-        let key_shared = spec.key_shared.clone().unwrap_or_default();
         Self::ByKey(Box::new(ByKey {
             ranges: KeyRanges::new(),
-            split: Split::of(&key_shared.mode),
-            order: key_shared.order,
+            mode: KeyMode::of(spec),
             holders: SlotHolders::default(),
             retrying: Retrying::default(),
             ready: BTreeMap::new(),
@@ -87,10 +102,7 @@ impl Route {
     /// [`RangeError`] if it gets no range; nothing changed then.
     pub(super) fn add(&mut self, spec: &ConsumerSpec, replay: &Replay) -> Result<(), RangeError> {
         let Self::ByKey(by_key) = self else { return Ok(()) };
-        let moved = match spec.key_shared.as_ref().map(|key_shared| &key_shared.mode) {
-            None | Some(KeySharedMode::AutoSplit) => by_key.ranges.add_auto(spec.key)?,
-            Some(KeySharedMode::Sticky(named)) => by_key.ranges.add_sticky(spec.key, named)?,
-        };
+        let moved = by_key.ranges.add(spec)?;
         by_key.refresh_moved(moved, replay);
         Ok(())
     }
@@ -98,7 +110,7 @@ impl Route {
     /// Removes a consumer. The caller has already released its entries.
     pub(super) fn remove(&mut self, key: ConsumerKey, replay: &Replay) {
         let Self::ByKey(by_key) = self else { return };
-        let moved = match by_key.split {
+        let moved = match by_key.mode.split {
             Split::Auto => by_key.ranges.remove_auto(key),
             Split::Sticky => by_key.ranges.remove_sticky(key),
         };
@@ -127,7 +139,7 @@ impl Route {
 
     /// Whether entries with the same key must be sent in order.
     pub(super) fn keeps_key_order(&self) -> bool {
-        self.by_key().is_some_and(|by_key| by_key.order == KeyOrder::Strict)
+        self.by_key().is_some_and(|by_key| by_key.mode.order == KeyOrder::Strict)
     }
 
     /// The consumer that gets an entry of `slot` now.
@@ -153,7 +165,7 @@ impl Route {
     pub(super) fn take(&mut self, slot: u16, key: ConsumerKey, replay: &Replay) {
         match self {
             Self::RoundRobin(chunks) => chunks.take(slot, key),
-            Self::ByKey(by_key) if by_key.order == KeyOrder::Strict => {
+            Self::ByKey(by_key) if by_key.mode.order == KeyOrder::Strict => {
                 by_key.holders.take(slot, key);
                 by_key.refresh(slot, replay);
             }
@@ -165,7 +177,7 @@ impl Route {
     pub(super) fn release(&mut self, slot: u16, key: ConsumerKey, replay: &Replay) {
         match self {
             Self::RoundRobin(chunks) => chunks.release(slot),
-            Self::ByKey(by_key) if by_key.order == KeyOrder::Strict => {
+            Self::ByKey(by_key) if by_key.mode.order == KeyOrder::Strict => {
                 by_key.holders.release(slot);
                 if by_key.holders.is_free(slot) && by_key.ranges.owner(slot) != Some(key) {
                     by_key.drained_total += 1;
@@ -180,7 +192,7 @@ impl Route {
     /// out-of-order delivery.
     pub(super) fn retry(&mut self, position: Position, slot: u16, replay: &Replay) {
         if let Self::ByKey(by_key) = self
-            && by_key.order == KeyOrder::Strict
+            && by_key.mode.order == KeyOrder::Strict
         {
             by_key.retrying.insert(position, slot);
             by_key.refresh(slot, replay);
@@ -237,19 +249,6 @@ impl Route {
 }
 
 impl ByKey {
-    pub(super) fn split(&self) -> Split {
-        self.split
-    }
-
-    pub(super) fn order(&self) -> KeyOrder {
-        self.order
-    }
-
-    /// The owners of the slots that a sticky consumer requests.
-    pub(super) fn owners_within(&self, named: &[(i32, i32)]) -> BTreeSet<ConsumerKey> {
-        self.ranges.owners_within(named)
-    }
-
     pub(super) fn ranges(&self) -> &KeyRanges {
         &self.ranges
     }
@@ -270,7 +269,7 @@ impl ByKey {
     /// The owner of `slot` when the entry may go to it (I1).
     fn choose(&mut self, slot: u16, source: Source, replay: &Replay) -> Option<ConsumerKey> {
         let owner = self.ranges.owner(slot)?;
-        if self.order == KeyOrder::Relaxed {
+        if self.mode.order == KeyOrder::Relaxed {
             return Some(owner);
         }
         let waiting = replay.first_of(slot);
@@ -296,7 +295,7 @@ impl ByKey {
         }
         let Some(owner) = self.ranges.owner(slot) else { return };
         let is_ready = replay.first_of(slot).is_some_and(|first| {
-            self.order == KeyOrder::Relaxed || (self.holders.allows(slot, owner) && self.is_unblocked(slot, first))
+            self.mode.order == KeyOrder::Relaxed || (self.holders.allows(slot, owner) && self.is_unblocked(slot, first))
         });
         if is_ready {
             self.ready.entry(owner).or_default().insert(slot); // I2

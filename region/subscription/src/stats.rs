@@ -52,8 +52,7 @@ impl Subscription {
 
     /// The subscription's admin stats.
     pub fn stats(&self, ledger: &ManagedLedger, now: Now) -> SubscriptionStats {
-        let shared = self.dispatcher.shared();
-        let by_key = shared.and_then(|shared| shared.route.by_key());
+        let by_key = self.dispatcher.by_key();
         let keys = self.dispatcher.keys_by_consumer();
         let mut draining = DrainingStats::default();
         keys.values().for_each(|keys| draining.add(&keys.draining));
@@ -87,8 +86,8 @@ impl Subscription {
                 .collect(),
             is_durable: durable,
             durable,
-            allow_out_of_order_delivery: by_key.is_some_and(|by_key| by_key.order() == KeyOrder::Relaxed),
-            key_shared_mode: by_key.map(|by_key| split_name(by_key.split()).to_owned()),
+            allow_out_of_order_delivery: by_key.is_some_and(|by_key| by_key.mode.order == KeyOrder::Relaxed),
+            key_shared_mode: by_key.map(|by_key| split_name(by_key.mode.split).to_owned()),
             is_replicated: self.merger.is_replicated(),
             replicated: self.merger.is_replicated(),
             subscription_properties: properties(self.cursor(), ledger),
@@ -100,12 +99,7 @@ impl Subscription {
         let redelivered = |consumer: &Consumer| (consumer.spec.name.clone(), consumer.meters.redelivered.rate(now));
         SubscriptionMetrics {
             backlog: self.backlog_stats(ledger),
-            retrying: self
-                .dispatcher
-                .shared()
-                .and_then(|shared| shared.route.by_key())
-                .map(retrying_stats)
-                .unwrap_or_default(),
+            retrying: self.dispatcher.by_key().map(retrying_stats).unwrap_or_default(),
             consumers: self.consumers.iter().map(redelivered).collect(),
             ..SubscriptionMetrics::new(self.name.clone(), self.meters.traffic(now))
         }

@@ -307,7 +307,7 @@ impl Fixture {
     }
 
     /// Opens a connection when it is new and subscribes on it.
-    pub(super) fn join(&mut self, spec: ConsumerSpec) -> Result<(), super::SubscribeError> {
+    pub(super) fn join(&mut self, spec: ConsumerSpec) -> Result<(), api::event::BrokerError> {
         let key = spec.key;
         let spec = ConsumerSpec { distance: super::distance(&self.topic, &spec.name), ..spec };
         if self.conns.insert(key.conn) {

@@ -1,9 +1,9 @@
 //! Key_Shared subscriptions.
 
+use super::SubscriptionOptions;
 use super::tests_fixture::{Cache, Draft, Fixture, OPTIONS, key, positions};
-use super::{SubscribeError, SubscriptionOptions};
 use api::client::{ConsumerSpec, KeyOrder, KeySharedMode, KeySharedSpec, SubType};
-use api::event::ErrorCode;
+use api::event::{BrokerError, ErrorCode};
 use base::Position;
 use std::collections::BTreeMap;
 use wire::payload::{murmur3_32, sticky_key_slot};
@@ -20,8 +20,8 @@ fn spec(conn: u64, mode: KeySharedMode, order: KeyOrder) -> ConsumerSpec {
     ConsumerSpec { key_shared: Some(KeySharedSpec { mode, order }), ..Fixture::spec(conn, SubType::KeyShared) }
 }
 
-fn error_code(result: Result<(), SubscribeError>) -> ErrorCode {
-    result.unwrap_err().code
+fn error_code(result: Result<(), BrokerError>) -> ErrorCode {
+    result.unwrap_err().0
 }
 
 /// A name whose slot lies in the lower (or the upper) half of all slots.

@@ -217,12 +217,12 @@ fn only_a_sole_consumer_may_unsubscribe_without_force() {
     fixture.consumer(1, SubType::Shared, 0);
     assert_eq!(fixture.sub.consumers.can_unsubscribe(key(1), Force::No, fixture.sub.name()), Ok(()));
     assert_eq!(
-        fixture.sub.consumers.can_unsubscribe(key(2), Force::Yes, fixture.sub.name()).unwrap_err().message,
+        fixture.sub.consumers.can_unsubscribe(key(2), Force::Yes, fixture.sub.name()).unwrap_err().1,
         "Consumer not found"
     );
     fixture.consumer(2, SubType::Shared, 0);
     assert_eq!(
-        fixture.sub.consumers.can_unsubscribe(key(1), Force::No, fixture.sub.name()).unwrap_err().code,
+        fixture.sub.consumers.can_unsubscribe(key(1), Force::No, fixture.sub.name()).unwrap_err().0,
         ErrorCode::Invalid
     );
     assert_eq!(fixture.sub.consumers.can_unsubscribe(key(1), Force::Yes, fixture.sub.name()), Ok(()));

@@ -69,7 +69,7 @@ fn a_second_exclusive_consumer_and_other_types_are_refused() {
     fixture.consumer(1, SubType::Exclusive, 0);
     for other in [SubType::Exclusive, SubType::Shared, SubType::Failover, SubType::KeyShared] {
         let error = fixture.join(Fixture::spec(2, other)).unwrap_err();
-        assert_eq!(error.code, ErrorCode::ConsumerBusy);
+        assert_eq!(error.0, ErrorCode::ConsumerBusy);
     }
     assert_eq!(fixture.sub.consumers.len(), 1);
     fixture.leave(1);

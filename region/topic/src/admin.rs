@@ -13,8 +13,7 @@ mod truncation;
 pub(crate) use truncation::TrimHolders;
 
 use crate::TopicEnv;
-use crate::admin::digest::DigestReads;
-use crate::admin::reads::{EntryQuery, respond_position};
+use crate::admin::reads::respond_position;
 use crate::admin::truncation::Truncation;
 use crate::backlog::BacklogGuard;
 use crate::call::reply::{fail, reply};
@@ -23,7 +22,7 @@ use crate::clients::seek::reset_subscription;
 use crate::clients::unsubscribe::delete_subscription;
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
-use crate::log::requests::{ReadResult, Requester};
+use crate::log::requests::Requester;
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{ExpiryTarget, SearchOutcome, SearchPurpose};
 use api::admin_command::{AdminReply, FailureKind, Force, LocatedEntry, StartAt};
@@ -32,8 +31,9 @@ use api::properties::is_own_property;
 use base::lazy_box::LazyBox;
 use base::{FixedMap, Mono, Position, SubscriptionName, untouched};
 use context::outbox::Outbox;
-use managed::{Entry, Read, ReadId};
+use managed::{Entry, IndexSearch, Read, ReadId};
 use meta_api::Write;
+use parity::DigestRequest;
 use std::collections::BTreeMap;
 use subscription::MoveReply;
 use subscription::env::SubId;
@@ -48,7 +48,6 @@ pub struct Admin {
 /// Admin requests that wait for storage.
 #[derive(Debug, Default)]
 struct AdminPending {
-    reads: FixedMap<ReadId, AdminId>,
     unloading: Vec<AdminId>,
     deleting: Vec<AdminId>,
     /// Set while the topic is deleted for inactivity: further writes for the transaction that deletes its record.
@@ -56,7 +55,6 @@ struct AdminPending {
     terminating: Vec<AdminId>,
     /// The record change that stores the termination; `None` until the last message is known.
     termination: Option<u64>,
-    digests: DigestReads,
     entry_queries: FixedMap<ReadId, (AdminId, EntryQuery)>,
     truncation: Option<Truncation>,
     /// Requests that wait for a record change, with its number.
@@ -64,6 +62,19 @@ struct AdminPending {
 }
 
 untouched!(AdminPending);
+
+/// The purpose of a read.
+#[derive(Debug)]
+pub(crate) enum EntryQuery {
+    Entry,
+    Digest(Box<DigestRequest>),
+    Index(IndexSearch),
+    Analysis(SubscriptionName),
+    Reset { name: SubscriptionName, position: Position, passed: u32 },
+    Trace { position: Position, index: Option<u32> },
+    StartOffset(SubscriptionName),
+    ResetToOffset { name: SubscriptionName, offset: u64 },
+}
 
 impl Admin {
     pub(crate) fn expect_unload(&mut self, id: AdminId) {
@@ -87,9 +98,7 @@ impl Admin {
 
     /// Fails all pending requests because the topic has ended.
     pub(crate) fn fail_all(&mut self, reason: &str, out: &mut Outbox) {
-        let mut ids: Vec<AdminId> = self.pending.or_default().reads.drain().map(|(_, id)| id).collect();
-        ids.extend(self.pending.or_default().digests.drain().map(|(_, (id, _))| id));
-        ids.extend(self.pending.or_default().entry_queries.drain().map(|(_, (id, _))| id));
+        let mut ids: Vec<AdminId> = self.pending.or_default().entry_queries.drain().map(|(_, (id, _))| id).collect();
         ids.extend(self.pending.or_default().truncation.take().map(|truncation| truncation.id));
         ids.extend(self.pending.or_default().record_waiters.drain(..).map(|(_, id)| id));
         ids.sort_unstable();
@@ -128,21 +137,13 @@ impl Admin {
         if let Some(reason) = log.hidden_reason(position) {
             return fail(env.out, id, FailureKind::NotFound, reason);
         }
-        match log.read(Requester::AdminEntry, env.now, position, 1, 1) {
-            Read::Ready(entries) => respond_entry(id, entries.into_iter().next(), env.out),
+        match log.read(Requester::Admin, env.now, position, 1, 1) {
+            Read::Ready(entries) => respond_entry(id, entries.first(), env.out),
             Read::Pending(read) => {
-                self.pending.or_default().reads.insert(read, id);
+                self.pending.or_default().entry_queries.insert(read, (id, EntryQuery::Entry));
             }
             Read::AtTail => fail(env.out, id, FailureKind::NotFound, format!("Message not found: {position}")),
             Read::Busy => fail(env.out, id, FailureKind::Unavailable, "the log is busy; try again"),
-        }
-    }
-
-    pub(crate) fn handle_entry_read(&mut self, read: ReadId, result: ReadResult, env: &mut TopicEnv<'_>) {
-        let Some(id) = self.pending.or_default().reads.remove(&read) else { return };
-        match result {
-            Ok(entries) => respond_entry(id, entries.into_iter().next(), env.out),
-            Err(error) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
         }
     }
 }
@@ -265,7 +266,7 @@ pub(crate) fn respond_found(outcome: SearchOutcome, id: AdminId, log: &TopicLog,
     }
 }
 
-fn respond_entry(id: AdminId, entry: Option<Entry>, out: &mut Outbox) {
+fn respond_entry(id: AdminId, entry: Option<&Entry>, out: &mut Outbox) {
     let Some(entry) = entry else { return fail(out, id, FailureKind::NotFound, "Message not found") };
     match StoredHead::decode(&entry.data.head) {
         Ok(head) => {

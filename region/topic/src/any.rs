@@ -3,6 +3,7 @@
 //! **Tests**  The broker's `session/tests/` and `region/broker/src/topic_tests/non_persistent.rs`.
 
 use crate::call::TopicCall;
+use crate::clients::unsubscribe::unsubscribe;
 use crate::non_persistent::NonPersistentTopic;
 use crate::{Topic, TopicEnv};
 use api::admin_command::{Force, StartAt};
@@ -94,14 +95,17 @@ impl AnyTopic<'_> {
 
     /// A probed connection has ended: removes its producers and consumers.
     pub fn handle_conn_ended(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
-        either!(self, topic => topic.handle_conn_ended(conn, env));
+        match self {
+            Self::Persistent(topic) => topic.clients.handle_conn_ended(conn, &mut topic.path, env),
+            Self::NonPersistent(topic) => topic.handle_conn_ended(conn, env),
+        }
     }
 
     /// A probed connection is alive: rejects the takeovers that wait for it.
     pub fn handle_conn_alive(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
         match self {
-            Self::Persistent(topic) => topic.clients.handle_conn_alive(conn, env),
-            Self::NonPersistent(topic) => topic.handle_conn_alive(conn, env),
+            Self::Persistent(topic) => topic.clients.takeovers.reject_waiting_for(conn, env.out),
+            Self::NonPersistent(topic) => topic.takeovers.reject_waiting_for(conn, env.out),
         }
     }
 
@@ -138,7 +142,10 @@ impl AnyTopic<'_> {
 
     /// Removes a producer that lost its connection.
     pub fn remove_producer(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
-        either!(self, topic => topic.remove_producer(key, env));
+        match self {
+            Self::Persistent(topic) => topic.clients.remove_producer(key, &mut topic.path, env),
+            Self::NonPersistent(topic) => topic.remove_producer(key, env),
+        }
     }
 
     /// Closes a producer at its client's request. The response follows those to its earlier messages.
@@ -154,7 +161,10 @@ impl AnyTopic<'_> {
 
     /// Closes a producer from the broker's side; false if the topic is not ready.
     pub fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
-        either!(self, topic => topic.revoke_producer(key, reason, env))
+        match self {
+            Self::Persistent(topic) => topic.clients.revoke_producer(key, reason, &mut topic.path, env),
+            Self::NonPersistent(topic) => topic.revoke_producer(key, reason, env),
+        }
     }
 
     // ---- consumers ----
@@ -169,7 +179,7 @@ impl AnyTopic<'_> {
 
     pub fn consumer_stats(&self, name: &SubscriptionName, key: ConsumerKey, now: Now) -> Option<ConsumerReport> {
         match self {
-            Self::Persistent(topic) => topic.path.subs.consumer_stats(name, key, now, &topic.path.log),
+            Self::Persistent(topic) => topic.path.subs.named(name)?.consumer_stats(key, topic.path.log.ledger(), now),
             Self::NonPersistent(topic) => topic.subs.get(name)?.consumer_stats(key, now),
         }
     }
@@ -183,17 +193,20 @@ impl AnyTopic<'_> {
         permits: u32,
         env: &mut TopicEnv<'_>,
     ) -> Result<(), FlowError> {
-        match self {
-            Self::Persistent(topic) => topic.path.subs.handle_flow(name, key, permits, &mut topic.path.log, env),
-            Self::NonPersistent(topic) => topic.handle_flow(name, key, permits, env),
-        }
+        let outcome = match self {
+            Self::Persistent(topic) => topic.path.with_named(name, env, |sub, env| sub.handle_flow(key, permits, env)),
+            Self::NonPersistent(topic) => topic.subs.get_mut(name).map(|sub| sub.handle_flow(key, permits, env.now)),
+        };
+        outcome.unwrap_or(Ok(()))
     }
 
     /// A non-persistent topic delivers at most once, so it only confirms the acknowledgement.
     #[inline]
     pub fn handle_ack(&mut self, name: &SubscriptionName, key: ConsumerKey, ack: AckRequest, env: &mut TopicEnv<'_>) {
         match (self, ack.request_id) {
-            (Self::Persistent(topic), _) => topic.path.subs.handle_ack(name, key, ack, &mut topic.path.log, env),
+            (Self::Persistent(topic), _) => {
+                topic.path.with_local_ack(name, ack, env, |sub, ack, env| sub.handle_ack(key, ack, env));
+            }
             (Self::NonPersistent(_), Some(request_id)) => {
                 env.out
                     .emit(key.conn, ClientEvent::Acked { consumer_id: key.consumer_id, request_id, outcome: Ok(()) });
@@ -202,7 +215,7 @@ impl AnyTopic<'_> {
         }
     }
 
-    /// Handles an acknowledgement by `role` within a transaction.
+    /// Handles an acknowledgement by `role` within a transaction; its response follows once it is durable.
     pub fn handle_txn_ack(
         &mut self,
         name: &SubscriptionName,
@@ -212,8 +225,13 @@ impl AnyTopic<'_> {
         env: &mut TopicEnv<'_>,
     ) {
         let request_id = ack.request_id;
+        let closing = || Err((ErrorCode::NotReady, "the subscription is closing or was deleted".to_owned()));
         let outcome = match self {
-            Self::Persistent(topic) => topic.path.subs.handle_txn_ack(name, key, ack, role, &mut topic.path.log, env),
+            Self::Persistent(topic) if !topic.is_ready() => closing(),
+            Self::Persistent(topic) => topic
+                .path
+                .with_local_ack(name, ack, env, |sub, ack, env| sub.txn_acks().acknowledge(key, &ack, role, env))
+                .unwrap_or_else(closing),
             Self::NonPersistent(_) => {
                 Err((ErrorCode::NotAllowed, "a non-persistent topic takes no part in transactions".to_owned()))
             }
@@ -228,11 +246,12 @@ impl AnyTopic<'_> {
         &mut self,
         name: &SubscriptionName,
         key: ConsumerKey,
-        request: RedeliverRequest,
+        mut request: RedeliverRequest,
         env: &mut TopicEnv<'_>,
     ) {
         if let Self::Persistent(topic) = self {
-            topic.path.subs.handle_redeliver(name, key, request, &mut topic.path.log, env);
+            request.positions = topic.path.log.local_positions(&request.positions);
+            topic.path.with_named(name, env, |sub, env| sub.handle_redeliver(key, request, env));
         }
     }
 
@@ -259,12 +278,20 @@ impl AnyTopic<'_> {
         force: Force,
         env: &mut TopicEnv<'_>,
     ) {
-        either!(self, topic => topic.unsubscribe(name, key, request_id, force, env));
+        match self {
+            Self::Persistent(topic) => {
+                unsubscribe(name, key, request_id, force, &mut topic.path, &mut topic.checkpointing, env)
+            }
+            Self::NonPersistent(topic) => topic.unsubscribe(name, key, request_id, force, env),
+        }
     }
 
     /// Removes a consumer that closed or lost its connection, even if it was still waiting to be added.
     pub fn close_consumer(&mut self, name: &SubscriptionName, key: ConsumerKey, env: &mut TopicEnv<'_>) {
-        either!(self, topic => topic.close_consumer(name, key, env));
+        match self {
+            Self::Persistent(topic) => topic.clients.close_consumer(name, key, &mut topic.path, env),
+            Self::NonPersistent(topic) => topic.close_consumer(name, key, env),
+        }
     }
 
     /// Closes a consumer from the broker's side; false while it has not joined its subscription.

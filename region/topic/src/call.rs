@@ -9,7 +9,7 @@ pub mod takeover;
 pub mod txn;
 
 use crate::call::spec::{ProducerSpec, SubscribeSpec};
-use api::admin_command::{AdminFailure, AdminReply, FailureKind, TopicOp};
+use api::admin_command::{FailureKind, TopicOp};
 use api::client::{ConsumerKey, ProducerKey};
 use api::event::ErrorCode;
 use api::io::{AdminId, BrokerEffect, ConnId};
@@ -93,26 +93,15 @@ impl TopicCall {
     /// Sends an error to the requester, in its protocol.
     pub fn reject(self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         match self {
-            Self::Produce(spec) => {
-                let conn = spec.key.conn;
-                out.reject(conn, spec.request_id, (code, reason.to_owned()));
-                out.notify(TopicEvent::ProducerGone { conn, producer_id: spec.key.producer_id });
-            }
-            Self::Subscribe(spec) => {
-                let key = spec.consumer.key;
-                out.emit(key.conn, spec.consumer.rejection(code, reason));
-                out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
-            }
+            Self::Produce(spec) => spec::reject_producer(&spec, code, reason, out),
+            Self::Subscribe(spec) => spec::reject_consumer(&spec.consumer, code, reason, out),
             Self::AckFor { conn, request_id, .. }
             | Self::LastMessage { key: ConsumerKey { conn, .. }, request_id, .. } => {
                 out.reject(conn, request_id, (code, reason.to_owned()));
             }
             Self::GroupSync(..) => (),
             Self::Offsets(call) => call.respond(Err((code, reason.to_owned())), out),
-            Self::Admin { id, .. } => {
-                let reply = AdminReply::Failed(AdminFailure::new(failure_kind(code), reason));
-                out.effect(BrokerEffect::Admin { id, reply });
-            }
+            Self::Admin { id, .. } => reply::fail(out, id, failure_kind(code), reason),
             Self::Coordinator(request) => txn::respond_moved(request.call.requester, request.txn, reason, out),
             Self::Group(call) => call.fail(api::group::GroupError::NotCoordinator, out),
             // After any other error the sender repeats the message.

@@ -99,10 +99,7 @@ impl Clients {
                 let reason = format!("topic {} is closing; look it up again", log.name());
                 call.reject(ErrorCode::NotReady, &reason, env.out);
             }
-            Phase::Gone { code, reason } => {
-                let (code, reason) = (*code, reason.clone());
-                call.reject(code, &reason, env.out);
-            }
+            Phase::Gone { code, reason } => call.reject(*code, reason, env.out),
         }
     }
 
@@ -119,11 +116,6 @@ impl Clients {
             self.takeovers.record_departure();
         }
         self.takeovers.add(path.log.slot(), call, busy, probed, env.out);
-    }
-
-    /// A probed connection is alive: rejects the takeovers that wait for it.
-    pub fn handle_conn_alive(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
-        self.takeovers.reject_waiting_for(conn, env.out);
     }
 
     /// A probed connection has ended: removes its producers and consumers, including any unknown to its session.
@@ -155,15 +147,7 @@ impl Clients {
                 TopicCall::Produce(spec) => self.handle_produce(*spec, &probed, path, backlog, env),
                 TopicCall::Subscribe(spec) => self.handle_subscribe(*spec, &probed, path, env),
                 // These calls never conflict.
-                TopicCall::AckFor { .. }
-                | TopicCall::LastMessage { .. }
-                | TopicCall::Offsets(_)
-                | TopicCall::GroupSync(..)
-                | TopicCall::Admin { .. }
-                | TopicCall::Txn(_)
-                | TopicCall::Coordinator(_)
-                | TopicCall::Group(_)
-                | TopicCall::LinkOpen { .. } => (),
+                _ => (), // Only producers and consumers take over.
             }
         }
         true

@@ -11,7 +11,7 @@ use crate::table_log::{TableLoad, TableWriter};
 use crate::{TopicEnv, WAITERS_MAX};
 use api::admin_command::{AdminReply, FailureKind};
 use api::event::ErrorCode;
-use api::io::{AdminId, BrokerEffect};
+use api::io::AdminId;
 use api::producer_txn::{ProducerOp, ProducerReply};
 use api::txn::{CoordinatorOp, CoordinatorStats, Outcome, Signal, TxnMessage};
 use base::{Mono, Now};
@@ -112,7 +112,7 @@ impl CoordinatorHost {
             match effect {
                 Effect::Respond { to, txn, result } => respond(to, txn, result, env.out),
                 Effect::Send(message) => env.out.notify(TopicEvent::Txn(Box::new(message))),
-                Effect::Alarm(text) => env.out.effect(BrokerEffect::Alarm { text }),
+                Effect::Alarm(text) => env.out.alarm(text),
             }
         }
     }
@@ -171,7 +171,7 @@ impl CoordinatorHost {
 
 fn corrupt(id: u64, error: CorruptEntry, env: &mut TopicEnv<'_>) -> State {
     let text = format!("transaction coordinator {id} cannot start: {error}; run the newest version on every node");
-    env.out.effect(BrokerEffect::Alarm { text: text.clone() });
+    env.out.alarm(text.clone());
     State::Corrupt(text)
 }
 

@@ -15,9 +15,9 @@ use crate::subscriptions::Subscriptions;
 use crate::subscriptions::creation::mark_unconfirmed;
 use api::client::Durability;
 use api::event::{ClientEvent, Redirected};
-use api::io::BrokerEffect;
 use api::properties::REPLICATED;
-use base::RegionName;
+use api::request::AckRequest;
+use base::{RegionName, SubscriptionName};
 use bytes::Bytes;
 use context::outbox::TopicEvent;
 use context::primary::Routing;
@@ -47,6 +47,29 @@ impl DataPath {
         act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
     ) -> Option<R> {
         self.subs.with_sub(id, &mut self.log, env, act)
+    }
+
+    /// Like [`Self::with_sub`], for the subscription of this name.
+    pub fn with_named<R>(
+        &mut self,
+        name: &SubscriptionName,
+        env: &mut TopicEnv<'_>,
+        act: impl FnOnce(&mut Subscription, &mut Env<'_>) -> R,
+    ) -> Option<R> {
+        self.with_sub(*self.subs.by_name.get(name)?, env, act)
+    }
+
+    /// Like [`Self::with_named`], and passes on `ack` with its message IDs translated to local positions.
+    pub fn with_local_ack<R>(
+        &mut self,
+        name: &SubscriptionName,
+        ack: AckRequest,
+        env: &mut TopicEnv<'_>,
+        act: impl FnOnce(&mut Subscription, AckRequest, &mut Env<'_>) -> R,
+    ) -> Option<R> {
+        let sub = self.subs.named(name)?;
+        let ack = AckRequest { acked: self.log.local_ack(ack.acked, sub.cursor()), ..ack };
+        self.with_sub(sub.id(), env, |sub, sub_env| act(sub, ack, sub_env))
     }
 
     /// Called when the primary region or the set of replicated subscriptions changed.
@@ -160,7 +183,7 @@ impl DataPath {
                     "acknowledgements from region {from} for a subscription of {} cannot be read: {error}",
                     self.log.name()
                 );
-                env.out.effect(BrokerEffect::Alarm { text });
+                env.out.alarm(text);
             }
         }
     }

@@ -19,7 +19,7 @@ use crate::delayed::scan::Scanner;
 use crate::log::TopicLog;
 use crate::log::requests::{Completion, Requester};
 use api::delayed::DelayedOp;
-use api::io::{AdminId, BrokerEffect};
+use api::io::AdminId;
 use base::{Mono, RegionName};
 use managed::SetName;
 use std::collections::BTreeMap;
@@ -255,7 +255,7 @@ impl Active {
         if env.now.mono >= self.quiet_until {
             self.quiet_until = env.now.mono + WARN_EVERY;
             let text = format!("the index of delayed messages of topic {} {problem}", log.name());
-            env.out.effect(BrokerEffect::Alarm { text });
+            env.out.alarm(text);
         }
     }
 }

@@ -16,7 +16,6 @@ use crate::table_log::TableWriter;
 use api::admin_command::TopicDrain;
 use api::group::{GroupError, GroupOp, GroupRequest, Isolation, Partition, coordinator_topic};
 use api::group_admin::HoldMessage;
-use api::io::BrokerEffect;
 use api::share_group::ShareConfigs;
 use api::topic_id::TopicInfo;
 use api::txn::{Access, Outcome};
@@ -196,7 +195,7 @@ impl GroupHost {
                     "the consumer groups of namespace {namespace} cannot be loaded: {error}; run the newest version on \
                      every node"
                 );
-                env.out.effect(BrokerEffect::Alarm { text });
+                env.out.alarm(text);
                 State::Corrupt
             }
         };

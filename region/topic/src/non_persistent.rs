@@ -36,7 +36,6 @@ use api::event::ErrorCode;
 use api::io::AdminId;
 use api::stats::drops::DropCounters;
 use base::{FixedMap, Mono, OwnerId, SubscriptionName, TopicName};
-use context::outbox::TopicEvent;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -69,7 +68,7 @@ pub struct NonPersistentTopic {
     seq: u64,
     pub settings: Arc<TopicSettings>,
     pub producers: Producers,
-    takeovers: PendingTakeovers,
+    pub(crate) takeovers: PendingTakeovers,
     pub subs: BTreeMap<SubscriptionName, NonPersistentSubscription>,
     waiters: Vec<TopicCall>,
     deleting: Vec<AdminId>,
@@ -139,10 +138,7 @@ impl NonPersistentTopic {
                 let reason = format!("topic {} is being deleted; look it up again", self.name);
                 call.reject(ErrorCode::NotReady, &reason, env.out);
             }
-            Phase::Gone { code, reason } => {
-                let (code, reason) = (*code, reason.clone());
-                call.reject(code, &reason, env.out);
-            }
+            Phase::Gone { code, reason } => call.reject(*code, reason, env.out),
         }
     }
 
@@ -221,19 +217,15 @@ impl NonPersistentTopic {
         self.apply_primary(env);
     }
 
-    /// A probed connection is alive: rejects the takeovers that wait for it.
-    pub fn handle_conn_alive(&mut self, conn: api::io::ConnId, env: &mut TopicEnv<'_>) {
-        self.takeovers.reject_waiting_for(conn, env.out);
-    }
-
     /// A probed connection has ended: removes its producers and consumers.
     pub fn handle_conn_ended(&mut self, conn: api::io::ConnId, env: &mut TopicEnv<'_>) {
         self.takeovers.forget_conn(conn);
         for key in self.producers.keys_of(conn) {
             self.remove_producer(key, env);
         }
-        let consumers = self.subs.iter().flat_map(|(name, sub)| sub.keys().into_iter().map(|key| (name.clone(), key)));
-        for (name, key) in consumers.filter(|(_, key)| key.conn == conn).collect::<Vec<_>>() {
+        let consumers =
+            self.subs.iter().flat_map(|(name, sub)| sub.consumers.keys_of(conn).map(|key| (name.clone(), key)));
+        for (name, key) in consumers.collect::<Vec<_>>() {
             self.close_consumer(&name, key, env);
         }
         self.takeovers.record_departure();
@@ -270,7 +262,6 @@ impl NonPersistentTopic {
             answers::fail(env.out, id, api::admin_command::FailureKind::Unavailable, reason.clone());
         }
         self.phase = Phase::Gone { code, reason };
-        env.out.notify(TopicEvent::TopicChanged { slot: self.slot });
     }
 
     /// Drops the waiting call of a client that disconnected or cancelled it.

@@ -385,7 +385,3 @@ fn search_index(search: &mut IndexSearch, entries: &[Entry], log: &TopicLog) -> 
 fn live_entries(entries: Vec<LiveEntry>) -> Step {
     Step::Entries(entries.into_iter().map(|LiveEntry { position, data, .. }| Entry { position, data }).collect())
 }
-
-pub(crate) fn deleted_before(log: &TopicLog) -> u64 {
-    log_start::deleted_before(log.ledger())
-}

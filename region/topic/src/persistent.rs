@@ -44,7 +44,7 @@ pub struct Topic {
     offsets: crate::offsets::OffsetQueries,
     offset_sync: crate::offset_sync::OffsetSync,
     pub account: Box<Account>,
-    checkpointing: Checkpointing,
+    pub(crate) checkpointing: Checkpointing,
     pub backlog: BacklogGuard,
     pub clients: Clients,
     stats_requests: StatsRequests,

@@ -86,7 +86,7 @@ impl Subscriptions {
     /// The subscription that owns a cursor; links and compaction have cursors too.
     pub(crate) fn of_cursor(&self, ledger: &ManagedLedger, cursor: managed::CursorId) -> Option<&Subscription> {
         let name = SubscriptionName::parse(ledger.cursor(cursor)?.name()).ok()?;
-        self.by_id.get(self.by_name.get(&name)?).filter(|sub| sub.cursor() == cursor)
+        self.named(&name).filter(|sub| sub.cursor() == cursor)
     }
 
     /// Frees memory that only a busy topic needs.
@@ -100,9 +100,8 @@ impl Subscriptions {
         }
     }
 
-    pub(crate) fn named(&mut self, name: &SubscriptionName) -> Option<&mut Subscription> {
-        let id = self.by_name.get(name)?;
-        self.by_id.get_mut(id)
+    pub(crate) fn named(&self, name: &SubscriptionName) -> Option<&Subscription> {
+        self.by_id.get(self.by_name.get(name)?)
     }
 
     /// The mark-delete of the slowest durable subscription but a table's; `None` without any.
@@ -144,7 +143,7 @@ impl Subscriptions {
         sub.limiter.restore(own);
         if let Some(warning) = sub.acks.take_warning(env.now.mono, log.ledger()) {
             let text = format!("subscription '{}' of topic {} {warning}", sub.name(), log.name());
-            env.out.effect(api::io::BrokerEffect::Alarm { text });
+            env.out.alarm(text);
         }
         if sub.merger.is_replicated() {
             self.active.insert(id);

@@ -9,7 +9,7 @@
 //! **Tests**  `region/broker/src/topic_tests/txn_isolation.rs`, `region/broker/src/topic_tests/txn_acks.rs`.
 
 mod last_message;
-mod stats;
+pub(crate) mod stats;
 
 use crate::TopicEnv;
 use crate::call::TopicCall;
@@ -18,7 +18,6 @@ use crate::log::TopicLog;
 use crate::log::requests::ReadResult;
 use api::client::ConsumerKey;
 use api::event::{ClientEvent, ErrorCode};
-use api::io::AdminId;
 use api::txn::{Outcome, Signal, TxnMessage};
 use base::lazy_box::LazyBox;
 use base::{Mono, Position, TxnId, earliest};
@@ -122,10 +121,6 @@ impl Transactions {
     /// When the topic must settle again.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
         self.state.as_used()?.due
-    }
-
-    pub(crate) fn admin_stats(&mut self, id: AdminId, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        stats::respond(id, &path.log, &path.subs, env);
     }
 }
 

@@ -5,7 +5,6 @@ use crate::maintenance::loader::START_DELAY;
 use crate::ownership::load::LoadSample;
 use crate::usage::reports::UsageReports;
 use api::admin_command::TopicScope;
-use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, NodeId, Now, earliest};
 use membership::{NodeLoad, Ownership};
 use meta_api::MetaResponse;
@@ -39,7 +38,7 @@ impl Broker {
 
     pub(super) fn update_offload_conditions(&mut self, now: Now) {
         let Some(alarm) = self.maintenance.offload.update(&mut self.core) else { return };
-        alarm.into_iter().for_each(|text| self.out.effect(BrokerEffect::Alarm { text: text.to_owned() }));
+        alarm.into_iter().for_each(|text| self.out.alarm(text.to_owned()));
         self.topics.sweep.schedule(now.mono);
         self.maintenance.loader.begin_by(now.mono + START_DELAY);
         self.handle_policy_change(now, TopicScope::Region);

@@ -12,11 +12,10 @@
 use crate::router::TopicRouter;
 use crate::topics::idle::{IdleAction, IdleTracker};
 use api::admin_command::TopicOp;
-use api::io::{AdminId, BrokerEffect};
+use api::io::AdminId;
 use api::log_command::LogOp;
-use base::{Mono, OwnerId, RequestId, TopicName};
+use base::{Mono, OwnerId, TopicName};
 use context::BrokerContext;
-use context::owners::NO_REPLY;
 use meta_api::{Compare, MetaRequest, Write};
 use std::time::Duration;
 use tenancy::keys;
@@ -82,7 +81,7 @@ pub(crate) fn handle_topic_gone(name: &TopicName, router: &mut TopicRouter<'_>) 
     let Some(slot) = router.topics.slot_of(name).filter(is_inactive) else { return };
     router.with_persistent(slot, Topic::handle_record_deleted); // I1
     if let Some(request) = partitioned_deletion(&name.partitioned(), router.core) {
-        router.out.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
+        router.out.send_unawaited(request);
     }
 }
 

@@ -8,11 +8,10 @@ mod tests;
 
 use api::io::BrokerEffect;
 use auth::{AuditCaller, AuditEvent, AuditKind, AuditResult};
-use base::{Mono, Now, RequestId, TenantName};
+use base::{Mono, Now, TenantName};
 use context::BrokerContext;
 use context::keyring::{EncryptionScope, Keyring, NodeKeys, TenantKey, json};
 use context::outbox::Outbox;
-use context::owners::NO_REPLY;
 use crypt::KeyRecord;
 use meta_api::{Compare, MetaEvent, MetaRequest, Write};
 use std::collections::BTreeMap;
@@ -59,7 +58,7 @@ impl KeyMaintenance {
             let text = format!(
                 "topics of tenant {tenant}, and perhaps of others, are not served here for lack of its key: {error}"
             );
-            out.effect(BrokerEffect::Alarm { text });
+            out.alarm(text);
         }
         Some(tenant)
     }
@@ -93,7 +92,7 @@ impl KeyMaintenance {
             let compare = vec![Compare::unchanged(key.clone(), stored.map(|(version, _)| *version))];
             let value = json(&NodeKeys { incarnation: options.incarnation, masters: keyring.master_ids() });
             self.announce_at = now.mono + RETRY_AFTER;
-            out.effect(unawaited(compare, vec![Write::Put { key, value }]));
+            out.send_unawaited(MetaRequest::Txn { compare, writes: vec![Write::Put { key, value }] });
         }
         true
     }
@@ -121,18 +120,12 @@ impl KeyMaintenance {
             let key = keys::tenant_keys_key(tenant);
             let exists = Compare::Exists { key: keys::tenant_key(tenant) };
             let compare = vec![Compare::Absent { key: key.clone() }, exists, master_unchanged];
-            out.effect(unawaited(
-                compare,
-                first.into_iter().chain([Write::Put { key, value: json(&record) }]).collect(),
-            ));
+            let writes = first.into_iter().chain([Write::Put { key, value: json(&record) }]).collect();
+            out.send_unawaited(MetaRequest::Txn { compare, writes });
             self.creating.insert(tenant.clone(), (now.mono + RETRY_AFTER, record));
         }
         !missing.is_empty()
     }
-}
-
-fn unawaited(compare: Vec<Compare>, writes: Vec<Write>) -> BrokerEffect {
-    BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request: MetaRequest::Txn { compare, writes } }
 }
 
 fn key_created_event(tenant: &TenantName) -> AuditEvent {

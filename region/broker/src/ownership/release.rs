@@ -9,7 +9,6 @@
 //! (`split`).
 
 use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
-use api::io::BrokerEffect;
 use membership::{BundleId, Owner, Ownership};
 use meta_api::{MetaRequest, MetaResponse};
 
@@ -83,7 +82,7 @@ impl Bundles {
         if let Some(error) = error {
             // Still owned by this node; lookups see no change.
             let text = format!("bundle {}/{} could not be released: {error}", bundle.0, bundle.1);
-            env.out.effect(BrokerEffect::Alarm { text });
+            env.out.alarm(text);
         }
         self.releasing.remove(&bundle);
         match env.core.cluster.owner(&bundle) {
@@ -127,5 +126,5 @@ impl Bundles {
 
 fn alarm_not_drained(error: &str, env: &mut BundleEnv<'_>) {
     let text = format!("could not announce to other nodes that this node is shutting down: {error}");
-    env.out.effect(BrokerEffect::Alarm { text });
+    env.out.alarm(text);
 }

@@ -16,7 +16,7 @@
 
 use crate::ownership::{BundleEnv, BundleRequest, Bundles, OwnershipAction, load_replicated};
 use api::admin_command::{AdminReply, FailureKind, SplitStrategy};
-use api::io::{AdminId, BrokerEffect};
+use api::io::AdminId;
 use base::Domain;
 use context::BrokerContext;
 use membership::{BundleId, Owner, OwnerChange};
@@ -215,7 +215,7 @@ fn report_split(admin_id: Option<AdminId>, bundle: &BundleId, result: Result<(),
         (None, Ok(())) => (),
         (None, Err((_, text))) => {
             let text = format!("bundle {}/{} could not be split: {text}", bundle.0, bundle.1);
-            env.out.effect(BrokerEffect::Alarm { text });
+            env.out.alarm(text);
         }
     }
 }

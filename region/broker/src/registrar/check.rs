@@ -23,18 +23,22 @@ const VERSION_WORK: usize = 8;
 /// Bytes that are compared for one unit of work.
 const COMPARED_BYTES: usize = 64;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 enum Pass {
+    #[default]
     Identical,
     Equivalent,
-    Compatible { versions_left: usize, current: Option<Comparison> },
+    Compatible {
+        versions_left: usize,
+        current: Option<Comparison>,
+    },
 }
 
 /// The inputs of a check: the strategy, the version count, and the number and time of the newest version.
 type Basis = (Strategy, usize, Option<(u64, u64)>);
 
 /// A check in progress.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct SchemaCheck {
     /// Whether a consumer submitted the schema.
     is_consumer: bool,
@@ -55,16 +59,7 @@ pub(crate) struct SchemaCheck {
 
 impl SchemaCheck {
     pub(crate) fn new(is_consumer: bool) -> Self {
-        Self {
-            is_consumer,
-            only_reads: false,
-            is_stored_reader: false,
-            parsed: None,
-            basis: None,
-            pass: Pass::Identical,
-            last: None,
-            found: None,
-        }
+        Self { is_consumer, ..Self::default() }
     }
 
     /// Whether the verdict is about a consumer of a topic that has a schema. Such a schema is not registered.

@@ -6,7 +6,7 @@
 
 use crate::router::TopicRouter;
 use api::group::coordinator_topic;
-use api::io::{BrokerEffect, ConnId};
+use api::io::ConnId;
 use api::nodes::{BundleOwners, KAFKA_GROUPS_KEY, KAFKA_NODES_KEY, NodeAddresses, RegionNodes};
 use base::{Mono, NamespaceName, RegionName};
 use bytes::Bytes;
@@ -18,7 +18,6 @@ use std::time::Duration;
 use topic::call::TopicCall;
 use topic::group_host::peer_regions;
 use topic::log::replay::CreateTopic;
-use wire::region::RegionFrame;
 
 /// A region without a Kafka port responds to each announcement with this record, so that a switchover need not wait for it.
 const NO_PORT_KEY: &str = "kafka/no-port";
@@ -87,9 +86,7 @@ impl NodeAnnouncer {
         };
         let (writer, value) = (core.options.region, serde_json::to_vec(&announcement).ok().map(Bytes::from));
         for to in core.regions_up.iter().cloned() {
-            let frame =
-                RegionFrame::Policy { key: KAFKA_NODES_KEY.to_owned(), version: 0, writer, value: value.clone() };
-            out.effect(BrokerEffect::Region { to, group: 0, frame });
+            out.send_record(to, KAFKA_NODES_KEY.to_owned(), 0, writer, value.clone());
         }
     }
 }
@@ -120,8 +117,7 @@ pub(crate) fn receive(from: RegionName, key: &str, value: Bytes, router: &mut To
         }
         if router.core.is_gateway && !router.core.options.has_kafka_port() {
             let writer = router.core.options.region;
-            let frame = RegionFrame::Policy { key: NO_PORT_KEY.to_owned(), version: 0, writer, value: None };
-            router.out.effect(BrokerEffect::Region { to: from.clone(), group: 0, frame });
+            router.out.send_record(from.clone(), NO_PORT_KEY.to_owned(), 0, writer, None);
         }
         region.received_at = router.now.mono;
         router.core.regions_without_kafka.remove(&from);

@@ -21,7 +21,6 @@ pub(crate) mod schemas;
 mod tests;
 
 use crate::pending_meta::PendingMeta;
-use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, RegionName, RequestId, TopicName, earliest};
 use bytes::Bytes;
 use context::BrokerContext;
@@ -34,7 +33,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tenancy::keys::Key;
 use tenancy::{Directory, FieldVersion, FieldVersions, keys};
-use wire::region::RegionFrame;
 
 /// Maximum number of waiting records; regions send all their records on connecting. Excess records are dropped and sent again at
 /// the next connect.
@@ -162,7 +160,7 @@ impl PolicySync {
             Ok(None) => return,
             Err(reason) => {
                 let text = format!("region {from} sent record {key}, which is not stored: {reason}");
-                return out.effect(BrokerEffect::Alarm { text });
+                return out.alarm(text);
             }
         };
         let compared = core.version_of(&key);
@@ -205,7 +203,7 @@ impl PolicySync {
             other => {
                 let text =
                     format!("record {} of region {} could not be stored: {other:?}", incoming.key, incoming.from);
-                out.effect(BrokerEffect::Alarm { text });
+                out.alarm(text);
             }
         }
         self.store_queued(core, out);
@@ -240,9 +238,7 @@ pub(crate) fn notify_removed_regions(key: &Key, before: &BTreeSet<RegionName>, c
     };
     let left = before.difference(&now).filter(|region| core.is_region_up(region));
     for to in left.cloned() {
-        let (writer, value) = (core.options.region, Some(value.clone()));
-        let frame = RegionFrame::Policy { key: key.text(), version, writer, value };
-        out.effect(BrokerEffect::Region { to, group: 0, frame });
+        out.send_record(to, key.text(), version, core.options.region, Some(value.clone()));
     }
 }
 
@@ -266,8 +262,7 @@ fn send_record(key: &Key, only: Option<&RegionName>, core: &BrokerContext, out: 
     let targets: Vec<RegionName> = regions.iter().filter(wanted).cloned().collect();
     let writer = core.options.region;
     for to in targets {
-        let frame = RegionFrame::Policy { key: key.text(), version, writer, value: Some(value.clone()) };
-        out.effect(BrokerEffect::Region { to, group: 0, frame });
+        out.send_record(to, key.text(), version, writer, Some(value.clone()));
     }
 }
 
@@ -277,9 +272,7 @@ pub(crate) fn send_topic(topic: &TopicName, to: &RegionName, core: &BrokerContex
     let name = topic.partitioned();
     for key in [Key::Partitioned(name.clone()), Key::TopicPolicies(name.clone())] {
         if let Some((.., version, value)) = record_of(&key, &core.directory).filter(|record| record.0.contains(to)) {
-            let (writer, value) = (core.options.region, Some(value));
-            let frame = RegionFrame::Policy { key: key.text(), version, writer, value };
-            out.effect(BrokerEffect::Region { to: to.clone(), group: 0, frame });
+            out.send_record(to.clone(), key.text(), version, core.options.region, Some(value));
         }
     }
     // The schemas of a replicated namespace are there already.

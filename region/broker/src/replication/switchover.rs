@@ -6,11 +6,9 @@
 
 use crate::router::TopicRouter;
 use api::admin_command::PrimaryStats;
-use api::io::BrokerEffect;
-use base::{Mono, NamespaceName, Now, RequestId, earliest};
+use base::{Mono, NamespaceName, Now, earliest};
 use context::BrokerContext;
 use context::outbox::Outbox;
-use context::owners::NO_REPLY;
 use context::primary::{CONFIRM_TIMEOUT, Routing};
 use meta_api::{Compare, MetaRequest, Write};
 use std::collections::BTreeMap;
@@ -144,8 +142,8 @@ fn roll_back(now: Now, namespace: &NamespaceName, core: &BrokerContext, out: &mu
     let Some(Ok(value)) = returned.map(|record| serde_json::to_vec(&record)) else { return };
     let text =
         format!("the switchover of namespace {namespace} was not completed in time: {own} is its primary region again");
-    out.effect(BrokerEffect::Alarm { text });
+    out.alarm(text);
     let compare = vec![Compare::Version { key: key.clone(), version }];
     let request = MetaRequest::Txn { compare, writes: vec![Write::Put { key, value: value.into() }] };
-    out.effect(BrokerEffect::Meta { id: RequestId::new(NO_REPLY, 0), request });
+    out.send_unawaited(request);
 }

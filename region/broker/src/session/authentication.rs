@@ -16,7 +16,7 @@ use api::event::{BrokerError, BrokerUrls, ClientEvent, ErrorCode};
 use api::io::{BrokerEffect, ClientEffect, ConnId};
 use api::protocol::ClientProfile;
 use api::request::{ClientRequest, ConnectRequest, Credentials};
-use auth::{AuditCaller, AuthError, RefreshSupport};
+use auth::{AuthError, RefreshSupport};
 use base::ErrorClass;
 use std::time::Duration;
 use tenancy::{Authorization, CallerError, Interface};
@@ -71,7 +71,7 @@ impl Authentication {
         match Self::authenticate(conn, &connect.credentials, refresh, env) {
             AuthOutcome::Authenticated(identity) => match Self::check_connect(&connect, &identity, env) {
                 Ok(()) => Self::accept_connect(conn, &connect, identity, env),
-                Err((code, text)) => Self::reject_auth(conn, audit_caller(Some(identity.caller())), code, &text, env),
+                Err((code, text)) => env.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
             },
             AuthOutcome::KeysWanted { issuer } => self.fetch_keys(conn, issuer, PendingAuth::Connect(connect), env),
             AuthOutcome::Rejected => (),
@@ -95,7 +95,7 @@ impl Authentication {
                 Self::activate_session(conn, identity, env);
                 env.router.out.emit(conn, ClientEvent::Connected);
             }
-            Err((code, text)) => Self::reject_auth(conn, audit_caller(Some(identity.caller())), code, &text, env),
+            Err((code, text)) => env.reject_auth(conn, audit_caller(Some(identity.caller())), code, &text),
         }
     }
 
@@ -122,15 +122,10 @@ impl Authentication {
             Err(error) => {
                 let (caller, text) =
                     (claimed_caller(credentials, certificate), auth_error_message(&error, credentials, certificate));
-                Self::reject_auth(conn, caller, auth_error_code(&error), &text, env);
+                env.reject_auth(conn, caller, auth_error_code(&error), &text);
                 AuthOutcome::Rejected
             }
         }
-    }
-
-    fn reject_auth(conn: ConnId, caller: AuditCaller, code: ErrorCode, text: &str, env: &mut SessionEnv<'_>) {
-        env.audit_auth_failure(conn, caller, text);
-        env.reject_connection(conn, code, text);
     }
 
     /// Checks whether an authenticated client may connect.

@@ -63,6 +63,12 @@ impl SessionEnv<'_> {
         }
     }
 
+    /// Audits a failed authentication, and closes the connection.
+    pub(crate) fn reject_auth(&mut self, conn: ConnId, caller: AuditCaller, code: ErrorCode, reason: &str) {
+        self.audit_auth_failure(conn, caller, reason);
+        self.reject_connection(conn, code, reason);
+    }
+
     /// Assigns a connection to the tenant of a topic that it was authorized for.
     pub(super) fn set_class(&mut self, conn: ConnId, tenant: &TenantName) {
         let class = self.router.limits.classes.register(tenant, &self.router.core.directory);

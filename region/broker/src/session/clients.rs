@@ -29,6 +29,7 @@ use auth::FetchedKeys;
 use base::{Mono, OwnerId, RequestId, earliest};
 use context::outbox::Protocol;
 use meta_api::MetaResponse;
+use tenancy::Resource;
 
 /// Connections that are accepted even at the memory limit, so that a node whose topics fill it stays reachable.
 pub(crate) const CONNECTIONS_RESERVED: usize = 100;
@@ -98,7 +99,7 @@ impl Clients {
         self.liveness.record_ended(conn, env);
         self.services.close(conn, &mut session, env);
         for tenant in session.tenants {
-            env.sessions.usage.release_connection(&tenant);
+            env.sessions.usage.release(&tenant, Resource::Connections);
         }
     }
 

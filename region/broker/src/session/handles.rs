@@ -12,13 +12,13 @@ use crate::ownership::check::{HeldRequest, OwnershipCheck};
 use crate::session::env::SessionEnv;
 use crate::session::handles::consume::Consumers;
 use crate::session::handles::produce::Producers;
-use crate::session::handles::teardown::{Orphan, Teardown};
+use crate::session::handles::teardown::Teardown;
 use api::client::HANDLES_MAX;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
 use base::{Mono, OwnerId, earliest};
-use context::work::HANDLE_UNITS;
 use std::collections::BTreeMap;
+use tenancy::Resource;
 use topic::call::ClientHandle;
 
 /// Bytes of a producer's or consumer's own metadata.
@@ -90,26 +90,14 @@ impl Handles {
     /// Removes a connection's producers and consumers from their topics, over several steps if they are many.
     pub(crate) fn close_all_of(&mut self, conn: ConnId, env: &mut SessionEnv<'_>) {
         let (producers, consumers) = (self.producers.take_all_of(conn), self.consumers.take_all_of(conn));
-        producers.values().for_each(|handle| env.sessions.usage.release_producer(handle.topic.tenant()));
+        producers.values().for_each(|handle| env.sessions.usage.release(handle.topic.tenant(), Resource::Producers));
         consumers.values().for_each(|handle| handle.release(&mut env.sessions.usage));
         self.teardown.push(env.now.mono, conn, producers, consumers);
         self.continue_teardown(env);
     }
 
     pub(crate) fn continue_teardown(&mut self, env: &mut SessionEnv<'_>) {
-        while !env.router.out.work.is_spent()
-            && let Some(orphan) = self.teardown.pop()
-        {
-            env.router.out.work.add(HANDLE_UNITS);
-            match orphan {
-                Orphan::Producer(slot, key) => {
-                    env.router.with_topic(slot, |topic, env| topic.remove_producer(key, env))
-                }
-                Orphan::Consumer(slot, name, key) => {
-                    env.router.with_topic(slot, |topic, env| topic.close_consumer(&name, key, env))
-                }
-            };
-        }
+        self.teardown.advance(&mut env.router);
     }
 
     /// Forgets closed producers and redirected consumers whose grace period is over.

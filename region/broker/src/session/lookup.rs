@@ -61,6 +61,10 @@ fn stored_partitions(record: &Versioned) -> Option<u32> {
     serde_json::from_slice::<PartitionedRecord>(&record.value).ok().map(|record| record.partitions)
 }
 
+fn partitions_error(request_id: u64, error: BrokerError) -> ClientEvent {
+    ClientEvent::Partitions { request_id, outcome: Err(error), is_kafka: false }
+}
+
 /// A client that waits for the automatic creation of a partitioned topic.
 #[derive(Debug)]
 pub(crate) struct Creation {
@@ -155,17 +159,11 @@ impl Lookups {
     ) {
         let name = env.authorize_topic(conn, topic, Operation::Lookup);
         if let Err(error) = env.take_lookup(conn, &name) {
-            return env
-                .reject_paced(conn, ClientEvent::Partitions { request_id, outcome: Err(error), is_kafka: false });
+            return env.reject_paced(conn, partitions_error(request_id, error));
         }
         let query = match name {
             Ok(topic) => PartitionsQuery { conn, request_id, topic, create },
-            Err(error) => {
-                return env
-                    .router
-                    .out
-                    .emit(conn, ClientEvent::Partitions { request_id, outcome: Err(error), is_kafka: false });
-            }
+            Err(error) => return env.router.out.emit(conn, partitions_error(request_id, error)),
         };
         if query.needs_read(env) {
             let (tenant, key) = (query.topic.tenant().clone(), keys::partitioned_key(&query.topic));
@@ -198,8 +196,7 @@ impl Lookups {
     pub(crate) fn create_if_missing(&mut self, conn: ConnId, request_id: u64, topic: &str, env: &mut SessionEnv<'_>) {
         let name = env.authorize_topic(conn, topic, Operation::Lookup);
         if let Err(error) = env.take_lookup(conn, &name) {
-            return env
-                .reject_paced(conn, ClientEvent::Partitions { request_id, outcome: Err(error), is_kafka: false });
+            return env.reject_paced(conn, partitions_error(request_id, error));
         }
         let is_kafka = name.as_ref().is_ok_and(|name| env.router.core.directory.is_kafka_topic(name));
         let started = name.and_then(|name| {

@@ -77,7 +77,7 @@ impl Topics {
             )
         });
         let non_persistent = self.non_persistent.range((from, Bound::Unbounded)).map(|(slot, topic)| {
-            let consumers: usize = topic.subs.values().map(|sub| 1 + sub.consumer_count()).sum();
+            let consumers: usize = topic.subs.values().map(|sub| 1 + sub.consumers.len()).sum();
             (*slot, topic.producers.len() + consumers)
         });
         let mut rest = merged(stored, non_persistent);

@@ -9,7 +9,6 @@
 //! **Tests**  `session/tests/quotas.rs`, `session/tests/remote_quotas.rs`.
 
 use crate::resource_usage::ResourceUsage;
-use api::io::BrokerEffect;
 use base::{NamespaceName, NodeId, Now, RegionName, TenantName};
 use context::BrokerContext;
 use context::limits::Limits;
@@ -19,7 +18,6 @@ use context::remote_counts::COUNTED;
 use std::collections::BTreeMap;
 use tenancy::{PeerId, Thousandths};
 use wire::cluster::{QUOTAS_MAX, RateUsage};
-use wire::region::RegionFrame;
 
 /// The record's version field carries the reporting node's id.
 pub const USAGE_KEY: &str = "quota-use";
@@ -119,8 +117,7 @@ impl<'a> UsageReports<'a> {
         for (to, uses) in by_region {
             for some in uses.chunks(QUOTAS_MAX) {
                 let value = serde_json::to_vec(some).ok().map(Into::into);
-                let frame = RegionFrame::Policy { key: USAGE_KEY.to_owned(), version, writer, value };
-                out.effect(BrokerEffect::Region { to: to.clone(), group: 0, frame });
+                out.send_record(to.clone(), USAGE_KEY.to_owned(), version, writer, value);
             }
         }
     }

@@ -16,7 +16,6 @@ use crate::accounting::mark::{LogSummary, MarkUpdate, PendingUsage, UpdateOutcom
 use crate::accounting::sweep::Sweep;
 use crate::log::requests::{ReadResult, Requester};
 use crate::log::{Phase, TopicLog};
-use api::io::BrokerEffect;
 use api::usage::Amount;
 use base::{EntryId, Epoch, LedgerId, Mono, Position, earliest};
 use managed::{Entry, Read, ReadId, TrimHolder};
@@ -249,7 +248,7 @@ impl Account {
                     "entries {first} to {through} of {} could not be read and are missing in its usage: {error}",
                     log.name()
                 );
-                env.out.effect(BrokerEffect::Alarm { text });
+                env.out.alarm(text);
                 self.count_read(&[], through, log, env);
             }
         }

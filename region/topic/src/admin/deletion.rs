@@ -9,7 +9,7 @@ use crate::data_path::DataPath;
 use crate::log::TopicLog;
 use crate::stats::lags::lags;
 use api::admin_command::{AdminFailure, AdminReply, FailureKind, Force};
-use api::io::{AdminId, BrokerEffect};
+use api::io::AdminId;
 use meta_api::Write;
 
 impl Admin {
@@ -81,7 +81,7 @@ impl Admin {
         let (log, links) = (&mut path.log, &mut path.replication.links);
         let text =
             format!("topic {} is deleted: it was inactive for the time set in its inactiveTopicPolicies", log.name());
-        env.out.effect(BrokerEffect::Alarm { text });
+        env.out.alarm(text);
         links.stop("the topic is deleted", env.out);
         self.pending.or_default().inactive = Some(extra_writes);
         account.delete_when_counted(log, env);

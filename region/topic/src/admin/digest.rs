@@ -10,15 +10,15 @@
 //! **Out of scope**  The comparison (`parity::Check`), authorization (`admin`).
 
 use crate::TopicEnv;
-use crate::admin::Admin;
+use crate::admin::{Admin, EntryQuery};
 use crate::call::reply::{fail, reply};
 use crate::log::TopicLog;
-use crate::log::requests::{ReadResult, Requester};
+use crate::log::requests::Requester;
 use crate::replication::links::unsent;
 use api::admin_command::{AdminReply, FailureKind};
 use api::io::AdminId;
-use base::{EntryId, FixedMap, Position};
-use managed::{Entry, Read, ReadId};
+use base::{EntryId, Position};
+use managed::{Entry, Read};
 use parity::{Digest, DigestPage, DigestRequest, DigestRules};
 use std::collections::BTreeMap;
 
@@ -28,9 +28,6 @@ const PAGE_BYTES: u64 = 1 << 20;
 const ENTRY_BYTES: u64 = 256;
 /// How long the requester waits while the log is busy, in milliseconds.
 const BUSY_MS: u64 = 100;
-
-/// Digest requests that wait for a read.
-pub(crate) type DigestReads = FixedMap<ReadId, (AdminId, Box<DigestRequest>)>;
 
 impl Admin {
     pub(crate) fn admin_digest(
@@ -56,32 +53,24 @@ impl Admin {
         let complete_from = log.chain().next(log.chain().dropped_up_to());
         let from = request.from.map_or(complete_from, |from| from.max(complete_from));
         // I1
-        match log.read(Requester::Digest, env.now, from, PAGE_ENTRIES, PAGE_BYTES) {
+        match log.read(Requester::Admin, env.now, from, PAGE_ENTRIES, PAGE_BYTES) {
             Read::Ready(entries) => respond_digest(id, *request, &entries, log, env),
             Read::AtTail => respond_digest(id, *request, &[], log, env),
             Read::Pending(read) => {
-                self.pending.or_default().digests.insert(read, (id, request));
+                self.pending.or_default().entry_queries.insert(read, (id, EntryQuery::Digest(request)));
             }
             Read::Busy => respond_throttled(id, *request, BUSY_MS, log, env),
         }
     }
-
-    pub(crate) fn handle_digest_read(
-        &mut self,
-        read: ReadId,
-        result: ReadResult,
-        log: &TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let Some((id, request)) = self.pending.or_default().digests.remove(&read) else { return };
-        match result {
-            Ok(entries) => respond_digest(id, *request, &entries, log, env),
-            Err(error) => fail(env.out, id, FailureKind::Unavailable, error.to_string()),
-        }
-    }
 }
 
-fn respond_digest(id: AdminId, request: DigestRequest, entries: &[Entry], log: &TopicLog, env: &mut TopicEnv<'_>) {
+pub(super) fn respond_digest(
+    id: AdminId,
+    request: DigestRequest,
+    entries: &[Entry],
+    log: &TopicLog,
+    env: &mut TopicEnv<'_>,
+) {
     let bytes: u64 = entries.iter().map(|entry| entry.data.len() as u64 + ENTRY_BYTES).sum();
     env.limits.correct_digest(PAGE_BYTES, bytes);
     let stable = log.stable_position();

@@ -3,8 +3,7 @@
 //! **Out of scope**  Reading the entry (`admin_reads`), its replicas in this region, which come from the metadata (`admin`).
 
 use crate::TopicEnv;
-use crate::admin::reads::EntryQuery;
-use crate::admin::{Admin, no_such_subscription};
+use crate::admin::{Admin, EntryQuery, no_such_subscription};
 use crate::call::reply::{fail, reply};
 use crate::data_path::DataPath;
 use crate::log::TopicLog;
@@ -67,8 +66,7 @@ pub(crate) fn respond_dispatch_state(
     path: &mut DataPath,
     env: &mut TopicEnv<'_>,
 ) {
-    let sub = path.subs.by_name.get(name).copied();
-    match sub.and_then(|sub| path.with_sub(sub, env, |sub, sub_env| sub.dispatch_status(sub_env))) {
+    match path.with_named(name, env, |sub, sub_env| sub.dispatch_status(sub_env)) {
         Some(found) => reply(env.out, id, AdminReply::Dispatching(Box::new(found))),
         None => no_such_subscription(id, name, &path.log, env),
     }

@@ -4,8 +4,8 @@
 
 use crate::TopicEnv;
 use crate::admin::insight::respond_dispatch_state;
-use crate::admin::reads::{EntryQuery, respond_position};
-use crate::admin::{Admin, TrimHolders, offload, on_sub};
+use crate::admin::reads::respond_position;
+use crate::admin::{Admin, EntryQuery, TrimHolders, offload, on_sub};
 use crate::call::reply::{fail, reply};
 use crate::checkpoint::Checkpointing;
 use crate::data_path::DataPath;
@@ -54,7 +54,8 @@ impl Admin {
             LogOp::Analyze { name, from, entries_max } => self.analyze(id, name, from, entries_max, path, env),
             LogOp::ExpireBefore { name, place } => expire_before(id, &name, place, path, env),
             LogOp::ResetInBatch { name, position, passed } => {
-                self.reset_in_batch(id, name, link::cursors::decode_id(position).1, passed, path, env)
+                let (_, position) = link::cursors::decode_id(position);
+                self.start_query(id, EntryQuery::Reset { name, position, passed }, position, 1, path, env);
             }
             LogOp::StartOffset(name) => self.find_start_offset(id, name, path, env),
             LogOp::FindOffset(offset) => match path.log.check_share_offset(offset) {
@@ -221,7 +222,7 @@ fn log_shape(page: Range<Position>, ranges_max: usize, batches_max: usize, log: 
     LogLayout {
         stable: Some(log.stable_position()).filter(|stable| log.chain().entries_after(*stable) > 0),
         aborted: aborted.map(|run| (run.ledger, run.first, run.last)).collect(),
-        deleted_before: crate::offsets::deleted_before(log),
+        deleted_before: subscription::log_start::deleted_before(log.ledger()),
         deletions: Some(subscription::log_start::deletions(log.ledger())),
         delay_edits: Vec::new(),
         sequence_ids: BTreeMap::new(),

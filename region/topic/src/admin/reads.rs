@@ -4,8 +4,9 @@
 //! again.
 
 use crate::TopicEnv;
+use crate::admin::digest::respond_digest;
 use crate::admin::insight::respond_trace;
-use crate::admin::{Admin, no_such_subscription};
+use crate::admin::{Admin, EntryQuery, find_subscription, no_such_subscription, respond_entry};
 use crate::call::reply::{fail, reply};
 use crate::clients::seek::reset_subscription;
 use crate::data_path::DataPath;
@@ -22,17 +23,6 @@ use wire::stored::StoredHead;
 /// Limits of one read, after which the query yields.
 const READ_ENTRIES: u32 = 1_000;
 const READ_BYTES: u64 = 1 << 20;
-
-/// The purpose of a read.
-#[derive(Debug)]
-pub(crate) enum EntryQuery {
-    Index(IndexSearch),
-    Analysis(SubscriptionName),
-    Reset { name: SubscriptionName, position: Position, passed: u32 },
-    Trace { position: Position, index: Option<u32> },
-    StartOffset(SubscriptionName),
-    ResetToOffset { name: SubscriptionName, offset: u64 },
-}
 
 impl Admin {
     pub(crate) fn find_index(&mut self, id: AdminId, index: u64, path: &mut DataPath, env: &mut TopicEnv<'_>) {
@@ -75,18 +65,6 @@ impl Admin {
         }
     }
 
-    pub(crate) fn reset_in_batch(
-        &mut self,
-        id: AdminId,
-        name: SubscriptionName,
-        position: Position,
-        passed: u32,
-        path: &mut DataPath,
-        env: &mut TopicEnv<'_>,
-    ) {
-        self.start_query(id, EntryQuery::Reset { name, position, passed }, position, 1, path, env);
-    }
-
     pub(crate) fn handle_query_read(
         &mut self,
         read: ReadId,
@@ -110,7 +88,7 @@ impl Admin {
         path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        match path.log.read(Requester::AdminQuery, env.now, from, entries, READ_BYTES) {
+        match path.log.read(Requester::Admin, env.now, from, entries, READ_BYTES) {
             Read::Ready(entries) => self.resume_query(id, query, &entries, path, env),
             Read::AtTail => self.resume_query(id, query, &[], path, env),
             Read::Pending(read) => drop(self.pending.or_default().entry_queries.insert(read, (id, query))),
@@ -129,6 +107,8 @@ impl Admin {
         let first =
             entries.first().and_then(|entry| Some((entry.position, StoredHead::decode(&entry.data.head).ok()?)));
         match query {
+            EntryQuery::Entry => respond_entry(id, entries.first(), env.out),
+            EntryQuery::Digest(request) => respond_digest(id, *request, entries, &path.log, env),
             EntryQuery::Index(search) => match first {
                 Some(_) => self.search_index(id, search, entries, path, env),
                 None => fail_unreadable(id, &path.log, env),
@@ -141,7 +121,7 @@ impl Admin {
             EntryQuery::ResetToOffset { name, offset } => {
                 let Some((position, head)) = first else { return fail_unreadable(id, &path.log, env) };
                 let passed = offset.saturating_sub(head.first_index()).try_into().unwrap_or(u32::MAX);
-                self.reset_in_batch(id, name, position, passed, path, env);
+                self.start_query(id, EntryQuery::Reset { name, position, passed }, position, 1, path, env);
             }
             EntryQuery::Trace { position, index } => {
                 respond_trace(
@@ -162,9 +142,7 @@ impl Admin {
                 reply(env.out, id, AdminReply::Analysis(Box::new(analysis)));
             }
             EntryQuery::Reset { name, position, passed } => {
-                let Some(&sub) = path.subs.by_name.get(&name) else {
-                    return no_such_subscription(id, &name, &path.log, env);
-                };
+                let Some(sub) = find_subscription(id, &name, path, env) else { return };
                 let (start, left) =
                     match first.filter(|(read, _)| *read == position && path.log.chain().contains(position)) {
                         Some((_, head)) if passed >= head.messages => (StartAt::After(position), None),
@@ -220,7 +198,7 @@ fn first_unacked(cursor: &Cursor, (position, head): &(Position, StoredHead)) -> 
 }
 
 fn cursor_named<'a>(name: &SubscriptionName, log: &'a TopicLog, subs: &Subscriptions) -> Option<&'a Cursor> {
-    log.ledger().cursor(subs.by_id.get(subs.by_name.get(name)?)?.cursor())
+    log.ledger().cursor(subs.named(name)?.cursor())
 }
 
 /// The ack set of a batch whose first `passed` messages are acknowledged.

@@ -3,12 +3,13 @@
 use crate::TopicEnv;
 use api::admin_command::StartAt;
 use api::client::{ConsumerKey, ConsumerSpec, Durability, ProducerKey};
-use api::event::{ClientEvent, ErrorCode};
+use api::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady};
 use api::io::ConnId;
 use api::request::AccessMode;
-use base::SubscriptionName;
+use base::{SubscriptionName, TopicName};
 use context::outbox::{Outbox, TopicEvent};
 use std::collections::BTreeMap;
+use tenancy::EffectivePolicies;
 
 /// The parameters of a create-producer request.
 #[derive(Clone, Debug)]
@@ -29,6 +30,31 @@ pub struct ProducerSpec {
     pub encrypted: bool,
     /// The role that owns its transactions; `None` without authorization.
     pub role: Option<String>,
+}
+
+impl ProducerSpec {
+    /// Checks the policies of a topic that has `connected` producers.
+    pub(crate) fn check(
+        &self,
+        topic: &TopicName,
+        policies: &EffectivePolicies,
+        connected: usize,
+    ) -> Result<(), BrokerError> {
+        if let Some(max) = policies.limits.producers_per_topic.filter(|max| connected >= *max as usize) {
+            return Err((ErrorCode::ProducerBusy, format!("topic {topic} has reached its limit of {max} producers")));
+        }
+        if policies.encryption_required && !self.encrypted {
+            let text = format!("namespace {} requires encryption; use an encrypting producer", topic.namespace());
+            return Err((ErrorCode::Invalid, text));
+        }
+        Ok(())
+    }
+
+    /// The response that admits this producer.
+    pub(crate) fn ready(&self, last_sequence_id: Option<u64>, topic_epoch: Option<u64>) -> Box<ProducerReady> {
+        let Self { request_id, schema_version, .. } = *self;
+        Box::new(ProducerReady { request_id, name: self.name.clone(), last_sequence_id, schema_version, topic_epoch })
+    }
 }
 
 /// The parameters of a subscribe request.

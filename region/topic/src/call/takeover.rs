@@ -60,16 +60,7 @@ impl PendingTakeovers {
     pub(crate) fn producers(&self) -> impl Iterator<Item = &ProducerSpec> + '_ {
         self.list.iter().filter_map(|takeover| match &takeover.call {
             TopicCall::Produce(spec) => Some(&**spec),
-            TopicCall::Subscribe(_)
-            | TopicCall::AckFor { .. }
-            | TopicCall::LastMessage { .. }
-            | TopicCall::Offsets(_)
-            | TopicCall::GroupSync(..)
-            | TopicCall::Admin { .. }
-            | TopicCall::Txn(_)
-            | TopicCall::Coordinator(_)
-            | TopicCall::Group(_)
-            | TopicCall::LinkOpen { .. } => None,
+            _ => None,
         })
     }
 

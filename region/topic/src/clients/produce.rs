@@ -132,15 +132,7 @@ fn check_producer(
     if path.log.terminated().is_some() {
         return Err((ErrorCode::Terminated, format!("topic {} is terminated", path.log.name())));
     }
-    let limit = path.log.settings().policies.limits.producers_per_topic;
-    if limit.is_some_and(|max| path.publishing.producers.len() >= max as usize) {
-        let text = format!("topic {} has reached its limit of {} producers", path.log.name(), limit.unwrap_or(0));
-        return Err((ErrorCode::ProducerBusy, text));
-    }
-    if path.log.settings().policies.encryption_required && !spec.encrypted {
-        let text = format!("namespace {} requires encryption; use an encrypting producer", path.log.name().namespace());
-        return Err((ErrorCode::Invalid, text));
-    }
+    spec.check(path.log.name(), &path.log.settings().policies, path.publishing.producers.len())?;
     if env.core.is_log_full() {
         // Clients retry this error silently until their send times out.
         return Err((ErrorCode::NotReady, LOG_FULL.to_owned()));

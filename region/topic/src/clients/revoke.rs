@@ -58,8 +58,7 @@ impl Clients {
         }
         send_revoke_reason(key.conn, reason, env);
         self.close_consumer(name, key, path, env);
-        env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id: key.consumer_id });
-        env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+        env.out.close_consumer(key);
         true
     }
 }

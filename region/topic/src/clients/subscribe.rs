@@ -12,6 +12,7 @@
 
 use crate::TopicEnv;
 use crate::call::TopicCall;
+use crate::call::reply::reply;
 use crate::call::spec::{SubscribeSpec, reject_consumer};
 use crate::call::takeover::{Conflict, ConnSet};
 use crate::clients::Clients;
@@ -23,7 +24,6 @@ use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarge
 use api::admin_command::{AdminReply, StartAt};
 use api::client::{Durability, SubType};
 use api::event::{BrokerError, ClientEvent, ErrorCode};
-use api::io::BrokerEffect;
 use api::properties::mark_replicated;
 use api::request::ONLY_EXISTING;
 use api::share_group::SHARE_CONSUMER;
@@ -139,7 +139,7 @@ impl Clients {
         path: &mut DataPath,
         env: &mut TopicEnv<'_>,
     ) {
-        let Some(creating) = path.subs.creating.or_default().remove(id) else { return };
+        let Some(mut creating) = path.subs.creating.or_default().remove(id) else { return };
         match (result, creating.cursor) {
             (Ok(()), Some(cursor)) => {
                 // I1
@@ -153,9 +153,7 @@ impl Clients {
                             deferred.push(TopicCall::Subscribe(spec));
                         }
                         CreationWaiter::Consumer(spec) => self.add_consumer(id, *spec, &ConnSet::new(), path, env),
-                        CreationWaiter::Admin(admin) => {
-                            env.out.effect(BrokerEffect::Admin { id: admin, reply: AdminReply::Done });
-                        }
+                        CreationWaiter::Admin(admin) => reply(env.out, admin, AdminReply::Done),
                         CreationWaiter::Internal => (),
                     }
                 }
@@ -166,13 +164,10 @@ impl Clients {
             }
             (Err(error), _) => {
                 let is_transient = matches!(error.class(), ErrorClass::Retry { .. });
-                creating.reject(
-                    if is_transient { ErrorCode::NotReady } else { ErrorCode::Storage },
-                    &error.to_string(),
-                    env.out,
-                );
+                let code = if is_transient { ErrorCode::NotReady } else { ErrorCode::Storage };
+                creating.reject_waiting(code, &error.to_string(), env.out);
             }
-            (Ok(()), None) => creating.reject(ErrorCode::Failed, "the cursor was never created", env.out),
+            (Ok(()), None) => creating.reject_waiting(ErrorCode::Failed, "the cursor was never created", env.out),
         }
     }
 
@@ -249,10 +244,10 @@ impl Clients {
                 let (name, key) = (&spec.consumer.name, spec.consumer.key);
                 env.debug(path.log.name(), format_args!("consumer '{name}' joined '{}' ({key:?})", spec.name));
             }
-            Some(Err(error)) => {
-                let keys = path.subs.by_id.get(&id).map(|sub| sub.conflicting_consumers(&spec.consumer, &error));
+            Some(Err((code, text))) => {
+                let keys = path.subs.by_id.get(&id).map(|sub| sub.conflicting_consumers(&spec.consumer, code));
                 let holders = keys.into_iter().flatten().map(|key| key.conn).collect();
-                let busy = Conflict { code: error.code, text: error.message, holders };
+                let busy = Conflict { code, text, holders };
                 self.try_takeover(TopicCall::Subscribe(Box::new(spec)), busy, probed, path, env);
             }
             None => reject_consumer(&spec.consumer, ErrorCode::NotReady, "the subscription is gone", env.out),

@@ -7,7 +7,6 @@ use crate::log::requests::Requester;
 use crate::subscriptions::consume::no_consumer;
 use api::admin_command::Force;
 use api::client::ConsumerKey;
-use api::io::BrokerEffect;
 use base::SubscriptionName;
 use context::outbox::TopicEvent;
 use subscription::env::SubId;
@@ -25,7 +24,7 @@ pub(crate) fn expire_subscription(
         name.as_str(),
         path.log.name()
     );
-    env.out.effect(BrokerEffect::Alarm { text });
+    env.out.alarm(text);
     delete_subscription(id, MoveReply::Ignore, None, path, checkpointing, env);
 }
 
@@ -43,7 +42,7 @@ pub(crate) fn unsubscribe(
         return env.out.reject(key.conn, request_id, no_consumer());
     };
     if let Err(error) = sub.consumers.can_unsubscribe(key, force, sub.name()) {
-        return env.out.reject(key.conn, request_id, (error.code, error.message));
+        return env.out.reject(key.conn, request_id, error);
     }
     delete_subscription(sub.id(), MoveReply::Unsubscribe { key, request_id }, Some(key), path, checkpointing, env);
 }

@@ -10,7 +10,6 @@ use crate::replication::links::rates::{LinkRead, charge_link, limit_read};
 use crate::replication::links::{
     AWAITED, CATCHING_UP, REPORTS_POSITIONS, RegionState, log_view, send_all, send_in, unsent,
 };
-use api::io::BrokerEffect;
 use base::{Effects, Mono, Now, RegionName};
 use context::outbox::TopicEvent;
 use link::{BackfillRetention, LinkAlarm, LinkEffect, LinkOptions, LinkResume, LinkSender, ReadFailed};
@@ -142,7 +141,7 @@ impl DataPath {
                             unsent::record(link.cursor, env.now, &mut self.log);
                         }
                         let text = format!("link of {} to region {region}: {alarm}", self.log.name());
-                        env.out.effect(BrokerEffect::Alarm { text });
+                        env.out.alarm(text);
                     }
                 }
             }
@@ -219,7 +218,7 @@ impl DataPath {
             }
             Err(error) => {
                 let text = format!("link of {} to region {region} cannot start: {error}", self.log.name());
-                env.out.effect(BrokerEffect::Alarm { text });
+                env.out.alarm(text);
                 self.replication.links.out.remove(&region);
             }
         }
@@ -266,7 +265,7 @@ impl DataPath {
     pub(crate) fn handle_declined(&mut self, region: &RegionName, reason: String, env: &mut TopicEnv<'_>) {
         let text = format!("topic {} is no longer replicated to region {region}: {reason}", self.log.name());
         if self.replication.links.declined.or_default().insert(region, reason, env.now.mono) {
-            env.out.effect(BrokerEffect::Alarm { text });
+            env.out.alarm(text);
         }
         self.drop_link(region, env);
         self.replication.links.reconcile_backfill(&mut self.log, env);

@@ -2,13 +2,11 @@
 
 use super::Namespace;
 use crate::TopicEnv;
-use api::io::BrokerEffect;
 use api::nodes::KAFKA_GROUPS_KEY;
 use base::{NamespaceName, RegionId, RegionName};
 use context::BrokerContext;
 use context::primary::Routing;
 use groups::{Coordinator, GroupReplication, RegionRole};
-use wire::region::RegionFrame;
 
 pub(super) fn role(namespace: &NamespaceName, core: &BrokerContext) -> RegionRole {
     let own = &core.options.region_name;
@@ -65,8 +63,7 @@ pub(super) fn exchange(
     for (region, frame) in replication.take_frames(coordinator, &catalog, env.now) {
         if let Some(to) = kafka_region(region, core).filter(|to| core.is_region_up(to)).cloned() {
             let (key, writer) = (format!("{KAFKA_GROUPS_KEY}{name}"), core.options.region);
-            let frame = RegionFrame::Policy { key, version: 0, writer, value: Some(frame.into()) };
-            env.out.effect(BrokerEffect::Region { to, group: 0, frame });
+            env.out.send_record(to, key, 0, writer, Some(frame.into()));
         }
     }
 }

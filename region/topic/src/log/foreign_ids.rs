@@ -40,7 +40,7 @@ impl TopicLog {
         }
     }
 
-    pub(crate) fn local_positions(&self, ids: &[Position]) -> Vec<Position> {
+    pub fn local_positions(&self, ids: &[Position]) -> Vec<Position> {
         ids.iter().map(|id| self.local_position(*id)).collect()
     }
 

@@ -108,36 +108,19 @@ impl LogState {
             "" => OriginIndex::unknown(own, origins.iter().map(|origin| origin.region)),
             text => decode_index(own, text)?,
         };
-        let decoded = saved.elsewhere.iter().map(|(region, text)| {
-            let region = RegionId(*region);
-            Some((region, decode_index(region, text)?))
-        });
-        let mut remote_indexes = LazyBox::<BTreeMap<_, _>>::default();
-        for pair in decoded {
-            remote_indexes.or_default().extend([pair?]);
+        let SavedState { next_index, dedup, offsets, .. } = saved;
+        let mut state =
+            Self { next_index, dedup, origins, origin_index, offsets, observed: position, ..Self::new(own) };
+        for (region, text) in &saved.elsewhere {
+            state.remote_indexes.or_default().insert(RegionId(*region), decode_index(RegionId(*region), text)?);
         }
-        let (next_index, dedup) = (saved.next_index, saved.dedup);
-        let mut idempotence = LazyBox::<Idempotence>::default();
-        let mut tombstones = LazyBox::<Tombstones>::default();
         if !saved.ended.is_empty() {
-            *tombstones.or_default() = saved.ended;
+            *state.tombstones.or_default() = saved.ended;
         }
         if !saved.idempotence.is_empty() {
-            *idempotence.or_default() = saved.idempotence;
+            *state.idempotence.or_default() = saved.idempotence;
         }
-        Some(Self {
-            next_index,
-            last: None,
-            dedup,
-            idempotence,
-            origins,
-            origin_index,
-            remote_indexes,
-            offsets: saved.offsets,
-            tombstones,
-            received_ms: LazyBox::default(),
-            observed: position,
-        })
+        Some(state)
     }
 
     /// Bytes for a checkpoint at [`LogState::observed`].
@@ -207,9 +190,7 @@ impl LogState {
     pub(crate) fn observe(&mut self, entry: &Entry, head: &StoredHead, view: &EntryView, track: Track) {
         assert!(entry.position > self.observed, "LogState I1: {} after {}", entry.position, self.observed);
         self.observe_offsets(head, head.origin.and_then(|_| origin_offset::of_head(&entry.data.head)));
-        self.observed = entry.position;
-        self.next_index = head.index + 1;
-        self.last = Some(last_entry(entry.position, head, view));
+        self.skip_to(entry, head, view);
         if let Some(origin) = head.origin {
             self.origins.observe(origin);
             self.origin_index.observe(origin.position, entry.position);
@@ -263,7 +244,8 @@ impl LogState {
     pub(crate) fn skip_to(&mut self, entry: &Entry, head: &StoredHead, view: &EntryView) {
         self.observed = entry.position;
         self.next_index = head.index + 1;
-        self.last = Some(last_entry(entry.position, head, view));
+        let broker_ms = head.broker_timestamp_ms;
+        self.last = Some(LastEntry { position: entry.position, batch_index: batch_index(view), broker_ms });
     }
 }
 
@@ -335,8 +317,4 @@ pub fn stored_sequence<'a>(view: &'a EntryView, body: &Bytes) -> Sequence<'a> {
 /// Names are compared as text; one that is not UTF-8 counts as the empty name.
 fn text(bytes: &Bytes) -> &str {
     std::str::from_utf8(bytes).unwrap_or_default()
-}
-
-fn last_entry(position: Position, head: &StoredHead, view: &EntryView) -> LastEntry {
-    LastEntry { position, batch_index: batch_index(view), broker_ms: head.broker_timestamp_ms }
 }

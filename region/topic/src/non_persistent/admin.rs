@@ -8,7 +8,6 @@ use api::admin_command::{AdminReply, FailureKind, Force, TopicDrain, TopicOp};
 use api::io::AdminId;
 use api::stats::{CursorInternals, InternalStats, TopicMetrics, TopicStats};
 use base::SubscriptionName;
-use subscription::NonPersistentSubscription;
 
 impl NonPersistentTopic {
     pub(super) fn handle_admin(&mut self, id: AdminId, op: TopicOp, env: &mut TopicEnv<'_>) {
@@ -74,8 +73,7 @@ impl NonPersistentTopic {
 
     fn admin_delete(&mut self, id: AdminId, force: Force, env: &mut TopicEnv<'_>) {
         if force == Force::No && (!self.producers.is_empty() || !self.subs.is_empty()) {
-            let clients =
-                self.producers.len() + self.subs.values().map(NonPersistentSubscription::consumer_count).sum::<usize>();
+            let clients = self.producers.len() + self.subs.values().map(|sub| sub.consumers.len()).sum::<usize>();
             let reason =
                 format!("Topic {} has {clients} connected producers/consumers; close them or use force", self.name);
             return fail(env.out, id, FailureKind::Precondition, reason);

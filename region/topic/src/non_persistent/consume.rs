@@ -5,11 +5,12 @@ use crate::call::spec::{SubscribeSpec, reject_consumer, send_revoke_reason};
 use crate::call::takeover::{Conflict, ConnSet};
 use crate::call::{ClientHandle, TopicCall};
 use crate::non_persistent::NonPersistentTopic;
+use crate::subscriptions::consume::no_consumer;
 use api::client::ConsumerKey;
 use api::event::{BrokerError, ClientEvent, ErrorCode};
 use base::SubscriptionName;
 use context::outbox::TopicEvent;
-use subscription::{FlowError, NonPersistentSubscription};
+use subscription::NonPersistentSubscription;
 
 impl NonPersistentTopic {
     /// Handles a subscribe request.
@@ -36,10 +37,9 @@ impl NonPersistentTopic {
                     self.subs.insert(spec.name, sub);
                 }
             }
-            Err(error) => {
-                let holders =
-                    sub.conflicting_consumers(&spec.consumer, &error).into_iter().map(|key| key.conn).collect();
-                let busy = Conflict { code: error.code, text: error.message, holders };
+            Err((code, text)) => {
+                let holders = sub.conflicting_consumers(&spec.consumer, code).into_iter().map(|key| key.conn).collect();
+                let busy = Conflict { code, text, holders };
                 self.takeovers.add(self.slot, TopicCall::Subscribe(Box::new(spec)), busy, probed, env.out);
             }
         }
@@ -52,11 +52,11 @@ impl NonPersistentTopic {
         if sub.is_none() && over(limits.subscriptions_per_topic, self.subs.len()) {
             return Err((ErrorCode::NotAllowed, format!("topic {} has reached its limit of subscriptions", self.name)));
         }
-        let all = || self.subs.values().map(NonPersistentSubscription::consumer_count).sum::<usize>();
+        let all = || self.subs.values().map(|sub| sub.consumers.len()).sum::<usize>();
         if limits.consumers_per_topic.is_some_and(|max| all() >= max as usize) {
             return Err((ErrorCode::ConsumerBusy, format!("topic {} has reached its limit of consumers", self.name)));
         }
-        if over(limits.consumers_per_subscription, sub.map_or(0, NonPersistentSubscription::consumer_count)) {
+        if over(limits.consumers_per_subscription, sub.map_or(0, |sub| sub.consumers.len())) {
             return Err((
                 ErrorCode::ConsumerBusy,
                 format!("subscription {} has reached its limit of consumers", spec.name),
@@ -66,17 +66,7 @@ impl NonPersistentTopic {
     }
 
     pub fn has_consumer(&self, name: &SubscriptionName, key: ConsumerKey) -> bool {
-        self.subs.get(name).is_some_and(|sub| sub.has(key))
-    }
-
-    pub fn handle_flow(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        permits: u32,
-        env: &TopicEnv<'_>,
-    ) -> Result<(), FlowError> {
-        self.subs.get_mut(name).map_or(Ok(()), |sub| sub.handle_flow(key, permits, env.now))
+        self.subs.get(name).is_some_and(|sub| sub.consumers.contains(key))
     }
 
     /// Removes a consumer that closed or lost its connection, even if it was still waiting to be added.
@@ -85,7 +75,7 @@ impl NonPersistentTopic {
         let partition = self.partition();
         let Some(sub) = self.subs.get_mut(name) else { return };
         sub.remove(key, partition, env.out);
-        if sub.consumer_count() == 0 {
+        if sub.consumers.is_empty() {
             self.meters.retain_sent(&sub.traffic(env.now.mono));
             self.subs.remove(name);
         }
@@ -101,16 +91,9 @@ impl NonPersistentTopic {
         force: api::admin_command::Force,
         env: &mut TopicEnv<'_>,
     ) {
-        let others = self.subs.get(name).filter(|sub| sub.has(key)).map(|sub| sub.consumer_count() - 1);
-        match others {
-            None => return env.out.reject(key.conn, request_id, crate::subscriptions::consume::no_consumer()),
-            Some(others) if others > 0 && force == api::admin_command::Force::No => {
-                let text = format!(
-                    "subscription '{name}' has {others} other connected consumers; close them or unsubscribe with force"
-                );
-                return env.out.reject(key.conn, request_id, (ErrorCode::Invalid, text));
-            }
-            Some(_) => (),
+        let Some(sub) = self.subs.get(name) else { return env.out.reject(key.conn, request_id, no_consumer()) };
+        if let Err(error) = sub.consumers.can_unsubscribe(key, force, name) {
+            return env.out.reject(key.conn, request_id, error);
         }
         self.close_consumer(name, key, env);
         env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
@@ -140,8 +123,7 @@ impl NonPersistentTopic {
         }
         send_revoke_reason(key.conn, reason, env);
         self.close_consumer(name, key, env);
-        env.out.emit(key.conn, ClientEvent::ConsumerClosed { consumer_id: key.consumer_id });
-        env.out.notify(TopicEvent::ConsumerGone { conn: key.conn, consumer_id: key.consumer_id });
+        env.out.close_consumer(key);
         true
     }
 }

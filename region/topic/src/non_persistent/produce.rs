@@ -1,22 +1,16 @@
 //! Producer admission on a non-persistent topic. As on a persistent topic, except that epochs are not stored.
 
 use crate::TopicEnv;
-use crate::call::spec::{ProducerSpec, send_close_producer, send_revoke_reason};
+use crate::call::spec::{ProducerSpec, reject_producer, send_close_producer, send_revoke_reason};
 use crate::call::takeover::ConnSet;
 use crate::call::{ClientHandle, TopicCall};
 use crate::non_persistent::NonPersistentTopic;
 use crate::publishing::producers::Admission;
 use crate::replication::replicated::redirects::{LastSequenceId, redirect_if_remote, redirect_urls};
 use api::client::ProducerKey;
-use api::event::{BrokerError, ClientEvent, ErrorCode, ProducerReady, Redirected};
+use api::event::{ClientEvent, ErrorCode, Redirected};
 use base::TopicName;
-use context::outbox::TopicEvent;
 use context::primary::Routing;
-
-pub fn reject(spec: &ProducerSpec, error: BrokerError, env: &mut TopicEnv<'_>) {
-    env.out.reject(spec.key.conn, spec.request_id, error);
-    env.out.notify(TopicEvent::ProducerGone { conn: spec.key.conn, producer_id: spec.key.producer_id });
-}
 
 impl NonPersistentTopic {
     /// Handles a request to create a producer.
@@ -24,8 +18,8 @@ impl NonPersistentTopic {
         if !env.out.is_open(spec.key.conn) || redirect_if_remote(&self.name, LastSequenceId::Known(None), &spec, env) {
             return;
         }
-        if let Err(error) = self.check_producer(&spec) {
-            return reject(&spec, error, env);
+        if let Err((code, text)) = spec.check(&self.name, &self.settings.policies, self.producers.len()) {
+            return reject_producer(&spec, code, &text, env.out);
         }
         self.producers.raise_epoch_floor(env.core.epoch_floor(self.name.namespace()));
         match self.producers.check(&spec) {
@@ -46,23 +40,9 @@ impl NonPersistentTopic {
         }
     }
 
-    fn check_producer(&self, spec: &ProducerSpec) -> Result<(), BrokerError> {
-        let limit = self.settings.policies.limits.producers_per_topic;
-        if limit.is_some_and(|max| self.producers.len() >= max as usize) {
-            let text = format!("topic {} has reached its limit of {} producers", self.name, limit.unwrap_or(0));
-            return Err((ErrorCode::ProducerBusy, text));
-        }
-        if self.settings.policies.encryption_required && !spec.encrypted {
-            let text = format!("namespace {} requires encryption; use an encrypting producer", self.name.namespace());
-            return Err((ErrorCode::Invalid, text));
-        }
-        Ok(())
-    }
-
     fn fence(&mut self, fenced: &[ProducerKey], env: &mut TopicEnv<'_>) {
         for waiter in self.producers.take_waiting() {
-            let text = "another producer took over with fencing".to_owned();
-            reject(&waiter, (ErrorCode::ProducerFenced, text), env);
+            reject_producer(&waiter, ErrorCode::ProducerFenced, "another producer took over with fencing", env.out);
         }
         for key in fenced {
             self.producers.remove(*key);
@@ -78,14 +58,7 @@ impl NonPersistentTopic {
     }
 
     fn send_ready(&mut self, spec: &ProducerSpec, env: &mut TopicEnv<'_>) {
-        let ready = ProducerReady {
-            request_id: spec.request_id,
-            name: spec.name.clone(),
-            last_sequence_id: None,
-            schema_version: spec.schema_version,
-            topic_epoch: self.producers.epoch(),
-        };
-        env.out.emit(spec.key.conn, ClientEvent::ProducerReady(Box::new(ready)));
+        env.out.emit(spec.key.conn, ClientEvent::ProducerReady(spec.ready(None, self.producers.epoch())));
     }
 
     /// Resends the success response to a producer; false if it belongs to another topic or is not admitted yet.
@@ -128,7 +101,7 @@ impl NonPersistentTopic {
             // The client still waits for the response to its create request.
             Some(spec) => {
                 let reason = reason.unwrap_or("the permission to produce was revoked");
-                reject(&spec, (ErrorCode::Unauthorized, reason.to_owned()), env);
+                reject_producer(&spec, ErrorCode::Unauthorized, reason, env.out);
             }
             None => {
                 send_revoke_reason(key.conn, reason, env);

@@ -107,7 +107,6 @@ impl NonPersistentTopic {
             // Not `serve`: an earlier call may delete the topic.
             self.handle_call(call, env);
         }
-        env.out.notify(context::outbox::TopicEvent::TopicChanged { slot: self.slot });
     }
 }
 

@@ -14,7 +14,6 @@ use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::requests::Completion;
 use crate::log::time_rule::TimeRule;
-use api::io::BrokerEffect;
 use base::{Mono, Position};
 use managed::TrimHolder;
 use std::time::Duration;
@@ -120,7 +119,7 @@ impl LedgerCheck {
                             self.last.ledger,
                             log.name()
                         );
-                        env.out.effect(BrokerEffect::Alarm { text });
+                        env.out.alarm(text);
                     }
                     return;
                 }

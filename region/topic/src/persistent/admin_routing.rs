@@ -76,7 +76,7 @@ impl Topic {
             TopicOp::Terminate => admin.admin_terminate(id, path, env),
             TopicOp::GetKey { key } => compaction.get_key(id, key, &mut path.log, env),
             TopicOp::Delayed(op) => self.delayed.handle_admin(id, op, path, env),
-            TopicOp::Transactions => self.transactions.admin_stats(id, path, env),
+            TopicOp::Transactions => crate::transactions::stats::respond(id, &path.log, &path.subs, env),
             TopicOp::Coordinator(op) => self.coordinator.handle(CoordinatorInput::Admin(id, op), env),
             TopicOp::Kafka(op) => self.handle_kafka_admin(id, *op, env),
             TopicOp::Compact => compaction.admin_compact(id, &mut path.log, env),

@@ -5,7 +5,6 @@ use crate::subscriptions::creation::PendingSubscriptions;
 use crate::{Topic, TopicEnv};
 use api::event::ErrorCode;
 use base::Mono;
-use context::outbox::TopicEvent;
 
 impl Topic {
     /// Ends the topic once its record is deleted.
@@ -56,7 +55,6 @@ impl Topic {
         self.path.publishing.queue.forget_receipts(|_| true, &self.path.log, env);
         env.debug(self.path.log.name(), format_args!("topic closed: {reason}"));
         self.path.log.end(code, reason);
-        env.out.notify(TopicEvent::TopicChanged { slot: self.path.log.slot() });
     }
 
     /// Starts a graceful close: consumers are closed at once, and the log finishes pending adds. Producers are closed after their

@@ -53,12 +53,10 @@ impl Topic {
                 replication.links.handle_backfill_read(read, result, log, env)
             }
             (Requester::Account, Read { result, .. }) => self.account.handle_read(result, log, env),
-            (Requester::AdminEntry, Read { read, result }) => self.admin.handle_entry_read(read, result, env),
-            (Requester::AdminQuery, Read { read, result }) => {
+            (Requester::Admin, Read { read, result }) => {
                 self.admin.handle_query_read(read, result, &mut self.path, env)
             }
             (Requester::Backlog, Read { read, result }) => self.backlog.handle_read(read, result, log),
-            (Requester::Digest, Read { read, result }) => self.admin.handle_digest_read(read, result, log, env),
             (Requester::GroupHold, Read { read, result }) => group_hold::handle_read(read, result, log, env),
             (Requester::LastMessage, Read { result, .. }) => self.transactions.handle_read(result, log, env),
             (Requester::Stats, Read { read, result }) => self.stats_requests.handle_read(read, result, log, env),

@@ -3,7 +3,7 @@
 use crate::accounting::mark::{MarkUpdate, UpdateOutcome};
 use crate::call::TopicCall;
 use crate::call::takeover::ConnSet;
-use crate::clients::unsubscribe::{expire_subscription, unsubscribe};
+use crate::clients::unsubscribe::expire_subscription;
 use crate::coordinator::CoordinatorInput;
 use crate::data_path::DataPath;
 use crate::log::Phase;
@@ -12,9 +12,7 @@ use crate::replication::links::{RegionState, send_all};
 use crate::stats::divergence::link_statuses;
 use crate::stats::{counters, metrics, stats};
 use crate::{Topic, TopicEnv};
-use api::admin_command::Force;
 use api::client::{ConsumerKey, ProducerKey};
-use api::io::ConnId;
 use api::request::PublishRequest;
 use api::stats::{TopicMetrics, TopicStats};
 use base::{Effects, EntryData, Now, Position, RegionName, SubscriptionName};
@@ -176,37 +174,6 @@ impl Topic {
                 }
             }
         }
-    }
-
-    /// Removes a consumer that closed or lost its connection, even if it was still waiting to be added.
-    pub fn close_consumer(&mut self, name: &SubscriptionName, key: ConsumerKey, env: &mut TopicEnv<'_>) {
-        self.clients.close_consumer(name, key, &mut self.path, env);
-    }
-
-    pub fn unsubscribe(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        request_id: u64,
-        force: Force,
-        env: &mut TopicEnv<'_>,
-    ) {
-        unsubscribe(name, key, request_id, force, &mut self.path, &mut self.checkpointing, env);
-    }
-
-    /// Removes a producer that closed or lost its connection, and admits the next waiting one.
-    pub fn remove_producer(&mut self, key: ProducerKey, env: &mut TopicEnv<'_>) {
-        self.clients.remove_producer(key, &mut self.path, env);
-    }
-
-    /// Closes a producer from the broker's side; false if the topic is not ready.
-    pub fn revoke_producer(&mut self, key: ProducerKey, reason: Option<&str>, env: &mut TopicEnv<'_>) -> bool {
-        self.clients.revoke_producer(key, reason, &mut self.path, env)
-    }
-
-    /// A probed connection has ended: removes its producers and consumers, including any unknown to its session.
-    pub fn handle_conn_ended(&mut self, conn: ConnId, env: &mut TopicEnv<'_>) {
-        self.clients.handle_conn_ended(conn, &mut self.path, env);
     }
 
     /// Closes all producers because the tenant reached its storage quota. They get the reason when they reconnect.

@@ -23,7 +23,6 @@ use crate::{Topic, TopicEnv};
 use api::client::Durability;
 use api::event::ErrorCode;
 use base::{OwnerId, RequestId, Rng, SubscriptionName, TopicName};
-use context::outbox::TopicEvent;
 use context::work::{STEP_UNITS_MAX, SUBSCRIPTIONS_PER_STEP};
 use managed::{Cursor, CursorId, SetName};
 use meta_api::MetaResponse;
@@ -168,7 +167,6 @@ impl Topic {
             // An earlier call may be an unload, after which the others must repeat the lookup.
             self.handle_call(call, env);
         }
-        env.out.notify(TopicEvent::TopicChanged { slot: self.path.log.slot() });
     }
 }
 

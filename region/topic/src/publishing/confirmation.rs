@@ -5,7 +5,7 @@ use crate::call::spec::{ProducerSpec, reject_producer};
 use crate::log::TopicLog;
 use crate::publishing::Publishing;
 use api::client::ProducerKey;
-use api::event::{ErrorCode, ProducerReady};
+use api::event::ErrorCode;
 use base::TopicName;
 use std::collections::VecDeque;
 
@@ -84,14 +84,7 @@ impl Publishing {
             return; // It disconnected while its epoch was being stored.
         }
         let last = log.state().dedup.last_persisted(&spec.name).filter(|_| log.is_dedup_enabled());
-        let ready = ProducerReady {
-            request_id: spec.request_id,
-            name: spec.name.clone(),
-            last_sequence_id: last,
-            schema_version: spec.schema_version,
-            topic_epoch: self.producers.epoch(),
-        };
-        self.queue.send_producer_ready(spec.key, Box::new(ready), log, env);
+        self.queue.send_producer_ready(spec.key, spec.ready(last, self.producers.epoch()), log, env);
     }
 
     /// Resends the success response to a producer; false if it belongs to another topic or is not admitted yet.

@@ -15,7 +15,6 @@ use crate::publishing::Publishing;
 use crate::publishing::queue::OwnedSequence;
 use crate::replication::links::Links;
 use api::client::ProducerKey;
-use api::io::BrokerEffect;
 use entry::EntryView;
 
 /// Deduplicates a client's message. A producer that has reconnected may come from a region that gave it an outdated sequence id.
@@ -67,6 +66,6 @@ impl Publishing {
              only: give every producer of the topic a name that no other region uses",
             log.name()
         );
-        env.out.effect(BrokerEffect::Alarm { text });
+        env.out.alarm(text);
     }
 }

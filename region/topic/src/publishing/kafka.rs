@@ -11,7 +11,6 @@ use crate::publishing::{AcceptedPublish, Publishing};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{BrokerError, ErrorCode};
-use api::io::BrokerEffect;
 use api::producer_txn::ProducerEpoch;
 use api::request::{HAS_KEYLESS_RECORD, PublishRequest};
 use api::txn::Access;
@@ -158,7 +157,7 @@ pub(crate) fn warn_of_missing_replicas(log: &TopicLog, env: &mut TopicEnv<'_>) {
             configs.replicas,
             configs.min_insync
         );
-        env.out.effect(BrokerEffect::Alarm { text });
+        env.out.alarm(text);
     }
 }
 

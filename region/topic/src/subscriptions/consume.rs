@@ -8,10 +8,10 @@ use api::admin_command::StartAt;
 use api::client::ConsumerKey;
 use api::event::{BrokerError, ErrorCode};
 use api::io::ConnId;
-use api::request::{AckRequest, AckedId, OrderedNackRequest, RedeliverRequest};
-use base::{Now, Position, SubscriptionName};
+use api::request::AckedId;
+use base::{Position, SubscriptionName};
+use subscription::MoveReply;
 use subscription::env::SubId;
-use subscription::{ConsumerReport, FlowError, MoveReply};
 
 /// The error for a command that names an unknown consumer.
 pub fn no_consumer() -> BrokerError {
@@ -19,50 +19,6 @@ pub fn no_consumer() -> BrokerError {
 }
 
 impl Subscriptions {
-    pub fn handle_flow(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        permits: u32,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) -> Result<(), FlowError> {
-        let Some(id) = self.by_name.get(name).copied() else { return Ok(()) };
-        self.with_sub(id, log, env, |sub, sub_env| sub.handle_flow(key, permits, sub_env)).unwrap_or(Ok(()))
-    }
-
-    pub fn handle_ack(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        ack: AckRequest,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if let Some((id, cursor)) = self.named(name).map(|sub| (sub.id(), sub.cursor())) {
-            let ack = AckRequest { acked: log.local_ack(ack.acked, cursor), ..ack };
-            self.with_sub(id, log, env, |sub, sub_env| sub.handle_ack(key, ack, sub_env));
-        }
-    }
-
-    /// Handles an acknowledgement within a transaction; its response follows once it is durable.
-    pub(crate) fn handle_txn_ack(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        ack: AckRequest,
-        role: Option<&str>,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) -> Result<(), BrokerError> {
-        let found = self.named(name).filter(|_| log.is_ready()).map(|sub| (sub.id(), sub.cursor()));
-        let done = found.and_then(|(id, cursor)| {
-            let ack = AckRequest { acked: log.local_ack(ack.acked, cursor), ..ack };
-            self.with_sub(id, log, env, |sub, sub_env| sub.txn_acks().acknowledge(key, &ack, role, sub_env))
-        });
-        done.unwrap_or_else(|| Err((ErrorCode::NotReady, "the subscription is closing or was deleted".to_owned())))
-    }
-
     /// Handles an acknowledgement without a consumer; responds once it is durable.
     pub(crate) fn handle_ack_for(
         &mut self,
@@ -82,58 +38,9 @@ impl Subscriptions {
         self.with_sub(id, log, env, |sub, sub_env| sub.handle_ack_for(&ids, reply, sub_env));
     }
 
-    pub fn handle_redeliver(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        mut request: RedeliverRequest,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
-        request.positions = log.local_positions(&request.positions);
-        if let Some(id) = self.by_name.get(name).copied() {
-            self.with_sub(id, log, env, |sub, sub_env| sub.handle_redeliver(key, request, sub_env));
-        }
-    }
-
-    pub fn handle_failed(
-        &mut self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        request: &OrderedNackRequest,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
-        let request = OrderedNackRequest {
-            failed: log.local_positions(&request.failed),
-            returned: log.local_positions(&request.returned),
-            ..*request
-        };
-        if let Some(id) = self.by_name.get(name).copied() {
-            self.with_sub(id, log, env, |sub, sub_env| sub.handle_failed(key, &request, sub_env));
-        }
-    }
-
-    pub(crate) fn mark_delete_of(&self, name: &SubscriptionName, log: &TopicLog) -> Option<Position> {
-        let sub = self.by_id.get(self.by_name.get(name)?)?;
-        Some(log.ledger().cursor(sub.cursor())?.mark_delete())
-    }
-
     /// Whether this consumer has joined the subscription.
     pub fn has_consumer(&self, name: &SubscriptionName, key: ConsumerKey) -> bool {
-        let sub = self.by_name.get(name).and_then(|id| self.by_id.get(id));
-        sub.is_some_and(|sub| sub.consumers.contains(key))
-    }
-
-    pub fn consumer_stats(
-        &self,
-        name: &SubscriptionName,
-        key: ConsumerKey,
-        now: Now,
-        log: &TopicLog,
-    ) -> Option<ConsumerReport> {
-        let sub = self.by_id.get(self.by_name.get(name)?)?;
-        sub.consumer_stats(key, log.ledger(), now)
+        self.named(name).is_some_and(|sub| sub.consumers.contains(key))
     }
 
     /// The entry that `start` names is delivered under the client's id for it, if it is the first one after `mark_delete` (`foreign_ids` I3).
@@ -142,21 +49,6 @@ impl Subscriptions {
             && let Some(sub) = self.by_id.get_mut(&id)
         {
             sub.ids.or_default().start_at(position, start_id);
-        }
-    }
-
-    /// Handles an ack from a connection whose consumer was already redirected.
-    pub fn handle_late_ack(
-        &mut self,
-        name: &base::SubscriptionName,
-        conn: ConnId,
-        ack: api::request::AckRequest,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if let Some((id, cursor)) = self.named(name).map(|sub| (sub.id(), sub.cursor())) {
-            let ack = api::request::AckRequest { acked: log.local_ack(ack.acked, cursor), ..ack };
-            self.with_sub(id, log, env, |sub, sub_env| sub.handle_late_ack(conn, ack, sub_env));
         }
     }
 

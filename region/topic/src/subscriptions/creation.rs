@@ -6,15 +6,16 @@
 
 use crate::TopicEnv;
 use crate::call::failure_kind;
+use crate::call::reply::fail;
 use crate::call::spec::{SubscribeSpec, reject_consumer};
 use crate::log::requests::Requester;
 use crate::log::{COMPACTION_CURSOR, TopicLog};
 use crate::subscriptions::Subscriptions;
 use crate::subscriptions::time_search::{SearchOutcome, SearchPurpose, StartTarget};
-use api::admin_command::{AdminFailure, AdminReply, FailureKind, StartAt};
+use api::admin_command::{FailureKind, StartAt};
 use api::client::{ConsumerKey, Durability};
 use api::event::{BrokerError, ErrorCode};
-use api::io::{AdminId, BrokerEffect};
+use api::io::AdminId;
 use api::properties::{COMPACTED_POSITION, EPOCH_START, REPLICATED, UNCONFIRMED, is_internal_property};
 use api::share_group::SHARE_CONSUMER;
 use base::{Position, RegionName, SubscriptionName, untouched};
@@ -93,10 +94,6 @@ impl PendingSubscription {
         matches!(self.waiting.first(), Some(CreationWaiter::Consumer(spec)) if spec.consumer.metadata.contains_key(SHARE_CONSUMER))
     }
 
-    pub(crate) fn reject(mut self, code: ErrorCode, reason: &str, out: &mut Outbox) {
-        self.reject_waiting(code, reason, out);
-    }
-
     /// Rejects the waiters; the cursor is still created.
     pub(crate) fn reject_waiting(&mut self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         for waiter in std::mem::take(&mut self.waiting) {
@@ -109,10 +106,7 @@ impl CreationWaiter {
     fn reject(self, code: ErrorCode, reason: &str, out: &mut Outbox) {
         match self {
             Self::Consumer(spec) => reject_consumer(&spec.consumer, code, reason, out),
-            Self::Admin(id) => {
-                let kind = failure_kind(code);
-                out.effect(BrokerEffect::Admin { id, reply: AdminReply::Failed(AdminFailure::new(kind, reason)) });
-            }
+            Self::Admin(id) => fail(out, id, failure_kind(code), reason),
             Self::Internal => (),
         }
     }
@@ -221,20 +215,6 @@ impl Subscriptions {
         }
     }
 
-    /// Creates a durable subscription for another region unless it is being created.
-    pub(crate) fn create_subscription_as(
-        &mut self,
-        name: SubscriptionName,
-        start: StartAt,
-        properties: BTreeMap<String, String>,
-        log: &mut TopicLog,
-        env: &mut TopicEnv<'_>,
-    ) {
-        if !self.creating.contains(&name) {
-            self.create_subscription(name, start, properties, CreationWaiter::Internal, log, env);
-        }
-    }
-
     /// Whether a subscription of this name exists or is being created.
     pub(crate) fn has_subscription(&self, name: &SubscriptionName) -> bool {
         self.by_name.contains_key(name) || self.creating.contains(name)
@@ -253,8 +233,7 @@ impl Subscriptions {
         properties.retain(|name, _| !is_internal_property(name));
         if self.has_subscription(&name) || name.as_str() == COMPACTION_CURSOR {
             let reason = format!("subscription {name} exists already on topic {}", log.name());
-            let failure = AdminFailure::new(FailureKind::AlreadyExists, reason);
-            return env.out.effect(BrokerEffect::Admin { id, reply: AdminReply::Failed(failure) });
+            return fail(env.out, id, FailureKind::AlreadyExists, reason);
         }
         if let Err((_, text)) = self.check_subscription_limit(log) {
             return CreationWaiter::Admin(id).reject(ErrorCode::TooMany, &text, env.out);
@@ -277,8 +256,8 @@ impl Subscriptions {
         match checked {
             Ok(found) => self.create_cursor(id, log.mark_delete_for_found(found), log, env),
             Err((code, text)) => {
-                if let Some(creating) = self.creating.or_default().remove(id) {
-                    creating.reject(code, &text, env.out);
+                if let Some(mut creating) = self.creating.or_default().remove(id) {
+                    creating.reject_waiting(code, &text, env.out);
                 }
             }
         }

@@ -28,7 +28,7 @@ impl Subscriptions {
         log: &TopicLog,
         env: &mut TopicEnv<'_>,
     ) {
-        let sub = self.by_name.get(name).and_then(|id| self.by_id.get(id));
+        let sub = self.named(name);
         let reader = sub.filter(|sub| sub.consumers.reads_compacted(key));
         // A reader that was connected before a run gets the log's last message, or has it queued, also if that was removed.
         let newest = log.last_message_id();
@@ -41,7 +41,8 @@ impl Subscriptions {
         });
         let mut last = if reads_log { newest } else { last_message(reader.is_some(), log) };
         let acknowledged = reader.map(|sub| sub.acks.compacted_mark(log.ledger()));
-        let mut acknowledged = acknowledged.or_else(|| self.mark_delete_of(name, log)).unwrap_or(Position::EARLIEST);
+        let mark_delete = || Some(log.ledger().cursor(sub?.cursor())?.mark_delete());
+        let mut acknowledged = acknowledged.or_else(mark_delete).unwrap_or(Position::EARLIEST);
         // Clients compare the two, and aborted or removed entries that follow the last message are acknowledged.
         if last.position != Position::EARLIEST && (reader.is_some() || log.is_aborted(acknowledged)) {
             acknowledged = acknowledged.min(last.position);

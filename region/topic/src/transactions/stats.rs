@@ -11,7 +11,7 @@ use api::txn::{OpenTxn, ParticipantStats, PendingAcks};
 /// Individual acknowledgements listed per transaction and subscription.
 const LISTED_MAX: usize = 1_000;
 
-pub(super) fn respond(id: AdminId, log: &TopicLog, subs: &Subscriptions, env: &mut TopicEnv<'_>) {
+pub(crate) fn respond(id: AdminId, log: &TopicLog, subs: &Subscriptions, env: &mut TopicEnv<'_>) {
     let describe = |txn| {
         let acks = log.txns().acks().of(txn).filter_map(|(cursor, up_to, each)| {
             Some(PendingAcks {

@@ -9,28 +9,21 @@
 //! **Tests**  `tests/schemas.rs`.
 
 use crate::replication::policy_sync::merge::is_topic_shared;
-use api::io::BrokerEffect;
 use base::{Mono, NamespaceName, RegionName, TopicName};
 use context::BrokerContext;
 use context::outbox::Outbox;
 use context::schema::{StoredSchema, encode, region_of};
 use std::collections::VecDeque;
 use tenancy::keys::{Key, schema_key, schemas_prefix};
-use wire::region::RegionFrame;
 
 /// Work units for one version, and the bytes of it that cost one more.
 const VERSION_UNITS: u64 = 4;
 const BYTES_PER_UNIT: usize = 1024;
 
 pub(super) fn send(topic: &TopicName, stored: &StoredSchema, to: &RegionName, core: &BrokerContext, out: &mut Outbox) {
-    let (key, version, writer) =
-        (Key::Schema(topic.clone(), stored.version).text(), stored.version, core.options.region);
+    let key = Key::Schema(topic.clone(), stored.version).text();
     let value = Some(encode(&stored.schema, stored.registered_ms));
-    out.effect(BrokerEffect::Region {
-        to: to.clone(),
-        group: 0,
-        frame: RegionFrame::Policy { key, version, writer, value },
-    });
+    out.send_record(to.clone(), key, stored.version, core.options.region, value);
 }
 
 /// The connected regions, without this one, that a topic replicates to.
@@ -141,7 +134,7 @@ pub(crate) fn is_known_version(
             "topic {topic} has another schema {version} in region {from}, registered before the namespace was \
              replicated: consumers here read messages from there with the wrong one; register the schemas anew"
         );
-        out.effect(BrokerEffect::Alarm { text });
+        out.alarm(text);
     }
     true
 }

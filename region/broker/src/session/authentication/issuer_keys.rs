@@ -15,12 +15,13 @@ use crate::session::authentication::Authentication;
 use crate::session::env::SessionEnv;
 use crate::session::handles::revocation::RecheckQueue;
 use crate::session::table::Phase;
-use api::admin_command::{AdminFailure, AdminReply, FailureKind};
+use api::admin_command::{AdminReply, FailureKind};
 use api::event::ErrorCode;
 use api::io::{AdminId, BrokerEffect, ConnId};
 use api::request::{ConnectRequest, Credentials};
 use auth::FetchedKeys;
 use std::collections::{BTreeMap, BTreeSet};
+use topic::call::reply::fail;
 
 /// A proxy's token and that of its client may come from two issuers.
 const FETCHES_MAX: u8 = 2;
@@ -86,8 +87,7 @@ impl Authentication {
         let waiting: usize = self.key_waiters.by_issuer.values().map(|waiters| waiters.admins.len()).sum();
         if waiting >= ADMINS_MAX {
             let reason = format!("{ADMINS_MAX} requests wait for keys of issuers already: try again in a moment");
-            let reply = AdminReply::Failed(AdminFailure::new(FailureKind::Unavailable, reason));
-            return env.router.out.effect(BrokerEffect::Admin { id, reply }); // I4
+            return fail(env.router.out, id, FailureKind::Unavailable, reason); // I4
         }
         self.waiters_of(issuer, env).admins.push(id);
     }

@@ -39,8 +39,7 @@ impl Authentication {
                     }
                 };
                 let caller = audit_caller(Some(identity.caller()));
-                env.audit_auth_failure(conn, caller, text);
-                env.reject_connection(conn, ErrorCode::Unauthenticated, text);
+                env.reject_auth(conn, caller, ErrorCode::Unauthenticated, text);
             }
         }
     }
@@ -68,8 +67,7 @@ impl Authentication {
         };
         if let Err((code, text)) = outcome {
             let caller = audit_caller(Some(identity.caller()));
-            env.audit_auth_failure(conn, caller, &text);
-            return env.reject_connection(conn, code, &text);
+            return env.reject_auth(conn, caller, code, &text);
         }
         // The new token may lack a role that open producers and consumers depend on.
         rechecks.add(env.now, [conn]);

@@ -41,7 +41,7 @@ impl ConsumerHandle {
     /// Stops counting the consumer for its tenant.
     pub(super) fn release(&self, usage: &mut ResourceUsage) {
         if !self.is_backup {
-            usage.release_consumer(self.topic.tenant());
+            usage.release(self.topic.tenant(), Resource::Consumers);
         }
     }
 }
@@ -241,9 +241,7 @@ impl Consumers {
         if same && joined == Some(true) {
             env.router.out.emit(conn, ClientEvent::Success { request_id: request.request_id });
             self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
-                let topic = topic.persistent()?;
-                let id = topic.path.subs.by_name.get(name).copied()?;
-                topic.path.with_sub(id, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
+                topic.persistent()?.path.with_named(name, env, |sub, env| sub.restart_consumer(key, request.epoch, env))
             });
             return Ok(());
         }
@@ -351,7 +349,8 @@ impl Consumers {
             }
             Some(gone) => {
                 env.router.with_persistent(gone.slot, |topic, env| {
-                    topic.path.subs.handle_late_ack(&gone.subscription, conn, request, &mut topic.path.log, env)
+                    let name = &gone.subscription;
+                    topic.path.with_local_ack(name, request, env, |sub, ack, env| sub.handle_late_ack(conn, ack, env))
                 });
             }
             None => {
@@ -390,7 +389,9 @@ impl Consumers {
         }
         self.with_consumer(conn, request.consumer_id, env, |topic, name, key, env| {
             if let Some(topic) = topic.persistent() {
-                topic.path.subs.handle_failed(name, key, &request, &mut topic.path.log, env);
+                request.failed = topic.path.log.local_positions(&request.failed);
+                request.returned = topic.path.log.local_positions(&request.returned);
+                topic.path.with_named(name, env, |sub, env| sub.handle_failed(key, &request, env));
             }
         });
     }

@@ -89,7 +89,7 @@ impl Producers {
         let (Some(session), Some(own)) = (env.sessions.get(&conn), self.by_conn.get_mut(&conn)) else { return };
         if let Some(handle) = own.open.remove(&producer_id) {
             own.closed.insert(producer_id, session.last_received + env.router.core.options.keep_alive);
-            env.sessions.usage.release_producer(handle.topic.tenant());
+            env.sessions.usage.release(handle.topic.tenant(), Resource::Producers);
         }
     }
 
@@ -265,7 +265,7 @@ impl Producers {
         let Some(handle) = handle else {
             return env.router.out.emit(conn, ClientEvent::Success { request_id });
         };
-        env.sessions.usage.release_producer(handle.topic.tenant());
+        env.sessions.usage.release(handle.topic.tenant(), Resource::Producers);
         let answered = env.router.with_topic(handle.slot, |topic, env| topic.close_producer(key, request_id, env));
         if answered.is_none() {
             env.router.out.emit(conn, ClientEvent::Success { request_id });

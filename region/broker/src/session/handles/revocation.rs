@@ -187,8 +187,7 @@ impl RecheckQueue {
         let Phase::Active(identity) = &session.phase else { return Recheck::Done };
         if let Err(error) = env.router.core.admit(identity.caller(), Interface::Binary, env.now.wall_ms) {
             let (caller, text) = (audit_caller(Some(identity.caller())), error.to_string());
-            env.audit_auth_failure(conn, caller, &text);
-            env.reject_connection(conn, ErrorCode::Unauthenticated, &text);
+            env.reject_auth(conn, caller, ErrorCode::Unauthenticated, &text);
             return Recheck::Done;
         }
         let mut result = Recheck::Done;

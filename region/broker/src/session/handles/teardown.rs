@@ -7,17 +7,12 @@
 
 use super::consume::ConsumerHandle;
 use super::produce::ProducerHandle;
+use crate::router::TopicRouter;
 use api::client::{ConsumerKey, ProducerKey};
 use api::io::ConnId;
-use base::{Mono, OwnerId, SubscriptionName};
+use base::Mono;
+use context::work::HANDLE_UNITS;
 use std::collections::{BTreeMap, VecDeque};
-
-/// One producer or consumer, with the slot of its topic.
-#[derive(Debug)]
-pub(crate) enum Orphan {
-    Producer(OwnerId, ProducerKey),
-    Consumer(OwnerId, SubscriptionName, ConsumerKey),
-}
 
 #[derive(Debug)]
 struct Closed {
@@ -32,13 +27,15 @@ impl Closed {
         self.producers.is_empty() && self.consumers.is_empty()
     }
 
-    fn pop(&mut self) -> Option<Orphan> {
+    /// Removes one handle from its topic, producers first.
+    fn remove_next(&mut self, router: &mut TopicRouter<'_>) {
         let conn = self.conn;
         if let Some((producer_id, handle)) = self.producers.pop_first() {
-            return Some(Orphan::Producer(handle.slot, ProducerKey { conn, producer_id }));
+            router.with_topic(handle.slot, |topic, env| topic.remove_producer(ProducerKey { conn, producer_id }, env));
+        } else if let Some((consumer_id, handle)) = self.consumers.pop_first() {
+            let key = ConsumerKey { conn, consumer_id };
+            router.with_topic(handle.slot, |topic, env| topic.close_consumer(&handle.subscription, key, env));
         }
-        let (consumer_id, handle) = self.consumers.pop_first()?;
-        Some(Orphan::Consumer(handle.slot, handle.subscription, ConsumerKey { conn, consumer_id }))
     }
 }
 
@@ -63,12 +60,15 @@ impl Teardown {
         }
     }
 
-    pub(crate) fn pop(&mut self) -> Option<Orphan> {
-        let orphan = self.closed.front_mut()?.pop();
-        if self.closed.front().is_some_and(Closed::is_empty) {
-            self.closed.pop_front();
+    /// Removes handles from their topics until the step's work budget is spent.
+    pub(crate) fn advance(&mut self, router: &mut TopicRouter<'_>) {
+        while !router.out.work.is_spent()
+            && let Some(closed) = self.closed.front_mut()
+        {
+            router.out.work.add(HANDLE_UNITS);
+            closed.remove_next(router);
+            self.closed.pop_front_if(|closed| closed.is_empty());
         }
-        orphan
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Mono> {

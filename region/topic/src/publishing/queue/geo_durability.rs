@@ -19,7 +19,6 @@ use crate::publishing::receipts::{BlockReason, Confirmed, Receipt};
 use crate::replication::links::Links;
 use api::client::ProducerKey;
 use api::event::{ClientEvent, ErrorCode, ProducerReady};
-use api::io::BrokerEffect;
 use base::{Mono, Now, Position, RegionName, earliest};
 use entry::EntryView;
 use std::collections::BTreeSet;
@@ -241,7 +240,7 @@ impl PublishQueue {
         {
             let text =
                 format!("{}; `meridian geo status` counts all topics that wait", self.describe_block(&block, log, env));
-            env.out.effect(BrokerEffect::Alarm { text });
+            env.out.alarm(text);
         }
     }
 

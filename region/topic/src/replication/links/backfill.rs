@@ -14,7 +14,6 @@ use crate::TopicEnv;
 use crate::log::TopicLog;
 use crate::log::requests::{ReadResult, Requester};
 use crate::replication::links::{Links, send};
-use api::io::BrokerEffect;
 use api::usage::Amount;
 use base::{Effects, LedgerId, Mono, Now, Position, RegionId, RegionName, RequestId, earliest};
 use context::BrokerContext;
@@ -145,7 +144,7 @@ impl Links {
                         let origin = env.core.region_names.get(&key.origin).map_or("unknown", RegionName::as_str);
                         let text =
                             format!("entries of region {origin} in {} for region {}: {alarm}", log.name(), key.to);
-                        env.out.effect(BrokerEffect::Alarm { text });
+                        env.out.alarm(text);
                     }
                 }
             }

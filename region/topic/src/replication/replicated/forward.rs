@@ -15,6 +15,7 @@ use crate::replication::links::Links;
 use crate::replication::replicated::redirects::redirect_consumer;
 use crate::replication::replicated::{ReplicatedSubs, send_sync, send_sync_reply};
 use crate::subscriptions::Subscriptions;
+use crate::subscriptions::creation::CreationWaiter;
 use crate::{TopicEnv, WAITERS_MAX};
 use api::admin_command::StartAt;
 use api::client::{ConsumerKey, Durability};
@@ -204,6 +205,6 @@ fn create_as_requested(
         InitialPosition::Latest => StartAt::Latest,
         InitialPosition::Time(ms) => StartAt::Time(ms),
     };
-    subs.create_subscription_as(name, start, properties, log, env);
+    subs.create_subscription(name, start, properties, CreationWaiter::Internal, log, env);
     CreateStatus::Creating
 }

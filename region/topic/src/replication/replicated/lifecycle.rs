@@ -20,7 +20,7 @@ use crate::replication::replicated::{
     Attempt, ReplicatedSubs, WAITING_MAX, cursor_view, mark_delete_before, send_sync_reply,
 };
 use crate::subscriptions::Subscriptions;
-use crate::subscriptions::creation::set_unconfirmed;
+use crate::subscriptions::creation::{CreationWaiter, set_unconfirmed};
 use api::admin_command::StartAt;
 use api::properties::{EPOCH_START, REPLICATED, UNCONFIRMED, mark_replicated};
 use base::{Position, RegionName, SubscriptionName};
@@ -220,7 +220,7 @@ fn create_from_sync(
     let epoch_state = sync.epoch_state.clone().started_at(to, &log.state().origin_index);
     let mut properties = BTreeMap::from([(EPOCH_START.to_owned(), epoch_state.to_text())]);
     mark_replicated(&mut properties);
-    subs.create_subscription_as(name.clone(), StartAt::After(to), properties, log, env);
+    subs.create_subscription(name.clone(), StartAt::After(to), properties, CreationWaiter::Internal, log, env);
 }
 
 fn is_unconfirmed(id: SubId, region: &RegionName, log: &TopicLog, subs: &Subscriptions) -> bool {

@@ -12,14 +12,14 @@
 //!   client gives up if its first command is rejected.
 
 use crate::TopicEnv;
-use crate::call::spec::{ProducerSpec, SubscribeSpec};
+use crate::call::spec::{ProducerSpec, SubscribeSpec, reject_consumer};
 use crate::log::TopicLog;
 use crate::replication::links::Links;
 use crate::replication::replicated::ReplicatedSubs;
 use crate::subscriptions::Subscriptions;
 use api::client::{ConsumerSpec, Durability};
 use api::client_library::ClientLibrary;
-use api::event::{BrokerUrls, ClientEvent, ErrorCode, ProducerReady, Redirected};
+use api::event::{BrokerUrls, ClientEvent, ErrorCode, Redirected};
 use base::{Mono, RegionName, TopicName};
 use context::outbox::TopicEvent;
 use context::primary::{Routing, SERVED_PROPERTY, is_served_everywhere};
@@ -36,12 +36,6 @@ pub enum LastSequenceId {
     /// `None`: the name is new, or deduplication is off.
     Known(Option<u64>),
     Unknown,
-}
-
-/// The success response for a producer that is redirected at once; it echoes the request's values.
-fn ready_for_redirect(spec: &ProducerSpec, last_sequence_id: Option<u64>) -> ProducerReady {
-    let ProducerSpec { request_id, schema_version, topic_epoch, .. } = *spec;
-    ProducerReady { request_id, name: spec.name.clone(), last_sequence_id, schema_version, topic_epoch }
 }
 
 /// The URLs that a topic's clients are redirected to; empty while the region is unknown.
@@ -74,7 +68,7 @@ pub fn redirect_if_remote(
     let (conn, producer_id) = (spec.key.conn, spec.key.producer_id);
     let is_accepted = match last {
         LastSequenceId::Known(last) if env.out.can_redirect(conn, &redirect) => {
-            env.out.emit(conn, ClientEvent::ProducerReady(Box::new(ready_for_redirect(spec, last)))); // I7
+            env.out.emit(conn, ClientEvent::ProducerReady(spec.ready(last, spec.topic_epoch))); // I7
             true
         }
         _ => false,
@@ -130,15 +124,11 @@ impl ReplicatedSubs {
             return false;
         }
         let Some((redirect, text)) = redirect_for(log.name(), routing, env) else { return false };
-        let (conn, consumer_id) = (spec.consumer.key.conn, spec.consumer.key.consumer_id);
         match routing {
-            Routing::Remote(primary) if env.out.can_redirect(conn, &redirect) => {
+            Routing::Remote(primary) if env.out.can_redirect(spec.consumer.key.conn, &redirect) => {
                 self.forward_subscribe(spec, primary, log, subs, links, env)
             }
-            _ => {
-                env.out.emit(conn, spec.consumer.rejection(ErrorCode::NotReady, &text));
-                env.out.notify(TopicEvent::ConsumerGone { conn, consumer_id });
-            }
+            _ => reject_consumer(&spec.consumer, ErrorCode::NotReady, &text, env.out),
         }
         true
     }
