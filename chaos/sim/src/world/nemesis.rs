@@ -37,6 +37,7 @@ pub enum Fault {
     },
     Thaw {
         host: usize,
+        boot: u64,
     },
     Cut {
         link: usize,
@@ -257,7 +258,9 @@ impl World {
             }
             Fault::Restart { host } => self.start_host(host),
             Fault::Freeze { host, for_time } => self.freeze(host, for_time),
-            Fault::Thaw { host } => self.thaw(host),
+            // The process that was frozen has crashed. A pause of its successor lasts for its own time.
+            Fault::Thaw { host, boot } if boot != self.hosts[host].boot && !self.hosts[host].is_awake() => (),
+            Fault::Thaw { host, .. } => self.thaw(host),
             Fault::CutPeers { pairs, for_time } => {
                 self.peers.cut(&pairs);
                 self.queue.schedule(self.now + for_time, Event::Fault(Fault::HealPeers { pairs }));
@@ -332,7 +335,7 @@ impl World {
     fn freeze(&mut self, host: usize, for_time: Time) {
         let Some(process) = self.hosts[host].process.as_mut().filter(|process| !process.frozen) else { return };
         process.frozen = true;
-        self.queue.schedule(self.now + for_time, Event::Fault(Fault::Thaw { host }));
+        self.queue.schedule(self.now + for_time, Event::Fault(Fault::Thaw { host, boot: self.hosts[host].boot }));
         if for_time > IDLE_TIMEOUT {
             self.break_ends(host);
         }
