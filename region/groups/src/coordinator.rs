@@ -116,7 +116,8 @@ impl Coordinator {
         let last = table.get(rows::EPOCH).map_or(Some(&[0; 8]), <[u8]>::first_chunk).ok_or(CorruptEntry)?;
         // The clock covers a table that was deleted, or is another region's.
         let epoch = u64::from_be_bytes(*last).saturating_add(1).max(now.wall_ms);
-        let opened = table.write(&[Change::Put(rows::EPOCH, &epoch.to_be_bytes())]);
+        let term = table.get(rows::EPOCH).and_then(rows::term_of);
+        let opened = table.write(&[Change::Put(rows::EPOCH, &rows::encode_epoch(epoch, term))]);
         let stored = read_groups(&mut table, opened, now).ok_or(CorruptEntry)?;
         let mut coordinator = Self {
             share: ShareGroups::read(&table).ok_or(CorruptEntry)?,

@@ -2,7 +2,7 @@
 //!
 //! | key | value |
 //! |---|---|
-//! | `e` | the epoch of member ids |
+//! | `e` | the epoch of member ids, and the term of the primary record that the members belong to, if it is known |
 //! | `S`, group | the topics of a share group (`share`) |
 //! | `g`, group | its last completed generation, with members and assignments |
 //! | `k`, group, … | members with the consumer protocol (`consumer::store`) |
@@ -22,6 +22,15 @@ use std::time::Duration;
 pub(crate) const EPOCH: &[u8] = b"e";
 pub(crate) const GROUPS: &[u8] = b"g";
 pub(crate) const OFFSETS: &[u8] = b"o";
+
+pub(crate) fn encode_epoch(epoch: u64, term: Option<u64>) -> Vec<u8> {
+    std::iter::once(epoch).chain(term).flat_map(u64::to_be_bytes).collect()
+}
+
+/// The term in the row of the epoch. An older version drops it when it opens the table.
+pub(crate) fn term_of(value: &[u8]) -> Option<u64> {
+    value.get(size_of::<u64>()..)?.try_get_u64().ok()
+}
 
 /// The prefix of the keys of a group's offsets in one topic.
 pub(crate) fn topic_prefix(group: &str, topic: &str) -> Vec<u8> {

@@ -56,6 +56,7 @@ impl GroupHost {
             Some(State::Running { coordinator, txns, .. }) => {
                 let to = call.requester();
                 let GroupRequest { namespace, group, op, isolation, .. } = call.request;
+                regions::apply_term(coordinator, &namespace, env);
                 let caller = call.caller.as_ref().map(OwnedCaller::as_caller);
                 env.out.work.add(1 + op.items() as u64);
                 let catalog = Namespace { name: &namespace, caller, core: env.core };
@@ -183,12 +184,15 @@ impl GroupHost {
 
     fn finish_loading(&mut self, opened: Result<Coordinator, CorruptEntry>, path: &DataPath, env: &mut TopicEnv<'_>) {
         let state = match opened {
-            Ok(mut coordinator) => State::Running {
-                replication: GroupReplication::new(env.core.options.region, &mut coordinator),
-                txns: TxnOffsets::open(&coordinator),
-                coordinator: Box::new(coordinator),
-                writer: TableWriter::default(),
-            },
+            Ok(mut coordinator) => {
+                regions::apply_term(&mut coordinator, path.log.name().namespace(), env);
+                State::Running {
+                    replication: GroupReplication::new(env.core.options.region, &mut coordinator),
+                    txns: TxnOffsets::open(&coordinator),
+                    coordinator: Box::new(coordinator),
+                    writer: TableWriter::default(),
+                }
+            }
             Err(error) => {
                 let namespace = path.log.name().namespace();
                 let text = format!(

@@ -65,6 +65,7 @@ fn call_group(broker: &mut TestBroker, op: GroupOp) -> Result<GroupReply, GroupE
         broker.advance(Duration::ZERO);
     }
     let events = broker.events.remove(&9).unwrap();
+    broker.handle(BrokerInput::Client(ClientInput::Closed { conn }));
     let Some(ClientEvent::Group(response)) = events.last() else { panic!("{events:?}") };
     response.outcome.clone()
 }
@@ -150,6 +151,27 @@ fn a_region_that_returns_during_the_failback_forgets_its_old_members() {
     create_coordinator(&mut regions, EAST);
     set_primary(&mut regions, WEST, EAST);
     assert_eq!(heartbeat(&mut regions.brokers[EAST], joined.epoch), Err(GroupError::UnknownMember));
+}
+
+#[test]
+fn members_survive_a_restart_but_no_failover_that_their_coordinator_missed() {
+    let mut regions = with_kafka_ports();
+    set_primary(&mut regions, EAST, EAST);
+    for has_failover in [false, true, false] {
+        let joined = heartbeat(&mut regions.brokers[EAST], 0);
+        let Ok(GroupReply::ConsumerHeartbeat(joined)) = joined else { panic!("{joined:?}") };
+        regions.cut();
+        regions.brokers[EAST].restart();
+        if has_failover {
+            change_primary(&mut regions, WEST, PrimaryTransition::Failover { home: region(WEST) });
+            // East never learns that it was a standby.
+            change_primary(&mut regions, WEST, PrimaryTransition::Failover { home: region(EAST) });
+        }
+        regions.connect();
+        regions.settle();
+        let error = heartbeat(&mut regions.brokers[EAST], joined.epoch).err();
+        assert_eq!(error, has_failover.then_some(GroupError::UnknownMember));
+    }
 }
 
 #[test]

@@ -9,6 +9,8 @@
 //! - I3  a batch has about [`BATCH_BYTES`], and at most [`CHANGED_MAX`] keys wait for a region.
 //! - I4  members also join again at a failback. When librdkafka goes back to where the logs diverge, it drops the records that it
 //!   has prefetched before that offset, and must not commit past them.
+//! - I5  members belong to one term of the primary record. A coordinator that was not loaded while its region was a standby, or
+//!   whose region never learned that it was one, removes them too.
 //!
 //! **Tests**  `replication/tests.rs`.
 
@@ -95,10 +97,7 @@ impl GroupReplication {
         regions.iter().filter(|_| sends).for_each(|region| _ = self.peers.entry(*region).or_default());
         match (std::mem::replace(&mut self.role, role), role) {
             (before, _) if before == role => (),
-            (_, RegionRole::Standby) => {
-                coordinator.table.write(&[rows::GROUPS, CONSUMERS].map(Change::RemovePrefix)); // I2
-                reload(coordinator, now);
-            }
+            (_, RegionRole::Standby) => remove_members(coordinator, now), // I2
             (_, RegionRole::Leaving(to)) => {
                 if let Some(peer) = self.peers.get_mut(&to) {
                     peer.changed.extend(coordinator.table.rows(rows::GROUPS).map(|(key, _)| (key.to_vec(), 0)));
@@ -229,6 +228,25 @@ impl GroupReplication {
         }
         coordinator.finish(name.to_owned(), slot, step);
     }
+}
+
+impl Coordinator {
+    /// Takes the term of the primary record, and removes the members of an earlier one (I5).
+    pub fn apply_term(&mut self, term: u64, now: Now) {
+        let stored = self.table.get(rows::EPOCH).and_then(rows::term_of);
+        if stored >= Some(term) {
+            return;
+        }
+        if stored.is_some() && self.table.rows(rows::GROUPS).next().is_some() {
+            remove_members(self, now);
+        }
+        self.table.write(&[Change::Put(rows::EPOCH, &rows::encode_epoch(self.ids.epoch, Some(term)))]);
+    }
+}
+
+fn remove_members(coordinator: &mut Coordinator, now: Now) {
+    coordinator.table.write(&[rows::GROUPS, CONSUMERS].map(Change::RemovePrefix));
+    reload(coordinator, now);
 }
 
 fn member_change(item: &Item) -> Option<Change<'_>> {

@@ -26,6 +26,14 @@ pub(super) fn role(namespace: &NamespaceName, core: &BrokerContext) -> RegionRol
     }
 }
 
+/// Removes the members from before a failover. Called when the table is loaded, and before each request or frame.
+pub(super) fn apply_term(coordinator: &mut Coordinator, namespace: &NamespaceName, env: &TopicEnv<'_>) {
+    let directory = &env.core.directory;
+    if directory.namespace(namespace).is_some_and(|policies| policies.replication_clusters.len() > 1) {
+        coordinator.apply_term(directory.primary(namespace).map_or(0, |record| record.term), env.now);
+    }
+}
+
 /// The namespace's other regions.
 pub fn peer_regions(namespace: &NamespaceName, core: &BrokerContext) -> Vec<RegionId> {
     let own = &core.options.region_name;
@@ -58,6 +66,7 @@ pub(super) fn exchange(
     let (core, catalog) = (env.core, Namespace { name, caller: None, core: env.core });
     replication.configure(role(name, core), &peer_regions(name, core), coordinator, env.now);
     if let Some(frame) = received {
+        apply_term(coordinator, name, env);
         replication.handle_frame(frame, coordinator, &catalog, env.now);
     }
     for (region, frame) in replication.take_frames(coordinator, &catalog, env.now) {
