@@ -50,8 +50,10 @@ pub(crate) fn create(context: &Context<'_>, call: Call) -> Next {
 fn create_on(parts: &[TopicName], op: &TopicOp) -> Next {
     Step::commands(for_each(parts, op), |_, replies| {
         // On a partitioned topic this fills in the missing ones: `AlreadyExists` is an error only if all partitions report it.
-        let all_failed = replies.iter().all(|reply| matches!(reply, AdminReply::Failed(_)));
-        check_all(replies, (!all_failed).then_some(FailureKind::AlreadyExists))?;
+        let all_exist = replies
+            .iter()
+            .all(|reply| matches!(reply, AdminReply::Failed(failure) if failure.kind == FailureKind::AlreadyExists));
+        check_all(replies, (!all_exist).then_some(FailureKind::AlreadyExists))?;
         Ok(Step::Reply(no_content()))
     })
 }
