@@ -1,10 +1,14 @@
 //! Tests of a replicated subscription that is deleted and recreated, in two regions.
 
+use super::primary::set_primary;
 use super::replicated::{EAST, Regions, WEST};
+use crate::fixture::clients::earliest;
 use api::admin_command::{AdminReply, Force, StartAt, TopicOp};
 use api::properties::mark_replicated;
-use base::SubscriptionName;
+use base::{SubscriptionName, TopicName};
 use std::collections::BTreeMap;
+use tenancy::keys;
+use wire::pulsar::CommandSubscribe;
 use wire::pulsar::command_subscribe::SubType;
 
 fn name() -> SubscriptionName {
@@ -147,6 +151,44 @@ fn i3_a_new_subscription_at_the_end_drops_the_backlog_only_where_it_is_not_consu
         regions.create(WEST, StartAt::Latest);
         regions.converge();
         assert_eq!((regions.backlog(EAST), regions.backlog(WEST)), (backlog, 0));
+    }
+}
+
+#[test]
+fn i4_a_queue_that_another_region_recreated_keeps_the_acknowledgements_of_the_primary() {
+    let queue = || SubscriptionName::parse("amqp").unwrap();
+    for (uses_amqp, backlog) in [(false, 3), (true, 1)] {
+        let mut regions = Regions::new();
+        set_primary(&mut regions, EAST, EAST);
+        let state = TopicName::parse("persistent://acme/orders/__transaction_amqp").unwrap();
+        if uses_amqp {
+            regions.brokers[EAST].put(keys::topic_key(&state), &serde_json::json!({}));
+        }
+        regions.brokers[EAST].connect(2);
+        let subscribe = CommandSubscribe {
+            subscription: queue().to_string(),
+            replicate_subscription_state: Some(true),
+            ..earliest(1, SubType::Shared)
+        };
+        regions.brokers[EAST].subscribe(2, subscribe);
+        regions.settle();
+        regions.publish(EAST, &["a0"]);
+
+        regions.cut();
+        let mut properties = BTreeMap::new();
+        mark_replicated(&mut properties);
+        regions.must(WEST, TopicOp::DeleteSubscription { name: queue(), force: Force::Yes });
+        regions.must(WEST, TopicOp::CreateSubscription { name: queue(), start: StartAt::Latest, properties });
+        regions.brokers[WEST].sent.clear();
+        regions.brokers[EAST].flow(2, 10);
+        regions.publish(EAST, &["a1", "a2", "a3"]);
+        regions.brokers[EAST].ack(2, &[0, 1, 3], None);
+        regions.converge();
+        for broker in &mut regions.brokers {
+            let replies = broker.topic_op(TopicOp::Stats);
+            let [AdminReply::Stats(stats)] = &replies[..] else { panic!("{replies:?}") };
+            assert_eq!(stats.subscriptions["amqp"].backlog.msg_backlog, backlog, "uses AMQP: {uses_amqp}");
+        }
     }
 }
 

@@ -7,9 +7,11 @@
 //! **Invariants**
 //! - I1  a deleted subscription stays deleted, and one that an operator took out of replication stays local, whatever other
 //!   regions send about the same or an older generation.
-//! - I2  acknowledgements of one generation never count in another.
+//! - I2  acknowledgements of one generation never count in another, except by I4.
 //! - I3  a new generation from another region does not skip the backlog of a region that is serving the subscription. The primary
 //!   region has the others return to its backlog, since one of them may take over.
+//! - I4  a new generation from another region does not move the cursor of an AMQP queue in the primary region: a failover has undone
+//!   that deletion, and the queue is still the old one. The other regions adopt the primary's cursor.
 //!
 //! **Tests**  `region/broker/src/topic_tests/generations.rs`.
 
@@ -29,6 +31,8 @@ use link::cursors::{AckSync, ControlFrame, CursorView, Epoch, EpochState, SyncAc
 use std::collections::BTreeMap;
 use subscription::MoveReply;
 use subscription::env::SubId;
+use tenancy::service::Kind;
+use tenancy::service::queue_names::is_queue_subscription;
 
 /// An ack sync from another region, with the local subscription that it is for.
 pub(crate) struct RoutedSync<'a> {
@@ -148,6 +152,13 @@ impl ReplicatedSubs {
         let (core, namespace) = (env.core, log.name().namespace());
         let is_primary = core.primary_record(namespace).is_some() && core.consumer_routing(namespace) == Routing::Local;
         let is_recreation = epoch_state.epoch == Epoch::first_of(epoch_state.epoch.generation());
+        let is_queue =
+            is_queue_subscription(sub.name().as_str()) && core.directory.has_state_topic(Kind::Amqp, namespace);
+        if is_recreation && is_primary && is_queue {
+            let base = log.state().origin_index.floors(cursor_view(Some(sub.cursor()), log).mark_delete());
+            let own = EpochState { epoch: epoch_state.epoch.after(core.options.region), start: base.clone(), base };
+            return self.change_epoch_without_reset(id, &own, log, subs, env); // I4
+        }
         if is_recreation && (is_primary || sub.is_active()) {
             let view = cursor_view(Some(sub.cursor()), log);
             let base = epoch_state.base.clone();
@@ -160,6 +171,21 @@ impl ReplicatedSubs {
         let to = start_of_epoch(&epoch_state, first, log);
         self.store_epoch_start(id, &epoch_state.started_at(to, &log.state().origin_index), log, subs);
         subs.with_sub(id, log, env, |sub, sub_env| sub.begin_reset(to, None, MoveReply::Ignore, sub_env));
+    }
+
+    fn change_epoch_without_reset(
+        &mut self,
+        id: SubId,
+        epoch_state: &EpochState,
+        log: &mut TopicLog,
+        subs: &mut Subscriptions,
+        env: &TopicEnv<'_>,
+    ) {
+        subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |all| {
+            all.insert(EPOCH_START.to_owned(), epoch_state.to_text());
+        });
+        self.state.or_default().resetting.insert(id);
+        subs.active.insert(id);
     }
 
     /// Defers a region's latest ack sync until the cursor is ready; the region resends the earlier ones.
@@ -186,12 +212,8 @@ impl ReplicatedSubs {
             return;
         }
         if is_unconfirmed(id, from, log, subs) {
-            let text = EpochState { epoch: Epoch::first_of(deleted.saturating_add(1)), ..epoch_state }.to_text();
-            subs.edit_cursor_properties(id, MoveReply::Ignore, log, env, |all| {
-                drop(all.insert(EPOCH_START.to_owned(), text))
-            });
-            self.state.or_default().resetting.insert(id);
-            subs.active.insert(id);
+            let next = EpochState { epoch: Epoch::first_of(deleted.saturating_add(1)), ..epoch_state };
+            self.change_epoch_without_reset(id, &next, log, subs, env);
         } else {
             self.state.or_default().deleted_in.entry(id).or_default().insert(from.clone());
         }
