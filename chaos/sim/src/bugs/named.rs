@@ -91,7 +91,7 @@ pub const NAMED: &[NamedBug] = &[
     // A policy that changes in a removed region does not reach the others when that region is added again.
     NamedBug { name: "ReturningRegionKeepsPolicy", workload: Workload::Lifecycle, seed: 6 },
     // The deletion of a namespace removes keys of a new namespace with the same name.
-    NamedBug { name: "PurgeAfterRecreation", workload: Workload::Lifecycle, seed: 3 },
+    NamedBug { name: "PurgeAfterRecreation", workload: Workload::Lifecycle, seed: 36 },
     // A node that was replaced during a pause responds from its memory (ADR 0040).
     NamedBug { name: "PausedOwnerResponds", workload: Workload::Pulsar, seed: 14 },
 ];
