@@ -96,11 +96,9 @@ impl Checkpointing {
 
     /// Applies a failover to the state of idempotent producers. Called when the topic is open, and when the primary region changed.
     pub(crate) fn apply_failover(&mut self, path: &mut DataPath, env: &mut TopicEnv<'_>) {
-        if path.log.is_ready()
-            && let Some(record) = env.core.directory.primary(path.log.name().namespace())
-            && record.failed_over
-        {
-            path.log.observe_failover(record.term);
+        if path.log.is_ready() {
+            let record = env.core.directory.primary(path.log.name().namespace());
+            path.log.observe_failover(record.filter(|record| record.failed_over).map(|record| record.term));
             self.save_failover(path, env);
         }
     }

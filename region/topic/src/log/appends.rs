@@ -69,9 +69,14 @@ impl TopicLog {
         self.state.idempotence.or_default().push(sequence);
     }
 
-    /// Lets each of Kafka's idempotent producers continue once after a gap.
-    pub(crate) fn observe_failover(&mut self, term: u64) {
-        self.state.idempotence.or_default().observe_failover(term);
+    /// Lets each of Kafka's idempotent producers continue once after a gap. `None`: the primary region did not come from a failover.
+    pub(crate) fn observe_failover(&mut self, term: Option<u64>) {
+        if let Some(idempotence) = self.state.idempotence.if_used() {
+            idempotence.replace_unknown_term(term.unwrap_or(0));
+        }
+        if let Some(term) = term {
+            self.state.idempotence.or_default().observe_failover(term);
+        }
     }
 
     /// Whether [`Self::observe_failover`] needs a checkpoint, which the caller then saves.

@@ -71,7 +71,7 @@ pub(crate) struct Idempotence {
     #[serde(skip)] // I2
     pushed: BTreeMap<u64, Progress>,
     /// The term of the last failover that was applied to `stored`.
-    #[serde(default)]
+    #[serde(default = "unknown_term")]
     failover_term: u64,
     /// No checkpoint has `failover_term` yet.
     #[serde(skip)]
@@ -79,6 +79,11 @@ pub(crate) struct Idempotence {
 }
 
 base::untouched!(Idempotence);
+
+/// The checkpoints of older versions have no term.
+fn unknown_term() -> u64 {
+    u64::MAX
+}
 
 impl Idempotence {
     /// Whether a batch is new.
@@ -150,6 +155,13 @@ impl Idempotence {
                 stored.is_remote = true;
                 stored.precedes_failover = precedes_failover;
             }
+        }
+    }
+
+    /// Assumes that the producers of an older version's checkpoint follow the failover with this term (I1).
+    pub(crate) fn replace_unknown_term(&mut self, term: u64) {
+        if self.failover_term == unknown_term() {
+            self.failover_term = term;
         }
     }
 
@@ -243,6 +255,17 @@ mod tests {
         state.observe_replicated(batch(1, 2, 3), 5);
         assert_eq!(state.check(batch(1, 6, 1)), Ok(DedupResult::New));
         assert!(!state.continues_remote(batch(1, 7, 1), false));
+    }
+
+    #[test]
+    fn an_upgrade_does_not_apply_an_earlier_failover_again() {
+        let mut state: Idempotence = serde_json::from_str(r#"{"stored":{}}"#).unwrap();
+        state.observe(batch(1, 0, 2), 1);
+        for (term, excuses_gap) in [(3, false), (4, true)] {
+            state.replace_unknown_term(term);
+            state.observe_failover(term);
+            assert_eq!(state.continues_remote(batch(1, 5, 1), false), excuses_gap);
+        }
     }
 
     #[test]
