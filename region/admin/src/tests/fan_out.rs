@@ -260,3 +260,16 @@ fn falls_back_to_plain_stats_for_an_older_node() {
     cluster.settle();
     assert_eq!(cluster.response_to(1, id).unwrap().json()["partitions"].as_object().unwrap().len(), 8);
 }
+
+#[test]
+fn a_subscription_that_a_partition_may_lack_is_not_reported_as_existing() {
+    for silent in [NodeId(2), NodeId(3)] {
+        let (mut cluster, path) = (spread(8, 7), format!("{TP}/subscription/s"));
+        cluster.ok(1, Put, &path, "");
+        let id = cluster.start(1, Put, &path, "");
+        cluster.messages.retain(|message| message.to != silent);
+        cluster.settle();
+        cluster.advance(OUTGOING_TIME_MAX);
+        assert_eq!(cluster.response_to(1, id).unwrap().status, 503);
+    }
+}

@@ -2,9 +2,7 @@
 
 use super::fixture::Fixture;
 use super::multi_node::TestCluster;
-use super::scripted::{exec, remote_topics};
 use crate::Method::{Delete, Get, Post, Put};
-use api::admin_command::{AdminFailure, AdminReply, FailureKind, TopicOp};
 use serde_json::json;
 use std::time::Duration;
 
@@ -126,14 +124,4 @@ fn a_reset_without_a_position_is_rejected() {
         let (status, reason) = fixture.rejected(Post, &format!("{ORDERS}/t/subscription/s/resetcursor"), body);
         assert!(status == 400 && reason.contains("ledgerId"), "'{body}': {status} {reason}");
     }
-}
-
-#[test]
-fn a_subscription_that_a_partition_may_lack_is_not_reported_as_existing() {
-    let response = exec(&mut remote_topics(), (Put, &format!("{ORDERS}/p/subscription/s"), ""), |topic, op| {
-        let fails = topic == "p-partition-1" && matches!(op, TopicOp::CreateSubscription { .. });
-        let kind = if fails { FailureKind::Internal } else { FailureKind::AlreadyExists };
-        AdminReply::Failed(AdminFailure::new(kind, topic))
-    });
-    assert_eq!(response.status, 500, "{}", response.body);
 }
