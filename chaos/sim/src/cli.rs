@@ -149,7 +149,9 @@ fn execute(words: &[String], elapsed: &(dyn Fn() -> Duration + Sync)) -> Result<
     let (command, rest) = words.split_first().ok_or("expected a command")?;
     let mut args = Args::parse(rest)?;
     args.checks_replay |= command == "meta";
-    args.check(command)?;
+    if let Err(reason) = args.check(command) {
+        eprintln!("warning: {reason}");
+    }
     let runner = || args.exact_bug().map(|bug| Runner { args: &args, bug, elapsed });
     let seeds = |default| args.seed.map_or_else(|| args.range(args.seeds.unwrap_or(default)), |seed| seed..seed + 1);
     Ok(match command.as_str() {

@@ -132,7 +132,7 @@ impl Args {
         Ok(())
     }
 
-    /// Rejects the options that the command would ignore.
+    /// Reports the first option that the command ignores.
     pub(super) fn check(&self, command: &str) -> Result<(), String> {
         if self.is_traced && (kind_named(command).is_none() || self.seed.is_none() || self.checks_replay) {
             return Err("--trace applies only to `sim KIND --seed N`, without --replay".to_owned());
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn options_that_a_command_would_ignore_are_errors() {
+    fn options_that_a_command_would_ignore_are_reported() {
         for (line, accepting, rejecting) in
             [("--seed 1 --trace", "run", "ledger"), ("--nodes 3", "kafka", "run"), ("--with kafka", "mixed", "mqtt")]
         {
