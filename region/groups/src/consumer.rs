@@ -57,7 +57,7 @@ pub(crate) struct ConsumerGroup {
     pub epoch: i32,
     pub members: BTreeMap<String, Consumer>,
     /// The member id of each static member.
-    instances: BTreeMap<String, String>,
+    pub instances: BTreeMap<String, String>,
     topics: Topics,
     /// The partitions that members are assigned or are revoking (I1).
     held: Assignment,

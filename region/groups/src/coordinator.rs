@@ -18,6 +18,7 @@ pub(crate) mod txn_offsets;
 
 use crate::consumer::store as consumer_rows;
 use crate::consumer_requests;
+use crate::fencing;
 use crate::group::{Group, Step};
 use crate::limits::{
     EMPTY_RETENTION, GROUPS_MAX, ITEMS_MAX, NAME_BYTES_MAX, NAMESPACE_BYTES_MAX, OFFSETS_RETENTION,
@@ -160,7 +161,7 @@ impl Coordinator {
 
     /// Handles a request whose sender may use the group.
     pub fn handle(&mut self, to: Requester, name: String, op: GroupOp, catalog: &dyn Catalog, now: Now) {
-        if let Err(error) = self.admit(&name, &op) {
+        if let Err(error) = self.admit(&name, &op, catalog) {
             return self.responses.push((to, Err(error)));
         }
         let (mut slot, mut step) = self.take(&name, now);
@@ -237,7 +238,10 @@ impl Coordinator {
         self.defer(self.share.written.unwrap_or(self.opened), vec![(to, outcome)], bytes);
     }
 
-    fn admit(&self, name: &str, op: &GroupOp) -> Result<(), GroupError> {
+    fn admit(&mut self, name: &str, op: &GroupOp, catalog: &dyn Catalog) -> Result<(), GroupError> {
+        if let Some(slot) = self.groups.get_mut(name) {
+            fencing::await_holder(&mut slot.group, op, catalog)?;
+        }
         let is_backlogged = self.waiting_count >= WAITING_MAX || self.waiting_bytes >= WAITING_BYTES_MAX;
         match op {
             GroupOp::List | GroupOp::Inspect(_) => Ok(()),

@@ -18,6 +18,7 @@ mod codec;
 mod consumer;
 mod consumer_requests;
 mod coordinator;
+mod fencing;
 mod group;
 pub mod limits;
 mod member;

@@ -54,6 +54,8 @@ pub(crate) struct MemberState {
     pub assignment: Bytes,
     /// The end of the session, unless a request waits.
     pub expires: Mono,
+    /// The value of `expires` when another process claimed its instance id (`fencing`).
+    pub disputed: Option<Mono>,
     /// Its Join while the group prepares a rebalance, its Sync while the group completes one.
     pub waiting: Option<Requester>,
     /// It has sent no Sync in this generation.

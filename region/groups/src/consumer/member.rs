@@ -63,6 +63,8 @@ pub(crate) struct Consumer {
     pub revoking: Assignment,
     pub target: Assignment,
     pub expires: Mono,
+    /// The value of `expires` when another process claimed its instance id (`fencing`).
+    pub disputed: Option<Mono>,
     pub revoke_by: Mono,
     /// When its topics and permissions are checked again.
     pub next_check: Mono,
@@ -70,7 +72,7 @@ pub(crate) struct Consumer {
 
 impl Consumer {
     /// A static member between two processes.
-    pub(super) fn is_away(&self) -> bool {
+    pub(crate) fn is_away(&self) -> bool {
         self.epoch == STATIC_LEAVE_EPOCH
     }
 

@@ -136,6 +136,20 @@ fn a_static_member_gets_its_partitions_back() {
 }
 
 #[test]
+fn with_a_primary_region_only_a_live_member_fences_another() {
+    let (fixture, [mut holder, mut foreign]) = (&mut Fixture::new(), ["a", "b"].map(|id| Client::fixed(id, "x")));
+    fixture.has_primary = true;
+    assert_eq!((holder.beat(fixture), foreign.beat(fixture)), (Ok(4), Err(GroupError::NotCoordinator)));
+    fixture.advance(HEARTBEAT_INTERVAL);
+    assert_eq!((holder.beat(fixture), foreign.beat(fixture)), (Ok(4), Err(GroupError::UnreleasedInstance)));
+
+    foreign.0.epoch = 5;
+    assert_eq!(foreign.beat(fixture), Err(GroupError::NotCoordinator));
+    fixture.advance(CONSUMER_SESSION_TIMEOUT);
+    assert_eq!(foreign.beat(fixture), Err(GroupError::UnknownMember));
+}
+
+#[test]
 fn an_empty_group_changes_its_protocol_and_keeps_its_offsets() {
     let (fixture, mut a) = (&mut Fixture::new(), Client::new("a", &["t"]));
     let classic = GroupOp::Join(join(&Member::default(), &["range"]));

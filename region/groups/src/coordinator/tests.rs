@@ -41,6 +41,31 @@ impl Catalog for Topics {
     }
 }
 
+/// The topics of a namespace that has a primary region.
+struct WithPrimary<'a>(&'a Topics);
+
+impl Catalog for WithPrimary<'_> {
+    fn topic(&self, name: &str) -> Option<TopicInfo> {
+        self.0.topic(name)
+    }
+
+    fn incarnation(&self, partition: &Partition) -> Option<Incarnation> {
+        self.0.incarnation(partition)
+    }
+
+    fn may_consume(&self, group: &str, partition: &Partition) -> bool {
+        self.0.may_consume(group, partition)
+    }
+
+    fn may_use(&self, group: &str) -> bool {
+        self.0.may_use(group)
+    }
+
+    fn epoch_region(&self) -> Option<base::RegionId> {
+        Some(base::RegionId(1))
+    }
+}
+
 pub(super) struct Fixture {
     pub coordinator: Coordinator,
     pub now: Now,
@@ -53,6 +78,7 @@ pub(super) struct Fixture {
     snapshot_start: usize,
     group: String,
     pub topics: Topics,
+    pub has_primary: bool,
 }
 
 impl Fixture {
@@ -68,6 +94,7 @@ impl Fixture {
             snapshot_start: 0,
             group: "g".to_owned(),
             topics: Topics(1),
+            has_primary: false,
         }
     }
 
@@ -115,7 +142,8 @@ impl Fixture {
     pub(super) fn send(&mut self, op: GroupOp) -> u64 {
         self.requests += 1;
         let to = Requester { conn: ConnId(1), request_id: self.requests };
-        self.coordinator.handle(to, self.group.clone(), op, &self.topics, self.now);
+        let catalog: &dyn Catalog = if self.has_primary { &WithPrimary(&self.topics) } else { &self.topics };
+        self.coordinator.handle(to, self.group.clone(), op, catalog, self.now);
         self.settle();
         self.requests
     }
@@ -298,6 +326,20 @@ fn the_end_of_a_session_or_a_leave_starts_a_rebalance() {
     assert_eq!(f.call(GroupOp::Leave(members)), each(&[Err(UnknownMember), Ok(())]));
     f.restart();
     assert_eq!(f.state(), (GroupState::Empty, 0));
+}
+
+#[test]
+fn with_a_primary_region_only_a_live_member_fences_another() {
+    let mut f = Fixture { has_primary: true, ..Fixture::new() };
+    let holder = f.form(vec![fixed("a")]).remove(0);
+    let foreign = Member { id: format!("a-{:032x}", 1), ..holder.clone() };
+    assert_eq!(f.heartbeat(&foreign, 1), Err(GroupError::NotCoordinator));
+    f.advance(SESSION / 2);
+    assert_eq!((f.heartbeat(&holder, 1), f.heartbeat(&foreign, 1)), (Ok(()), Err(FencedInstance)));
+
+    assert_eq!(f.heartbeat(&foreign, 1), Err(GroupError::NotCoordinator));
+    f.advance(SESSION);
+    assert_eq!(f.heartbeat(&foreign, 1), Err(UnknownMember));
 }
 
 #[test]

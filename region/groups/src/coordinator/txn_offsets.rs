@@ -81,7 +81,7 @@ impl TxnOffsets {
         catalog: &dyn Catalog,
         now: Now,
     ) {
-        if let Err(error) = coordinator.admit(&name, &op) {
+        if let Err(error) = coordinator.admit(&name, &op, catalog) {
             return coordinator.responses.push((to, Err(error)));
         }
         let (mut slot, step) = coordinator.take(&name, now);
