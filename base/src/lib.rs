@@ -12,6 +12,7 @@ mod entry;
 mod error;
 mod ids;
 mod interval;
+pub mod json;
 pub mod lazy_box;
 mod log;
 mod map;

@@ -1,5 +1,6 @@
 //! Message payloads in JSON output. A payload that is JSON is embedded, which is easier to use with jq than a string.
 
+use base::json::minify;
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -31,15 +32,4 @@ impl JsonPayload {
         }
         RawValue::from_string(original).map_or_else(|_| Self::Value(text.into()), Self::Verbatim)
     }
-}
-
-/// Removes the whitespace between the tokens of valid JSON.
-fn minify(json: &str) -> String {
-    let (mut is_in_string, mut is_escaped) = (false, false);
-    let is_kept = |letter: &char| {
-        is_in_string ^= *letter == '"' && !is_escaped;
-        is_escaped = *letter == '\\' && !is_escaped;
-        is_in_string || !letter.is_ascii_whitespace()
-    };
-    json.chars().filter(is_kept).collect()
 }

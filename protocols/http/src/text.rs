@@ -1,5 +1,6 @@
 //! Lenient decoding of client input: Base64 and JSON.
 
+use base::json::minify;
 use base64::Engine;
 use base64::alphabet;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
@@ -45,20 +46,9 @@ impl<'de> Deserialize<'de> for Json {
         match <&RawValue>::deserialize(from)?.get() {
             "null" => Ok(Self::Null),
             text if text.starts_with('"') => serde_json::from_str(text).map(Self::Text).map_err(D::Error::custom),
-            text => Ok(Self::Other(without_whitespace(text))),
+            text => Ok(Self::Other(minify(text))),
         }
     }
-}
-
-/// Removes the whitespace between the tokens of valid JSON. Parsing it instead would round its numbers.
-fn without_whitespace(json: &str) -> String {
-    let (mut is_in_string, mut is_escaped) = (false, false);
-    let is_kept = |c: &char| {
-        is_in_string ^= *c == '"' && !is_escaped;
-        is_escaped = *c == '\\' && !is_escaped;
-        is_in_string || !c.is_ascii_whitespace()
-    };
-    json.chars().filter(is_kept).collect()
 }
 
 #[cfg(test)]
