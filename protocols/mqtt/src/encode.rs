@@ -4,6 +4,7 @@
 //! Identifier, and writes a wrong failure code in the SUBACK of MQTT 3.
 
 use crate::failure::{Code, Failure};
+use base::varint;
 use bytes::BufMut;
 use mqtt_proto::Protocol;
 use mqtt_proto::v5::{self, PropertyId};
@@ -21,12 +22,8 @@ const DISCONNECT: u8 = 0xE0;
 /// The largest Remaining Length.
 const PACKET_BYTES_MAX: usize = (1 << 28) - 1;
 
-fn put_variable(out: &mut Vec<u8>, mut value: usize) {
-    while value >= 0x80 {
-        out.push(value as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
+fn put_variable(out: &mut Vec<u8>, value: usize) {
+    varint::put(out, value as u64);
 }
 
 fn variable_size(value: usize) -> usize {
