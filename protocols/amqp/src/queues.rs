@@ -76,4 +76,5 @@ pub(crate) use limits::VALUE_DEPTH_MAX;
 pub(crate) use merge::merge_definitions;
 pub(crate) use message::Message;
 pub(crate) use names::subscription_queue;
+pub(crate) use typed_text::uuid_text;
 pub(crate) use value::{Table, Value, field};

@@ -56,12 +56,14 @@ pub(crate) fn text(value: &Value) -> Cow<'_, str> {
             }
             digits
         }
-        Value::Uuid(bytes) => {
-            let hex = format!("{:032x}", u128::from_be_bytes(*bytes));
-            [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
-        }
+        Value::Uuid(uuid) => uuid_text(uuid),
         _ => json(value).to_string(),
     })
+}
+
+pub(crate) fn uuid_text(uuid: &[u8; 16]) -> String {
+    let hex = format!("{:032x}", u128::from_be_bytes(*uuid));
+    [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
 }
 
 pub(crate) fn json(value: &Value) -> Json {

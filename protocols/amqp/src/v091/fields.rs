@@ -1,6 +1,6 @@
 //! Strings and field tables on the wire, with RabbitMQ's type codes.
 
-use crate::queues::{Table, VALUE_DEPTH_MAX, Value};
+use crate::queues::{Table, VALUE_DEPTH_MAX, Value, uuid_text};
 use crate::v091::exception::{Code, Exception, Result};
 use bytes::{BufMut, Bytes};
 
@@ -118,11 +118,6 @@ pub(crate) fn put_sized(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
 
 pub(crate) fn seconds(timestamp_ms: i128) -> [u8; 8] {
     (timestamp_ms.div_euclid(1000) as i64).to_be_bytes()
-}
-
-pub(crate) fn uuid_text(uuid: &[u8; 16]) -> String {
-    let hex = format!("{:032x}", u128::from_be_bytes(*uuid));
-    [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
 }
 
 pub(crate) fn put_field(out: &mut Vec<u8>, name: &str, value: &Value) {

@@ -1,8 +1,8 @@
 //! The properties in a content header.
 
-use crate::queues::{Dialect, Message, Value};
+use crate::queues::{Dialect, Message, Value, uuid_text};
 use crate::v091::exception::{Code, Result};
-use crate::v091::fields::{Reader, SHORT_BYTES_MAX, put_field, put_short, put_sized, seconds, text_or, uuid_text};
+use crate::v091::fields::{Reader, SHORT_BYTES_MAX, put_field, put_short, put_sized, seconds, text_or};
 use crate::v091::limits::FRAME_BYTES_MAX;
 use bytes::BufMut;
 use std::borrow::Cow;
