@@ -20,6 +20,7 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Redirect, Response};
 use base::{NamespaceName, RegionName};
 use client::access::{Caller, ClientConfig, Credentials};
+use client::admin::api::items;
 use client::exit::Failure;
 use client::http::HttpClient;
 use futures_util::future::BoxFuture;
@@ -156,7 +157,7 @@ impl Console {
         }
         let listing = read(request, "nodes").await?;
         let id = node.or_else(|| listing["here"].as_u64()).unwrap_or_default();
-        let found = listing["nodes"].as_array().into_iter().flatten().find(|node| node["id"] == id);
+        let found = items(&listing["nodes"]).find(|node| node["id"] == id);
         let found = found.ok_or_else(|| reject(StatusCode::NOT_FOUND, &format!("the region has no node {id}")))?;
         let url = found["url"].as_str().ok_or_else(|| {
             reject(

@@ -7,6 +7,7 @@ mod subscription;
 
 use crate::template;
 use client::access::WebUrl;
+use client::admin::api::{items, strings};
 use client::exit::Failure;
 use client::http::{HttpClient, encode};
 use client::runtime::block_on;
@@ -71,7 +72,7 @@ async fn query_nodes(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
     };
     let first = query(access.web.clone()).await?;
     let mut nodes = vec![first.clone()];
-    for url in list(&first["otherNodes"]).filter_map(Value::as_str) {
+    for url in strings(&first["otherNodes"]) {
         let other = WebUrl::parse(url)?;
         let response = match other.security == access.web.security {
             true => query(other).await,
@@ -83,17 +84,13 @@ async fn query_nodes(args: &ThrottleArgs) -> Result<Vec<Value>, Failure> {
     Ok(nodes)
 }
 
-fn list(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
-}
-
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
 fn render(tenant: &str, nodes: &[Value]) -> Vec<String> {
     let is_throttled =
-        nodes.iter().flat_map(|node| list(&node["throttles"])).any(|throttle| throttle["active"] == true);
+        nodes.iter().flat_map(|node| items(&node["throttles"])).any(|throttle| throttle["active"] == true);
     let mut lines = vec![match (nodes.iter().any(|node| node["suspended"] == true), is_throttled) {
         (true, _) => format!(
             "tenant {tenant} is suspended: a super user ends that with `meridian admin tenants resume {tenant}`"
@@ -102,11 +99,11 @@ fn render(tenant: &str, nodes: &[Value]) -> Vec<String> {
         (false, false) => format!("tenant {tenant} is not throttled"),
     }];
     for node in nodes {
-        let mut own: Vec<String> = list(&node["throttles"]).flat_map(throttle).collect();
+        let mut own: Vec<String> = items(&node["throttles"]).flat_map(throttle).collect();
         if let Some(bytes @ 1..) = node["heldBytes"].as_u64() {
             own.push(format!("  {} from its producers is queued by a rate limit", format_bytes(bytes)));
         }
-        own.extend(list(&node["quotas"]).map(quota));
+        own.extend(items(&node["quotas"]).map(quota));
         if let Some(error) = node["error"].as_str() {
             lines.push(format!("\n{} could not be queried: {error}", text(&node["url"])));
         } else if !own.is_empty() {

@@ -4,7 +4,7 @@ use super::show::{self, OutputFormat};
 use super::verbs::WorkerAction;
 use crate::template::rfc3339;
 use base::NamespaceName;
-use client::admin::api::Api;
+use client::admin::api::{Api, items};
 use client::admin::functions::{self, CODE_KEYS, Code, Component, ensure_success, read_file};
 use client::admin::manifest;
 use client::admin::request::Request;
@@ -128,7 +128,7 @@ async fn builtins(api: &Api, path: &str, format: OutputFormat) -> Result<(), Fai
             vec![text(&item["fieldName"]), default, text(&setting["help"])]
         }
     };
-    show::lines(&show::columns(&list.as_array().into_iter().flatten().map(row).collect::<Vec<_>>()))
+    show::lines(&show::columns(&items(&list).map(row).collect::<Vec<_>>()))
 }
 
 async fn download(api: &Api, path: &str, file: &Path) -> Result<(), Failure> {

@@ -3,7 +3,7 @@
 use super::listings::table;
 use super::show::{self, OutputFormat};
 use crate::finding::{one_line, short_list};
-use client::admin::api::{Api, entries};
+use client::admin::api::{Api, entries, items};
 use client::admin::request::Request;
 use client::admin::value::scalar;
 use client::exit::Failure;
@@ -51,10 +51,6 @@ fn summaries(groups: &[Value]) -> Vec<String> {
         [name, kind, state, members, lag, short_list(topics)]
     };
     table(["GROUP", "TYPE", "STATE", "MEMBERS", "LAG", "TOPICS"], groups.iter().map(row))
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }
 
 fn cells<const N: usize>(row: &Value, keys: [&str; N]) -> [String; N] {

@@ -3,7 +3,7 @@
 use super::show::{self, OutputFormat};
 use crate::finding::short_list;
 use crate::template::rfc3339;
-use client::admin::api::entries;
+use client::admin::api::{entries, items};
 use client::admin::value::scalar;
 use client::exit::Failure;
 use parity::format_duration;
@@ -49,7 +49,7 @@ fn delayed(page: &Value, now_ms: u64) -> Vec<String> {
         let due = millis(&message["deliverAt"]);
         [scalar(&message["messageId"]), rfc3339(due), format_duration(due.saturating_sub(now_ms))]
     };
-    table(["MESSAGE", "DUE AT", "DUE IN"], page["messages"].as_array().into_iter().flatten().map(row))
+    table(["MESSAGE", "DUE AT", "DUE IN"], items(&page["messages"]).map(row))
 }
 
 fn millis(value: &Value) -> u64 {

@@ -1,15 +1,15 @@
 //! `meridian admin cluster status` as a table: one line per node, and one per shard if it has several.
 
+use client::admin::api::items;
 use serde_json::Value;
 
 const HEADERS: [&str; 9] = ["node", "zone", "state", "start", "metadata", "gateway", "bundles", "clients", "version"];
 
 pub(super) fn table(status: &Value) -> Vec<String> {
-    let nodes = status["nodes"].as_array().map(Vec::as_slice).unwrap_or_default();
     let mut lines = vec![HEADERS.map(str::to_owned)];
-    for node in nodes {
+    for node in items(&status["nodes"]) {
         lines.push(line(node));
-        lines.extend(node["shards"].as_array().into_iter().flatten().map(|shard| shard_line(node, shard)));
+        lines.extend(items(&node["shards"]).map(|shard| shard_line(node, shard)));
     }
     super::show::columns(&lines)
 }

@@ -2,7 +2,7 @@
 
 use super::show;
 use super::show::OutputFormat;
-use client::admin::api::{Api, entries};
+use client::admin::api::{Api, entries, items};
 use client::admin::request::Request;
 use client::admin::value::scalar;
 use client::exit::Failure;
@@ -22,7 +22,7 @@ pub(super) async fn print(api: &Api, request: &Request, form: OutputFormat) -> R
 
 fn summary(stats: &Value, request: &Request) -> Vec<String> {
     let subscriptions = entries(&stats["subscriptions"]).map(|(name, own)| subscription(name, own, request));
-    let producers = stats["publishers"].as_array().into_iter().flatten().map(producer);
+    let producers = items(&stats["publishers"]).map(producer);
     let links = entries(&stats["replication"]).map(|(region, own)| link(region, own));
     let partitions = entries(&stats["partitions"]).filter(|_| request.is("perPartition"));
     let mut partitions: Vec<_> = partitions.map(|(name, own)| partition(name, own)).collect();

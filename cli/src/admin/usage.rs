@@ -2,7 +2,7 @@
 
 use super::show;
 use super::show::OutputFormat;
-use client::admin::api::{Api, ensure_success};
+use client::admin::api::{Api, ensure_success, items};
 use client::admin::request::Request;
 use client::admin::value::scalar;
 use client::exit::Failure;
@@ -25,7 +25,7 @@ pub(super) async fn print(api: &Api, request: &Request, form: OutputFormat) -> R
 fn table(usage: &Value) -> Vec<String> {
     let rows: Vec<&Value> = match usage {
         Value::Array(tenants) => tenants.iter().collect(),
-        tenant => std::iter::once(tenant).chain(tenant["namespaces"].as_array().into_iter().flatten()).collect(),
+        tenant => std::iter::once(tenant).chain(items(&tenant["namespaces"])).collect(),
     };
     let is_used = |counter: &&str| rows.iter().any(|row| row[counter].as_u64() > Some(0));
     let counters = || COUNTERS.split(' ').chain(FUNCTION_COUNTERS.into_iter().filter(is_used));

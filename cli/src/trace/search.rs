@@ -2,6 +2,7 @@
 
 use api::insight::MessageTrace;
 use base::{Position, TopicName};
+use client::admin::api::items;
 use client::exit::Failure;
 use client::message_id::MessageId;
 use client::node::{NodeClient, read, topic_path};
@@ -69,8 +70,8 @@ fn links(topic: &TopicName, page: &Value) -> Vec<(Message, Message)> {
         Some((input, Message { topic: topic.clone(), position, index }))
     };
     let mut links = Vec::new();
-    for entry in page["entries"].as_array().into_iter().flatten() {
-        links.extend(entry["messages"].as_array().into_iter().flatten().filter_map(|message| link(entry, message)));
+    for entry in items(&page["entries"]) {
+        links.extend(items(&entry["messages"]).filter_map(|message| link(entry, message)));
     }
     links
 }

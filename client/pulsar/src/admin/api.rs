@@ -106,9 +106,14 @@ fn value(response: &HttpResponse) -> Value {
     }
 }
 
+/// The items of a JSON array. Any other value has none.
+pub fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
 /// The strings of a JSON array.
 pub fn strings(list: &Value) -> impl Iterator<Item = &str> {
-    list.as_array().into_iter().flatten().filter_map(Value::as_str)
+    items(list).filter_map(Value::as_str)
 }
 
 /// The keys and values of an object.
