@@ -28,13 +28,6 @@ pub struct LinkEntry {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadFailed;
 
-/// Whether the connection accepts more frames.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Transport {
-    Writable,
-    Full,
-}
-
 /// An effect of the sender.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkEffect {

@@ -34,7 +34,7 @@ mod tracker;
 
 pub use alarm::LinkAlarm;
 pub use backfill::{BackfillRetention, backfill_source};
-pub use effect::{Forward, LinkEffect, LinkEntry, LinkLag, LinkPhase, LinkStats, ReadFailed, Transport};
+pub use effect::{Forward, LinkEffect, LinkEntry, LinkLag, LinkPhase, LinkStats, ReadFailed};
 pub use formats::announced_formats;
 pub use link_id::{ATTEMPT_BITS, LINK_NUMBER_BITS, link_number};
 pub use options::{LinkOptions, ReceiverOptions, entry_cost};

@@ -31,7 +31,7 @@ mod plan;
 mod reader;
 mod window;
 
-use crate::effect::{LinkEffect, LinkEntry, LinkLag, LinkPhase, LinkStats, ReadFailed, Transport};
+use crate::effect::{LinkEffect, LinkEntry, LinkLag, LinkPhase, LinkStats, ReadFailed};
 use crate::link_id::frame_link;
 use crate::{LinkAlarm, LinkOptions, LinkResume, LogView};
 use backoff::RetryTimers;
@@ -70,7 +70,6 @@ pub struct LinkSender {
     options: LinkOptions,
     phase: Phase,
     attempt: u32,
-    transport: Transport,
     log: LogView,
     /// The cursor state that was last reported to the owner, or is reported next.
     durable: LinkResume,
@@ -123,7 +122,6 @@ impl LinkSender {
             options,
             phase: Phase::Offline,
             attempt: 0,
-            transport: Transport::Writable,
             log,
             durable: resume,
             cursor_high: resume.mark_delete,
@@ -158,7 +156,6 @@ impl LinkSender {
         if self.phase == Phase::Closed {
             return;
         }
-        self.transport = Transport::Writable;
         self.open(now, fx);
         self.finish(now, fx);
     }
@@ -301,13 +298,6 @@ impl LinkSender {
         self.finish(now, fx);
     }
 
-    /// The connection filled up or has room again.
-    pub fn handle_transport(&mut self, now: Now, transport: Transport, fx: &mut Fx) {
-        self.start_stall_clock(now);
-        self.transport = transport;
-        self.finish(now, fx);
-    }
-
     /// Ends the link for good (policy changed, topic unloaded).
     pub fn close(&mut self, reason: &str, fx: &mut Fx) {
         self.send_close(reason, fx);
@@ -431,10 +421,10 @@ impl LinkSender {
         !self.window.is_empty() || self.reader.has_more(self.log.last_confirmed)
     }
 
-    /// Whether progress is due: entries are unacknowledged, or unread while the connection is writable.
+    /// Whether progress is due: entries are unacknowledged or unread.
     fn has_work(&self) -> bool {
         let unread = self.reader.has_more(self.log.last_confirmed) && !self.reader.is_throttled();
-        self.window.has_sent() || (unread && self.transport == Transport::Writable)
+        self.window.has_sent() || unread
     }
 
     /// Restarts the stall timer if the link is idle. Called before an input changes any state.

@@ -9,7 +9,7 @@ use super::alias::Aliases;
 use super::window::WindowItem;
 use super::{Fx, LinkSender, Phase};
 use crate::link_id::frame_link;
-use crate::{Forward, LinkEffect, LinkEntry, Transport, entry_cost};
+use crate::{Forward, LinkEffect, LinkEntry, entry_cost};
 use base::{Now, Position, RequestId};
 use entry::EntryFormat;
 use std::num::NonZeroU64;
@@ -182,12 +182,10 @@ impl LinkSender {
 
     /// How much is worth reading now, in bytes.
     pub(super) fn read_bytes_max(&self) -> u64 {
-        match (self.phase, self.transport) {
-            (Phase::Streaming { .. }, Transport::Writable) => {
-                self.window.room(&self.options).min(self.options.read_bytes_max)
-            }
-            (Phase::Offline | Phase::BackingOff { .. } | Phase::Halted { .. }, _) => self.options.read_bytes_max,
-            (Phase::Streaming { .. } | Phase::Opening { .. } | Phase::Closed, _) => 0,
+        match self.phase {
+            Phase::Streaming { .. } => self.window.room(&self.options).min(self.options.read_bytes_max),
+            Phase::Offline | Phase::BackingOff { .. } | Phase::Halted { .. } => self.options.read_bytes_max,
+            Phase::Opening { .. } | Phase::Closed => 0,
         }
     }
 }

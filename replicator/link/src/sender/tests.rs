@@ -363,17 +363,6 @@ fn a_sender_reopens_after_refused_and_ignores_close() {
 }
 
 #[test]
-fn a_full_connection_stops_reading_until_it_is_writable() {
-    let mut fixture = Fixture::new(4);
-    fixture.sender.handle_connected(now(0), &mut fixture.fx);
-    fixture.sender.handle_transport(now(0), Transport::Full, &mut fixture.fx);
-    fixture.opened(1_000);
-    assert_eq!(fixture.read(), None);
-    fixture.sender.handle_transport(now(1), Transport::Writable, &mut fixture.fx);
-    assert!(fixture.read().is_some());
-}
-
-#[test]
 fn closing_notifies_the_remote_and_is_final() {
     let mut fixture = Fixture::streaming(4, 1_000);
     fixture.fx.take();

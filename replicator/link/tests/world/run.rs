@@ -5,8 +5,7 @@ use super::remote::Remote;
 use super::{Check, Disposition, Setup, violation};
 use base::{Effects, Mono, Now, OwnerId, Position, RequestId, Rng, TopicName, earliest};
 use link::{
-    LinkAlarm, LinkEffect, LinkLag, LinkOptions, LinkResume, LinkSender, ReadFailed, ReceiverEffect, Transport,
-    link_number,
+    LinkAlarm, LinkEffect, LinkLag, LinkOptions, LinkResume, LinkSender, ReadFailed, ReceiverEffect, link_number,
 };
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -145,7 +144,6 @@ impl World {
             65..80 => self.remote.persist(&mut self.rng),
             80..90 => self.origin.sync_cursor(&mut self.rng),
             90..92 if self.setup.trim && !self.faults_stopped => self.trim(),
-            92..96 => self.toggle_transport(),
             _ if !self.connected => self.connect(),
             _ => (),
         }
@@ -189,12 +187,6 @@ impl World {
     fn trim(&mut self) {
         self.origin.trim(&mut self.rng);
         self.sender.handle_log(self.now, self.origin.view(), &mut self.fx);
-    }
-
-    fn toggle_transport(&mut self) {
-        let full = !self.faults_stopped && self.rng.one_in(2);
-        let transport = if full { Transport::Full } else { Transport::Writable };
-        self.sender.handle_transport(self.now, transport, &mut self.fx);
     }
 
     fn fault(&mut self) {
