@@ -165,15 +165,6 @@ impl LinkReceiver {
         }
     }
 
-    /// Changes how much the sender may have in flight; 0 stops it (the topic is blocking its producers).
-    pub fn set_credit(&mut self, credit_bytes: u64, tracker: &OriginTracker, fx: &mut Effects<ReceiverEffect>) {
-        if credit_bytes != self.options.credit_bytes {
-            // Entries that are already pending were within the credit when they arrived.
-            self.options.credit_bytes = credit_bytes;
-            self.send_ack(self.ackable(tracker), fx);
-        }
-    }
-
     /// The `link` field of this link's frames.
     pub fn link(&self) -> u64 {
         self.link

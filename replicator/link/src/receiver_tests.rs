@@ -157,16 +157,6 @@ fn an_entry_larger_than_the_credit_is_taken_alone() {
 }
 
 #[test]
-fn changing_the_credit_notifies_the_sender_at_once() {
-    let mut fixture = Fixture::holding(None);
-    fixture.frames();
-    fixture.receiver.set_credit(0, &fixture.tracker, &mut fixture.fx);
-    fixture.receiver.set_credit(0, &fixture.tracker, &mut fixture.fx);
-    let told = RegionFrame::Ack { link: LINK, position: Position::EARLIEST, credit_bytes: 0 };
-    assert_eq!(fixture.frames(), [told]);
-}
-
-#[test]
 fn only_a_later_open_replaces_a_receiver() {
     let fixture = Fixture::holding(None);
     assert!(fixture.receiver.is_replaced_by(LINK + 1));
