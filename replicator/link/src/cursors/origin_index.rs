@@ -12,6 +12,7 @@
 //! **Out of scope**  When entries are observed and the index is saved (`broker`).
 
 use crate::cursors::extent::{self, Extent};
+use crate::cursors::frame::expect_end;
 use crate::cursors::position_sync::MappedRange;
 use crate::cursors::varint::{put, take, take_count};
 use crate::cursors::{AckedSet, FrameError};
@@ -454,7 +455,7 @@ impl OriginIndex {
                 index.origins.insert(region, extents);
             }
         }
-        if rest.is_empty() { Ok(index) } else { Err(FrameError::TrailingBytes(rest.len())) }
+        expect_end(index, rest)
     }
 }
 

@@ -6,6 +6,7 @@
 //! **Invariants**
 //! - I1  one frame is in flight at a time, and the next waits for [`SEND_INTERVAL`]; without a reply it is resent.
 
+use crate::cursors::frame::expect_end;
 use crate::cursors::varint::{put, put_position, take, take_count, take_position};
 use crate::cursors::{FrameError, OriginIndex};
 use base::{Backoff, Mono, Position};
@@ -70,7 +71,7 @@ impl PositionMap {
             if fits { Ok((origin, local, entries)) } else { Err(FrameError::OutOfRange) }
         });
         let ranges = ranges.collect::<Result<_, _>>()?;
-        if rest.is_empty() { Ok(Self(ranges)) } else { Err(FrameError::TrailingBytes(rest.len())) }
+        expect_end(Self(ranges), rest)
     }
 }
 
@@ -90,7 +91,7 @@ impl PositionMapAck {
             return Err(FrameError::UnknownFormat);
         }
         let known = Self(take_position(rest)?);
-        if rest.is_empty() { Ok(known) } else { Err(FrameError::TrailingBytes(rest.len())) }
+        expect_end(known, rest)
     }
 }
 
