@@ -73,14 +73,6 @@ impl Bucket {
         self.read(key, Some(GetRange::Bounded(range))).await
     }
 
-    /// The last `length` bytes, or all of a shorter object. On Azure this takes two requests.
-    ///
-    /// # Errors
-    /// As for [`Self::get`].
-    pub async fn get_suffix(&self, key: &str, length: u64) -> Result<Option<Bytes>, Error> {
-        self.read(key, Some(GetRange::Suffix(length))).await
-    }
-
     async fn read(&self, key: &str, range: Option<GetRange>) -> Result<Option<Bytes>, Error> {
         match &self.0 {
             Backend::Cloud(cloud) => cloud.get(&path(key)?, range).await,

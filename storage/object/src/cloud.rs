@@ -61,13 +61,8 @@ impl Cloud {
     pub(crate) async fn get(&self, path: &Path, range: Option<GetRange>) -> Result<Option<Bytes>, Error> {
         let objects = self.store.objects();
         let request = || async {
-            let range = match (&self.store, &range) {
-                (Store::Azure(_), Some(GetRange::Suffix(length))) => {
-                    Some(GetRange::Offset(objects.head(path).await?.size.saturating_sub(*length)))
-                }
-                _ => range.clone(),
-            };
-            objects.get_opts(path, GetOptions { range, ..GetOptions::default() }).await?.bytes().await
+            let options = GetOptions { range: range.clone(), ..GetOptions::default() };
+            objects.get_opts(path, options).await?.bytes().await
         };
         match self.retrying(request).await {
             // The object ends before the range starts.

@@ -151,8 +151,7 @@ mod tests {
         for (range, expected) in [(2..5, "234"), (8..20, "89"), (10..12, "")] {
             assert_eq!(bucket.get_range("ab", range).await.unwrap().unwrap(), expected);
         }
-        assert_eq!(bucket.get_suffix("ab", 3).await.unwrap().unwrap(), "789");
-        assert_eq!(bucket.get_suffix("ab", 30).await.unwrap(), bucket.get("ab").await.unwrap());
+        assert_eq!(bucket.get("ab").await.unwrap().unwrap(), "0123456789");
         std::fs::write(root.path().join("a/b/3.partial"), "torn").unwrap();
         let keys = async |prefix| bucket.list(prefix).await.unwrap().into_iter().map(|o| o.key).collect::<Vec<_>>();
         assert_eq!(keys("a/b").await, ["a/b/1", "a/b/2", "a/bc"]);

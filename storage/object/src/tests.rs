@@ -249,18 +249,17 @@ fn azure(status: u16, header: &str, body: &str) -> String {
 }
 
 #[tokio::test]
-async fn azure_reads_ranges_and_suffixes_and_names_its_errors() {
+async fn azure_reads_ranges_and_names_its_errors() {
     let failed = |status, code: &str| azure(status, &format!("x-ms-error-code: {code}"), "");
-    let head = azure(200, "Accept-Ranges: bytes", "").replace("Length: 0", "Length: 10");
     let errors = [(416, "InvalidRange"), (404, "BlobNotFound"), (404, "ContainerNotFound"), (409, "BlobArchived")];
-    let mut responses = vec![head, azure(206, "Content-Range: bytes 7-9/10", "789")];
+    let mut responses = vec![azure(206, "Content-Range: bytes 7-9/10", "789")];
     responses.extend(errors.map(|(status, code)| failed(status, code)));
     let open = |url: &str| {
         let text = format!("AccountName=acct;BlobEndpoint={url}/acct/;SharedAccessSignature=sv=1&sig=a%2Bb");
         discover(Driver::Azure, None, &[("AZURE_STORAGE_CONNECTION_STRING", &text)]).unwrap()
     };
     let work = async |bucket: &Bucket| {
-        assert_eq!(bucket.get_suffix("a/b", 3).await.unwrap().unwrap(), "789");
+        assert_eq!(bucket.get_range("a/b", 7..10).await.unwrap().unwrap(), "789");
         assert_eq!(bucket.get_range("a/b", 20..30).await.unwrap().unwrap(), "");
         bucket.delete("a/b").await.unwrap();
         assert!(bucket.delete("a/b").await.unwrap_err().is_bucket_missing());
@@ -326,11 +325,11 @@ async fn i4_only_the_error_code_of_the_store_means_that_an_object_is_missing() {
         for reply in known.into_iter().chain(foreign.map(|body| response(404, body))) {
             let work = async |bucket: &Bucket| {
                 assert!(bucket.list("a").await.is_err(), "{driver:?}: {reply}");
-                let reads = [bucket.get("a").await, bucket.get_range("a", 0..1).await, bucket.get_suffix("a", 1).await];
+                let reads = [bucket.get("a").await, bucket.get_range("a", 0..1).await];
                 (reads.map(|read| matches!(read, Ok(None))), bucket.delete("a").await.is_ok())
             };
-            let (seen, _) = run_with(|url| open(driver, url), &vec![reply.clone(); 5], work).await;
-            assert_eq!(seen, ([reply == no_object; 3], reply == no_object), "{driver:?}: {reply}");
+            let (seen, _) = run_with(|url| open(driver, url), &vec![reply.clone(); 4], work).await;
+            assert_eq!(seen, ([reply == no_object; 2], reply == no_object), "{driver:?}: {reply}");
         }
     }
 }
