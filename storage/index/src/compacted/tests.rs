@@ -82,8 +82,7 @@ impl Rig {
                 if result == Ok(AttachmentResponse::Committed) {
                     return Ok(true);
                 }
-                let outcome = self.call(|_, submit| writer.handle(ctx, result, submit));
-                outcome.inspect_err(|_| self.call(|_, submit| writer.abort(submit)))?;
+                self.call(|_, submit| writer.handle(ctx, result, submit))?;
             }
         }
         Ok(false)

@@ -1,6 +1,6 @@
 //! Writes a new compacted log to an uncommitted ledger. The caller commits it, together with its key index.
 //!
-//! **States**  Empty → Creating → Appending → Closing → Closed;  any → Aborted. A log without entries needs no ledger.
+//! **States**  Empty → Creating → Appending → Closing → Closed. A log without entries needs no ledger.
 
 use crate::compacted::block::Block;
 use crate::compacted::index::{PAGE_ROWS, Row, encode_page};
@@ -23,9 +23,8 @@ enum Stage {
     Empty,
     Creating,
     Appending(LedgerId),
-    Closing(LedgerId),
+    Closing,
     Closed(LedgerId),
-    Aborted,
 }
 
 /// The writer of one compacted log.
@@ -107,19 +106,14 @@ impl Writer {
     /// Handles the response to one of its requests.
     ///
     /// # Errors
-    /// The log cannot be written; call [`Self::abort`].
+    /// The log cannot be written; the caller drops the writer and discards its ledger.
     pub fn handle(&mut self, ctx: u64, response: Response, submit: Submit<'_>) -> Result<(), AttachmentError> {
         let Some(bytes) = self.in_flight.remove(&ctx) else { return Ok(()) };
         self.bytes_in_flight -= bytes;
-        match (self.stage, response) {
-            (Stage::Aborted, Ok(AttachmentResponse::Created { ledger })) => {
-                submit(AttachmentRequest::Discard { ledger });
-            }
-            (Stage::Aborted, _) => (),
-            (_, Err(error)) => return Err(error),
-            (_, Ok(AttachmentResponse::Created { ledger })) => self.stage = Stage::Appending(ledger),
-            (_, Ok(AttachmentResponse::Closed { ledger, .. })) => self.stage = Stage::Closed(ledger),
-            (_, Ok(_)) => (),
+        match response? {
+            AttachmentResponse::Created { ledger } => self.stage = Stage::Appending(ledger),
+            AttachmentResponse::Closed { ledger, .. } => self.stage = Stage::Closed(ledger),
+            _ => (),
         }
         self.pump(submit);
         Ok(())
@@ -133,16 +127,6 @@ impl Writer {
             _ => return None,
         };
         Some(SetCommit { set: SetName::Compacted, ledgers, state: self.summary.encode() })
-    }
-
-    /// Discards the ledger. While its creation is in flight, that takes one more call of [`Self::handle`].
-    pub fn abort(&mut self, submit: Submit<'_>) {
-        self.queue.clear();
-        if let Stage::Appending(ledger) | Stage::Closing(ledger) | Stage::Closed(ledger) = self.stage {
-            self.in_flight.clear();
-            submit(AttachmentRequest::Discard { ledger });
-        }
-        self.stage = Stage::Aborted;
     }
 
     fn pump(&mut self, submit: Submit<'_>) {
@@ -159,7 +143,7 @@ impl Writer {
             self.in_flight.insert(submit(AttachmentRequest::Append { ledger, data }), bytes);
         }
         if self.is_finished && self.queue.is_empty() {
-            self.stage = Stage::Closing(ledger);
+            self.stage = Stage::Closing;
             self.in_flight.insert(submit(AttachmentRequest::Close { ledger }), 0);
         }
     }
