@@ -1,7 +1,8 @@
 //! The sparse index: one row of 32 bytes per block, stored in pages after the last block.
 
+use crate::codec::{put_position, take_position};
 use crate::compacted::block::Damaged;
-use base::{EntryData, LedgerId, Position};
+use base::{EntryData, Position};
 use bytes::{Buf, BufMut, Bytes};
 
 const ROW_BYTES: usize = 32;
@@ -37,13 +38,4 @@ pub(crate) fn decode_page(page: &EntryData) -> Result<Vec<Row>, Damaged> {
     };
     let rows: Option<Vec<Row>> = page.body.chunks(ROW_BYTES).map(row).collect();
     rows.filter(|rows| page.head == PAGE && !rows.is_empty()).ok_or(Damaged("index"))
-}
-
-pub(crate) fn put_position(out: &mut Vec<u8>, position: Position) {
-    out.put_u64(position.ledger.0);
-    out.put_i64(position.entry.0);
-}
-
-pub(crate) fn take_position(bytes: &mut &[u8]) -> Option<Position> {
-    Some(Position::new(LedgerId(bytes.try_get_u64().ok()?), bytes.try_get_i64().ok()?))
 }

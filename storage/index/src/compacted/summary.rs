@@ -3,7 +3,7 @@
 //! Layout, big-endian: u8 version, the horizon, four u64 counts, then the last message if there is one, then the [`KafkaState`] if
 //! there is one, then the first position if there is one. Further bytes are ignored.
 
-use crate::compacted::index::{put_position, take_position};
+use crate::codec::{put_position, take_position};
 use base::Position;
 use bytes::{Buf, BufMut, Bytes};
 

@@ -3,6 +3,7 @@
 //! The set's other ledgers are the runs. The snapshot has the held and the cancelled positions, the reschedules, the records that
 //! are in no run, and for each run its shape and the record at which it continues. Integers are big-endian.
 
+use crate::codec::{put_position, take_position};
 use crate::delay::index::{DelayIndex, Reschedule};
 use crate::delay::positions::PositionSet;
 use crate::delay::record::Record;
@@ -32,7 +33,7 @@ impl SetState {
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let [VERSION, has_edits, rest @ ..] = bytes else { return None };
-        Some(Self { scanned: position(&mut &rest[..])?, has_edits: *has_edits != 0 })
+        Some(Self { scanned: take_position(&mut &rest[..])?, has_edits: *has_edits != 0 })
     }
 }
 
@@ -96,20 +97,11 @@ pub(crate) fn list<T, C: FromIterator<T>>(input: &mut &[u8], item: impl Fn(&mut 
     (0..input.try_get_u64().ok()?).map(|_| item(input)).collect()
 }
 
-pub(crate) fn put_position(out: &mut Vec<u8>, position: Position) {
-    out.put_u64(position.ledger.0);
-    out.put_i64(position.entry.0);
-}
-
-pub(crate) fn position(input: &mut &[u8]) -> Option<Position> {
-    Some(Position::new(LedgerId(input.try_get_u64().ok()?), input.try_get_i64().ok()?))
-}
-
 fn put_record(out: &mut Vec<u8>, record: Record) {
     out.put_u64(record.due_ms);
     put_position(out, record.position);
 }
 
 fn record(input: &mut &[u8]) -> Option<Record> {
-    Some(Record { due_ms: input.try_get_u64().ok()?, position: position(input)? })
+    Some(Record { due_ms: input.try_get_u64().ok()?, position: take_position(input)? })
 }

@@ -8,8 +8,9 @@
 //! - I2  an edit whose entry has not reached the region yet is sent again later, and holds back no other.
 //! - I3  versions that predate these frames discard them without an alarm.
 
+use crate::codec::{put_position, take_position};
 use crate::delay::index::{DelayIndex, Edit, Reschedule};
-use crate::delay::snapshot::{list, position, put_position};
+use crate::delay::snapshot::list;
 use base::{Backoff, Mono, Position};
 use bytes::{Buf, BufMut};
 use std::collections::BTreeSet;
@@ -70,9 +71,9 @@ impl EditFrame {
         let (kind, request) = (input.try_get_u8().ok()?, input.try_get_u64().ok()?);
         match kind {
             KIND_EDITS => {
-                Some(Self::Edits { request, edits: list(input, |input| Some((position(input)?, edit(input)?)))? })
+                Some(Self::Edits { request, edits: list(input, |input| Some((take_position(input)?, edit(input)?)))? })
             }
-            KIND_CONFIRMED => Some(Self::Confirmed { request, missing: list(input, position)? }),
+            KIND_CONFIRMED => Some(Self::Confirmed { request, missing: list(input, take_position)? }),
             _ => None,
         }
     }
